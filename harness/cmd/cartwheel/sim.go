@@ -23,7 +23,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/cluster/sim/wire"
 	"cartwheel/harness/reach"
@@ -47,6 +46,7 @@ type search struct {
 	// For coverage: the program of the workers, where they save it, and who is told of each seed.
 	program, counters string
 	done              func(seeds.Outcome)
+	order             iter.Seq[uint64] // the seeds, if they are not counted up from the first
 }
 
 func (a *app) simCommand() *cobra.Command {
@@ -111,68 +111,6 @@ func (s *search) checkSearch() error {
 	return s.check()
 }
 
-// seedFlags adds the flags that decide what a seed does. All commands that take a seed have them,
-// so that the same flags give the same run. It returns their names.
-func (s *search) seedFlags(f *pflag.FlagSet) []string {
-	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	f.SetNormalizeFunc(quorumFlags)
-	own.StringSliceVar(&s.workloads, "workload", []string{"cart", "register"},
-		"what clients do; seeds take turns: "+strings.Join(suite.Workloads(),
-			", ")+", several at once as in cart+register, or \"all\" that a correct store passes")
-	own.StringVar(&s.knobs.Nemesis, "nemesis", "partition,pause",
-		"faults: "+strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
-	own.DurationVar(&s.knobs.Time, "time", 20*time.Second, "length of the load, in virtual time")
-	own.Float64Var(&s.knobs.Rate, "rate", 15, "operations a second of all clients together")
-	own.IntVar(&s.knobs.Nodes, "nodes", 5, "number of nodes")
-	own.IntVar(&s.knobs.Concurrency, "concurrency", 0,
-		"number of clients that work at the same time (default: twice the nodes)")
-	storeFlags(own, &s.knobs, true)
-	own.BoolVar(&s.grpc, "grpc", false,
-		"use real gRPC over simulated sockets: slower, but it tests the store's network code, too")
-	own.BoolVar(&s.ties, "ties", false,
-		"let many messages arrive at the same instant, to find races; cannot be repeated exactly; see make test-ties")
-	var names []string
-	own.VisitAll(func(g *pflag.Flag) { names = append(names, g.Name) })
-	f.AddFlagSet(own)
-	return names
-}
-
-func (s *search) check() error {
-	if len(s.workloads) == 0 {
-		return fmt.Errorf("%w: no workload", errUsage)
-	}
-	if _, err := suite.Tier(s.grpc, s.ties); err != nil {
-		return err
-	}
-	for i := range s.workloads {
-		if err := suite.Check(s.knobsOf(s.first + uint64(i))); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// knobsOf returns the run for a seed.
-func (s search) knobsOf(seed uint64) suite.Knobs {
-	k := s.knobs
-	k.Cluster, _ = suite.Tier(s.grpc, s.ties) // check has refused errors already
-	k.Seed, k.Workload = seed, s.workloads[seed%uint64(len(s.workloads))]
-	if k.Workload == "all" {
-		k.Workload = suite.Crowd(seed)
-	}
-	if k.Vary && k.Nemesis == suite.AllNemeses {
-		k.Nemesis = suite.Swarm(seed)
-	}
-	if k.Vary && k.Cluster == sim.World && seed%grpcInto == grpcInto-1 {
-		k.Cluster = sim.WorldGRPC
-	}
-	return k
-}
-
-// grpcInto: where settings vary, one in this many seeds uses real gRPC. Such a run takes twice the
-// time.
-const grpcInto = 8
-
 // A finding is what a worker reports about a seed.
 type finding struct {
 	Verdict harness.Verdict `json:"verdict"`
@@ -235,22 +173,6 @@ type lineCounter struct {
 func (l *lineCounter) Write(p []byte) (int, error) {
 	l.n += bytes.Count(p, []byte("\n"))
 	return l.hash.Write(p)
-}
-
-// seedArgs returns the arguments that seedFlags would parse to the same values.
-func (s search) seedArgs() (args []string) {
-	var same search
-	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	same.seedFlags(own)
-	same.knobs, same.workloads, same.grpc, same.ties = s.knobs, s.workloads, s.grpc, s.ties
-	own.VisitAll(func(g *pflag.Flag) {
-		value := g.Value.String()
-		if list, ok := g.Value.(pflag.SliceValue); ok {
-			value = strings.Join(list.GetSlice(), ",")
-		}
-		args = append(args, "--"+g.Name+"="+value)
-	})
-	return args
 }
 
 // worker returns a function that makes the command of a worker process: this program again.
@@ -318,9 +240,12 @@ func (a *app) search(ctx context.Context, s search) error {
 	if slices.Contains(s.workloads, "all") {
 		t.least = eachOfAll
 	}
+	if s.order == nil {
+		s.order = from(s.first, s.seeds)
+	}
 	begin, last, cpu := time.Now(), time.Now(), childrenCPU()
 	sum, err := seeds.Run(ctx, seeds.Options{
-		Command: command, Seeds: from(s.first, s.seeds), Workers: s.workers, Limit: s.limit,
+		Command: command, Seeds: s.order, Workers: s.workers, Limit: s.limit,
 		Procs: secondProcs, Recheck: s.recheck(),
 		Done: func(o seeds.Outcome) bool {
 			t.add(o)

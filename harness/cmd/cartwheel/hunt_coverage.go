@@ -1,0 +1,47 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/reach"
+)
+
+// cover searches with workers that count the store's statements.
+func (a *app) cover(ctx context.Context, s search, results string) (err error) {
+	root, err := moduleRoot(ctx)
+	if err != nil {
+		return err
+	}
+	if s.counters, err = os.MkdirTemp("", "cartwheel-hunt-"); err != nil {
+		return fmt.Errorf("count statements: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(s.counters)) }()
+	a.say("building this command with counters in the store")
+	s.program = filepath.Join(s.counters, "cartwheel")
+	if err := buildSelf(ctx, root, s.program, reach.BuildFlags(selfPackage)...); err != nil {
+		return err
+	}
+	var reached reach.Map
+	var unread error
+	s.done = func(o seeds.Outcome) {
+		if unread != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // they saved nothing
+			return
+		}
+		profiles, err := reach.Take(ctx, s.counters, o.Seed)
+		reached.Add(o.Seed, s.repeat(o.Seed), profiles)
+		unread = err
+	}
+	dir := dated(results, "hunt")
+	err = a.search(ctx, s)
+	if err := reached.Write(dir); err != nil {
+		return err
+	}
+	a.tell("\n%s\nwhat no run reached: grep never %s", reached.Table(),
+		filepath.Join(dir, "lines.txt"))
+	return errors.Join(err, unread)
+}
