@@ -21,8 +21,7 @@ func (a *app) mutantsCommand() *cobra.Command {
 	g := gate{app: a}
 	var results, resume, document string
 	var first bool
-	var random int
-	var each time.Duration
+	var random lottery
 	budget := budget{}
 	c := &cobra.Command{
 		Use:   "mutants [ID...]",
@@ -37,8 +36,8 @@ Without IDs all bugs are planted; in containers only those that are marked for i
 saved after every run, and --resume continues an interrupted hunt.
 
 With --random bugs are planted that nobody has chosen: conditions are negated, boundaries are moved
-by one, calls are left out. Each is hunted by the same search of all workloads and faults in
-simulation. Only code that this search reaches gets a bug.
+by one, constants changed, calls left out, arguments swapped. Each is hunted by the same search of
+all workloads and faults in simulation. Only code that this search reaches gets a bug.
 
 Exit codes: 0 every bug was found and the control is valid, 1 a bug was not found or the control is
 invalid, 2 the control has no verdict.`,
@@ -49,11 +48,11 @@ invalid, 2 the control has no verdict.`,
   cartwheel mutants --resume results/20260101T000000Z-mutants
   cartwheel mutants --random 100                # which share of all possible bugs is found?`,
 		RunE: func(c *cobra.Command, ids []string) error {
-			if random != 0 {
-				if random < 0 || each <= 0 || len(ids) > 0 || g.cluster != "sim" {
-					return fmt.Errorf("%w: --random %d, --each %v: numbers above 0, no IDs, and in simulation only", errUsage, random, each)
+			if random.bugs != 0 {
+				if random.bugs < 0 || random.each <= 0 || len(ids) > 0 || g.cluster != "sim" {
+					return fmt.Errorf("%w: --random %d, --each %v: numbers above 0, no IDs, and in simulation only", errUsage, random.bugs, random.each)
 				}
-				return a.random(c.Context(), random, g.seed, g.workers, each)
+				return a.random(c.Context(), random, g.seed, g.workers)
 			}
 			chosen, err := choose(ids, first, g.cluster)
 			if err != nil {
@@ -85,8 +84,11 @@ invalid, 2 the control has no verdict.`,
 	f.IntVar(&g.control, "control", 0, "least number of runs of the correct store")
 	f.IntVar(&g.workers, "workers", 0,
 		"number of simulated runs at the same time (default: one for each core)")
-	f.IntVar(&random, "random", 0, "plant so many bugs that nobody has chosen")
-	f.DurationVar(&each, "each", time.Minute, "with --random: real time for the search of each bug")
+	f.IntVar(&random.bugs, "random", 0, "plant so many bugs that nobody has chosen")
+	f.DurationVar(&random.each, "each", time.Minute,
+		"with --random: processor time for the search of each bug")
+	f.BoolVar(&random.tests, "unit-tests", false,
+		"with --random: also show which of the bugs the store's unit tests find")
 	f.BoolVar(&first, "gate", false, "only the bugs that every CI run plants")
 	f.StringVar(&results, "results", "results", "folder for results")
 	f.StringVar(&resume, "resume", "",

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +15,15 @@ import (
 	"cartwheel/harness/mutation/mechanical"
 )
 
-// random hunts bugs that nobody has chosen, and prints which share is found.
-func (a *app) random(ctx context.Context, bugs int, seed uint64, workers int, each time.Duration,
-) (err error) {
+// A lottery is a hunt for bugs that nobody has chosen.
+type lottery struct {
+	bugs  int
+	each  time.Duration
+	tests bool // unit tests meet the same bugs
+}
+
+// random hunts such bugs, and prints which share is found.
+func (a *app) random(ctx context.Context, l lottery, seed uint64, workers int) (err error) {
 	root, err := moduleRoot(ctx)
 	if err != nil {
 		return err
@@ -26,7 +33,7 @@ func (a *app) random(ctx context.Context, bugs int, seed uint64, workers int, ea
 		return fmt.Errorf("plant bugs: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	overlay, sites, err := mechanical.Write(root, dir)
+	overlay, sites, err := mechanical.Write(ctx, root, dir)
 	if err != nil {
 		return err
 	}
@@ -36,33 +43,48 @@ func (a *app) random(ctx context.Context, bugs int, seed uint64, workers int, ea
 	if err := buildWith(ctx, root, overlay, binary); err != nil {
 		return err
 	}
-	if workers <= 0 {
-		workers = runtime.GOMAXPROCS(0)
-	}
-	a.say("%v of searching without a bug, and then for each of %d", each, bugs)
-	t, err := mechanical.Hunt(ctx, mechanical.Options{
-		Binary: binary, Sites: sites, Bugs: bugs, Seed: seed, Workers: workers, Time: each,
-		Search: []string{
-			"sim", "--workers", "1", "--seeds", "1000000", "--first",
-			strconv.FormatUint(seed*1_000_000, 10), "--time", "30s", "--nemesis", "all",
-			"--workload", "all", "--allow-unknown", "--limit", "40s",
+	o := mechanical.Options{
+		Sites: sites, Bugs: l.bugs, Seed: seed, Time: l.each, Grace: 20 * time.Second,
+		Workers: cmp.Or(max(workers, 0), runtime.GOMAXPROCS(0)),
+		Search: func(n int) mechanical.Trial {
+			first := strconv.FormatUint(seed*1_000_000+uint64(n), 10)
+			return mechanical.Trial{Name: "seed " + first, Failed: 1, Command: []string{
+				binary, "sim", "--workers=1", "--seeds=1", "--first=" + first, "--time=30s",
+				"--nemesis=all", "--workload=all",
+			}}
 		},
 		Tell: func(h mechanical.Hunted) {
-			word, how := "MISSED", ""
-			if h.Found {
-				word, how = "found ", "\n         "+h.How
+			a.tell("%s:%d: %s: %s\n  hunt:  %s", h.File, h.Line, h.What, h.Text,
+				cmp.Or(h.ByHunt, "MISSED"))
+			if l.tests {
+				a.tell("  tests: %s", cmp.Or(h.ByTests, "MISSED"))
 			}
-			a.tell("%s %4.0fs  %s:%d: %s: %s%s", word, h.Took.Seconds(), h.File, h.Line, h.What,
-				h.Text, how)
 		},
-	})
+	}
+	if l.tests {
+		a.say("building the store's unit tests with the same bugs")
+		o.Tests, err = mechanical.UnitTests(ctx, root, overlay, filepath.Join(dir, "tests"))
+		if err != nil {
+			return err
+		}
+	}
+	a.say("%v of searching without a bug, and then for each of %d", l.each, l.bugs)
+	t, err := mechanical.Hunt(ctx, o)
 	if err != nil {
 		return err
 	}
-	lo, hi := seeds.Interval(t.Found, t.Tried)
-	a.tell("%d of %d bugs were found, in at most %v each: with 95 %% confidence %.0f to %.0f %% of those that such a search reaches",
-		t.Found, t.Tried, each, 100*lo, 100*hi)
-	a.tell("it reaches %d of %d places where the store can have one", t.Reached, t.Sites)
-	a.tell("figure random_mutants_found_ratio %.2f 1", float64(t.Found)/float64(max(t.Tried, 1)))
+	a.tell("a hunt of %v on one core plays %d seeds, and reaches %d of %d places for a bug", l.each,
+		t.Trials, t.Reached, t.Sites)
+	share := func(who string, found int) {
+		lo, hi := seeds.Interval(found, t.Tried)
+		a.tell("%s found %d of %d bugs in these places: with 95 %% confidence %.0f to %.0f %%", who,
+			found, t.Tried, 100*lo, 100*hi)
+	}
+	share("the hunt", t.ByHunt)
+	if l.tests {
+		share("unit tests", t.ByTests)
+		share("both together", t.ByEither)
+	}
+	a.tell("figure random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
 	return nil
 }

@@ -1,45 +1,53 @@
 package mechanical
 
 import (
-	"os"
-	"path/filepath"
-	"slices"
+	"maps"
+	"strings"
 	"testing"
 	"time"
 )
 
-// searcher stands for the program with the bugs: its search reaches the first three, finds the
-// second at once, and never ends with the third.
-const searcher = `#!/bin/sh
-if [ -n "$CARTWHEEL_REACHED" ]; then
-	printf '1\n2\n3\n2\n' >> "$CARTWHEEL_REACHED"
-fi
-case "$CARTWHEEL_BUG" in
-2) echo "seed 4 UNKNOWN: a fault"; echo "seed 5 INVALID: lost"; exit 1 ;;
-3) exec sleep 60 ;;
-esac
-`
+// script stands for a program with bugs. It reaches some sites, and has a case for some bugs.
+func script(name, reaches, cases string) Trial {
+	return Trial{Name: name, Command: []string{"sh", "-c", `
+		test -z "$CARTWHEEL_REACHED" || echo ` + reaches + ` >>"$CARTWHEEL_REACHED"
+		case "$CARTWHEEL_BUG" in ` + cases + ` esac`}}
+}
 
-func TestAHuntTriesWhatItsSearchReaches(t *testing.T) {
-	binary := filepath.Join(t.TempDir(), "searcher")
-	if err := os.WriteFile(binary, []byte(searcher), 0o755); err != nil {
-		t.Fatal(err)
+func options(seed Trial) Options {
+	seed.Failed = 1
+	return Options{
+		Sites: []Site{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, Bugs: 10, Workers: 2,
+		Search: func(int) Trial { return seed }, Time: 1, Grace: time.Minute,
 	}
-	var told []string
-	tally, err := Hunt(t.Context(), Options{
-		Binary: binary, Sites: []Site{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, Bugs: 10, Workers: 2,
-		Time: time.Second,
-		Tell: func(h Hunted) {
-			if h.Found != (h.ID == 2) {
-				t.Errorf("bug %d: found %t", h.ID, h.Found)
-			}
-			told = append(told, h.How)
-		},
-	})
-	if want := (Tally{Sites: 4, Reached: 3, Tried: 3, Found: 1}); err != nil || tally != want {
+}
+
+func TestABugMeetsTheTrialsThatReachIt(t *testing.T) {
+	o := options(script("seed 5", "1 2 3 2",
+		`2) echo begin; echo seed 5 INVALID: lost; exit 1;; 3) echo seed 5 UNKNOWN; exit 2;;`))
+	o.Tests = []Trial{script("TestA", "3 4", `1|3|4) exit 2;;`)}
+	told := map[int]string{}
+	o.Tell = func(h Hunted) { told[h.ID] = h.ByHunt + "|" + h.ByTests }
+	tally, err := Hunt(t.Context(), o)
+	want := Tally{Trials: 1, Sites: 4, Reached: 3, Tried: 3, ByHunt: 1, ByTests: 1, ByEither: 2}
+	if err != nil || tally != want {
 		t.Errorf("%+v, %v, want %+v", tally, err, want)
 	}
-	if !slices.Contains(told, "seed 5 INVALID: lost") {
-		t.Errorf("it told %q", told)
+	if !maps.Equal(told, map[int]string{1: "|", 2: "seed 5 INVALID: lost|", 3: "|TestA fails"}) {
+		t.Errorf("it told %v", told)
+	}
+}
+
+func TestAFalseAlarmEndsTheHunt(t *testing.T) {
+	_, err := Hunt(t.Context(), options(script("seed 5", "1", `*) exit 1;;`)))
+	if err == nil || !strings.Contains(err.Error(), "without a bug: seed 5 fails") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestATrialThatHangsHasFailed(t *testing.T) {
+	e, err := script("seed 5", "1", `1) sleep 600;;`).run(t.Context(), Variable+"=1", time.Second)
+	if err != nil || e.how != "seed 5 hangs" {
+		t.Errorf("got %+v, %v", e, err)
 	}
 }

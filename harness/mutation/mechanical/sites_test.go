@@ -1,6 +1,10 @@
 package mechanical
 
 import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"strings"
 	"testing"
 )
@@ -22,7 +26,7 @@ func f(a, b int, ok bool) (err error) {
 		p.stats.Add(1)
 	}
 	const c = 1 < 2
-	return nil
+	return f(a, b, true)
 }
 
 func (o Options) validate() bool { return o.Max < 1 }
@@ -37,31 +41,39 @@ func f(a, b int, ok bool) (err error) {
 		return err
 	}
 	switch {
-	case mutants.AtLeast(5, a , 2*b):
+	case mutants.AtLeast(5, a , mutants.Number[int](6, 2)*b):
 		if mutants.Call(4) { g(b) }
 		log.Info("b")
 		p.stats.Add(1)
 	}
 	const c = 1 < 2
-	return nil
+	return f(mutants.First(7, a, b), mutants.First(7, b, a), mutants.If(8, true))
 }
 
 func (o Options) validate() bool { return o.Max < 1 }
 `
-	got, sites, err := plant("p.go", []byte(source), 1)
+	files := token.NewFileSet()
+	f, err := parser.ParseFile(files, "p.go", source, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	p := planter{text: []byte(source), file: files.File(f.Pos()), next: 1, types: &types.Info{
+		Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{},
+	}}
+	lenient := types.Config{Error: func(error) {}} // some names are not declared
+	_, _ = lenient.Check("p", files, []*ast.File{f}, p.types)
+	got := p.plant(f)
+	sites := p.sites
 	if string(got) != want {
 		t.Errorf("got\n%s", got)
 	}
-	if len(sites) != 5 {
+	if len(sites) != 8 {
 		t.Errorf("%d sites: %v", len(sites), sites)
 	}
 }
 
 func TestTheStoreHasManySites(t *testing.T) {
-	_, sites, err := Write("../../..", t.TempDir())
+	_, sites, err := Write(t.Context(), "../../..", t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +83,7 @@ func TestTheStoreHasManySites(t *testing.T) {
 			t.Fatalf("site %d: %+v", i+1, s)
 		}
 	}
-	if len(sites) < 1000 || len(kinds) != 3 {
+	if len(sites) < 1000 || len(kinds) != 5 {
 		t.Errorf("%d sites: %v", len(sites), kinds)
 	}
 }

@@ -1,0 +1,143 @@
+package mechanical
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// A Trial is a command that ends with code 0 as long as no bug is switched on.
+type Trial struct {
+	Name    string
+	Dir     string
+	Command []string // its program was built with the overlay of [Write]
+	// Failed is the exit code that means that a bug was found. 0: all others do.
+	Failed int
+
+	reaches map[int]bool  // sites, by ID
+	took    time.Duration // without a bug, in real time
+	cost    time.Duration // the same in processor time
+}
+
+// An ending is how a trial ended.
+type ending struct {
+	failed     bool
+	how        string // if it failed
+	took, cost time.Duration
+}
+
+// run runs the trial with one more variable. If it does not end within the limit, it has failed.
+func (t Trial) run(ctx context.Context, variable string, limit time.Duration) (e ending, err error) {
+	scratch, err := os.MkdirTemp("", "trial-") // what is killed cannot tidy up
+	if err != nil {
+		return e, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	cmd := exec.CommandContext(limited, t.Command[0], t.Command[1:]...)
+	cmd.Dir, cmd.Env = t.Dir, append(os.Environ(), variable, "TMPDIR="+scratch)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = time.Second
+	begin := time.Now()
+	said, err := cmd.CombinedOutput()
+	state := cmd.ProcessState
+	if state == nil || ctx.Err() != nil {
+		return e, errors.Join(err, context.Cause(ctx))
+	}
+	_ = cmd.Cancel() // an error says that it has left no process behind
+	e = ending{took: time.Since(begin), cost: state.UserTime() + state.SystemTime()}
+	switch {
+	case limited.Err() != nil:
+		e.failed, e.how = true, t.Name+" hangs"
+	case !state.Success() && (t.Failed == 0 || t.Failed == state.ExitCode()):
+		e.failed, e.how = true, t.Name+" fails"
+		for line := range strings.Lines(string(said)) {
+			if strings.HasPrefix(line, t.Name+" ") {
+				e.how = strings.TrimSpace(line)
+				break
+			}
+		}
+	}
+	return e, nil
+}
+
+// survey runs the trial without a bug, and notes which sites it reaches.
+func (t *Trial) survey(ctx context.Context) (err error) {
+	list, err := os.CreateTemp("", "cartwheel-reached-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, list.Close(), os.Remove(list.Name())) }()
+	e, err := t.run(ctx, Reached+"="+list.Name(), 5*time.Minute)
+	if err != nil {
+		return err
+	}
+	if e.failed {
+		return fmt.Errorf("without a bug: %s", e.how)
+	}
+	text, err := os.ReadFile(list.Name())
+	t.reaches, t.took, t.cost = map[int]bool{}, e.took, e.cost
+	for word := range strings.FieldsSeq(string(text)) {
+		id, _ := strconv.Atoi(word) // no site has the number 0
+		t.reaches[id] = true
+	}
+	return err
+}
+
+// UnitTests builds the store's tests below dir, and returns a trial for each. They run in a copy of
+// the store's folders, because a bug may write files where they do not belong.
+func UnitTests(ctx context.Context, root, overlay, dir string) (trials []Trial, err error) {
+	output := func(in string, words ...string) ([]string, error) {
+		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+		cmd.Dir, cmd.Env = in, append(os.Environ(), "CGO_ENABLED=0")
+		var complaint strings.Builder
+		cmd.Stderr = &complaint
+		said, err := cmd.Output()
+		if err != nil {
+			return nil, fmt.Errorf("build the store's tests: %w\n%s", err, &complaint)
+		}
+		return strings.Fields(string(said)), nil
+	}
+	for _, folder := range []string{"store", "docs"} {
+		from := os.DirFS(filepath.Join(root, folder))
+		if err := os.CopyFS(filepath.Join(dir, folder), from); err != nil {
+			return nil, err
+		}
+	}
+	tested, err := output(root, "go", "list", "-f",
+		"{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}", "./store/...")
+	if err != nil {
+		return nil, err
+	}
+	tested = slices.DeleteFunc(tested, skips)
+	if _, err := output(root, append([]string{
+		"go", "test", "-c", "-trimpath", "-vet=off", "-ldflags=-s", "-overlay", overlay, "-o", dir,
+	}, tested...)...); err != nil {
+		return nil, err
+	}
+	for _, p := range tested {
+		_, folder, _ := strings.Cut(p, "/")
+		program, in := filepath.Join(dir, filepath.Base(p)+".test"), filepath.Join(dir, folder)
+		names, err := output(in, program, "-test.list=^(Test|Fuzz|Example)")
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			trials = append(trials, Trial{
+				Name: folder + " " + name, Dir: in,
+				Command: []string{program, "-test.short", "-test.failfast", "-test.run=^" + name + "$"},
+			})
+		}
+	}
+	return trials, nil
+}
