@@ -20,10 +20,14 @@ side_by_side := 2
 # TIME and SEEDS can be any, so what they make longer has no fixed limit here, neither of "go test" (10m by default) nor of Ginkgo
 # (1h). Each spec has one that follows from TIME (spec.Limit in workloads/spec).
 unlimited := -timeout 0
-# Tests are compiled as the programs in images are, so that no package is compiled twice.
-as_images = CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
+# Tests are compiled as the programs in images are, so that no package is compiled twice. The compiler is faster if it
+# collects less garbage.
+as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
+# Passes its input on, and has a line of its own whenever that is silent for ten seconds.
+ticking = while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; elif [ $$? -gt 128 ]; then echo "still at work after $$SECONDS s"; else break; fi; done
 play   = echo "$(1): building the tests of $(subst ./workloads/,,$(call suites,$(1))); runs begin when they are built"; \
-	export $(as_images); go test $(call suites,$(1)) -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | go run ./workloads/spec/tell
+	export $(as_images); go build -ldflags=-s -buildvcs=false -o $(TOOLS)/ ./workloads/spec/tell ./workloads/spec/prepare | $(ticking); \
+	$(if $(filter-out docker,$(CLUSTER)),,$(TOOLS)/prepare &) go test $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
 # The race detector needs a C compiler; without one the tests still run.
 RACE  := $(if $(shell command -v gcc 2>/dev/null || command -v clang 2>/dev/null),-race,)
 # Version 2 is a plugin of the docker command, version 1 a command of its own.
