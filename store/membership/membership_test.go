@@ -278,6 +278,7 @@ func TestWishesBecomeRoles(t *testing.T) {
 		}, "n1 - 1, n3 - 1, n9 b 3"},
 		{"too few", []Wish{{Kind: Leave, Node: "n1"}}, "at least as many members"},
 		{"a stranger leaves", []Wish{{Kind: Leave, Node: "n7"}}, "n7 is no member"},
+		{"a stranger is removed", []Wish{{Kind: ForceRemove, Node: "n7"}}, "n7 is no member"},
 		{"a stranger joins", []Wish{{Kind: Join, Node: "n7"}}, "start it with --join"},
 		{"twice", []Wish{{Kind: Join, Node: "n1", Address: "a:1"}}, "a member already"},
 		{

@@ -90,6 +90,11 @@ func (p *Planner) preview(wishes []Wish) (Preview, error) {
 	if err != nil {
 		return Preview{}, err
 	}
+	for _, n := range made.forced {
+		if !slices.Contains(h.Waits(), n) {
+			return Preview{}, fmt.Errorf("%s is no member: %w", n, store.ErrInvalid)
+		}
+	}
 	for _, r := range made.roles {
 		if h.Fenced(r.ID) {
 			return Preview{}, fmt.Errorf(
