@@ -82,19 +82,24 @@ func sortedIDs(members map[store.NodeID]*membership) (ids []store.NodeID) {
 
 // loop keeps the layout current and probes the suspects, which happens more often.
 func (r *router) loop(ctx context.Context) {
-	ticker := time.NewTicker(min(suspectInterval, r.opts.RefreshInterval))
-	defer ticker.Stop()
-	age := r.opts.RefreshInterval // fetch the first layout at once
-	for ctx.Err() == nil {
-		if age >= r.opts.RefreshInterval && r.refresh(ctx) {
-			age = 0
+	due := time.NewTimer(r.opts.RefreshInterval)
+	defer due.Stop()
+	for outdated := true; ctx.Err() == nil; {
+		select {
+		case <-due.C:
+			outdated = true
+		default:
+		}
+		if outdated {
+			due.Reset(r.opts.RefreshInterval)
+			outdated = !r.refresh(ctx)
 		}
 		r.probe(ctx)
+		// No ticker: after a slow probe a tick and a wake would both wait, and chance would choose.
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
-			age += min(suspectInterval, r.opts.RefreshInterval)
+		case <-time.After(min(suspectInterval, r.opts.RefreshInterval)):
 		case <-r.wake:
 			// other requests may fail at the same time: wait, so that one fetch is enough for all,
 			// and none is sent if the client is being closed
@@ -103,7 +108,7 @@ func (r *router) loop(ctx context.Context) {
 				return
 			case <-time.After(wakePause):
 			}
-			age = r.opts.RefreshInterval
+			outdated = true
 		}
 	}
 }
