@@ -82,6 +82,7 @@ func (n *Node) startMembership() (err error) {
 	if m.transfers, err = transfer.Start(transfer.Options{
 		Self: c.ID, Placement: n.placement, Local: n.disk, Peers: n.peers, Rand: c.Rand,
 		Interval: c.DropInterval, Timeout: c.ReplicaTimeout, RateBytes: c.TransferRateBytes,
+		Page: c.BatchKeys, Batch: c.BatchKeys,
 		Admit: n.admission.Of(admission.Transfer), Logger: c.Logger,
 	}); err != nil {
 		return err

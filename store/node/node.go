@@ -125,7 +125,7 @@ func (n *Node) start() error {
 		Self: c.ID, Placement: n.placement, Targets: memberIDs(n.placement.Now()), Hints: n.disk,
 		Peers: n.peers, Detector: n.detector, Rand: c.Rand, Now: c.Now,
 		Interval: c.HintInterval, Rate: c.HintRateBytes, Timeout: c.ReplicaTimeout,
-		Admit: n.admission.Of(admission.Hint), Logger: c.Logger,
+		Batch: c.BatchKeys, Admit: n.admission.Of(admission.Hint), Logger: c.Logger,
 	}); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (n *Node) start() error {
 		Self: c.ID, Placement: n.placement, Local: n.disk, Peers: n.peers, Detector: n.detector,
 		Rand: c.Rand, Now: c.Now,
 		Interval: c.RepairInterval, CheckInterval: c.CheckInterval, Timeout: c.ReplicaTimeout,
-		Admit: n.admission.Of(admission.Repair), Logger: c.Logger,
+		Page: c.BatchKeys, Admit: n.admission.Of(admission.Repair), Logger: c.Logger,
 		Copy: func(ctx context.Context, p ring.Partition, from store.NodeID) error {
 			if t := transfers.Load(); t != nil {
 				return t.Copy(ctx, p, from)
@@ -155,7 +155,7 @@ func (n *Node) start() error {
 		Self: c.ID, Placement: n.placement, Keeper: n.members.keeper, Local: n.disk, Peers: n.peers,
 		Rand:     c.Rand,
 		Interval: c.TombstoneInterval, Grace: c.TombstoneGrace, Clock: c.Clock,
-		Admit: n.admission.Of(admission.Reap), Logger: c.Logger,
+		Page: c.BatchKeys, Admit: n.admission.Of(admission.Reap), Logger: c.Logger,
 	}); err != nil {
 		return err
 	}

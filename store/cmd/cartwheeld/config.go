@@ -58,6 +58,7 @@ type settings struct {
 	memtableSize   int
 	hintSize       uint64
 	hintRate       int
+	batchKeys      int
 	logLevel       string
 	httpListen     string
 	debugListen    string
@@ -136,6 +137,8 @@ func (s *settings) register(f *pflag.FlagSet) {
 		"age at which a tombstone may be deleted; use more than clients keep a session")
 	f.IntVar(&s.transferRate, "transfer-rate", 32<<20,
 		"most bytes a second that this node copies or hands over when members change")
+	f.IntVar(&s.batchKeys, "batch-keys", 0,
+		"most keys in one request of background work, up to 256; 0: 64 to 1024, by the kind of work")
 	f.StringVar(&s.admission, "admission", "50ms",
 		"highest 99th percentile of the latency of client reads and writes on this node's disk.\nAbove it, hints, transfers, anti-entropy and checks slow down; off: never")
 	f.StringVar(&s.httpListen, "http-listen", "",
@@ -224,6 +227,9 @@ func (s *settings) check() error {
 		if bound.value <= 0 {
 			errs = append(errs, fmt.Errorf("--%s is %d, want more than 0", bound.flag, bound.value))
 		}
+	}
+	if s.batchKeys < 0 || s.batchKeys > 256 {
+		errs = append(errs, fmt.Errorf("--batch-keys is %d, want 0 to 256", s.batchKeys))
 	}
 	if s.target, err = parseAdmission(s.admission); err != nil {
 		errs = append(errs, err)
@@ -367,7 +373,7 @@ func (s *settings) log(l *slog.Logger) {
 		s.partitions, "replicas", s.replicas,
 		"read_quorum", s.readQuorum, "write_quorum", s.writeQuorum, "buckets", s.bucketFlags,
 		"cache_bytes", s.cacheSize, "memtable_bytes", s.memtableSize, "hint_bytes", s.hintSize,
-		"hint_rate", s.hintRate, "replica_timeout", s.replicaTimeout,
+		"hint_rate", s.hintRate, "batch_keys", s.batchKeys, "replica_timeout", s.replicaTimeout,
 		"repair_interval", s.repairInterval, "check_interval", s.checkInterval,
 		"tombstone_interval", s.tombstoneEvery, "tombstone_grace", s.tombstoneGrace, "restore",
 		s.restore, "durability", s.durabilityName, "object_buffer", s.objectBuffer, "flush_after",

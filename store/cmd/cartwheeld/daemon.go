@@ -131,7 +131,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		MemtableSizeBytes: s.memtableSize, CacheSizeBytes: s.cacheSize, GroupCommit: s.groupCommit,
 		ShareSyncs: s.groupCommit == 0, Pause: time.Sleep,
 		HintSizeBytesMax: s.hintSize, HintRateBytes: s.hintRate, Logger: log,
-		Peers: conns.peer,
+		BatchKeys: s.batchKeys, Peers: conns.peer,
 		OnMembers: func(members []store.Member) {
 			var addresses []string
 			for _, m := range members {
