@@ -214,8 +214,9 @@ var layers = map[string][]string{
 
 	"docker": {},
 
-	"workloads/cart":    {"harness", "harness/generator", "harness/checker"},
-	"workloads/counter": {"harness", "harness/generator", "harness/checker"},
+	"workloads/anything": {"harness", "harness/generator", "harness/checker"},
+	"workloads/cart":     {"harness", "harness/generator", "harness/checker"},
+	"workloads/counter":  {"harness", "harness/generator", "harness/checker"},
 	"workloads/kv": {
 		"harness", "harness/generator", "harness/checker", "workloads/cart",
 		"workloads/counter",
@@ -226,10 +227,11 @@ var layers = map[string][]string{
 	"workloads/spec": {
 		"harness", "harness/report", "harness/runner", "harness/suite", "workloads/spec/mark",
 	},
-	"workloads/spec/mark": {},
-	"workloads/spec/tell": {"harness/runner", "harness/screen", "workloads/spec/mark"},
-	"workloads/together":  {"harness", "harness/generator", "harness/checker"},
-	"workloads/tombstone": {},
+	"workloads/spec/mark":    {},
+	"workloads/spec/prepare": {"harness/cluster/docker"},
+	"workloads/spec/tell":    {"harness/runner", "harness/screen", "workloads/spec/mark"},
+	"workloads/together":     {"harness", "harness/generator", "harness/checker"},
+	"workloads/tombstone":    {},
 }
 
 // moved are packages of earlier releases that now stand elsewhere. What is left of one is a doc.go

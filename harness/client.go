@@ -108,9 +108,16 @@ type StoreOptions struct {
 	Together bool `json:"together,omitempty"`
 	// Hedged makes reads ask a second node if the first one is slow.
 	Hedged bool `json:"hedged,omitempty"`
-	// TombstoneInterval is how often a node looks for tombstones to collect; young ones count too.
+	// TombstoneInterval is how often a node looks for tombstones to collect.
 	// 0: nodes keep all tombstones.
 	TombstoneInterval time.Duration `json:"tombstone_interval,omitempty"`
+	// TombstoneGrace is the age that a tombstone must have to be collected.
+	TombstoneGrace time.Duration `json:"tombstone_grace,omitempty"`
+	// BatchKeys is the most keys in one request of background work. 0: the store's default.
+	BatchKeys int `json:"batch_keys,omitempty"`
+	// Admission is the latency of a disk at which background work slows down. 0: the store's
+	// default; negative: it never does.
+	Admission time.Duration `json:"admission,omitempty"`
 }
 
 // A Reading is the current state of a key as one request saw it.

@@ -72,6 +72,14 @@ type Weigher interface {
 	Weigh(ctx context.Context, c Cluster, n NodeID, zone string, capacity int) error
 }
 
+// Rivals is a [Weigher] whose operators can get in each other's way.
+type Rivals interface {
+	// WeighTwice commits two different capacities for a member, at two nodes at once.
+	WeighTwice(ctx context.Context, c Cluster, n NodeID) error
+	// Abort undoes the change that is under way. That it is too late for this is no error.
+	Abort(ctx context.Context, c Cluster) error
+}
+
 // A MemberView is what one node believes about the members.
 type MemberView struct {
 	Members []NodeID // machines of the members, sorted

@@ -49,6 +49,8 @@ type Evidence struct {
 	Hit uint64 `json:"hit,omitempty"`
 	// why the fault is not proven; empty if nothing went wrong
 	Problems []string `json:"problems,omitempty"`
+	// one of the problems is that it met nothing to strike, which is a matter of chance
+	Missed bool `json:"missed,omitempty"`
 }
 
 // Proven reports whether the fault struck, held until it was healed, and was healed. Without

@@ -83,8 +83,9 @@ type Op struct {
 	// show at least that.
 	Context []byte `json:"context,omitempty"`
 	// what the operation means to the workload: "add", "remove"
-	Action  string `json:"action,omitempty"`
-	Element string `json:"element,omitempty"` // what Action is about
+	Action  string   `json:"action,omitempty"`
+	Element string   `json:"element,omitempty"` // what Action is about
+	Request *Request `json:"request,omitempty"` // nil: as the plan says for all operations
 
 	Siblings []Sibling `json:"siblings,omitempty"` // seen by a read, or left behind by a put
 	// the context that came with the answer; it covers exactly Siblings
@@ -103,6 +104,14 @@ type Op struct {
 
 	Fault    *Fault    `json:"fault,omitempty"`    // lines of faults
 	Evidence *Evidence `json:"evidence,omitempty"` // lines of faults, on completion
+}
+
+// A Request has the options of one operation.
+type Request struct {
+	Read  ReadOptions  `json:"read,omitzero"`
+	Write WriteOptions `json:"write,omitzero"`
+	// the key may have so many siblings that the store refuses another
+	MayBeFull bool `json:"may_be_full,omitempty"`
 }
 
 // IsWrite reports whether the operation is a put or a delete. See [Op.Changes] for all
@@ -154,6 +163,9 @@ const (
 	// work that must end by itself after the last fault, and did not: hints, repairs, a change of
 	// members, the collection of tombstones
 	Unfinished = "unfinished"
+	// an answer, at any time of the run, that contradicts its request or another answer; the flaw
+	// names the node that gave it
+	WrongAnswer = "wrong-answer"
 )
 
 // A Flaw is something that a node found wrong with itself.
@@ -189,6 +201,8 @@ type Meta struct {
 	Replies     []Reply `json:"replies,omitempty"`
 	Hinted      int     `json:"hinted,omitempty"`   // hints that stand-ins stored
 	Degraded    bool    `json:"degraded,omitempty"` // the quorum was reached only with stand-ins
+	// write: only the coordinator has it on disk for certain
+	Buffered bool `json:"buffered,omitempty"`
 	// replicas that were repaired before the answer
 	Repairs int `json:"repairs,omitempty"`
 	// read with a floor: how often the replicas were asked again

@@ -7,8 +7,11 @@ import (
 
 // Perform does one operation and returns its completion. Most workloads use it as their Invoke.
 // Every [Client] does gets, puts and deletes; other functions need a [Doer]. An operation that the
-// client cannot do is a Fail, because nothing was sent.
+// client cannot do is a Fail, because nothing was sent. Its own options come before r and w.
 func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions) Op {
+	if op.Request != nil {
+		r, w = op.Request.Read, op.Request.Write
+	}
 	var got Reading
 	var err error
 	switch op.F {

@@ -13,6 +13,7 @@ type Step struct {
 	Key     string        `json:"key"`
 	Action  string        `json:"action,omitempty"`
 	Element string        `json:"element,omitempty"`
+	Request *Request      `json:"request,omitempty"`
 	// put: its number among all puts of the run, from 1. It names the value, so removing other
 	// steps does not change it
 	Put int `json:"put,omitempty"`
@@ -29,7 +30,7 @@ func StepsOf(h []Op, threads int) []Step {
 		}
 		s := Step{
 			At: op.Time, Thread: op.Process % threads, Node: op.Node,
-			F: op.F, Key: op.Key, Action: op.Action, Element: op.Element,
+			F: op.F, Key: op.Key, Action: op.Action, Element: op.Element, Request: op.Request,
 		}
 		if op.F == Put {
 			puts++

@@ -161,7 +161,7 @@ type Result struct {
 	Faults   []FaultRecord `json:"faults"`
 	Events   []EventRecord `json:"events"`
 	Missing  []string      `json:"missing,omitempty"` // required events that did not happen
-	// the verdict is unknown only because required events are missing
+	// the verdict is unknown only because required events are missing, or faults met nothing
 	Thin    bool          `json:"thin,omitempty"`
 	Stats   Stats         `json:"stats"`
 	Latency Latency       `json:"latency,omitzero"`

@@ -170,7 +170,7 @@ func (k *Clock) holds(ctx context.Context, e proof, cl harness.ClockSkewer, f ha
 			return
 		}
 		if k.look(ctx, e, cl, during, f, wrong) == 0 {
-			e.problem(
+			e.missed(
 				"during: no clock could be looked at: other faults kept all of the nodes from running",
 			)
 		}

@@ -141,7 +141,7 @@ func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	}
 	whom := reg.notDead(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.problem("all of its nodes were dead, so no disk was in use")
+		e.missed("all of its nodes were dead, so no disk was in use")
 		return *e.Evidence, nil
 	}
 	var errs []error
@@ -247,7 +247,7 @@ func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f har
 		e.probe(during, fmt.Sprintf("%s: %d operations hit", n, hit), true, true)
 	}
 	if e.Hit == 0 {
-		e.problem("no operation met the fault: nobody used the disks")
+		e.missed("no operation met the fault: nobody used the disks")
 	}
 }
 

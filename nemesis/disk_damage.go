@@ -43,7 +43,7 @@ func (d *Disk) damage(ctx context.Context, e proof, c harness.Cluster, f harness
 	reg := d.registry()
 	whom := reg.notDead(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.problem("all of its nodes were dead, so there was no process to begin on a damaged disk")
+		e.missed("all of its nodes were dead, so there was no process to begin on a damaged disk")
 		return nil
 	}
 	var errs []error

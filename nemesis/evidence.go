@@ -39,6 +39,12 @@ func (p proof) problem(format string, args ...any) {
 	p.Problems = append(p.Problems, fmt.Sprintf(format, args...))
 }
 
+// missed notes the problem that the fault met nothing to strike.
+func (p proof) missed(why string) {
+	p.Missed = true
+	p.problem("%s", why)
+}
+
 func (p proof) probe(when, what string, want, got bool) {
 	p.Probes = append(p.Probes, harness.Probe{
 		When: when, What: what, Want: want, Got: got,

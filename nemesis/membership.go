@@ -33,6 +33,8 @@ const MembershipKind = "membership"
 //   - zombie: a dead member is replaced, comes back with its disk and asks for its place.
 //   - evict: a member that works is replaced as if it were lost, and has to notice.
 //   - weigh: a member gets a zone of its own and twice the capacity, so it owns far more.
+//   - abort: the same, and the operator aborts the change at once.
+//   - rivals: two operators commit different capacities at two nodes at the same moment.
 //   - rewind: a member gets back the disk that it had when the fault began, runs for a while,
 //     and is replaced. It should keep to itself what it brings back.
 //
@@ -71,6 +73,8 @@ var memberships = Kind{
 		asked("a member that works is taken for lost", oneOf(4).fault(evict, nil)),
 		asked("a member moves to another zone and owns more", oneOf(4).fault(weigh, nil)),
 		asked("simulated only: a member comes back with an old disk", oneOf(4).fault(rewind, nil)),
+		asked("a change is aborted", oneOf(4).fault(abort, nil)),
+		asked("two operators commit at once", oneOf(4).fault(rivals, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Membership{Names: names, Timing: t}
@@ -108,6 +112,11 @@ func (m *Membership) Check(c harness.Cluster) error {
 	if _, weighs := m.store.(harness.Weigher); slices.Contains(m.Names, weigh) && !weighs {
 		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members have no zones",
 			MembershipKind))
+	}
+	if _, able := m.store.(harness.Rivals); !able &&
+		(slices.Contains(m.Names, abort) || slices.Contains(m.Names, rivals)) {
+		err = errors.Join(err, fmt.Errorf("nemesis %s: the target has no %s and no %s",
+			MembershipKind, abort, rivals))
 	}
 	if m.store == nil {
 		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members cannot change",
@@ -222,7 +231,7 @@ func (ch change) make(ctx context.Context) error {
 	case zombie:
 		return ch.reviveReplaced(ctx)
 	case weigh:
-		return ch.weigh(ctx, "apart", 2)
+		return ch.makeHeavy(ctx)
 	}
 	return ch.ask(ctx, func() error {
 		switch operation(f) {
@@ -232,17 +241,6 @@ func (ch change) make(ctx context.Context) error {
 			return ch.store.Leave(ctx, ch.cluster, f.Nodes[0])
 		}
 		return ch.store.Replace(ctx, ch.cluster, f.Nodes[0], f.Spare)
-	})
-}
-
-// weigh gives the fault's member a zone and a capacity.
-func (ch change) weigh(ctx context.Context, zone string, capacity int) error {
-	return ch.ask(ctx, func() error {
-		w, able := ch.store.(harness.Weigher)
-		if !able {
-			return errNoMembership
-		}
-		return w.Weigh(ctx, ch.cluster, ch.fault.Nodes[0], zone, capacity)
 	})
 }
 

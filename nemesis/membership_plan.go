@@ -13,6 +13,8 @@ import (
 
 // Names of changes of members that have to be asked for.
 const (
+	abort   = "abort"
+	rivals  = "rivals"
 	evict   = "evict"
 	rebuild = "rebuild"
 	rewind  = "rewind"
@@ -28,6 +30,9 @@ const (
 // operation is what a change of members does, whenever it is made: join, leave, replace, evict,
 // rebuild, rewind, weigh or zombie.
 func operation(f harness.Fault) string {
+	if f.Name == abort || f.Name == rivals {
+		return weigh
+	}
 	for _, when := range []string{Tour + "-", late, amid} {
 		if rest, ok := strings.CutPrefix(f.Name, when); ok {
 			return rest

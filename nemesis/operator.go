@@ -15,15 +15,15 @@ import (
 // OperatorKind is the kind of an [Operator]'s faults.
 const OperatorKind = "operator"
 
-// An Operator does what operators do while the store serves: drain (a node refuses clients for a
-// while) and restore (a node writes a backup, and merges it into its data when that is newer). The
-// store must not lose anything by it, and what was deleted must not come back. A task waits until
-// its node serves.
+// An Operator does what operators do while the store serves: see [harness.TaskDrain] and the other
+// tasks. The store must not lose anything by it, and what was deleted must not come back. A task
+// waits until its node serves.
 type Operator struct {
 	Names  []string        // default all that the store's nodes can do
 	Timing schedule.Timing // its rhythm
 
 	store harness.Operator // nil: the target has none
+	plain bool             // the cluster has no credentials
 	turns
 	registered
 }
@@ -33,6 +33,9 @@ var operators = Kind{
 	Faults: []schedule.Maker{
 		described("a node refuses clients", one.fault(harness.TaskDrain, nil)),
 		described("a backup is merged into later data", one.fault(harness.TaskRestore, nil)),
+		described("a node copies its disk", one.fault(harness.TaskBackup, nil)),
+		described("requests that must be refused", one.fault(harness.TaskMisuse, nil)),
+		described("`sim-grpc` only: new certificates and token", one.fault(harness.TaskRotate, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Operator{Names: names, Timing: t}
@@ -58,8 +61,10 @@ func (o *Operator) Check(c harness.Cluster) error {
 		return errors.Join(err, fmt.Errorf("nemesis %s: the target has no tasks for operators",
 			OperatorKind))
 	}
+	r, able := c.(harness.Rotator)
+	o.plain = !able || len(r.Strangers()) == 0
 	for _, name := range o.Names {
-		if err == nil && !slices.Contains(o.store.Tasks(), name) {
+		if err == nil && !slices.Contains(o.tasks(), name) {
 			err = fmt.Errorf("nemesis %s: nodes cannot do %q with the store's settings",
 				OperatorKind, name)
 		}
@@ -67,11 +72,18 @@ func (o *Operator) Check(c harness.Cluster) error {
 	return err
 }
 
+// tasks returns those that the store can do on its cluster.
+func (o *Operator) tasks() []string {
+	return slices.DeleteFunc(slices.Clone(o.store.Tasks()), func(task string) bool {
+		return o.plain && task == harness.TaskRotate
+	})
+}
+
 // Plan draws tasks, one at a time.
 func (o *Operator) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	names := o.Names
 	if len(names) == 0 && o.store != nil {
-		names = o.store.Tasks()
+		names = o.tasks()
 	}
 	return operators.draw(r, nodes, span, o.Timing, names)
 }

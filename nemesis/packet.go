@@ -179,7 +179,7 @@ func (p *Packet) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e
 		})
 	}
 	if e.Injected > 0 && p.count(ctx, pr, cl, f) && e.Hit == 0 {
-		pr.problem("no packet was changed or held up: nothing was sent over the links")
+		pr.missed("no packet was changed or held up: nothing was sent over the links")
 	}
 	if err := persist(ctx, func() error { return cl.Unshape(ctx, f.ID) }); err != nil {
 		pr.problem("it was not healed: %v", err)

@@ -319,6 +319,6 @@ func (p *Partition) countDropped(ctx context.Context, e proof, net harness.Parti
 		return
 	}
 	if e.Dropped == 0 && !p.terse {
-		e.problem("no packet met the rules: nothing was sent over the cut links")
+		e.missed("no packet met the rules: nothing was sent over the cut links")
 	}
 }

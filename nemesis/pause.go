@@ -98,7 +98,7 @@ func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	defer reg.release()
 	whom := reg.notDead(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.problem("all of its nodes were dead, so there was nobody to pause")
+		e.missed("all of its nodes were dead, so there was nobody to pause")
 		return *e.Evidence, nil
 	}
 	for _, n := range whom {

@@ -61,6 +61,7 @@ const (
 	Misrouted    = availability.Misrouted
 	OutOfService = availability.OutOfService
 	Blamed       = availability.Blamed
+	Detour       = availability.Detour
 )
 
 // Actions of puts that [Counter] understands.

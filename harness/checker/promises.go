@@ -126,9 +126,19 @@ var promises = []promise{
 		note: "as its own counts tell since its last start; calls and hints that wait are counted in simulation, where no busy machine keeps a node from running",
 	},
 	{
+		property: "an answer meets what its request asked for, wrong requests are refused, and what operators are told adds up", checker: "audits",
+		kinds: []string{harness.WrongAnswer}, modes: allModes,
+	},
+	{
 		property: "a request is served where each node that may come to coordinate it hears as many as it asks for", checker: "availability",
 		kinds: []string{OutOfService, Unavailable}, modes: allModes,
 		note: "some seconds after the last change, and while no link or disk is merely bad; a session where its answer before came from the same side; strict quorums where enough owners are reached; in containers only a node that serves nothing counts",
+	},
+	{
+		property: "without faults the owners serve every request, and no timeout is waited for",
+		checker:  "availability",
+		kinds:    []string{Detour}, modes: allModes,
+		note: "in simulation, from six seconds after a fault on",
 	},
 	{
 		property: "no request is called wrong that is not, and what was stored can be read",

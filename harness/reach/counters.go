@@ -43,3 +43,16 @@ func Take(ctx context.Context, dir string, seed uint64) ([]*cover.Profile, error
 	profiles, err := cover.ParseProfiles(text)
 	return profiles, errors.Join(err, os.RemoveAll(dir))
 }
+
+// UnitTests runs the store's tests in the checkout at root, and returns what they execute. It
+// leaves a file in dir.
+func UnitTests(ctx context.Context, root, dir string) ([]*cover.Profile, error) {
+	text := filepath.Join(dir, "tests")
+	cmd := exec.CommandContext(ctx, "go", "test", "-short", "-trimpath", "-vet=off",
+		"-covermode=atomic", "-coverpkg=./store/...", "-coverprofile", text, "./store/...")
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
+	if said, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("run the store's tests: %w\n%s", err, said)
+	}
+	return cover.ParseProfiles(text)
+}

@@ -29,13 +29,19 @@ type block struct {
 	first uint64 // seed; only if Count is above 0
 }
 
+// ofStore returns a profile's file from the module's root, and whether it is the store's own code.
+func ofStore(p *cover.Profile) (file string, is bool) {
+	file = strings.TrimPrefix(p.FileName, module)
+	return file, strings.HasPrefix(file, "store/") && !strings.HasSuffix(file, ".pb.go")
+}
+
 // Add notes what a seed has reached. All profiles must be of one program. If anything was new, the
-// command that repeats the seed goes into the corpus.
-func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) {
+// command that repeats the seed goes into the corpus, and Add returns true.
+func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) bool {
 	i, fresh := 0, 0
 	for _, p := range profiles {
-		file := strings.TrimPrefix(p.FileName, module)
-		if !strings.HasPrefix(file, "store/") || strings.HasSuffix(file, ".pb.go") {
+		file, counts := ofStore(p)
+		if !counts {
 			continue
 		}
 		for _, b := range p.Blocks {
@@ -53,6 +59,7 @@ func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) {
 	if fresh > 0 {
 		fmt.Fprintf(&m.corpus, "%s # new statements: %d\n", command, fresh)
 	}
+	return fresh > 0
 }
 
 // Table shows the share of statements that ran: of each package, the least first, and of all.

@@ -185,6 +185,16 @@ func unproven(p harness.Plan, records []harness.FaultRecord) []string {
 	return doubts
 }
 
+// missed counts the faults whose only problem is that they met nothing to strike.
+func missed(records []harness.FaultRecord) (n int) {
+	for _, r := range records {
+		if r.Evidence.Missed && len(r.Evidence.Problems) == 1 {
+			n++
+		}
+	}
+	return n
+}
+
 // eventsOf counts the required events, and returns those that are missing.
 func eventsOf(p harness.Plan, events []harness.Event,
 	h []harness.Op,

@@ -33,6 +33,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	defer proven()
 	var evidence harness.Evidence
 	if err := r.resolve(ctx, &f, over); err != nil {
+		evidence.Missed = errors.Is(err, errNobody)
 		r.act(f, Inject, &evidence, func() error { return err })
 		return
 	}
@@ -69,6 +70,8 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 // lookEvery is how often the target is asked for the nodes of a role while no node has it.
 const lookEvery = 100 * time.Millisecond
 
+var errNobody = errors.New("no node")
+
 // resolve finds the nodes of a fault that names a role. It waits until a node has the role, but at
 // most until the fault's planned end.
 func (r *run) resolve(ctx context.Context, f *harness.Fault, over <-chan struct{}) error {
@@ -94,7 +97,7 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, over <-chan struct{
 			return nil
 		}
 		if now := r.now(); now+lookEvery >= f.Stop || !r.until(ctx, now+lookEvery, over) {
-			return errors.Join(fmt.Errorf("find the nodes to strike: no node was %s in time",
+			return errors.Join(fmt.Errorf("find the nodes to strike: %w was %s in time", errNobody,
 				role.Name), err)
 		}
 	}

@@ -23,7 +23,11 @@ func (r *run) settle(ctx context.Context) error {
 		return err
 	}
 	op.Kind = harness.OK
-	if reason, told := r.quiet(ctx); reason != "" {
+	reason, told := r.quiet(ctx)
+	// A real network may deliver a write late, and a collection of tombstones goes on for ever.
+	r.atRest = told && reason == "" && strings.HasPrefix(r.rec.Plan.World, "sim") &&
+		r.rec.Plan.Store.TombstoneInterval == 0
+	if reason != "" {
 		op.Kind, op.Error = harness.Info, reason
 		if told {
 			op.Flaws = []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: reason}}
@@ -68,8 +72,9 @@ func (r *run) quiet(ctx context.Context) (last string, told bool) {
 	}
 }
 
-// final reads every key on every replica. It repeats this for keys that differ until they are
-// equal or the time limit has passed. Then it audits the nodes and writes the end of the history.
+// final reads every key on every replica. Unless the store is at rest, it repeats this for keys
+// that differ until they are equal or the time limit has passed. Then it audits the nodes and
+// writes the end of the history.
 func (r *run) final(ctx context.Context) error {
 	r.board.enter(harness.Final, r.o.FinalLimit, fmt.Sprintf("reading %d keys on their replicas",
 		len(r.keys)))
@@ -164,8 +169,8 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) error 
 	}
 }
 
-// replicasOf reads a key on all its replicas and reports whether they are equal. It returns only
-// errors of the journal.
+// replicasOf reads a key on all its replicas and reports whether that is all: they are equal, or
+// the store has said so. It returns only errors of the journal.
 func (r *run) replicasOf(ctx context.Context, reader harness.ReplicaReader, key string) (same bool,
 	err error,
 ) {
@@ -193,7 +198,7 @@ func (r *run) replicasOf(ctx context.Context, reader harness.ReplicaReader, key 
 		if i == 0 {
 			first = digest
 		}
-		same = same && op.Kind == harness.OK && digest == first
+		same = same && op.Kind == harness.OK && (digest == first || r.atRest)
 	}
 	return same, nil
 }

@@ -172,10 +172,11 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = append(doubts, unproven(p, res.Faults)...)
 	var eventDoubts []string
 	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
-	withoutEvents, _ := decide(res, doubts)
-	res.Verdict, res.Reasons = decide(res, append(doubts, eventDoubts...))
-	res.Thin = withoutEvents == harness.Valid && len(eventDoubts) > 0 &&
-		len(eventDoubts) == len(res.Missing)
+	doubts = append(doubts, eventDoubts...)
+	ofCheckers, _ := decide(res, nil)
+	res.Verdict, res.Reasons = decide(res, doubts)
+	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 &&
+		len(doubts) == len(res.Missing)+missed(res.Faults)
 	return res
 }
 

@@ -123,11 +123,12 @@ func plan(o Options) harness.Plan {
 
 // run is the state of a run.
 type run struct {
-	o     Options
-	rec   *Recording
-	nodes []harness.NodeID
-	epoch atomic.Pointer[time.Time] // when the load began; before that, when the run began
-	board board
+	o      Options
+	rec    *Recording
+	nodes  []harness.NodeID
+	epoch  atomic.Pointer[time.Time] // when the load began; before that, when the run began
+	board  board
+	atRest bool // the store has said that it is quiet, and is held to that
 
 	pending atomic.Int32 // faults that have begun, but have not been in force for long enough
 

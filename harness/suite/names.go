@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
+	"cartwheel/workloads/anything"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/counter"
 	"cartwheel/workloads/library"
@@ -59,6 +60,7 @@ func workloads() []entry[harness.Workload] {
 		{"library", library.Workload},
 		{"listed", library.Listed},
 		{"expiring", library.Expiring},
+		{anything.Name, anything.Workload},
 	}
 }
 

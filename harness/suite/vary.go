@@ -8,30 +8,24 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/nemesis"
+	"cartwheel/workloads/anything"
 	"cartwheel/workloads/together"
 )
 
 // varyDurability draws the durability of writes, where a lower one breaks no promise: with sloppy
 // quorums the coordinator's copy is on disk, and the others get it again.
 func varyDurability(seed uint64, o harness.WriteOptions) string {
-	if o.Strict || o.W < 2 || o.Durability != "" || seed%2 == 0 {
+	if o.Strict || o.W < 2 || o.Durability != "" || ofSettings.rand(seed).IntN(3) > 0 {
 		return ""
 	}
 	return "one"
 }
 
-// Salts keep what is drawn here apart from a seed's operations and faults, and from each other.
-const (
-	varySalt  = 0x5e771465
-	swarmSalt = 0x5a4aa3
-	crowdSalt = 0xc20bd
-)
-
 // Swarm draws for a seed which faults strike, as [Knobs].Nemesis names them. If each run has only
 // some kinds of faults, and few of each kind, a search meets more of their combinations (Groce and
 // others, "Swarm Testing", 2012).
 func Swarm(seed uint64) string {
-	r := rand.New(rand.NewPCG(seed, swarmSalt))
+	r := ofFaults.rand(seed)
 	kinds := nemesis.Kinds()
 	var list []string
 	for len(list) == 0 {
@@ -45,28 +39,26 @@ func Swarm(seed uint64) string {
 }
 
 // Crowd draws for a seed what clients do, as [Knobs].Workload names it, of all that a correct store
-// passes: every second seed has one workload, and the others several at the same time.
+// passes: every second seed has one workload, and the others have "anything" and up to three
+// more at the same time.
 func Crowd(seed uint64) string {
 	all := Sound()
 	if seed%2 == 0 {
-		return all[seed/2%uint64(len(all))]
+		return all[ofWorkloads.of(seed)/2%uint64(len(all))]
 	}
 	common := slices.DeleteFunc(all, func(name string) bool {
 		w, err := workload(name)
-		return err != nil || w.Store != harness.StoreOptions{}
+		return err != nil || name == anything.Name || w.Store != harness.StoreOptions{}
 	})
-	r := rand.New(rand.NewPCG(seed, crowdSalt))
+	r := ofWorkloads.rand(seed)
 	r.Shuffle(len(common), func(i, j int) { common[i], common[j] = common[j], common[i] })
-	return strings.Join(common[:2+r.IntN(3)], together.Separator)
+	return strings.Join(append([]string{anything.Name}, common[:r.IntN(4)]...), together.Separator)
 }
 
-// unproven are faults that a search does not ask for by name. They may find nothing to strike,
-// which makes a run unknown, destroy more than the store promises to survive, or not fit the
-// workload.
-var unproven = []string{
-	harness.Coordinator, harness.HintHolder, "amid-leave",
-	"client-one", "client-minority", "client-one-way",
-	"bad-hints", "bad-records", "bit-flips", "truncated", harness.TaskRestore,
+// unfit are faults that a search does not ask for by name. They may destroy more than the
+// store promises to survive, or not fit the workload or the cluster.
+var unfit = []string{
+	"amid-leave", "truncated", "bit-flips", harness.TaskRestore, harness.TaskRotate,
 }
 
 // some is a kind, limited to few of its faults in every second case.
@@ -80,7 +72,7 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 		if name == nemesis.Tour {
 			return k.Name + "=" + name // it makes every change by itself
 		}
-		if !slices.Contains(names, name) && !slices.Contains(unproven, name) {
+		if !slices.Contains(names, name) && !slices.Contains(unfit, name) {
 			names = append(names, name)
 		}
 	}
@@ -94,7 +86,7 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 // what the workload or the user has set, and nothing that it draws changes what the store promises.
 // Most limits are far below those of a real cluster, so that short runs reach them.
 func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
-	r := rand.New(rand.NewPCG(seed, varySalt))
+	r := ofSettings.rand(seed)
 	draw := func(set bool, change func()) {
 		if r.IntN(2) == 0 && !set { // always draws, so that a setting does not depend on others
 			change()
@@ -114,6 +106,18 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.HintRate > 0, func() { o.HintRate = rate })
 	draw(o.Partitions > 0, func() { o.Partitions = partitions })
 	draw(o.Routed, func() { o.Routed = true })
-	draw(o.Hedged, func() { o.Hedged = true })
+	// Reads that begin together would race for the one hedge that is allowed.
+	draw(o.Hedged || o.Together, func() { o.Hedged = true })
+	batch, admission := 1+r.IntN(8), []time.Duration{-1, 5 * time.Millisecond}[r.IntN(2)]
+	draw(o.BatchKeys > 0, func() { o.BatchKeys = batch })
+	draw(o.Admission != 0, func() { o.Admission = admission })
+	grace, prunes := seconds(1, 3), r.IntN(2) == 0
+	draw(o.TombstoneGrace > 0, func() {
+		if o.TombstoneInterval > 0 {
+			o.TombstoneGrace = grace
+		} else if prunes && !o.NoAntiEntropy { // vectors are pruned, and every tombstone must stay
+			o.TombstoneInterval, o.TombstoneGrace = 2*time.Second, 1000*time.Hour
+		}
+	})
 	return o
 }

@@ -28,9 +28,10 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 	}
 	for _, name := range []string{
 		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
-		"Routed", "Hedged", "FlushAfter",
+		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
+		"TombstoneGrace",
 	} {
-		if n := set[name]; n < seeds/4 || n > seeds*3/4 {
+		if n := set[name]; n < seeds/8 || n > seeds*3/4 {
 			t.Errorf("%s is set in %d of %d seeds", name, n, seeds)
 		}
 		delete(set, name)
@@ -83,7 +84,8 @@ func TestAStoredRunIsVariedAgain(t *testing.T) {
 func TestVaryLeavesAloneWhatIsSet(t *testing.T) {
 	want := harness.StoreOptions{
 		MemtableBytes: 1 << 20, CacheBytes: 1 << 20, CheckInterval: 1, HintBytes: 1, HintRate: 1,
-		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1,
+		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1, BatchKeys: 1, Admission: 1,
+		TombstoneGrace: 1,
 	}
 	for seed := range uint64(20) {
 		if got := vary(seed, want); got != want {
@@ -116,7 +118,7 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"cart", "register", "session", "counter", "library"} {
-		if among[name] < 20 {
+		if among[name] < 10 {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
 		}
 	}

@@ -27,6 +27,7 @@ func Own() Store {
 		Simulate: func(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, error),
 			harness.Target,
 		) {
+			tier.Secure = true
 			fresh := func() (*sim.Cluster, error) {
 				return sim.NewStore(tier, cartwheel.Configure(o))
 			}

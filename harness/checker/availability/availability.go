@@ -26,6 +26,8 @@ const (
 	OutOfService = "out-of-service"
 	// the store calls a request wrong that was not, or cannot read what it has stored
 	Blamed = "blamed"
+	// without any fault a request was slow, or went around an owner
+	Detour = "detour"
 )
 
 // Availability counts how operations ended, outside of all faults and inside each. For a fault that
@@ -39,6 +41,7 @@ const (
 //   - A strict quorum must not acknowledge a write that too few owners can have taken.
 //   - A client that routes by itself must have learned the layout.
 //   - No request may be refused for what is wrong with it, because none is wrong.
+//   - Without faults the owners serve every request, and soon.
 //
 // Outside of simulation a machine may be slow. There only a node that never serves counts, and the
 // rest is measured.
@@ -86,7 +89,8 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 func (c checker) judge(ctx context.Context, h []harness.Op,
 	figures map[string]float64,
 ) harness.Finding {
-	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted)
+	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted,
+		Detour)
 	j := newModel(*c.plan, h)
 	for i, p := range history.Pairs(h) {
 		if i%1024 == 0 && ctx.Err() != nil {

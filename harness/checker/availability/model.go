@@ -99,10 +99,18 @@ func (m *model) noteFirstFailure(op harness.Op) {
 	}
 }
 
+// asked returns the options of a request.
+func (m *model) asked(op harness.Op) harness.Request {
+	if op.Request != nil {
+		return *op.Request
+	}
+	return harness.Request{Read: m.plan.Read, Write: m.plan.Write}
+}
+
 // need returns how many nodes a request asks for, and whether only owners count. It is 0 if the
 // store decides that, or if the request has further conditions.
 func (m *model) need(op harness.Op) (need int, strict bool) {
-	r, w := m.plan.Read, m.plan.Write
+	r, w := m.asked(op).Read, m.asked(op).Write
 	if op.IsWrite() {
 		if w.N != 0 || w.PW != 0 || w.DW != 0 || w.NodeConfirms != 0 ||
 			m.plan.Store.HintBytes != 0 {
@@ -124,7 +132,7 @@ func (m *model) mustServe(op harness.Op, at *timeline.Reach) bool {
 		return need > 0 && at.MustServe(op.Node, need, op.IsWrite())
 	}
 	owners := m.owners[op.Key]
-	if !op.IsWrite() && m.plan.Read.Repair == "blocking" {
+	if !op.IsWrite() && m.asked(op).Read.Repair == "blocking" {
 		need = max(need, len(owners)-need+1) // every later read must meet one that has the result
 	}
 	return at.OwnersMustServe(op.Node, owners, need, op.IsWrite())
@@ -145,6 +153,9 @@ func (m *model) judge(r request, c *finding.Collector) {
 	if m.misrouted(r) {
 		c.Add(Misrouted, r.inv.Index, func() harness.Anomaly { return m.tellMisrouted(r) })
 	}
+	if how := m.detour(r); how != "" {
+		c.Add(Detour, r.inv.Index, func() harness.Anomaly { return m.tellDetour(r, how) })
+	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {
 		return // it need not have asked the node that it names
 	}
@@ -156,7 +167,7 @@ func (m *model) judge(r request, c *finding.Collector) {
 			})
 		}
 	}
-	if at.Uncertain || !m.decidable(r, at) {
+	if at.Uncertain || m.asked(r.inv).MayBeFull || !m.decidable(r, at) {
 		return
 	}
 	if at == m.timeline.Healthy {

@@ -94,7 +94,7 @@ func (h *accounts) of(m *harness.Meta) int32 {
 	h.name = append(append(h.name[:0], m.Coordinator...), ' ')
 	told := len(h.name)
 	for _, r := range m.Replies {
-		if r.State == "ok" {
+		if onDisk(m, r) {
 			h.name = append(append(append(append(h.name, r.Node...), '/'), r.For...), ' ')
 		}
 	}
@@ -105,7 +105,7 @@ func (h *accounts) of(m *harness.Meta) int32 {
 	if !known {
 		set := account{coordinator: m.Coordinator}
 		for _, r := range m.Replies {
-			if r.State == "ok" {
+			if onDisk(m, r) {
 				set.copies = append(set.copies, storedCopy{r.Node, r.For})
 			}
 		}
@@ -113,6 +113,10 @@ func (h *accounts) of(m *harness.Meta) int32 {
 		h.ids[string(h.name)], h.sets = id, append(h.sets, set)
 	}
 	return id
+}
+
+func onDisk(m *harness.Meta, r harness.Reply) bool {
+	return r.State == "ok" && (!m.Buffered || r.Node == m.Coordinator)
 }
 
 // GoneWithDisks reports whether all copies that a write's acknowledgement counted were on disks

@@ -28,7 +28,8 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 		harness.TwiceOwner, harness.UnevenShares, harness.OtherLayout, harness.ForgottenMember,
 		harness.ReturnedMember,
 		harness.HintFlood, harness.WastedCalls, harness.Starved, harness.StuckHints,
-		harness.AstrayHints, harness.Unchecked, harness.TombstoneLeft, harness.EndlessRepair)
+		harness.AstrayHints, harness.Unchecked, harness.TombstoneLeft, harness.EndlessRepair,
+		harness.WrongAnswer)
 	nodes := 0
 	var doubts []string
 	bad := damagers(x.Faults)
@@ -52,11 +53,11 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 				continue
 			}
 			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly {
-				return harness.Anomaly{
-					Ops: []int{op.Index},
-					Story: []string{fmt.Sprintf("After the run %s found in itself: %s.", op.Node,
-						flaw.What)},
+				text := fmt.Sprintf("After the run %s found in itself: %s.", op.Node, flaw.What)
+				if flaw.Kind == harness.WrongAnswer {
+					text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
 				}
+				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{text}}
 			})
 		}
 	}

@@ -23,11 +23,12 @@ var ErrStopped = errors.New("the cluster is not running")
 // A Cluster is a simulated one. It is safe for concurrent use. Used in a bubble, it
 // must have been made there.
 type Cluster struct {
-	opts  Options
-	ids   []harness.NodeID
-	begin time.Time
-	trace *recorder // nil: nothing is recorded
-	calls *calls    // with gRPC itself, what is recorded of it
+	opts    Options
+	ids     []harness.NodeID
+	begin   time.Time
+	trace   *recorder // nil: nothing is recorded
+	calls   *calls    // with gRPC itself, what is recorded of it
+	secrets *secrets  // nil: connections are plain
 
 	// change is held while nodes start and stop, which takes time, so it is a channel.
 	change chan struct{}
@@ -121,6 +122,13 @@ func (c *Cluster) Start(ctx context.Context) error {
 		c.mu.Unlock()
 		return errors.New("start: the cluster is running")
 	}
+	if c.opts.GRPC && c.opts.Secure {
+		var err error
+		if c.secrets, err = newSecrets(); err != nil {
+			c.mu.Unlock()
+			return fmt.Errorf("start: make certificates: %w", err)
+		}
+	}
 	o := c.opts.Wire
 	o.Seed = fate.Hash(c.opts.Seed, 'w')
 	o.Crowd = crowd
@@ -168,6 +176,7 @@ func (c *Cluster) stop() error {
 		}
 	}
 	c.dying.Wait()
+	errs = append(errs, c.secrets.remove())
 	last := net.Tally()
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,19 +6,15 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/proto"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim/fate"
 	"cartwheel/harness/cluster/sim/wire"
 	"cartwheel/store/rpc"
+	"cartwheel/store/transport"
+	"cartwheel/store/transport/callstream"
 )
 
 // A plug connects one life to the network.
@@ -35,7 +31,7 @@ type plug interface {
 // plugOf is how the cluster's lives are connected.
 func (c *Cluster) plugOf(id harness.NodeID, p *wire.Proc) plug {
 	if c.opts.GRPC {
-		return &realGRPC{stagger: c.stagger(id), proc: p}
+		return &realGRPC{stagger: c.stagger(id), secrets: c.secrets, proc: p}
 	}
 	return seamPlug{p}
 }
@@ -54,45 +50,52 @@ func (p seamPlug) listen(register func(grpc.ServiceRegistrar)) error {
 
 func (p seamPlug) close() { p.proc.Close() }
 
-// realGRPC is what cartwheeld has: gRPC's server and the store's own connections, over
-// simulated sockets.
+// realGRPC is what cartwheeld has: gRPC's server and the store's own connections with their
+// streams, over simulated sockets.
 type realGRPC struct {
 	stagger
-	proc   *wire.Proc
-	server *grpc.Server
-	serves sync.WaitGroup
+	secrets *secrets
+	proc    *wire.Proc
+	server  *grpc.Server
+	serves  sync.WaitGroup
 
 	mu    sync.Mutex // held for moments only
-	conns map[harness.NodeID]*grpc.ClientConn
+	conns map[harness.NodeID]streamed
 	over  bool // no more are made
 }
 
 func (p *realGRPC) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if conn := p.conns[to]; conn != nil {
+	if conn, ok := p.conns[to]; ok {
 		return conn, nil
 	}
 	if p.over {
 		return nil, ErrStopped
 	}
-	conn, err := dialGRPC(p.stagger, to, func(ctx context.Context) (net.Conn, error) {
+	conn, err := dialGRPC(p.stagger, p.secrets, to, func(ctx context.Context) (net.Conn, error) {
 		return p.proc.Connect(ctx, to)
 	})
 	if err != nil {
 		return nil, err
 	}
 	if p.conns == nil {
-		p.conns = map[harness.NodeID]*grpc.ClientConn{}
+		p.conns = map[harness.NodeID]streamed{}
 	}
-	p.conns[to] = conn
-	return conn, nil
+	calls := callstream.NewClient(callstream.ClientOptions{Conn: conn, Methods: transport.Frequent})
+	p.conns[to] = streamed{calls, p.stagger, to}
+	return p.conns[to], nil
 }
 
 func (p *realGRPC) listen(register func(grpc.ServiceRegistrar)) error {
-	p.server = grpc.NewServer(append(rpc.ServerOptions(),
-		grpc.WaitForHandlers(true), grpc.ChainUnaryInterceptor(p.stagger.serve))...)
-	register(p.server)
+	secure, guards, err := p.secrets.server()
+	if err != nil {
+		return err
+	}
+	intercept := append([]grpc.UnaryServerInterceptor{p.stagger.serve}, guards...)
+	p.server = grpc.NewServer(append(rpc.ServerOptions(), secure,
+		grpc.WaitForHandlers(true), grpc.ChainUnaryInterceptor(intercept...))...)
+	register(callstream.NewServer(callstream.ServerOptions{Server: p.server, Intercept: intercept}))
 	l, err := p.proc.ListenSockets()
 	if err != nil {
 		return err
@@ -119,74 +122,18 @@ func (p *realGRPC) close() {
 }
 
 // dialGRPC makes a connection as the store does, but over a simulated socket.
-func dialGRPC(s stagger, to harness.NodeID, connect func(context.Context) (net.Conn,
-	error),
+func dialGRPC(s stagger, keys *secrets, to harness.NodeID,
+	connect func(context.Context) (net.Conn, error),
 ) (*grpc.ClientConn, error) {
-	return rpc.Dial(string(to),
+	secure, err := keys.client(s.at)
+	if err != nil {
+		return nil, err
+	}
+	return rpc.Dial(string(to), append(secure,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return connect(ctx)
 		}),
-		grpc.WithChainUnaryInterceptor(s.callTo(to)))
-}
-
-// staggerMax bounds the moment that a call takes within a process.
-const staggerMax = 20 * time.Microsecond
-
-// callHeader carries a call's name to its server.
-const callHeader = "sim-call"
-
-// A stagger lets each call of one process begin and return at an instant of its own. Of
-// several messages that arrive in one segment, or several calls whose common context has
-// ended, the Go scheduler would otherwise decide which acts first.
-type stagger struct {
-	seed uint64
-	at   harness.NodeID // the process
-
-	calls *calls // told of all of them; nil: nobody is
-}
-
-func (c *Cluster) stagger(at harness.NodeID) stagger {
-	return stagger{seed: c.opts.Seed, at: at, calls: c.calls}
-}
-
-// callTo names a call by its caller, its bytes and the instant at which it began, so that of two
-// equal ones each has its own name.
-func (s stagger) callTo(to harness.NodeID) grpc.UnaryClientInterceptor {
-	link := harness.Link{From: s.at, To: to}
-	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn,
-		invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
-	) error {
-		var body []byte
-		if m, ok := req.(proto.Message); ok { // else gRPC complains of it
-			body, _ = proto.MarshalOptions{Deterministic: true}.Marshal(m)
-		}
-		name := fate.Hash(fate.String(string(s.at)), fate.String(cc.Target()+method),
-			fate.Bytes(body), uint64(time.Now().UnixNano()))
-		ctx = metadata.AppendToOutgoingContext(ctx, callHeader, strconv.FormatUint(name, 16))
-		s.calls.left(name, link, method, body)
-		err := invoke(ctx, method, req, reply, cc, opts...)
-		s.calls.returned(name, err)
-		s.pause('c', name)
-		return err
-	}
-}
-
-func (s stagger) serve(ctx context.Context, req any, _ *grpc.UnaryServerInfo,
-	handler grpc.UnaryHandler,
-) (any, error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	header := strings.Join(md.Get(callHeader), ",")
-	name, _ := strconv.ParseUint(header, 16, 64) // what is no name is not watched
-	s.calls.got(name)
-	s.pause('s', fate.String(header))
-	reply, err := handler(ctx, req)
-	s.calls.served(name, reply, err)
-	return reply, err
-}
-
-func (s stagger) pause(why, name uint64) {
-	time.Sleep(fate.Between(1, staggerMax, fate.Hash(s.seed, why, name,
-		uint64(time.Now().UnixNano()))))
+		grpc.WithChainUnaryInterceptor(s.callTo(to)))...)
 }
 
 // clientConn returns a client's connection, always the same one.
@@ -199,9 +146,8 @@ func (c *Cluster) clientConn(n *wire.Net, l harness.Link) (*grpc.ClientConn, err
 	if conn := c.conns[l]; conn != nil {
 		return conn, nil
 	}
-	conn, err := dialGRPC(c.stagger(l.From), l.To, func(ctx context.Context) (net.Conn, error) {
-		return n.Connect(ctx, l.From, l.To)
-	})
+	connect := func(ctx context.Context) (net.Conn, error) { return n.Connect(ctx, l.From, l.To) }
+	conn, err := dialGRPC(c.stagger(l.From), c.secrets, l.To, connect)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func between2(t *testing.T, c *Cluster) *grpc.ClientConn {
 	must(t, err)
 	conn, err := v.alive().plug.peer("n2")
 	must(t, err)
-	return conn.(*grpc.ClientConn)
+	return conn.(streamed).Beneath().(*grpc.ClientConn)
 }
 
 func ping(conn grpc.ClientConnInterface) error {

@@ -34,6 +34,7 @@ type Options struct {
 	Wire  wire.Options // the network; its Seed is not used
 	// real gRPC over simulated sockets, rather than calls at gRPC's seams; slower
 	GRPC        bool
+	Secure      bool         // with GRPC: TLS, and only client -1 is an operator
 	Disk        disk.Options // every node's disk; its Seed and Name are not used
 	LogLevel    slog.Level   // of the nodes; default slog.LevelInfo
 	LogBytesMax int          // kept of each node's log, the newest; default 1 MiB

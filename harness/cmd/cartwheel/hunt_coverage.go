@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/reach"
+	"cartwheel/harness/suite"
 )
 
 // cover searches with workers that count the store's statements.
@@ -27,13 +28,17 @@ func (a *app) cover(ctx context.Context, s search, results string) (err error) {
 		return err
 	}
 	var reached reach.Map
+	var corpus reach.Corpus
 	var unread error
+	s.order = corpus.Seeds(s.first, s.seeds, suite.Mutate)
 	s.done = func(o seeds.Outcome) {
 		if unread != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // they saved nothing
 			return
 		}
 		profiles, err := reach.Take(ctx, s.counters, o.Seed)
-		reached.Add(o.Seed, s.repeat(o.Seed), profiles)
+		if reached.Add(o.Seed, s.repeat(o.Seed), profiles) {
+			corpus.Keep(o.Seed)
+		}
 		unread = err
 	}
 	dir := dated(results, "hunt")

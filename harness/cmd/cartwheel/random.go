@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
-	"strconv"
+	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness/cluster/sim/seeds"
@@ -47,15 +49,15 @@ func (a *app) random(ctx context.Context, l lottery, seed uint64, workers int) (
 		Sites: sites, Bugs: l.bugs, Seed: seed, Time: l.each, Grace: 20 * time.Second,
 		Workers: cmp.Or(max(workers, 0), runtime.GOMAXPROCS(0)),
 		Search: func(n int) mechanical.Trial {
-			first := strconv.FormatUint(seed*1_000_000+uint64(n), 10)
-			return mechanical.Trial{Name: "seed " + first, Failed: 1, Command: []string{
-				binary, "sim", "--workers=1", "--seeds=1", "--first=" + first, "--time=30s",
-				"--nemesis=all", "--workload=all",
-			}}
+			return seedTrial(binary, seed*1_000_000+uint64(n))
 		},
 		Tell: func(h mechanical.Hunted) {
+			missed := "MISSED, and it changed no message and no answer"
+			if h.Effect {
+				missed = "MISSED"
+			}
 			a.tell("%s:%d: %s: %s\n  hunt:  %s", h.File, h.Line, h.What, h.Text,
-				cmp.Or(h.ByHunt, "MISSED"))
+				cmp.Or(h.ByHunt, missed))
 			if l.tests {
 				a.tell("  tests: %s", cmp.Or(h.ByTests, "MISSED"))
 			}
@@ -81,10 +83,32 @@ func (a *app) random(ctx context.Context, l lottery, seed uint64, workers int) (
 			found, t.Tried, 100*lo, 100*hi)
 	}
 	share("the hunt", t.ByHunt)
+	a.tell("%d of the others changed no message and no answer in any seed", t.Tried-t.Effective)
 	if l.tests {
 		share("unit tests", t.ByTests)
 		share("both together", t.ByEither)
 	}
 	a.tell("figure random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
 	return nil
+}
+
+// seedTrial has a worker play one seed of a hunt. Its report hashes all messages and answers.
+func seedTrial(binary string, seed uint64) mechanical.Trial {
+	name := fmt.Sprint("seed ", seed)
+	job, _ := json.Marshal(seeds.Job{Seed: seed}) // numbers always have a form
+	return mechanical.Trial{
+		Name: name, Input: string(job),
+		Command: slices.Concat([]string{"env"}, search{}.workerEnv(),
+			[]string{binary, "sim", "--worker", "--time=30s", "--nemesis=all", "--workload=all"}),
+		Failure: func(said string) string {
+			for text := range strings.Lines(said) {
+				var line struct{ Report seeds.Report }
+				if json.Unmarshal([]byte(text), &line) == nil && line.Report.Failed {
+					how := found(seeds.Outcome{End: seeds.Failed, Report: line.Report})
+					return fmt.Sprintf("%s %.200s", name, how)
+				}
+			}
+			return ""
+		},
+	}
 }

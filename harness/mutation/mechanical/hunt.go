@@ -31,16 +31,20 @@ type Options struct {
 type Hunted struct {
 	Site
 	ByHunt, ByTests string // how it was found; empty: it was not
+	Effect          bool   // a trial of the hunt went otherwise than without the bug
 }
 
 // A Tally counts a hunt.
 type Tally struct {
 	Trials, Sites, Reached, Tried int
 	ByHunt, ByTests, ByEither     int
+	Effective                     int // bugs with an effect
 }
 
 func (t *Tally) add(h Hunted) {
-	t.Tried++
+	if t.Tried++; h.Effect {
+		t.Effective++
+	}
 	t.ByHunt += min(len(h.ByHunt), 1)
 	t.ByTests += min(len(h.ByTests), 1)
 	t.ByEither += min(len(h.ByHunt+h.ByTests), 1)
@@ -65,10 +69,10 @@ func Hunt(ctx context.Context, o Options) (t Tally, err error) {
 	for _, s := range reached[:min(o.Bugs, len(reached))] {
 		work.Go(func() (err error) {
 			h := Hunted{Site: s}
-			if h.ByHunt, err = o.find(ctx, s, search); err != nil {
+			if h.ByHunt, h.Effect, err = o.find(ctx, s, search); err != nil {
 				return err
 			}
-			if h.ByTests, err = o.find(ctx, s, tests); err != nil {
+			if h.ByTests, _, err = o.find(ctx, s, tests); err != nil {
 				return err
 			}
 			telling.Lock()
@@ -92,7 +96,7 @@ func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) 
 			if err := t.survey(ctx); err != nil {
 				return err
 			}
-			search, spent = append(search, t), spent+max(t.cost, time.Millisecond)
+			search, spent = append(search, t), spent+max(t.clean.cost, time.Millisecond)
 		}
 		return nil
 	})
@@ -101,23 +105,26 @@ func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) 
 		work.Go(func() error { return tests[i].survey(ctx) })
 	}
 	err = work.Wait()
-	slices.SortFunc(tests, func(a, b Trial) int { return cmp.Compare(a.took, b.took) })
+	slices.SortFunc(tests, func(a, b Trial) int { return cmp.Compare(a.clean.took, b.clean.took) })
 	return search, tests, err
 }
 
 // find returns how the first of the trials fails with a bug, or "" if none does.
-func (o Options) find(ctx context.Context, s Site, trials []Trial) (string, error) {
+func (o Options) find(ctx context.Context, s Site, trials []Trial) (how string, effect bool,
+	err error,
+) {
 	for _, t := range trials {
 		if !t.reaches[s.ID] {
 			continue
 		}
-		e, err := t.run(ctx, Variable+"="+strconv.Itoa(s.ID), o.Grace+5*t.took)
+		e, err := t.run(ctx, Variable+"="+strconv.Itoa(s.ID), o.Grace+5*t.clean.took)
 		if err != nil {
-			return "", fmt.Errorf("bug %d: %s: %w", s.ID, t.Name, err)
+			return "", false, fmt.Errorf("bug %d: %s: %w", s.ID, t.Name, err)
 		}
-		if e.failed {
-			return e.how, nil
+		if e.how != "" {
+			return e.how, true, nil
 		}
+		effect = effect || e.said != t.clean.said
 	}
-	return "", nil
+	return "", effect, nil
 }

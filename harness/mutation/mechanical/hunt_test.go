@@ -15,7 +15,10 @@ func script(name, reaches, cases string) Trial {
 }
 
 func options(seed Trial) Options {
-	seed.Failed = 1
+	seed.Failure = func(said string) string {
+		_, how, _ := strings.Cut(strings.TrimSpace(said), "failed: ")
+		return how
+	}
 	return Options{
 		Sites: []Site{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, Bugs: 10, Workers: 2,
 		Search: func(int) Trial { return seed }, Time: 1, Grace: time.Minute,
@@ -24,12 +27,14 @@ func options(seed Trial) Options {
 
 func TestABugMeetsTheTrialsThatReachIt(t *testing.T) {
 	o := options(script("seed 5", "1 2 3 2",
-		`2) echo begin; echo seed 5 INVALID: lost; exit 1;; 3) echo seed 5 UNKNOWN; exit 2;;`))
+		`2) echo failed: seed 5 INVALID: lost;; 3) echo slower;;`))
 	o.Tests = []Trial{script("TestA", "3 4", `1|3|4) exit 2;;`)}
 	told := map[int]string{}
 	o.Tell = func(h Hunted) { told[h.ID] = h.ByHunt + "|" + h.ByTests }
 	tally, err := Hunt(t.Context(), o)
-	want := Tally{Trials: 1, Sites: 4, Reached: 3, Tried: 3, ByHunt: 1, ByTests: 1, ByEither: 2}
+	want := Tally{
+		Trials: 1, Sites: 4, Reached: 3, Tried: 3, ByHunt: 1, ByTests: 1, ByEither: 2, Effective: 2,
+	}
 	if err != nil || tally != want {
 		t.Errorf("%+v, %v, want %+v", tally, err, want)
 	}

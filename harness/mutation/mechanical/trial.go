@@ -19,23 +19,23 @@ type Trial struct {
 	Name    string
 	Dir     string
 	Command []string // its program was built with the overlay of [Write]
-	// Failed is the exit code that means that a bug was found. 0: all others do.
-	Failed int
+	Input   string
+	// Failure returns what has failed according to the output, or ""; default: only the code tells.
+	Failure func(said string) string
 
-	reaches map[int]bool  // sites, by ID
-	took    time.Duration // without a bug, in real time
-	cost    time.Duration // the same in processor time
+	reaches map[int]bool // sites, by ID
+	clean   ending       // without a bug
 }
 
 // An ending is how a trial ended.
 type ending struct {
-	failed     bool
-	how        string // if it failed
-	took, cost time.Duration
+	said, how  string        // its output, and how it has failed, if it has
+	took, cost time.Duration // real time and processor time
 }
 
 // run runs the trial with one more variable. If it does not end within the limit, it has failed.
-func (t Trial) run(ctx context.Context, variable string, limit time.Duration) (e ending, err error) {
+func (t Trial) run(ctx context.Context, variable string, limit time.Duration,
+) (e ending, err error) {
 	scratch, err := os.MkdirTemp("", "trial-") // what is killed cannot tidy up
 	if err != nil {
 		return e, err
@@ -47,7 +47,7 @@ func (t Trial) run(ctx context.Context, variable string, limit time.Duration) (e
 	cmd.Dir, cmd.Env = t.Dir, append(os.Environ(), variable, "TMPDIR="+scratch)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second
+	cmd.Stdin, cmd.WaitDelay = strings.NewReader(t.Input), time.Second
 	begin := time.Now()
 	said, err := cmd.CombinedOutput()
 	state := cmd.ProcessState
@@ -55,18 +55,14 @@ func (t Trial) run(ctx context.Context, variable string, limit time.Duration) (e
 		return e, errors.Join(err, context.Cause(ctx))
 	}
 	_ = cmd.Cancel() // an error says that it has left no process behind
-	e = ending{took: time.Since(begin), cost: state.UserTime() + state.SystemTime()}
+	e.said, e.took, e.cost = string(said), time.Since(begin), state.UserTime()+state.SystemTime()
 	switch {
 	case limited.Err() != nil:
-		e.failed, e.how = true, t.Name+" hangs"
-	case !state.Success() && (t.Failed == 0 || t.Failed == state.ExitCode()):
-		e.failed, e.how = true, t.Name+" fails"
-		for line := range strings.Lines(string(said)) {
-			if strings.HasPrefix(line, t.Name+" ") {
-				e.how = strings.TrimSpace(line)
-				break
-			}
-		}
+		e.how = t.Name + " hangs"
+	case !state.Success():
+		e.how = t.Name + " fails"
+	case t.Failure != nil:
+		e.how = t.Failure(e.said)
 	}
 	return e, nil
 }
@@ -82,11 +78,11 @@ func (t *Trial) survey(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if e.failed {
+	if e.how != "" {
 		return fmt.Errorf("without a bug: %s", e.how)
 	}
 	text, err := os.ReadFile(list.Name())
-	t.reaches, t.took, t.cost = map[int]bool{}, e.took, e.cost
+	t.reaches, t.clean = map[int]bool{}, e
 	for word := range strings.FieldsSeq(string(text)) {
 		id, _ := strconv.Atoi(word) // no site has the number 0
 		t.reaches[id] = true

@@ -21,8 +21,21 @@ const admins = -1
 // ask sends a question to the admin service of a node.
 func ask[T any](ctx context.Context, c harness.Cluster, n harness.NodeID,
 	question func(context.Context, *client.Admin) (T, error),
+) (T, error) {
+	return askAs(ctx, c, admins, n, question)
+}
+
+// method makes a question of a method without arguments.
+func method[T any](m func(*client.Admin, context.Context) (T, error),
+) func(context.Context, *client.Admin) (T, error) {
+	return func(ctx context.Context, a *client.Admin) (T, error) { return m(a, ctx) }
+}
+
+// askAs sends it over the connection of a client with that number.
+func askAs[T any](ctx context.Context, c harness.Cluster, number int, n harness.NodeID,
+	question func(context.Context, *client.Admin) (T, error),
 ) (answer T, err error) {
-	conn, closer, err := dial(c, admins, n)
+	conn, closer, err := dial(c, number, n)
 	if err != nil {
 		return answer, err
 	}
@@ -37,9 +50,7 @@ func ask[T any](ctx context.Context, c harness.Cluster, n harness.NodeID,
 
 // statusOf asks a node how it is.
 func statusOf(ctx context.Context, c harness.Cluster, n harness.NodeID) (client.Status, error) {
-	return ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Status, error) {
-		return a.Status(ctx)
-	})
+	return ask(ctx, c, n, method((*client.Admin).Status))
 }
 
 // Ready returns nil once the node answers and accepts writes.

@@ -14,7 +14,8 @@ import (
 )
 
 // Audit makes a node compare its hash trees with its records, and asks what else it has noticed
-// since it started. The node repairs what it finds, so a second audit finds less.
+// since it started. The node repairs what it finds, so a second audit finds less. It also
+// reports the answers of all nodes that have broken their contract since the last audit.
 func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw,
 	error,
 ) {
@@ -31,8 +32,11 @@ func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID)
 		return nil, err
 	}
 	layout, err := t.auditLayout(ctx, c, n)
-	return slices.Concat(flaws(st, report), usage(st, exact(c)), t.tombstoneFlaws(report), layout),
-		err
+	if err == nil && st.Settled && exact(c) {
+		err = t.crosscheck(ctx, c, n, st, report)
+	}
+	return slices.Concat(flaws(st, report), usage(st, exact(c)), t.tombstoneFlaws(report), layout,
+		t.wrongAnswers()), err
 }
 
 // tombstoneFlaws reports tombstones that are left although every node has searched for them
@@ -92,17 +96,16 @@ func (t *Target) auditLayout(ctx context.Context, c harness.Cluster,
 	if err != nil {
 		return nil, err
 	}
-	l, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
-		return a.Ring(ctx)
-	})
+	l, err := ask(ctx, c, n, method((*client.Admin).Ring))
 	if err != nil {
 		return nil, err
 	}
-	m, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
-		return a.Members(ctx)
-	})
+	m, err := ask(ctx, c, n, method((*client.Admin).Members))
 	if err != nil {
 		return nil, err
+	}
+	if st.Live == 1 && len(m.Live) == 1 {
+		t.checkMembers(n, l, m)
 	}
 	out := layoutFlaws(l, m, t.gone())
 	if st.Version != other.Version || st.Live != other.Live {

@@ -32,7 +32,8 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 		c.HintSizeBytesMax, c.HintRateBytes = o.HintBytes, o.HintRate
 		c.CacheSizeBytes, c.MemtableSizeBytes = o.CacheBytes, o.MemtableBytes
 		c.CheckInterval, c.TombstoneInterval = o.CheckInterval, o.TombstoneInterval
-		c.Partitions = o.Partitions
+		c.Partitions, c.BatchKeys = o.Partitions, o.BatchKeys
+		c.TombstoneGrace, c.AdmissionTarget = o.TombstoneGrace, o.Admission
 		if o.NoAntiEntropy {
 			c.RepairInterval = -1
 		}

@@ -62,7 +62,15 @@ func common(o harness.StoreOptions) []string {
 		words = append(words, "--bucket", b)
 	}
 	words = append(words, "--tombstone-interval", o.TombstoneInterval.String(), "--tombstone-grace",
-		"0s")
+		o.TombstoneGrace.String())
+	if o.BatchKeys > 0 {
+		words = append(words, "--batch-keys", strconv.Itoa(o.BatchKeys))
+	}
+	if o.Admission > 0 {
+		words = append(words, "--admission", o.Admission.String())
+	} else if o.Admission < 0 {
+		words = append(words, "--admission", "off")
+	}
 	if o.NoAntiEntropy {
 		words = append(words, "--repair-interval", "0s")
 	}

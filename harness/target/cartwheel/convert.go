@@ -87,6 +87,7 @@ func meta(m store.Meta) *harness.Meta {
 	out := &harness.Meta{
 		Coordinator: machine(m.Coordinator), Forwarded: m.Forwarded,
 		Hinted: m.Hinted, Degraded: m.Degraded, Repairs: m.Repairs, Rounds: m.Rounds,
+		Buffered: m.Durable > 0 && m.Durable < m.Owners+m.StandIns,
 	}
 	for _, r := range m.Replies {
 		out.Replies = append(out.Replies, harness.Reply{

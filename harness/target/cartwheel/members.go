@@ -38,11 +38,7 @@ func (t *Target) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 		if _, is := memberOn(m, n); is {
 			return nil, nil
 		}
-		who, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members,
-			error,
-		) {
-			return a.Members(ctx)
-		})
+		who, err := ask(ctx, c, n, method((*client.Admin).Members))
 		if err != nil {
 			return nil, err
 		}
@@ -86,9 +82,7 @@ func (t *Target) gone() []store.NodeID {
 // Replace makes a node a member in the place of one that is lost for good. It then removes the
 // lost node by force, because that node cannot hand over its data, and others would wait for it.
 func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harness.NodeID) error {
-	who, err := ask(ctx, c, by, func(ctx context.Context, a *client.Admin) (client.Members, error) {
-		return a.Members(ctx)
-	})
+	who, err := ask(ctx, c, by, method((*client.Admin).Members))
 	if err != nil {
 		return err
 	}
@@ -166,20 +160,40 @@ func (t *Target) change(ctx context.Context, c harness.Cluster,
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, err = ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (struct{}, error) {
+	number, err := t.stage(ctx, c, at, list)
+	if err != nil {
+		return err
+	}
+	return t.commit(ctx, c, at, number)
+}
+
+// stage makes wishes the plan of a node, and returns its number.
+func (t *Target) stage(ctx context.Context, c harness.Cluster, at harness.NodeID,
+	wishes []client.Wish,
+) (uint64, error) {
+	return ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
 		plan, err := a.Plan(ctx)
-		// Wishes that do not fit the members any more make no plan, and are forgotten as well.
 		// An old plan that does not fit the members any more is an error. It is discarded, too.
 		stale := errors.Is(err, store.ErrInvalid)
 		if err == nil && len(plan.Wishes) > 0 || stale { // left over from an interrupted attempt
 			_, err = a.Abort(ctx, plan.Number)
 		}
 		if err == nil {
-			plan, err = a.Stage(ctx, list...)
+			plan, err = a.Stage(ctx, wishes...)
 		}
 		if err == nil {
-			_, err = a.Commit(ctx, plan.Number)
+			t.checkPlan(at, plan)
 		}
+		return plan.Number, err
+	})
+}
+
+func (t *Target) commit(ctx context.Context, c harness.Cluster, at harness.NodeID, number uint64,
+) error {
+	_, err := ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (struct{}, error) {
+		made, err := a.Commit(ctx, number)
+		t.expect(at, err != nil || made.Number >= number, "plan %d became version %d", number,
+			made.Number)
 		return struct{}{}, err
 	})
 	return err
@@ -192,11 +206,7 @@ func (t *Target) bestInformed(ctx context.Context, c harness.Cluster) (at harnes
 ) {
 	var errs []error
 	for _, n := range everywhere(c) {
-		m, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members,
-			error,
-		) {
-			return a.Members(ctx)
-		})
+		m, err := ask(ctx, c, n, method((*client.Admin).Members))
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -236,17 +246,11 @@ func newest(m client.Members) uint64 {
 func (t *Target) View(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.MemberView,
 	error,
 ) {
-	m, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
-		return a.Members(ctx)
-	})
+	m, err := ask(ctx, c, n, method((*client.Admin).Members))
 	if err != nil {
 		return harness.MemberView{}, err
 	}
-	moves, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Transfers,
-		error,
-	) {
-		return a.Transfers(ctx)
-	})
+	moves, err := ask(ctx, c, n, method((*client.Admin).Transfers))
 	if err != nil {
 		return harness.MemberView{}, err
 	}

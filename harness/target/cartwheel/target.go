@@ -34,7 +34,7 @@ type Connector interface {
 // An Attended cluster has separate addresses for the harness's own questions. So the harness can
 // still ask a node that is cut off from its clients.
 type Attended interface {
-	// ^AdminAddress is where to reach the node's admin service, as host:port; empty: at the
+	// AdminAddress is where to reach the node's admin service, as host:port; empty: at the
 	// address for clients.
 	AdminAddress(n harness.NodeID) string
 }
@@ -44,17 +44,17 @@ type Target struct {
 	names    store.Rand    // names writes; nil: at random
 	collects time.Duration // how often nodes search for tombstones; 0: never
 	clients  atomic.Int64  // clients opened so far; the number of the next one
+	backups  atomic.Int64  // written so far
 	routing  client.Routing
 	hedge    time.Duration // when reads ask a second node; 0: never
 	sessions bool          // clients use sessions of the client library
 	together bool          // clients send requests for several keys in one call
 
-	mu    sync.Mutex // guards the fields below
-	left  map[store.NodeID]bool
-	vigil vigil
-	// backups written so far, and the last one of each node
-	backups int
-	written map[harness.NodeID]backup
+	mu      sync.Mutex // guards the fields below
+	left    map[store.NodeID]bool
+	vigil   vigil
+	written map[harness.NodeID]backup // the last one of each node
+	wrong   []harness.Flaw            // answers that the next audit reports
 }
 
 // New returns a target whose clients choose random names for their writes.
@@ -115,6 +115,7 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 	if t.together {
 		s.requests = &together{kv: kv}
 	}
+	s.requests = checked{s.requests, t, n}
 	return s, nil
 }
 
@@ -289,7 +290,9 @@ func (s *session) Close() error { return s.close() }
 
 // Blames reports whether an error calls a request or stored data wrong. What is too large, or has
 // too many siblings, is so because of what others have written.
-func (s *session) Blames(err error) bool {
+func (s *session) Blames(err error) bool { return blames(err) }
+
+func blames(err error) bool {
 	return slices.ContainsFunc([]error{
 		store.ErrInvalid, store.ErrBadContext, store.ErrDenied, store.ErrProtocol, store.ErrCorrupt,
 	}, func(wrong error) bool { return errors.Is(err, wrong) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 
 	"cartwheel/harness"
@@ -20,47 +21,104 @@ type backup struct {
 	node  store.NodeID // another one runs on the machine after its disk was emptied
 	name  string
 	parts []ring.Partition
+	keys  []int // of each
 }
 
 // Tasks returns what operators can do. A backup may bring back what was deleted once tombstones
 // are collected, so it is not restored then.
 func (t *Target) Tasks() []string {
+	all := []string{harness.TaskDrain, harness.TaskBackup, harness.TaskMisuse, harness.TaskRotate}
 	if t.collects > 0 {
-		return []string{harness.TaskDrain}
+		return all
 	}
-	return []string{harness.TaskDrain, harness.TaskRestore}
+	return append(all, harness.TaskRestore)
 }
 
-// BeginTask drains a node, or makes it write a backup.
+// BeginTask does the first half of a task.
 func (t *Target) BeginTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	task string,
 ) (string, error) {
-	if task == harness.TaskDrain {
-		return drain(ctx, c, n, false)
+	return t.task(ctx, c, n, task, false)
+}
+
+// EndTask does the second half.
+func (t *Target) EndTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
+	task string,
+) (string, error) {
+	return t.task(ctx, c, n, task, true)
+}
+
+func (t *Target) task(ctx context.Context, c harness.Cluster, n harness.NodeID, task string,
+	end bool,
+) (string, error) {
+	switch {
+	case task == harness.TaskDrain:
+		return t.drain(ctx, c, n, end)
+	case task == harness.TaskBackup:
+		return t.copyDisk(ctx, c, n)
+	case task == harness.TaskMisuse:
+		return t.misuse(ctx, c, n)
+	case task == harness.TaskRotate:
+		return t.rotate(ctx, c, n, end)
+	case end:
+		return t.restore(ctx, c, n)
 	}
 	return t.backup(ctx, c, n)
 }
 
-// EndTask lets the node serve clients again, or restores the backup.
-func (t *Target) EndTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	task string,
+// rotate does a step of replacing the credentials. Then a node must know who is an operator.
+func (t *Target) rotate(ctx context.Context, c harness.Cluster, n harness.NodeID, second bool,
 ) (string, error) {
-	if task == harness.TaskDrain {
-		return drain(ctx, c, n, true)
+	r, able := c.(harness.Rotator)
+	if !able {
+		return "", errors.New("the cluster has no credentials")
 	}
-	return t.restore(ctx, c, n)
+	if _, err := statusOf(ctx, c, n); err != nil {
+		return "", err
+	}
+	if err := r.Rotate(second); err != nil {
+		return "", err
+	}
+	for _, who := range append(r.Strangers(), admins) {
+		_, err := askAs(ctx, c, who, n, method((*client.Admin).Status))
+		denied := errors.Is(err, store.ErrDenied)
+		if err != nil && !denied {
+			return "", err
+		}
+		t.expect(n, denied || who == admins, "it takes a former token or a client for an operator")
+		t.expect(n, !denied || who != admins, "it refuses the operators' new token")
+	}
+	return "admits operators, and nobody else", nil
 }
 
-func drain(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool) (string, error) {
+// copyDisk makes a node copy all that it stores.
+func (t *Target) copyDisk(ctx context.Context, c harness.Cluster, n harness.NodeID,
+) (string, error) {
+	name := t.nameBackup()
+	return ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (string, error) {
+		dir, size, err := a.Backup(ctx, name)
+		t.expect(n, !errors.Is(err, store.ErrInvalid), "it refuses a backup: %v", err)
+		if err != nil {
+			return "", err
+		}
+		t.expect(n, size > 0 && path.Base(dir) == name, "backup %s has %d bytes in %s", name, size,
+			dir)
+		return "copied its disk", nil
+	})
+}
+
+func (t *Target) nameBackup() string { return fmt.Sprint("task-", t.backups.Add(1)) }
+
+func (t *Target) drain(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool,
+) (string, error) {
 	d, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Drain, error) {
 		return a.Drain(ctx, undo)
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case d.Draining == undo:
-		return "", fmt.Errorf("%s says that draining is %t", n, d.Draining)
-	case undo:
+	}
+	t.expect(n, d.Draining != undo, "draining is %t, although it was told otherwise", d.Draining)
+	if undo {
 		return "serves clients again", nil
 	}
 	return "refuses clients", nil
@@ -68,9 +126,7 @@ func drain(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool) 
 
 // backup makes a node write its records of some partitions to files.
 func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
-	l, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
-		return a.Ring(ctx)
-	})
+	l, err := ask(ctx, c, n, method((*client.Admin).Ring))
 	if err != nil {
 		return "", err
 	}
@@ -78,10 +134,7 @@ func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID
 	if err != nil {
 		return "", err
 	}
-	t.mu.Lock()
-	t.backups++
-	b := backup{node: st.Node, name: fmt.Sprintf("task-%d", t.backups)}
-	t.mu.Unlock()
+	b := backup{node: st.Node, name: t.nameBackup()}
 	keys := 0
 	for p, owners := range l.Partitions {
 		if len(b.parts) == archivesMax || !slices.Contains(owners[:l.Replicas], st.Node) {
@@ -100,7 +153,7 @@ func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID
 			return "", err
 		}
 		keys += file.Keys
-		b.parts = append(b.parts, part)
+		b.parts, b.keys = append(b.parts, part), append(b.keys, file.Keys)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,9 +177,11 @@ func (t *Target) restore(ctx context.Context, c harness.Cluster, n harness.NodeI
 		return "lost the backup with its disk", nil
 	}
 	keys, changed := 0, 0
-	for _, p := range b.parts {
+	for i, p := range b.parts {
 		_, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (struct{}, error) {
 			k, ch, err := a.Restore(ctx, b.name, p)
+			t.expect(n, err != nil || k == b.keys[i] && ch <= k,
+				"it restored %d keys and changed %d, from a backup of %d", k, ch, b.keys[i])
 			keys, changed = keys+k, changed+ch
 			return struct{}{}, err
 		})

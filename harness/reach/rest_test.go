@@ -1,0 +1,43 @@
+package reach
+
+import (
+	"os"
+	"testing"
+	"testing/fstest"
+
+	"golang.org/x/tools/cover"
+)
+
+func TestWhatOnlyTestsReachHasItsReason(t *testing.T) {
+	source := &fstest.MapFile{Data: []byte(`package p
+func a() { work() }
+func b() error { return err }
+func validate() { work() }
+func c() { work() }
+func d() { work() }
+`)}
+	root := t.TempDir()
+	if err := os.CopyFS(root, fstest.MapFS{"store/a.go": source, "store/cmd/a.go": source}); err != nil {
+		t.Fatal(err)
+	}
+	profile := func(file string, counts ...int) *cover.Profile {
+		p := &cover.Profile{FileName: module + file}
+		for i, n := range counts {
+			p.Blocks = append(p.Blocks,
+				cover.ProfileBlock{StartLine: i + 2, EndLine: i + 2, NumStmt: 1, Count: n})
+		}
+		return p
+	}
+	var m Map
+	m.Add(1, "", []*cover.Profile{profile("store/a.go", 1, 0, 0, 0, 1)})
+	summary, list, err := m.Rest(root, []*cover.Profile{
+		profile("store/a.go", 1, 1, 1, 1, 0), profile("store/cmd/a.go", 1),
+	})
+	const head = "unit tests reach 5 statements, and the hunt 1 of them: 20 %, or 25 % without"
+	if err != nil || summary[:len(head)] != head || string(list) != `store/a.go:3-3: returns an error that no run has caused there
+store/a.go:4-4: reads or checks options, which a hunt sets right
+store/a.go:5-5: needs a case that no run has drawn
+store/cmd/a.go:2-2: `+ofPrograms+"\n" {
+		t.Errorf("%v\n%s\n%s", err, summary, list)
+	}
+}

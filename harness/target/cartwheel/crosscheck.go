@@ -1,0 +1,79 @@
+package cartwheel
+
+import (
+	"context"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// crosscheck compares what a node that is at rest tells its operators in several ways.
+func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.NodeID,
+	st client.Status, trees client.TreeReport,
+) error {
+	hints, err := ask(ctx, c, n, method((*client.Admin).HintStats))
+	if err != nil {
+		return err
+	}
+	moves, err := ask(ctx, c, n, method((*client.Admin).Transfers))
+	if err != nil {
+		return err
+	}
+	t.expect(n, len(hints) == 0 && moves.Hints == 0 && st.Counters["hint_bytes_held"] == 0,
+		"it has no hints, and counts %v and %d bytes", hints, st.Counters["hint_bytes_held"])
+	t.expect(n, moves.Held == 0, "it keeps %d records of partitions that it has given up", moves.Held)
+	t.expect(n, !st.Draining, "it is still being drained")
+	for _, name := range []string{"gossip_damaged", "protocol_refused", "coordinator_refused"} {
+		t.expect(n, st.Counters[name] == 0, "it counts %d %s without a cause", st.Counters[name], name)
+	}
+	keys := 0
+	for _, tree := range trees.Trees {
+		keys += tree.Keys
+	}
+	t.expect(n, trees.Check != nil, "it has not checked its trees")
+	if k := trees.Check; k != nil && k.Damaged == 0 && t.collects == 0 {
+		t.expect(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
+	}
+	return nil
+}
+
+// checkMembers compares a layout that has settled with the list of members.
+func (t *Target) checkMembers(n harness.NodeID, l client.Layout, m client.Members) {
+	t.expect(n, m.Step == "" && len(m.WaitsFor) == 0 && m.Read == m.Live[0].Number,
+		"no change is pending, but it waits for %q of %v", m.Step, m.WaitsFor)
+	var ids []store.NodeID
+	for _, s := range m.Nodes {
+		owns := 0
+		for _, list := range l.Partitions {
+			if slices.Contains(list[:l.Replicas], s.ID) {
+				owns++
+			}
+		}
+		ids = append(ids, s.ID)
+		t.expect(n, s.State == "member" && s.Owns == owns && s.WillOwn == owns,
+			"a member that owns %d partitions is listed as %+v", owns, s)
+	}
+	for p, list := range l.Partitions {
+		t.expect(n, slices.Equal(slices.Sorted(slices.Values(list)), ids),
+			"partition %d prefers %v, and the members are %v", p, list, ids)
+	}
+}
+
+// checkPlan adds up what a plan says would move.
+func (t *Target) checkPlan(n harness.NodeID, p client.Plan) {
+	after := 0
+	for _, s := range p.Shares {
+		gains := 0
+		for _, m := range p.Moves {
+			if m.To == s.ID && !slices.Contains(m.From, s.ID) {
+				gains++
+			}
+		}
+		after += s.After
+		t.expect(n, s.Gains == gains && s.Before+gains-s.Drops == s.After,
+			"its plan copies %d partitions to a node with the share %+v", gains, s)
+	}
+	t.expect(n, after == p.Replicas, "its plan shares out %d of %d replicas", after, p.Replicas)
+}

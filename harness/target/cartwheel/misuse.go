@@ -1,0 +1,113 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// A misuse is a request that must be refused, and why. One that is just within a limit has a
+// damaged context, at which a node looks last. So none of them changes anything.
+type misuse struct {
+	what string
+	send func() error
+	want error
+}
+
+// misuse sends a node all such requests. Other faults may keep it from answering some.
+func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
+	conn, closer, err := dial(c, admins, n)
+	if err != nil {
+		return "", err
+	}
+	kv, refused := client.New(conn, client.Options{Rand: t.rand(admins)}), 0
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for _, m := range append(ofClients(ctx, kv), ofOperators(ctx, client.NewAdmin(conn))...) {
+		if ctx.Err() != nil {
+			break
+		}
+		got := m.send()
+		if errors.Is(got, m.want) {
+			refused++
+			continue
+		}
+		t.expect(n, got != nil && !blames(got) && !errors.Is(got, store.ErrTooLarge),
+			"%s must be refused as %q, but the error is: %v", m.what, m.want, got)
+	}
+	if refused == 0 {
+		err = fmt.Errorf("%s does not answer", n)
+	}
+	return fmt.Sprintf("refused %d wrong requests", refused), errors.Join(err, kv.Close(), closer())
+}
+
+func ofClients(ctx context.Context, kv *client.Client) (all []misuse) {
+	damaged := store.Context("no context")
+	get := func(want error, keyBytes int, o store.ReadOptions) {
+		what := fmt.Sprintf("a get with a key of %d bytes and %+v", keyBytes, o)
+		o.Floor = damaged
+		all = append(all, misuse{what, func() error {
+			_, err := kv.Get(ctx, store.Key(strings.Repeat("k", keyBytes)), o)
+			return err
+		}, want})
+	}
+	put := func(want error, valueBytes int, o store.WriteOptions) {
+		what := fmt.Sprintf("a put of %d bytes with %+v", valueBytes, o)
+		all = append(all, misuse{what, func() error {
+			_, err := kv.Put(ctx, "k", make([]byte, valueBytes), damaged, o)
+			return err
+		}, want})
+	}
+	for past, want := range []error{store.ErrBadContext, store.ErrInvalid} { // at a limit, past it
+		n := Replicas + past
+		get(want, 1-past, store.ReadOptions{})
+		get(want, store.KeySizeBytesMax+past, store.ReadOptions{})
+		for _, o := range []store.ReadOptions{
+			{N: n}, {R: n}, {PR: n}, {NodeConfirms: n}, {N: 1, R: 1 + past},
+		} {
+			get(want, 1, o)
+		}
+		for _, o := range []store.WriteOptions{
+			{N: n}, {W: n}, {PW: n}, {DW: n}, {NodeConfirms: n}, {N: 1, W: 1 + past},
+			{TTL: store.TTLMax << past},
+		} {
+			put(want, 0, o)
+		}
+	}
+	put(store.ErrBadContext, store.ValueSizeBytesMax, store.WriteOptions{})
+	return append(all, misuse{"a delete without a context", func() error {
+		_, err := kv.Delete(ctx, "k", nil, store.WriteOptions{})
+		return err
+	}, store.ErrInvalid}, misuse{"too long a page", func() error {
+		_, err := kv.List(ctx, "k", "", store.PageKeysMax+1)
+		return err
+	}, store.ErrInvalid})
+}
+
+func ofOperators(ctx context.Context, a *client.Admin) (all []misuse) {
+	for _, w := range []client.Wish{
+		{Kind: client.WishJoin}, {Kind: client.WishLeave}, {Kind: client.WishForceRemove},
+		{Kind: client.WishSet, Capacity: 2}, {Kind: client.WishReplace, Other: "nobody-else"},
+	} {
+		w.Node = "nobody"
+		all = append(all, misuse{fmt.Sprint("the wish ", w), func() error {
+			_, err := a.Stage(ctx, w)
+			return err
+		}, store.ErrInvalid})
+	}
+	return append(all, misuse{"a commit of the first version", func() error {
+		_, err := a.Commit(ctx, 1)
+		return err
+	}, store.ErrInvalid}, misuse{"a backup without a name", func() error {
+		_, _, err := a.Backup(ctx, "")
+		return err
+	}, store.ErrInvalid}, misuse{"an archive of no partition", func() error {
+		_, err := a.Archive(ctx, "none", 1<<20)
+		return err
+	}, store.ErrInvalid})
+}

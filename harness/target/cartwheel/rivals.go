@@ -1,0 +1,59 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+var _ harness.Rivals = (*Target)(nil)
+
+// WeighTwice has two operators, at two nodes, give a member different capacities at the same
+// moment. One of the two versions must win everywhere.
+func (t *Target) WeighTwice(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	at, known, err := t.bestInformed(ctx, c)
+	if err != nil {
+		return err
+	}
+	id, _ := memberOn(known, n)
+	nodes := c.Nodes()
+	nodes = []harness.NodeID{at, nodes[(slices.Index(nodes, at)+1)%len(nodes)]}
+	var numbers [2]uint64
+	for i, at := range nodes {
+		wish := client.Wish{Kind: client.WishSet, Node: id, Capacity: 2 + i}
+		if numbers[i], err = t.stage(ctx, c, at, []client.Wish{wish}); err != nil {
+			return err
+		}
+	}
+	var errs [2]error
+	var both sync.WaitGroup
+	for i, at := range nodes {
+		both.Go(func() { errs[i] = t.commit(ctx, c, at, numbers[i]) })
+	}
+	both.Wait()
+	if slices.Contains(errs[:], nil) {
+		return nil
+	}
+	return fmt.Errorf("neither operator could commit: %w", errors.Join(errs[:]...))
+}
+
+// Abort has an operator undo the change that is under way, unless it has come too far.
+func (t *Target) Abort(ctx context.Context, c harness.Cluster) error {
+	at, known, err := t.bestInformed(ctx, c)
+	if err != nil {
+		return err
+	}
+	_, err = ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
+		return a.Abort(ctx, newest(known)+1)
+	})
+	if errors.Is(err, store.ErrInvalid) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,34 @@
+package nemesis
+
+import (
+	"context"
+
+	"cartwheel/harness"
+)
+
+// makeHeavy makes the fault's member own more: by one operator, by two at once, or by one who then
+// aborts the change.
+func (ch change) makeHeavy(ctx context.Context) error {
+	r, able := ch.store.(harness.Rivals)
+	if ch.fault.Name != weigh && !able {
+		return errNoMembership
+	}
+	if ch.fault.Name == rivals {
+		return ch.ask(ctx, func() error { return r.WeighTwice(ctx, ch.cluster, ch.fault.Nodes[0]) })
+	}
+	if err := ch.weigh(ctx, "apart", 2); err != nil || ch.fault.Name != abort {
+		return err
+	}
+	return ch.ask(ctx, func() error { return r.Abort(ctx, ch.cluster) })
+}
+
+// weigh gives the fault's member a zone and a capacity.
+func (ch change) weigh(ctx context.Context, zone string, capacity int) error {
+	return ch.ask(ctx, func() error {
+		w, able := ch.store.(harness.Weigher)
+		if !able {
+			return errNoMembership
+		}
+		return w.Weigh(ctx, ch.cluster, ch.fault.Nodes[0], zone, capacity)
+	})
+}

@@ -1,0 +1,47 @@
+package anything
+
+import (
+	"math/rand/v2"
+
+	"cartwheel/harness"
+)
+
+// owners is how many nodes own a key.
+const owners = 3
+
+func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
+
+// request draws the options of an operation. rare is the share of unusual ones that are set.
+func request(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
+	sometimes := func(most int) int {
+		if r.Float64() < rare {
+			return 1 + r.IntN(most)
+		}
+		return 0
+	}
+	n, most := 0, owners
+	if asked := sometimes(owners); asked > 0 && !isRecent(op.Key) {
+		n, most = asked, asked
+	}
+	acks, own, nodes, strict := r.IntN(most+1), sometimes(most), sometimes(most), r.IntN(2) == 0
+	switch {
+	case isRecent(op.Key) && strict:
+		acks = max(acks, 2)
+	case isRecent(op.Key):
+		own = max(own, 2)
+	}
+	if op.F == harness.Get {
+		return &harness.Request{Read: harness.ReadOptions{
+			N: n, R: acks, PR: own, NodeConfirms: nodes, Strict: strict,
+			Repair:   oneOf(r, "", "async", "blocking", "none", "sampled"),
+			NotFound: []string{"", "counts", "does-not-count", "basic-quorum"}[sometimes(3)],
+		}}
+	}
+	w := harness.WriteOptions{
+		N: n, W: acks, PW: own, DW: sometimes(most), NodeConfirms: nodes, Strict: strict,
+	}
+	if !isRecent(op.Key) || w.DW > 1 { // which is stronger
+		w.Durability = oneOf(r, "", "all", "one")
+	}
+	return &harness.Request{Write: w}
+}

@@ -1,0 +1,35 @@
+package anything
+
+import (
+	"context"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+)
+
+// Name is the workload's name.
+const Name = "anything"
+
+// Workload returns the workload.
+func Workload() harness.Workload {
+	recency := checker.Under(checker.Claims{Mode: checker.Strict}, checker.Recency())[0]
+	return harness.Workload{
+		Name:      Name,
+		Doc:       "any request with any options, on hot, cold and odd keys; the seed draws the mix",
+		Generator: Generator,
+		Replay:    Replay,
+		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
+			return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
+		},
+		Checkers: append(checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
+			checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(),
+			checker.Availability(),
+		)...), checker.Among("recency", isRecent, recency)),
+	}
+}
+
+// recent begins the keys whose reads must show every acknowledged write.
+const recent = "recent-"
+
+func isRecent(key string) bool { return strings.HasPrefix(key, recent) }
