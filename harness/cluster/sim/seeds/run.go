@@ -227,8 +227,27 @@ func otherProcs() int {
 	return 1
 }
 
-// attempt runs a job in w, or in a new worker if that is nil.
+// killsMax is how many workers must be killed during one job before the job is taken for the cause,
+// for example because it uses up the memory.
+const killsMax = 3
+
+// attempt runs a job in w, or in a new worker if that is nil. A worker that somebody kills says
+// nothing about the seed, so another one takes over its job.
 func (p *pool) attempt(ctx context.Context, w *worker, j Job, out *Outcome) (*worker, *Report, End,
+	error,
+) {
+	for range killsMax {
+		next, report, end, err := p.once(ctx, w, j, out)
+		if !errors.Is(err, errKilled) {
+			return next, report, end, err
+		}
+		w = nil
+	}
+	out.Stderr = fmt.Sprintf("its worker was killed %d times\n%s", killsMax, out.Stderr)
+	return nil, nil, Crashed, nil
+}
+
+func (p *pool) once(ctx context.Context, w *worker, j Job, out *Outcome) (*worker, *Report, End,
 	error,
 ) {
 	if w == nil {
@@ -248,9 +267,15 @@ func (p *pool) attempt(ctx context.Context, w *worker, j Job, out *Outcome) (*wo
 	case errors.Is(err, errBabble):
 		w.kill()
 		return nil, nil, Crashed, err
-	default:
-		w.kill()
+	case errors.Is(err, errDied):
+		w.close() // waits for its own end, which a kill from here could hide
 		out.Stderr = w.stderr.String()
+		if ctx.Err() == nil && w.killed() {
+			return nil, nil, Crashed, errKilled
+		}
+		return nil, nil, Crashed, nil
+	default: // ctx is over
+		w.kill()
 		return nil, nil, Crashed, nil
 	}
 }

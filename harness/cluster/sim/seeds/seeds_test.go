@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -25,6 +26,12 @@ func TestMain(m *testing.M) {
 	switch os.Getenv(asWorker) {
 	case "":
 		os.Exit(m.Run())
+	case "victim":
+		_ = Work(os.Stdin, os.Stdout, func(Job) Report {
+			for {
+				_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+			}
+		})
 	case "babbler":
 		fmt.Println("hello, world")
 		os.Exit(0)
@@ -71,6 +78,24 @@ func upTo(n uint64) iter.Seq[uint64] {
 			if !yield(i) {
 				return
 			}
+		}
+	}
+}
+
+func TestTheSeedOfAKilledWorkerIsTriedAgain(t *testing.T) {
+	for kills, want := range map[int]End{killsMax - 1: Passed, killsMax: Crashed} {
+		started := 0
+		sum, err := Run(t.Context(), Options{
+			Seeds: upTo(1), Workers: 1,
+			Command: func() *exec.Cmd {
+				if started++; started <= kills {
+					return worker4("victim")()
+				}
+				return worker4("moody")()
+			},
+		})
+		if err != nil || sum.Seeds != 1 || sum.Ends[want] != 1 {
+			t.Errorf("after %d kills: got %+v and %v, want one seed that %s", kills, sum, err, want)
 		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 var (
 	errHung = errors.New("the seed did not finish in time")
 	errDied = errors.New("the worker died")
+	// by a user, a scheduler, or the kernel for lack of memory
+	errKilled = errors.New("the worker was killed")
 	// another program, or one that prints
 	errBabble = errors.New("the worker does not speak as one")
 )
@@ -143,6 +145,9 @@ func (w *worker) kill() {
 	w.drain(nil)
 	w.wait.Wait()
 }
+
+// killed reports whether a signal has ended the worker. After a panic a Go program exits instead.
+func (w *worker) killed() bool { return w.cmd.ProcessState.ExitCode() < 0 }
 
 // close lets an idle worker end by itself. A nil worker is closed.
 func (w *worker) close() {
