@@ -153,6 +153,10 @@ bench-harness: go ## how fast a cluster starts and a fault is applied and verifi
 bench-sim: build ## how many seeds a minute: 300 operations in 20 virtual seconds under NEMESIS, SEEDS of them
 	bin/cartwheel sim --seeds $(or $(SEEDS),300) --nemesis $(or $(NEMESIS),partition) --time 20s --rate 15 --workload cart,register --keep-going --allow-unknown
 
+.PHONY: bench-hunt
+bench-hunt: build ## how much faster two workers play the SEEDS of a hunt than one
+	@harness/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
+
 .PHONY: test-replay
 test-replay: go ## replay 200 seeds with GOMAXPROCS 1, 2 and 8, look for leaks in 1,000 runs
 	CARTWHEEL_REPLAY_SEEDS=$(or $(SEEDS),200) CARTWHEEL_BUBBLES=1000 go test ./harness/suite -count=1 $(unlimited) -v -run 'OnAnyNumberOfProcessors|LeaveNoGoroutines'

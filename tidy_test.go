@@ -185,12 +185,14 @@ var layers = map[string][]string{
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report": {
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/target", "harness/trace",
+		"harness/hunt",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
 		"harness/runner", "harness/suite", "harness/target/cartwheel", "store/ring",
 		"harness/lab/strategy", "harness/lab/ancestor",
 	},
+	"harness/hunt":   {"harness", "harness/cluster/sim/seeds", "harness/shrink"},
 	"harness/screen": {},
 	"harness/shrink": {"harness"},
 	"harness/shrink/trial": {

@@ -18,7 +18,7 @@ const IndexFile = "index.html"
 // historyFile is the history that the page is about, beside it.
 const historyFile = "history.jsonl"
 
-//go:embed page.html runs.html store.html style.css play.js runs.js
+//go:embed hunt.html page.html runs.html store.html style.css play.js runs.js
 var files embed.FS
 
 // Write makes index.html in a run's folder, and beside it each picture that a checker drew and each

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/mutation/mechanical"
 )
 
@@ -104,7 +105,7 @@ func seedTrial(binary string, seed uint64) mechanical.Trial {
 			for text := range strings.Lines(said) {
 				var line struct{ Report seeds.Report }
 				if json.Unmarshal([]byte(text), &line) == nil && line.Report.Failed {
-					how := found(seeds.Outcome{End: seeds.Failed, Report: line.Report})
+					how := hunt.Remark(seeds.Outcome{End: seeds.Failed, Report: line.Report})
 					return fmt.Sprintf("%s %.200s", name, how)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
@@ -25,6 +26,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/cluster/sim/wire"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/reach"
 	"cartwheel/harness/suite"
 )
@@ -42,6 +44,7 @@ type search struct {
 	keepGoing bool
 	unknownOK bool // unknown seeds do not make the result unknown
 	isWorker  bool
+	shrinkIn  string // workers shrink their seeds, and keep their files in this folder
 
 	// For coverage: the program of the workers, where they save it, and who is told of each seed.
 	program, counters string
@@ -76,9 +79,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 				return err
 			}
 			if s.isWorker {
-				return seeds.Work(c.InOrStdin(), a.out, func(j seeds.Job) seeds.Report {
-					return s.do(c.Context(), j)
-				})
+				return a.work(c, s)
 			}
 			return a.search(c.Context(), s)
 		},
@@ -87,6 +88,8 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	s.searchFlags(f)
 	f.BoolVar(&s.isWorker, "worker", false, "do jobs from standard input")
 	f.StringVar(&s.counters, "counters", "", "folder in which a worker saves its coverage")
+	f.StringVar(&s.shrinkIn, "shrink-in", "", "folder in which a worker shrinks its seeds")
+	_ = f.MarkHidden("shrink-in")
 	_ = f.MarkHidden("counters")
 	_ = f.MarkHidden("worker") // harmless to fail: the flag exists
 	return c
@@ -111,18 +114,15 @@ func (s *search) checkSearch() error {
 	return s.check()
 }
 
-// A finding is what a worker reports about a seed.
-type finding struct {
-	Verdict harness.Verdict `json:"verdict"`
-	Control bool            `json:"control,omitempty"` // the seed is there to be found invalid
-	Reasons []string        `json:"reasons,omitempty"`
-	Lines   int             `json:"lines"` // of the history
-	// from the beginning of the load to the end of the run
-	Virtual time.Duration `json:"virtual"`
-
-	Thin    bool     `json:"thin,omitempty"`    // see harness.Result
-	Missing []string `json:"missing,omitempty"` // required events that did not happen
-	Seen    []string `json:"seen,omitempty"`    // required events that happened, with the workload
+// work makes this process a worker. A signal ends it at once, so that its seed is tried again: a
+// run that was only cancelled would be reported as a failure.
+func (a *app) work(c *cobra.Command, s search) error {
+	signal.Reset(os.Interrupt, syscall.SIGTERM)
+	ctx, do := context.WithoutCancel(c.Context()), s.do
+	if s.shrinkIn != "" {
+		do = s.shrinkSeed
+	}
+	return seeds.Work(c.InOrStdin(), a.out, func(j seeds.Job) seeds.Report { return do(ctx, j) })
 }
 
 // do runs one seed, in a worker process.
@@ -143,21 +143,7 @@ func (s search) do(ctx context.Context, j seeds.Job) seeds.Report {
 	if err != nil {
 		r.Error = err.Error()
 	}
-	f := finding{
-		Verdict: res.Verdict, Control: res.Plan.MustFind(), Reasons: res.Reasons, Lines: lines.n,
-		Thin: res.Thin,
-	}
-	for _, e := range res.Events {
-		if name := res.Plan.Workload + ": " + e.Name; e.Count > 0 {
-			f.Seen = append(f.Seen, name)
-		} else {
-			f.Missing = append(f.Missing, name)
-		}
-	}
-	if n := len(res.Phases); n > 0 {
-		f.Virtual = res.Phases[n-1].End
-	}
-	r.Data, err = json.Marshal(f)
+	r.Data, err = json.Marshal(hunt.FindingOf(res, lines.n))
 	if err != nil {
 		r.Error = errors.Join(errors.New(r.Error), err).Error()
 	}
@@ -182,8 +168,12 @@ func (s search) worker() (func() *exec.Cmd, error) {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
 	args := append([]string{"sim", "--worker", "--counters=" + s.counters}, s.seedArgs()...)
+	if s.shrinkIn != "" {
+		args = append(args, "--shrink-in="+s.shrinkIn)
+	}
 	return func() *exec.Cmd {
 		cmd := exec.Command(cmp.Or(s.program, self), args...)
+		cmd.Args[0] = self
 		cmd.Env = append(s.workerEnv(), os.Environ()...) // variables that are set already win
 		if s.counters != "" {                            // or it warns, before the text of a crash
 			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.counters)
@@ -219,10 +209,30 @@ func (s search) repeat(seed uint64) string {
 
 // recheck returns how often a seed runs twice; see seeds.Options.
 func (s search) recheck() int {
-	if s.ties {
-		return -1 // the second run would differ
+	if s.ties || s.shrinkIn != "" {
+		return -1 // the second run would differ, or has no sum to compare
 	}
 	return 0
+}
+
+// eachOfAll is for searches of all workloads, in which few seeds have the same.
+const eachOfAll = 5
+
+func (s search) rules() hunt.Rules {
+	r := hunt.Rules{UnknownOK: s.unknownOK}
+	if slices.Contains(s.workloads, "all") {
+		r.Least = eachOfAll
+	}
+	return r
+}
+
+// announce says which seeds are about to be played.
+func (a *app) announce(s search, first uint64, count int) {
+	if s.ties && !raceDetector() {
+		a.say("this build has no race detector, which sees most of what --ties can show: use make test-ties")
+	}
+	a.say("%d seeds from %d, %s under %s, %v each", count, first, strings.Join(s.workloads,
+		" and "), s.knobs.Nemesis, s.knobs.Time)
 }
 
 // search runs the seeds, reports failures at once, and prints a summary.
@@ -231,59 +241,52 @@ func (a *app) search(ctx context.Context, s search) error {
 	if err != nil {
 		return err
 	}
-	if s.ties && !raceDetector() {
-		a.say("this build has no race detector, which sees most of what --ties can show: use make test-ties")
-	}
-	a.say("%d seeds from %d, %s under %s, %v each", s.seeds, s.first, strings.Join(s.workloads,
-		" and "), s.knobs.Nemesis, s.knobs.Time)
-	t := tally{verdicts: map[harness.Verdict]int{}, unknownOK: s.unknownOK}
-	if slices.Contains(s.workloads, "all") {
-		t.least = eachOfAll
-	}
+	a.announce(s, s.first, s.seeds)
+	var t hunt.Tally
 	if s.order == nil {
-		s.order = from(s.first, s.seeds)
+		s.order = hunt.From(s.first, s.seeds)
 	}
 	begin, last, cpu := time.Now(), time.Now(), childrenCPU()
 	sum, err := seeds.Run(ctx, seeds.Options{
 		Command: command, Seeds: s.order, Workers: s.workers, Limit: s.limit,
 		Procs: secondProcs, Recheck: s.recheck(),
 		Done: func(o seeds.Outcome) bool {
-			t.add(o)
+			t.Add(o)
 			if s.done != nil {
 				s.done(o)
 			}
-			if text := t.remark(o); text != "" {
+			if text := hunt.Remark(o); text != "" {
 				a.tell("seed %d %s\n  repeat with: %s", o.Seed, text, s.repeat(o.Seed))
 			}
 			if time.Since(last) > lineEvery {
 				last = time.Now()
-				_, failures := t.word(harness.Unknown)
-				a.say("  %d of %d seeds, %.0f a minute, %s", t.seeds, s.seeds,
-					float64(t.seeds)/time.Since(begin).Minutes(), failures)
+				_, failures := t.Word(harness.Unknown)
+				a.say("  %d of %d seeds, %.0f a minute, %s", t.Seeds, s.seeds,
+					float64(t.Seeds)/time.Since(begin).Minutes(), failures)
 			}
-			return t.failures == 0 || s.keepGoing
+			return t.Failures == 0 || s.keepGoing
 		},
 	})
-	a.verdict = t.verdict(err)
-	lo, hi := seeds.Interval(t.failures, t.seeds-t.verdicts[harness.Unknown])
-	word, failures := t.word(a.verdict)
-	a.tell("%s: %d seeds: %d valid, %d unknown, %s; %d ran twice", word, t.seeds,
-		t.verdicts[harness.Valid]+t.thin, t.verdicts[harness.Unknown], failures, sum.Rechecks)
-	for _, e := range slices.Sorted(maps.Keys(t.missing)) {
-		a.tell("  required event: it happened in %[2]d seeds and was missing in %[1]d of the valid ones: %[3]s", t.missing[e], t.seen[e], e)
+	a.verdict = t.Verdict(s.rules(), err == nil)
+	lo, hi := seeds.Interval(t.Failures, t.Seeds-t.Unknown)
+	word, failures := t.Word(a.verdict)
+	a.tell("%s: %d seeds: %d valid, %d unknown, %s; %d ran twice", word, t.Seeds,
+		t.Valid, t.Unknown, failures, sum.Rechecks)
+	for _, e := range slices.Sorted(maps.Keys(t.Missing)) {
+		a.tell("  required event: it happened in %[2]d seeds and was missing in %[1]d of the valid ones: %[3]s", t.Missing[e], t.Seen[e], e)
 	}
-	if never := t.never(); len(never) > 0 {
+	if never := t.Never(s.rules()); len(never) > 0 {
 		a.tell("  it never happened in any seed, so the search proves little: %s",
 			strings.Join(never, "; "))
 	}
 	a.tell("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
 	a.tell("figure sim_seeds_per_minute %.0f 1/min", sum.PerMinute())
-	a.tell("figure sim_virtual_per_real %.0f s/s", t.virtual.Seconds()/max(sum.Took.Seconds(),
+	a.tell("figure sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/max(sum.Took.Seconds(),
 		1e-3))
 	a.tell("figure sim_cpu_per_seed %.1f ms",
-		(childrenCPU()-cpu).Seconds()*1e3/float64(max(t.seeds+sum.Rechecks, 1)))
-	if t.diverged > 0 {
-		err = errors.Join(err, fmt.Errorf("%d seeds did not repeat", t.diverged))
+		(childrenCPU()-cpu).Seconds()*1e3/float64(max(t.Seeds+sum.Rechecks, 1)))
+	if t.Diverged > 0 {
+		err = errors.Join(err, fmt.Errorf("%d seeds did not repeat", t.Diverged))
 	}
 	return err
 }
@@ -299,13 +302,3 @@ func childrenCPU() time.Duration {
 
 // tell prints a result to standard output.
 func (a *app) tell(format string, args ...any) { _, _ = fmt.Fprintf(a.out, format+"\n", args...) }
-
-func from(first uint64, count int) iter.Seq[uint64] {
-	return func(yield func(uint64) bool) {
-		for i := range uint64(count) {
-			if !yield(first + i) {
-				return
-			}
-		}
-	}
-}

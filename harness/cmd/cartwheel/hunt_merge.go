@@ -1,0 +1,51 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/report"
+)
+
+func (a *app) mergeCommand() *cobra.Command {
+	var unknownOK bool
+	c := &cobra.Command{
+		Use:   "merge FOLDER",
+		Short: "Add up the parts of a hunt to one verdict and one page",
+		Long: `Reads all files part-*.json in the folder and below it, also while they are played,
+and writes hunt.html. It names parts that are missing, unfinished, doubled, damaged, or of other
+flags or another build. With any of these the hunt is not valid.`,
+		Example: `  cartwheel hunt merge parts`,
+		Args:    arguments(cobra.ExactArgs(1)),
+		RunE: func(_ *cobra.Command, args []string) error {
+			err := a.merge(args[0], unknownOK)
+			if errors.Is(err, hunt.ErrNoParts) || errors.Is(err, fs.ErrNotExist) ||
+				errors.Is(err, syscall.ENOTDIR) {
+				return fmt.Errorf("%w: %w", errUsage, err)
+			}
+			return err
+		},
+	}
+	c.Flags().BoolVar(&unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
+	return c
+}
+
+func (a *app) merge(folder string, unknownOK bool) error {
+	r, err := hunt.Merge(folder, unknownOK)
+	if err != nil {
+		return err
+	}
+	a.verdict = r.Verdict
+	a.tell("%s", report.HuntText(r))
+	if err := report.WriteHunt(folder, r); err != nil {
+		return err
+	}
+	a.tell("report: %s", filepath.Join(folder, report.HuntFile))
+	return nil
+}

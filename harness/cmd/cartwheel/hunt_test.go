@@ -1,0 +1,103 @@
+package main
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// lossy is a hunt in which seeds are short, and most of them lose a write.
+func lossy(folder string, more ...string) []string {
+	return slices.Concat([]string{
+		"hunt", "--workload=cart-lww", "--nemesis=none", "--time=1s", "--rate=100", "--nodes=3",
+		"--seeds=6", "--shrink=0", "--workers=1", "--folder=" + folder,
+	}, more)
+}
+
+// mustEnd runs a command, and returns its results without the line that names the page.
+func mustEnd(t *testing.T, want int, says string, args ...string) string {
+	t.Helper()
+	code, out, stderr := cartwheel(nil, args...)
+	if code != want || !strings.Contains(out+stderr, says) {
+		t.Fatalf("%q: got exit code %d, want %d and %q:\n%s%s", args, code, want, says, out, stderr)
+	}
+	out, _, _ = strings.Cut(out, "report: ")
+	return out
+}
+
+func TestAHuntFindsTheSameWholeSplitOrKilled(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	whole := mustEnd(t, exitInvalid, "6 of 6 seeds", lossy(t.TempDir())...)
+
+	dir := t.TempDir()
+	mustEnd(t, exitValid, "3 seeds from 3", lossy(dir, "--part=1", "--parts=2")...)
+	mustEnd(t, exitInvalid, "missing parts: 0", "hunt", "merge", dir)
+	mustEnd(t, exitUsage, "--time=2s", lossy(dir, "--part=1", "--parts=2", "--time=2s")...)
+	if err := os.WriteFile(filepath.Join(dir, "part-0.json"), []byte("{"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	mustEnd(t, exitValid, "truncated", lossy(dir, "--part=0", "--parts=2")...)
+	if got := mustEnd(t, exitInvalid, "hunt.html", "hunt", "merge", dir); got != whole {
+		t.Errorf("in two parts: got\n%swant\n%s", got, whole)
+	}
+
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
+		args := lossy(t.TempDir())
+		signalAt(t, "first of its kind", signal, args)
+		if got := mustEnd(t, exitInvalid, "", args...); got != whole {
+			t.Errorf("%v: got\n%swant\n%s", signal, got, whole)
+		}
+	}
+}
+
+// signalAt starts a command, and signals it and its workers when it prints a text.
+func signalAt(t *testing.T, text string, signal syscall.Signal, args []string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	stderr, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	sent := false
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		t.Log(lines.Text())
+		if !sent && strings.Contains(lines.Text(), text) {
+			_, sent = syscall.Kill(-cmd.Process.Pid, signal), true
+		}
+	}
+	if err := cmd.Wait(); !sent {
+		t.Fatalf("it never said %q: %v", text, err)
+	}
+}
+
+func TestAHuntTellsTheShapeOfAFailure(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	mustEnd(t, exitInvalid, "put under no fault: 1 of 1 shrunk",
+		lossy(t.TempDir(), "--seeds=3", "--shrink=1")...)
+}
+
+func TestAHuntRefusesWhatItCannotSplit(t *testing.T) {
+	for args, says := range map[string]string{
+		"--part 1":                      "both --part and --parts",
+		"--parts 2":                     "both --part and --parts",
+		"--part 2 --parts 2":            "want 0 to 1",
+		"--part 0 --parts 0":            "want 1 to 100",
+		"--part 0 --parts 101":          "want 1 to 100",
+		"--shrink -1":                   "negative",
+		"--first 18446744073709551615":  "there are no 100 seeds",
+		"--coverage --part 0 --parts 2": "does not go with",
+		"merge nowhere":                 "no such file",
+		"merge .":                       "no part of a hunt",
+	} {
+		mustEnd(t, exitUsage, says, strings.Fields("hunt "+args)...)
+	}
+}

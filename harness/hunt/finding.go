@@ -1,0 +1,63 @@
+package hunt
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+)
+
+// A Finding is what a worker reports about a seed.
+type Finding struct {
+	Verdict harness.Verdict `json:"verdict"`
+	Control bool            `json:"control,omitempty"` // the seed is there to be found invalid
+	Reasons []string        `json:"reasons,omitempty"`
+	Lines   int             `json:"lines"` // of the history
+	// from the beginning of the load to the end of the run
+	Virtual time.Duration `json:"virtual"`
+
+	Thin    bool     `json:"thin,omitempty"`    // see harness.Result
+	Missing []string `json:"missing,omitempty"` // required events that did not happen
+	Seen    []string `json:"seen,omitempty"`    // required events that happened, with the workload
+
+	Checker string `json:"checker,omitempty"` // the first that reports an anomaly
+	Anomaly string `json:"anomaly,omitempty"` // the kind of its first one
+}
+
+// FindingOf sums up a run whose history has so many lines.
+func FindingOf(res harness.Result, lines int) Finding {
+	f := Finding{
+		Verdict: res.Verdict, Control: res.Plan.MustFind(), Reasons: res.Reasons, Lines: lines,
+		Thin: res.Thin,
+	}
+	for _, e := range res.Events {
+		if name := res.Plan.Workload + ": " + e.Name; e.Count > 0 {
+			f.Seen = append(f.Seen, name)
+		} else {
+			f.Missing = append(f.Missing, name)
+		}
+	}
+	if n := len(res.Phases); n > 0 {
+		f.Virtual = res.Phases[n-1].End
+	}
+	for _, c := range res.Findings {
+		if c.Verdict == harness.Invalid && len(c.Anomalies) > 0 {
+			// Where workloads share a run, their names come before those of their checkers.
+			f.Checker = c.Checker[strings.LastIndex(c.Checker, " ")+1:]
+			f.Anomaly = c.Anomalies[0].Kind
+			break
+		}
+	}
+	return f
+}
+
+// read decodes what a worker reported about a seed.
+func read(o seeds.Outcome) Finding {
+	var f Finding
+	if err := json.Unmarshal(o.Report.Data, &f); err != nil {
+		return Finding{Verdict: harness.Unknown, Reasons: []string{err.Error()}}
+	}
+	return f
+}

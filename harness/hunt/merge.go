@@ -1,0 +1,146 @@
+package hunt
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// ErrNoParts means that a folder has no part that can be read.
+var ErrNoParts = errors.New("no part of a hunt")
+
+// A Result is what all parts of a hunt have found.
+type Result struct {
+	Plan    Plan
+	Build   string
+	Verdict harness.Verdict
+	Tally   Tally
+	Groups  []Group       // failures before unknown seeds, the most frequent first
+	Done    int           // parts
+	Took    time.Duration // of all parts together
+	// why the hunt proves less than it should, in sentences; with any it is not valid
+	Problems []string
+}
+
+// Merge adds up the parts in a folder and below it. The hunt is that to which most of them belong.
+// It has one part in memory at a time. For unknownOK see [Rules].
+func Merge(dir string, unknownOK bool) (Result, error) {
+	var r Result
+	files, hunt, err := r.survey(dir)
+	if err != nil {
+		return r, err
+	}
+	r.Plan, r.Build = hunt.Plan, hunt.Build
+	counted := map[int]string{}
+	var unfinished, missing []int
+	for _, f := range files {
+		p, err := load(filepath.Join(dir, f.name))
+		if err == nil {
+			err = p.fits(hunt)
+		}
+		if other := counted[p.Number]; err == nil && other != "" {
+			err = fmt.Errorf("part %d is doubled, and %s counts", p.Number, other)
+		}
+		if err != nil {
+			r.problem("%s is left out: %v", f.name, err)
+			continue
+		}
+		counted[p.Number] = f.name
+		r.add(p)
+		if !p.Done() {
+			unfinished = append(unfinished, p.Number)
+		}
+	}
+	for n := range r.Plan.Parts {
+		if counted[n] == "" {
+			missing = append(missing, n)
+		}
+	}
+	if len(missing) > 0 {
+		r.problem("missing parts: %s", Ranges(missing))
+	}
+	if len(unfinished) > 0 {
+		r.problem("unfinished parts: %s", Ranges(unfinished))
+	}
+	r.Done = len(counted) - len(unfinished)
+	r.judge(Rules{unknownOK, r.Plan.Least})
+	return r, nil
+}
+
+type partFile struct {
+	name                   string
+	number, left, unshrunk int
+}
+
+// survey lists the readable parts by number, of doubled ones the furthest first. It also returns a
+// part of the hunt to which most of them belong.
+func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
+	votes, most := map[string]int{}, 0
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && strings.HasSuffix(name, scratchSuffix) {
+			return fs.SkipDir // its files come and go
+		}
+		if ok, _ := filepath.Match(filePattern, d.Name()); !ok || d.IsDir() {
+			return nil
+		}
+		p, err := load(filepath.Join(dir, name))
+		if err != nil {
+			r.problem("%s is left out: %v", name, err)
+			return nil
+		}
+		files = append(files, partFile{name, p.Number, p.Left(), len(p.unshrunk())})
+		id := p.Plan.Name(p.Build)
+		if votes[id]++; votes[id] > most {
+			hunt, most = p, votes[id]
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, hunt, fmt.Errorf("merge %s: %w", dir, err)
+	}
+	if len(files) == 0 {
+		where := strings.Join(append([]string{dir}, r.Problems...), "\n  ")
+		return nil, hunt, fmt.Errorf("%w in %s", ErrNoParts, where)
+	}
+	slices.SortStableFunc(files, func(a, b partFile) int {
+		return cmp.Or(a.number-b.number, a.left-b.left, a.unshrunk-b.unshrunk)
+	})
+	return files, hunt, nil
+}
+
+func (r *Result) add(p Part) {
+	r.Tally.merge(p.Tally)
+	r.Took += p.Took
+	for _, g := range p.Groups {
+		join(&r.Groups, g)
+	}
+}
+
+func (r *Result) judge(rules Rules) {
+	if never := r.Tally.Never(rules); len(never) > 0 {
+		r.problem("required events that happened in no seed: %s", strings.Join(never, "; "))
+	}
+	if r.Tally.Diverged > 0 {
+		r.problem("seeds that ran twice with different results: %d", r.Tally.Diverged)
+	}
+	r.Verdict = r.Tally.Verdict(rules, len(r.Problems) == 0)
+	rank := map[string]int{"found": 1, "unknown": 2}
+	slices.SortStableFunc(r.Groups, func(a, b Group) int {
+		return cmp.Or(rank[a.End]-rank[b.End], b.Count-a.Count)
+	})
+}
+
+func (r *Result) problem(format string, args ...any) {
+	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,104 @@
+package hunt
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+)
+
+func write(t *testing.T, file string, data []byte) {
+	t.Helper()
+	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, data, 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func folderOf(t *testing.T, plan Plan, do func(uint64) seeds.Outcome) string {
+	dir := t.TempDir()
+	for n := range plan.Parts {
+		write(t, fileOf(dir, n), played(t, Part{Plan: plan, Number: n}, playing(0, do)).Encode())
+	}
+	return dir
+}
+
+func TestAnySplitGivesTheSameGroups(t *testing.T) {
+	want := []string{
+		"invalid: lost-writes: lost-write, 19 from 8",
+		"shape 0, 10 of 19 from 8",
+		"shape 1, 9 of 19 from 13",
+		"crashed: panic: index # ? in store/ring.(*Ring).Owner, 10 from 7",
+	}
+	for _, parts := range []int{1, 2, 7, 30, 97} {
+		r, err := Merge(folderOf(t, Plan{First: 5, Seeds: 97, Parts: parts, Shrink: 99}, buggy),
+			false)
+		var got []string
+		for _, g := range r.Groups {
+			got = append(got, fmt.Sprintf("%s, %d from %d", g.Kind, g.Count, g.First.Seed))
+			for _, s := range g.Shapes() {
+				got = append(got, fmt.Sprintf("%s, %d of %d from %d", s.Shape, s.Count, s.Of,
+					s.Seed))
+			}
+		}
+		if err != nil || !slices.Equal(got, want) || r.Verdict != harness.Invalid ||
+			r.Tally.Seen["hinted"] != 68 || r.Done != parts || r.Problems != nil {
+			t.Errorf("%d parts: got %v, %q, %+v", parts, err, got, r)
+		}
+	}
+}
+
+func TestPartsThatDoNotFitAreNamed(t *testing.T) {
+	plan := Plan{Seeds: 30, Parts: 3, Flags: []string{"--time=3s"}}
+	other := plan
+	other.Flags = []string{"--time=4s"}
+	done := func(p Part) []byte { return played(t, p, playing(0, sound)).Encode() }
+	for _, c := range []struct {
+		file  string
+		data  []byte
+		seeds int
+		says  string
+	}{
+		{"notes.json", nil, 30, ""},
+		{"part-1.json", nil, 20, "missing parts: 1"},
+		{"part-0.json", done(Part{Plan: plan})[:99], 20, "part-0.json is left out: truncated"},
+		{"part-0.json", Part{Plan: plan}.Encode(), 20, "unfinished parts: 0"},
+		{"part-0.json", done(Part{Plan: other}), 20, `it has "--time=4s", not "--time=3s"`},
+		{"part-0.json", done(Part{Plan: plan, Build: "b"}), 20, `its build is "b"`},
+		{"part-1.json", done(Part{Plan: plan}), 20, "part 0 is doubled"},
+		{"a/part-0.json", Part{Plan: plan}.Encode(), 30, "a/part-0.json is left out: part 0 is"},
+	} {
+		dir, want := folderOf(t, plan, sound), harness.Unknown
+		if c.says == "" {
+			want = harness.Valid
+		}
+		write(t, filepath.Join(dir, c.file), c.data)
+		r, err := Merge(dir, true)
+		if err != nil || r.Verdict != want || r.Tally.Seeds != c.seeds ||
+			!strings.Contains(strings.Join(r.Problems, "\n"), c.says) {
+			t.Errorf("got %v and %+v, want %d seeds and %q", err, r, c.seeds, c.says)
+		}
+	}
+}
+
+func TestAPartIsClaimedOnce(t *testing.T) {
+	dir := t.TempDir()
+	for range 2 {
+		c, err := NewClaim(dir, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := NewClaim(dir, 0); !errors.Is(err, ErrClaimed) {
+			t.Errorf("a second claim: got %v", err)
+		}
+		if err := c.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package hunt
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+)
+
+func reporting(seed uint64, end seeds.End, v any) seeds.Outcome {
+	data, _ := json.Marshal(v)
+	return seeds.Outcome{Seed: seed, End: end, Report: seeds.Report{Data: data}}
+}
+
+func sound(seed uint64) seeds.Outcome {
+	return reporting(seed, seeds.Passed, Finding{Verdict: harness.Valid, Seen: []string{"hinted"}})
+}
+
+// buggy is a store with two bugs, of which one is a panic.
+func buggy(seed uint64) seeds.Outcome {
+	switch {
+	case seed%5 == 3:
+		return reporting(seed, seeds.Failed,
+			Finding{Verdict: harness.Invalid, Checker: "lost-writes", Anomaly: "lost-write"})
+	case seed%10 == 7:
+		return seeds.Outcome{Seed: seed, End: seeds.Crashed, Stderr: fmt.Sprintf(
+			"panic: index %d \xff\n\ngoroutine 1:\ncartwheel/store/ring.(*Ring).Owner(0x1)", seed)}
+	}
+	return sound(seed)
+}
+
+// inDisorder returns workers that have up to four seeds under way, and end any of them next.
+func inDisorder(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
+	return func(_ context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool) error {
+		for some := range slices.Chunk(slices.Collect(of), 4) {
+			for _, i := range r.Perm(len(some)) {
+				if !done(do(some[i])) {
+					return nil
+				}
+			}
+		}
+		return nil
+	}
+}
+
+func playing(seed uint64, do func(uint64) seeds.Outcome) Options {
+	r := rand.New(rand.NewPCG(seed, 0))
+	return Options{
+		Play: inDisorder(r, do),
+		Shrink: inDisorder(r, func(seed uint64) seeds.Outcome {
+			return reporting(seed, seeds.Passed, Smallest{Shape: fmt.Sprint("shape ", seed%2)})
+		}),
+		Repeat: func(seed uint64) string { return fmt.Sprint("test --seed ", seed) },
+		Save:   func(Part) error { return nil },
+		Say:    func(string, ...any) {},
+	}
+}
+
+func played(t testing.TB, p Part, o Options) Part {
+	t.Helper()
+	if err := Play(t.Context(), &p, o); err != nil || !p.Done() {
+		t.Fatalf("got %v, and %d seeds are left", err, p.Left())
+	}
+	return p
+}
+
+// slowly needs a bubble.
+func slowly(seed uint64) seeds.Outcome {
+	time.Sleep(time.Second)
+	return buggy(seed)
+}
+
+func TestAPartGoesOnFromAnythingThatItSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var saved [][]byte
+		o := playing(0, slowly)
+		o.Save = func(p Part) error { saved = append(saved, p.Encode()); return nil }
+		want := played(t, Part{Plan: Plan{First: 9, Seeds: 80, Parts: 2, Shrink: 3}, Number: 1}, o)
+		if len(saved) < 20 {
+			t.Errorf("saved %d times in 40 seconds", len(saved))
+		}
+		for i, data := range saved {
+			p, err := Decode(data)
+			if err != nil {
+				t.Fatal(err)
+			}
+			begin := time.Now()
+			got := played(t, p, playing(uint64(i), slowly))
+			if n := int(time.Since(begin).Seconds()); n != p.Left() {
+				t.Errorf("played %d seeds, but %d were left", n, p.Left())
+			}
+			if !bytes.Equal(got.Encode(), want.Encode()) {
+				t.Errorf("from %s: got %s, want %s", data, got.Encode(), want.Encode())
+			}
+		}
+	})
+}
+
+func TestAPartThatCannotBeSavedEnds(t *testing.T) {
+	full := errors.New("the disk is full")
+	p, o, saves := Part{Plan: Plan{Seeds: 99, Parts: 1}}, playing(0, sound), 0
+	o.Save = func(Part) error {
+		if saves++; saves == 2 {
+			return full
+		}
+		return nil
+	}
+	if err := Play(t.Context(), &p, o); !errors.Is(err, full) || p.Done() {
+		t.Errorf("got %v after %d seeds", err, p.Tally.Seeds)
+	}
+}
+
+func TestManySeedsLeaveASmallFileAndAShortLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, lines := playing(0, slowly), 0
+		o.Say = func(string, ...any) { lines++ }
+		p := played(t, Part{Plan: Plan{Seeds: 20_000, Parts: 1, Shrink: 3}}, o)
+		if size := len(p.Encode()); size > 1500 || lines > 70 {
+			t.Errorf("got %d bytes and %d lines", size, lines)
+		}
+	})
+}
+
+func TestFailuresThatAllDifferFillOnlySoManyGroups(t *testing.T) {
+	p := played(t, Part{Plan: Plan{Seeds: 204, Parts: 1}}, playing(0, func(n uint64) seeds.Outcome {
+		if n >= 200 {
+			return buggy(n)
+		}
+		return seeds.Outcome{Seed: n, End: seeds.Crashed, Stderr: string('一' + rune(n))}
+	}))
+	if len(p.Groups) != groupsMax+2 || p.Groups[groupsMax].Count != 200-groupsMax ||
+		p.Groups[groupsMax+1].Checker != "lost-writes" {
+		t.Errorf("got %+v", p.Groups)
+	}
+}
+
+func TestAFailureCountsThoughItCannotBeShrunk(t *testing.T) {
+	o := playing(0, buggy)
+	o.Shrink = playing(0, func(seed uint64) seeds.Outcome {
+		return seeds.Outcome{Seed: seed, End: seeds.Hung}
+	}).Play
+	g := played(t, Part{Plan: Plan{Seeds: 5, Parts: 1, Shrink: 1}}, o).Groups[0]
+	if g.Count != 1 || g.Shapes()[0].Size != "the search hung" {
+		t.Errorf("got %+v", g)
+	}
+}

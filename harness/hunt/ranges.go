@@ -1,0 +1,45 @@
+package hunt
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Ranges writes ascending numbers of parts as "0,4-7", which "sbatch --array" takes as well.
+func Ranges(numbers []int) string {
+	var ranges []string
+	for i := 0; i < len(numbers); i++ {
+		from := numbers[i]
+		for i+1 < len(numbers) && numbers[i+1] == numbers[i]+1 {
+			i++
+		}
+		text := strconv.Itoa(from)
+		if numbers[i] > from {
+			text += "-" + strconv.Itoa(numbers[i])
+		}
+		ranges = append(ranges, text)
+	}
+	return strings.Join(ranges, ",")
+}
+
+// ParseRanges is the reverse of [Ranges], for one number or more.
+func ParseRanges(text string) ([]int, error) {
+	var numbers []int
+	least := 0
+	for r := range strings.SplitSeq(text, ",") {
+		a, b, both := strings.Cut(r, "-")
+		if !both {
+			b = a
+		}
+		from, errFrom := strconv.Atoi(a)
+		to, errTo := strconv.Atoi(b)
+		if errFrom != nil || errTo != nil || from < least || to < from || to >= PartsMax {
+			return nil, fmt.Errorf("%q: want ascending numbers of parts, such as 0,4-7", r)
+		}
+		for least = from; least <= to; least++ {
+			numbers = append(numbers, least)
+		}
+	}
+	return numbers, nil
+}

@@ -1,0 +1,76 @@
+package hunt
+
+import (
+	"fmt"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+)
+
+// Remark says what is wrong with a seed, or why it is unknown. It returns "" if the seed is valid.
+func Remark(o seeds.Outcome) string {
+	text := found(o)
+	switch {
+	case !o.Differs:
+		return text
+	case o.Again == nil:
+		return text + "\n  DIVERGED: it ran twice, and one of the runs did not end"
+	case o.End == seeds.Diverged:
+		return diverged(o)
+	}
+	return text + "\n  " + diverged(o)
+}
+
+func diverged(o seeds.Outcome) string {
+	return fmt.Sprintf("DIVERGED: it ran twice and gave %x, then %x", o.Report.Sum, o.Again.Sum)
+}
+
+// found says what the runs of a seed found, apart from differences between them.
+func found(o seeds.Outcome) string {
+	switch o.End {
+	case seeds.Passed:
+		if f := read(o); f.Verdict != harness.Valid && !f.Thin {
+			return "UNKNOWN: " + strings.Join(f.Reasons, "; ")
+		}
+		return ""
+	case seeds.Failed:
+		if o.Report.Error != "" {
+			return "COULD NOT BE RUN: " + o.Report.Error
+		}
+		f := read(o)
+		return strings.ToUpper(harness.Plan{Control: f.Control}.Word(harness.Invalid)) + ": " +
+			strings.Join(f.Reasons, "; ")
+	case seeds.Diverged:
+		return ""
+	}
+	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(culprits(o.Stderr),
+		60))
+}
+
+// culprits picks from a goroutine dump those that stop virtual time: all of the simulation that do
+// not wait for another one of it. If there are none, it returns the whole dump.
+func culprits(stacks string) string {
+	if strings.HasPrefix(stacks, "panic:") { // its first line matters most
+		return stacks
+	}
+	var found []string
+	for block := range strings.SplitSeq(stacks, "\n\n") {
+		if head, _, _ := strings.Cut(block, "\n"); strings.HasPrefix(head, "goroutine ") &&
+			strings.Contains(head, "synctest bubble") && !strings.Contains(head, "(durable)") {
+			found = append(found, block)
+		}
+	}
+	if len(found) == 0 {
+		return stacks
+	}
+	return strings.Join(found, "\n\n")
+}
+
+func firstLines(text string, n int) string {
+	lines := strings.SplitN(text, "\n", n+1)
+	if len(lines) > n {
+		lines[n] = "..."
+	}
+	return "  " + strings.Join(lines, "\n  ")
+}

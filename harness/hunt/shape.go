@@ -1,0 +1,81 @@
+package hunt
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/shrink"
+)
+
+// A Sample is a failing seed that is chosen to be shrunk. Until then, Smallest is zero.
+type Sample struct {
+	Example
+	Smallest
+}
+
+// Smallest describes the smallest run that was found for a failure, or why there is none.
+type Smallest struct {
+	Shape string `json:"shape,omitempty"` // "get, put under partition"
+	Size  string `json:"size,omitempty"`
+}
+
+// SmallestOf describes a shrunk run. Its shape is the kinds of operations and faults that are left.
+// Their numbers, nodes and times depend on the seed more than on the bug.
+func SmallestOf(o shrink.Outcome) Smallest {
+	var ops, faults []string
+	for _, s := range o.Case.Steps {
+		ops = append(ops, s.F)
+	}
+	for _, f := range o.Case.Schedule {
+		faults = append(faults, f.Kind)
+	}
+	list := func(kinds []string, none string) string {
+		slices.Sort(kinds)
+		return cmp.Or(strings.Join(slices.Compact(kinds), ", "), none)
+	}
+	s := Smallest{
+		Shape: list(ops, "no operation") + " under " + list(faults, "no fault"),
+		Size:  o.Case.Size().String(),
+	}
+	if !o.Minimal {
+		s.Size += "; may shrink further"
+	}
+	return s
+}
+
+// smallestIn reads what a worker that shrinks has reported.
+func smallestIn(o seeds.Outcome) Smallest {
+	var s Smallest
+	if json.Unmarshal(o.Report.Data, &s) != nil || s.Shape == "" {
+		why := cmp.Or(o.Report.Error, "the search "+o.End.String())
+		return Smallest{Shape: "could not be shrunk", Size: clip(why, gistMax)}
+	}
+	return s
+}
+
+// A Shape is the samples of a group whose smallest runs are alike.
+type Shape struct {
+	Sample     // the first
+	Count  int // samples with this shape
+	Of     int // samples of the group that were shrunk
+}
+
+// Shapes groups the samples that were shrunk, the most frequent shape first.
+func (g Group) Shapes() []Shape {
+	var shapes []Shape
+	shrunk := slices.DeleteFunc(slices.Clone(g.Samples), func(s Sample) bool {
+		return s.Shape == ""
+	})
+	for _, s := range shrunk {
+		i := slices.IndexFunc(shapes, func(known Shape) bool { return known.Shape == s.Shape })
+		if i < 0 {
+			i, shapes = len(shapes), append(shapes, Shape{Sample: s, Of: len(shrunk)})
+		}
+		shapes[i].Count++
+	}
+	slices.SortStableFunc(shapes, func(a, b Shape) int { return b.Count - a.Count })
+	return shapes
+}

@@ -1,0 +1,134 @@
+package hunt
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+)
+
+// A Tally counts the results of seeds. Its zero value has counted none.
+type Tally struct {
+	Seeds    int `json:"seeds"`
+	Valid    int `json:"valid"` // with those that only lack required events
+	Unknown  int `json:"unknown"`
+	Failures int `json:"failures"` // invalid, crashed, hung or diverged
+	Diverged int `json:"diverged"` // two runs of the seed gave different results
+	Found    int `json:"found"`    // failures except those that only diverged
+	Meant    int `json:"meant"`    // those of them that had to be found
+	// total virtual time of the seeds that ran to their end, without second runs
+	Virtual time.Duration `json:"virtual"`
+
+	Missing map[string]int `json:"missing,omitempty"` // by required event: valid seeds without it
+	Seen    map[string]int `json:"seen,omitempty"`    // by required event: seeds with it
+}
+
+// Rules say how a tally is judged.
+type Rules struct {
+	UnknownOK bool // unknown seeds do not make the verdict unknown
+	Least     int  // seeds that must lack an event before it counts as one that never happens
+}
+
+// Add counts a seed.
+func (t *Tally) Add(o seeds.Outcome) {
+	f := read(o)
+	t.Seeds++
+	if o.End == seeds.Passed || o.End == seeds.Failed {
+		t.Virtual += f.Virtual
+	}
+	if o.Differs {
+		t.Diverged++
+	}
+	switch o.End {
+	case seeds.Passed:
+		t.passed(f)
+	case seeds.Diverged:
+		t.Failures++
+	default:
+		t.Failures++
+		t.Found++
+		if o.End == seeds.Failed && o.Report.Error == "" && !o.Differs && f.Control {
+			t.Meant++
+		}
+	}
+}
+
+// passed counts a seed that did not fail. A short run may lack some of the required events. They
+// must happen in at least one seed instead.
+func (t *Tally) passed(f Finding) {
+	for _, e := range f.Seen {
+		raise(&t.Seen, e, 1)
+	}
+	switch {
+	case f.Thin:
+		t.Valid++
+		for _, e := range f.Missing {
+			raise(&t.Missing, e, 1)
+		}
+	case f.Verdict == harness.Valid:
+		t.Valid++
+	default:
+		t.Unknown++
+	}
+}
+
+func (t *Tally) merge(u Tally) {
+	t.Seeds += u.Seeds
+	t.Valid += u.Valid
+	t.Unknown += u.Unknown
+	t.Failures += u.Failures
+	t.Diverged += u.Diverged
+	t.Found += u.Found
+	t.Meant += u.Meant
+	t.Virtual += u.Virtual
+	for e, n := range u.Missing {
+		raise(&t.Missing, e, n)
+	}
+	for e, n := range u.Seen {
+		raise(&t.Seen, e, n)
+	}
+}
+
+func raise(counts *map[string]int, key string, by int) {
+	if *counts == nil {
+		*counts = map[string]int{}
+	}
+	(*counts)[key] += by
+}
+
+// Word tells a verdict on all seeds, and how many of them failed.
+func (t Tally) Word(v harness.Verdict) (verdict, failures string) {
+	failures = fmt.Sprintf("%d failures", t.Failures-t.Meant)
+	if t.Meant > 0 {
+		failures += fmt.Sprintf(", %d found", t.Meant)
+	}
+	all := harness.Plan{Control: t.Meant == t.Failures}
+	return strings.ToUpper(all.Word(v)), failures
+}
+
+// Never lists the required events that happened in no seed.
+func (t Tally) Never(r Rules) []string {
+	var out []string
+	for _, e := range slices.Sorted(maps.Keys(t.Missing)) {
+		if t.Seen[e] == 0 && t.Missing[e] >= r.Least {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// Verdict judges all seeds; whole says that none was left out by accident. An unknown seed proves
+// nothing, so it must not count as a pass.
+func (t Tally) Verdict(r Rules, whole bool) harness.Verdict {
+	switch {
+	case t.Found > 0:
+		return harness.Invalid
+	case !whole, t.Diverged > 0, t.Valid == 0, len(t.Never(r)) > 0, t.Unknown > 0 && !r.UnknownOK:
+		return harness.Unknown
+	}
+	return harness.Valid
+}

@@ -1,0 +1,100 @@
+package report
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/hunt"
+)
+
+// HuntFile is the page that WriteHunt makes. It is no index.html, so that a hunt that is merged in
+// the folder of all results does not replace their list.
+const HuntFile = "hunt.html"
+
+// WriteHunt makes the page of a hunt in its folder.
+func WriteHunt(dir string, r hunt.Result) error {
+	t, err := parse(HuntFile)
+	if err != nil {
+		return err
+	}
+	var buf bytes.Buffer
+	if err := t.Execute(&buf, huntPage{r}); err != nil {
+		return fmt.Errorf("fill page of a hunt: %w", err)
+	}
+	return replace(filepath.Join(dir, HuntFile), buf.Bytes())
+}
+
+// HuntText tells the same in plain lines.
+func HuntText(r hunt.Result) string {
+	p := huntPage{r}
+	var b strings.Builder
+	for _, g := range r.Groups {
+		fmt.Fprintf(&b, "%s\n  %s, first seed %d: %s\n", g.Kind, p.Often(g), g.First.Seed,
+			g.First.Repeat)
+		for _, s := range g.Shapes() {
+			fmt.Fprintf(&b, "  %s: %d of %d shrunk, first seed %d\n", s.Shape, s.Count, s.Of,
+				s.Seed)
+		}
+	}
+	fmt.Fprintf(&b, "%s: %s\n", p.Word(), p.Headline())
+	for _, problem := range r.Problems {
+		fmt.Fprintf(&b, "  %s\n", problem)
+	}
+	return b.String() + p.Confidence()
+}
+
+type huntPage struct{ hunt.Result }
+
+func (p huntPage) Word() string {
+	word, _ := p.Tally.Word(p.Verdict)
+	return word
+}
+
+func (p huntPage) Class() string {
+	if p.Verdict == harness.Invalid && p.Tally.Meant == p.Tally.Failures {
+		return "found"
+	}
+	return string(p.Verdict)
+}
+
+// ClassOf shows a crash and the like as bad as an anomaly.
+func (huntPage) ClassOf(g hunt.Group) string {
+	if g.End == "found" || g.End == "unknown" {
+		return g.End
+	}
+	return "invalid"
+}
+
+func (p huntPage) Headline() string {
+	_, failures := p.Tally.Word(p.Verdict)
+	return fmt.Sprintf("%d of %d seeds tried: %d valid, %d unknown, %s", p.Tally.Seeds,
+		p.Plan.Seeds, p.Tally.Valid, p.Tally.Unknown, failures)
+}
+
+func (p huntPage) Often(g hunt.Group) string {
+	share := float64(g.Count) / float64(p.Tally.Seeds)
+	return fmt.Sprintf("%s (%s)", count(g.Count, "seed", "seeds"), rarePercent(share))
+}
+
+func (p huntPage) Confidence() string {
+	lo, hi := seeds.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)
+	return fmt.Sprintf("with 95%% confidence, between %s and %s of all seeds fail",
+		rarePercent(lo), rarePercent(hi))
+}
+
+// rarePercent keeps two digits even of one in a million.
+func rarePercent(share float64) string {
+	switch {
+	case share < 1e-12: // an error of rounding
+		return "0%"
+	case share < 0.01:
+		return strconv.FormatFloat(100*share, 'f', -1-int(math.Floor(math.Log10(share))), 64) + "%"
+	}
+	return percent(share)
+}
