@@ -206,6 +206,8 @@ var layers = map[string][]string{
 	"harness/guide":     {},
 	"harness/packaging": {},
 
+	"harness/cluster/k8s/kube": {"harness/cluster/docker"},
+
 	"harness/cluster/docker/pcap":   {},
 	"harness/cluster/docker/shaper": {"harness"},
 	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "store/build"},

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -140,15 +139,10 @@ func (g *guests) adopt(ctx context.Context, p *plan, here locals, n harness.Node
 // errTaken means that another run has attached to a node.
 var errTaken = errors.New("another run is attached to it")
 
-// ownerless reports whether the run is gone that has made what has these labels.
-func ownerless(labels map[string]string) bool {
-	return ownerOf(labels).stale(machine(), time.Now(), holderGone)
-}
-
 // takenBy names the run whose companion has a guest's network.
 func (g guest) takenBy(companion map[string]string) error {
 	then := "wait for its end, or end it and run 'cartwheel clean'"
-	if ownerless(companion) {
+	if Ownerless(companion) {
 		then = "it is gone, and 'cartwheel clean' says what keeps it from being removed"
 	}
 	return fmt.Errorf("%s: %w: %s, process %s on %s; %s", g.name, errTaken,
@@ -160,7 +154,7 @@ func (g guest) takenBy(companion map[string]string) error {
 func free(nodes, all []guest) error {
 	var errs []error
 	for _, g := range nodes {
-		if c, held := g.companion(all); held && !ownerless(c.labels) {
+		if c, held := g.companion(all); held && !Ownerless(c.labels) {
 			errs = append(errs, g.takenBy(c.labels))
 		}
 	}
@@ -171,7 +165,7 @@ func free(nodes, all []guest) error {
 func abandoned(nodes, all []guest) bool {
 	return slices.ContainsFunc(nodes, func(g guest) bool {
 		c, held := g.companion(all)
-		return held && ownerless(c.labels)
+		return held && Ownerless(c.labels)
 	})
 }
 

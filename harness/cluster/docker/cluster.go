@@ -163,12 +163,9 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 		c.opts.Logger.Info("stale runs removed", "runs", done.Runs, "containers", done.Containers,
 			"released", done.Released)
 	}
-	// Whoever looks for stale runs holds a lease for a moment, hence the short wait.
-	brief, cancel := context.WithTimeout(ctx, 2*time.Second)
-	held, err := await(brief, "run-"+c.opts.Run)
-	cancel()
+	held, err := holdRun(ctx, c.opts.Run)
 	if err != nil {
-		return nil, fmt.Errorf("run %s: is it running already? %w", c.opts.Run, err)
+		return nil, err
 	}
 	defer func() {
 		if err != nil {

@@ -1,6 +1,8 @@
 package docker
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"strconv"
 	"time"
@@ -51,6 +53,34 @@ func ownerOf(labels map[string]string) owner {
 	}
 	return owner{machine: labels[labelMachine], lease: labels[labelLease], since: time.Unix(seconds,
 		0)}
+}
+
+// Claim marks a run as live until release is called or this process dies. It returns the labels
+// for what the run makes, by which [Ownerless] judges it. It needs no engine.
+func Claim(ctx context.Context, run string) (labels map[string]string, release func(), err error) {
+	held, err := holdRun(ctx, run)
+	if err != nil {
+		return nil, nil, err
+	}
+	self := owner{machine: machine(), lease: held.path, since: time.Now()}
+	return self.labels(run), held.release, nil
+}
+
+// holdRun takes the lease of a run. Whoever looks for stale runs holds it for a moment, hence the
+// short wait.
+func holdRun(ctx context.Context, run string) (*lease, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	held, err := await(ctx, "run-"+run)
+	if err != nil {
+		return nil, fmt.Errorf("run %s: is it running already? %w", run, err)
+	}
+	return held, nil
+}
+
+// Ownerless reports whether the run is gone that has made what has these labels.
+func Ownerless(labels map[string]string) bool {
+	return ownerOf(labels).stale(machine(), time.Now(), holderGone)
 }
 
 // abandonedAfter is the age at which a run counts as left behind even if its owner

@@ -1,0 +1,72 @@
+package docker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"runtime"
+	"runtime/debug"
+	"slices"
+)
+
+// ProgramImage adds one of our programs to the root folder of the image base, or of an empty one.
+// It returns the name of the new image, which carries a hash of its content.
+func ProgramImage(ctx context.Context, base string, b Build) (ref string, err error) {
+	name := path.Base(b.main())
+	defer func() { err = wrap(err, "image with %s", name) }()
+	arch, err := Arch(ctx)
+	if err != nil {
+		return "", err
+	}
+	binary, err := b.selfOrProgram(ctx, arch)
+	if err != nil {
+		return "", err
+	}
+	cli, err := connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = cli.Close() }()
+	if base != "" { // its name may come to mean another image
+		if err := obtain(ctx, cli, base); err != nil {
+			return "", err
+		}
+		found, err := cli.ImageInspect(ctx, base)
+		if err != nil {
+			return "", err
+		}
+		base = found.ID
+	}
+	recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /%s\n", cmp.Or(base, "scratch"), name)
+	ref = "cartwheel-program:" + digest(recipe, binary)
+	return ref, once(ctx, cli, ref, func() error {
+		return buildImage(ctx, cli, ref, "program", []file{
+			{name: "Dockerfile", mode: 0o644, data: recipe},
+			{name: "program", mode: 0o755, data: binary},
+		})
+	})
+}
+
+// selfOrProgram returns the running program if that is the one asked for, and fit for an image.
+func (b Build) selfOrProgram(ctx context.Context, arch string) ([]byte, error) {
+	self, ok := debug.ReadBuildInfo()
+	if ok && self.Path == path.Join(self.Main.Path, b.main()) && b.Overlay == "" &&
+		runtime.GOOS == "linux" && runtime.GOARCH == arch &&
+		slices.Contains(self.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "0"}) {
+		return os.ReadFile("/proc/self/exe")
+	}
+	return b.program(ctx, arch)
+}
+
+// Arch returns the kind of machine for which the engine builds images, such as amd64.
+func Arch(ctx context.Context) (string, error) {
+	cli, err := connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = cli.Close() }()
+	version, err := cli.ServerVersion(ctx)
+	return version.Arch, wrap(err, "engine version")
+}

@@ -1,0 +1,92 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"cartwheel/harness/cluster/docker"
+)
+
+// LabelRun is the label that every object of a run has. Its value is the name of the run.
+const LabelRun = "cartwheel.run"
+
+// A Run owns objects.
+type Run struct {
+	Name  string            // fit for a label's value, and unique among live runs
+	Owner map[string]string // annotations that tell whether its process still lives
+}
+
+// Begin starts a run of this process. It counts as live until end is called or the process dies.
+func Begin(ctx context.Context, name string) (r Run, end func(), err error) {
+	owner, end, err := docker.Claim(ctx, name)
+	return Run{Name: name, Owner: owner}, end, err
+}
+
+// Meta returns the metadata for an object of the run. Templates of pods need it too, with no name.
+func (r Run) Meta(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{
+		Name: name, Labels: map[string]string{LabelRun: r.Name}, Annotations: maps.Clone(r.Owner),
+	}
+}
+
+// Selector selects the objects of the run.
+func (r Run) Selector() string { return LabelRun + "=" + r.Name }
+
+// created lists what runs create. What makes pods comes before pods.
+var created = []Resource{Jobs, StatefulSets, Pods, ConfigMaps, ServiceAccounts}
+
+// removeLimit is how long objects may take to go.
+const removeLimit = 2 * time.Minute
+
+// Remove deletes the objects of a run and waits until they are gone, even if ctx has ended.
+func (c *Client) Remove(ctx context.Context, r Run) error {
+	_, err := c.sweep(context.WithoutCancel(ctx), r.Selector(), true)
+	return err
+}
+
+// Clean deletes the objects of runs whose process has ended, or of all runs. It looks in all
+// namespaces if it may, or else in its own. It waits until the objects are gone, and counts them.
+func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
+	everywhere := c.In("")
+	if c.opts.Namespace != "" || apierrors.IsForbidden(everywhere.List(ctx, Pods, LabelRun, nil)) {
+		everywhere = c
+	}
+	return everywhere.sweep(ctx, LabelRun, all)
+}
+
+// sweep deletes until it finds nothing, because a pod may create objects while it ends.
+func (c *Client) sweep(ctx context.Context, selector string, live bool) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, removeLimit)
+	defer cancel()
+	seen := map[string]bool{}
+	for _, r := range created {
+		err := Await(ctx, func() (bool, error) {
+			var found []metav1.PartialObjectMetadata
+			err := c.List(ctx, r, selector, &found)
+			if apierrors.IsForbidden(err) && r != Pods {
+				return true, nil // a role has only the resources that its runs create
+			}
+			gone := true
+			for _, o := range found {
+				if !live && !docker.Ownerless(o.Annotations) {
+					continue
+				}
+				gone, seen[string(o.UID)] = false, true
+				if o.DeletionTimestamp == nil {
+					err = errors.Join(err, c.In(o.Namespace).Delete(ctx, r, o.Name))
+				}
+			}
+			return gone, err
+		})
+		if err != nil {
+			return len(seen), fmt.Errorf("remove %s with the label %s: %w", r.Name, selector, err)
+		}
+	}
+	return len(seen), nil
+}

@@ -1,0 +1,92 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness/cluster/docker"
+)
+
+// Program is where an image of [Client.ProgramImage] has cartwheel.
+const Program = "/cartwheel"
+
+// ErrNoWay means that nobody has said how images get to the cluster.
+var ErrNoWay = errors.New(
+	"how do images get to this cluster? Name a registry (--k8s-registry) or a command (--k8s-load)")
+
+// An Image is one that pods of the cluster can use.
+type Image struct {
+	Name string
+	Pull corev1.PullPolicy
+	Arch string // of the machines that can run it, as in their label kubernetes.io/arch
+}
+
+// ProgramImage adds this program to the image base, or to an empty one, and brings the result to
+// the cluster. It needs a Docker Engine. An empty image has no /tmp: mount one.
+func (c *Client) ProgramImage(ctx context.Context, base string) (Image, error) {
+	if _, err := c.Way(); err != nil {
+		return Image{}, err
+	}
+	ref, err := docker.ProgramImage(ctx, base, docker.Build{Package: "./harness/cmd/cartwheel"})
+	if err != nil {
+		return Image{}, err
+	}
+	return c.Deliver(ctx, ref)
+}
+
+// Way returns the shell command that brings the image $1 to the cluster, where its name is $2.
+func (c *Client) Way() (string, error) {
+	switch {
+	case c.opts.Registry != "":
+		// The docker command knows the user's credentials; the engine does not.
+		return `docker tag "$1" "$2" && docker push "$2"`, nil
+	case c.opts.Load != "":
+		return `docker save "$1" | (` + c.opts.Load + `)`, nil
+	case strings.HasPrefix(c.Context, "kind-"):
+		// https://kind.sigs.k8s.io/docs/user/quick-start/#loading-an-image-into-your-cluster
+		return `kind load docker-image "$1" --name "${3#kind-}"`, nil
+	}
+	return "", ErrNoWay
+}
+
+// Deliver brings an image of the Docker Engine to the cluster. Its tag must depend on its content,
+// because machines that have an image of that name keep it.
+func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
+	way, err := c.Way()
+	if err != nil {
+		return Image{}, err
+	}
+	image := Image{Name: ref, Pull: corev1.PullNever}
+	if image.Arch, err = docker.Arch(ctx); err != nil {
+		return Image{}, err
+	}
+	if c.opts.Registry != "" {
+		image.Name = strings.TrimSuffix(c.opts.Registry, "/") + "/" + ref
+		image.Pull = corev1.PullIfNotPresent
+	} else if c.loaded(ctx, ref) {
+		return image, nil
+	}
+	bring := exec.CommandContext(ctx, "sh", "-c", way, "sh", ref, image.Name, c.Context)
+	if said, err := bring.CombinedOutput(); err != nil {
+		return Image{}, fmt.Errorf("bring %s to the cluster: %w\n%s", ref, err, said)
+	}
+	return image, nil
+}
+
+// loaded reports whether all machines are known to have an image.
+func (c *Client) loaded(ctx context.Context, ref string) bool {
+	named := func(name string) bool { return strings.HasSuffix("/"+name, "/"+ref) }
+	lacks := func(n corev1.Node) bool {
+		return !slices.ContainsFunc(n.Status.Images, func(i corev1.ContainerImage) bool {
+			return slices.ContainsFunc(i.Names, named)
+		})
+	}
+	var nodes []corev1.Node
+	return c.List(ctx, Nodes, "", &nodes) == nil && !slices.ContainsFunc(nodes, lacks)
+}

@@ -1,0 +1,94 @@
+package kube
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// use makes a context of that name the current one. Its server is handler.
+func use(t *testing.T, name string, handler http.Handler) {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	file := filepath.Join(t.TempDir(), "config")
+	text := fmt.Appendf(nil, `clusters: [{name: one, cluster: {server: %q}}]
+contexts: [{name: %[2]q, context: {cluster: one}}]
+current-context: %[2]q`, server.URL, name)
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("KUBECONFIG", file)
+}
+
+func TestProductionIsRefusedUnlessMeant(t *testing.T) {
+	for _, c := range []struct {
+		context string
+		options Options
+		want    error
+	}{
+		{"kind-kind", Options{}, nil},
+		{"product-delivery", Options{}, nil},
+		{"gke_shop_PROD1", Options{}, ErrProduction},
+		{"test", Options{Namespace: "shop-live"}, ErrProduction},
+		{"production", Options{Production: true}, nil},
+	} {
+		use(t, c.context, http.NotFoundHandler())
+		if _, err := Connect(c.options); !errors.Is(err, c.want) {
+			t.Errorf("%s, %+v: got %v, want %v", c.context, c.options, err, c.want)
+		}
+	}
+}
+
+func TestCleanSparesLiveRuns(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	var mu sync.Mutex
+	jobs := map[string]metav1.PartialObjectMetadata{}
+	for _, name := range []string{"going", "ended"} {
+		run, end, err := Begin(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer end()
+		if name == "ended" {
+			end()
+		}
+		meta := run.Meta(name)
+		meta.Namespace, meta.UID = "shop", types.UID(name)
+		jobs[name] = metav1.PartialObjectMetadata{ObjectMeta: meta}
+	}
+	api := http.NewServeMux()
+	api.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
+	api.HandleFunc("GET /apis/batch/v1/jobs", func(w http.ResponseWriter, _ *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		json.NewEncoder(w).Encode(map[string]any{"items": slices.Collect(maps.Values(jobs))})
+	})
+	api.HandleFunc("DELETE /apis/batch/v1/namespaces/shop/jobs/{name}",
+		func(_ http.ResponseWriter, r *http.Request) {
+			mu.Lock()
+			defer mu.Unlock()
+			delete(jobs, r.PathValue("name"))
+		})
+	use(t, "test", api)
+	c, err := Connect(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n, err := c.Clean(t.Context(), false); n != 1 || err != nil || jobs["going"].Name == "" {
+		t.Errorf("removed %d, %v; left %v", n, err, jobs)
+	}
+	if n, err := c.Clean(t.Context(), true); n != 1 || err != nil || len(jobs) != 0 {
+		t.Errorf("of all runs: removed %d, %v; left %v", n, err, jobs)
+	}
+}

@@ -1,0 +1,138 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+)
+
+// A Resource is a kind of object, in version v1 of its API group.
+type Resource struct {
+	Group  string // empty: the core group
+	Name   string // plural, as in a role
+	Global bool   // its objects are in no namespace
+}
+
+// The resources that runs use.
+var (
+	Pods            = Resource{Name: "pods"}
+	ConfigMaps      = Resource{Name: "configmaps"}
+	ServiceAccounts = Resource{Name: "serviceaccounts"}
+	Nodes           = Resource{Name: "nodes", Global: true}
+	Jobs            = Resource{Group: "batch", Name: "jobs"}
+	StatefulSets    = Resource{Group: "apps", Name: "statefulsets"}
+)
+
+// requestLimit bounds a request that is no stream.
+const requestLimit = 30 * time.Second
+
+func (c *Client) request(verb string, r Resource) *rest.Request {
+	path := "/api/v1"
+	if r.Group != "" {
+		path = "/apis/" + r.Group + "/v1"
+	}
+	return c.rest.Verb(verb).AbsPath(path).
+		NamespaceIfScoped(c.Namespace, !r.Global && c.Namespace != "").Resource(r.Name)
+}
+
+// send sends body and reads the answer into into. Either may be nil.
+func send(ctx context.Context, q *rest.Request, what string, body, into any) error {
+	if body != nil {
+		data, err := json.Marshal(body)
+		if err != nil {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		q = q.Body(data)
+	}
+	result := q.Timeout(requestLimit).Do(ctx)
+	data, err := result.Raw()
+	if err != nil {
+		err = result.Error() // has the server's own words
+	} else if into != nil {
+		err = json.Unmarshal(data, into)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
+// Create creates an object, and reads it back into into unless that is nil. Errors of all requests
+// can be tested with package k8s.io/apimachinery/pkg/api/errors.
+func (c *Client) Create(ctx context.Context, r Resource, object, into any) error {
+	return send(ctx, c.request(http.MethodPost, r), "create "+r.Name, object, into)
+}
+
+// Get reads one object.
+func (c *Client) Get(ctx context.Context, r Resource, name string, into any) error {
+	return send(ctx, c.request(http.MethodGet, r).Name(name), "get "+r.Name+"/"+name, nil, into)
+}
+
+// List reads the objects that a label selector matches. Into points to a slice.
+func (c *Client) List(ctx context.Context, r Resource, selector string, into any) error {
+	return send(ctx, c.request(http.MethodGet, r).Param("labelSelector", selector),
+		"list "+r.Name, nil, &struct{ Items any }{into})
+}
+
+// Patch changes an object by a JSON merge patch (RFC 7386).
+func (c *Client) Patch(ctx context.Context, r Resource, name string, patch any) error {
+	q := c.request(http.MethodPatch, r).Name(name).
+		SetHeader("Content-Type", string(types.MergePatchType))
+	return send(ctx, q, "patch "+r.Name+"/"+name, patch, nil)
+}
+
+// Delete begins to delete an object and those that it owns. One that is gone is no error.
+func (c *Client) Delete(ctx context.Context, r Resource, name string) error {
+	// Without a policy a Job would leave its pods behind.
+	q := c.request(http.MethodDelete, r).Name(name).
+		Param("propagationPolicy", string(metav1.DeletePropagationBackground))
+	if err := send(ctx, q, "delete "+r.Name+"/"+name, nil, nil); !apierrors.IsNotFound(err) {
+		return err
+	}
+	return nil
+}
+
+// LogOptions choose a part of a pod's log.
+type LogOptions struct {
+	Container string    // default: the only one
+	Follow    bool      // go on until the container ends
+	Since     time.Time // default: from the beginning
+}
+
+// Logs opens what a pod has printed. The caller closes it.
+func (c *Client) Logs(ctx context.Context, pod string, o LogOptions) (io.ReadCloser, error) {
+	q := c.request(http.MethodGet, Pods).Name(pod).SubResource("log").
+		Param("container", o.Container).Param("follow", fmt.Sprint(o.Follow))
+	if !o.Since.IsZero() {
+		q = q.Param("sinceTime", o.Since.UTC().Format(time.RFC3339))
+	}
+	log, err := q.Stream(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("log of %s: %w", pod, err)
+	}
+	return log, nil
+}
+
+// Await asks five times a second until done says yes or fails, or ctx ends.
+func Await(ctx context.Context, done func() (bool, error)) error {
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		if ok, err := done(); ok || err != nil {
+			return err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
