@@ -206,6 +206,7 @@ var layers = map[string][]string{
 	"harness/guide":     {},
 	"harness/packaging": {},
 
+	"harness/cluster/k8s/job":  {"harness/cluster/k8s/kube"},
 	"harness/cluster/k8s/kube": {"harness/cluster/docker"},
 
 	"harness/cluster/docker/pcap":   {},

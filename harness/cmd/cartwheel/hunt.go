@@ -3,11 +3,14 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 )
@@ -19,6 +22,11 @@ type hunting struct {
 	split           bool // this process plays one part, and somebody else merges
 	shrink          int
 	results, folder string
+
+	on    string // "k8s", or empty for this machine
+	kube  kube.Options
+	pods  int
+	podOf string // the parts of the Job in which this process runs
 }
 
 func (h hunting) plan() hunt.Plan {
@@ -41,7 +49,7 @@ where it was.
 
 With --part and --parts it plays one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
-See docs/HUNTS.md.
+With --on k8s the parts are played as a Job in the current context. See docs/HUNTS.md.
 
 With --coverage it builds the store of this checkout with counters, and prints which share of each
 package the runs execute. It leaves three files in a new folder of the results:
@@ -51,16 +59,22 @@ package the runs execute. It leaves three files in a new folder of the results:
   cover.out    for "go tool cover -html"`,
 		Example: `  cartwheel hunt --seeds 1000
   cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts
+  cartwheel hunt --seeds 1000000 --on k8s --pods 100 --k8s-registry HOST/PATH
   cartwheel hunt --coverage`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := errors.Join(s.checkSearch(), checkHunt(c.Flags())); err != nil {
+			if err := errors.Join(s.checkSearch(), h.settle(c.Flags())); err != nil {
 				return err
 			}
 			if coverage {
 				return a.cover(c.Context(), *s, h.results)
 			}
-			h.split = c.Flags().Changed("part")
+			switch {
+			case h.podOf != "":
+				return a.huntInPod(c.Context(), h)
+			case h.on != "":
+				return a.huntOnKubernetes(c.Context(), h)
+			}
 			return a.huntHere(c.Context(), h)
 		},
 	}
@@ -74,24 +88,43 @@ package the runs execute. It leaves three files in a new folder of the results:
 	f.StringVar(&h.results, "results", "results", "folder for results")
 	f.Lookup("keep-going").Usage = "with --coverage: continue after a failure, as other hunts do"
 	f.IntVar(&h.part, "part", 0, "play only this part, counted from 0")
-	f.IntVar(&h.parts, "parts", 1, "number of parts into which the seeds are split")
+	f.IntVar(&h.parts, "parts", 0,
+		"number of parts into which the seeds are split (default on k8s: by the seeds)")
 	f.IntVar(&h.shrink, "shrink", 3, "how many failures of each group a part shrinks")
 	f.StringVar(&h.folder, "folder", "",
 		"folder for parts and page (default: in the results, named after flags and build)")
+	f.StringVar(&h.on, "on", "", `"k8s" plays the parts on Kubernetes (default: this machine)`)
+	f.IntVar(&h.pods, "pods", 10,
+		"with --on k8s: most pods at the same time; each has one worker, or --workers")
+	h.kube.Flags(f)
+	f.StringVar(&h.podOf, "pod-of", "", "parts of the Job of this pod")
+	_ = f.MarkHidden("pod-of") // harmless to fail: the flag exists
 	c.AddCommand(a.mergeCommand())
 	return c
 }
 
-// checkHunt refuses flags that would have no effect.
-func checkHunt(f *pflag.FlagSet) error {
-	if f.Changed("part") != f.Changed("parts") {
-		return fmt.Errorf("%w: give both --part and --parts", errUsage)
-	}
+// settle refuses flags that do not go together, and sets defaults that depend on other flags.
+func (h *hunting) settle(f *pflag.FlagSet) error {
 	coverage, _ := f.GetBool("coverage") // the flag exists
-	for _, name := range []string{"part", "shrink", "folder"} {
-		if coverage && f.Changed(name) {
-			return fmt.Errorf("%w: --%s does not go with --coverage", errUsage, name)
-		}
+	ofParts := []string{"part", "parts", "shrink", "folder", "on"}
+	h.split = f.Changed("part")
+	switch {
+	case coverage && slices.ContainsFunc(ofParts, f.Changed):
+		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage,
+			strings.Join(ofParts, ", --"))
+	case h.on != "" && h.on != "k8s":
+		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.on)
+	case h.on != "" && (h.split || h.pods < 1):
+		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
+	case h.on == "" && f.Changed("pods"):
+		return fmt.Errorf("%w: --pods needs --on k8s", errUsage)
+	case h.on == "" && h.podOf == "" && h.split != f.Changed("parts"):
+		return fmt.Errorf("%w: give both --part and --parts", errUsage)
+	case f.Changed("parts"):
+	case h.on != "":
+		h.parts = hunt.PartsFor(h.seeds)
+	default:
+		h.parts = 1
 	}
 	return nil
 }

@@ -19,15 +19,11 @@ import (
 )
 
 // huntHere plays one part on this machine. If that is the whole hunt, it gives the verdict, too.
-func (a *app) huntHere(ctx context.Context, h hunting) (err error) {
-	p := hunt.Part{Plan: h.plan(), Number: h.part}
-	if err := p.Validate(); err != nil {
-		return fmt.Errorf("%w: %w", errUsage, err)
+func (a *app) huntHere(ctx context.Context, h hunting) error {
+	p, err := h.prepare()
+	if err != nil {
+		return err
 	}
-	if h.program, p.Build, err = thisBuild(); err != nil {
-		return fmt.Errorf("read this program: %w", err)
-	}
-	h.folder = cmp.Or(h.folder, filepath.Join(h.results, p.Plan.Name(p.Build)))
 	if err := a.huntEnded(ctx, a.playPart(ctx, h, &p)); err != nil {
 		return err
 	}
@@ -38,6 +34,19 @@ func (a *app) huntHere(ctx context.Context, h hunting) (err error) {
 		h.parts, p.Tally.Seeds, p.Tally.Failures, cmp.Or(called(os.Args[0]), "cartwheel"),
 		suite.Quoted(h.folder))
 	return nil
+}
+
+// prepare returns the part before its first seed, and chooses the program and the folder for it.
+func (h *hunting) prepare() (p hunt.Part, err error) {
+	p = hunt.Part{Plan: h.plan(), Number: h.part}
+	if err := p.Validate(); err != nil {
+		return p, fmt.Errorf("%w: %w", errUsage, err)
+	}
+	if h.program, p.Build, err = thisBuild(); err != nil {
+		return p, fmt.Errorf("read this program: %w", err)
+	}
+	h.folder = cmp.Or(h.folder, filepath.Join(h.results, p.Plan.Name(p.Build)))
+	return p, nil
 }
 
 // huntEnded tells the user what to do about an error. It returns nil if there are results to show.

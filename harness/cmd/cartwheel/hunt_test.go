@@ -95,6 +95,10 @@ func TestAHuntRefusesWhatItCannotSplit(t *testing.T) {
 		"--shrink -1":                   "negative",
 		"--first 18446744073709551615":  "there are no 100 seeds",
 		"--coverage --part 0 --parts 2": "does not go with",
+		"--on slurm":                    "want k8s",
+		"--on k8s --part 0":             "takes no --part",
+		"--pods 3":                      "needs --on k8s",
+		"--pod-of 1-2 --parts 3":        "want 0 to 1",
 		"merge nowhere":                 "no such file",
 		"merge .":                       "no part of a hunt",
 	} {

@@ -1,0 +1,78 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+// Limits for reading the log of a pod.
+const (
+	logBytesMax = 16 << 20
+	logLimit    = 30 * time.Second
+)
+
+// collect takes the result of a pod that has one. It then deletes the pod, to keep lists short; the
+// Job remembers its index.
+func (f *follower) collect(ctx context.Context, p corev1.Pod) error {
+	if reason, message := trouble(p.Status); reason != "" {
+		f.once(reason, fmt.Sprintf("pod %s: %s: %s", p.Name, reason, lastLine([]byte(message))))
+	}
+	if p.Status.Phase != corev1.PodSucceeded || p.DeletionTimestamp != nil {
+		return nil
+	}
+	log, err := f.log(ctx, p.Name)
+	if apierrors.IsForbidden(err) || ctx.Err() != nil {
+		return err
+	}
+	if err != nil { // its machine may be gone; that must not hold up the others
+		f.once("no log", err.Error())
+		return nil
+	}
+	if err := f.Keep(lastLine(log)); err != nil {
+		return fmt.Errorf("pod %s: %w", p.Name, err)
+	}
+	return passing(f.client.Delete(ctx, kube.Pods, p.Name))
+}
+
+func (f *follower) log(ctx context.Context, pod string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, logLimit)
+	defer cancel()
+	stream, err := f.client.Logs(ctx, pod, kube.LogOptions{Container: container})
+	if err != nil {
+		return nil, err
+	}
+	log, err := io.ReadAll(io.LimitReader(stream, logBytesMax))
+	return log, errors.Join(err, stream.Close())
+}
+
+func lastLine(log []byte) []byte {
+	log = bytes.TrimSpace(log)
+	return log[bytes.LastIndexByte(log, '\n')+1:]
+}
+
+// trouble says why a pod does not start, or has died. The reason is empty if all is well.
+func trouble(s corev1.PodStatus) (reason, message string) {
+	for _, c := range s.ContainerStatuses {
+		if w := c.State.Waiting; w != nil && w.Message != "" {
+			return w.Reason, w.Message
+		}
+		if t := c.State.Terminated; t != nil && t.ExitCode != 0 {
+			return fmt.Sprintf("%s, exit code %d", t.Reason, t.ExitCode), t.Message
+		}
+	}
+	for _, c := range s.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Reason, c.Message
+		}
+	}
+	return s.Reason, s.Message
+}

@@ -1,0 +1,20 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"cartwheel/harness/cluster/k8s/job"
+	"cartwheel/harness/hunt"
+)
+
+func TestAHuntInAPodPrintsItsPartLast(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	code, out, stderr := cartwheel(map[string]string{job.IndexVariable: "2"},
+		lossy(t.TempDir(), "--parts=6", "--pod-of=0,3-5")...)
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	p, err := hunt.Decode([]byte(lines[len(lines)-1]))
+	if code != exitValid || stderr != "" || err != nil || p.Number != 4 || !p.Done() {
+		t.Errorf("got exit code %d and %v:\n%s%s", code, err, out, stderr)
+	}
+}

@@ -1,0 +1,47 @@
+package hunt
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+)
+
+func TestOnlyPartsThatAreLackingAreSentAway(t *testing.T) {
+	plan, dir, build := Plan{Seeds: 50, Parts: 5}, t.TempDir(), "a"
+	var asked []string
+	play := func(_ context.Context, numbers []int, keep func([]byte) error) error {
+		asked = append(asked, Ranges(numbers))
+		for _, n := range numbers {
+			data := played(t, Part{Plan: plan, Build: build, Number: n}, playing(0, sound)).Encode()
+			if n == 1 && len(asked) == 1 || n == 4 && build == "a" {
+				data = data[:20]
+			}
+			if err := errors.Join(keep(data), keep(data)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	err := Gather(t.Context(), dir, plan, play, t.Logf)
+	if want := []string{"0-4", "1,4", "4"}; err != nil || !slices.Equal(asked, want) {
+		t.Errorf("got %v and %q, want %q", err, asked, want)
+	}
+	build = "b"
+	if err := Gather(t.Context(), dir, plan, play, t.Logf); !errors.Is(err, ErrOther) {
+		t.Errorf("with another build: got %v", err)
+	}
+	r, err := Merge(dir, false)
+	if err != nil || r.Tally.Seeds != 40 ||
+		!slices.Equal(r.Problems, []string{"missing parts: 4"}) {
+		t.Errorf("got %v and %+v", err, r)
+	}
+}
+
+func TestPartsGrowWithTheHunt(t *testing.T) {
+	for seeds, want := range map[int]int{1: 1, 100: 2, 1e4: 100, 1e6: 1000, 1e9: PartsMax} {
+		if got := PartsFor(seeds); got != want {
+			t.Errorf("%d seeds: got %d parts, want %d", seeds, got, want)
+		}
+	}
+}
