@@ -149,7 +149,8 @@ func errDamaged() error {
 
 // Restore notes that everything another owner has for a key was merged into the record here. It
 // returns the record. A record in quarantine is restored once this holds for all owners. If no
-// owner had anything, the damaged copy was the only one, and it stays in quarantine.
+// owner had anything, the damaged copy was the only one, and it stays in quarantine. That is not
+// so if no bytes of it were ever seen: a damaged file also fails reads of keys that it never had.
 func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, from store.NodeID,
 	owners []store.NodeID,
 ) (version.Set, error) {
@@ -174,7 +175,7 @@ func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, 
 	if !slices.Contains(n.joined, from) {
 		n.joined = append(n.joined, from)
 	}
-	whole := !c.own.set.IsZero()
+	whole := !c.own.set.IsZero() || len(n.evidence) == 0 && r.quarantine.untouched(p, key)
 	for _, o := range owners {
 		whole = whole && slices.Contains(n.joined, o)
 	}

@@ -110,6 +110,38 @@ func TestTheOnlyCopyStaysInQuarantine(t *testing.T) {
 	}
 }
 
+// A badBlock fails the reads of one key, whether it has it or not.
+type badBlock struct {
+	KV
+	at []byte
+}
+
+func (b *badBlock) Get(at []byte) ([]byte, bool, error) {
+	if slices.Equal(at, b.at) {
+		return nil, false, store.ErrCorrupt
+	}
+	return b.KV.Get(at)
+}
+
+func TestAKeyThatNobodyWroteLeavesTheQuarantine(t *testing.T) {
+	ctx, key := context.Background(), store.Key("a")
+	r := open(t, newDisk("a"))
+	file := &badBlock{r.data, dataKey(part(key), key)}
+	r.data = file
+	for _, from := range []store.NodeID{"b", "c"} {
+		if _, err := r.Get(ctx, part(key), key); !errors.Is(err, store.ErrCorrupt) {
+			t.Fatalf("before %s has answered: %v", from, err)
+		}
+		file.at = nil
+		if _, err := r.Restore(ctx, part(key), key, from, []store.NodeID{"b", "c"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := r.Get(ctx, part(key), key); err != nil || !got.IsZero() {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 func FuzzNotes(f *testing.F) {
 	f.Add(note{joined: []store.NodeID{"n1", "n2"}, evidence: []byte("bad")}.encode())
 	f.Add([]byte{})
