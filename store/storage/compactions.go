@@ -2,6 +2,7 @@ package storage
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -44,4 +45,38 @@ func (w waiting) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 		return false, pebble.WaitingCompaction{}
 	}
 	return w.DBForCompaction.GetWaitingCompaction()
+}
+
+// sublevelsMax is how many layers of tables may wait in level 0, as by the engine's default.
+const sublevelsMax = 12
+
+// awaitRoom stalls a write while compactions are far behind. The engine could do so, but it would
+// wait for ever once they have stopped. The node could then not even close, which mends the damage.
+func (k *pebbleKV) awaitRoom() {
+	flushes := k.flushes.Load()
+	if flushes == k.roomAt.Load() {
+		return
+	}
+	full := func() bool {
+		return !k.damaged.Load() && k.failed() == nil &&
+			k.db.Metrics().Levels[0].Sublevels >= sublevelsMax
+	}
+	if full() {
+		k.stall(true)
+		for full() {
+			time.Sleep(10 * time.Millisecond)
+		}
+		k.stall(false)
+	}
+	k.roomAt.Store(flushes)
+}
+
+// stall notes that a write begins to wait for the engine, or ends.
+func (k *pebbleKV) stall(begins bool) {
+	if begins {
+		k.pacer.urgent.Add(1)
+	} else {
+		k.pacer.urgent.Add(-1)
+	}
+	k.onStall(begins)
 }

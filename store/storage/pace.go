@@ -15,7 +15,7 @@ const (
 	paceLook  = 64               // pauses between two checks of the engine's backlog
 	// up to this many sublevels in level 0, which is usual, pauses have their full length
 	paceWaiting = 4
-	// with this many there are no pauses; the engine stalls writes at 12
+	// with this many there are no pauses; writes stall at sublevelsMax
 	paceNoPauses = 8
 )
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	iofs "io/fs"
 	"log/slog"
+	"math"
 	"path"
 	"sync/atomic"
 	"syscall"
@@ -139,7 +140,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 	}
 	k := &pebbleKV{
 		log:  &pebbleLogger{log: o.Logger.With("component", "pebble", "dir", o.Dir)},
-		disk: newHaltFS(o.FS, o.Dir, o.OnHalt),
+		disk: newHaltFS(o.FS, o.Dir, o.OnHalt), onStall: o.OnStall,
 	}
 	if err := k.enter(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("open %s: %w", o.Dir, err)
@@ -158,15 +159,14 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		Cache:                       cache,
 		MemTableSize:                uint64(o.MemtableSizeBytes),
 		MemTableStopWritesThreshold: memtablesMax,
+		L0StopWritesThreshold:       math.MaxInt32, // see awaitRoom
 		MaxOpenFiles:                openFilesMax,
 		FormatMajorVersion:          engineFormat,
 		Logger:                      k.log,
 		EventListener: &pebble.EventListener{
-			WriteStallBegin: func(pebble.WriteStallBeginInfo) {
-				k.pacer.urgent.Add(1)
-				o.OnStall(true)
-			},
-			WriteStallEnd: func() { k.pacer.urgent.Add(-1); o.OnStall(false) },
+			WriteStallBegin: func(pebble.WriteStallBeginInfo) { k.stall(true) },
+			WriteStallEnd:   func() { k.stall(false) },
+			FlushEnd:        func(pebble.FlushInfo) { k.flushes.Add(1) },
 			// without it, the engine takes a damaged table for a fatal error
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				k.damaged.Store(true)
@@ -256,6 +256,10 @@ type pebbleKV struct {
 	damaged atomic.Bool // a table is
 	pacer   pacer
 	groups  *grouper // nil unless syncs are shared
+
+	onStall func(begins bool)
+	// flushes so far, and how many there were when level 0 was last found to have room
+	flushes, roomAt atomic.Uint64
 }
 
 // failed returns the error after which no write is accepted: a write error of the disk, or an
@@ -295,6 +299,7 @@ func (k *pebbleKV) Apply(b *Batch, sync bool) error {
 func (k *pebbleKV) commit(b *Batch, sync bool) error {
 	k.disk.waiting.Add(1) // must come before the check for the error, see haltFS.Create
 	defer k.disk.waiting.Add(-1)
+	k.awaitRoom()
 	if err := k.failed(); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
