@@ -94,10 +94,23 @@ func Surviving(c harness.Checker) harness.Checker { return surviving{c} }
 type surviving struct{ harness.Checker }
 
 func (s surviving) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if rewound(h) {
+		return Measured(onOldDisks, s.Checker).Check(ctx, h)
+	}
 	if index.DisksLost(h) > 1 {
 		return Measured("survival of several lost disks", s.Checker).Check(ctx, h)
 	}
 	return s.Checker.Check(ctx, h)
+}
+
+const onOldDisks = "recency on a disk that was rolled back"
+
+// rewound reports whether a node ran on an old copy of its disk. It then counts towards quorums
+// without what it has acknowledged, and cannot know that.
+func rewound(h []harness.Op) bool {
+	return slices.ContainsFunc(h, func(op harness.Op) bool {
+		return op.Fault != nil && op.Fault.Kind == "membership" && op.Fault.Name == "rewind"
+	})
 }
 
 // rightClocks has a checker only measure what it finds if a fault has set clocks wrong.
@@ -121,6 +134,9 @@ type outliving struct{ harness.Checker }
 func (o outliving) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if index.DisksLost(h) == 0 {
 		return o.Checker.Check(ctx, h)
+	}
+	if rewound(h) {
+		return Measured(onOldDisks, o.Checker).Check(ctx, h)
 	}
 	x, err := index.Build(ctx, h)
 	if err != nil {

@@ -135,10 +135,10 @@ var promises = []promise{
 		note: "some seconds after the last change, and while no link or disk is merely bad; a session where its answer before came from the same side; strict quorums where enough owners are reached; in containers only a node that serves nothing counts",
 	},
 	{
-		property: "without faults the owners serve every request, and no timeout is waited for",
+		property: "without faults the owners serve every request, and no request waits for a timeout while enough nodes answer",
 		checker:  "availability",
 		kinds:    []string{Detour}, modes: allModes,
-		note: "in simulation, from six seconds after a fault on",
+		note: "in simulation; nodes may avoid each other for six seconds after a fault",
 	},
 	{
 		property: "no request is called wrong that is not, and what was stored can be read",
@@ -167,7 +167,7 @@ var promises = []promise{
 		property: "recency: a read sees every write acknowledged before it began",
 		checker:  "recency",
 		kinds:    []string{Stale}, modes: strictModes,
-		note: "only where every read quorum meets every write quorum",
+		note: "only where every read quorum meets every write quorum, and no node runs on an old copy of its disk",
 	},
 	{
 		property: "read your writes: a session sees its own acknowledged writes",

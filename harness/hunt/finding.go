@@ -2,6 +2,7 @@ package hunt
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,15 @@ func FindingOf(res harness.Result, lines int) Finding {
 			f.Seen = append(f.Seen, name)
 		} else {
 			f.Missing = append(f.Missing, name)
+		}
+	}
+	for _, r := range res.Faults { // that one meets something is an event like those
+		name, list := r.Fault.Kind+" "+r.Fault.Name+" met something to strike", &f.Seen
+		if r.Evidence.Missed {
+			list = &f.Missing
+		}
+		if !slices.Contains(*list, name) {
+			*list = append(*list, name)
 		}
 	}
 	if n := len(res.Phases); n > 0 {

@@ -105,6 +105,9 @@ func TestARoleIsResolvedWhenTheFaultStrikes(t *testing.T) {
 					!strings.Contains(reasons(res), tt.want) {
 					t.Fatalf("%v: %s\n%s", err, res.Verdict, reasons(res))
 				}
+				if res.Thin != (tt.want != "") {
+					t.Errorf("thin: %t\n%s", res.Thin, reasons(res))
+				}
 				for _, f := range res.Faults {
 					if r := f.Fault.Role; r == nil || r.Name != "coordinator" || tt.want == "" &&
 						(r.Key == "" || !slices.Equal(f.Fault.Nodes, []harness.NodeID{"n3"})) {
@@ -865,6 +868,31 @@ func TestFinalPhaseReadsAgainWhatDiffers(t *testing.T) {
 		if once == 0 || again == 0 {
 			t.Fatalf("%d keys read once, %d again: want only those that differ read again", once,
 				again)
+		}
+	})
+}
+
+// simulated is a cluster on which nothing arrives late.
+type simulated struct{ *fake.Cluster }
+
+func (simulated) World() string { return "sim" }
+
+func TestAQuietStoreIsAskedOnceInSimulation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newBed(bugs{forgets: true}, 11)
+		d.options.Cluster = simulated{d.cluster}
+		res, h, err := d.run(t)
+		if err != nil || res.Verdict != harness.Invalid {
+			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+		}
+		read := make(map[string]bool)
+		for _, op := range h {
+			if op.F == harness.ReplicaRead && op.Kind == harness.OK && op.Node == "n1" {
+				if read[op.Key] {
+					t.Fatalf("%s was read again", op.Key)
+				}
+				read[op.Key] = true
+			}
 		}
 	})
 }

@@ -105,6 +105,9 @@ func (s *store) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (ha
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.opened++
+	if wrapped, is := c.(simulated); is {
+		c = wrapped.Cluster
+	}
 	return &client{store: s, cluster: c.(*fake.Cluster), node: n}, nil
 }
 

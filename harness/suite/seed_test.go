@@ -17,7 +17,7 @@ func TestAMutationChangesOneAspect(t *testing.T) {
 			t.Errorf("%d became %d", seed, other)
 		}
 		changes[[3]bool{
-			Crowd(seed) != Crowd(other), Swarm(seed) != Swarm(other),
+			Crowd(seed) != Crowd(other), Swarm(seed, "cart") != Swarm(other, "cart"),
 			vary(seed, harness.StoreOptions{}) != vary(other, harness.StoreOptions{}),
 		}]++
 	}

@@ -24,8 +24,13 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 // Swarm draws for a seed which faults strike, as [Knobs].Nemesis names them. If each run has only
 // some kinds of faults, and few of each kind, a search meets more of their combinations (Groce and
 // others, "Swarm Testing", 2012).
-func Swarm(seed uint64) string {
+func Swarm(seed uint64, workload string) string {
 	r := ofFaults.rand(seed)
+	// Only a store that has a second copy, and compares them, survives a disk that spoils writes.
+	if w, err := Workload(workload); r.IntN(6) == 0 && err == nil && w.Write.W > 1 &&
+		!w.Store.NoAntiEntropy {
+		return []string{"disk=bad-records", "disk=bad-hints,partition"}[r.IntN(2)]
+	}
 	kinds := nemesis.Kinds()
 	var list []string
 	for len(list) == 0 {
@@ -58,7 +63,8 @@ func Crowd(seed uint64) string {
 // unfit are faults that a search does not ask for by name. They may destroy more than the
 // store promises to survive, or not fit the workload or the cluster.
 var unfit = []string{
-	"amid-leave", "truncated", "bit-flips", harness.TaskRestore, harness.TaskRotate,
+	"amid-leave", "truncated", "bit-flips", "bad-hints", "bad-records",
+	harness.TaskRestore, harness.TaskRotate,
 }
 
 // some is a kind, limited to few of its faults in every second case.

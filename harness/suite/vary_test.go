@@ -46,7 +46,7 @@ func TestSeedsMeetEveryKindOfFault(t *testing.T) {
 	const seeds = 200
 	seen := map[string]int{}
 	for seed := range uint64(seeds) {
-		list := Swarm(seed)
+		list := Swarm(seed, "cart")
 		if _, err := Nemesis(list); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -26,7 +26,7 @@ const (
 	OutOfService = "out-of-service"
 	// the store calls a request wrong that was not, or cannot read what it has stored
 	Blamed = "blamed"
-	// without any fault a request was slow, or went around an owner
+	// a request was slow, or went around an owner, and no fault made it
 	Detour = "detour"
 )
 

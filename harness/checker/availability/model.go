@@ -153,7 +153,7 @@ func (m *model) judge(r request, c *finding.Collector) {
 	if m.misrouted(r) {
 		c.Add(Misrouted, r.inv.Index, func() harness.Anomaly { return m.tellMisrouted(r) })
 	}
-	if how := m.detour(r); how != "" {
+	if how := m.detour(r, at); how != "" {
 		c.Add(Detour, r.inv.Index, func() harness.Anomaly { return m.tellDetour(r, how) })
 	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {

@@ -3,6 +3,7 @@ package sim
 import (
 	"cartwheel/store/node"
 	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
 )
 
 // Store returns an [Open] that makes nodes of the reference store. Configure, if any,
@@ -36,5 +37,6 @@ func NewStore(o Options, configure func(*node.Config)) (*Cluster, error) {
 		o.Wire.MessageBytesMax = rpc.MessageSizeBytesMax
 	}
 	o.Wire.Unsent = rpc.NotSent
+	o.Wire.Unsteady = storepb.Admin_Backup_FullMethodName // its size depends on compactions
 	return New(o)
 }

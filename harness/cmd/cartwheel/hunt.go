@@ -39,7 +39,7 @@ func (h hunting) plan() hunt.Plan {
 func (a *app) huntCommand() *cobra.Command {
 	var h hunting
 	s := &h.search
-	var coverage bool
+	var coverage, tests bool
 	c := &cobra.Command{
 		Use:   "hunt",
 		Short: "Search for bugs with all workloads and faults, and show which code no run reaches",
@@ -52,10 +52,12 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 With --on k8s the parts are played as a Job in the current context. See docs/HUNTS.md.
 
 With --coverage it builds the store of this checkout with counters, and prints which share of each
-package the runs execute. It leaves three files in a new folder of the results:
+package the runs execute. Every third seed is then a mutation of one that reached something new. It
+leaves these files in a new folder of the results:
 
   lines.txt    for all statements: the seed that reached them first, or "never"
   corpus.txt   the commands of the runs that reached something new
+  rest.txt     with --unit-tests: what only those reach, each with its reason
   cover.out    for "go tool cover -html"`,
 		Example: `  cartwheel hunt --seeds 1000
   cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts
@@ -67,7 +69,7 @@ package the runs execute. It leaves three files in a new folder of the results:
 				return err
 			}
 			if coverage {
-				return a.cover(c.Context(), *s, h.results)
+				return a.cover(c.Context(), *s, h.results, tests)
 			}
 			switch {
 			case h.podOf != "":
@@ -85,6 +87,7 @@ package the runs execute. It leaves three files in a new folder of the results:
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
 	}
 	f.BoolVar(&coverage, "coverage", false, "show which statements of the store the runs execute")
+	f.BoolVar(&tests, "unit-tests", false, "with --coverage: compare with the store's unit tests")
 	f.StringVar(&h.results, "results", "results", "folder for results")
 	f.Lookup("keep-going").Usage = "with --coverage: continue after a failure, as other hunts do"
 	f.IntVar(&h.part, "part", 0, "play only this part, counted from 0")
@@ -112,6 +115,8 @@ func (h *hunting) settle(f *pflag.FlagSet) error {
 	case coverage && slices.ContainsFunc(ofParts, f.Changed):
 		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage,
 			strings.Join(ofParts, ", --"))
+	case !coverage && f.Changed("unit-tests"):
+		return fmt.Errorf("%w: --unit-tests needs --coverage", errUsage)
 	case h.on != "" && h.on != "k8s":
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.on)
 	case h.on != "" && (h.split || h.pods < 1):

@@ -13,7 +13,7 @@ import (
 )
 
 // cover searches with workers that count the store's statements.
-func (a *app) cover(ctx context.Context, s search, results string) (err error) {
+func (a *app) cover(ctx context.Context, s search, results string, tests bool) (err error) {
 	root, err := moduleRoot(ctx)
 	if err != nil {
 		return err
@@ -48,5 +48,19 @@ func (a *app) cover(ctx context.Context, s search, results string) (err error) {
 	}
 	a.tell("\n%s\nwhat no run reached: grep never %s", reached.Table(),
 		filepath.Join(dir, "lines.txt"))
-	return errors.Join(err, unread)
+	if err = errors.Join(err, unread); err != nil || !tests {
+		return err
+	}
+	a.say("running the store's unit tests with counters")
+	profiles, err := reach.UnitTests(ctx, root, s.counters)
+	if err != nil {
+		return err
+	}
+	summary, list, err := reached.Rest(root, profiles)
+	if err != nil {
+		return err
+	}
+	rest := filepath.Join(dir, "rest.txt")
+	a.tell("\n%s\nall of it: %s", summary, rest)
+	return os.WriteFile(rest, list, 0o644)
 }

@@ -61,7 +61,7 @@ func (s search) knobsOf(seed uint64) suite.Knobs {
 		k.Workload = suite.Crowd(seed)
 	}
 	if k.Vary && k.Nemesis == suite.AllNemeses {
-		k.Nemesis = suite.Swarm(seed)
+		k.Nemesis = suite.Swarm(seed, k.Workload)
 	}
 	if k.Vary && k.Cluster == sim.World && seed%grpcInto == grpcInto-1 {
 		k.Cluster = sim.WorldGRPC

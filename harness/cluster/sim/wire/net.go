@@ -24,6 +24,9 @@ type Options struct {
 	// Unsent marks the error of a call that no process can have seen, since nobody listened
 	// when it tried to connect; optional. A client library that knows does the same.
 	Unsent func(error) error
+	// Unsteady is a method whose replies may differ between equal runs; optional. Their bytes do
+	// not decide their fate.
+	Unsteady string
 	// Crowd names the crowd that a process is one of, if any: a cut of links from or to a crowd
 	// cuts those of all its members; optional.
 	Crowd func(harness.NodeID) harness.NodeID

@@ -246,6 +246,9 @@ func (p *Proc) respond(k *call, a answer) {
 		a.status, wire = canonical(a.status)
 		name = fate.Hash(name, fate.Bytes(wire))
 	}
+	if k.method == p.net.opts.Unsteady {
+		name = 0
+	}
 	name += metaName(a.header) + metaName(a.trailer)
 	p.net.sendAnswer(k, Reply, p, a, name)
 }
