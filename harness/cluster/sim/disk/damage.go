@@ -65,6 +65,7 @@ func filled(fs vfs.FS, dir string) (all []*damage, err error) {
 			return nil, fmt.Errorf("look at %q: %w", at, err)
 		}
 		switch {
+		case name == "backups": // a node does not run on them
 		case info.IsDir():
 			below, err := filled(fs, at)
 			if err != nil {
