@@ -89,6 +89,9 @@ func (a *app) random(ctx context.Context, l lottery, seed uint64, workers int) (
 		share("unit tests", t.ByTests)
 		share("both together", t.ByEither)
 	}
+	for _, name := range t.LeftOut {
+		a.tell("left out, since it fails in a copy of the store without any bug: %s", name)
+	}
 	a.tell("figure random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
 	return nil
 }

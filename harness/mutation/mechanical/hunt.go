@@ -3,6 +3,7 @@ package mechanical
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -38,7 +39,8 @@ type Hunted struct {
 type Tally struct {
 	Trials, Sites, Reached, Tried int
 	ByHunt, ByTests, ByEither     int
-	Effective                     int // bugs with an effect
+	Effective                     int      // bugs with an effect
+	LeftOut                       []string // tests that fail without a bug
 }
 
 func (t *Tally) add(h Hunted) {
@@ -61,6 +63,11 @@ func Hunt(ctx context.Context, o Options) (t Tally, err error) {
 		return !slices.ContainsFunc(search, func(t Trial) bool { return t.reaches[s.ID] })
 	})
 	t = Tally{Trials: len(search), Sites: len(o.Sites), Reached: len(reached)}
+	for _, test := range tests {
+		if test.reaches == nil {
+			t.LeftOut = append(t.LeftOut, test.Name)
+		}
+	}
 	r := rand.New(rand.NewPCG(o.Seed, 0))
 	r.Shuffle(len(reached), func(i, j int) { reached[i], reached[j] = reached[j], reached[i] })
 	var telling sync.Mutex
@@ -102,7 +109,12 @@ func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) 
 	})
 	tests = slices.Clone(o.Tests)
 	for i := range tests {
-		work.Go(func() error { return tests[i].survey(ctx) })
+		work.Go(func() error {
+			if err := tests[i].survey(ctx); !errors.Is(err, errFalseAlarm) {
+				return err
+			}
+			return nil // it needs more of a checkout than the copy has, and reaches nothing
+		})
 	}
 	err = work.Wait()
 	slices.SortFunc(tests, func(a, b Trial) int { return cmp.Compare(a.clean.took, b.clean.took) })

@@ -2,6 +2,7 @@ package mechanical
 
 import (
 	"maps"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -28,14 +29,15 @@ func options(seed Trial) Options {
 func TestABugMeetsTheTrialsThatReachIt(t *testing.T) {
 	o := options(script("seed 5", "1 2 3 2",
 		`2) echo failed: seed 5 INVALID: lost;; 3) echo slower;;`))
-	o.Tests = []Trial{script("TestA", "3 4", `1|3|4) exit 2;;`)}
+	o.Tests = []Trial{script("TestA", "3 4", `1|3|4) exit 2;;`), script("TestB", "1", `*) exit 1;;`)}
 	told := map[int]string{}
 	o.Tell = func(h Hunted) { told[h.ID] = h.ByHunt + "|" + h.ByTests }
 	tally, err := Hunt(t.Context(), o)
 	want := Tally{
 		Trials: 1, Sites: 4, Reached: 3, Tried: 3, ByHunt: 1, ByTests: 1, ByEither: 2, Effective: 2,
+		LeftOut: []string{"TestB"},
 	}
-	if err != nil || tally != want {
+	if err != nil || !reflect.DeepEqual(tally, want) {
 		t.Errorf("%+v, %v, want %+v", tally, err, want)
 	}
 	if !maps.Equal(told, map[int]string{1: "|", 2: "seed 5 INVALID: lost|", 3: "|TestA fails"}) {

@@ -67,6 +67,8 @@ func (t Trial) run(ctx context.Context, variable string, limit time.Duration,
 	return e, nil
 }
 
+var errFalseAlarm = errors.New("without a bug")
+
 // survey runs the trial without a bug, and notes which sites it reaches.
 func (t *Trial) survey(ctx context.Context) (err error) {
 	list, err := os.CreateTemp("", "cartwheel-reached-")
@@ -79,7 +81,7 @@ func (t *Trial) survey(ctx context.Context) (err error) {
 		return err
 	}
 	if e.how != "" {
-		return fmt.Errorf("without a bug: %s", e.how)
+		return fmt.Errorf("%w: %s", errFalseAlarm, e.how)
 	}
 	text, err := os.ReadFile(list.Name())
 	t.reaches, t.clean = map[int]bool{}, e
