@@ -104,6 +104,10 @@ func marked(l harness.Link) harness.NodeID {
 // knock attempts to connect to a node as clients do. Whether that succeeds tells nothing: a proxy
 // of the engine's may have answered. What counts is whether the pod's rules have seen it.
 func (r *running) knock(ctx context.Context, n harness.NodeID) {
+	if r.knocker != nil {
+		r.knocker(ctx, r.pod(n).at.Load().clients)
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, dialLimit)
 	defer cancel()
 	if conn, err := new(net.Dialer).DialContext(ctx, "tcp",

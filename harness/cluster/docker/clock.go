@@ -44,19 +44,26 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 	if err == nil && c.opts.ClockFile == "" {
 		err = errors.New("the store has no clock file: see Options.ClockFile")
 	}
-	text := ""
-	if err == nil && s != (harness.Skew{}) {
-		err = s.Valid()
-		text = fmt.Sprintf("offset=%s drift=%g strobe=%s", s.Offset, s.Drift, s.Strobe)
-	}
 	if err == nil {
-		_, err = p.shell.run(ctx, "", "bash", "-c", skewScript, "skew", c.opts.ClockFile, text)
+		err = Shell{p.shell}.Skew(ctx, c.opts.ClockFile, s)
 	}
 	return wrap(err, "skew the clock of %s", n)
 }
 
-// Offset asks the store for its time, a few times if the answer is slow, and compares the
-// middle of the wait.
+// Skew writes a clock file, see [Options].
+func (sh Shell) Skew(ctx context.Context, file string, s harness.Skew) error {
+	text := ""
+	if s != (harness.Skew{}) {
+		if err := s.Valid(); err != nil {
+			return err
+		}
+		text = fmt.Sprintf("offset=%s drift=%g strobe=%s", s.Offset, s.Drift, s.Strobe)
+	}
+	_, err := sh.Script(ctx, skewScript, file, text)
+	return err
+}
+
+// Offset asks the store for its time.
 func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (time.Duration, error) {
 	fail := func(err error) (time.Duration, error) {
 		return 0, fmt.Errorf("offset of %s's clock: %w", n, err)
@@ -67,13 +74,23 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (time.Duration, 
 	if c.opts.Wall == nil {
 		return fail(errors.New("the store cannot be asked for its time: see Options.Wall"))
 	}
+	offset, err := ClockOffset(func() (time.Time, error) { return c.opts.Wall(ctx, c, n) })
+	if err != nil {
+		return fail(err)
+	}
+	return offset, nil
+}
+
+// ClockOffset measures how far a clock is ahead of ours. It asks a few times if the answer is slow,
+// and compares with the middle of the wait.
+func ClockOffset(ask func() (time.Time, error)) (time.Duration, error) {
 	var offset time.Duration
 	best := time.Duration(-1)
 	for range asks {
 		begun := time.Now()
-		wall, err := c.opts.Wall(ctx, c, n)
+		wall, err := ask()
 		if err != nil {
-			return fail(err)
+			return 0, err
 		}
 		took := time.Since(begun)
 		if best < 0 || took < best {
@@ -84,8 +101,8 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (time.Duration, 
 		}
 	}
 	if best > latest {
-		return fail(fmt.Errorf("it took %s or more to answer: too long to tell a tenth of a second",
-			best))
+		return 0, fmt.Errorf("it took %s or more to answer: too long to tell a tenth of a second",
+			best)
 	}
 	return offset, nil
 }

@@ -45,10 +45,12 @@ type Cluster struct {
 
 // running is what Start has made. It is not changed afterwards, save for pods.
 type running struct {
-	cli     *client.Client
+	cli     *client.Client // nil in a [Network]
 	lease   *lease
 	plan    *plan
 	backend string // "nft" or "legacy"
+	// attempts to connect to host:port from where clients run; nil: they run here
+	knocker func(ctx context.Context, address string)
 
 	mu    sync.Mutex // guards what follows, never a wait
 	pods  map[harness.NodeID]*pod

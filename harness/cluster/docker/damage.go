@@ -47,17 +47,24 @@ func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 	if err != nil {
 		return err
 	}
-	millionths := func(part float64) string { return strconv.Itoa(int(part * 1e6)) }
-	how := strings.Join(f.Does(), "")
-	if _, err := execute(ctx, r.cli, p.surgeon, "", "bash", "-c", damageScript, "damage.sh",
-		how, r.plan.opts.Data, millionths(f.File),
-		millionths(max(f.Rotten, f.Rotting, f.Truncated))); err != nil {
+	command := append([]string{"bash", "-c", damageScript, "damage.sh"},
+		damageArgs(r.plan.opts.Data, f)...)
+	if _, err := execute(ctx, r.cli, p.surgeon, "", command...); err != nil {
 		discard(ctx, r.cli, p.surgeon)
 		p.surgeon = ""
-		return fmt.Errorf("make a file %s: %w", how, err)
+		return fmt.Errorf("make a file %s: %w", strings.Join(f.Does(), ""), err)
 	}
 	p.hit = 1
 	return nil
+}
+
+// damageArgs are the arguments of damage.sh for a fault.
+func damageArgs(dir string, f harness.DiskFault) []string {
+	millionths := func(part float64) string { return strconv.Itoa(int(part * 1e6)) }
+	return []string{
+		strings.Join(f.Does(), ""), dir, millionths(f.File),
+		millionths(max(f.Rotten, f.Rotting, f.Truncated)),
+	}
 }
 
 // mendFile ends the damage, if there is any. The caller holds the pod's busy.

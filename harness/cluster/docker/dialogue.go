@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/client"
 )
@@ -20,18 +19,28 @@ import (
 // The process begins with the first question, and after an error another with the next. Safe for
 // concurrent use.
 type dialogue struct {
-	cli     *client.Client
-	id      string   // of the container
+	open    Opener
+	id      string   // of the container, if it is on an engine
 	command []string // the process
 	busy    chan struct{}
 
 	// Guarded by a token in busy.
-	conn *types.HijackedResponse // nil: none, or none any more
-	said *bufio.Reader           // what the process writes
+	conn io.ReadWriteCloser // nil: none, or none any more
+	said *bufio.Reader      // what the process writes
+}
+
+// An Opener starts a process and returns its standard input and output. The process outlives ctx.
+// Close ends its input, and may be called again and at any time.
+type Opener func(ctx context.Context, command ...string) (io.ReadWriteCloser, error)
+
+func (open Opener) dialogue(command ...string) *dialogue {
+	return &dialogue{open: open, command: command, busy: make(chan struct{}, 1)}
 }
 
 func newDialogue(cli *client.Client, id string, command ...string) *dialogue {
-	return &dialogue{cli: cli, id: id, command: command, busy: make(chan struct{}, 1)}
+	d := inContainer(cli, id).dialogue(command...)
+	d.id = id
+	return d
 }
 
 // ask puts a question and has the answer heard. After an error, of hear too, the process is of no
@@ -53,39 +62,46 @@ func (d *dialogue) exchange(ctx context.Context, question string,
 	hear func(*bufio.Reader) error,
 ) error {
 	if d.conn == nil {
-		if err := d.begin(ctx); err != nil {
-			return err
+		conn, err := d.open(ctx, d.command...)
+		if err != nil {
+			return fmt.Errorf("exec: %w", err)
 		}
+		d.conn, d.said = conn, bufio.NewReader(conn)
 	}
 	// The stream is a hijacked connection that knows nothing of contexts.
-	defer context.AfterFunc(ctx, d.conn.Close)()
-	if _, err := io.WriteString(d.conn.Conn, question); err != nil {
+	conn := d.conn
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if _, err := io.WriteString(conn, question); err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
 	return hear(d.said)
 }
 
-// begin starts the process.
-func (d *dialogue) begin(ctx context.Context) error {
-	created, err := d.cli.ContainerExecCreate(ctx, d.id, container.ExecOptions{
-		AttachStdin:  true,
-		AttachStdout: true, Cmd: d.command,
-	})
-	if err != nil {
-		return fmt.Errorf("exec: %w", err)
+// inContainer starts processes in a container of an engine.
+func inContainer(cli *client.Client, id string) Opener {
+	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+		created, err := cli.ContainerExecCreate(ctx, id, container.ExecOptions{
+			AttachStdin:  true,
+			AttachStdout: true, Cmd: command,
+		})
+		if err != nil {
+			return nil, err
+		}
+		conn, err := cli.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{})
+		if err != nil {
+			return nil, err
+		}
+		return struct {
+			io.Reader
+			io.WriteCloser
+		}{&frames{from: conn.Reader}, conn.Conn}, nil
 	}
-	conn, err := d.cli.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{})
-	if err != nil {
-		return fmt.Errorf("exec: %w", err)
-	}
-	d.conn, d.said = &conn, bufio.NewReader(&frames{from: conn.Reader})
-	return nil
 }
 
 // hangUp ends the process, whose standard input ends. The caller holds busy.
 func (d *dialogue) hangUp() {
 	if d.conn != nil {
-		d.conn.Close()
+		_ = d.conn.Close()
 		d.conn = nil
 	}
 }

@@ -23,5 +23,8 @@
 // existence is the mark that the node has to be set right again, which [Clean] does before it
 // removes it.
 //
+// Clusters that run elsewhere make their faults by the same rules and scripts: a [Network] and a
+// [Shell] need only a way to start processes in the host image.
+//
 // A [Cluster] is safe for concurrent use. It is the only package that knows an engine.
 package docker

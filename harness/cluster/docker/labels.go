@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -64,6 +66,21 @@ func Claim(ctx context.Context, run string) (labels map[string]string, release f
 	}
 	self := owner{machine: machine(), lease: held.path, since: time.Now()}
 	return self.labels(run), held.release, nil
+}
+
+// Unreleased reports whether a process has died with a [Claim] on a run whose name has the prefix.
+// Forget removes these claims.
+func Unreleased(prefix string) (some bool, forget func()) {
+	paths, _ := filepath.Glob(filepath.Join(leaseDir(), "run-"+prefix+"*.lock"))
+	paths = slices.DeleteFunc(paths, func(path string) bool {
+		gone, _ := holderGone(path)
+		return !gone
+	})
+	return len(paths) > 0, func() {
+		for _, path := range paths {
+			dropLease(path)
+		}
+	}
 }
 
 // holdRun takes the lease of a run. Whoever looks for stale runs holds it for a moment, hence the

@@ -152,9 +152,9 @@ type kernel struct {
 	untraced error // why it does not
 }
 
-// tryRules finds out by the very rules that faults need.
+// tryRules finds out by the very rules that faults need. Install is as rules.sh has it.
 func tryRules(ctx context.Context, execute func(stdin string, command ...string) (string,
-	error),
+	error), install ...string,
 ) (k kernel, err error) {
 	try := func(d disturbed, how ...string) (string, error) {
 		text := render([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
@@ -167,7 +167,7 @@ func tryRules(ctx context.Context, execute func(stdin string, command ...string)
 		}
 		return err == nil, err
 	}
-	out, err := try(disturbed{cuts: []string{"f1"}}, "install")
+	out, err := try(disturbed{cuts: []string{"f1"}}, append([]string{"install"}, install...)...)
 	if err != nil {
 		return k, err
 	}

@@ -229,11 +229,9 @@ func (c *Cluster) tell(ctx context.Context, r *running, n harness.NodeID,
 		return fail(errors.New("it is gone"))
 	}
 	if p.shaper == nil {
-		id, err := r.plan.startShaper(ctx, n, c.shaperImage, p.host)
-		if err != nil {
+		if p.shaper, err = c.newShaper(ctx, r, n); err != nil {
 			return fail(err)
 		}
-		p.shaper = newDialogue(r.cli, id, "/shaper", "control")
 	}
 	text, err := json.Marshal(q)
 	if err != nil {
@@ -251,11 +249,26 @@ func (c *Cluster) tell(ctx context.Context, r *running, n harness.NodeID,
 	})
 	if err != nil {
 		// Without it the rules let packets pass; the next request starts another.
-		discard(ctx, r.cli, p.shaper.id)
+		if p.shaper.id != "" {
+			discard(ctx, r.cli, p.shaper.id)
+		}
 		p.shaper = nil
 		return fail(err)
 	}
 	return reply, nil
+}
+
+// newShaper starts a node's shaper: a container, or a process where there is no engine.
+func (c *Cluster) newShaper(ctx context.Context, r *running, n harness.NodeID) (*dialogue, error) {
+	if r.cli == nil {
+		return r.pod(n).shell.open.dialogue("bash", "-c",
+			"/shaper serve >&2 & /shaper control; kill $!"), nil
+	}
+	id, err := r.plan.startShaper(ctx, n, c.shaperImage, r.pod(n).host)
+	if err != nil {
+		return nil, err
+	}
+	return newDialogue(r.cli, id, "/shaper", "control"), nil
 }
 
 // startShaper adds a third container to a pod, which shares its network.

@@ -19,11 +19,18 @@ import (
 // commands must bear being repeated.
 type shell struct {
 	*dialogue
-	token string // that ends what a command says; no command says it by itself
+	token string         // that ends what a command says; no command says it by itself
+	cli   *client.Client // nil: it is on no engine, and what was under way fails
 }
 
 func newShell(cli *client.Client, id string) *shell {
-	return &shell{dialogue: newDialogue(cli, id, "bash", "-s"), token: "end-" + rand.Text()}
+	s := inContainer(cli, id).shell()
+	s.cli, s.id = cli, id
+	return s
+}
+
+func (open Opener) shell() *shell {
+	return &shell{dialogue: open.dialogue("bash", "-s"), token: "end-" + rand.Text()}
 }
 
 // run is [execute] in the shell.
@@ -34,7 +41,7 @@ func (s *shell) run(ctx context.Context, stdin string, command ...string) (out s
 		return err
 	})
 	switch {
-	case err != nil && ctx.Err() != nil:
+	case err != nil && (ctx.Err() != nil || s.cli == nil):
 		return "", fmt.Errorf("shell: %w", err)
 	case err != nil:
 		out, second := execute(ctx, s.cli, s.id, stdin, command...)
@@ -81,6 +88,6 @@ func scripted(token, stdin string, command []string) string {
 	if stdin != "" {
 		from = "<<'" + token + "'\n" + strings.TrimSuffix(stdin, "\n") + "\n" + token + "\n"
 	}
-	return line + " 2>/tmp/complaint " + from +
-		"s=$?; [ $s = 0 ] || cat /tmp/complaint; printf '\\n%s %d\\n' " + token + " $s\n"
+	return line + " 2>/tmp/complaint.$$ " + from +
+		"s=$?; [ $s = 0 ] || cat /tmp/complaint.$$; printf '\\n%s %d\\n' " + token + " $s\n"
 }
