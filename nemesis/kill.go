@@ -32,6 +32,27 @@ type Kill struct {
 	registered
 }
 
+// An Evictor is a [harness.Killer] that can also end a node as Kubernetes does. Both methods return
+// when the process has ended. Restart brings the node back in a new pod.
+type Evictor interface {
+	// DeletePod deletes the node's pod, with its usual grace period.
+	DeletePod(ctx context.Context, n harness.NodeID) error
+	// Drain closes the pod's machine for new pods until Restart, and evicts the pod. While a
+	// disruption budget forbids that, it leaves both as they are.
+	Drain(ctx context.Context, n harness.NodeID) (allowed bool, err error)
+}
+
+// Names of the faults that need an [Evictor].
+const (
+	podDeleted = "delete"
+	podDrained = "drain"
+)
+
+func evicts(name string) bool { return name == podDeleted || name == podDrained }
+
+var errNoEvictor = errors.New(
+	"delete and drain need pods of Kubernetes: --attach k8s:NAMESPACE/statefulset/NAME")
+
 // allDeadMax is how long all nodes may be dead. It is long enough to forget all that is not
 // on disk; more would only be load that nobody serves.
 const allDeadMax = 2 * time.Second
@@ -46,6 +67,9 @@ var kills = Kind{
 		described("all in turn", all.fault("rolling", nil)),
 		described("one, by SIGTERM", one.fault("terminate", terminated)),
 		described("all in turn, by SIGTERM", all.fault("upgrade", terminated)),
+		asked("Kubernetes deletes a pod", one.fault(podDeleted, terminated)),
+		asked("Kubernetes evicts a pod from its cordoned machine",
+			one.fault(podDrained, terminated)),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Kill{Names: names, Timing: t}
@@ -67,6 +91,9 @@ func (k *Kill) kinds() []string { return []string{KillKind} }
 
 // Check wants a cluster whose processes can be killed and started again, and known names.
 func (k *Kill) Check(c harness.Cluster) error {
+	if slices.ContainsFunc(k.Names, evicts) && !has[Evictor](c) {
+		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
+	}
 	return kills.plus(listed(k.Names, c.Nodes())).check(c, k.Names)
 }
 
@@ -129,7 +156,7 @@ func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	}
 	var errs []error
 	for _, n := range f.Nodes {
-		if err := k.end(ctx, c, cl, n, f.Signal); err != nil {
+		if err := k.end(ctx, c, cl, n, f); err != nil {
 			e.problem("%s was not killed: %v", n, err)
 			errs = append(errs, err)
 		}
@@ -144,9 +171,9 @@ func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 
 // end sends one node its signal.
 func (k *Kill) end(ctx context.Context, c harness.Cluster, cl harness.Killer, n harness.NodeID,
-	signal string,
+	f harness.Fault,
 ) error {
-	if signal != SignalTerm {
+	if f.Signal != SignalTerm && !evicts(f.Name) {
 		if err := cl.Kill(ctx, n); err != nil {
 			return fmt.Errorf("kill %s: %w", n, err)
 		}
@@ -157,7 +184,29 @@ func (k *Kill) end(ctx context.Context, c harness.Cluster, cl harness.Killer, n 
 			return fmt.Errorf("resume %s, which is to end: %w", n, err)
 		}
 	}
-	return terminate(ctx, cl, n)
+	pods, ok := c.(Evictor)
+	switch {
+	case !evicts(f.Name):
+		return terminate(ctx, cl, n)
+	case !ok:
+		return errNoEvictor
+	case f.Name == podDrained:
+		return k.drain(ctx, pods, n)
+	}
+	return pods.DeletePod(ctx, n)
+}
+
+// drain waits for the disruption budget. Other faults go on meanwhile, since they may have spent
+// it.
+func (k *Kill) drain(ctx context.Context, pods Evictor, n harness.NodeID) (err error) {
+	waited := k.registry().persist(ctx, func() error {
+		var allowed bool
+		if allowed, err = pods.Drain(ctx, n); allowed || err != nil {
+			return nil
+		}
+		return fmt.Errorf("drain %s: its disruption budget forbids it", n)
+	})
+	return errors.Join(err, waited)
 }
 
 // terminate ends a process in an orderly way. One may end complaining, of its disk perhaps;

@@ -263,3 +263,38 @@ func TestKillsInTurnTakeEachNodeOnce(t *testing.T) {
 		t.Errorf("killed %v, want each of %v once", whom, nodes)
 	}
 }
+
+// evicting notes how pods were ended.
+type evicting struct {
+	*fake.Cluster
+	how string
+}
+
+func (e *evicting) DeletePod(ctx context.Context, n harness.NodeID) error {
+	e.how = "delete"
+	return e.Terminate(ctx, n)
+}
+
+func (e *evicting) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
+	if e.how == "" { // the budget refuses once
+		e.how = "refused"
+		return false, nil
+	}
+	e.how = "drain"
+	return true, e.Terminate(ctx, n)
+}
+
+func TestOnlyPodsAreDeletedAndDrained(t *testing.T) {
+	for _, name := range []string{"delete", "drain"} {
+		k, c := &Kill{Names: []string{name}}, &evicting{Cluster: fake.New(3)}
+		if k.Check(c.Cluster) == nil || k.Check(c) != nil {
+			t.Errorf("%s: without pods %v, with pods %v", name, k.Check(c.Cluster), k.Check(c))
+		}
+		c.Start(t.Context())
+		f := k.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute)[0]
+		_, err := k.Inject(t.Context(), c, f, func() time.Duration { return time.Second })
+		if err != nil || c.how != name {
+			t.Errorf("%s: got %q, %v", name, c.how, err)
+		}
+	}
+}
