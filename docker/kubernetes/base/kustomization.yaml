@@ -1,0 +1,7 @@
+# Five nodes of the store. docs/KUBERNETES.md says how to use and change this.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [statefulset.yaml, services.yaml, budget.yaml]
+labels:
+  - pairs: {app.kubernetes.io/name: cartwheel}
+    includeSelectors: true
