@@ -1,5 +1,5 @@
 # cartwheel: `make test-partition` is the main job, `make test` needs no Docker.
-# `make help` lists all targets. Knobs: CLUSTER=docker|sim SEED=7 TIME=30s RESULTS=dir
+# `make help` lists all targets. Knobs: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=dir
 
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -27,7 +27,7 @@ as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpa
 ticking = while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; elif [ $$? -gt 128 ]; then echo "still at work after $$SECONDS s"; else break; fi; done
 play   = echo "$(1): building the tests of $(subst ./workloads/,,$(call suites,$(1))); runs begin when they are built"; \
 	export $(as_images); go build -ldflags=-s -buildvcs=false -o $(TOOLS)/ ./workloads/spec/tell ./workloads/spec/prepare | $(ticking); \
-	$(if $(filter-out docker,$(CLUSTER)),,$(TOOLS)/prepare &) go test $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
+	$(if $(filter-out docker,$(CLUSTER)),,$(TOOLS)/prepare &) go test $(if $(filter k8s,$(CLUSTER)),-tags k8s) $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
 # The race detector needs a C compiler; without one the tests still run.
 RACE  := $(if $(shell command -v gcc 2>/dev/null || command -v clang 2>/dev/null),-race,)
 # Version 2 is a plugin of the docker command, version 1 a command of its own.
@@ -39,7 +39,7 @@ need = command -v $(1) >/dev/null || { test "$$(id -u)" = 0 && command -v apt-ge
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
 	@echo
-	@echo "knobs: CLUSTER=docker|sim SEED=7 TIME=30s RESULTS=folder, for example: make test-partition SEED=7 TIME=2m"
+	@echo "knobs: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=folder, for example: make test-partition SEED=7 TIME=2m"
 
 # The commit, for linked worktrees and submodules, where Go's toolchain does not find it.
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(if $(shell git status --porcelain 2>/dev/null), with changes)
@@ -69,22 +69,23 @@ go:
 
 # Packages that gain nothing by the race detector, at ten times the work: pure ones, which start no goroutine, and whole runs on
 # the simulated cluster, whose parts are tested with it (store/node, harness/cluster/sim, harness/suite, and 'make test-ties').
-PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy harness/cmd/cartwheel workloads/...
-# The package among them that "make test" leaves out, and all that it leaves to "make test-race": they play whole commands.
-LONG := harness/cmd/cartwheel
+PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy harness/cmd/cartwheel harness/cluster/k8s/... workloads/...
+# The packages among them that "make test" leaves out, and all that it leaves to "make test-race": they play whole commands, or
+# compile the client of Kubernetes.
+LONG := harness/cmd/cartwheel harness/cluster/k8s/...
 SLOW := $(LONG) harness/compat harness/bridge/rules
 
 .PHONY: test
 test: go ## the tests that need no Docker, but for the longest
 	@echo "building the tests; each package has a line when it is done"
-	@$(as_images) go test -short -vet=off -timeout 15m $$(go list ./... | grep -vxF $(addprefix -e cartwheel/,$(SLOW))) | grep --line-buffered -v 'no test files'
+	@$(as_images) go test -short -vet=off -timeout 15m $$(go list ./... | grep -vxF "$$(go list $(addprefix ./,$(SLOW)))") | grep --line-buffered -v 'no test files'
 
 .PHONY: test-race
 test-race: go ## the longest of these tests, and those with goroutines again, under the race detector
 	@test -n "$(RACE)" || echo "no C compiler: testing without the race detector ('apt-get install gcc' brings it)"
 	@plain="$$(go list $(addprefix ./,$(PLAIN)))" && rc=0; \
 	go test $(RACE) -timeout 15m $$(go list ./... | grep -vxF "$$plain") || rc=$$?; \
-	go test -timeout 15m ./$(LONG) || rc=$$?; exit $$rc
+	go test -timeout 15m $(addprefix ./,$(LONG)) || rc=$$?; exit $$rc
 
 .PHONY: test-partition
 test-partition: side_by_side := 3
@@ -136,6 +137,10 @@ coverage: go ## which faults met which workloads, in all runs that are stored in
 .PHONY: test-docker
 test-docker: go ## test the container backend itself: pods, cuts, pauses, clean-up
 	CARTWHEEL_DOCKER=1 go test -v -count=1 -timeout 20m ./harness/cluster/docker
+
+.PHONY: test-kubernetes
+test-kubernetes: build ## test faults, clean-up and the store's manifests in the current Kubernetes context; needs kubectl and Docker
+	CARTWHEEL_KUBERNETES=1 $(as_images) go test -v -count=1 -p 1 -timeout 60m ./harness/cluster/k8s/...
 
 .PHONY: test-guides
 test-guides: go ## type every command of docs/guide, and compare what it prints; needs Docker

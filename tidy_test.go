@@ -10,6 +10,7 @@ import (
 	"iter"
 	"maps"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -206,7 +207,16 @@ var layers = map[string][]string{
 	"harness/guide":     {},
 	"harness/packaging": {},
 
-	"harness/cluster/k8s/job":  {"harness/cluster/k8s/kube"},
+	"harness/cluster/k8s/job": {"harness/cluster/k8s/kube"},
+	"harness/cluster/k8s":     {"harness", "harness/cluster/docker", "harness/cluster/k8s/kube"},
+	"harness/cluster/k8s/play": {
+		"harness", "harness/cluster/docker", "harness/cluster/k8s/...", "harness/suite", "nemesis",
+	},
+	"harness/cluster/k8s/remote": {
+		"harness", "harness/cluster/docker", "harness/report", "harness/runner", "harness/suite",
+		"harness/target/cartwheel", "nemesis",
+	},
+	"harness/cluster/k8s/hold": {},
 	"harness/cluster/k8s/kube": {"harness/cluster/docker"},
 
 	"harness/cluster/docker/pcap":   {},
@@ -231,6 +241,7 @@ var layers = map[string][]string{
 	"workloads/session":  {"harness", "harness/generator", "harness/checker"},
 	"workloads/spec": {
 		"harness", "harness/report", "harness/runner", "harness/suite", "workloads/spec/mark",
+		"harness/cluster/k8s/play", // with the build tag k8s
 	},
 	"workloads/spec/mark":    {},
 	"workloads/spec/prepare": {"harness/cluster/docker"},
@@ -345,6 +356,26 @@ func TestTreeKeepsTheHouseRules(t *testing.T) {
 	for p := range layers {
 		if !packages[p] {
 			t.Errorf("%s: in the layer table but not in the tree", p)
+		}
+	}
+}
+
+// The client of Kubernetes takes long to compile. So no package depends on it, nor do its tests,
+// but for those that "make test" leaves out.
+func TestOnlyTheCommandCompilesKubernetes(t *testing.T) {
+	out, err := exec.Command("go", "list", "-test", "-f", "{{.ImportPath}} {{.Deps}}",
+		"./...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(out)) {
+		p, deps, _ := strings.Cut(strings.TrimPrefix(line, "cartwheel/"), " ")
+		if strings.Contains(deps, "k8s.io/") && !strings.HasPrefix(p, "harness/cluster/k8s") &&
+			!strings.HasPrefix(p, "harness/cmd/cartwheel") {
+			t.Errorf("%s depends on k8s.io", p)
+		}
+		if strings.Contains(deps, "k8s.io/client-go/kubernetes") {
+			t.Errorf("%s depends on the generated clientset: use package kube", p)
 		}
 	}
 }

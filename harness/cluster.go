@@ -9,8 +9,8 @@ import (
 // A Cluster runs the nodes of a store. Methods are safe for concurrent use unless they say
 // otherwise. Further abilities, such as [Pauser], are separate interfaces.
 type Cluster interface {
-	// World says what kind of cluster this is: "docker", "sim" or a name that begins with "sim-",
-	// or "elsewhere" for nodes that the harness only talks to.
+	// World says what kind of cluster this is: "docker", "k8s", "sim" or a name that begins with
+	// "sim-", or "elsewhere" for nodes that the harness only talks to.
 	World() string
 	// Nodes lists the nodes in a fixed order.
 	// Address is where clients reach the node, as host:port. It is valid after Start.

@@ -55,13 +55,14 @@ type Knobs struct {
 	// Which store is tested, and where. Nothing of this is this repository's store, in a cluster of
 	// the run's own. a store by its name, or a file that describes one, see package target
 	Target string
-	Store  *target.Store   // the same as a value, for programs; not printed
-	There  harness.Cluster // nodes that the calling program runs; not printed
+	Store  *target.Store   `json:"-"` // the same as a value, for programs; not printed
+	There  harness.Cluster `json:"-"` // nodes that the calling program runs; not printed
 	// command of a program that talks to the store, see package bridge; default: the store's own
 	Client string
 	// where a file and a client are looked for; default: the current folder
 	Dir string
-	// containers that run already, with commas between, see [docker.Attachment]
+	// containers that run already, with commas between, see [docker.Attachment]; or
+	// k8s:NAMESPACE/statefulset/NAME
 	Attach  string
 	NodesAt string // nodes that run anywhere: "n1=HOST:PORT,n2=HOST:PORT"
 	// on which attached nodes serve clients; default: the only one that they expose
@@ -81,6 +82,8 @@ type Knobs struct {
 	Capture string
 	Keep    bool   // leave the cluster running
 	Program string // how this program is called, for Command; default "bin/cartwheel"
+
+	pods harness.Cluster // see [RunInPod]
 }
 
 // CaptureAll asks for the packets between nodes, and those of clients.
@@ -197,7 +200,7 @@ const (
 // disturbsFiles reports whether disks are bad where a process meets them. A simulated disk is bad
 // above the engine, whatever that keeps.
 func (k Knobs) disturbsFiles() bool {
-	return k.Cluster == "docker" && (asks(k.Nemesis, nemesis.DiskKind) ||
+	return !Simulated(k.Cluster) && (asks(k.Nemesis, nemesis.DiskKind) ||
 		asks(k.Nemesis, AllNemeses))
 }
 

@@ -41,6 +41,9 @@ func (h Hooks) note(format string, args ...any) {
 // none; any other, that the harness or its cluster failed. What is known of the run is
 // in the result either way.
 func Run(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
+	if k.onKubernetes() {
+		return send(ctx, k, h)
+	}
 	a, err := assemble(ctx, k, h)
 	if err != nil {
 		return failed(err)
@@ -50,6 +53,10 @@ func Run(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
 
 // Check says what is wrong with the knobs, without running anything.
 func Check(k Knobs) error {
+	if k.onKubernetes() {
+		_, err := k.order(context.Background())
+		return err
+	}
 	_, err := assemble(context.Background(), k, Hooks{})
 	return err
 }

@@ -48,6 +48,10 @@ func (k Knobs) subject(ctx context.Context, log *slog.Logger) (s subject, err er
 	case Simulated(k.Cluster) && (k.Attach != "" || k.NodesAt != ""):
 		return s, fmt.Errorf("%w: nodes that run already are not simulated: leave --cluster out",
 			ErrKnobs)
+	case k.pods != nil:
+		s.there = k.pods
+	case k.attachesToPods():
+		err = errNoKubernetes
 	case k.Attach != "":
 		s.there, err = docker.Attach(ctx, docker.Attachment{
 			Run: runName(), At: listed(k.Attach), Port: cmp.Or(k.Port, s.store.Port),
@@ -238,7 +242,7 @@ func (s *subject) workload(ctx context.Context, k Knobs) (harness.Workload, erro
 }
 
 // inPlace plays a run on nodes that are there already.
-func inPlace(ctx context.Context, s subject, _ Knobs, h Hooks, o runner.Options) (harness.Result,
+func inPlace(ctx context.Context, s subject, k Knobs, h Hooks, o runner.Options) (harness.Result,
 	error,
 ) {
 	ctx, giveUp := context.WithCancel(ctx)
@@ -246,6 +250,9 @@ func inPlace(ctx context.Context, s subject, _ Knobs, h Hooks, o runner.Options)
 	s.run.Waiting = (&patience{note: h.note, giveUp: giveUp}).waiting
 	o.Cluster, o.Target = s.there, s.store.Target(s.run)
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
+	if k.attachesToPods() {
+		o.FaultLimit = podsFaultLimit
+	}
 	res, err := runner.Run(ctx, o)
 	if e := (*target.NotReady)(nil); errors.As(err, &e) && res.Dir != "" &&
 		!errors.Is(err, docker.ErrEnded) {

@@ -25,6 +25,7 @@ func worlds() []entry[world] {
 		{sim.WorldTies, func() world {
 			return inSimulation(sim.Options{Wire: wire.Options{Round: tiesRound}})
 		}},
+		{WorldKubernetes, func() world { return unsent }},
 	}
 }
 
@@ -156,4 +157,10 @@ func simulate(ctx context.Context, tier sim.Options, s subject, k Knobs, h Hooks
 	}
 	res, cerr := runner.Conclude(ctx, o, rec.Recording)
 	return res, errors.Join(err, cerr)
+}
+
+// unsent is the world of Kubernetes for callers that do not go through [Run], which sends runs
+// there.
+func unsent(context.Context, subject, Knobs, Hooks, runner.Options) (harness.Result, error) {
+	return failed(fmt.Errorf("%w: %w", ErrKnobs, errNoKubernetes))
 }

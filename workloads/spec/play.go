@@ -2,6 +2,7 @@ package spec
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -45,7 +46,7 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool),
 		seeds = seedsMax
 	}
 	return untilProven(k, seeds, run, func(k suite.Knobs) harness.Result {
-		return playOnce(ctx, k, run)
+		return playOnce(withKubernetes(ctx, lookup), k, run)
 	})
 }
 
@@ -67,7 +68,7 @@ func untilProven(k suite.Knobs, seeds int, run story, play func(suite.Knobs) har
 }
 
 // playOnce does a run and tells it.
-func playOnce(ctx ginkgo.SpecContext, k suite.Knobs, run story) harness.Result {
+func playOnce(ctx context.Context, k suite.Knobs, run story) harness.Result {
 	ginkgo.GinkgoHelper()
 	ginkgo.AddReportEntry("seed", k.Seed)
 	ginkgo.AddReportEntry("repeat", k.Command())

@@ -10,7 +10,7 @@ import (
 
 // Settings are what the environment says about all runs of a suite.
 type Settings struct {
-	Cluster string        // docker or sim
+	Cluster string        // docker, k8s or sim
 	Insists bool          // CLUSTER was set, so another cluster must not be used instead
 	Seed    uint64        // of operations and faults
 	Time    time.Duration // of the load

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s/kube"
 )
 
 // errNotUsable means that this machine cannot run a cluster in containers.
@@ -16,11 +17,15 @@ var errNotUsable = errors.New(
 
 func (a *app) doctorCommand() *cobra.Command {
 	var at attachment
+	var kubernetes bool
 	c := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check whether this machine and its Docker Engine can run tests",
 		Args:  arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
+			if kubernetes || at.onKubernetes() {
+				return a.examineKubernetes(c.Context(), at)
+			}
 			r := docker.Examine(c.Context(), "")
 			var b strings.Builder
 			for _, check := range r.Checks {
@@ -45,6 +50,9 @@ func (a *app) doctorCommand() *cobra.Command {
 		"also print which faults are possible for containers that are running already: a compose project, PROJECT/SERVICE, a container's name, or a label KEY=VALUE")
 	c.Flags().IntVar(&at.port, "port", 0,
 		"with --attach: port for clients inside the containers (default: the only exposed one)")
+	c.Flags().BoolVar(&kubernetes, "k8s", false,
+		"check the current Kubernetes context instead, and print the role that --cluster k8s needs, or --attach k8s:NAMESPACE/statefulset/NAME")
+	a.k8s.Options.Flags(c.Flags())
 	return c
 }
 
@@ -89,15 +97,23 @@ func (a *app) imagesCommand() *cobra.Command {
 }
 
 func (a *app) cleanCommand() *cobra.Command {
-	var all, images bool
+	var all, images, kubernetes bool
 	c := &cobra.Command{
 		Use:   "clean",
 		Short: "Remove containers and networks that killed runs left behind",
 		Long: `Removes the containers, networks and volumes of runs whose process has ended. Runs that are still
 going keep theirs, unless --all is set. Your own containers that were tested with --attach stay:
-they are resumed or started again, and all faults are removed.`,
+they are resumed or started again, and all faults are removed.
+
+If a run on Kubernetes was killed on this machine, it also cleans the current context.`,
 		Args: arguments(cobra.NoArgs),
-		RunE: func(c *cobra.Command, _ []string) error {
+		RunE: func(c *cobra.Command, _ []string) (err error) {
+			if kubernetes {
+				return a.cleanKubernetes(c.Context(), all)
+			}
+			if killed, _ := kube.Killed(); killed {
+				defer func() { err = errors.Join(err, a.cleanKubernetes(c.Context(), false)) }()
+			}
 			scopes := []docker.Scope{docker.Stale}
 			if all {
 				scopes = append(scopes, docker.All)
@@ -113,7 +129,7 @@ they are resumed or started again, and all faults are removed.`,
 				}
 				done = done.Plus(d)
 			}
-			_, err := fmt.Fprintf(a.out,
+			_, err = fmt.Fprintf(a.out,
 				"removed what %d runs left: %d containers, %d networks, %d volumes, %d images\n",
 				done.Runs, done.Containers, done.Networks, done.Volumes, done.Images)
 			if err == nil && done.Released > 0 {
@@ -130,5 +146,8 @@ they are resumed or started again, and all faults are removed.`,
 	c.Flags().BoolVar(&all, "all", false, "also remove those of runs that are still going")
 	c.Flags().BoolVar(&images, "images", false,
 		"also remove unused images; the next run builds them again")
+	c.Flags().BoolVar(&kubernetes, "k8s", false,
+		"clean the current Kubernetes context instead of the Docker Engine")
+	a.k8s.Options.Flags(c.Flags())
 	return c
 }

@@ -78,6 +78,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 		},
 	}
 	f := c.Flags()
+	a.k8s.Flags(f)
 	ofSeed = s.seedFlags(f)
 	f.StringVar(&r.Cluster, "cluster", "", "where to repeat it: "+strings.Join(suite.Clusters(),
 		", ")+" (default: where it ran before)")

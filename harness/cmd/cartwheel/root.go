@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/k8s/play"
 	"cartwheel/harness/runner"
 	below "cartwheel/harness/screen"
 	"cartwheel/harness/suite"
@@ -37,6 +38,7 @@ type app struct {
 	err     io.Writer
 	verdict harness.Verdict // set by commands that judge
 	ci      publishing      // set by those that also write results for CI systems
+	k8s     play.Options    // set by those that use Kubernetes
 }
 
 // errUsage marks wrong arguments.
@@ -50,7 +52,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	a := &app{lookup: lookup, out: below.Plain(out, lookup), err: below.Plain(stderr, lookup)}
 	root := a.root()
 	root.SetArgs(args)
-	c, err := root.ExecuteContextC(ctx)
+	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
 	if err != nil {
 		a.say("error: %v", err)
 	}
@@ -118,7 +120,7 @@ set, a terminal gets the same plain lines as a log.`,
 		a.paperCommand(), a.shrinkCommand(), a.simCommand(),
 		a.huntCommand(), a.replayCommand(), a.serveCommand(),
 		a.compareCommand(), a.coverageCommand(), a.doctorCommand(), a.imagesCommand(),
-		a.cleanCommand(), a.versionCommand())
+		a.cleanCommand(), a.versionCommand(), a.podCommand())
 	manual.Add(root)
 	return root
 }

@@ -55,9 +55,9 @@ func TestLogGetsALineNowAndThen(t *testing.T) {
 	}
 }
 
-// play does what a terminal does with the few sequences that a screen uses, and
+// playOn does what a terminal does with the few sequences that a screen uses, and
 // returns what can be seen in the end.
-func play(t *testing.T, text string) []string {
+func playOn(t *testing.T, text string) []string {
 	t.Helper()
 	var rows []string
 	for text != "" {
@@ -101,7 +101,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	if err := s.above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
 		t.Fatal(err)
 	}
-	rows := play(t, buf.String())
+	rows := playOn(t, buf.String())
 	want := []string{
 		"  building the store's image", "  f1 struck: partition halves",
 		"level=WARN msg=slow", "the plan",
@@ -121,7 +121,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	}
 	s.close()
 	s.progress(snapshot())
-	if rows := play(t, buf.String()); len(rows) != len(want) {
+	if rows := playOn(t, buf.String()); len(rows) != len(want) {
 		t.Errorf("got %q after close, want the notes alone", rows)
 	}
 }

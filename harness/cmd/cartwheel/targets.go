@@ -27,7 +27,7 @@ func targetFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	f.Var(
 		(*list)(&k.Attach),
 		"attach",
-		"test containers that are running already: a compose project, PROJECT/SERVICE, a container's name, or a label KEY=VALUE; may be repeated",
+		"test containers that are running already: a compose project, PROJECT/SERVICE, a container's name, or a label KEY=VALUE; may be repeated. Or pods: k8s:NAMESPACE/statefulset/NAME",
 	)
 	f.StringVar(
 		&k.NodesAt,

@@ -43,6 +43,7 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
   cartwheel test --target etcd --workload register --nemesis partition,kill
   cartwheel test --target ./my-store.yaml --workload set            # a store described in a file
   cartwheel test --attach my-compose-project --client ./client.py --nemesis partition,pause
+  cartwheel test --attach k8s:shop/statefulset/etcd --target etcd --nemesis partition,kill
   cartwheel test --nodes-at n1=10.0.0.1:6379,n2=10.0.0.2:6379 --target redis --nemesis none`,
 		Args: arguments(func(c *cobra.Command, args []string) error {
 			if len(args) == 1 && k.Capture == suite.CaptureAll {
@@ -98,6 +99,7 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 	f.BoolVar(&k.Keep, "keep", false, "leave the cluster running at the end")
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	a.ci.flags(f)
+	a.k8s.Flags(f)
 	return c
 }
 

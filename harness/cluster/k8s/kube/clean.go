@@ -24,9 +24,16 @@ type Run struct {
 
 // Begin starts a run of this process. It counts as live until end is called or the process dies.
 func Begin(ctx context.Context, name string) (r Run, end func(), err error) {
-	owner, end, err := docker.Claim(ctx, name)
+	owner, end, err := docker.Claim(ctx, claimPrefix+name)
 	return Run{Name: name, Owner: owner}, end, err
 }
+
+// claimPrefix tells runs on Kubernetes from those in containers.
+const claimPrefix = "k8s-"
+
+// Killed reports whether a run that began on this machine has died before its end. It asks no
+// cluster. After forget these runs count no more.
+func Killed() (some bool, forget func()) { return docker.Unreleased(claimPrefix) }
 
 // Meta returns the metadata for an object of the run. Templates of pods need it too, with no name.
 func (r Run) Meta(name string) metav1.ObjectMeta {
@@ -39,7 +46,7 @@ func (r Run) Meta(name string) metav1.ObjectMeta {
 func (r Run) Selector() string { return LabelRun + "=" + r.Name }
 
 // created lists what runs create. What makes pods comes before pods.
-var created = []Resource{Jobs, StatefulSets, Pods, ConfigMaps, ServiceAccounts}
+var created = []Resource{Jobs, StatefulSets, Pods, ConfigMaps}
 
 // removeLimit is how long objects may take to go.
 const removeLimit = 2 * time.Minute
@@ -60,11 +67,15 @@ func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
 	return everywhere.sweep(ctx, LabelRun, all)
 }
 
-// sweep deletes until it finds nothing, because a pod may create objects while it ends.
+// sweep deletes until it finds nothing, because a controller may still create a pod.
 func (c *Client) sweep(ctx context.Context, selector string, live bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, removeLimit)
 	defer cancel()
 	seen := map[string]bool{}
+	cordoned, err := c.uncordonAll(ctx, selector, live)
+	if err != nil {
+		return 0, err
+	}
 	for _, r := range created {
 		err := Await(ctx, func() (bool, error) {
 			var found []metav1.PartialObjectMetadata
@@ -88,5 +99,5 @@ func (c *Client) sweep(ctx context.Context, selector string, live bool) (int, er
 			return len(seen), fmt.Errorf("remove %s with the label %s: %w", r.Name, selector, err)
 		}
 	}
-	return len(seen), nil
+	return cordoned + len(seen), nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
 
 	"cartwheel/harness/cluster/docker"
@@ -81,7 +82,10 @@ func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 
 // loaded reports whether all machines are known to have an image.
 func (c *Client) loaded(ctx context.Context, ref string) bool {
-	named := func(name string) bool { return strings.HasSuffix("/"+name, "/"+ref) }
+	named := func(name string) bool {
+		full, err := reference.ParseNormalizedNamed(name)
+		return err == nil && reference.FamiliarString(full) == ref
+	}
 	lacks := func(n corev1.Node) bool {
 		return !slices.ContainsFunc(n.Status.Images, func(i corev1.ContainerImage) bool {
 			return slices.ContainsFunc(i.Names, named)

@@ -23,12 +23,11 @@ type Resource struct {
 
 // The resources that runs use.
 var (
-	Pods            = Resource{Name: "pods"}
-	ConfigMaps      = Resource{Name: "configmaps"}
-	ServiceAccounts = Resource{Name: "serviceaccounts"}
-	Nodes           = Resource{Name: "nodes", Global: true}
-	Jobs            = Resource{Group: "batch", Name: "jobs"}
-	StatefulSets    = Resource{Group: "apps", Name: "statefulsets"}
+	Pods         = Resource{Name: "pods"}
+	ConfigMaps   = Resource{Name: "configmaps"}
+	Nodes        = Resource{Name: "nodes", Global: true}
+	Jobs         = Resource{Group: "batch", Name: "jobs"}
+	StatefulSets = Resource{Group: "apps", Name: "statefulsets"}
 )
 
 // requestLimit bounds a request that is no stream.
@@ -69,6 +68,12 @@ func send(ctx context.Context, q *rest.Request, what string, body, into any) err
 // can be tested with package k8s.io/apimachinery/pkg/api/errors.
 func (c *Client) Create(ctx context.Context, r Resource, object, into any) error {
 	return send(ctx, c.request(http.MethodPost, r), "create "+r.Name, object, into)
+}
+
+// Try returns the error that Create would return, and creates nothing.
+func (c *Client) Try(ctx context.Context, r Resource, object any) error {
+	q := c.request(http.MethodPost, r).Param("dryRun", metav1.DryRunAll)
+	return send(ctx, q, "create "+r.Name, object, nil)
 }
 
 // Get reads one object.

@@ -1,0 +1,113 @@
+package k8s
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+)
+
+// followEvery is how often we look whether somebody else has replaced a pod or its container.
+const followEvery = time.Second
+
+func (c *Attached) keepFollowing(ctx context.Context, id harness.NodeID) {
+	tick := time.NewTicker(followEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		err := c.on(ctx, "follow", id, func(n *node) error {
+			_, err := c.follow(ctx, n)
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			c.opts.Logger.Warn("pod not followed", "err", err)
+		}
+	}
+}
+
+// follow finds the node's present process and network, and returns its pod.
+func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
+	pod, err := c.opts.get(ctx, n.pod)
+	status := c.workload.status(pod)
+	_, id, _ := strings.Cut(status.ContainerID, "://")
+	if err != nil || status.State.Running == nil || pod.Status.PodIP == "" || id == "" ||
+		id == n.process.container || n.held {
+		return pod, err
+	}
+	h, err := c.helperOn(ctx, pod.Spec.NodeName)
+	if err != nil {
+		return pod, err
+	}
+	said, err := h.shell.Script(ctx, processScript, "find", id)
+	if err != nil || said == "" { // it has ended, and Kubernetes does not know yet
+		return pod, err
+	}
+	found := parseProcess(said, id)
+	network, err := h.shell.Script(ctx, helperScript, "enter", found.pid)
+	if err == nil && (h != n.helper || network != n.network) {
+		err = c.move(ctx, n, pod, c.opts.shell(h.pod, "nsenter", "-t", network, "-n"))
+	}
+	if err == nil {
+		n.process, n.helper, n.network, n.host = found, h, network, pod.Spec.NodeName
+	}
+	return pod, err
+}
+
+// move tells rules and clients of a node's new network.
+func (c *Attached) move(ctx context.Context, n *node, pod corev1.Pod, in docker.Shell) error {
+	address, err := addressOf(pod)
+	if err != nil {
+		return err
+	}
+	to := &site{docker.Site{Address: address, Shell: in}, string(pod.UID)}
+	if c.Network != nil {
+		if err := c.Move(ctx, n.id, to.Site); err != nil {
+			return err
+		}
+	}
+	n.site.Store(to)
+	return c.clients.name(ctx, n.pod, address)
+}
+
+// Probe leaves out the links of pods that are being replaced, since they have no network to test.
+func (c *Attached) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
+	before, err := c.sites(ctx)
+	for try := 0; err == nil && try < 5; try++ {
+		gone := func(id harness.NodeID) bool { return c.node(id) != nil && before[id] == nil }
+		arrived, failed := c.Network.Probe(ctx, slices.DeleteFunc(slices.Clone(links),
+			func(l harness.Link) bool { return gone(l.From) || gone(l.To) }))
+		var after map[harness.NodeID]*site
+		if after, err = c.sites(ctx); err == nil && maps.Equal(before, after) {
+			return arrived, failed
+		}
+		before = after
+	}
+	return nil, errors.Join(errors.New("probe: cannot tell where the pods are"), err)
+}
+
+// sites returns those whose pods are there to stay.
+func (c *Attached) sites(ctx context.Context) (map[harness.NodeID]*site, error) {
+	all := map[harness.NodeID]*site{}
+	for _, id := range c.ids {
+		n := c.node(id)
+		pod, err := c.opts.get(ctx, n.pod)
+		if err != nil {
+			return nil, err
+		}
+		if at := n.site.Load(); at.uid == string(pod.UID) && pod.DeletionTimestamp == nil {
+			all[id] = at
+		}
+	}
+	return all, nil
+}

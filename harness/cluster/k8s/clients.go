@@ -1,0 +1,71 @@
+package k8s
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/netip"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+// clients is the pod in which clients run. Their container may have any image, so our tools are in
+// a second one. Both have the same address and the same /etc/hosts.
+type clients struct {
+	pod   string
+	shell docker.Shell
+}
+
+const clientsContainer = "clients"
+
+// createClients creates the pod. Its name is a lock: if a live run has it, that is an error. What
+// an ended one has left is removed first.
+func (c *cluster) createClients(ctx context.Context, name string) error {
+	o := c.opts
+	pod := o.pod(name,
+		container(clientsContainer, o.Clients, []string{kube.Program, "pod", "idle"}),
+		container(tools, o.Tools, []string{"bash", "-c", idleScript}))
+	c.clients = &clients{pod: name, shell: o.shell(name)}
+	err := o.Client.Create(ctx, kube.Pods, pod, nil)
+	if !apierrors.IsAlreadyExists(err) {
+		return err
+	}
+	other, _ := o.get(ctx, name) // without an answer the first error stands
+	run := kube.Run{Name: other.Labels[kube.LabelRun]}
+	if run.Name == "" {
+		return err
+	}
+	if !docker.Ownerless(other.Annotations) {
+		return fmt.Errorf("the run %s is attached already: wait for its end, "+
+			"or end it and run 'cartwheel clean --k8s'", run.Name)
+	}
+	if err := o.Client.Remove(ctx, run); err != nil {
+		return err
+	}
+	return o.Client.Create(ctx, kube.Pods, pod, nil)
+}
+
+// AsClient starts a process from which the addresses of the nodes can be reached, and which faults
+// of clients' links hit. See [kube.Client.Exec].
+func (c *cluster) AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+	return c.opts.Client.Exec(ctx, c.clients.pod, clientsContainer, command...)
+}
+
+// knock attempts to connect. Only the rules of the node tell what came of it.
+func (c *clients) knock(ctx context.Context, address string) {
+	_, _ = c.shell.Script(ctx, `timeout 0.2 bash -c ": >/dev/tcp/${1/://}"`, address)
+}
+
+// nameScript changes /etc/hosts by one write in place, so that no reader finds a name missing. The
+// file never gets shorter, since addresses are padded.
+const nameScript = `{ grep -v " $2\$" /etc/hosts; printf '%-15s %s\n' "$1" "$2"; } >/tmp/hosts &&
+cat /tmp/hosts 1<>/etc/hosts`
+
+// name lets clients find a pod at its present address.
+func (c *clients) name(ctx context.Context, pod string, at netip.Addr) error {
+	_, err := c.shell.Script(ctx, nameScript, at.String(), pod)
+	return err
+}

@@ -1,0 +1,165 @@
+package k8s
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+// Options are what every cluster needs. All are required.
+type Options struct {
+	Client  *kube.Client
+	Run     kube.Run
+	Tools   kube.Image // of [docker.ToolsImage], with [kube.Program]
+	Clients kube.Image // any image with [kube.Program]
+	Logger  *slog.Logger
+}
+
+// A cluster is what [Own] and [Attached] have in common.
+type cluster struct {
+	*docker.Network // nil before Start
+	opts            Options
+	ids             []harness.NodeID
+	clients         *clients // nil unless started
+
+	mu    sync.Mutex // guards nodes, never a wait
+	nodes map[harness.NodeID]*node
+}
+
+// A node is one of the store.
+type node struct {
+	id   harness.NodeID
+	pod  string
+	busy chan struct{} // holds a token while its process is looked at or changed
+	site atomic.Pointer[site]
+
+	// Guarded by busy.
+	process process
+	machine // in an own cluster
+	guest   // in an attached one
+}
+
+// A site is the network of a node's pod.
+type site struct {
+	docker.Site
+	uid string // of the pod
+}
+
+func (n *node) shell() docker.Shell { return n.site.Load().Shell }
+
+var errStarted = errors.New("the cluster is running already")
+
+func newCluster(o Options, pods []string) *cluster {
+	c := &cluster{opts: o, nodes: map[harness.NodeID]*node{}}
+	for i, pod := range pods {
+		id := harness.NodeID(fmt.Sprintf("n%d", i+1))
+		c.ids, c.nodes[id] = append(c.ids, id), newNode(id, pod)
+	}
+	return c
+}
+
+func newNode(id harness.NodeID, pod string) *node {
+	return &node{id: id, pod: pod, busy: make(chan struct{}, 1)}
+}
+
+// podsOf names the pods of a StatefulSet.
+func podsOf(set string, first, count int) (pods []string) {
+	for i := range count {
+		pods = append(pods, fmt.Sprintf("%s-%d", set, first+i))
+	}
+	return pods
+}
+
+// World is "k8s".
+func (c *cluster) World() string { return "k8s" }
+
+// Nodes are n1, n2 and so on, in the order of the StatefulSet's pods.
+func (c *cluster) Nodes() []harness.NodeID { return slices.Clone(c.ids) }
+
+// node returns nil if there is none of that name.
+func (c *cluster) node(id harness.NodeID) *node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nodes[id]
+}
+
+// on does something with a node while it holds the node's busy.
+func (c *cluster) on(ctx context.Context, what string, id harness.NodeID,
+	do func(*node) error,
+) error {
+	n := c.node(id)
+	if n == nil {
+		return fmt.Errorf("%s %s: there is no such node", what, id)
+	}
+	var err error
+	select {
+	case n.busy <- struct{}{}:
+		err = do(n)
+		<-n.busy
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s (pod %s): %w", what, id, n.pod, err)
+	}
+	return nil
+}
+
+// onAll is on for all nodes at once.
+func (c *cluster) onAll(ctx context.Context, what string, do func(*node) error) error {
+	errs := make([]error, len(c.ids))
+	var all sync.WaitGroup
+	for i, id := range c.ids {
+		all.Go(func() { errs[i] = c.on(ctx, what, id, do) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+// connect gives all nodes their rules.
+func (c *cluster) connect(ctx context.Context, port, adminPort int) (err error) {
+	o := docker.NetworkOptions{
+		Port: port, AdminPort: adminPort, Knock: c.clients.knock, Logger: c.opts.Logger,
+	}
+	if o.Clients, err = c.opts.await(ctx, c.clients.pod); err != nil {
+		return err
+	}
+	for _, id := range c.ids {
+		o.Sites = append(o.Sites, c.node(id).site.Load().Site)
+	}
+	c.Network, err = docker.NewNetwork(ctx, o)
+	return err
+}
+
+// address is the zero value for a node that has none.
+func (c *cluster) address(id harness.NodeID) netip.Addr {
+	if n := c.node(id); n != nil && n.site.Load() != nil {
+		return n.site.Load().Address
+	}
+	return netip.Addr{}
+}
+
+// Stop removes everything that the run has created, even if ctx has ended.
+func (c *cluster) Stop(ctx context.Context) error {
+	if c.Network != nil {
+		c.Close()
+	}
+	if c.clients != nil {
+		c.clients.shell.Close()
+	}
+	for _, n := range c.nodes {
+		if n.site.Load() != nil {
+			n.shell().Close()
+		}
+	}
+	return c.opts.Client.Remove(ctx, c.opts.Run)
+}

@@ -1,0 +1,87 @@
+package k8s
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+//go:embed helper.sh
+var helperScript string
+
+// A helper is our pod on a machine. A container in the store's own pod would not do: it cannot be
+// removed again, and a container's first process ignores SIGSTOP and SIGKILL from its own
+// namespace (pid_namespaces(7)).
+type helper struct {
+	pod   string
+	shell docker.Shell
+
+	start    sync.Once // guards what follows
+	err      error
+	lifeline io.Closer // when it breaks, the helper undoes everything and ends
+}
+
+// helperOn returns the helper of a machine, and starts it if there is none.
+func (c *Attached) helperOn(ctx context.Context, machine string) (*helper, error) {
+	c.mu.Lock()
+	h := c.helpers[machine]
+	if h == nil {
+		name := fmt.Sprintf("%s-helper-%d", c.opts.Run.Name, len(c.helpers)+1)
+		h = &helper{pod: name, shell: c.opts.shell(name)}
+		c.helpers[machine] = h
+	}
+	c.mu.Unlock()
+	h.start.Do(func() {
+		h.err = c.opts.Client.Create(ctx, kube.Pods, c.opts.helperPod(h.pod, machine), nil)
+		if h.err == nil {
+			_, h.err = c.opts.await(ctx, h.pod)
+		}
+		if h.err == nil {
+			h.lifeline, h.err = c.opts.Client.Exec(ctx, h.pod, tools,
+				"bash", "-c", helperScript, "helper.sh", "watch")
+		}
+	})
+	return h, h.err
+}
+
+func (o Options) helperPod(name, machine string) corev1.Pod {
+	// Kubernetes expands $(NAME) in commands and variables, and turns $$ into $.
+	literal := strings.NewReplacer("$", "$$").Replace
+	box := container(tools, o.Tools,
+		[]string{"bash", "-c", literal(helperScript), "helper.sh", "serve"},
+		"SYS_ADMIN", "SYS_PTRACE", "KILL", "NET_ADMIN", "NET_RAW")
+	box.Env = []corev1.EnvVar{
+		{Name: "PROCESS", Value: literal(processScript)},
+		{Name: "REMOVE_RULES", Value: literal(docker.RemoveRulesScript())},
+	}
+	// The default profiles keep a container away from the processes of others.
+	box.SecurityContext.SELinuxOptions = &corev1.SELinuxOptions{Type: "spc_t"}
+	box.SecurityContext.AppArmorProfile = &corev1.AppArmorProfile{
+		Type: corev1.AppArmorProfileTypeUnconfined,
+	}
+	pod := o.pod(name, box)
+	pod.Spec.NodeName, pod.Spec.HostPID = machine, true
+	pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
+	return pod
+}
+
+// dismiss has the helper undo everything. It would do so anyway, but could not tell us of errors.
+func (h *helper) dismiss(ctx context.Context) error {
+	if h.lifeline == nil {
+		return nil
+	}
+	defer h.shell.Close()
+	defer func() { _ = h.lifeline.Close() }()
+	if _, err := h.shell.Script(ctx, helperScript, "undo"); err != nil {
+		return fmt.Errorf("undo the faults of %s: %w", h.pod, err)
+	}
+	return nil
+}

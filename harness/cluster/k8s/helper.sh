@@ -1,0 +1,69 @@
+# Runs in a helper pod, which sees all processes of its machine. It notes in /tmp what it has to
+# undo. The variables PROCESS and REMOVE_RULES hold scripts.
+#   serve        waits for SIGTERM, then undoes everything
+#   watch        ends the helper when standard input ends
+#   enter PID    prints the number of a process of ours that stays in the network of PID
+#   hold PID     hides the end of a process from Kubernetes, see package hold
+#   release PID  ends that
+#   undo         lets processes go on, and removes our rules
+shopt -s nullglob
+
+release() {
+	[ -e "/tmp/held.$1" ] || return 0
+	kill -9 "$(<"/tmp/held.$1")"
+	rm "/tmp/held.$1"
+}
+
+undo() {
+	local file pid tick container status=0
+	for file in /tmp/held.*; do release "${file#*.}"; done
+	for file in /tmp/paused.*; do
+		read -r pid tick container <"$file"
+		bash -c "$PROCESS" process signal "$pid" "$tick" CONT "$container" || status=1
+	done
+	for file in /tmp/net.*; do
+		pid=$(<"$file")
+		nsenter -t "$pid" -n bash -c "$REMOVE_RULES" && rm "$file" && kill "$pid" || status=1
+	done
+	return $status
+}
+
+await() { # COMMAND...: until it succeeds, as long as the last background process lives
+	until "$@"; do
+		kill -0 $! 2>/dev/null || { cat "/tmp/said.$$" >&2 && exit 1; }
+		sleep 0.01
+	done
+}
+
+case $1 in
+serve)
+	trap 'trap "" TERM; undo; exit' TERM
+	echo $$ >/tmp/helper
+	sleep infinity &
+	wait
+	;;
+watch)
+	cat >/dev/null
+	kill "$(</tmp/helper)"
+	;;
+enter)
+	exec 3<"/proc/$2/ns/net" || exit
+	[ ! /dev/fd/3 -ef /proc/1/ns/net ] || { echo "it uses its machine's network" >&2 && exit 1; }
+	file=/tmp/net.$(stat -Lc %i /dev/fd/3)
+	if [ ! -e "$file" ]; then
+		setsid nsenter --net=/dev/fd/3 sleep infinity &>"/tmp/said.$$" &
+		await test /dev/fd/3 -ef /proc/$!/ns/net
+		echo $! >"$file"
+	fi
+	cat "$file"
+	;;
+hold)
+	[ ! -e "/tmp/held.$2" ] || exit 0
+	setsid /cartwheel pod hold "$2" &>"/tmp/said.$$" &
+	await grep -qs "^holding $2\$" "/tmp/said.$$"
+	echo $! >"/tmp/held.$2"
+	rm "/tmp/said.$$"
+	;;
+release) release "$2" ;;
+undo) undo ;;
+esac

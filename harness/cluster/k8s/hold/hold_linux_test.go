@@ -1,0 +1,52 @@
+package hold
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+func TestAParentLearnsOfTheEndOnlyAfterTheHold(t *testing.T) {
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
+		// Only the child keeps the output open. The parent ends as the child has.
+		parent := exec.CommandContext(t.Context(), "sh", "-c",
+			`sh -c 'echo $$; exec sleep 60' & exec >&-; wait $!`)
+		out, _ := parent.StdoutPipe()
+		if err := parent.Start(); err != nil {
+			t.Fatal(err)
+		}
+		var pid int
+		if _, err := fmt.Fscan(out, &pid); err != nil {
+			t.Fatal(err)
+		}
+		ctx, release := context.WithCancel(t.Context())
+		defer release()
+		said, says := io.Pipe()
+		go func() { says.CloseWithError(Process(ctx, pid, says)) }()
+		if _, err := bufio.NewReader(said).ReadString('\n'); err != nil {
+			t.Fatal(err)
+		}
+		syscall.Kill(pid, signal)
+		io.ReadAll(out)
+		for stat := ""; !strings.Contains(stat, ") Z "); {
+			text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+			if stat = string(text); err != nil {
+				t.Fatalf("%v: the parent has reaped a held process: %v", signal, err)
+			}
+		}
+		release()
+		if err := parent.Wait(); parent.ProcessState.ExitCode() != 128+int(signal) {
+			t.Errorf("%v: the parent saw %v", signal, err)
+		}
+	}
+}
+
+// Go ends the thread of a locked goroutine, unless it is the main one. This keeps tests off it.
+func init() { runtime.LockOSThread() }

@@ -1,0 +1,187 @@
+package k8s
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+// An Own cluster runs our store as a StatefulSet. Its data lasts as long as its pods. It needs
+// neither DNS nor persistent volumes. It is started once.
+type Own struct {
+	*cluster
+	store      docker.Options
+	image      kube.Image
+	diskFaults []string         // written by Start alone
+	spares     []harness.NodeID // guarded by mu
+	added      int              // machines so far; guarded by mu
+}
+
+// A machine is what an own cluster knows of a node.
+type machine struct {
+	args  []string // of its next process
+	wiped int
+	disk  harness.DiskFault // in force
+}
+
+const (
+	storeProgram = "/cartwheeld"
+	dataDir      = "/data"
+	// labelRole tells the pods of the StatefulSet from others of the run.
+	labelRole = "cartwheel.role"
+)
+
+// New returns a cluster that is not started. The image is one of [docker.ToolsImage] with
+// cartwheeld. Of store it uses Nodes, Command, Join, the ports, Env and ClockFile.
+func New(o Options, store docker.Options, image kube.Image) *Own {
+	pods := podsOf(o.Run.Name, 0, store.Nodes)
+	return &Own{cluster: newCluster(o, pods), store: store, image: image}
+}
+
+// Address is that of the node's pod, which clients reach from within the cluster.
+func (c *Own) Address(id harness.NodeID) string { return c.at(id, c.store.Port) }
+
+// AdminAddress is where the harness's own questions reach the node.
+func (c *Own) AdminAddress(id harness.NodeID) string { return c.at(id, c.store.AdminPort) }
+
+func (c *Own) at(id harness.NodeID, port int) string {
+	if a := c.address(id); a.IsValid() {
+		return netip.AddrPortFrom(a, uint16(port)).String()
+	}
+	return ""
+}
+
+func (c *Own) members() map[harness.NodeID]string {
+	all := map[harness.NodeID]string{}
+	for _, id := range c.ids {
+		all[id] = c.Address(id)
+	}
+	return all
+}
+
+// Start creates the pods, and starts the store when all have addresses and rules.
+func (c *Own) Start(ctx context.Context) error {
+	if c.clients != nil {
+		return errStarted
+	}
+	if err := c.start(ctx); err != nil {
+		return errors.Join(err, c.Stop(ctx))
+	}
+	return nil
+}
+
+func (c *Own) start(ctx context.Context) error {
+	run, pod := c.opts.Run, c.pod("")
+	if err := c.createClients(ctx, run.Name+"-clients"); err != nil {
+		return err
+	}
+	pod.Labels[labelRole], pod.Spec.RestartPolicy = "store", corev1.RestartPolicyAlways
+	err := c.opts.Client.Create(ctx, kube.StatefulSets, kube.Object{
+		"metadata": run.Meta(run.Name),
+		"spec": kube.Object{
+			"replicas": len(c.ids), "podManagementPolicy": parallel, "serviceName": run.Name,
+			"selector": kube.Object{"matchLabels": pod.Labels},
+			"template": corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec},
+		},
+	}, nil)
+	if err != nil {
+		return err
+	}
+	if err := c.onAll(ctx, "create", func(n *node) error { return c.locate(ctx, n) }); err != nil {
+		return err
+	}
+	if err := c.connect(ctx, c.store.Port, c.store.AdminPort); err != nil {
+		return err
+	}
+	c.diskFaults = c.node(c.ids[0]).shell().DiskFaults(ctx)
+	return c.onAll(ctx, "start", func(n *node) error {
+		n.args = c.store.Command(n.id, c.members())
+		return c.launch(ctx, n)
+	})
+}
+
+// pod describes a machine. The rights are for faults; the store runs as a user without any.
+func (c *Own) pod(name string) corev1.Pod {
+	box := container(tools, c.image, []string{"bash", "-c", idleScript},
+		"NET_ADMIN", "NET_RAW", "SETUID", "SETGID", "KILL", "SYS_PTRACE", "DAC_OVERRIDE")
+	box.VolumeMounts = []corev1.VolumeMount{
+		{Name: "data", MountPath: dataDir}, {Name: "clock", MountPath: path.Dir(c.store.ClockFile)},
+	}
+	pod := c.opts.pod(name, box)
+	for _, m := range box.VolumeMounts {
+		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{
+			Name:         m.Name,
+			VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+		})
+	}
+	return pod
+}
+
+// locate waits for a node's pod.
+func (c *Own) locate(ctx context.Context, n *node) error {
+	address, err := c.opts.await(ctx, n.pod)
+	n.site.Store(&site{Site: docker.Site{Address: address, Shell: c.opts.shell(n.pod)}})
+	return err
+}
+
+// launch starts the store unless it lives.
+func (c *Own) launch(ctx context.Context, n *node) error {
+	if state, err := n.state(ctx); state != dead {
+		return err
+	}
+	// It is not interrupted, or there would be a process of which we do not know.
+	alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), podLimit)
+	defer cancel()
+	said, err := n.shell().Script(alone, processScript, slices.Concat(
+		[]string{"start", strconv.Itoa(c.store.Port), "env"}, c.store.Env,
+		[]string{storeProgram}, n.args)...)
+	if err != nil {
+		return err
+	}
+	n.process = parseProcess(said, "")
+	return n.trace(ctx)
+}
+
+// Kill ends the store by SIGKILL. Its pod stays.
+func (c *Own) Kill(ctx context.Context, id harness.NodeID) error {
+	return c.on(ctx, "kill", id, func(n *node) error { return n.signal(ctx, "KILL", dead) })
+}
+
+// Terminate ends the store by SIGTERM.
+func (c *Own) Terminate(ctx context.Context, id harness.NodeID) error {
+	return c.on(ctx, "terminate", id, func(n *node) error {
+		if err := n.refuseIf(ctx, errFrozen, paused); err != nil {
+			return err
+		}
+		return n.signal(ctx, "TERM", dead)
+	})
+}
+
+// Restart starts the store again in its pod.
+func (c *Own) Restart(ctx context.Context, id harness.NodeID) error {
+	return c.on(ctx, "restart", id, func(n *node) error { return c.launch(ctx, n) })
+}
+
+// Skew writes the node's clock file. Only a client can measure the offset.
+func (c *Own) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error {
+	return c.on(ctx, "skew the clock of", id, func(n *node) error {
+		return n.shell().Skew(ctx, c.store.ClockFile, s)
+	})
+}
+
+// Logs writes what all processes of the node have printed.
+func (c *Own) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+	return c.on(ctx, "logs of", id, func(n *node) error {
+		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: tools}, w)
+	})
+}

@@ -1,0 +1,105 @@
+package k8s
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+// Add makes a pod beside the StatefulSet, which could remove only its last one. Its store is told
+// to join. As in containers, no cut names it.
+func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
+	c.mu.Lock()
+	_, taken := c.nodes[id]
+	if !taken {
+		c.added++
+		c.nodes[id] = newNode(id, fmt.Sprintf("%s-spare-%d", c.opts.Run.Name, c.added))
+	}
+	c.mu.Unlock()
+	if taken {
+		return fmt.Errorf("add %s: there is one of that name", id)
+	}
+	err := c.on(ctx, "add", id, func(n *node) error {
+		if err := c.opts.Client.Create(ctx, kube.Pods, c.pod(n.pod), nil); err != nil {
+			return err
+		}
+		if err := c.locate(ctx, n); err != nil {
+			return err
+		}
+		n.args = c.join(n)
+		return c.launch(ctx, n)
+	})
+	if err != nil {
+		return errors.Join(err, c.Remove(context.WithoutCancel(ctx), id))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.spares = append(c.spares, id)
+	return nil
+}
+
+// join returns the arguments of a store that is no member yet.
+func (c *Own) join(n *node) []string {
+	seeds := c.members()
+	delete(seeds, n.id)
+	return c.store.Join(harness.Life(n.id, n.wiped), c.Address(n.id),
+		slices.Sorted(maps.Values(seeds)))
+}
+
+// Remove ends an added node and deletes its pod.
+func (c *Own) Remove(ctx context.Context, id harness.NodeID) error {
+	if slices.Contains(c.ids, id) {
+		return fmt.Errorf("remove %s: the cluster began with it", id)
+	}
+	if c.node(id) == nil {
+		return nil
+	}
+	return c.on(ctx, "remove", id, func(n *node) error {
+		if n.site.Load() != nil {
+			defer n.shell().Close()
+		}
+		if n.process.pid != "" {
+			if err := n.signal(ctx, "KILL", dead); err != nil {
+				return err
+			}
+		}
+		if err := c.opts.Client.Delete(ctx, kube.Pods, n.pod); err != nil {
+			return err
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.nodes, id)
+		c.spares = slices.DeleteFunc(c.spares, func(s harness.NodeID) bool { return s == id })
+		return nil
+	})
+}
+
+// Spares lists the added machines.
+func (c *Own) Spares() []harness.NodeID {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.spares)
+}
+
+// Wipe empties the disk of a dead node, whose next process joins.
+func (c *Own) Wipe(ctx context.Context, id harness.NodeID) error {
+	return c.on(ctx, "wipe", id, func(n *node) error {
+		if err := n.refuseIf(ctx, errInUse, running, paused); err != nil {
+			return err
+		}
+		if _, err := n.shell().Script(ctx, `find "$1" -mindepth 1 -delete`, dataDir); err != nil {
+			return err
+		}
+		if n.disk.HarmsFile() {
+			n.disk = harness.DiskFault{}
+		}
+		n.wiped++
+		n.args = c.join(n)
+		return nil
+	})
+}

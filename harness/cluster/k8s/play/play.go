@@ -1,0 +1,148 @@
+package play
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s"
+	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/cluster/k8s/remote"
+	"cartwheel/harness/suite"
+	"cartwheel/nemesis"
+)
+
+// Options say how runs use Kubernetes.
+type Options struct {
+	kube.Options
+	ClientImage string   // in which client programs run; default: Debian with bash
+	Copy        []string // files and folders that they need, beside those in their command
+}
+
+// Flags adds a flag for each option.
+func (o *Options) Flags(f *pflag.FlagSet) {
+	o.Options.Flags(f)
+	f.StringVar(&o.ClientImage, "k8s-client-image", "",
+		"Kubernetes: image with what --client needs, such as python:3 (default: Debian with bash)")
+	f.StringSliceVar(&o.Copy, "k8s-copy", nil,
+		"Kubernetes: files and folders that the client needs, beside those in its command")
+}
+
+// A cluster has a pod for clients.
+type cluster interface {
+	remote.Cluster
+	AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error)
+}
+
+var (
+	_ remote.Own      = (*k8s.Own)(nil)
+	_ nemesis.Evictor = (*k8s.Attached)(nil)
+)
+
+// Run is a [suite.Kubernetes].
+func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks,
+) (res harness.Result, err error) {
+	h.Logger = cmp.Or(h.Logger, slog.New(slog.DiscardHandler))
+	if h.Note == nil {
+		h.Note = func(string) {}
+	}
+	files, err := remote.ReadFiles(append(slices.DeleteFunc(order.Files, noFile), o.Copy...))
+	if err != nil {
+		return res, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+	}
+	run, end, err := kube.Begin(ctx, "cartwheel-"+strings.ToLower(rand.Text()[:8]))
+	if err != nil {
+		return res, err
+	}
+	defer end()
+	c, err := o.cluster(ctx, run, order, h)
+	if err != nil {
+		return res, err
+	}
+	h.Note("starting pods with the label " + run.Selector())
+	if err := c.Start(ctx); err != nil {
+		return res, err
+	}
+	defer func() { err = errors.Join(err, c.Stop(ctx)) }()
+	pod, err := c.AsClient(ctx, kube.Program, "pod", "play")
+	if err != nil {
+		return res, err
+	}
+	return remote.Serve(ctx, pod, c, order.Knobs, files, h)
+}
+
+func noFile(word string) bool {
+	info, err := os.Stat(word)
+	return err != nil || !info.Mode().IsRegular()
+}
+
+// Connect connects to the namespace of a value of --attach, and returns the name of its
+// StatefulSet. Without one it connects to the namespace of the options.
+func (o *Options) Connect(attach string) (c *kube.Client, set string, err error) {
+	options := o.Options
+	if attach != "" {
+		options.Namespace, set, err = k8s.ParseReference(attach)
+	}
+	if err == nil {
+		c, err = kube.Connect(options)
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+	}
+	return c, set, nil
+}
+
+// cluster returns one that is not started, and whose images are there. What is quick to check comes
+// before the images.
+func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, h suite.Hooks,
+) (cluster, error) {
+	client, set, err := o.Connect(order.Knobs.Attach)
+	if err != nil {
+		return nil, err
+	}
+	if err := k8s.Admits(ctx, client, set != ""); err != nil {
+		return nil, fmt.Errorf("%w; see 'cartwheel doctor --k8s'", err)
+	}
+	var workload k8s.Workload
+	if _, err = client.Way(); err == nil && set != "" {
+		workload, err = k8s.Find(ctx, client, set, order.Store.Port)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+	}
+	h.Note(fmt.Sprintf("bringing images to the context %q, for the namespace %q", client.Context,
+		client.Namespace))
+	tools, err := docker.ToolsImage(ctx, h.Logger)
+	if err != nil {
+		return nil, err
+	}
+	pods := k8s.Options{Client: client, Run: run, Logger: h.Logger}
+	if pods.Tools, err = client.ProgramImage(ctx, tools); err != nil {
+		return nil, err
+	}
+	if pods.Clients = pods.Tools; o.ClientImage != "" {
+		if pods.Clients, err = client.ProgramImage(ctx, o.ClientImage); err != nil {
+			return nil, err
+		}
+	}
+	if set != "" {
+		return k8s.Attach(pods, workload), nil
+	}
+	ref, err := docker.ProgramImage(ctx, tools, docker.Build{Overlay: order.Knobs.Overlay})
+	if err != nil {
+		return nil, err
+	}
+	image, err := client.Deliver(ctx, ref)
+	return k8s.New(pods, order.Store, image), err
+}

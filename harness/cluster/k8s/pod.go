@@ -1,0 +1,143 @@
+package k8s
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/netip"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+const (
+	// tools names the container of our pods in which shells run.
+	tools = "tools"
+	// podLimit is how long a pod may take to find a machine, pull its image and start.
+	podLimit = 3 * time.Minute
+	// idleScript is a container's first process: it reaps orphans and ends when asked to.
+	idleScript = `trap exit TERM; sleep infinity & wait`
+)
+
+// container runs as root, with no rights but the given ones.
+func container(name string, image kube.Image, command []string, rights ...corev1.Capability,
+) corev1.Container {
+	return corev1.Container{
+		Name: name, Image: image.Name, ImagePullPolicy: image.Pull, Command: command,
+		SecurityContext: &corev1.SecurityContext{
+			RunAsUser:    new(int64(0)),
+			Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}, Add: rights},
+		},
+	}
+}
+
+// pod describes a pod of the run.
+func (o Options) pod(name string, containers ...corev1.Container) corev1.Pod {
+	return corev1.Pod{ObjectMeta: o.Run.Meta(name), Spec: corev1.PodSpec{
+		Containers: containers, RestartPolicy: corev1.RestartPolicyNever,
+		NodeSelector: map[string]string{
+			corev1.LabelOSStable: "linux", corev1.LabelArchStable: o.Tools.Arch,
+		},
+		AutomountServiceAccountToken: new(false),
+		// A service named cartwheel would set CARTWHEEL_PORT, which is a flag of ours.
+		EnableServiceLinks: new(false),
+	}}
+}
+
+// get returns an empty pod if there is none of that name.
+func (o Options) get(ctx context.Context, name string) (pod corev1.Pod, err error) {
+	if err = o.Client.Get(ctx, kube.Pods, name, &pod); apierrors.IsNotFound(err) {
+		err = nil
+	}
+	return pod, err
+}
+
+// await waits until all containers of a pod of ours run, and returns its address.
+func (o Options) await(ctx context.Context, name string) (netip.Addr, error) {
+	ctx, cancel := context.WithTimeout(ctx, podLimit)
+	defer cancel()
+	var pod corev1.Pod
+	err := kube.Await(ctx, func() (bool, error) {
+		now, err := o.get(ctx, name)
+		if err != nil {
+			return false, err
+		}
+		pod = now
+		why, final := waiting(pod)
+		return why == "" || final, nil
+	})
+	why, _ := waiting(pod)
+	switch {
+	case err != nil:
+		return netip.Addr{}, fmt.Errorf("wait for pod %s: %s: %w", name, why, err)
+	case why != "":
+		return netip.Addr{}, fmt.Errorf("pod %s does not start: %s", name, why)
+	}
+	return addressOf(pod)
+}
+
+// hopeless are reasons for which a container waits until somebody acts
+// (pkg/kubelet/images/types.go of Kubernetes).
+var hopeless = []string{"ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName"}
+
+// waiting says why a pod does not run, or nothing, and whether it is useless to wait.
+func waiting(pod corev1.Pod) (why string, final bool) {
+	if pod.UID == "" {
+		return "it does not exist; 'kubectl get events' may tell why", false
+	}
+	for _, c := range pod.Status.ContainerStatuses {
+		if w := c.State.Waiting; w != nil {
+			return w.Reason + " " + w.Message, slices.Contains(hopeless, w.Reason)
+		}
+		if t := c.State.Terminated; t != nil {
+			return fmt.Sprintf("%s ended: %s %s", c.Name, t.Reason, t.Message), true
+		}
+	}
+	if c := condition(pod, corev1.PodScheduled); c.Status == corev1.ConditionFalse {
+		return c.Reason + " " + c.Message, false
+	}
+	if s := pod.Status; s.Phase != corev1.PodRunning || s.PodIP == "" {
+		return string(s.Phase) + " " + s.Message, s.Phase == corev1.PodFailed
+	}
+	return "", false
+}
+
+func condition(pod corev1.Pod, kind corev1.PodConditionType) corev1.PodCondition {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == kind {
+			return c
+		}
+	}
+	return corev1.PodCondition{}
+}
+
+func addressOf(pod corev1.Pod) (netip.Addr, error) {
+	for _, ip := range pod.Status.PodIPs {
+		if a, err := netip.ParseAddr(ip.IP); err == nil && a.Is4() {
+			return a, nil
+		}
+	}
+	return netip.Addr{}, fmt.Errorf("pod %s has no IPv4 address", pod.Name)
+}
+
+// shell runs in a pod of ours. Its processes are started through the command before, if any.
+func (o Options) shell(pod string, before ...string) docker.Shell {
+	return docker.NewShell(func(ctx context.Context, words ...string) (io.ReadWriteCloser, error) {
+		return o.Client.Exec(ctx, pod, tools, slices.Concat(before, words)...)
+	})
+}
+
+func (o Options) copyLog(ctx context.Context, pod string, part kube.LogOptions, w io.Writer) error {
+	log, err := o.Client.Logs(ctx, pod, part)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }()
+	_, err = io.Copy(w, log)
+	return err
+}

@@ -1,0 +1,57 @@
+# Looks at a store's process and signals it. A process is named by its number and the tick at which
+# it began, since numbers are used again. See proc_pid_stat(5).
+#   find CONTAINER                    prints PID TICK of the container's oldest process, if any
+#   start PORT COMMAND...             starts a store, waits until it listens, prints PID TICK
+#   state PID TICK                    prints running, paused or dead
+#   signal PID TICK SIGNAL CONTAINER  signals the process, and all others of a named container
+
+fields() { # FOLDER: sets f to what follows the name in its stat; the state is 0, the tick 19
+	local line
+	{ read -r line <"$1/stat"; } 2>/dev/null && f=(${line##*) })
+}
+
+is() { fields "/proc/$1" && [ "${f[19]}" = "$2" ]; }
+
+# Runtimes name a container's cgroup after its id, in both versions of cgroups. CRI-O names that of
+# its monitor so, too.
+members() { grep -lsP "(?<!conmon-)${1:?}" /proc/[0-9]*/cgroup | cut -d/ -f3; }
+
+state() {
+	local task state=dead
+	is "$1" "$2" && for task in "/proc/$1/task/"*; do
+		fields "$task" || continue
+		case ${f[0]} in
+		Z | X) ;;
+		T) state=paused ;;
+		t) [ -e "/tmp/paused.$1" ] && state=paused || { state=running && break; } ;; # traced
+		*) state=running && break ;;
+		esac
+	done
+	echo $state
+}
+
+case $1 in
+find)
+	for pid in $(members "$2"); do
+		fields "/proc/$pid" && [ "${f[0]}" != Z ] && echo "$pid ${f[19]}"
+	done | sort -k2,2n -k1,1n | head -n 1
+	;;
+start)
+	setsid setpriv --reuid 65532 --regid 65532 --clear-groups "${@:3}" &>/proc/1/fd/1 &
+	printf -v port %04X "$2"
+	for _ in {1..100}; do # one that takes longer is not at fault
+		fields /proc/$! || { echo "the store ended at once: see its log" >&2 && exit 1; }
+		grep -qsE ":$port [0-9A-F:]+ 0A" /proc/net/tcp /proc/net/tcp6 && break
+		sleep 0.05
+	done
+	echo "$! ${f[19]}"
+	;;
+state) state "$2" "$3" ;;
+signal)
+	is "$2" "$3" || exit 0
+	[ "$4" != STOP ] || echo "$2 $3 $5" >"/tmp/paused.$2"
+	kill "-$4" "$2" || ! is "$2" "$3" || exit
+	[ -z "$5" ] || kill "-$4" $(members "$5") 2>/dev/null # some may have ended
+	[ "$4" = STOP ] || rm -f "/tmp/paused.$2"
+	;;
+esac

@@ -1,0 +1,99 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/rpc"
+	"os"
+	"slices"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
+)
+
+// Play does the run that [Serve] has at the other end of conn, and closes conn. It writes the files
+// from home at the paths that they have there, and changes the working directory: it is meant for
+// a container of its own.
+func Play(ctx context.Context, conn io.ReadWriteCloser) error {
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	home := line{rpc.NewClient(conn)}
+	defer func() { _ = home.Close() }()
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	asked := home.Go("Home.Interrupted", true, new(bool), nil)
+	waiting.Go(func() {
+		select {
+		case <-asked.Done:
+			interrupt()
+		case <-ctx.Done():
+		}
+	})
+	res, err := home.play(ctx)
+	return home.tell(event{Result: &res, Failure: failureOf(err)})
+}
+
+// A line leads home.
+type line struct{ *rpc.Client }
+
+func (home line) play(ctx context.Context) (res harness.Result, err error) {
+	var job Job
+	if err := home.Call("Home.Job", true, &job); err != nil {
+		return res, err
+	}
+	var k suite.Knobs
+	err = errors.Join(json.Unmarshal(job.Knobs, &k), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
+	for _, f := range job.Files {
+		err = errors.Join(err, f.write())
+	}
+	if err != nil {
+		return res, fmt.Errorf("prepare the pod: %w", err)
+	}
+	// Hooks cannot fail. If home is lost, the run is interrupted.
+	hooks := suite.Hooks{
+		Note:     func(text string) { _ = home.tell(event{Note: text}) },
+		Planned:  func(p harness.Plan, dir string) { _ = home.tell(event{Plan: &p, Dir: dir}) },
+		Progress: func(p runner.Progress) { _ = home.tell(event{Progress: &p}) },
+		Logger:   slog.New(slog.NewJSONHandler(logLines{home}, nil)),
+	}
+	var journal bytes.Buffer // sent at the end, so that clients never wait for home
+	if job.Journal {
+		hooks.Journal = &journal
+	}
+	res, err = suite.RunInPod(ctx, k, newProxy(home, job), hooks)
+	for part := range slices.Chunk(journal.Bytes(), partMax) {
+		err = errors.Join(err, home.Call("Home.Journal", part, new(bool)))
+	}
+	if res.Dir != "" {
+		err = errors.Join(err, sendFolder(os.DirFS(res.Dir), func(part File) error {
+			return home.Call("Home.Store", part, new(bool))
+		}))
+	}
+	return res, err
+}
+
+func (home line) tell(e event) error {
+	text, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	return home.Call("Home.Tell", text, new(bool))
+}
+
+// logLines sends home what slog's JSON handler writes, which is a line at a time.
+type logLines struct{ home line }
+
+func (l logLines) Write(text []byte) (int, error) {
+	var e event
+	if err := json.Unmarshal(text, &e.Log); err != nil {
+		return 0, err
+	}
+	return len(text), l.home.tell(e)
+}

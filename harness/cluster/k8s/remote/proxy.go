@@ -1,0 +1,213 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/target/cartwheel"
+	"cartwheel/nemesis"
+)
+
+// A proxy stands for the cluster at home, which starts and stops it.
+type proxy struct {
+	home     line
+	job      Job
+	layout   atomic.Pointer[Layout]
+	resizing chan struct{} // holds a token while the layout is fetched
+}
+
+// Faults know the abilities of a cluster by its methods, so each kind has a type.
+type (
+	attachedProxy struct{ *proxy }
+	ownProxy      struct{ *proxy }
+)
+
+var (
+	_ nemesis.Evictor     = attachedProxy{}
+	_ Own                 = ownProxy{}
+	_ harness.ClockSkewer = ownProxy{}
+)
+
+func newProxy(home line, job Job) Cluster {
+	p := &proxy{home: home, job: job, resizing: make(chan struct{}, 1)}
+	p.layout.Store(&job.Layout)
+	if job.Own {
+		return ownProxy{p}
+	}
+	return attachedProxy{p}
+}
+
+// callLimit bounds a call whose context has no deadline.
+const callLimit = 10 * time.Minute
+
+// ask waits for the answer even if ctx is cancelled meanwhile. Otherwise the healing of a fault
+// could overtake its injection.
+func (p *proxy) ask(ctx context.Context, q Call) (a Answer, err error) {
+	if err := ctx.Err(); err != nil {
+		return a, err
+	}
+	q.Limit = callLimit
+	if deadline, ok := ctx.Deadline(); ok {
+		q.Limit = time.Until(deadline)
+	}
+	err = p.home.Call("Home.Do", q, &a)
+	return a, err
+}
+
+func (p *proxy) do(ctx context.Context, q Call) error {
+	_, err := p.ask(ctx, q)
+	return err
+}
+
+func (p *proxy) World() string                   { return p.job.World }
+func (p *proxy) Nodes() []harness.NodeID         { return slices.Clone(p.job.Nodes) }
+func (p *proxy) Address(n harness.NodeID) string { return p.layout.Load().Address[n] }
+func (p *proxy) Shapes() []string                { return slices.Clone(p.job.Shapes) }
+func (p *proxy) Start(context.Context) error     { return nil }
+func (p *proxy) Stop(context.Context) error      { return nil }
+
+func (p *proxy) Refuses(kind string) error {
+	if why := p.job.Refused[kind]; why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+func (p *proxy) Cut(ctx context.Context, fault string, links []harness.Link) error {
+	return p.do(ctx, Call{Method: "Cut", Fault: fault, Links: links})
+}
+
+func (p *proxy) Mend(ctx context.Context, fault string) error {
+	return p.do(ctx, Call{Method: "Mend", Fault: fault})
+}
+
+func (p *proxy) Dropped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
+	a, err := p.ask(ctx, Call{Method: "Dropped", Fault: fault})
+	return a.Counts, err
+}
+
+func (p *proxy) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
+	a, err := p.ask(ctx, Call{Method: "Probe", Links: links})
+	return a.Arrived, err
+}
+
+func (p *proxy) Shape(ctx context.Context, fault string, links []harness.Link, s harness.Shape,
+) error {
+	return p.do(ctx, Call{Method: "Shape", Fault: fault, Links: links, Shape: s})
+}
+
+func (p *proxy) Unshape(ctx context.Context, fault string) error {
+	return p.do(ctx, Call{Method: "Unshape", Fault: fault})
+}
+
+func (p *proxy) Shaped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
+	a, err := p.ask(ctx, Call{Method: "Shaped", Fault: fault})
+	return a.Counts, err
+}
+
+func (p *proxy) Pause(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Pause", Node: n})
+}
+
+func (p *proxy) Resume(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Resume", Node: n})
+}
+
+func (p *proxy) Paused(ctx context.Context, n harness.NodeID) (bool, error) {
+	a, err := p.ask(ctx, Call{Method: "Paused", Node: n})
+	return a.Yes, err
+}
+
+func (p *proxy) Kill(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Kill", Node: n})
+}
+
+func (p *proxy) Terminate(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Terminate", Node: n})
+}
+
+func (p *proxy) Restart(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Restart", Node: n})
+}
+
+func (p *proxy) Alive(ctx context.Context, n harness.NodeID) (bool, error) {
+	a, err := p.ask(ctx, Call{Method: "Alive", Node: n})
+	return a.Yes, err
+}
+
+func (p *proxy) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	a, err := p.ask(ctx, Call{Method: "Logs", Node: n})
+	if err == nil {
+		_, err = w.Write(a.Log)
+	}
+	return err
+}
+
+func (p attachedProxy) DeletePod(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "DeletePod", Node: n})
+}
+
+func (p attachedProxy) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
+	a, err := p.ask(ctx, Call{Method: "Drain", Node: n})
+	return a.Yes, err
+}
+
+func (p ownProxy) AdminAddress(n harness.NodeID) string { return p.layout.Load().Admin[n] }
+func (p ownProxy) DiskFaults() []string                 { return slices.Clone(p.job.DiskFaults) }
+
+func (p ownProxy) Spares() []harness.NodeID { return slices.Clone(p.layout.Load().Spares) }
+
+// Offset is measured here, because home cannot reach the node.
+func (p ownProxy) Offset(ctx context.Context, n harness.NodeID) (time.Duration, error) {
+	return docker.ClockOffset(func() (time.Time, error) { return cartwheel.Wall(ctx, p, n) })
+}
+
+func (p ownProxy) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
+	return p.do(ctx, Call{Method: "Skew", Node: n, Skew: s})
+}
+
+func (p ownProxy) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+	return p.do(ctx, Call{Method: "Disturb", Node: n, Disk: f})
+}
+
+func (p ownProxy) Undisturb(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Undisturb", Node: n})
+}
+
+func (p ownProxy) Disturbed(ctx context.Context, n harness.NodeID) (uint64, error) {
+	a, err := p.ask(ctx, Call{Method: "Disturbed", Node: n})
+	return a.Count, err
+}
+
+func (p ownProxy) Wipe(ctx context.Context, n harness.NodeID) error {
+	return p.do(ctx, Call{Method: "Wipe", Node: n})
+}
+
+func (p ownProxy) Add(ctx context.Context, n harness.NodeID) error {
+	return p.resize(ctx, Call{Method: "Add", Node: n})
+}
+
+func (p ownProxy) Remove(ctx context.Context, n harness.NodeID) error {
+	return p.resize(ctx, Call{Method: "Remove", Node: n})
+}
+
+// resize makes a call that changes the layout, and fetches the new one.
+func (p ownProxy) resize(ctx context.Context, q Call) error {
+	if err := p.do(ctx, q); err != nil {
+		return err
+	}
+	p.resizing <- struct{}{}
+	defer func() { <-p.resizing }()
+	var now Layout
+	if err := p.home.Call("Home.Layout", true, &now); err != nil {
+		return err
+	}
+	p.layout.Store(&now)
+	return nil
+}

@@ -1,0 +1,87 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"net/rpc"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
+)
+
+// serve runs home against a pod that is a function.
+func serve(ctx context.Context, c Cluster, k suite.Knobs, h suite.Hooks, pod func(net.Conn),
+) (harness.Result, error) {
+	here, there := net.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer there.Close()
+		pod(there)
+	}()
+	defer func() { <-done }()
+	return Serve(ctx, here, c, k, nil, h)
+}
+
+func TestFaultsAreMadeAtHome(t *testing.T) {
+	ctx, c := t.Context(), fake.New(3)
+	c.Start(ctx)
+	_, err := serve(ctx, c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
+		p := newProxy(line{rpc.NewClient(conn)}, describe(c))
+		links := []harness.Link{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
+		if err := errors.Join(p.Cut(ctx, "f1", links[:1]), p.Pause(ctx, "n3")); err != nil {
+			t.Error(err)
+		}
+		if got, err := p.Probe(ctx, links); len(got) != 2 || got[links[0]] || !got[links[1]] {
+			t.Errorf("probes: %v, %v", got, err)
+		}
+		if paused, err := p.Paused(ctx, "n3"); !paused {
+			t.Errorf("n3 is not paused: %v", err)
+		}
+		if p.Kill(ctx, "nobody") == nil {
+			t.Error("an error did not come back")
+		}
+	})
+	if err == nil || !strings.Contains(err.Error(), "lost the pod") {
+		t.Errorf("a pod that ends without a result: got %v", err)
+	}
+}
+
+func TestErrorsKeepTheirMeaning(t *testing.T) {
+	for nemesis, want := range map[string]error{"typo": suite.ErrKnobs, "disk": runner.ErrRefused} {
+		_, err := serve(t.Context(), fake.New(5), suite.Knobs{Nemesis: nemesis}, suite.Hooks{},
+			func(conn net.Conn) { Play(t.Context(), conn) })
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", nemesis, err, want)
+		}
+	}
+}
+
+func TestResultsComeHomeAndStayInTheirFolder(t *testing.T) {
+	h := &home{dir: t.TempDir()}
+	files := fstest.MapFS{
+		"empty": {}, "logs/exact": {Data: make([]byte, partMax)},
+		"large": {Data: bytes.Repeat([]byte("odd"), partMax-1)},
+	}
+	if err := sendFolder(files, func(f File) error { return h.Store(f, nil) }); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range files {
+		got, err := os.ReadFile(filepath.Join(h.dir, name))
+		if err != nil || !bytes.Equal(got, want.Data) {
+			t.Errorf("%s: got %d bytes, %v; want %d", name, len(got), err, len(want.Data))
+		}
+	}
+	if h.Store(File{Path: "../beside"}, nil) == nil {
+		t.Error("a file outside of the run's folder was written")
+	}
+}

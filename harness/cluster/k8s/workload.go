@@ -1,0 +1,124 @@
+package k8s
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+// A Workload is a StatefulSet that a run can attach to.
+type Workload struct {
+	Name      string
+	Pods      []string // in the order of the nodes
+	Container string   // that of the store
+	Port      int      // on which it serves clients
+
+	persistent bool // a new pod gets the volumes of the old one
+	parallel   bool // a new pod does not wait until others are ready
+	dualStack  bool
+}
+
+// parallel is the policy of a StatefulSet whose pods do not wait for each other.
+const parallel = "Parallel"
+
+// statefulSet has the fields of apps/v1 that matter here.
+type statefulSet struct {
+	Spec struct {
+		Replicas             int
+		Ordinals             struct{ Start int }
+		PodManagementPolicy  string
+		Template             corev1.PodTemplateSpec
+		VolumeClaimTemplates []corev1.PersistentVolumeClaim
+	}
+}
+
+var reference = regexp.MustCompile(`^k8s:([a-z0-9-]+)/(?:statefulsets?|sts)/([a-z0-9.-]+)$`)
+
+// ParseReference reads k8s:NAMESPACE/statefulset/NAME.
+func ParseReference(text string) (namespace, name string, err error) {
+	m := reference.FindStringSubmatch(text)
+	if m == nil {
+		return "", "", fmt.Errorf("attach to %q: write k8s:NAMESPACE/statefulset/NAME", text)
+	}
+	return m[1], m[2], nil
+}
+
+// Find looks at a StatefulSet, all of whose pods must run. It changes nothing. With port 0 the pods
+// must declare exactly one.
+func Find(ctx context.Context, c *kube.Client, name string, port int) (Workload, error) {
+	var set statefulSet
+	if err := c.Get(ctx, kube.StatefulSets, name, &set); err != nil {
+		return Workload{}, err
+	}
+	w, err := set.workload(name, port)
+	if err != nil {
+		return w, fmt.Errorf("attach to %s: %w", name, err)
+	}
+	for _, name := range w.Pods {
+		pod, err := Options{Client: c}.get(ctx, name)
+		if err != nil {
+			return w, err
+		}
+		if why, _ := waiting(pod); why != "" {
+			return w, fmt.Errorf("pod %s does not run: %s", name, why)
+		}
+		w.dualStack = w.dualStack || len(pod.Status.PodIPs) > 1
+	}
+	return w, nil
+}
+
+// workload takes the container that declares the port for the store's, or else the only one.
+func (s statefulSet) workload(name string, port int) (Workload, error) {
+	pod := s.Spec.Template.Spec
+	var ports []int
+	var store corev1.Container
+	if len(pod.Containers) == 1 {
+		store = pod.Containers[0]
+	}
+	for _, c := range pod.Containers {
+		for _, p := range c.Ports {
+			ports = append(ports, int(p.ContainerPort))
+			if port == 0 || port == int(p.ContainerPort) {
+				store = c
+			}
+		}
+	}
+	switch {
+	case s.Spec.Replicas == 0:
+		return Workload{}, errors.New("it has no pods")
+	case pod.HostNetwork:
+		return Workload{}, errors.New("its pods use hostNetwork, so faults would hit whole machines")
+	case port == 0 && len(ports) != 1 || store.Name == "" || port < 0 || port > 65535:
+		return Workload{}, fmt.Errorf(
+			"which port serves clients? Its containers declare %v: name one with --port", ports)
+	case port == 0:
+		port = ports[0]
+	}
+	mounted := func(claim corev1.PersistentVolumeClaim) bool {
+		return slices.ContainsFunc(store.VolumeMounts, func(m corev1.VolumeMount) bool {
+			return m.Name == claim.Name
+		})
+	}
+	return Workload{
+		Name: name, Pods: podsOf(name, s.Spec.Ordinals.Start, s.Spec.Replicas),
+		Container: store.Name, Port: port,
+		persistent: slices.ContainsFunc(s.Spec.VolumeClaimTemplates, mounted),
+		parallel:   s.Spec.PodManagementPolicy == parallel,
+	}, nil
+}
+
+// status returns that of the store's container.
+func (w Workload) status(pod corev1.Pod) corev1.ContainerStatus {
+	for _, s := range pod.Status.ContainerStatuses {
+		if s.Name == w.Container {
+			return s
+		}
+	}
+	return corev1.ContainerStatus{}
+}

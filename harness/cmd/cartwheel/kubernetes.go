@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/k8s"
+	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/suite"
+)
+
+// examineKubernetes prints the role that a run needs. Its findings are comments, so that all of the
+// output can go to "kubectl apply".
+func (a *app) examineKubernetes(ctx context.Context, at attachment) error {
+	c, set, err := a.k8s.Connect(strings.Join(at.to, ","))
+	if err != nil {
+		return err
+	}
+	name, rights := "cartwheel", k8s.Rights(set != "")
+	if set != "" {
+		name += "-attach"
+	}
+	a.tell("%s\n# context %q, namespace %q", k8s.Role(name, c.Namespace, rights), c.Context,
+		c.Namespace)
+	var unusable error
+	found := func(what string, err error) {
+		if err == nil {
+			a.tell("# ok       %s", what)
+			return
+		}
+		a.tell("# missing  %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "\n#   "))
+		unusable = errors.New("no run can play in this namespace as it is")
+	}
+	for _, r := range rights {
+		lacks, err := r.Lacks(ctx, c)
+		switch verbs := strings.Join(lacks, ", "); {
+		case err != nil:
+			return err
+		case verbs == "":
+			found("rights on "+r.Name, nil)
+		case r.Only != "":
+			a.tell("# limited  rights on %s: no %s without %s", r.Name, r.Only, verbs)
+		default:
+			found("rights on "+r.Name, errors.New(verbs))
+		}
+	}
+	found("admission of pods that make faults", k8s.Admits(ctx, c, set != ""))
+	found("a Docker Engine to build images", docker.Reachable(ctx))
+	_, err = c.Way()
+	found("a way for images", err)
+	if set == "" {
+		return unusable
+	}
+	w, err := k8s.Find(ctx, c, set, at.port)
+	if found("the pods of "+set, err); err == nil {
+		for i, n := range suite.Nodes(len(w.Pods)) {
+			a.tell("#          %s is pod %s, container %s, port %d", n, w.Pods[i], w.Container, w.Port)
+		}
+	}
+	return unusable
+}
+
+func (at attachment) onKubernetes() bool {
+	return slices.ContainsFunc(at.to, func(to string) bool { return strings.HasPrefix(to, "k8s:") })
+}
+
+// cleanKubernetes removes what ended runs have left in the current context, or what all have.
+func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
+	c, _, err := a.k8s.Connect("")
+	if err != nil {
+		return err
+	}
+	_, forget := kube.Killed()
+	n, err := c.Clean(ctx, all)
+	if err != nil {
+		return fmt.Errorf("clean the context %q: %w", c.Context, err)
+	}
+	forget()
+	a.tell("removed what runs left in the Kubernetes context %q: %d objects", c.Context, n)
+	return nil
+}

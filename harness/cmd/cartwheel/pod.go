@@ -1,0 +1,37 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"cartwheel/harness/cluster/k8s/hold"
+	"cartwheel/harness/cluster/k8s/remote"
+)
+
+// podCommand is what runs on Kubernetes start in their own pods.
+func (a *app) podCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "pod idle|play|hold PID", Hidden: true,
+		Args: arguments(cobra.RangeArgs(1, 2)),
+		RunE: func(c *cobra.Command, args []string) error {
+			pid, err := strconv.Atoi(args[len(args)-1])
+			switch {
+			case args[0] == "idle":
+				<-c.Context().Done()
+				return nil
+			case args[0] == "play":
+				return remote.Play(c.Context(), struct {
+					io.Reader
+					io.WriteCloser
+				}{os.Stdin, os.Stdout})
+			case args[0] == "hold" && err == nil:
+				return hold.Process(c.Context(), pid, a.out)
+			}
+			return fmt.Errorf("%w: %s", errUsage, c.Use)
+		},
+	}
+}
