@@ -47,6 +47,31 @@ jobs:
           name: harness-${{ strategy.job-index }}
           path: results/
           if-no-files-found: ignore
+  kubernetes:
+    runs-on: ubuntu-latest # has kind and kubectl
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [test-kubernetes, test-partition CLUSTER=k8s, test-kill CLUSTER=k8s, test-chaos CLUSTER=k8s]
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+      - run: |
+          kind create cluster --wait 5m --config - <<END
+          apiVersion: kind.x-k8s.io/v1alpha4
+          kind: Cluster
+          nodes: [{role: control-plane}, {role: worker}, {role: worker}]
+          END
+      - run: make ${{ matrix.job }}
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: kubernetes-${{ strategy.job-index }}
+          path: results/
+          if-no-files-found: ignore
   seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 120
