@@ -78,7 +78,7 @@ SLOW := $(LONG) harness/compat harness/bridge/rules
 .PHONY: test
 test: go ## the tests that need no Docker, but for the longest
 	@echo "building the tests; each package has a line when it is done"
-	@$(as_images) go test -short -vet=off -timeout 15m $$(go list ./... | grep -vxF "$$(go list $(addprefix ./,$(SLOW)))") | grep --line-buffered -v 'no test files'
+	@$(as_images) go test -short -vet=off -timeout 15m $$(go list ./... | grep -vxF "$$(go list $(addprefix ./,$(SLOW)))") | grep --line-buffered -v 'no test files' | $(ticking)
 
 .PHONY: test-race
 test-race: go ## the longest of these tests, and those with goroutines again, under the race detector
@@ -244,6 +244,7 @@ paper: build ## repeat experiments of the Dynamo paper on paper and in simulatio
 	bin/cartwheel paper --results $(RESULTS) $(if $(SEED),--seed $(SEED))
 
 .PHONY: lint
+lint: export GOGC := $(or $(GOGC),400)
 lint: go generated ## vet, staticcheck, gofumpt, errcheck, layer table, generated code current
 	go vet ./...
 	go tool staticcheck ./...

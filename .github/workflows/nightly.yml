@@ -72,6 +72,21 @@ jobs:
           name: kubernetes-${{ strategy.job-index }}
           path: results/
           if-no-files-found: ignore
+  hunt:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+      - run: make build
+      - run: bin/cartwheel hunt --seeds 1000 --first ${{ github.run_number }}0000 --folder results/hunt
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: hunt
+          path: results/hunt
   seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 120

@@ -55,7 +55,7 @@ func (g crowd) key(r *rand.Rand) string {
 	if r.Float64() < g.hot {
 		return key
 	}
-	odd := []string{".", "/", "\x00", " \u00ff\U0010ffff", "//", strings.Repeat("~", 130)}
+	odd := []string{".", "/", `<&"`, " \u00ff\U0010ffff", "//", strings.Repeat("~", 130)}
 	n := r.IntN(g.cold)
 	return fmt.Sprint(key, odd[n%len(odd)], n/len(odd))
 }
