@@ -26,18 +26,28 @@ var reasons = []struct {
 	pattern *regexp.Regexp
 	why     string
 }{
-	{regexp.MustCompile(`^store/(cmd|build|machine|manual|metrics|spelling|credentials/certtest)/`),
-		ofPrograms},
-	{regexp.MustCompile(`^store/(clock/followed|storage/(group|pace|release))\.go|^\S+ ` +
-		`(Dial\w*|beginAnywhere|straight|[oO]penPebble|RestoreBackup|copyDir|copyFile|Engines):`),
-		"needs real sockets, clocks or files, or a flag that only the daemon has"},
-	{regexp.MustCompile(`^\S+ (withDefaults|[vV]alidate|Parse\w+):`),
-		"reads or checks options, which a hunt sets right"},
+	{
+		regexp.MustCompile(`^store/(cmd|build|machine|manual|metrics|spelling|credentials/certtest)/`),
+		ofPrograms,
+	},
+	{
+		regexp.MustCompile(`^store/(clock/followed|storage/(group|pace|release))\.go|^\S+ ` +
+			`(Dial\w*|beginAnywhere|straight|[oO]penPebble|RestoreBackup|copyDir|copyFile|Engines):`),
+		"needs real sockets, clocks or files, or a flag that only the daemon has",
+	},
+	{
+		regexp.MustCompile(`^\S+ (withDefaults|[vV]alidate|Parse\w+):`),
+		"reads or checks options, which a hunt sets right",
+	},
 	{regexp.MustCompile(`^\S+ (String|Error|Unwrap):`), "words a message"},
-	{regexp.MustCompile(`^store/storage/(damage|halt|leaves|mend|quarantine|rot|tables|tree\w*)\.go`),
-		"needs a disk that fails in one certain place"},
-	{regexp.MustCompile(`(?s): .*\breturn\b.*(\berr\b|Err)`),
-		"returns an error that no run has caused there"},
+	{
+		regexp.MustCompile(`^store/storage/(damage|halt|leaves|mend|quarantine|rot|tables|tree\w*)\.go`),
+		"needs a disk that fails in one certain place",
+	},
+	{
+		regexp.MustCompile(`(?s): .*\breturn\b.*(\berr\b|Err)`),
+		"returns an error that no run has caused there",
+	},
 }
 
 func reason(text string) string {

@@ -62,9 +62,11 @@ func Crowd(seed uint64) string {
 
 // unfit are faults that a search does not ask for by name. They may destroy more than the
 // store promises to survive, or not fit the workload or the cluster.
-var unfit = []string{
-	"amid-leave", "truncated", "bit-flips", "bad-hints", "bad-records",
-	harness.TaskRestore, harness.TaskRotate,
+var unfit = map[string][]string{
+	nemesis.KillKind:       {"delete", "drain"},
+	nemesis.DiskKind:       {"truncated", "bit-flips", "bad-hints", "bad-records"},
+	nemesis.MembershipKind: {"amid-leave"},
+	nemesis.OperatorKind:   {harness.TaskRestore, harness.TaskRotate},
 }
 
 // some is a kind, limited to few of its faults in every second case.
@@ -78,7 +80,7 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 		if name == nemesis.Tour {
 			return k.Name + "=" + name // it makes every change by itself
 		}
-		if !slices.Contains(names, name) && !slices.Contains(unfit, name) {
+		if !slices.Contains(names, name) && !slices.Contains(unfit[k.Name], name) {
 			names = append(names, name)
 		}
 	}

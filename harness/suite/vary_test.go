@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/target"
 )
 
 // TestSeedsVaryEverySetting draws many settings: all that vary sets differ from the default
@@ -45,9 +47,21 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 func TestSeedsMeetEveryKindOfFault(t *testing.T) {
 	const seeds = 200
 	seen := map[string]int{}
+	fresh, store := target.Own().Simulate(sim.Options{}, harness.StoreOptions{TombstoneInterval: 1})
+	cluster, err := fresh()
+	if err != nil {
+		t.Fatal(err)
+	}
 	for seed := range uint64(seeds) {
 		list := Swarm(seed, "cart")
-		if _, err := Nemesis(list); err != nil {
+		n, err := Nemesis(list)
+		if meets, ok := n.(harness.Acquainted); ok {
+			meets.Meet(store)
+		}
+		if err == nil {
+			err = n.Check(cluster)
+		}
+		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		for kind := range asked(list) {

@@ -119,7 +119,7 @@ func (q quorum) wrong(m store.Meta, siblings int) string {
 	_, owners := took(m, func(r store.Reply) bool { return r.For == "" })
 	_, others := took(m, func(r store.Reply) bool { return r.For != "" })
 	return cmp.Or(
-		unless(m.N == cmp.Or(q.n, Replicas) && m.Need >= max(q.acks, 1), "it went by other numbers"),
+		unless(m.N == cmp.Or(q.n, m.N) && m.Need >= max(q.acks, 1), "it went by other numbers"),
 		unless(nodes >= max(m.Need, q.nodes), "too few nodes have answered"),
 		unless(owners >= q.owners && (q.mode != store.Strict || owners >= m.Need),
 			"too few owners have answered"),
@@ -149,12 +149,12 @@ func wrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) s
 	m := r.Meta
 	hints, _ := took(m, func(r store.Reply) bool { return r.For != "" })
 	_, nodes := took(m, func(store.Reply) bool { return true })
-	durable := m.Need
+	durable := 0 // nodes that run already may have any default
 	switch o.Durability {
 	case store.DurabilityOne:
 		durable = 1
-	case store.DurabilityNone:
-		durable = 0
+	case store.DurabilityAll:
+		durable = m.Need
 	}
 	return cmp.Or(
 		quorum{o.N, max(o.W, o.DW), o.PW, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),

@@ -20,7 +20,7 @@ func TestAWriteIsHeldToItsOptions(t *testing.T) {
 		{options{Mode: store.Strict}, nil, "too few owners have answered"},
 		{options{NodeConfirms: 3}, nil, "too few nodes have answered"},
 		{options{}, func(m *store.Meta) { m.Replies[2].Node = "n1" }, "too few nodes have answered"},
-		{options{}, func(m *store.Meta) { m.Durable = 1 }, "too few disks have it"},
+		{options{DW: 2}, func(m *store.Meta) { m.Durable = 1 }, "too few disks have it"},
 		{options{Durability: store.DurabilityOne}, func(m *store.Meta) { m.Durable = 1 }, ""},
 		{options{}, func(m *store.Meta) { m.Degraded = false }, "it is wrong about being degraded"},
 		{options{}, func(m *store.Meta) { m.Hinted = 0 }, "hints are counted wrong"},

@@ -21,6 +21,10 @@ type misuse struct {
 
 // misuse sends a node all such requests. Other faults may keep it from answering some.
 func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
+	l, err := ask(ctx, c, n, method((*client.Admin).Ring))
+	if err != nil {
+		return "", err
+	}
 	conn, closer, err := dial(c, admins, n)
 	if err != nil {
 		return "", err
@@ -28,7 +32,8 @@ func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID
 	kv, refused := client.New(conn, client.Options{Rand: t.rand(admins)}), 0
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	for _, m := range append(ofClients(ctx, kv), ofOperators(ctx, client.NewAdmin(conn))...) {
+	all := append(ofClients(ctx, kv, l.Replicas), ofOperators(ctx, client.NewAdmin(conn))...)
+	for _, m := range all {
 		if ctx.Err() != nil {
 			break
 		}
@@ -46,7 +51,7 @@ func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID
 	return fmt.Sprintf("refused %d wrong requests", refused), errors.Join(err, kv.Close(), closer())
 }
 
-func ofClients(ctx context.Context, kv *client.Client) (all []misuse) {
+func ofClients(ctx context.Context, kv *client.Client, replicas int) (all []misuse) {
 	damaged := store.Context("no context")
 	get := func(want error, keyBytes int, o store.ReadOptions) {
 		what := fmt.Sprintf("a get with a key of %d bytes and %+v", keyBytes, o)
@@ -64,7 +69,7 @@ func ofClients(ctx context.Context, kv *client.Client) (all []misuse) {
 		}, want})
 	}
 	for past, want := range []error{store.ErrBadContext, store.ErrInvalid} { // at a limit, past it
-		n := Replicas + past
+		n := replicas + past
 		get(want, 1-past, store.ReadOptions{})
 		get(want, store.KeySizeBytesMax+past, store.ReadOptions{})
 		for _, o := range []store.ReadOptions{
@@ -73,7 +78,12 @@ func ofClients(ctx context.Context, kv *client.Client) (all []misuse) {
 			get(want, 1, o)
 		}
 		for _, o := range []store.WriteOptions{
-			{N: n}, {W: n}, {PW: n}, {DW: n}, {NodeConfirms: n}, {N: 1, W: 1 + past},
+			{N: n},
+			{W: n},
+			{PW: n},
+			{DW: n},
+			{NodeConfirms: n},
+			{N: 1, W: 1 + past},
 			{TTL: store.TTLMax << past},
 		} {
 			put(want, 0, o)
@@ -91,8 +101,11 @@ func ofClients(ctx context.Context, kv *client.Client) (all []misuse) {
 
 func ofOperators(ctx context.Context, a *client.Admin) (all []misuse) {
 	for _, w := range []client.Wish{
-		{Kind: client.WishJoin}, {Kind: client.WishLeave}, {Kind: client.WishForceRemove},
-		{Kind: client.WishSet, Capacity: 2}, {Kind: client.WishReplace, Other: "nobody-else"},
+		{Kind: client.WishJoin},
+		{Kind: client.WishLeave},
+		{Kind: client.WishForceRemove},
+		{Kind: client.WishSet, Capacity: 2},
+		{Kind: client.WishReplace, Other: "nobody-else"},
 	} {
 		w.Node = "nobody"
 		all = append(all, misuse{fmt.Sprint("the wish ", w), func() error {
