@@ -48,7 +48,10 @@ func newSecrets() (s *secrets, err error) {
 	if s.dir, err = os.MkdirTemp("", "cartwheel-secrets-"); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.trust(), s.issue()); err != nil {
+	if err = s.trust(); err == nil {
+		err = s.issue()
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.remove())
 	}
 	return s, nil
