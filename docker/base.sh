@@ -33,12 +33,11 @@ if ! command -v mmdebstrap >/dev/null; then
 	fi
 fi
 
-# Nobody reads manuals in there, and nothing is installed later.
+# Nobody reads manuals in there, and nothing is installed later. They are removed afterwards: with
+# dpkg's path-exclude, mmdebstrap sends every package through a slow filter.
+# shellcheck disable=SC2016
 exec mmdebstrap --quiet --variant=essential --architectures="$arch" \
 	--include="$(IFS=,; echo "$*")" \
 	--aptopt='APT::Install-Recommends "false"' \
-	--dpkgopt='path-exclude=/usr/share/doc/*' \
-	--dpkgopt='path-exclude=/usr/share/info/*' \
-	--dpkgopt='path-exclude=/usr/share/locale/*' \
-	--dpkgopt='path-exclude=/usr/share/man/*' \
+	--customize-hook='cd "$1/usr/share" && rm -rf doc/* info/* locale/* man/*' \
 	bookworm "$out"
