@@ -5,9 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/gomodule/redigo/redis"
 
 	"cartwheel/harness"
 )
@@ -15,15 +14,31 @@ import (
 // New returns a client of the server at an address. The workload decides the type of all keys:
 // "set", "counter" and "list-append" have their own, all others use strings.
 func New(address, workload string) harness.Client {
-	return &client{workload: workload, db: redis.NewClient(&redis.Options{
-		Addr: address, PoolSize: 1, MaxRetries: -1, ContextTimeoutEnabled: true,
-		DisableIdentity: true,
-	})}
+	return &client{workload: workload, pool: &redis.Pool{
+		MaxIdle: 1,
+		DialContext: func(ctx context.Context) (redis.Conn, error) {
+			return redis.DialContext(ctx, "tcp", address)
+		},
+	}}
 }
 
 type client struct {
-	db       *redis.Client
+	pool     *redis.Pool // replaces a connection that has failed
 	workload string
+}
+
+// call sends a command once. It marks errors that prove that the command was not executed.
+func (c *client) call(ctx context.Context, command string, args ...any) (any, error) {
+	conn, err := c.pool.GetContext(ctx)
+	if err != nil {
+		return nil, harness.NotDone(err)
+	}
+	defer func() { _ = conn.Close() }() // it would repeat the command's error
+	reply, err := redis.DoContext(conn, ctx, command, args...)
+	if errors.As(err, new(redis.Error)) {
+		return nil, harness.NotDone(err)
+	}
+	return reply, err
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
@@ -33,25 +48,25 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 	var err error
 	switch c.workload {
 	case "set":
-		value, err = items(c.db.SMembers(ctx, key))
+		value, err = items(c.call(ctx, "SMEMBERS", key))
 	case "list-append":
-		value, err = items(c.db.LRange(ctx, key, 0, -1))
+		value, err = items(c.call(ctx, "LRANGE", key, 0, -1))
 	default:
-		value, err = c.db.Get(ctx, key).Result()
+		value, err = redis.String(c.call(ctx, "GET", key))
 	}
-	if errors.Is(err, redis.Nil) || err == nil && value == "" {
+	if errors.Is(err, redis.ErrNil) || err == nil && value == "" {
 		return harness.Reading{}, nil
 	}
 	if err != nil {
-		return harness.Reading{}, judged(err)
+		return harness.Reading{}, err
 	}
 	return harness.Reading{Siblings: []harness.Sibling{{Value: value}}}, nil
 }
 
 // items writes a set or a list in the form that histories use. Redis has no empty ones: the key is
 // missing then.
-func items(answer *redis.StringSliceCmd) (string, error) {
-	all, err := answer.Result()
+func items(reply any, err error) (string, error) {
+	all, err := redis.Strings(reply, err)
 	if err != nil || len(all) == 0 {
 		return "", err
 	}
@@ -65,7 +80,8 @@ func (c *client) Put(
 	_ []byte,
 	_ harness.WriteOptions,
 ) (harness.Reading, error) {
-	return harness.Reading{}, judged(c.db.Set(ctx, key, value, 0).Err())
+	_, err := c.call(ctx, "SET", key, value)
+	return harness.Reading{}, err
 }
 
 func (c *client) Delete(
@@ -74,7 +90,8 @@ func (c *client) Delete(
 	_ []byte,
 	_ harness.WriteOptions,
 ) (harness.Reading, error) {
-	return harness.Reading{}, judged(c.db.Del(ctx, key).Err())
+	_, err := c.call(ctx, "DEL", key)
+	return harness.Reading{}, err
 }
 
 // casScript is a compare-and-set. Redis runs a script as one command.
@@ -87,38 +104,33 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	switch {
 	case op.F == harness.CAS:
 		var done int
-		done, err = c.db.Eval(ctx, casScript, []string{op.Key}, op.Element, op.Value).Int()
+		done, err = redis.Int(c.call(ctx, "EVAL", casScript, 1, op.Key, op.Element, op.Value))
 		if err == nil && done == 0 {
 			err = harness.ErrOtherValue
 		}
 	case op.F == harness.Add && c.workload == "counter":
-		err = c.db.Do(ctx, "INCRBY", op.Key, op.Element).Err()
+		_, err = c.call(ctx, "INCRBY", op.Key, op.Element)
 	case op.F == harness.Add:
-		err = c.db.SAdd(ctx, op.Key, op.Element).Err()
+		_, err = c.call(ctx, "SADD", op.Key, op.Element)
 	case op.F == harness.Append:
-		err = c.db.RPush(ctx, op.Key, op.Element).Err()
+		_, err = c.call(ctx, "RPUSH", op.Key, op.Element)
 	default:
 		err = harness.NotDone(fmt.Errorf("no client of Redis does %q", op.F))
 	}
-	return harness.Reading{}, judged(err)
+	return harness.Reading{}, err
 }
 
-func (c *client) Close() error { return c.db.Close() }
+func (c *client) Close() error { return c.pool.Close() }
 
 // Leads reports whether the server at an address considers itself the primary.
 func Leads(ctx context.Context, address string) (leads bool, err error) {
 	c := New(address, "").(*client)
 	defer func() { err = errors.Join(err, c.Close()) }()
-	role, err := c.db.Do(ctx, "ROLE").Slice()
-	return err == nil && len(role) > 0 && role[0] == "master", err
-}
-
-// judged marks errors that prove that the command was not executed.
-func judged(err error) error {
-	var refused redis.Error
-	var dial *net.OpError
-	if errors.As(err, &refused) || errors.As(err, &dial) && dial.Op == "dial" {
-		return harness.NotDone(err)
+	reply, err := redis.Values(c.call(ctx, "ROLE"))
+	if err != nil {
+		return false, err
 	}
-	return err
+	var role string
+	_, err = redis.Scan(reply, &role)
+	return role == "master", err
 }
