@@ -21,8 +21,9 @@ side_by_side := 2
 # (1h). Each spec has one that follows from TIME (spec.Limit in workloads/spec).
 unlimited := -timeout 0
 # Tests are compiled as the programs in images are, so that no package is compiled twice. The compiler is faster if it
-# collects less garbage.
-as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
+# collects less garbage, and writes no tables for debuggers, which the linker would drop.
+lean := -trimpath -gcflags=all=-dwarf=false
+as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) $(lean)"
 # Passes its input on, and has a line of its own whenever that is silent for ten seconds.
 ticking = while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; elif [ $$? -gt 128 ]; then echo "still at work after $$SECONDS s"; else break; fi; done
 play   = echo "$(1): building the tests of $(subst ./workloads/,,$(call suites,$(1))); runs begin when they are built"; \
@@ -47,7 +48,7 @@ ldflags = -X 'cartwheel/store/build.made=$(commit)'
 
 .PHONY: build
 build: go ## build cartwheel, cartwheeld and cartwheelctl into bin/
-	CGO_ENABLED=0 go build -trimpath -buildvcs=auto -ldflags "$(ldflags)" -o bin/ ./store/cmd/... ./harness/cmd/...
+	CGO_ENABLED=0 go build $(lean) -buildvcs=auto -ldflags "$(ldflags)" -o bin/ ./store/cmd/... ./harness/cmd/...
 
 .PHONY: install
 install: build ## install cartwheel below PREFIX, /usr/local by default; DESTDIR goes before it

@@ -14,7 +14,8 @@ build() { # system, machine, folder, packages...
 	goos=$1 goarch=$2 into=$3
 	shift 3
 	CGO_ENABLED=0 GOOS=$goos GOARCH=$goarch \
-		go build -trimpath -buildvcs=auto -ldflags "-s -w ${LDFLAGS-}" -o "$into/" "$@"
+		go build -trimpath -gcflags=all=-dwarf=false -buildvcs=auto \
+		-ldflags "-s -w ${LDFLAGS-}" -o "$into/" "$@"
 }
 
 build "$system" "$machine" "$folder/bin" ./harness/cmd/cartwheel ./store/cmd/cartwheeld \

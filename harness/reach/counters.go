@@ -48,7 +48,8 @@ func Take(ctx context.Context, dir string, seed uint64) ([]*cover.Profile, error
 // leaves a file in dir.
 func UnitTests(ctx context.Context, root, dir string) ([]*cover.Profile, error) {
 	text := filepath.Join(dir, "tests")
-	cmd := exec.CommandContext(ctx, "go", "test", "-short", "-trimpath", "-vet=off",
+	cmd := exec.CommandContext(ctx, "go", "test", "-short", "-vet=off",
+		"-trimpath", "-gcflags=all=-dwarf=false",
 		"-covermode=atomic", "-coverpkg=./store/...", "-coverprofile", text, "./store/...")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if said, err := cmd.CombinedOutput(); err != nil {

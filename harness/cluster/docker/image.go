@@ -115,7 +115,10 @@ func compile(ctx context.Context, root string, b Build, arch string) ([]byte, er
 		return nil, fmt.Errorf("%s belongs to another user: remove it, or set TMPDIR", leaseDir())
 	}
 	out := filepath.Join(leaseDir(), name)
-	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-w", "-o", out}
+	args := []string{ // the compiler's flags are those of the Makefile, to share its cache
+		"build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-w",
+		"-o", out,
+	}
 	if b.Overlay != "" {
 		overlay, err := filepath.Abs(b.Overlay)
 		if err != nil {

@@ -102,7 +102,8 @@ const selfPackage = "./harness/cmd/cartwheel"
 // only what differs is compiled again.
 func buildSelf(ctx context.Context, root, binary string, flags ...string) error {
 	build := exec.CommandContext(ctx, "go", slices.Concat(
-		[]string{"build", "-trimpath", "-ldflags=-s -w", "-o", binary}, flags,
+		[]string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary},
+		flags,
 		[]string{selfPackage})...)
 	build.Dir = root
 	build.Env = append(build.Environ(), "CGO_ENABLED=0")

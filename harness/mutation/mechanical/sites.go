@@ -60,7 +60,8 @@ func Write(ctx context.Context, root, dir string) (overlay string, sites []Site,
 	}
 	all, err := packages.Load(&packages.Config{
 		Context: ctx, Dir: root, Mode: packages.LoadSyntax,
-		Env: append(os.Environ(), "CGO_ENABLED=0"), BuildFlags: []string{"-trimpath"},
+		Env:        append(os.Environ(), "CGO_ENABLED=0"),
+		BuildFlags: []string{"-trimpath", "-gcflags=all=-dwarf=false"},
 	}, "./store/...")
 	if err != nil {
 		return "", nil, fmt.Errorf("plant bugs: %w", err)

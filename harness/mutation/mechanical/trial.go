@@ -119,7 +119,8 @@ func UnitTests(ctx context.Context, root, overlay, dir string) (trials []Trial, 
 	}
 	tested = slices.DeleteFunc(tested, skips)
 	if _, err := output(root, append([]string{
-		"go", "test", "-c", "-trimpath", "-vet=off", "-ldflags=-s", "-overlay", overlay, "-o", dir,
+		"go", "test", "-c", "-trimpath", "-gcflags=all=-dwarf=false", "-vet=off", "-ldflags=-s",
+		"-overlay", overlay, "-o", dir,
 	}, tested...)...); err != nil {
 		return nil, err
 	}
