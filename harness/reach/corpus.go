@@ -1,9 +1,18 @@
 package reach
 
 import (
+	"bufio"
+	"fmt"
+	"io"
 	"iter"
 	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"strings"
 	"sync"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const (
@@ -16,6 +25,30 @@ const (
 type Corpus struct {
 	mu    sync.Mutex
 	seeds []uint64
+	given []uint64 // by an earlier hunt
+}
+
+var seedFlag = regexp.MustCompile(`--seed[ =]+(\S+)`)
+
+// Read takes the seeds of a corpus.txt, which a later [Corpus.Seeds] yields first.
+func (c *Corpus) Read(r io.Reader) error {
+	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	for n := 1; lines.Scan(); n++ {
+		command, _, _ := strings.Cut(lines.Text(), "#")
+		if strings.TrimSpace(command) == "" {
+			continue
+		}
+		found := seedFlag.FindStringSubmatch(command)
+		if found == nil {
+			return fmt.Errorf("line %d: want a command with --seed, as in corpus.txt", n)
+		}
+		seed, err := strconv.ParseUint(found[1], 10, 64)
+		if err != nil {
+			return fmt.Errorf("line %d: %.40q is no seed", n, found[1])
+		}
+		c.given = append(c.given, seed)
+	}
+	return lines.Err()
 }
 
 // Keep adds a seed.
@@ -31,26 +64,26 @@ func (c *Corpus) young() []uint64 {
 	return c.seeds[max(0, len(c.seeds)-youngest):]
 }
 
-// Seeds yields so many seeds: those from first on and, between them, mutations of the seeds that
-// were kept by then, each once.
+// Seeds yields so many seeds, each once: those that were read, then those from first on and,
+// between them, mutations of the seeds that were kept by then.
 func (c *Corpus) Seeds(first uint64, count int, mutate func(uint64, *rand.Rand) uint64,
 ) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		r, next, tried := rand.New(rand.NewPCG(first, 0)), first, map[uint64]bool{}
-		for i := range count {
+		for i := 0; len(tried) < count; i++ {
 			seed := next
-			if young := c.young(); i%mutantInto == 0 && len(young) > 0 {
-				m := mutate(young[r.IntN(len(young))], r)
-				if !tried[m] && m-first >= uint64(count) {
-					seed, tried[m] = m, true
-				}
-			}
-			if seed == next {
+			switch young := c.young(); {
+			case i < len(c.given):
+				seed = c.given[i]
+			case i%mutantInto == 0 && len(young) > 0:
+				seed = mutate(young[r.IntN(len(young))], r)
+			default:
 				next++
 			}
-			if !yield(seed) {
+			if !tried[seed] && !yield(seed) {
 				return
 			}
+			tried[seed] = true
 		}
 	}
 }

@@ -3,6 +3,7 @@ package reach
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -16,5 +17,22 @@ func TestOnlyKeptSeedsAreMutatedAndNoneRunsTwice(t *testing.T) {
 	}
 	if want := []uint64{10, 11, 12, 13, 14, 15, 114, 16, 17, 18}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAHuntBeginsWithTheCorpusOfAnother(t *testing.T) {
+	var c Corpus
+	text := "\ufeff# kept\r\ncartwheel test --seed 99 --time 30s # --seed 5\r\n\n--seed=1\n--seed 99"
+	if err := c.Read(strings.NewReader(text)); err != nil {
+		t.Fatal(err)
+	}
+	if got := slices.Collect(c.Seeds(0, 4, nil)); !slices.Equal(got, []uint64{99, 1, 0, 2}) {
+		t.Errorf("got %v", got)
+	}
+	for _, wrong := range []string{"\nstore/a.go:1-2: never", "\n--seed -1", "\n--seeds 7"} {
+		err := c.Read(strings.NewReader(wrong))
+		if err == nil || !strings.HasPrefix(err.Error(), "line 2") {
+			t.Errorf("%q: %v", wrong, err)
+		}
 	}
 }

@@ -40,6 +40,7 @@ func (a *app) huntCommand() *cobra.Command {
 	var h hunting
 	s := &h.search
 	var coverage, tests bool
+	var corpus string
 	c := &cobra.Command{
 		Use:   "hunt",
 		Short: "Search for bugs with all workloads and faults, and show which code no run reaches",
@@ -69,7 +70,7 @@ leaves these files in a new folder of the results:
 				return err
 			}
 			if coverage {
-				return a.cover(c.Context(), *s, h.results, tests)
+				return a.cover(c.Context(), *s, h.results, corpus, tests)
 			}
 			switch {
 			case h.podOf != "":
@@ -88,6 +89,7 @@ leaves these files in a new folder of the results:
 	}
 	f.BoolVar(&coverage, "coverage", false, "show which statements of the store the runs execute")
 	f.BoolVar(&tests, "unit-tests", false, "with --coverage: compare with the store's unit tests")
+	f.StringVar(&corpus, "corpus", "", "with --coverage: begin with the seeds of this corpus.txt")
 	f.StringVar(&h.results, "results", "results", "folder for results")
 	f.Lookup("keep-going").Usage = "with --coverage: continue after a failure, as other hunts do"
 	f.IntVar(&h.part, "part", 0, "play only this part, counted from 0")
@@ -117,6 +119,8 @@ func (h *hunting) settle(f *pflag.FlagSet) error {
 			strings.Join(ofParts, ", --"))
 	case !coverage && f.Changed("unit-tests"):
 		return fmt.Errorf("%w: --unit-tests needs --coverage", errUsage)
+	case !coverage && f.Changed("corpus"):
+		return fmt.Errorf("%w: --corpus needs --coverage", errUsage)
 	case h.on != "" && h.on != "k8s":
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.on)
 	case h.on != "" && (h.split || h.pods < 1):

@@ -13,7 +13,18 @@ import (
 )
 
 // cover searches with workers that count the store's statements.
-func (a *app) cover(ctx context.Context, s search, results string, tests bool) (err error) {
+func (a *app) cover(ctx context.Context, s search, results, earlier string, tests bool,
+) (err error) {
+	var corpus reach.Corpus
+	if earlier != "" {
+		f, err := os.Open(earlier)
+		if err == nil {
+			err = errors.Join(corpus.Read(f), f.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("%w: --corpus %q: %w", errUsage, earlier, err)
+		}
+	}
 	root, err := moduleRoot(ctx)
 	if err != nil {
 		return err
@@ -28,7 +39,6 @@ func (a *app) cover(ctx context.Context, s search, results string, tests bool) (
 		return err
 	}
 	var reached reach.Map
-	var corpus reach.Corpus
 	var unread error
 	s.order = corpus.Seeds(s.first, s.seeds, suite.Mutate)
 	s.done = func(o seeds.Outcome) {
