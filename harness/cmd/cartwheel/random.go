@@ -106,9 +106,15 @@ func seedTrial(binary string, seed uint64) mechanical.Trial {
 			[]string{binary, "sim", "--worker", "--time=30s", "--nemesis=all", "--workload=all"}),
 		Failure: func(said string) string {
 			for text := range strings.Lines(said) {
-				var line struct{ Report seeds.Report }
-				if json.Unmarshal([]byte(text), &line) == nil && line.Report.Failed {
-					how := hunt.Remark(seeds.Outcome{End: seeds.Failed, Report: line.Report})
+				var line struct{ Report *seeds.Report }
+				if json.Unmarshal([]byte(text), &line) != nil || line.Report == nil {
+					continue
+				}
+				o := seeds.Outcome{End: seeds.Passed, Report: *line.Report}
+				if o.Report.Failed {
+					o.End = seeds.Failed
+				}
+				if how := hunt.Remark(o); how != "" { // an unknown seed fails a hunt, too
 					return fmt.Sprintf("%s %.200s", name, how)
 				}
 			}
