@@ -3,6 +3,7 @@ package harness
 import (
 	"context"
 	"io"
+	"strings"
 	"time"
 )
 
@@ -144,3 +145,7 @@ type Capturer interface {
 	// Capture stops recording a node's packets and writes them in libpcap's format.
 	Capture(ctx context.Context, n NodeID, w io.Writer) error
 }
+
+// Simulated reports whether a [Cluster]'s world has virtual time, where nothing is slow or late but
+// by a fault.
+func Simulated(world string) bool { return world == "sim" || strings.HasPrefix(world, "sim-") }

@@ -94,7 +94,7 @@ func Surviving(c harness.Checker) harness.Checker { return surviving{c} }
 type surviving struct{ harness.Checker }
 
 func (s surviving) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if rewound(h) {
+	if final, _ := s.Checker.(finalReads); rewound(h) && !final.only {
 		return Measured(onOldDisks, s.Checker).Check(ctx, h)
 	}
 	if index.DisksLost(h) > 1 {

@@ -25,7 +25,7 @@ func (r *run) settle(ctx context.Context) error {
 	op.Kind = harness.OK
 	reason, told := r.quiet(ctx)
 	// A real network may deliver a write late, and a collection of tombstones goes on for ever.
-	r.atRest = told && reason == "" && strings.HasPrefix(r.rec.Plan.World, "sim") &&
+	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
 		r.rec.Plan.Store.TombstoneInterval == 0
 	if reason != "" {
 		op.Kind, op.Error = harness.Info, reason

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -109,9 +108,6 @@ func (c checker) judge(ctx context.Context, h []harness.Op,
 		figures,
 	)
 }
-
-// simulated reports whether a run was in virtual time, where nothing is slow but by a fault.
-func simulated(p harness.Plan) bool { return strings.HasPrefix(p.World, "sim") }
 
 // outcomes counts completions.
 type outcomes struct{ ok, fail, info int }

@@ -23,7 +23,8 @@ const (
 // detour says how a request that was served needed more of what a store has for faults than these
 // called for; "" if it did not. Stand-ins and timeouts hide many bugs from every other checker.
 func (m *model) detour(r request, at *timeline.Reach) string {
-	if !simulated(m.plan) || r.done.Kind != harness.OK || r.done.Meta == nil || !m.blameless(r) ||
+	if !harness.Simulated(m.plan.World) || r.done.Kind != harness.OK || r.done.Meta == nil ||
+		!m.blameless(r) ||
 		!r.inv.IsWrite() && len(r.inv.Context) > 0 { // a session may have to wait, and asks all
 		return ""
 	}

@@ -41,6 +41,7 @@ type model struct {
 	// by fault of a disk: when the first write failed that may have discovered it
 	firstFailures map[string]time.Duration
 	whileHealthy  map[harness.NodeID]*healthyOutcomes
+	opened        map[int]time.Duration // by process: when its first request began
 
 	seen, owed, unserved int
 }
@@ -66,6 +67,7 @@ func newModel(p harness.Plan, h []harness.Op) *model {
 		issued:        map[string]issuedContext{},
 		firstFailures: map[string]time.Duration{},
 		whileHealthy:  map[harness.NodeID]*healthyOutcomes{},
+		opened:        map[int]time.Duration{},
 	}
 	for _, op := range h {
 		switch {
@@ -141,6 +143,9 @@ func (m *model) mustServe(op harness.Op, at *timeline.Reach) bool {
 // judge looks at one request.
 func (m *model) judge(r request, c *finding.Collector) {
 	m.seen++
+	if _, known := m.opened[r.inv.Process]; !known {
+		m.opened[r.inv.Process] = r.inv.Time
+	}
 	if r.done.GivenUp {
 		return
 	}
@@ -180,7 +185,7 @@ func (m *model) judge(r request, c *finding.Collector) {
 		return
 	}
 	m.unserved++
-	if simulated(m.plan) {
+	if harness.Simulated(m.plan.World) {
 		c.Add(Unavailable, r.inv.Index, func() harness.Anomaly { return m.tellUnserved(r, at) })
 	}
 }
@@ -204,8 +209,12 @@ const learnsLayout = 12 * time.Second
 // misrouted reports whether a client that routes sent its write to a wrong node, although it had
 // the time to learn the layout and no fault kept it from the right node.
 func (m *model) misrouted(r request) bool {
+	knows := learnsLayout
+	if harness.Simulated(m.plan.World) { // it asks for the layout beside its first request
+		knows = m.opened[r.inv.Process] + calmTakes
+	}
 	return m.plan.Store.Routed && r.done.Meta != nil && r.done.Meta.Forwarded &&
-		r.inv.Time >= learnsLayout &&
+		r.inv.Time >= knows && m.asked(r.inv).Write.N == 0 && // a client routes to any owner
 		m.timeline.FaultFree(r.inv.Time-learnsLayout, r.done.Time)
 }
 
@@ -342,7 +351,8 @@ func (m *model) tellMisrouted(r request) harness.Anomaly {
 		fmt.Sprintf("%s of key %s, called at %s, was sent to a node that forwarded it to %s.",
 			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), r.done.Meta.Coordinator),
 		fmt.Sprintf(
-			"Its client routes by itself, and for %v there was no fault and no change: it goes by an outdated layout.",
+			"Its client routes by itself, and in the last %v there was no fault and no change: "+
+				"it goes by an outdated layout.",
 			learnsLayout,
 		),
 	}
