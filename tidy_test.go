@@ -161,6 +161,9 @@ var layers = map[string][]string{
 	"harness/cluster/sim/wire":   {"harness", "harness/cluster/sim/fate"},
 	"harness/cluster/sim/disk":   {"harness", "harness/cluster/sim/fate", "store/storage"},
 	"harness/cluster/sim/seeds":  {},
+	"harness/cluster/sim/monitor": {
+		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
+	},
 	"harness/target": {
 		"harness", "harness/bridge", "harness/cluster/...",
 		"harness/target/...",

@@ -166,6 +166,12 @@ const (
 	// an answer, at any time of the run, that contradicts its request or another answer; the flaw
 	// names the node that gave it
 	WrongAnswer = "wrong-answer"
+
+	// A monitor of a simulated cluster sees these, at any time of the run. They name the node, too.
+
+	LostCopy  = "lost-copy" // a node lacks what it has acknowledged, or deleted it too early
+	Neglected = "neglected" // a node left out a step, although nothing kept it from that
+	Needless  = "needless"  // a node refused, waited, sent or complained without a cause
 )
 
 // A Flaw is something that a node found wrong with itself.

@@ -130,6 +130,12 @@ var promises = []promise{
 		kinds: []string{harness.WrongAnswer}, modes: allModes,
 	},
 	{
+		property: "each node keeps its copies, does its part of the protocol, and does no more",
+		checker:  "audits", modes: allModes,
+		kinds: []string{harness.LostCopy, harness.Neglected, harness.Needless},
+		note:  "in simulation, where a monitor sees all disks and calls",
+	},
+	{
 		property: "a request is served where each node that may come to coordinate it hears as many as it asks for", checker: "availability",
 		kinds: []string{OutOfService, Unavailable}, modes: allModes,
 		note: "some seconds after the last change, and while no link or disk is merely bad; a session where its answer before came from the same side; strict quorums where enough owners are reached; in containers only a node that serves nothing counts",

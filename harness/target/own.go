@@ -4,6 +4,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/cluster/sim/monitor"
 	"cartwheel/harness/target/cartwheel"
 )
 
@@ -28,10 +29,16 @@ func Own() Store {
 			harness.Target,
 		) {
 			tier.Secure = true
+			reached := cartwheel.Seeded(sim.Names(tier.Seed)).On(o)
+			if tier.Wire.Round == 0 { // a monitor needs events in one order
+				m := monitor.New(cartwheel.Configure(o))
+				tier.Watch = m.Watch
+				reached.Monitored(m.Flaws)
+			}
 			fresh := func() (*sim.Cluster, error) {
 				return sim.NewStore(tier, cartwheel.Configure(o))
 			}
-			return fresh, cartwheel.Seeded(sim.Names(tier.Seed)).On(o)
+			return fresh, reached
 		},
 		Connect: func(r Run) harness.Target { return cartwheel.New().On(r.Store) },
 	}

@@ -11,5 +11,4 @@
 // answer, the round ends and delivery is slow again. The next round starts after the failed hint,
 // so that a hint that cannot be sent in time does not block the others. A Handoff is safe for
 // concurrent use.
-// cannot be sent in time does not hold up the others. A Handoff is safe for concurrent use.
 package hint

@@ -198,6 +198,9 @@ func memberIDs(h transition.History) (ids []store.NodeID) {
 	return ids
 }
 
+// Layouts returns what the node knows of the cluster's layouts.
+func (n *Node) Layouts() transition.History { return n.placement.Now() }
+
 // Register adds the node's services to a server.
 func (n *Node) Register(r grpc.ServiceRegistrar) { n.server.Register(r) }
 

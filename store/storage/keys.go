@@ -139,3 +139,25 @@ func parseIndexKey(b []byte) (p ring.Partition, key store.Key, target store.Node
 	}
 	return p, key, target, nil
 }
+
+// Inspect decodes a record or a hint as a database has it, for those who watch a disk. The set has
+// the pruned entries in its vector, and is zero if there is no value. A record has no Target.
+func Inspect(key, value []byte) (h Hint, err error) {
+	switch {
+	case IsRecord(key):
+		h.Partition, h.Key, err = parseCursor(key[len(dataPrefix):])
+	case IsHint(key):
+		if h.Target, err = hintTarget(key); err == nil {
+			h.Partition = ring.Partition(binary.BigEndian.Uint16(key[len(hintPrefix):]))
+			h.Key = store.Key(key[len(hintsOf(0, "")) : len(key)-len(h.Target)])
+		}
+	default:
+		err = fmt.Errorf("%q is the key of no record and no hint: %w", key, store.ErrInvalid)
+	}
+	if err != nil || value == nil {
+		return h, err
+	}
+	rec, err := decodeRecord(key, value)
+	h.Set = rec.whole()
+	return h, err
+}

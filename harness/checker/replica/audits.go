@@ -29,7 +29,7 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 		harness.ReturnedMember,
 		harness.HintFlood, harness.WastedCalls, harness.Starved, harness.StuckHints,
 		harness.AstrayHints, harness.Unchecked, harness.TombstoneLeft, harness.EndlessRepair,
-		harness.WrongAnswer)
+		harness.WrongAnswer, harness.LostCopy, harness.Neglected, harness.Needless)
 	nodes := 0
 	var doubts []string
 	bad := damagers(x.Faults)
@@ -54,7 +54,10 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 			}
 			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly {
 				text := fmt.Sprintf("After the run %s found in itself: %s.", op.Node, flaw.What)
-				if flaw.Kind == harness.WrongAnswer {
+				switch flaw.Kind {
+				case harness.LostCopy, harness.Neglected, harness.Needless:
+					text = fmt.Sprintf("The monitor saw %s.", flaw.What)
+				case harness.WrongAnswer:
 					text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
 				}
 				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{text}}

@@ -106,6 +106,8 @@ func (v *machine) seams(l *life) (Seams, error) {
 		Dir:     dataDir,
 		FS:      mount.FS(),
 		Disk:    mount.Wrap,
+		Harm:    mount.Harm,
+		Over:    l.over,
 		Clock:   v.clock,
 		Now:     func() time.Duration { return time.Since(v.cluster.begin) },
 		Rand:    func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },

@@ -28,10 +28,11 @@ const (
 
 // Options describe a simulated cluster. Open is required.
 type Options struct {
-	Nodes int          // named n1, n2, ...; default 5
-	Seed  uint64       // of everything random
-	Open  Open         // makes a node
-	Wire  wire.Options // the network; its Seed is not used
+	Nodes int             // named n1, n2, ...; default 5
+	Seed  uint64          // of everything random
+	Open  Open            // makes a node
+	Watch func(Open) Open // gets between nodes and their world; default: nothing does
+	Wire  wire.Options    // the network; its Seed is not used
 	// real gRPC over simulated sockets, rather than calls at gRPC's seams; slower
 	GRPC        bool
 	Secure      bool         // with GRPC: TLS, and only client -1 is an operator
@@ -43,6 +44,9 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.Nodes == 0 {
 		o.Nodes = 5
+	}
+	if o.Watch != nil && o.Open != nil {
+		o.Open = o.Watch(o.Open)
 	}
 	if o.LogBytesMax == 0 {
 		o.LogBytesMax = 1 << 20
@@ -92,4 +96,8 @@ type Seams struct {
 	Logger *slog.Logger
 	// Again asks for another life of the process, in ten seconds. It returns at once.
 	Again func()
+
+	// For those who watch the node:
+	Harm func() disk.Harm // what faults have done to its disk
+	Over <-chan struct{}  // closed when the life begins to end
 }

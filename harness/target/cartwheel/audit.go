@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -32,11 +31,12 @@ func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID)
 		return nil, err
 	}
 	layout, err := t.auditLayout(ctx, c, n)
-	if err == nil && st.Settled && exact(c) {
+	exact := harness.Simulated(c.World())
+	if err == nil && st.Settled && exact {
 		err = t.crosscheck(ctx, c, n, st, report)
 	}
-	return slices.Concat(flaws(st, report), usage(st, exact(c)), t.tombstoneFlaws(report), layout,
-		t.wrongAnswers()), err
+	return slices.Concat(flaws(st, report), usage(st, exact), t.tombstoneFlaws(report), layout,
+		t.noted()), err
 }
 
 // tombstoneFlaws reports tombstones that are left although every node has searched for them
@@ -198,12 +198,8 @@ func flaws(st client.Status, report client.TreeReport) (out []harness.Flaw) {
 // each time a fault keeps one owner from dropping a tombstone that the others have dropped.
 const sameMax = 3
 
-// exact reports whether nodes run without interruptions. On real machines they do not, so counts
-// that depend on timing prove nothing.
-func exact(c harness.Cluster) bool { return strings.HasPrefix(c.World(), "sim") }
-
 // usage compares what a node has used since it started with its limits. Counts that depend on
-// timing are checked only if exact is set.
+// timing are checked only if exact is set: on real machines nodes are interrupted.
 func usage(st client.Status, exact bool) (out []harness.Flaw) {
 	if most, limit := st.Counters["hints_at_once"],
 		st.Counters["hints_at_once_limit"]; most > limit {

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/store"
+	"cartwheel/store/client"
 )
 
 // wrongMax is how many answers that break the contract are kept.
@@ -29,11 +30,14 @@ func (t *Target) expect(n harness.NodeID, holds bool, format string, args ...any
 	}
 }
 
-// wrongAnswers returns what expect has noted since the last call.
-func (t *Target) wrongAnswers() (all []harness.Flaw) {
+// noted returns what expect and the monitor have noted since the last call.
+func (t *Target) noted() (all []harness.Flaw) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all, t.wrong = t.wrong, nil
+	if t.monitor != nil {
+		all = append(all, t.monitor()...)
+	}
 	return all
 }
 
@@ -77,6 +81,8 @@ func (c checked) judge(op string, key store.Key, options any, m store.Meta, err 
 	switch {
 	case err == nil:
 		wrong = ofAnswer()
+	case op == "get" && !client.Definite(err):
+		wrong = "its error says that it may take effect"
 	case errors.As(err, &missed):
 		m, wrong = missed.Meta, cmp.Or(
 			unless(missed.Op == op, "its error names another request"),
@@ -87,6 +93,17 @@ func (c checked) judge(op string, key store.Key, options any, m store.Meta, err 
 			key, wrong, options, m)
 	}
 }
+
+// checkStats holds a client to its options. At most one read in ten may be hedged.
+func (t *Target) checkStats(n harness.NodeID, s client.Stats) {
+	routed := t.routing == client.ClientDriven
+	t.expect(n, (routed || s.Direct+s.Refreshes == 0) && s.HedgeWins <= s.Hedged &&
+		(t.hedge != 0 || s.Hedged == 0) && s.Hedged <= s.Direct/10+hedgesSaved,
+		"its client counts %+v, which its options do not allow", s)
+}
+
+// hedgesSaved is how many hedges a client may earn before it knows the layout.
+const hedgesSaved = 10
 
 func unless(holds bool, wrong string) string {
 	if holds {

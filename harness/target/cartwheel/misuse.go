@@ -39,6 +39,9 @@ func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID
 		}
 		got := m.send()
 		if errors.Is(got, m.want) {
+			var failed *client.Error
+			t.expect(n, errors.As(got, &failed) && (failed.Key == "" || failed.Definite()),
+				"%s is refused, but may still take effect: %v", m.what, got)
 			refused++
 			continue
 		}

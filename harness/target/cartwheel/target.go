@@ -46,9 +46,10 @@ type Target struct {
 	clients  atomic.Int64  // clients opened so far; the number of the next one
 	backups  atomic.Int64  // written so far
 	routing  client.Routing
-	hedge    time.Duration // when reads ask a second node; 0: never
-	sessions bool          // clients use sessions of the client library
-	together bool          // clients send requests for several keys in one call
+	hedge    time.Duration         // when reads ask a second node; 0: never
+	sessions bool                  // clients use sessions of the client library
+	together bool                  // clients send requests for several keys in one call
+	monitor  func() []harness.Flaw // nil: there is none
 
 	mu      sync.Mutex // guards the fields below
 	left    map[store.NodeID]bool
@@ -86,6 +87,10 @@ func (t *Target) On(o harness.StoreOptions) *Target {
 	return t
 }
 
+// Monitored adds to each audit what a monitor has seen since the last. Call it before the target is
+// used.
+func (t *Target) Monitored(flaws func() []harness.Flaw) { t.monitor = flaws }
+
 // Name returns "cartwheel".
 func (t *Target) Name() string { return "cartwheel" }
 
@@ -107,6 +112,7 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 		Connect: links.to,
 	})
 	s := &session{kv: kv, requests: kv, close: func() error {
+		defer func() { t.checkStats(n, kv.Stats()) }()
 		return errors.Join(kv.Close(), links.end())
 	}}
 	if t.sessions {

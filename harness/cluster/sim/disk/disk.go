@@ -58,6 +58,7 @@ type Disk struct {
 	fault harness.DiskFault
 	hit   uint64 // operations that the fault has hit
 	rot   *damage
+	harm  Harm // the worst that outlasts a life
 }
 
 // New makes an empty disk.
@@ -73,6 +74,7 @@ func (d *Disk) Disturb(f harness.DiskFault) (damaged string, err error) {
 		return "", err
 	}
 	d.fault, d.hit, d.rot = f, 0, nil
+	d.suffer(harmOf(f))
 	if !f.HarmsFile() {
 		return "", nil
 	}
@@ -112,7 +114,7 @@ func (d *Disk) hits(so bool) {
 func (d *Disk) Mount() *Mount {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mount = &Mount{disk: d, fs: d.fs, dead: make(chan struct{})}
+	d.mount = &Mount{disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmOf(d.fault)}
 	return d.mount
 }
 
@@ -139,6 +141,7 @@ func (d *Disk) Image() *vfs.MemFS {
 func (d *Disk) Rewind(image *vfs.MemFS) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.suffer(Rewound)
 	d.fs = image.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 0}) // it may come back once more
 }
 
@@ -147,6 +150,7 @@ type Mount struct {
 	disk *Disk
 	fs   *vfs.MemFS
 	dead chan struct{} // closed by the crash that ends this life
+	harm Harm          // guarded by the disk's mutex
 }
 
 // FS is where the engine keeps its files.

@@ -1,0 +1,104 @@
+package monitor
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/ring/transition"
+	"cartwheel/store/storepb"
+)
+
+const (
+	idleAfter      = 2 * time.Second // a peer is probed that was not called for so long
+	handsOffWithin = 4 * time.Second
+	flushDefault   = 100 * time.Millisecond
+)
+
+// checkProbes wants a call to each peer from time to time, whether it is up or down.
+func (l *life) checkProbes() {
+	h := l.layouts()
+	maps.DeleteFunc(l.links, func(n store.NodeID, _ *link) bool {
+		_, is := h.Member(n)
+		return !is
+	})
+	for _, m := range h.Members() {
+		if k := l.link(m.ID); m.ID != l.ID && len(k.open) == 0 && l.now-k.used > 2*idleAfter {
+			l.flaw(harness.Neglected, "it has not probed %s for %v", m.ID, 2*idleAfter)
+		}
+	}
+}
+
+// checkSyncs wants buffered writes on disk in time.
+func (l *life) checkSyncs() {
+	limit := cmp.Or(l.config.FlushAfter, flushDefault)
+	for _, e := range l.engines {
+		if e.synced < e.writes && l.now-e.dirty > limit+prompt {
+			l.flaw(harness.Neglected, "it has not synced a buffered write within %v", limit)
+		}
+	}
+}
+
+// checkHints wants hints within their limit, and none to wait long while their owner answers.
+func (l *life) checkHints() {
+	size, since := map[store.NodeID]uint64{}, l.now-handsOffWithin
+	for c := range l.all(l.now) {
+		if c.Target == "" {
+			continue
+		}
+		size[c.Target] += uint64(c.sizeBytes)
+		if most := l.config.HintSizeBytesMax / 2; 0 < most && most < size[c.Target] {
+			l.flaw(harness.Neglected, "it keeps more than %d bytes of hints for %s", most, c.Target)
+		}
+		if l.config.HintRateBytes == 0 && c.since < since && l.handedOff < since && l.known == 1 &&
+			l.trusts(c.Target, since) {
+			l.flaw(harness.Neglected, "%v has waited for %v while that node answers",
+				c, handsOffWithin)
+		}
+	}
+}
+
+// A round is one of anti-entropy.
+type round struct {
+	peer         *life // nil: there was none
+	began        time.Duration
+	ours, theirs transition.History
+}
+
+// checkCall judges a call as it begins.
+func (l *life) checkCall(c *call, k *link) {
+	switch c.asks.(type) {
+	case *storepb.PingRequest:
+		if quiet := l.now - k.answered; k.clean > 0 && 0 < quiet && quiet < idleAfter-prompt {
+			l.flaw(harness.Needless, "it probes %s, which has just answered", c.to)
+		}
+	case *storepb.TreeRootsRequest:
+		l.checkRound(l.round)
+		if peer := l.lives[c.to]; peer != nil {
+			l.round = round{peer, l.now, l.layouts(), peer.layouts()}
+		}
+	}
+}
+
+// keysOfRound is how many keys a round repairs at most.
+const keysOfRound = 1024
+
+// checkRound wants both nodes to have what either had before, unless the round was disturbed.
+func (l *life) checkRound(r round) {
+	if r.peer == nil || !l.well() || !r.peer.well() || !l.trusts(r.peer.ID, r.began) ||
+		!l.steady(r.ours) || !r.peer.steady(r.theirs) || r.ours.Stamp() != r.theirs.Stamp() ||
+		len(l.keys) > keysOfRound {
+		return
+	}
+	for from, to := range map[*life]*life{l: r.peer, r.peer: l} {
+		for c := range from.records(r.began - prompt) {
+			if r.ours.Owns(from.ID, c.Partition) && r.ours.Owns(to.ID, c.Partition) &&
+				l.lacks(to.ID, c) {
+				l.flaw(harness.Neglected, "its round of anti-entropy with %s left key %q different",
+					r.peer.ID, c.Key)
+			}
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/ring"
+	"cartwheel/store/ring/transition"
+	"cartwheel/store/storepb"
+)
+
+// coordinated judges a request at the time of its reply.
+func (l *life) coordinated(v *visit) {
+	r := v.request
+	if refused := errors.Is(v.err, store.ErrDraining); v.drained && v.err == nil ||
+		refused && !v.drained && len(r.calls) == 0 && !r.twice {
+		l.flaw(harness.WrongAnswer, "draining is %t, and the error of %v is %v",
+			v.drained, r, v.err)
+	}
+	if !l.well() || r.twice || !v.knew.Joined() {
+		return
+	}
+	l.checkWait(v)
+	var missed *store.QuorumError
+	if errors.As(v.err, &missed) && missed.Meta.Coordinator == l.ID {
+		l.checkFailure(v, missed.Meta)
+	}
+	m := v.answer.(interface{ GetMeta() *storepb.Meta }).GetMeta()
+	if v.err != nil {
+		return
+	}
+	if m.GetCoordinator() != string(l.ID) {
+		if l.steady(v.knew) && l.owns(v, int(m.GetN())) {
+			l.flaw(harness.Needless, "it forwarded %v, which it owns", r)
+		}
+		return
+	}
+	l.checkStandIns(v, m)
+	l.checkAwaited(v)
+	if r.write != nil {
+		l.checkWrite(v, int(m.GetN()))
+	} else if l.steady(v.knew) {
+		l.checkRead(v, m)
+	}
+}
+
+// preferred returns the first n nodes of a key's preference list.
+func preferred(v transition.Version, key store.Key, n int) []store.NodeID {
+	list := v.Layout.PreferenceList(v.Layout.Partition(key))
+	return list[:min(n, len(list))]
+}
+
+// owns reports whether the node is one of the first n for the key of a request.
+func (l *life) owns(v *visit, n int) bool {
+	return slices.Contains(preferred(v.knew.Read(), v.request.key, n), l.ID)
+}
+
+// trusted counts the nodes that a request had no reason to avoid, among the first n.
+func (l *life) trusted(v *visit, n int) (count int) {
+	for _, o := range preferred(v.knew.Read(), v.request.key, n) {
+		if l.trusts(o, v.began) {
+			count++
+		}
+	}
+	return count
+}
+
+// checkWait wants a request to end when it has nobody left to wait for. A session's read goes on
+// instead, and asks the owners again.
+func (l *life) checkWait(v *visit) {
+	r, busy := v.request, v.began
+	for _, c := range r.calls {
+		busy = max(busy, cmp.Or(c.ended, l.now))
+	}
+	idle := l.now - busy
+	var behind *store.SessionError
+	if errors.As(v.err, &behind) { // in a round, no node may be worth a call
+		idle -= time.Duration(behind.Meta.Rounds) * prompt / 2
+	}
+	if idle > prompt && (!r.floor || behind != nil) {
+		l.flaw(harness.Needless, "%v waited for %v with no call under way", r,
+			idle.Round(time.Millisecond))
+	}
+}
+
+// checkFailure wants too few nodes that answer, if a quorum is missed.
+func (l *life) checkFailure(v *visit, m store.Meta) {
+	r := v.request
+	if v.late || errors.Is(v.err, context.DeadlineExceeded) || !l.steady(v.knew) ||
+		r.write != nil && !l.owns(v, m.N) {
+		return
+	}
+	owners, nodes, needed := l.trusted(v, m.N), l.trusted(v, ring.MembersMax), r.owners
+	if r.strict {
+		nodes = owners
+	}
+	if r.repair == store.RepairBlocking {
+		needed = max(needed, m.N-m.Need+1)
+	}
+	if owners >= needed && nodes >= max(m.Need, r.nodes) {
+		l.flaw(harness.Needless, "%v failed, although %d nodes answer it: %v", r, nodes, v.err)
+	}
+}
+
+// checkStandIns allows them only in sloppy quorums, and for owners that do not answer.
+func (l *life) checkStandIns(v *visit, m *storepb.Meta) {
+	r := v.request
+	if r.strict && m.GetStandIns() > 0 {
+		l.flaw(harness.WrongAnswer, "%v is strict, and used a stand-in", r)
+	}
+	for _, a := range m.GetReplies() {
+		owner := store.NodeID(a.GetForNode())
+		if n := store.NodeID(a.GetNode()); r.write != nil && owner != "" && !member(v.knew, n) {
+			l.flaw(harness.Needless, "%v offered a hint to %s, which is leaving", r, n)
+		}
+		if a.GetNode() != string(l.ID) && !r.floor && l.steady(v.knew) && l.trusts(owner, v.began) {
+			l.flaw(harness.Needless, "%v asked %s instead of %s, which answers",
+				r, a.GetNode(), owner)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+// Package monitor holds each node of a simulated store to its part of the protocol.
+//
+// Dynamo's mechanisms make up for each other. If read repair does nothing, anti-entropy repairs;
+// if a node loses a write, two others have it. Clients see such a bug only when the others fail at
+// the same time. A [Monitor] sees it at once, because it watches every disk, call and log:
+//
+//	disks.go       copies only grow, and are deleted only when others have them
+//	replica.go     answers to other nodes agree with the disk
+//	coordinator.go a request fails, waits or uses stand-ins only if it has to
+//	reads.go       a read asks the owners and repairs them
+//	writes.go      a write reaches each owner, or a hint for it
+//	background.go  probes, syncs, hinted handoff and anti-entropy take place
+//	layouts.go     reads go by a new layout only when the data have moved
+//	shares.go      a new layout is fair, and moves little
+//	tombstones.go  they stay as long as a value could come back
+//	operator.go    what a node says of itself is true
+//	logs.go        a node complains only of what has happened
+//
+// It knows nothing of faults of the network. A node is excused by what it has experienced: a call
+// that failed or was slow (links.go), or harm to its disk. So rules hold under any mix of faults.
+//
+// A monitor sends nothing and takes no virtual time, so a seed is the same run without it. It is
+// safe for concurrent use, and expects the store's default intervals and timeouts.
+package monitor

@@ -1,0 +1,99 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/ring/transition"
+	"cartwheel/store/storepb"
+)
+
+// A change is a version of the layout that some node has known.
+type change struct {
+	owed map[store.NodeID][]*held // what each new owner has to copy
+	read bool                     // some node has read by it
+}
+
+// checkLayouts judges each version when it appears, and when reads first go by it.
+func (l *life) checkLayouts() {
+	h := l.layouts()
+	if h.Stamp().Number < l.known && !l.damaged {
+		l.flaw(harness.LostCopy, "it has forgotten version %d of the layout", l.known)
+	}
+	if l.known = h.Stamp().Number; !h.Joined() {
+		return
+	}
+	v := h.Newest()
+	c := l.changes[v.ID]
+	if c == nil {
+		c = &change{read: len(h.Live()) != 2} // of several pending ones, any may be read by
+		l.changes[v.ID] = c
+		if from := h.Oldest().Layout; !c.read && from.Digest() != v.Layout.Digest() {
+			c.owed = l.owed(h)
+			if wrong := cmp.Or(unfair(v.Layout), wasteful(from, v.Layout)); wrong != "" {
+				l.flaw(harness.WrongAnswer, "in version %d of the layout %s", v.Number, wrong)
+			}
+		}
+	}
+	if synced := h.Notes(l.ID).Synced; synced == v.Number && !h.Settled() {
+		for _, n := range h.Waits() {
+			if h.Notes(n).Acked < synced {
+				l.flaw(harness.Neglected, "it copied for version %d before %s wrote by it",
+					synced, n)
+			}
+		}
+	}
+	if !c.read && h.Read().ID == v.ID {
+		l.checkMoved(v, c)
+		c.read, c.owed = true, nil
+	}
+}
+
+func (m *Monitor) owed(h transition.History) map[store.NodeID][]*held {
+	all, from, to := map[store.NodeID][]*held{}, h.Oldest().Layout, h.Newest().Layout
+	for id, l := range m.lives {
+		for c := range l.records(m.now - prompt) {
+			for _, o := range to.Owners(c.Partition) {
+				if c.synced() && !h.Fenced(id) && from.Owns(id, c.Partition) &&
+					!from.Owns(o, c.Partition) {
+					all[o] = append(all[o], c)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// checkMoved wants all members to write to the new owners, and these to have the older writes.
+func (l *life) checkMoved(v transition.Version, c *change) {
+	for _, m := range v.Layout.Members() {
+		if o := l.lives[m.ID]; o != nil && o.well() && o.node != nil &&
+			o.layouts().Stamp().Number < v.Number {
+			l.flaw(harness.Neglected, "it reads by version %d, which %s does not know",
+				v.Number, m.ID)
+		}
+		for _, was := range c.owed[m.ID] {
+			if was.certain() && l.lacks(m.ID, was) {
+				l.flaw(harness.Neglected, "it reads by version %d, but %s has not copied key %q",
+					v.Number, m.ID, was.Key)
+			}
+		}
+	}
+}
+
+// checkAwaited wants a change to wait for a request that began without it.
+func (l *life) checkAwaited(v *visit) {
+	noted := l.layouts().Notes(l.ID)
+	if write := v.request.write != nil; write && noted.Acked > v.knew.Newest().Number ||
+		!write && noted.SyncAcked > max(v.knew.Read().Number, v.knew.Notes(l.ID).SyncAcked) {
+		l.flaw(harness.Neglected, "a change of the layout did not wait for %v", v.request)
+	}
+}
+
+// serves reports whether a request by some version would reach the owners that h knows.
+func serves(h transition.History, s *storepb.Stamp) bool {
+	return s.GetVersion() > h.Stamp().Number || slices.ContainsFunc(h.Live(),
+		func(v transition.Version) bool { return v.ID == s.GetId() })
+}

@@ -1,0 +1,70 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"cartwheel/store"
+	"cartwheel/store/storepb"
+)
+
+// prompt is less than the time after which a node looks for another one than it has asked.
+const prompt = 200 * time.Millisecond
+
+// A link is what a life has experienced of a peer. Gossip does not count, as for the detector.
+type link struct {
+	open     []*call
+	used     time.Duration // when a call began or ended last
+	answered time.Duration // when one succeeded last
+	clean    time.Duration // since when all have succeeded promptly; 0: the last has not
+}
+
+// A call is one of a node to another.
+type call struct {
+	to           store.NodeID
+	asks, answer any           // no answer: it is open, or has failed
+	began, ended time.Duration // 0: it is open
+}
+
+func (l *life) link(to store.NodeID) *link {
+	if l.links[to] == nil {
+		l.links[to] = &link{used: l.now}
+	}
+	return l.links[to]
+}
+
+// trusts reports whether a life has had no reason to avoid a node since some time.
+func (l *life) trusts(n store.NodeID, since time.Duration) bool {
+	k := l.links[n]
+	return n == l.ID || k != nil && 0 < k.clean && k.clean < since &&
+		(len(k.open) == 0 || l.now-k.open[0].began < prompt)
+}
+
+// calls notes the begin of a call, and returns what notes its end.
+func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer any, err error) {
+	c, k := &call{to: to, asks: asks}, (*link)(nil)
+	l.see(func() {
+		k, c.began = l.link(to), l.now
+		l.checkCall(c, k)
+		k.open, k.used = append(k.open, c), l.now
+		if r := l.requests[store.RequestOf(ctx)]; r != nil {
+			r.calls = append(r.calls, c)
+		}
+	})
+	return func(answer any, err error) {
+		if p, is := answer.(*storepb.PingReply); is && p.GetId() != string(to) {
+			err = store.ErrElsewhere
+		}
+		l.see(func() {
+			k.open = slices.DeleteFunc(k.open, func(o *call) bool { return o == c })
+			c.ended, k.used = l.now, l.now
+			if err != nil || l.now-c.began >= prompt {
+				k.clean = 0
+				return
+			}
+			c.answer, k.answered, k.clean = answer, l.now, cmp.Or(k.clean, l.now)
+		})
+	}
+}

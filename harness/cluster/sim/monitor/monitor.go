@@ -1,0 +1,205 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/cluster/sim/disk"
+	"cartwheel/store"
+	"cartwheel/store/node"
+	"cartwheel/store/ring/transition"
+	"cartwheel/store/storage"
+)
+
+// A Monitor watches the nodes of one cluster.
+type Monitor struct {
+	config node.Config
+
+	mu      sync.Mutex // guards the rest, and all lives; never held during a wait
+	now     time.Duration
+	lives   map[store.NodeID]*life // the last of each node
+	keys    map[store.Key]*fate
+	changes map[uint64]*change // by the id of their version
+	damage  bool               // some disk has had some
+	duties  []duty
+	ticked  time.Duration
+	first   map[string]sighting // by kind
+}
+
+// A life is one process of a node.
+type life struct {
+	*Monitor
+	*shelf
+	sim.Seams
+	node     *node.Node // nil while it opens
+	began    time.Duration
+	links    map[store.NodeID]*link
+	requests map[string]*request // by id
+	engines  []*engine
+	round    round
+	identity storage.Identity
+	draining bool
+	closed   bool          // without a kill
+	busy     time.Duration // when it last served a request
+	full     time.Duration // when it last had no room for a hint
+}
+
+// A duty is something that a life must have done by some time, unless it ends before.
+type duty struct {
+	of    *life
+	by    time.Duration
+	check func()
+}
+
+type sighting struct {
+	at   time.Duration
+	what string
+}
+
+// New returns a monitor for nodes that are configured so.
+func New(configure func(*node.Config)) *Monitor {
+	m := &Monitor{
+		lives: map[store.NodeID]*life{}, keys: map[store.Key]*fate{},
+		changes: map[uint64]*change{}, first: map[string]sighting{},
+	}
+	configure(&m.config)
+	return m
+}
+
+// Watch is for [sim.Options]. It wants nodes of [sim.Store].
+func (m *Monitor) Watch(open sim.Open) sim.Open {
+	return func(s sim.Seams) (sim.Process, error) {
+		l, last := m.begin(s)
+		s.Disk, s.Peers, s.Logger = l.engine, l.dial, slog.New(reader{s.Logger.Handler(), l})
+		p, err := open(s)
+		if err != nil {
+			return nil, err
+		}
+		n := p.(*node.Node)
+		st, _ := n.Status(context.Background()) // an open node has one
+		l.see(func() {
+			l.node = n
+			l.opened(last, st)
+		})
+		return process{p, l}, nil
+	}
+}
+
+func (m *Monitor) begin(s sim.Seams) (l, last *life) {
+	l = &life{
+		Monitor: m, Seams: s, began: s.Now(),
+		shelf: &shelf{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
+		links: map[store.NodeID]*link{}, requests: map[string]*request{},
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if last = m.lives[s.ID]; last != nil {
+		l.shelf = last.shelf
+	}
+	m.lives[s.ID] = l
+	return l, last
+}
+
+// Flaws returns the first flaw of each kind since its last call. Later ones mostly follow from it.
+func (m *Monitor) Flaws() (all []harness.Flaw) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, kind := range slices.Sorted(maps.Keys(m.first)) {
+		all = append(all, harness.Flaw{Kind: kind, Count: 1, What: m.first[kind].what})
+	}
+	clear(m.first)
+	return all
+}
+
+// flaw notes one. Of those of one instant it keeps the same, in whatever order they come.
+func (l *life) flaw(kind, format string, args ...any) {
+	what := fmt.Sprintf("%s at %.3fs: %s", l.ID, l.now.Seconds(), fmt.Sprintf(format, args...))
+	if was, any := l.first[kind]; !any || was.at == l.now && what < was.what {
+		l.first[kind] = sighting{l.now, what}
+	}
+}
+
+// tickEvery is the time between two looks at what no event sets off.
+const tickEvery = 500 * time.Millisecond
+
+// see handles an event of a life under the lock. What a killed process does is no event.
+func (l *life) see(event func()) {
+	harm := l.Harm()
+	if harm == disk.Off {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.now = l.Now()
+	if harm >= disk.Damaged {
+		l.damaged, l.damage = true, true
+	}
+	if l.now-l.ticked >= tickEvery {
+		l.tick()
+	}
+	event()
+}
+
+func (m *Monitor) tick() {
+	m.ticked = m.now
+	m.duties = slices.DeleteFunc(m.duties, func(d duty) bool {
+		if d.by <= m.now && d.of.well() {
+			d.check()
+		}
+		return d.by <= m.now
+	})
+	for _, l := range m.lives {
+		if l.well() {
+			l.checkProbes()
+			l.checkSyncs()
+			l.checkHints()
+		}
+		maps.DeleteFunc(l.requests, func(_ string, r *request) bool {
+			return m.now-r.began > requestsKept
+		})
+	}
+}
+
+func (l *life) within(d time.Duration, check func()) {
+	l.duties = append(l.duties, duty{l, l.now + d, check})
+}
+
+func (l *life) over() bool {
+	select {
+	case <-l.Over:
+		return true
+	default:
+		return false
+	}
+}
+
+// well reports whether a life has no excuse of its own.
+func (l *life) well() bool { return !l.over() && l.Harm() == disk.Well }
+
+func (l *life) layouts() transition.History {
+	if l.node == nil {
+		return transition.History{}
+	}
+	return l.node.Layouts()
+}
+
+// steady reports whether a life has been a member of one layout, and known no other, since it
+// knew h.
+func (l *life) steady(h transition.History) bool {
+	return h.Joined() && h.Settled() && member(h, l.ID) && l.layouts().Stamp() == h.Stamp()
+}
+
+func member(h transition.History, n store.NodeID) bool {
+	if !h.Joined() {
+		return false
+	}
+	_, is := h.Newest().Layout.Member(n)
+	return is
+}

@@ -1,0 +1,169 @@
+package monitor_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/cluster/sim/monitor"
+	"cartwheel/harness/cluster/sim/wire"
+	"cartwheel/store"
+	"cartwheel/store/client"
+	"cartwheel/store/node"
+	"cartwheel/store/storage"
+	"cartwheel/store/storepb"
+)
+
+// A bug sits between a node and the monitor, so that it seems to be the node's.
+type bug func(*sim.Seams)
+
+func none(*sim.Seams) {}
+
+type swallowing struct {
+	grpc.ClientConnInterface
+	which func(ofClient bool, asks any) bool
+}
+
+func (s swallowing) Invoke(ctx context.Context, method string, asks, answer any,
+	o ...grpc.CallOption,
+) error {
+	if s.which(store.RequestOf(ctx) != "", asks) {
+		return nil
+	}
+	return s.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+}
+
+// swallows takes some calls for done without making them.
+func swallows[Message any](which func(ofClient bool, m *Message) bool) bug {
+	return func(s *sim.Seams) {
+		dial := s.Peers
+		s.Peers = func(to store.Member) grpc.ClientConnInterface {
+			return swallowing{dial(to), func(ofClient bool, asks any) bool {
+				m, is := asks.(*Message)
+				return is && which(ofClient, m)
+			}}
+		}
+	}
+}
+
+func all[Message any](bool, *Message) bool { return true }
+
+type unsynced struct{ storage.KV }
+
+func (u unsynced) Apply(b *storage.Batch, _ bool) error { return u.KV.Apply(b, false) }
+
+type blind struct{ storage.KV }
+
+func (b blind) Get(key []byte) ([]byte, bool, error) {
+	if storage.IsRecord(key) {
+		return nil, false, nil
+	}
+	return b.KV.Get(key)
+}
+
+func stores(wrong func(storage.KV) storage.KV) bug {
+	return func(s *sim.Seams) {
+		wrap := s.Disk
+		s.Disk = func(kv storage.KV) storage.KV { return wrong(wrap(kv)) }
+	}
+}
+
+// play writes and reads some keys before, while and after a node is dead.
+func play(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally) {
+	synctest.Test(t, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		c, err := sim.New(sim.Options{Watch: watch, Open: func(s sim.Seams) (sim.Process, error) {
+			b(&s)
+			return sim.Store(nil)(s)
+		}})
+		must(err)
+		ctx := t.Context()
+		must(c.Start(ctx))
+		defer func() { must(c.Stop(ctx)) }()
+		conn, err := c.Conn(0, "n1")
+		must(err)
+		kv := client.New(conn, client.Options{Rand: sim.Names(0)})
+		for _, then := range []func(context.Context, harness.NodeID) error{c.Kill, c.Restart} {
+			time.Sleep(5 * time.Second)
+			for i := range 8 { // with a bug, requests may fail
+				key := store.Key(fmt.Sprint("k", i))
+				_, _ = kv.Put(ctx, key, []byte("v"), nil, store.WriteOptions{})
+				_, _ = kv.Get(ctx, key, store.ReadOptions{})
+			}
+			time.Sleep(6 * time.Second)
+			must(then(ctx, "n2"))
+		}
+		time.Sleep(12 * time.Second)
+		tally = c.Tally()
+	})
+	return tally
+}
+
+func TestASoundStoreHasNoFlawAndRunsAsIfUnwatched(t *testing.T) {
+	m := monitor.New(func(*node.Config) {})
+	if watched, alone := play(t, none, m.Watch), play(t, none, nil); watched != alone {
+		t.Errorf("packets: %v with a monitor, %v without", watched, alone)
+	}
+	if flaws := m.Flaws(); len(flaws) > 0 {
+		t.Error(flaws)
+	}
+}
+
+func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
+	type merge = storepb.ReplicaMergeRequest
+	for _, c := range []struct {
+		kind, says string
+		bug        bug
+	}{
+		{
+			harness.LostCopy, "are not on its disk",
+			stores(func(kv storage.KV) storage.KV { return unsynced{kv} }),
+		},
+		{
+			harness.LostCopy, "by one that knows less",
+			stores(func(kv storage.KV) storage.KV { return blind{kv} }),
+		},
+		{
+			harness.WrongAnswer, "ReplicaGet lacks versions",
+			stores(func(kv storage.KV) storage.KV { return blind{kv} }),
+		},
+		{
+			harness.LostCopy, "it deleted its hint",
+			swallows(func(ofClient bool, _ *merge) bool { return !ofClient }),
+		},
+		{
+			harness.Neglected, "neither n2 nor a hint",
+			swallows(func(_ bool, m *merge) bool { return m.GetHintFor() != "" }),
+		},
+		{harness.Neglected, "did not repair", swallows(all[merge])},
+		{harness.Neglected, "did not ask the owner", swallows(all[storepb.ReplicaGetRequest])},
+		{harness.Neglected, "has not probed", swallows(all[storepb.PingRequest])},
+		{harness.Needless, `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
+	} {
+		t.Run(c.says, func(t *testing.T) {
+			m := monitor.New(func(*node.Config) {})
+			play(t, c.bug, m.Watch)
+			if flaws := m.Flaws(); !slices.ContainsFunc(flaws, func(f harness.Flaw) bool {
+				return f.Kind == c.kind && strings.Contains(f.What, c.says)
+			}) {
+				t.Errorf("no such %s among %v", c.kind, flaws)
+			}
+			if again := m.Flaws(); len(again) > 0 {
+				t.Errorf("reported twice: %v", again)
+			}
+		})
+	}
+}

@@ -1,0 +1,75 @@
+package monitor
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/disk"
+	"cartwheel/store/admin"
+	"cartwheel/store/admission"
+	"cartwheel/store/storage"
+)
+
+// unlimitedAfter is a time without requests after which background work has no limit.
+const unlimitedAfter = 10 * time.Second
+
+// told compares a node's status with what it has experienced.
+func (l *life) told(st admin.Status) {
+	if age := l.now - l.changed; l.well() && prompt < age && age < st.WriteAge {
+		l.flaw(harness.WrongAnswer, "it changed a record %v ago, and says %v", age, st.WriteAge)
+	}
+	p99 := time.Duration(st.Counters["admission_foreground_p99_microseconds"]) * time.Microsecond
+	share, gated := st.Counters["admission_slices_per_second"]
+	if l.well() && gated &&
+		(p99 > time.Second || share < admission.ShareMax && l.now-l.busy > unlimitedAfter) {
+		l.flaw(harness.Needless, "it slows background work down, although no client waits")
+	}
+	down := uint64(0)
+	for i, p := range st.Peers {
+		if !p.Up {
+			down++
+		}
+		if !p.Up && l.trusts(p.Node, l.now) {
+			l.flaw(harness.Needless, "it believes that %s is down, which answers", p.Node)
+		}
+		if i > 0 && st.Peers[i-1].Node >= p.Node {
+			l.flaw(harness.WrongAnswer, "its peers are not sorted")
+		}
+	}
+	counted := st.Counters["detector_downs"] - st.Counters["detector_ups"]
+	if st.Version.Number == 1 && counted != down { // later, a peer may have left while it was down
+		l.flaw(harness.WrongAnswer, "it counts %d peers as down, and lists %d", counted, down)
+	}
+}
+
+// checkPending wants an operator told for whom a change waits.
+func (l *life) checkPending(m admin.Members) {
+	if len(m.Live) < 2 {
+		return
+	}
+	for _, n := range m.Nodes {
+		done := map[string]uint64{"ack": n.Acked, "sync": n.Synced, "sync-ack": n.SyncAcked}[m.Step]
+		waits := done < m.Live[len(m.Live)-1].Number && !l.layouts().Fenced(n.ID)
+		if waits != slices.Contains(m.WaitsFor, n.ID) {
+			l.flaw(harness.WrongAnswer, "it waits for %q of %v, and knows %+v of %s", m.Step,
+				m.WaitsFor, n.Notes, n.ID)
+		}
+	}
+}
+
+// opened compares the identity of a life with that of the one before. After a crash a node must
+// not continue its actors. After a clean end it should, or vectors grow.
+func (l *life) opened(last *life, st admin.Status) {
+	l.identity = storage.Identity{Node: st.NodeNumber, Incarnation: st.Incarnation}
+	if last == nil || last.node == nil || l.damage {
+		return
+	}
+	raised := l.identity.Incarnation > last.identity.Incarnation
+	switch {
+	case last.Harm() == disk.Off && !last.closed && !raised:
+		l.flaw(harness.Neglected, "it has crashed, and goes on with the same incarnation")
+	case last.Harm() == disk.Well && last.closed && raised, l.identity.Node != last.identity.Node:
+		l.flaw(harness.Needless, "it has taken a new identity")
+	}
+}

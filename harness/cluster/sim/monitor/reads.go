@@ -1,0 +1,70 @@
+package monitor
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/storepb"
+	"cartwheel/store/version"
+)
+
+// repairsWithin is enough time after the reply to wait for late answers, and begin to repair.
+const repairsWithin = 500 * time.Millisecond
+
+// checkRead judges a read that has succeeded while the layout did not change.
+func (l *life) checkRead(v *visit, m *storepb.Meta) {
+	r, owners := v.request, preferred(v.knew.Read(), v.request.key, int(m.GetN()))
+	// Clients notice a context that is wrong.
+	result, _ := version.DecodeToken(r.key, v.answer.(*storepb.GetReply).GetContext())
+	f, behind := l.fateOf(r.key), 0
+	for _, o := range owners {
+		if !f.reached[o].Includes(result.Vector) {
+			behind++
+		}
+		// A read that spares owners asks them when another is late.
+		asked := sent[storepb.ReplicaGetRequest](r, o)
+		if o != l.ID && l.trusts(o, v.began) && (asked == nil || asked.began > v.began+prompt) &&
+			(r.repair != store.RepairSampled || l.now > v.began+prompt) {
+			l.flaw(harness.Neglected, "%v did not ask the owner %s in time", r, o)
+		}
+	}
+	if r.repair == store.RepairBlocking && behind >= int(m.GetNeed()) && l.known == 1 && !l.damage {
+		l.flaw(harness.Neglected, "%v with blocking repair left %d owners behind", r, behind)
+	}
+	if !r.floor { // else nodes may have answered several times
+		l.within(repairsWithin, func() {
+			for _, o := range owners {
+				l.checkRepair(v, m, o, result.Vector)
+			}
+		})
+	}
+}
+
+// checkRepair wants the result written to an owner that is behind, and to no other.
+func (l *life) checkRepair(v *visit, m *storepb.Meta, o store.NodeID, result version.Vector) {
+	r := v.request
+	asked := sent[storepb.ReplicaGetRequest](r, o)
+	if asked == nil || asked.answer == nil || asked.ended > v.began+prompt/4 || // it may be too late
+		r.twice || !l.trusts(o, v.began) || !l.steady(v.knew) {
+		return
+	}
+	had := asked.answer.(*storepb.ReplicaGetReply).GetState()
+	behind := !decoded(had).Vector.Includes(result)
+	if behind && slices.ContainsFunc(m.GetReplies(), func(a *storepb.Reply) bool {
+		return a.GetNode() == string(o) && a.GetState() == storepb.Reply_OK
+	}) {
+		l.flaw(harness.WrongAnswer, "%v says that %s had its result", r, o)
+	}
+	switch mended := sent[storepb.ReplicaMergeRequest](r, o); {
+	case mended == nil:
+		if behind && r.repair != store.RepairNone {
+			l.flaw(harness.Neglected, "%v did not repair %s, which was behind", r, o)
+		}
+	case r.repair == store.RepairNone, asked.ended < mended.began &&
+		bytes.Equal(had, mended.asks.(*storepb.ReplicaMergeRequest).GetState()):
+		l.flaw(harness.Needless, "%v wrote its result back to %s", r, o)
+	}
+}

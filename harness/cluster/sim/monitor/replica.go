@@ -1,0 +1,152 @@
+package monitor
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/merkle"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+	"cartwheel/store/version"
+)
+
+// served judges a call that a node has served.
+func (l *life) served(v *visit) {
+	if l.over() {
+		return
+	}
+	l.checkLayouts()
+	if v.request != nil || strings.HasPrefix(v.method, "Replica") {
+		l.busy = l.now
+	}
+	switch {
+	case v.request != nil:
+		l.coordinated(v)
+	case v.err != nil:
+		l.refused(v)
+	default:
+		l.answered(v)
+	}
+}
+
+// stamped are the requests of nodes that go by a layout.
+type stamped interface{ GetStamp() *storepb.Stamp }
+
+// refused wants a cause for an error. Only operators send wrong requests.
+func (l *life) refused(v *visit) {
+	if !l.well() || v.late {
+		return
+	}
+	wrong := status.Code(v.err) == codes.Internal
+	if s, ofPeer := v.asks.(stamped); ofPeer {
+		h, stamp := l.layouts(), s.GetStamp()
+		agree := h.Stamp() == v.knew.Stamp() && h.Stamp().ID == stamp.GetId() &&
+			member(h, l.ID) && member(h, store.NodeID(stamp.GetFrom()))
+		wrong = wrong || errors.Is(v.err, store.ErrInvalid) ||
+			agree && errors.Is(v.err, store.ErrNotMember) ||
+			l.config.HintSizeBytesMax == 0 && errors.Is(v.err, store.ErrOverloaded) ||
+			member(h, l.ID) && serves(h, stamp) && stamp.GetSwept() == 0 && v.method != "Reap" &&
+				errors.Is(v.err, store.ErrWrongRing)
+	}
+	if wrong {
+		l.flaw(harness.Needless, "%s failed on a sound disk: %v", v.method, v.err)
+	}
+}
+
+func (l *life) answered(v *visit) {
+	if s, ofPeer := v.asks.(stamped); ofPeer && v.knew.Joined() {
+		from, number := store.NodeID(s.GetStamp().GetFrom()), s.GetStamp().GetVersion()
+		if !serves(v.knew, s.GetStamp()) && !serves(l.layouts(), s.GetStamp()) ||
+			v.knew.Fenced(from) {
+			l.flaw(harness.WrongAnswer, "it served %s of %s under version %d, which is over",
+				v.method, from, number)
+		}
+	}
+	switch q := v.asks.(type) {
+	case *storepb.ReplicaMergeRequest:
+		l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
+	case *storepb.HandOverRequest:
+		for _, s := range q.GetStates() {
+			l.stored(s.GetKey(), "", s.GetState(), true)
+		}
+	case *storepb.ReplicaGetRequest:
+		l.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
+		for _, c := range l.copies[store.Key(q.GetKey())] {
+			if c.Target == "" || l.well() { // a node does not count a hint whose write has failed
+				l.shows(v, c, v.answer.(*storepb.ReplicaGetReply).GetState())
+			}
+		}
+	case *storepb.FetchRequest:
+		for i, state := range v.answer.(*storepb.FetchReply).GetStates() {
+			l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
+		}
+	case *storepb.TreeLeavesRequest:
+		l.listed(v, q, v.answer.(*storepb.TreeLeavesReply))
+	case *storepb.GossipRequest:
+		a := v.answer.(*storepb.GossipReply)
+		differ := a.GetDigest() != q.GetDigest()
+		if v.knew.Joined() && differ != (len(a.GetHistory()) > 0) {
+			l.flaw(harness.WrongAnswer, "it must send its layouts exactly if a caller has others")
+		}
+	case *storepb.ReapRequest:
+		l.reaped(v, q, v.answer.(*storepb.ReapReply))
+	case *storepb.MembersRequest:
+		l.checkPending(rpc.MembersOf(v.answer.(*storepb.MembersReply)))
+	case *storepb.TreesRequest:
+		trees, _ := rpc.TreeReportOf(v.answer.(*storepb.TreesReply)) // its caller decodes it, too
+		l.checkOverdue(v, trees.Check)
+	case *storepb.DrainRequest:
+		l.draining = !q.GetUndo()
+	case *storepb.StatusRequest:
+		l.told(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
+	}
+}
+
+// decoded returns no versions for bytes that are wrong, which their receiver will say.
+func decoded(state []byte) version.Set {
+	s, _ := version.DecodeSet(state)
+	return s
+}
+
+// stored wants on the disk what a node has acknowledged.
+func (l *life) stored(name []byte, hintFor string, state []byte, durable bool) {
+	key, target := store.Key(name), store.NodeID(hintFor)
+	if target == l.ID {
+		target = ""
+	}
+	if !l.damaged && !l.covers(key, l.copies[key][target].events(durable), decoded(state)) {
+		l.flaw(harness.LostCopy, "it acknowledged versions of key %q that are not on its disk", key)
+	}
+}
+
+// shows wants in an answer a copy that the node had during all of the call.
+func (l *life) shows(v *visit, c *held, state []byte) {
+	if c.certain() && c.since < v.began && !l.covers(c.Key, decoded(state).Vector, c.Set) {
+		l.flaw(harness.WrongAnswer, "its answer to %s lacks versions of %v", v.method, c)
+	}
+}
+
+// listed wants a leaf for each record between the begin and the end of a page.
+func (l *life) listed(v *visit, q *storepb.TreeLeavesRequest, a *storepb.TreeLeavesReply) {
+	after, last := merkle.Leaf{Key: store.Key(q.GetAfter())}, merkle.Leaf{}
+	has := map[store.Key]bool{}
+	for _, leaf := range a.GetLeaves() {
+		last.Key = store.Key(leaf.GetKey())
+		has[last.Key] = true
+	}
+	for c := range l.records(v.began) {
+		leaf := merkle.Leaf{Key: c.Key}
+		if uint32(c.Partition) == q.GetPartition() && !has[c.Key] &&
+			slices.Contains(q.GetSegments(), uint32(merkle.SegmentOf(c.Key))) &&
+			(after.Key == "" || leaf.Compare(after) > 0) &&
+			(!a.GetMore() || leaf.Compare(last) < 0) {
+			l.flaw(harness.WrongAnswer, "the leaves of its hash tree lack %v", c)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+)
+
+// requestsKept is longer than any request works.
+const requestsKept = time.Minute
+
+// A request is a get, put or delete at one node, with the defaults of its bucket.
+type request struct {
+	key           store.Key
+	write         *store.Write // nil: it is a get
+	strict        bool
+	owners, nodes int // that must answer
+	repair        store.RepairMode
+	floor         bool // it waits for what a session has seen
+	began         time.Duration
+	calls         []*call
+	twice         bool // another one has its id, so their calls are mixed
+}
+
+func (r *request) String() string {
+	if r.write == nil {
+		return fmt.Sprintf("a read of key %q", r.key)
+	}
+	return fmt.Sprintf("a write of key %q", r.key)
+}
+
+// coordinates notes the begin of a request. It returns nil for other calls.
+func (l *life) coordinates(ctx context.Context, asks any) *request {
+	r := requestOf(asks, l.config.Buckets)
+	if r == nil {
+		return nil
+	}
+	id := cmp.Or(store.RequestOf(ctx),
+		strings.Join(metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest), ""))
+	if id == "" {
+		l.flaw(harness.Neglected, "%v has come without the id by which logs name it", r)
+	}
+	if other := l.requests[id]; other != nil {
+		r.twice, other.twice = true, true
+	}
+	l.requests[id], r.began = r, l.now
+	return r
+}
+
+func requestOf(asks any, buckets store.Buckets) *request {
+	var w store.Write
+	switch q := asks.(type) { // the node refuses what cannot be decoded
+	case *storepb.GetRequest:
+		key, o := store.Key(q.GetKey()), rpc.ReadOptionsOf(q.GetOptions())
+		b := buckets.Of(key)
+		return &request{
+			key: key, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
+			owners: cmp.Or(o.PR, b.PR), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
+			repair: cmp.Or(o.Repair, b.Repair), floor: len(o.Floor) > 0,
+		}
+	case *storepb.ForwardRequest:
+		if q.GetPut() != nil {
+			return requestOf(q.GetPut(), buckets)
+		}
+		return requestOf(q.GetDelete(), buckets)
+	case *storepb.PutRequest:
+		w, _ = rpc.PutOf(q)
+	case *storepb.DeleteRequest:
+		w, _ = rpc.DeleteOf(q)
+	default:
+		return nil
+	}
+	o, b := w.Options, buckets.Of(w.Key)
+	return &request{
+		key: w.Key, write: &w, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
+		owners: cmp.Or(o.PW, b.PW), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
+	}
+}
+
+// sent returns the first call of a request to a node with a message of some type, or nil.
+func sent[Message any](r *request, to store.NodeID) *call {
+	for _, c := range r.calls {
+		if _, is := c.asks.(*Message); is && c.to == to {
+			return c
+		}
+	}
+	return nil
+}

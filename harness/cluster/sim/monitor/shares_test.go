@@ -1,0 +1,54 @@
+package monitor
+
+import (
+	"strings"
+	"testing"
+
+	"cartwheel/store"
+	"cartwheel/store/ring"
+)
+
+func TestUnfairLayouts(t *testing.T) {
+	for _, c := range []struct{ zones, owners, says string }{
+		{"xxyy", "ac db ca bd", ""},
+		{"xxyy", "ac db ab cd", "partition 2 is in 1 of 2 zones"},
+		{"xxxx", "ab ca da bc", "a owns 3 partitions and d 1"},
+		{"xxxx", "ab ac db cd", "a is the first owner of 2 partitions and b of 0"},
+	} {
+		l := layout(t, c.zones, c.owners)
+		if got := unfair(l); !strings.HasPrefix(got, c.says) || (got == "") != (c.says == "") {
+			t.Errorf("%s: got %q, want %q", c.owners, got, c.says)
+		}
+	}
+}
+
+func TestTwoMovesThatOneCouldReplace(t *testing.T) {
+	from := layout(t, "xxxx", "ab ac")
+	if got := wasteful(from, layout(t, "xxxx", "ab ad")); got != "" {
+		t.Error(got)
+	}
+	const want = "b could keep partition 0 if d took 1"
+	if got := wasteful(from, layout(t, "xxxx", "ad ab")); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// layout has the nodes a to d, with a letter for the zone of each, and two owners a partition.
+func layout(t *testing.T, zones, pairs string) *ring.Layout {
+	t.Helper()
+	var roles []ring.Role
+	for i, zone := range zones {
+		name := "abcd"[i : i+1]
+		m := store.Member{ID: store.NodeID(name), Address: name + ":1"}
+		roles = append(roles, ring.Role{Member: m, Zone: string(zone), Capacity: 1})
+	}
+	var owners [][]store.NodeID
+	for two := range strings.FieldsSeq(pairs) {
+		owners = append(owners, []store.NodeID{store.NodeID(two[:1]), store.NodeID(two[1:])})
+	}
+	l, err := ring.Restore(roles, owners)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}

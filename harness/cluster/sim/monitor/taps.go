@@ -1,0 +1,139 @@
+package monitor
+
+import (
+	"context"
+	"path"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/store"
+	"cartwheel/store/ring/transition"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+	"cartwheel/store/transport"
+)
+
+// A process shows the monitor the calls that a node serves.
+type process struct {
+	sim.Process
+	life *life
+}
+
+func (p process) Register(r grpc.ServiceRegistrar) { p.Process.Register(registrar{r, p.life}) }
+
+func (p process) Close() error {
+	defer p.life.see(func() { p.life.closed = true })
+	return p.Process.Close()
+}
+
+type registrar struct {
+	grpc.ServiceRegistrar
+	life *life
+}
+
+func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
+	tapped := *desc
+	tapped.Methods = slices.Clone(desc.Methods)
+	for i, m := range desc.Methods {
+		tapped.Methods[i].Handler = func(service any, ctx context.Context, decode func(any) error,
+			outer grpc.UnaryServerInterceptor,
+		) (any, error) {
+			return m.Handler(service, ctx, decode, r.life.behind(outer))
+		}
+	}
+	r.ServiceRegistrar.RegisterService(&tapped, service)
+}
+
+// A visit is a call that a node serves.
+type visit struct {
+	method       string
+	asks, answer any
+	err          error
+	began        time.Duration
+	knew         transition.History // then
+	drained      bool               // then
+	late         bool               // the caller has given up
+	request      *request           // nil: the node coordinates nothing for it
+}
+
+// behind returns an interceptor that watches what another one, if any, lets through.
+func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, asks any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler,
+	) (any, error) {
+		watched := func(ctx context.Context, asks any) (any, error) {
+			v := &visit{method: path.Base(info.FullMethod), asks: asks}
+			l.see(func() {
+				v.began, v.knew, v.drained = l.now, l.layouts(), l.draining
+				v.request = l.coordinates(ctx, asks)
+			})
+			answer, err := serve(ctx, asks)
+			v.answer, v.err, v.late = answer, rpc.Decode(err), ctx.Err() != nil
+			l.see(func() { l.served(v) })
+			return answer, err
+		}
+		if outer == nil {
+			return watched(ctx, asks)
+		}
+		return outer(ctx, asks, info, watched)
+	}
+}
+
+// A conn shows the monitor the calls of a node.
+type conn struct {
+	grpc.ClientConnInterface
+	life *life
+	to   store.NodeID
+}
+
+func (l *life) dial(to store.Member) grpc.ClientConnInterface {
+	switch c := l.Peers(to).(type) {
+	case nil:
+		return nil
+	case carrier:
+		return stream{conn{c.Beneath(), l, to.ID}, c}
+	default:
+		return conn{c, l, to.ID}
+	}
+}
+
+func (c conn) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+) (err error) {
+	if method != storepb.Peer_Gossip_FullMethodName {
+		ended := c.life.calls(ctx, c.to, asks)
+		defer func() { ended(answer, err) }()
+	}
+	return c.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+}
+
+// A carrier sends frequent calls over a stream, see [rpc.WithHeaders].
+type carrier interface {
+	Try(ctx context.Context, headers []string, method string, asks, answer any,
+		o ...grpc.CallOption) (handled bool, err error)
+	Beneath() grpc.ClientConnInterface
+}
+
+// A stream is a conn of a carrier.
+type stream struct {
+	conn
+	carrier carrier
+}
+
+func (s stream) Beneath() grpc.ClientConnInterface { return s.conn }
+
+func (s stream) Try(ctx context.Context, headers []string, method string, asks, answer any,
+	o ...grpc.CallOption,
+) (handled bool, err error) {
+	if !slices.Contains(transport.Frequent, method) {
+		return false, nil
+	}
+	ended := s.life.calls(ctx, s.to, asks)
+	if handled, err = s.carrier.Try(ctx, headers, method, asks, answer, o...); handled {
+		ended(answer, err)
+	} else {
+		ended(nil, store.ErrDown)
+	}
+	return handled, err
+}

@@ -1,0 +1,73 @@
+package monitor
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/admin"
+	"cartwheel/store/storepb"
+	"cartwheel/store/version"
+)
+
+// dead reports whether a copy may have become a tombstone.
+func (c *held) dead() bool {
+	return !slices.ContainsFunc(c.Set.Versions, func(v version.Version) bool {
+		return !v.Tombstone && v.Expires == 0
+	})
+}
+
+// collected wants no value left on any member that a tombstone has kept from coming back.
+func (l *life) collected(tomb *held) {
+	h, f := l.layouts(), l.fateOf(tomb.Key)
+	f.collected = f.collected.Join(tomb.Set.Vector)
+	if !l.steady(h) || !h.Owns(l.ID, tomb.Partition) || l.damage {
+		return
+	}
+	for id, other := range l.lives {
+		for _, c := range other.copies[tomb.Key] {
+			if member(h, id) && c.certain() && slices.ContainsFunc(c.Set.Versions,
+				func(v version.Version) bool {
+					return !v.Tombstone && tomb.Set.Vector.Covers(v.Dot) &&
+						!tomb.Set.HasWrite(v.WriteID)
+				}) {
+				l.flaw(harness.LostCopy, "it deleted a tombstone while %s has the value in %v",
+					id, c)
+			}
+		}
+	}
+}
+
+// reaped holds a node's answers in a collection to its disk.
+func (l *life) reaped(v *visit, q *storepb.ReapRequest, a *storepb.ReapReply) {
+	if q.GetStep() == storepb.ReapRequest_READY && a.GetWaitsFor() == "" && l.well() {
+		for c := range l.all(v.began - prompt) {
+			if c.Target != "" || !v.knew.Owns(l.ID, c.Partition) {
+				l.flaw(harness.WrongAnswer, "it lets tombstones go, and still has %v", c)
+			}
+		}
+	}
+	for _, i := range a.GetEqual() {
+		key := store.Key(q.GetLeaves()[i].GetKey())
+		if c := l.copies[key][""]; !l.damaged && (c == nil || !c.dead() || !c.synced()) {
+			l.flaw(harness.WrongAnswer, "it confirms a tombstone of key %q that is not on its disk",
+				key)
+		}
+	}
+}
+
+// checkOverdue wants a node to count the tombstones that it should have collected long ago. The
+// audit takes its word.
+func (l *life) checkOverdue(v *visit, check *admin.TreeCheck) {
+	age := l.config.TombstoneGrace + 6*l.config.TombstoneInterval + l.now - v.began
+	latest, overdue := l.Clock.Now().Add(-age).UnixNano(), 0
+	for c := range l.records(v.began) {
+		if v.knew.Owns(l.ID, c.Partition) && c.dead() && !slices.ContainsFunc(c.Set.Versions,
+			func(one version.Version) bool { return max(one.Stamp, one.Expires) >= latest }) {
+			overdue++
+		}
+	}
+	if check != nil && check.Tombstones < overdue {
+		l.flaw(harness.WrongAnswer, "it counts %d old tombstones of %d", check.Tombstones, overdue)
+	}
+}
