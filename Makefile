@@ -26,9 +26,11 @@ lean := -trimpath -gcflags=all=-dwarf=false
 as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) $(lean)"
 # Passes its input on, and has a line of its own whenever that is silent for ten seconds.
 ticking = while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; elif [ $$? -gt 128 ]; then echo "still at work after $$SECONDS s"; else break; fi; done
+# Makes the images beside the suites. The store is compiled before both, or both would compile it.
+prepare = $(TOOLS)/prepare host & go list -export -f '{{""}}' ./store/cmd/cartwheeld | $(ticking); $(TOOLS)/prepare store &
 play   = echo "$(1): building the tests of $(subst ./workloads/,,$(call suites,$(1))); runs begin when they are built"; \
 	export $(as_images); go build -ldflags=-s -buildvcs=false -o $(TOOLS)/ ./workloads/spec/tell ./workloads/spec/prepare | $(ticking); \
-	$(if $(filter-out docker,$(CLUSTER)),,$(TOOLS)/prepare &) go test $(if $(filter k8s,$(CLUSTER)),-tags k8s) $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
+	$(if $(filter-out docker,$(CLUSTER)),,$(prepare)) go test $(if $(filter k8s,$(CLUSTER)),-tags k8s) $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
 # The race detector needs a C compiler; without one the tests still run.
 RACE  := $(if $(shell command -v gcc 2>/dev/null || command -v clang 2>/dev/null),-race,)
 # Version 2 is a plugin of the docker command, version 1 a command of its own.

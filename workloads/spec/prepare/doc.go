@@ -1,3 +1,3 @@
-// Command prepare makes the images of the nodes and their hosts while the suites are still being
+// Command prepare makes the image "host" or "store" of the nodes while the suites are still being
 // compiled. It prints nothing: a run that finds no image tries again, and tells what is wrong.
 package main

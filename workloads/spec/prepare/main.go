@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"cartwheel/harness/cluster/docker"
@@ -12,6 +13,10 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	_, _ = docker.HostImage(ctx, "", nil)
-	_, _ = docker.StoreImage(ctx, docker.Build{}) // by now the suites have compiled most of it
+	if slices.Contains(os.Args, "host") {
+		_, _ = docker.HostImage(ctx, "", nil)
+	}
+	if slices.Contains(os.Args, "store") {
+		_, _ = docker.StoreImage(ctx, docker.Build{})
+	}
 }

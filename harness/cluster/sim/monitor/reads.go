@@ -47,7 +47,7 @@ func (l *life) checkRead(v *visit, m *storepb.Meta) {
 func (l *life) checkRepair(v *visit, m *storepb.Meta, o store.NodeID, result version.Vector) {
 	r := v.request
 	asked := sent[storepb.ReplicaGetRequest](r, o)
-	if asked == nil || asked.answer == nil || asked.ended > v.began+prompt/4 || // it may be too late
+	if asked == nil || asked.answer == nil || asked.ended > v.began+prompt/4 || // too late
 		r.twice || !l.trusts(o, v.began) || !l.steady(v.knew) {
 		return
 	}
