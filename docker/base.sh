@@ -13,7 +13,6 @@ ppc64le) arch=ppc64el ;;
 esac
 out=$2
 shift 2
-[ $# -gt 0 ] || set -- bash iproute2 iptables strace tcpdump
 
 if ! command -v mmdebstrap >/dev/null; then
 	if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
@@ -36,8 +35,24 @@ fi
 # Nobody reads manuals in there, and nothing is installed later. They are removed afterwards: with
 # dpkg's path-exclude, mmdebstrap sends every package through a slow filter.
 # shellcheck disable=SC2016
-exec mmdebstrap --quiet --variant=essential --architectures="$arch" \
+hook='cd "$1" && rm -rf usr/share/doc/* usr/share/info/* usr/share/locale/* usr/share/man/*'
+variant=essential stage=customize
+if [ $# = 0 ]; then
+	# The host's tools are only unpacked, which takes less than half of the time. Of what their
+	# packages' scripts would do, they need users and the usual names of some programs.
+	set -- base-files base-passwd bash coreutils dash diffutils findutils grep gzip hostname \
+		iproute2 iptables libc-bin mawk sed strace tar tcpdump util-linux
+	variant=extract stage=extract
+	# shellcheck disable=SC2016
+	hook=$hook' && ln -s mawk usr/bin/awk &&
+		for f in passwd group; do cp usr/share/base-passwd/$f.master etc/$f; done &&
+		echo tcpdump:x:100:65534::/:/bin/false >>etc/passwd &&
+		for f in iptables ip6tables; do for end in "" -save -restore; do
+			ln -s $f-nft$end usr/sbin/$f$end
+		done; done'
+fi
+exec mmdebstrap --quiet --variant=$variant --architectures="$arch" \
 	--include="$(IFS=,; echo "$*")" \
 	--aptopt='APT::Install-Recommends "false"' \
-	--customize-hook='cd "$1/usr/share" && rm -rf doc/* info/* locale/* man/*' \
+	--$stage-hook="$hook" \
 	bookworm "$out"
