@@ -77,11 +77,19 @@ PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt h
 # compile the client of Kubernetes.
 LONG := harness/cmd/cartwheel harness/cluster/k8s/...
 SLOW := $(LONG) harness/compat harness/bridge/rules
+# What it leaves to "make test-sim": the simulation, whole runs, and the tools that make many of them.
+RUNS := workloads/... harness/cluster/sim/... harness/suite harness/shrink/trial harness/lab/... harness/mutation/... \
+	harness/runner harness/target/columntest harness/target/dynamotest
+short = echo "building the tests; each package has a line when it is done"; \
+	$(as_images) go test -short -vet=off -timeout 15m $(1) | grep --line-buffered -v 'no test files' | $(ticking)
 
 .PHONY: test
 test: go ## the tests that need no Docker, but for the longest
-	@echo "building the tests; each package has a line when it is done"
-	@$(as_images) go test -short -vet=off -timeout 15m $$(go list ./... | grep -vxF "$$(go list $(addprefix ./,$(SLOW)))") | grep --line-buffered -v 'no test files' | $(ticking)
+	@$(call short,$$(go list ./... | grep -vxF "$$(go list $(addprefix ./,$(SLOW) $(RUNS)))"))
+
+.PHONY: test-sim
+test-sim: go ## the simulated cluster, and whole runs of all workloads and faults on it
+	@$(call short,$(addprefix ./,$(RUNS)))
 
 .PHONY: test-race
 test-race: go ## the longest of these tests, and those with goroutines again, under the race detector
