@@ -30,10 +30,10 @@ var _ = Describe("a session", func() {
 	// The self-test of the checker. Nothing else may be wrong.
 	It("is found to read less than it has seen without floors", Label("partition", "fault"), limit,
 		func(ctx SpecContext) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Find(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    "session-weak",
 				Workload: "session-weak", Nemesis: "partition",
-			})
+			}, checker.OwnWriteUnread, checker.ReadWentBack)
 			Expect(res.Verdict).To(Equal(harness.Invalid), spec.Where(res))
 			for _, f := range res.Findings {
 				if f.Checker == "sessions" {

@@ -22,6 +22,14 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool),
 	k suite.Knobs,
 ) harness.Result {
 	ginkgo.GinkgoHelper()
+	return Find(ctx, lookup, k)
+}
+
+// Find is [Play] for a control that must show anomalies of all these kinds.
+func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Knobs,
+	kinds ...string,
+) harness.Result {
+	ginkgo.GinkgoHelper()
 	s, err := Read(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter())
 	if err != nil {
 		ginkgo.Fail("settings from the environment: " + err.Error())
@@ -47,24 +55,43 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool),
 	}
 	return untilProven(k, seeds, run, func(k suite.Knobs) harness.Result {
 		return playOnce(withKubernetes(ctx, lookup), k, run)
-	})
+	}, kinds...)
 }
 
 // seedsMax limits the runs of a spec.
 const seedsMax = 3
 
-// untilProven plays the next seed as long as a run lacks nothing but a required event. Some events
-// are a matter of chance, such as a put that is under way when a cut begins. Every other result,
-// and that of the last seed, stands.
+// untilProven plays the next seed as long as a run lacks nothing but a required event, or a
+// control lacks its anomalies. Some are a matter of chance, such as a put that is under way when a
+// cut begins. Every other result, and that of the last seed, stands.
 func untilProven(k suite.Knobs, seeds int, run story, play func(suite.Knobs) harness.Result,
+	kinds ...string,
 ) harness.Result {
 	res := play(k)
-	for ; res.Thin && seeds > 1; seeds-- {
+	for ; (res.Thin || escaped(res, kinds)) && seeds > 1; seeds-- {
 		k.Seed++
-		run.say("nothing was wrong, but the run proves too little: seed %d is next", k.Seed)
+		run.say("the run proves too little: seed %d is next", k.Seed)
 		res = play(k)
 	}
 	return res
+}
+
+// escaped reports whether a control has shown no anomaly, or only some of the kinds.
+func escaped(res harness.Result, kinds []string) bool {
+	shown := 0
+	for _, f := range res.Findings {
+		if f.Verdict == harness.Valid {
+			continue
+		}
+		before := shown
+		for _, kind := range kinds {
+			shown += min(f.Counts[kind], 1)
+		}
+		if shown == before { // something else is wrong
+			return false
+		}
+	}
+	return res.Plan.Control && res.Verdict != harness.Unknown && shown < max(len(kinds), 1)
 }
 
 // playOnce does a run and tells it.

@@ -26,3 +26,21 @@ func TestOnlyARunThatProvesTooLittleIsFollowedByTheNextSeed(t *testing.T) {
 		}
 	}
 }
+
+func TestAControlEscapesOnlyIfNothingElseIsWrong(t *testing.T) {
+	for shown, want := range map[string]bool{"": true, "a": true, "ab": false, "ax": false} {
+		res := harness.Result{Verdict: harness.Valid, Plan: harness.Plan{Control: true}}
+		for _, kind := range shown {
+			res.Verdict = harness.Invalid
+			res.Findings = append(res.Findings, harness.Finding{
+				Verdict: harness.Invalid, Counts: map[string]int{string(kind): 1},
+			})
+		}
+		if got := escaped(res, []string{"a", "b"}); got != want {
+			t.Errorf("with %q: %t", shown, got)
+		}
+		if got := escaped(res, nil); got != (shown == "") {
+			t.Errorf("with %q, and any kind wanted: %t", shown, got)
+		}
+	}
+}
