@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/store"
+	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storepb"
 )
@@ -67,9 +68,18 @@ type round struct {
 	ours, theirs transition.History
 }
 
+// refillsFrom: if a node has nothing of a partition in which a peer has more records, it may take
+// its disk for a new one, and refuse reads as after damage.
+const refillsFrom = 32
+
 // checkCall judges a call as it begins.
 func (l *life) checkCall(c *call, k *link) {
-	switch c.asks.(type) {
+	switch q := c.asks.(type) {
+	case *storepb.TreeNodesRequest:
+		p := ring.Partition(q.GetPartition())
+		if peer := l.lives[c.to]; peer != nil && l.sizes[p] == 0 && peer.sizes[p] > refillsFrom {
+			l.refills, l.damage = true, true
+		}
 	case *storepb.PingRequest:
 		if quiet := l.now - k.answered; k.clean > 0 && 0 < quiet && quiet < idleAfter-prompt {
 			l.flaw(harness.Needless, "it probes %s, which has just answered", c.to)

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/store"
+	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
 	"cartwheel/store/version"
@@ -18,12 +19,14 @@ import (
 // A shelf is what the monitor knows of a node's disk. It outlasts the node's lives.
 type shelf struct {
 	copies    map[store.Key]copies
-	lost      map[store.Key]*held // records that damage has taken
-	handedOff time.Duration       // a hint, last
-	changed   time.Duration       // a record, last
-	known     uint64              // the newest version of the layout under which it has served
-	damaged   bool                // so it may lack anything
-	alarmed   bool                // the node has logged an error
+	lost      map[store.Key]*held     // records that damage has taken
+	handedOff time.Duration           // a hint, last
+	changed   time.Duration           // a record, last
+	known     uint64                  // the newest version of the layout under which it has served
+	refills   bool                    // it may have taken its disk for a new one
+	sizes     [ring.PartitionsMax]int // records, by partition
+	damaged   bool                    // so it may lack anything
+	alarmed   bool                    // the node has logged an error
 }
 
 // copies are a node's hints of a key by their owners, and its record under no name.
@@ -67,7 +70,7 @@ func (c *held) events(durable bool) version.Vector {
 // A fate is what has become of a key on all nodes.
 type fate struct {
 	dots map[store.WriteID]version.Vector // a write that was repeated has several
-	// the events that were ever stored on or for each owner
+	// the events that were ever stored on or for each node
 	reached map[store.NodeID]version.Vector
 	// the events that nodes may forget: they were superseded, and their traces collected
 	collected version.Vector
@@ -96,6 +99,12 @@ func (m *Monitor) lacks(n store.NodeID, c *held) bool {
 }
 
 func (s *shelf) keep(c *held) {
+	if c.Target == "" && s.copies[c.Key][""] != nil {
+		s.sizes[c.Partition]--
+	}
+	if c.Target == "" && !c.Set.IsZero() {
+		s.sizes[c.Partition]++
+	}
 	if c.Set.IsZero() {
 		delete(s.copies[c.Key], c.Target)
 		return
@@ -137,7 +146,9 @@ func (l *life) wrote(c *held) {
 	was, f, owner := l.copies[c.Key][c.Target], l.fateOf(c.Key), cmp.Or(c.Target, l.ID)
 	c.before = was.events(true)
 	l.keep(c)
-	f.reached[owner] = f.reached[owner].Join(c.Set.Vector)
+	for _, n := range slices.Compact([]store.NodeID{owner, l.ID}) {
+		f.reached[n] = f.reached[n].Join(c.Set.Vector)
+	}
 	for _, v := range c.Set.Versions {
 		if !f.dots[v.WriteID].Covers(v.Dot) {
 			f.dots[v.WriteID] = f.dots[v.WriteID].With(v.Dot)

@@ -181,7 +181,7 @@ func (l *life) over() bool {
 }
 
 // well reports whether a life has no excuse of its own.
-func (l *life) well() bool { return !l.over() && l.Harm() == disk.Well }
+func (l *life) well() bool { return !l.over() && l.Harm() == disk.Well && !l.refills }
 
 func (l *life) layouts() transition.History {
 	if l.node == nil {
