@@ -44,6 +44,9 @@ func (l *life) checkSyncs() {
 
 // checkHints wants hints within their limit, and none to wait long while their owner answers.
 func (l *life) checkHints() {
+	if l.hints == 0 {
+		return
+	}
 	size, since := map[store.NodeID]uint64{}, l.now-handsOffWithin
 	for c := range l.all(l.now) {
 		if c.Target == "" {

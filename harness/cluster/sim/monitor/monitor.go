@@ -39,7 +39,6 @@ type life struct {
 	*shelf
 	sim.Seams
 	node     *node.Node // nil while it opens
-	began    time.Duration
 	links    map[store.NodeID]*link
 	requests map[string]*request // by id
 	engines  []*engine
@@ -94,7 +93,7 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 
 func (m *Monitor) begin(s sim.Seams) (l, last *life) {
 	l = &life{
-		Monitor: m, Seams: s, began: s.Now(),
+		Monitor: m, Seams: s,
 		shelf: &shelf{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
 		links: map[store.NodeID]*link{}, requests: map[string]*request{},
 	}
@@ -121,7 +120,7 @@ func (m *Monitor) Flaws() (all []harness.Flaw) {
 // flaw notes one. Of those of one instant it keeps the same, in whatever order they come.
 func (l *life) flaw(kind, format string, args ...any) {
 	what := fmt.Sprintf("%s at %.3fs: %s", l.ID, l.now.Seconds(), fmt.Sprintf(format, args...))
-	if was, any := l.first[kind]; !any || was.at == l.now && what < was.what {
+	if was, seen := l.first[kind]; !seen || was.at == l.now && what < was.what {
 		l.first[kind] = sighting{l.now, what}
 	}
 }
