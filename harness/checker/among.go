@@ -150,10 +150,11 @@ func (o outliving) Check(ctx context.Context, h []harness.Op) harness.Finding {
 			}
 		}
 	}
-	if len(gone) == len(x.Keys) {
+	left := slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool { return gone[op.Key] })
+	read := func(op harness.Op) bool { return op.F == harness.Get && op.Kind == harness.OK }
+	if len(gone) > 0 && !slices.ContainsFunc(left, read) {
 		return Measured("survival of all copies", o.Checker).Check(ctx, h)
 	}
-	left := slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool { return gone[op.Key] })
 	return alone(o.Checker).Check(ctx, left)
 }
 

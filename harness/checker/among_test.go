@@ -31,6 +31,15 @@ func TestWhatWentWithDisksIsNotExpected(t *testing.T) {
 			Outliving(recency), harness.Invalid,
 		},
 		{
+			"another key is never read", lost + first + next + stale + "0 put y b ok\n",
+			Outliving(recency), harness.Valid,
+		},
+		{
+			"final reads count after a rewind",
+			"0 into s 1 ok\n" + strings.Replace(first, "replace", "rewind", 1) + "final n2 s holds=\n",
+			Surviving(OnlyFinalReads(Contents(false))), harness.Invalid,
+		},
+		{
 			"two disks were lost", "0 into s 1 ok\n" + first + next + "1 get s ok holds=\n",
 			Surviving(Contents(true)), harness.Valid,
 		},
