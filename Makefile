@@ -76,7 +76,7 @@ PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt h
 # The packages among them that "make test" leaves out, and all that it leaves to "make test-race": they play whole commands, or
 # compile the client of Kubernetes.
 LONG := harness/cmd/cartwheel harness/cluster/k8s/...
-SLOW := $(LONG) harness/compat harness/bridge/rules
+SLOW := $(LONG) harness/compat harness/bridge/rules store/cmd/...
 # What it leaves to "make test-sim": the simulation, whole runs, and the tools that make many of them.
 RUNS := workloads/... harness/cluster/sim/... harness/suite harness/shrink/trial harness/lab/... harness/mutation/... \
 	harness/runner harness/target/columntest harness/target/dynamotest
