@@ -127,7 +127,13 @@ func (c rightClocks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 
 // Outliving has a checker of answers leave out the keys that lost an acknowledged write with the
 // disks of all its copies. Reads cannot show it, and a store does not promise to survive that.
-func Outliving(c harness.Checker) harness.Checker { return outliving{c} }
+func Outliving(c harness.Checker) harness.Checker {
+	if a, ok := c.(among); ok { // only its own keys tell whether anything is left to judge
+		a.Checker = outliving{a.Checker}
+		return a
+	}
+	return outliving{c}
+}
 
 type outliving struct{ harness.Checker }
 

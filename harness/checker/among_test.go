@@ -35,6 +35,10 @@ func TestWhatWentWithDisksIsNotExpected(t *testing.T) {
 			Outliving(recency), harness.Valid,
 		},
 		{
+			"only keys of other checkers are read", lost + first + next + stale + other,
+			Outliving(Among("x", func(k string) bool { return k == "x" }, recency)), harness.Valid,
+		},
+		{
 			"final reads count after a rewind",
 			"0 into s 1 ok\n" + strings.Replace(first, "replace", "rewind", 1) + "final n2 s holds=\n",
 			Surviving(OnlyFinalReads(Contents(false))), harness.Invalid,
