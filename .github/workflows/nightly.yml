@@ -81,7 +81,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: make build
-      - run: bin/cartwheel hunt --seeds 1000 --first ${{ github.run_number }}0000 --folder results/hunt
+      - run: bin/cartwheel hunt --seeds 1000 --first ${{ github.run_number }}0000 --folder results/hunt --summary "$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
         if: failure()
         with:

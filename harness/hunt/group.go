@@ -32,6 +32,9 @@ func (k Kind) String() string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), ": ")
 }
 
+// Judged reports whether such runs end with a verdict.
+func (k Kind) Judged() bool { return slices.Contains([]string{"invalid", "found", "unknown"}, k.End) }
+
 // A Group is the seeds that went wrong in the same way. Each such seed is in one group.
 type Group struct {
 	Kind
@@ -116,8 +119,8 @@ func join(groups *[]Group, more Group) *Group {
 	return &(*groups)[len(*groups)-1]
 }
 
-// add counts the next seed. It returns its group, or nil if it is valid.
-func (p *Part) add(o seeds.Outcome, repeat func(uint64) string) *Group {
+// Add counts the next seed. It returns its group, or nil if it is valid.
+func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	p.Tally.Add(o)
 	p.Took += o.Took
 	says := Remark(o)

@@ -53,7 +53,7 @@ func (p *Part) play(ctx context.Context, o Options) error {
 		for out, ok := early[next]; ok; out, ok = early[next] {
 			delete(early, next)
 			next++
-			if g := p.add(out, o.Repeat); g != nil && g.Count == 1 {
+			if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 {
 				o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind,
 					g.First.Repeat)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
 )
 
 // JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:
@@ -45,6 +46,29 @@ func JUnit(w io.Writer, results []harness.Result) error {
 		suite.AddTestcase(testcase(suite.Name, "run", verdict, strings.Join(res.Reasons, "; "), ""))
 		all.AddSuite(suite)
 	}
+	return writeJUnit(w, all)
+}
+
+// HuntJUnit is [JUnit] for many seeds. Each group of failures is a test, and so are "all seeds".
+func HuntJUnit(w io.Writer, r hunt.Result) error {
+	p, suite := huntPage{r}, junit.Testsuite{Name: huntTitle}
+	suite.Time = fmt.Sprintf("%.3f", r.Took.Seconds())
+	for _, g := range r.Groups {
+		class := p.ClassOf(g)
+		if r.Verdict == harness.Valid { // unknown seeds were allowed
+			class = string(harness.Valid)
+		}
+		suite.AddTestcase(testcase(suite.Name, g.Kind.String(), class, p.Since(g), g.Says))
+	}
+	suite.AddTestcase(testcase(suite.Name, "all seeds", p.Class(), p.Headline(), HuntText(r)))
+	var all junit.Testsuites
+	all.AddSuite(suite)
+	return writeJUnit(w, all)
+}
+
+const huntTitle = "simulated seeds"
+
+func writeJUnit(w io.Writer, all junit.Testsuites) error {
 	if _, err := io.WriteString(w, `<?xml version="1.0" encoding="UTF-8"?>`+"\n"); err != nil {
 		return fmt.Errorf("write JUnit: %w", err)
 	}
@@ -89,24 +113,43 @@ func findingText(res harness.Result, f harness.Finding) string {
 // Summary writes results as Markdown, for the page of a CI job: the verdicts with their reasons,
 // and what [Text] tells, folded.
 func Summary(w io.Writer, results []harness.Result) error {
-	var b bytes.Buffer
 	for _, res := range results {
-		first, more := headline(res)
-		fmt.Fprintf(&b, "### %s: %s\n\n", literal.Replace(title(res)), res.Word())
-		for _, reason := range append([]string{brief(first, res.Findings)}, more...) {
-			fmt.Fprintf(&b, "- %s\n", literal.Replace(reason))
-		}
-		var text bytes.Buffer
+		var text strings.Builder
 		if err := Text(&text, res); err != nil {
 			return err
 		}
-		fence := "```"
-		for bytes.Contains(text.Bytes(), []byte(fence)) {
-			fence += "`"
+		first, more := headline(res)
+		reasons := append([]string{brief(first, res.Findings)}, more...)
+		if err := summarize(w, title(res), res.Word(), reasons, text.String()); err != nil {
+			return err
 		}
-		fmt.Fprintf(&b, "\n<details><summary>the whole story</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
-			fence, text.Bytes(), fence)
 	}
+	return nil
+}
+
+// HuntSummary is [Summary] for many seeds.
+func HuntSummary(w io.Writer, r hunt.Result) error {
+	p := huntPage{r}
+	reasons := append([]string{p.Headline()}, r.Problems...)
+	for _, g := range r.Groups {
+		reasons = append(reasons, fmt.Sprintf("%s in %s", g.Kind, p.Often(g)))
+	}
+	return summarize(w, huntTitle, strings.ToLower(p.Word()), reasons, HuntText(r)+"\n")
+}
+
+// summarize writes one verdict of a summary. The story ends with a newline.
+func summarize(w io.Writer, title, verdict string, reasons []string, story string) error {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "### %s: %s\n\n", literal.Replace(title), verdict)
+	for _, reason := range reasons {
+		fmt.Fprintf(&b, "- %s\n", literal.Replace(reason))
+	}
+	fence := "```"
+	for strings.Contains(story, fence) {
+		fence += "`"
+	}
+	fmt.Fprintf(&b, "\n<details><summary>the whole story</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
+		fence, story, fence)
 	if _, err := w.Write(b.Bytes()); err != nil {
 		return fmt.Errorf("write summary: %w", err)
 	}

@@ -35,8 +35,7 @@ func HuntText(r hunt.Result) string {
 	p := huntPage{r}
 	var b strings.Builder
 	for _, g := range r.Groups {
-		fmt.Fprintf(&b, "%s\n  %s, first seed %d: %s\n", g.Kind, p.Often(g), g.First.Seed,
-			g.First.Repeat)
+		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.Since(g))
 		for _, s := range g.Shapes() {
 			fmt.Fprintf(&b, "  %s: %d of %d shrunk, first seed %d\n", s.Shape, s.Count, s.Of,
 				s.Seed)
@@ -80,6 +79,10 @@ func (p huntPage) Headline() string {
 func (p huntPage) Often(g hunt.Group) string {
 	share := float64(g.Count) / float64(p.Tally.Seeds)
 	return fmt.Sprintf("%s (%s)", count(g.Count, "seed", "seeds"), rarePercent(share))
+}
+
+func (p huntPage) Since(g hunt.Group) string {
+	return fmt.Sprintf("%s, first seed %d: %s", p.Often(g), g.First.Seed, g.First.Repeat)
 }
 
 func (p huntPage) Confidence() string {

@@ -74,6 +74,7 @@ type Knobs struct {
 	Schedule string // file of faults to replay instead of planning them; see schedule.json of a run
 	Image    string // of the store, present in the engine; default: see [docker.StoreImage]
 	Overlay  string // file for "go build -overlay" when the image is built
+	Built    bool   // this program was built with the Overlay, which a simulation needs
 	Mutant   string // bug of the catalogue that the Overlay or this build has in it, for Command
 	Control  bool   // the run must find something; so must those of workloads that ask too much
 	Results  string // folder for results; empty: nothing is written

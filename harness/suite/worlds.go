@@ -141,7 +141,7 @@ func inSimulation(tier sim.Options) world {
 func simulate(ctx context.Context, tier sim.Options, s subject, k Knobs, h Hooks,
 	o runner.Options,
 ) (harness.Result, error) {
-	if k.Image != "" || k.Overlay != "" || k.Keep {
+	if k.Image != "" || k.Overlay != "" && !k.Built || k.Keep {
 		return failed(fmt.Errorf(
 			"%w: the simulated cluster has no image, no overlay and nothing to keep", ErrKnobs))
 	}

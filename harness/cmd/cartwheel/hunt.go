@@ -70,7 +70,7 @@ leaves these files in a new folder of the results:
 				return err
 			}
 			if coverage {
-				return a.cover(c.Context(), *s, h.results, corpus, tests)
+				return errors.Join(a.cover(c.Context(), *s, h.results, corpus, tests), a.publish())
 			}
 			switch {
 			case h.podOf != "":
@@ -78,11 +78,11 @@ leaves these files in a new folder of the results:
 			case h.on != "":
 				return a.huntOnKubernetes(c.Context(), h)
 			}
-			return a.huntHere(c.Context(), h)
+			return a.withWorkers(c.Context(), s, func() error { return a.huntHere(c.Context(), h) })
 		},
 	}
 	f := c.Flags()
-	s.searchFlags(f)
+	a.searchFlags(c, s)
 	s.workloads, s.knobs.Nemesis, s.knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
@@ -125,6 +125,13 @@ func (h *hunting) settle(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.on)
 	case h.on != "" && (h.split || h.pods < 1):
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
+	case h.bug.wanted() && (coverage || h.on != ""):
+		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.bug.flags())
+	case h.on != "" && h.knobs.Schedule != "":
+		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
+	case h.split && (f.Changed("junit") || f.Changed("summary")):
+		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"",
+			errUsage)
 	case h.on == "" && f.Changed("pods"):
 		return fmt.Errorf("%w: --pods needs --on k8s", errUsage)
 	case h.on == "" && h.podOf == "" && h.split != f.Changed("parts"):

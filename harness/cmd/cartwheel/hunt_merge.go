@@ -33,6 +33,7 @@ flags or another build. With any of these the hunt is not valid.`,
 		},
 	}
 	c.Flags().BoolVar(&unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
+	a.ci.flags(c.Flags())
 	return c
 }
 
@@ -41,11 +42,11 @@ func (a *app) merge(folder string, unknownOK bool) error {
 	if err != nil {
 		return err
 	}
-	a.verdict = r.Verdict
+	a.verdict, a.ci.seeds = r.Verdict, &r
 	a.tell("%s", report.HuntText(r))
 	if err := report.WriteHunt(folder, r); err != nil {
 		return err
 	}
 	a.tell("report: %s", filepath.Join(folder, report.HuntFile))
-	return nil
+	return a.publish()
 }

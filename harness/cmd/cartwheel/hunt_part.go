@@ -42,7 +42,7 @@ func (h *hunting) prepare() (p hunt.Part, err error) {
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", errUsage, err)
 	}
-	if h.program, p.Build, err = thisBuild(); err != nil {
+	if h.program, p.Build, err = buildOf(h.program); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.folder = cmp.Or(h.folder, filepath.Join(h.results, p.Plan.Name(p.Build)))
@@ -80,8 +80,14 @@ func (a *app) playPart(ctx context.Context, h hunting, p *hunt.Part) (err error)
 	}
 	shrinking := h.search
 	shrinking.shrinkIn, shrinking.limit = claim.Scratch, shrinkLimit*h.limit
+	play := func(ctx context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool) error {
+		return h.pool(ctx, of, func(o seeds.Outcome) bool {
+			a.trace(h.search, o)
+			return done(o)
+		})
+	}
 	return hunt.Play(ctx, p, hunt.Options{
-		Play: h.pool, Shrink: shrinking.pool, Repeat: h.repeat, Save: claim.Save, Say: a.say,
+		Play: play, Shrink: shrinking.pool, Repeat: h.repeat, Save: claim.Save, Say: a.say,
 	})
 }
 
@@ -98,10 +104,11 @@ func (s search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.O
 	return err
 }
 
-// thisBuild returns the file of this program, and a name for its build. The version alone would not
-// tell two changed checkouts apart.
-func thisBuild() (file, name string, err error) {
-	file = "/proc/self/exe" // stays the same if "make build" replaces the program during a hunt
+// buildOf returns the file of a program, by default this one, and a name for its build. The version
+// alone would not tell two changed checkouts apart.
+func buildOf(program string) (file, name string, err error) {
+	// This link stays the same if "make build" replaces the program during a hunt.
+	file = cmp.Or(program, "/proc/self/exe")
 	if _, err = os.Stat(file); err != nil {
 		if file, err = os.Executable(); err != nil {
 			return "", "", err

@@ -11,8 +11,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"cartwheel/harness"
 	"cartwheel/harness/mutation"
+	"cartwheel/harness/suite"
 )
 
 // planting says which bug to plant in the simulated store. That store is part of this program, so
@@ -38,9 +41,30 @@ func (p planting) misplaced(store string) error {
 		errUsage, p.flags(), store)
 }
 
-// planted builds this program with a bug, runs it with the given arguments, and takes over its
-// exit code.
-func (a *app) planted(ctx context.Context, p planting, args ...string) (err error) {
+// choose adds the flags that choose the bug.
+func (p *planting) choose(f *pflag.FlagSet) {
+	f.StringVar(&p.mutant, "mutant", "",
+		"plant this bug in the store, such as M48; docs/DETECTION.md lists them")
+	f.StringVar(&p.overlay, "overlay", "", overlayUsage)
+}
+
+const overlayUsage = `file for "go build -overlay", to plant a bug of your own`
+
+// builtFlags adds the hidden flags by which a build learns that it has a bug in it.
+func builtFlags(f *pflag.FlagSet, k *suite.Knobs) {
+	f.StringVar(&k.Mutant, "planted", "", "bug that this build has in it")
+	f.BoolVar(&k.Built, "built", false, "this build has the overlay in it")
+	_ = f.MarkHidden("planted") // harmless to fail: the flags exist
+	_ = f.MarkHidden("built")
+}
+
+// built returns those flags for a build with the bug.
+func (p planting) built() []string {
+	return []string{"--planted=" + p.mutant, fmt.Sprint("--built=", p.overlay != "")}
+}
+
+// withBug builds this program with a bug, and removes it after use.
+func (a *app) withBug(ctx context.Context, p planting, use func(binary string) error) (err error) {
 	if p.mutant != "" && p.overlay != "" {
 		return fmt.Errorf("%w: give either --mutant or --overlay, not both", errUsage)
 	}
@@ -62,6 +86,17 @@ func (a *app) planted(ctx context.Context, p planting, args ...string) (err erro
 	if err := buildWith(ctx, root, overlay, binary); err != nil {
 		return fmt.Errorf("%s: %w", p.flags(), err)
 	}
+	return use(binary)
+}
+
+// planted builds this program with a bug, runs it with the given arguments, and takes over its
+// exit code.
+func (a *app) planted(ctx context.Context, p planting, args ...string) error {
+	return a.withBug(ctx, p, func(binary string) error { return a.delegate(ctx, binary, args) })
+}
+
+// delegate runs a build of this program, and takes over its exit code.
+func (a *app) delegate(ctx context.Context, binary string, args []string) error {
 	child := exec.CommandContext(ctx, binary, args...)
 	child.Stdout, child.Stderr = a.out, a.err
 	child.Env = withoutKnobs(os.Environ()) // the arguments have all settings
@@ -69,7 +104,7 @@ func (a *app) planted(ctx context.Context, p planting, args ...string) (err erro
 	// so it gets none from here, but time to write its results.
 	child.Cancel = func() error { return os.ErrProcessDone }
 	child.WaitDelay = 2 * time.Minute
-	err = child.Run()
+	err := child.Run()
 	var code *exec.ExitError
 	if !errors.As(err, &code) {
 		return err
@@ -82,7 +117,7 @@ func (a *app) planted(ctx context.Context, p planting, args ...string) (err erro
 	case exitUsage:
 		return fmt.Errorf("%w: see above", errUsage)
 	default:
-		return fmt.Errorf("the build with %s: %w", p.flags(), err)
+		return fmt.Errorf("cartwheel %s: %w", args[0], err)
 	}
 	return nil
 }

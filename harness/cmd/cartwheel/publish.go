@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
 )
 
@@ -16,6 +17,7 @@ import (
 type publishing struct {
 	junit, summary string
 	results        []harness.Result
+	seeds          *hunt.Result // instead of results
 }
 
 func (p *publishing) flags(f *pflag.FlagSet) {
@@ -43,20 +45,19 @@ func (a *app) tellResult(res harness.Result) error {
 
 // publish writes the files. If there was no run it writes none.
 func (a *app) publish() error {
-	if len(a.ci.results) == 0 {
-		return nil
+	switch p := a.ci; {
+	case p.seeds != nil:
+		return errors.Join(toFile(p.junit, os.O_TRUNC, report.HuntJUnit, *p.seeds),
+			toFile(p.summary, os.O_APPEND, report.HuntSummary, *p.seeds))
+	case len(p.results) > 0:
+		return errors.Join(toFile(p.junit, os.O_TRUNC, report.JUnit, p.results),
+			toFile(p.summary, os.O_APPEND, report.Summary, p.results))
 	}
-	return errors.Join(
-		toFile(a.ci.junit, os.O_TRUNC, func(w io.Writer) error {
-			return report.JUnit(w, a.ci.results)
-		}),
-		toFile(a.ci.summary, os.O_APPEND, func(w io.Writer) error {
-			return report.Summary(w, a.ci.results)
-		}))
+	return nil
 }
 
 // toFile writes a file, unless it has no name.
-func toFile(name string, how int, write func(io.Writer) error) (err error) {
+func toFile[T any](name string, how int, write func(io.Writer, T) error, what T) (err error) {
 	if name == "" {
 		return nil
 	}
@@ -65,5 +66,5 @@ func toFile(name string, how int, write func(io.Writer) error) (err error) {
 		return fmt.Errorf("results for CI: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	return write(f)
+	return write(f, what)
 }

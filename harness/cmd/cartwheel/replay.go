@@ -85,10 +85,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 	f.StringVar(&r.Results, "results", "results", "folder for results")
 	f.StringVar(&r.Image, "image", "",
 		"container image of the store (default: built here, with the store of cartwheel)")
-	f.StringVar(&p.mutant, "mutant", "",
-		"plant this bug in the simulated store, such as M48; docs/DETECTION.md lists them")
-	f.StringVar(&p.overlay, "overlay", "",
-		`file for "go build -overlay", to plant a bug of your own`)
+	p.choose(f)
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	return c
 }

@@ -142,13 +142,17 @@ func arguments(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
+// typedOnly annotates a flag whose variable is meant for other commands.
+const typedOnly = "typed only"
+
 // environment sets flags that were not given from variables named CARTWHEEL_NAME.
 func (a *app) environment(flags *pflag.FlagSet) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTWHEEL_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		value, ok := a.lookup(name)
-		if f.Changed || !ok || value == "" || f.Name == "help" || f.Name == "version" {
+		_, typed := f.Annotations[typedOnly]
+		if f.Changed || typed || !ok || value == "" || f.Name == "help" || f.Name == "version" {
 			return
 		}
 		if err := flags.Set(f.Name, value); err != nil {

@@ -76,10 +76,7 @@ nothing to shrink, 255 the harness itself failed.`,
 	f.StringVar(&s.Anomaly, "anomaly", "",
 		"kind of anomaly to look for (default: the first one in the report)")
 	f.StringVar(&s.Results, "results", "results", "folder for results")
-	f.StringVar(&p.mutant, "mutant", "",
-		"plant this bug in the store, such as M48; docs/DETECTION.md lists them")
-	f.StringVar(&p.overlay, "overlay", "",
-		`file for "go build -overlay", to plant a bug of your own`)
+	p.choose(f)
 	f.StringVar(&s.Flags, "planted", "", "flags that built this command")
 	_ = f.MarkHidden("planted") // harmless to fail: the flag exists
 	return c

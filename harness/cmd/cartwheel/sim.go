@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
@@ -41,19 +40,25 @@ type search struct {
 	first     uint64
 	workers   int
 	limit     time.Duration
+	cluster   string // another way to ask for grpc or ties
+	bug       planting
+	verbose   bool
 	keepGoing bool
 	unknownOK bool // unknown seeds do not make the result unknown
 	isWorker  bool
 	shrinkIn  string // workers shrink their seeds, and keep their files in this folder
 
-	// For coverage: the program of the workers, where they save it, and who is told of each seed.
-	program, counters string
-	done              func(seeds.Outcome)
-	order             iter.Seq[uint64] // the seeds, if they are not counted up from the first
+	program string // of the workers, if it is not this one
+
+	// For coverage: where workers save it, and who is told of each seed.
+	counters string
+	done     func(seeds.Outcome)
+	order    iter.Seq[uint64] // the seeds, if they are not counted up from the first
 }
 
 func (a *app) simCommand() *cobra.Command {
 	var s search
+	var results string
 	c := &cobra.Command{
 		Use:   "sim",
 		Short: "Search for bugs: run many seeds on the simulated cluster",
@@ -62,6 +67,9 @@ and faults. The search ends at the first failure, and prints the command that re
 or a hang is a failure, too.
 
 A seed gives the same run on every machine. To verify this, one seed in fifty runs twice.
+
+It takes the flags of "cartwheel test", but for those about real nodes and other stores. --seed is
+another name for --first, and --count for --seeds.
 
 Each seed also chooses settings of the store and, with --nemesis all, which kinds of faults strike.
 
@@ -72,7 +80,8 @@ If a seed is unknown, the reason is printed and the search is unknown, unless --
 set. It is always unknown if no seed was valid. Some events must happen or a run proves little, for
 example that a write was hinted. Here it is enough if each happens in one of the seeds.`,
 		Example: `  cartwheel sim --seeds 1000
-  cartwheel sim --seeds 200 --workload register --nemesis pause --keep-going`,
+  cartwheel sim --seeds 200 --workload register --nemesis pause --keep-going
+  cartwheel sim --mutant M48 --results results   # with a planted bug, and a report of the failure`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := s.checkSearch(); err != nil {
@@ -81,11 +90,19 @@ example that a write was hinted. Here it is enough if each happens in one of the
 			if s.isWorker {
 				return a.work(c, s)
 			}
-			return a.search(c.Context(), s)
+			return a.withWorkers(c.Context(), &s, func() error {
+				if err := a.search(c.Context(), s); err != nil || results == "" {
+					return errors.Join(err, a.publish())
+				}
+				return errors.Join(a.publish(), a.keep(c.Context(), s, results))
+			})
 		},
 	}
 	f := c.Flags()
-	s.searchFlags(f)
+	a.searchFlags(c, &s)
+	f.StringVar(&results, "results", "",
+		"folder for a report of the first seed of each kind of failure (default: none is made)")
+	builtFlags(f, &s.knobs)
 	f.BoolVar(&s.isWorker, "worker", false, "do jobs from standard input")
 	f.StringVar(&s.counters, "counters", "", "folder in which a worker saves its coverage")
 	f.StringVar(&s.shrinkIn, "shrink-in", "", "folder in which a worker shrinks its seeds")
@@ -93,25 +110,6 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	_ = f.MarkHidden("counters")
 	_ = f.MarkHidden("worker") // harmless to fail: the flag exists
 	return c
-}
-
-// searchFlags adds the flags of a search.
-func (s *search) searchFlags(f *pflag.FlagSet) {
-	f.IntVar(&s.seeds, "seeds", 100, "number of seeds")
-	f.Uint64Var(&s.first, "first", 0, "first seed; the next ones are counted up from it")
-	s.seedFlags(f)
-	f.IntVar(&s.workers, "workers", 0, "number of worker processes (default: one for each core)")
-	f.DurationVar(&s.limit, "limit", time.Minute,
-		"real time that one seed may take; after it, it counts as hung")
-	f.BoolVar(&s.keepGoing, "keep-going", false, "continue after a failure")
-	f.BoolVar(&s.unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
-}
-
-func (s *search) checkSearch() error {
-	if s.seeds < 1 || s.workers < 0 || s.limit <= 0 {
-		return fmt.Errorf("%w: --seeds %d, --workers %d, --limit %v: want seeds and a limit above 0, and no negative workers", errUsage, s.seeds, s.workers, s.limit)
-	}
-	return s.check()
 }
 
 // work makes this process a worker. A signal ends it at once, so that its seed is tried again: a
@@ -167,7 +165,8 @@ func (s search) worker() (func() *exec.Cmd, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
-	args := append([]string{"sim", "--worker", "--counters=" + s.counters}, s.seedArgs()...)
+	args := slices.Concat([]string{"sim", "--worker", "--counters=" + s.counters}, s.seedArgs(),
+		s.bug.built())
 	if s.shrinkIn != "" {
 		args = append(args, "--shrink-in="+s.shrinkIn)
 	}
@@ -200,7 +199,9 @@ const secondProcs = 4
 // repeat returns the command line that repeats a seed. With --ties it repeats the load and the
 // faults, but not the order of events.
 func (s search) repeat(seed uint64) string {
-	command := s.knobsOf(seed).Command()
+	k := s.knobsOf(seed)
+	k.Mutant, k.Overlay = s.bug.mutant, s.bug.overlay
+	command := k.Command()
 	if s.ties && raceDetector() {
 		return strings.Replace(command, "bin/cartwheel", "bin/cartwheel-race", 1)
 	}
@@ -242,7 +243,8 @@ func (a *app) search(ctx context.Context, s search) error {
 		return err
 	}
 	a.announce(s, s.first, s.seeds)
-	var t hunt.Tally
+	var all hunt.Part
+	t := &all.Tally
 	if s.order == nil {
 		s.order = hunt.From(s.first, s.seeds)
 	}
@@ -251,7 +253,8 @@ func (a *app) search(ctx context.Context, s search) error {
 		Command: command, Seeds: s.order, Workers: s.workers, Limit: s.limit,
 		Procs: secondProcs, Recheck: s.recheck(),
 		Done: func(o seeds.Outcome) bool {
-			t.Add(o)
+			a.trace(s, o)
+			all.Add(o, s.repeat)
 			if s.done != nil {
 				s.done(o)
 			}
@@ -268,6 +271,10 @@ func (a *app) search(ctx context.Context, s search) error {
 		},
 	})
 	a.verdict = t.Verdict(s.rules(), err == nil)
+	a.ci.seeds = &hunt.Result{
+		Plan: hunt.Plan{Seeds: s.seeds}, Verdict: a.verdict, Tally: *t, Groups: all.Groups,
+		Took: sum.Took,
+	}
 	lo, hi := seeds.Interval(t.Failures, t.Seeds-t.Unknown)
 	word, failures := t.Word(a.verdict)
 	a.tell("%s: %d seeds: %d valid, %d unknown, %s; %d ran twice", word, t.Seeds,
@@ -276,8 +283,10 @@ func (a *app) search(ctx context.Context, s search) error {
 		a.tell("  required event: it happened in %[2]d seeds and was missing in %[1]d of the valid ones: %[3]s", t.Missing[e], t.Seen[e], e)
 	}
 	if never := t.Never(s.rules()); len(never) > 0 {
-		a.tell("  it never happened in any seed, so the search proves little: %s",
-			strings.Join(never, "; "))
+		problem := "it never happened in any seed, so the search proves little: " +
+			strings.Join(never, "; ")
+		a.ci.seeds.Problems = []string{problem}
+		a.tell("  %s", problem)
 	}
 	a.tell("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
 	a.tell("figure sim_seeds_per_minute %.0f 1/min", sum.PerMinute())
@@ -289,6 +298,36 @@ func (a *app) search(ctx context.Context, s search) error {
 		err = errors.Join(err, fmt.Errorf("%d seeds did not repeat", t.Diverged))
 	}
 	return err
+}
+
+// trace names each seed that has ended, if the user wants that.
+func (a *app) trace(s search, o seeds.Outcome) {
+	if s.verbose {
+		a.say("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond),
+			s.repeat(o.Seed))
+	}
+}
+
+// keep plays the first seed of each kind of failure again, to leave its history and report.
+func (a *app) keep(ctx context.Context, s search, results string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program: %w", err)
+	}
+	defer func(ofAll harness.Verdict) { a.verdict = ofAll }(a.verdict)
+	for _, g := range a.ci.seeds.Groups {
+		if !g.Judged() {
+			continue
+		}
+		k := s.knobsOf(g.First.Seed)
+		k.Overlay = s.bug.overlay
+		a.tell("\n%s, in seed %d:", g.Kind, k.Seed)
+		if err := a.delegate(ctx, cmp.Or(s.program, self),
+			slices.Concat(k.Arguments(), s.bug.built(), []string{"--results", results})); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // childrenCPU returns the processor time of all child processes that have ended.

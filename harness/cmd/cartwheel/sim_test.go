@@ -2,15 +2,21 @@ package main
 
 import (
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
 )
 
 // beCartwheel makes this test binary the program: a search starts itself as its workers.
 const beCartwheel = "CARTWHEEL_TEST_BE_CARTWHEEL"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(beCartwheel) != "" || len(os.Args) == 2 && os.Args[1] == searchName {
+	// Children that get these commands do not inherit the variable.
+	if os.Getenv(beCartwheel) != "" || len(os.Args) > 1 &&
+		(os.Args[1] == searchName || os.Args[1] == "test") {
 		main()
 	}
 	os.Exit(m.Run())
@@ -55,11 +61,72 @@ func TestASearchForNothingIsAUsageError(t *testing.T) {
 		{"--seeds", "0"},
 		{"--workload", "nonsense"},
 		{"--nemesis", "nonsense"},
+		{"--cluster", "docker"},
+		{"--cluster", "sim-grpc", "--ties"},
+		{"--schedule", "nowhere.json"},
+		{"--mutant", "M999"},
 		{"extra"},
 	} {
 		if code, out, stderr := cartwheel(nil, append([]string{"sim"},
 			args...)...); code != exitUsage {
 			t.Errorf("%v: got exit code %d:\n%s\n%s", args, code, out, stderr)
 		}
+	}
+}
+
+// Whoever turns "test" into "sim" in a command line gets a search, or learns why there is none.
+func TestASearchKnowsEveryFlagOfARun(t *testing.T) {
+	ofNodes := []string{
+		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "set", "target",
+	}
+	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
+		for _, command := range []string{"sim", "hunt"} {
+			code, _, said := cartwheel(nil, command, "--"+f.Name+"="+f.DefValue, "--help")
+			refused := code == exitUsage && strings.Contains(said, f.Name+` is for "cartwheel test"`)
+			switch {
+			case f.Hidden, strings.HasPrefix(f.Name, "k8s-") && (refused || command == "hunt"):
+			case slices.Contains(ofNodes, f.Name) != refused, !refused && code != exitValid:
+				t.Errorf("%s --%s: exit code %d: %s", command, f.Name, code, said)
+			}
+		}
+	})
+}
+
+func TestASearchLeavesReportsAndResultsForCI(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	dir := t.TempDir()
+	schedule := filepath.Join(dir, "none.json")
+	if err := os.WriteFile(schedule, []byte("[]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, out, stderr := cartwheel(map[string]string{"CARTWHEEL_CLUSTER": "docker"}, "sim",
+		"--workload", "cart-lww", "--seed", "7", "--count", "2", "--keep-going", "--verbose",
+		"--rate", "200", "--time", "5s", "--schedule", schedule, "--results", dir,
+		"--junit", filepath.Join(dir, "junit.xml"), "--summary", filepath.Join(dir, "job.md"))
+	if code != exitInvalid || !strings.Contains(stderr, "2 seeds from 7") ||
+		!strings.Contains(stderr, "seed 8 failed in ") || !strings.Contains(out, "--schedule") {
+		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
+	}
+	for file, want := range map[string]string{
+		"junit.xml":            `name="found: lost-writes: lost-write"`,
+		"job.md":               "- 2 of 2 seeds tried: 0 valid, 0 unknown, 0 failures, 2 found",
+		"latest/index.html":    "lost-write",
+		"latest/schedule.json": "[]",
+	} {
+		if text, err := os.ReadFile(filepath.Join(dir, file)); !strings.Contains(string(text), want) {
+			t.Errorf("no %q in %s (%v):\n%.2000s", want, file, err, text)
+		}
+	}
+}
+
+func TestAHuntFindsAPlantedBug(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
+	}
+	code, out, stderr := cartwheel(nil, "hunt", "--mutant", "M14", "--workload", "cart", "--seeds",
+		"2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())
+	if code != exitInvalid || !strings.Contains(out, "--mutant M14\n") ||
+		!strings.Contains(out, "FOUND, AS IT MUST BE: 2 of 2 seeds") {
+		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -79,6 +80,8 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 				return a.repeat(c, k, count, verbose)
 			case p.mutant != "":
 				return a.testPlanted(c, k, p.mutant, verbose)
+			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
+				return a.testSimulated(c.Context(), k, planting{overlay: k.Overlay}, verbose)
 			}
 			return a.test(c, k, verbose)
 		},
@@ -88,8 +91,7 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 	targetFlags(f, &k)
 	f.StringVar(&p.mutant, "mutant", "",
 		"plant this bug in the store, such as M48; docs/DETECTION.md lists them")
-	f.StringVar(&k.Mutant, "planted", "", "bug that this build has in it")
-	_ = f.MarkHidden("planted") // harmless to fail: the flag exists
+	builtFlags(f, &k)
 	f.IntVar(&count, "count", 1,
 		"repeat the run this often, and print how often it fails, with a 95 % confidence interval")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
@@ -164,17 +166,17 @@ func knobFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	f.Float64Var(&k.Rate, "rate", 0,
 		"operations a second of all clients together (default: the workload's)")
 	storeFlags(f, k, false)
-	f.StringVar(&k.Schedule, "schedule", "",
-		"replay the faults in this file: the schedule.json of a run, which you may edit")
 	f.StringVar(&k.Results, "results", "results", "folder for results")
 	f.StringVar(&k.Image, "image", "",
 		"container image of the store (default: built here, with the store of cartwheel)")
-	f.StringVar(&k.Overlay, "overlay", "", `file for "go build -overlay" when the image is built`)
+	f.StringVar(&k.Overlay, "overlay", "", overlayUsage)
 }
 
-// storeFlags adds the flags that tune the store, its requests and the rhythm of faults. Commands
+// storeFlags adds the flags that tune the store, its requests and its faults. Commands
 // for one run and those for many seeds have them.
 func storeFlags(f *pflag.FlagSet, k *suite.Knobs, vary bool) {
+	f.StringVar(&k.Schedule, "schedule", "",
+		"replay the faults in this file: the schedule.json of a run, which you may edit")
 	f.StringVar(&k.Gaps, "gaps", suite.Gaps()[0], "distribution of the times between faults: "+
 		strings.Join(suite.Gaps(), ", "))
 	f.IntVarP(&k.R, "read-quorum", "r", 0,
@@ -221,9 +223,7 @@ func (a *app) testPlanted(c *cobra.Command, k suite.Knobs, mutant string,
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
 	}
 	if suite.Simulated(k.Cluster) {
-		args := append(k.Arguments(), "--results", k.Results, "--planted", mutant,
-			"--verbose="+strconv.FormatBool(verbose))
-		return a.planted(c.Context(), p, append(args, a.ci.arguments()...)...)
+		return a.testSimulated(c.Context(), k, p, verbose)
 	}
 	root, err := moduleRoot(c.Context())
 	if err != nil {
@@ -239,6 +239,12 @@ func (a *app) testPlanted(c *cobra.Command, k suite.Knobs, mutant string,
 	}
 	k.Mutant = mutant
 	return a.test(c, k, verbose)
+}
+
+// testSimulated has a build with a bug do a simulated run.
+func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p planting, verbose bool) error {
+	return a.planted(ctx, p, slices.Concat(k.Arguments(), p.built(), a.ci.arguments(),
+		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
 // meant refuses flags that were set to 0. Internally 0 means "use the default", which nobody who
