@@ -168,7 +168,9 @@ var layers = map[string][]string{
 		"harness", "harness/bridge", "harness/cluster/...",
 		"harness/target/...",
 	},
-	"harness/target/cartwheel":    {"harness", "store/..."},
+	"harness/target/cartwheel/model": {"harness", "store/..."},
+
+	"harness/target/cartwheel":    {"harness", "harness/target/cartwheel/model", "store/..."},
 	"harness/target/etcd":         {"harness"},
 	"harness/target/nats":         {"harness"},
 	"harness/target/redis":        {"harness"},

@@ -118,6 +118,15 @@ type StoreOptions struct {
 	// Admission is the latency of a disk at which background work slows down. 0: the store's
 	// default; negative: it never does.
 	Admission time.Duration `json:"admission,omitempty"`
+	// Bucket has the options of one more bucket, as in "n=2,mode=strict". Only episodes use it.
+	Bucket string `json:"bucket,omitempty"`
+	// Durability is the nodes' own default, which all buckets but that one overrule.
+	Durability string `json:"durability,omitempty"`
+	// TransferRate is how many bytes a second a node copies when members change. 0: the store's
+	// default.
+	TransferRate int `json:"transfer_rate,omitempty"`
+	// Upgrading lets half of the simulated processes speak the next version of the protocol, too.
+	Upgrading bool `json:"upgrading,omitempty"`
 }
 
 // A Reading is the current state of a key as one request saw it.
@@ -128,6 +137,7 @@ type Reading struct {
 	// if the delete failed
 	Write string
 	State string // replica reads only: a digest of the copy
+	Flaws []Flaw // episodes only
 	Meta  *Meta
 }
 

@@ -41,6 +41,21 @@ const (
 	Remove = "remove" // removes Element from a set; without one, all that the client finds there
 )
 
+// Episode is a function of our own store: several calls of its client library, whose answers a
+// model judges. Action is the theme, and Element the seed of the calls.
+const Episode = "episode"
+
+// Themes of episodes.
+const (
+	OfKeys    = "keys"    // gets, puts, deletes and listings
+	OfTime    = "time"    // the same where values expire or the last write wins, by nodes' clocks
+	OfValues  = "values"  // carts, sets, counters and registers
+	OfOptions = "options" // of requests, buckets and nodes
+)
+
+// Themes lists them.
+func Themes() []string { return []string{OfKeys, OfTime, OfValues, OfOptions} }
+
 // Functions lists everything that a client of another store may do.
 func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
 
@@ -94,8 +109,9 @@ type Op struct {
 	Write string `json:"write,omitempty"`
 	// replica read: a digest of the copy; equal copies have equal digests
 	State string `json:"state,omitempty"`
-	Meta  *Meta  `json:"meta,omitempty"`  // how the store says it served the request
-	Flaws []Flaw `json:"flaws,omitempty"` // audit: what the node found wrong with itself
+	Meta  *Meta  `json:"meta,omitempty"` // how the store says it served the request
+	// audit: what the node found wrong with itself; episode: what its model did
+	Flaws []Flaw `json:"flaws,omitempty"`
 	Error string `json:"error,omitempty"`
 	// the error says that the request, or what the store holds, is wrong
 	Blamed bool `json:"blamed,omitempty"`

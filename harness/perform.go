@@ -34,6 +34,7 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	// An error may tell how the request was served, too.
 	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write,
 		got.State, got.Meta
+	op.Flaws = got.Flaws
 	if b, able := c.(Blamer); able && err != nil {
 		op.Blamed = b.Blames(err)
 	}

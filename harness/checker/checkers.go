@@ -73,6 +73,9 @@ func ExpiringContents(ttl time.Duration) harness.Checker {
 	return rightClocks{datatype.ExpiringContents(ttl)}
 }
 
+// Episodes reports what a model has found wrong with answers: [datatype.Episodes].
+func Episodes() harness.Checker { return datatype.Episodes() }
+
 // List judges linearizable lists: [datatype.List].
 func List() harness.Checker { return datatype.List() }
 

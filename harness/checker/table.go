@@ -41,6 +41,7 @@ var table = []row{
 	{"copies", "", replica.Copies, "reads of nodes' own copies"},
 	{"audits", "", replica.Audits, "audits"},
 	{"progress", "", replica.Progress, "a wait for the store after the load"},
+	{"episodes", "", datatype.Episodes, "episodes"},
 	{"contexts", "", causality.Contexts, "writes with contexts"},
 	{"counter", "", datatype.SiblingCounter, "increments of siblings, and gets"},
 	{"linearizable", "", linearizable, "gets, and puts of unique values"},

@@ -61,6 +61,7 @@ func workloads() []entry[harness.Workload] {
 		{"listed", library.Listed},
 		{"expiring", library.Expiring},
 		{anything.Name, anything.Workload},
+		{anything.EpisodesName, anything.Episodes},
 	}
 }
 

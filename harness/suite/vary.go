@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -44,20 +45,21 @@ func Swarm(seed uint64, workload string) string {
 }
 
 // Crowd draws for a seed what clients do, as [Knobs].Workload names it, of all that a correct store
-// passes: every second seed has one workload, and the others have "anything" and up to three
-// more at the same time.
+// passes: every second seed has one workload, and the others have "anything", "episodes" and
+// up to three more at the same time.
 func Crowd(seed uint64) string {
 	all := Sound()
 	if seed%2 == 0 {
 		return all[ofWorkloads.of(seed)/2%uint64(len(all))]
 	}
+	always := []string{anything.Name, anything.EpisodesName}
 	common := slices.DeleteFunc(all, func(name string) bool {
 		w, err := workload(name)
-		return err != nil || name == anything.Name || w.Store != harness.StoreOptions{}
+		return err != nil || slices.Contains(always, name) || w.Store != harness.StoreOptions{}
 	})
 	r := ofWorkloads.rand(seed)
 	r.Shuffle(len(common), func(i, j int) { common[i], common[j] = common[j], common[i] })
-	return strings.Join(append([]string{anything.Name}, common[:r.IntN(4)]...), together.Separator)
+	return strings.Join(append(always, common[:r.IntN(4)]...), together.Separator)
 }
 
 // unfit are faults that a search does not ask for by name. They may destroy more than the
@@ -127,5 +129,30 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 			o.TombstoneInterval, o.TombstoneGrace = 2*time.Second, 1000*time.Hour
 		}
 	})
+	bucket, copies := drawBucket(r), 4<<10<<r.IntN(5)
+	draw(o.Bucket != "", func() { o.Bucket = bucket })
+	draw(o.Durability != "", func() { o.Durability = "one" })
+	draw(o.TransferRate > 0, func() { o.TransferRate = copies })
+	draw(o.Upgrading, func() { o.Upgrading = true })
 	return o
+}
+
+// drawBucket draws some options of a bucket.
+func drawBucket(r *rand.Rand) string {
+	n := 2 + r.IntN(2)
+	options := []string{fmt.Sprint("n=", n)}
+	for _, name := range []string{"r", "w", "pr", "pw", "dw", "node-confirms"} {
+		options = append(options, fmt.Sprint(name, "=", r.IntN(n+1)*r.IntN(2)))
+	}
+	for _, choice := range [][]string{
+		{"mode=sloppy", "mode=strict"},
+		{"repair=async", "repair=blocking", "repair=none", "repair=sampled"},
+		{"not-found=counts", "not-found=does-not-count", "not-found=basic-quorum"},
+		{"durability=all", "durability=one"},
+	} {
+		if r.IntN(2) == 0 {
+			options = append(options, choice[r.IntN(len(choice))])
+		}
+	}
+	return strings.Join(options, ",")
 }

@@ -153,12 +153,13 @@ func (p *parser) line(fields []string) error {
 // invocation reads "get x", "put x a", "delete x", "add x a e" or "remove x a e"; "inc c v 1
 // up=s1:1" and "dec c v 1 up=s1:1 down=s1:1" of a counter on siblings, "tally c 3" of one that
 // the store keeps. "into s 1" adds to a set and "from s 1" removes; "append l 1" adds to a list.
-// Both are shown as holds=1,2. "cas x a b" sets b if the value is a.
+// Both are shown as holds=1,2. "cas x a b" sets b if the value is a. "episode e keys" is one of
+// that theme, whose model may find something wrong=.
 func invocation(words []string, options map[string]string) (harness.Op, int, error) {
 	op := harness.Op{F: words[0], Context: []byte(options["ctx"])}
 	n := map[string]int{
 		"get": 2, "delete": 2, "put": 3, "add": 4, "remove": 4, "inc": 4, "dec": 4,
-		"tally": 3, "into": 3, "from": 3, "empty": 2, "append": 3, "cas": 4,
+		"tally": 3, "into": 3, "from": 3, "empty": 2, "append": 3, "cas": 4, "episode": 3,
 	}[words[0]]
 	if n == 0 || len(words) < n {
 		return op, 0, fmt.Errorf("cannot %v", words)
@@ -170,6 +171,8 @@ func invocation(words []string, options map[string]string) (harness.Op, int, err
 	switch words[0] {
 	case "cas":
 		op.Element, op.Value = words[2], words[3]
+	case "episode":
+		op.Value, op.Action = "", words[2]
 	case "append":
 		op.Value, op.Element = "", words[2]
 	case "tally", "into":
@@ -237,6 +240,9 @@ func (p *parser) complete(op harness.Op, kind string, options map[string]string)
 		// which says that the value was another
 	} else if op.F != harness.CAS || op.Kind != harness.Fail {
 		op.Error = "refused"
+	}
+	if what, ok := options["wrong"]; ok {
+		op.Flaws = []harness.Flaw{{Kind: harness.WrongAnswer, Count: 1, What: "Get()\n" + what}}
 	}
 	op.Blamed = options["blamed"] == "yes"
 	op.GivenUp = op.Kind != harness.OK && options["given-up"] == "yes"

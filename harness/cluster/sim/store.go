@@ -10,7 +10,7 @@ import (
 // sets what the world does not decide: N, R, W, intervals and limits.
 func Store(configure func(*node.Config)) Open {
 	return func(s Seams) (Process, error) {
-		var c node.Config
+		c := node.Config{Rand: s.Rand}
 		if configure != nil {
 			configure(&c)
 		}
@@ -19,7 +19,7 @@ func Store(configure func(*node.Config)) Open {
 			c.Seeds = append(c.Seeds, m.Address)
 		}
 		c.Dir, c.FS, c.Disk = s.Dir, s.FS, s.Disk
-		c.Clock, c.Now, c.Rand = s.Clock, s.Now, s.Rand
+		c.Clock, c.Now = s.Clock, s.Now
 		c.Peers = s.Peers
 		c.Logger, c.OnDamage = s.Logger, s.Again
 		n, err := node.Open(c)

@@ -1,9 +1,14 @@
 package cartwheel
 
 import (
+	"cmp"
+	"strings"
+
 	"cartwheel/harness"
+	"cartwheel/harness/target/cartwheel/model"
 	"cartwheel/store"
 	storenode "cartwheel/store/node"
+	"cartwheel/store/transport"
 )
 
 // LastWriteWins is the prefix of keys for which the store keeps only the last of concurrent
@@ -15,19 +20,45 @@ const LastWriteWins = "lww/"
 // quorums. Workloads that use it leave all request options to the defaults of the bucket.
 const Owners = "owners/"
 
-// buckets has the buckets of every cluster that the harness starts, in the syntax of the --bucket
-// flag.
-var buckets = []string{"lww:last-write-wins", "owners:r=2,w=2,pr=2,pw=2,repair=blocking"}
+// buckets returns those of a cluster that the harness starts, in the syntax of the --bucket flag.
+func buckets(o harness.StoreOptions) []string {
+	all := []string{"lww:last-write-wins", "owners:r=2,w=2,pr=2,pw=2,repair=blocking"}
+	if o.Durability != "" {
+		all = []string{":durability=all", all[0] + ",durability=all", all[1] + ",durability=all"}
+	}
+	if o.Bucket != "" {
+		all = append(all, "drawn:"+o.Bucket)
+	}
+	return all
+}
+
+// settings returns what a model has to know of such a cluster.
+func settings(o harness.StoreOptions) model.Cluster {
+	c := model.Cluster{
+		Owners: strings.TrimSuffix(Owners, "/"), LastWrite: strings.TrimSuffix(LastWriteWins, "/"),
+		SlowHints: o.HintRate > 0 || o.TransferRate > 0,
+	}
+	for _, text := range append(buckets(o), ":durability="+cmp.Or(o.Durability, "all")) {
+		b, err := store.ParseBucket(text)
+		if err != nil {
+			panic(err) // the texts are the harness's own
+		}
+		c.Buckets = append(c.Buckets, b)
+	}
+	last := len(c.Buckets) - 1
+	c.Buckets, c.Durability = c.Buckets[:last], c.Buckets[last].Durability
+	return c
+}
 
 // Configure sets up simulated nodes as [Command] does for those in containers.
 func Configure(o harness.StoreOptions) func(*storenode.Config) {
+	known := settings(o)
 	return func(c *storenode.Config) {
-		for _, text := range buckets {
-			b, err := store.ParseBucket(text)
-			if err != nil {
-				panic(err) // the texts are constants
-			}
-			c.Buckets = append(c.Buckets, b)
+		c.Buckets, c.Durability = known.Buckets, known.Durability
+		c.TransferRateBytes = o.TransferRate
+		if o.Upgrading && c.Rand != nil { // a monitor asks without a process
+			c.Protocol = transport.Current
+			c.Protocol.Max += int(c.Rand.Named("harness: release") % 2)
 		}
 		c.HintSizeBytesMax, c.HintRateBytes = o.HintBytes, o.HintRate
 		c.CacheSizeBytes, c.MemtableSizeBytes = o.CacheBytes, o.MemtableBytes

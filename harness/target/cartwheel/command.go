@@ -58,7 +58,7 @@ func Join(o harness.StoreOptions) func(n harness.NodeID, address string, seeds [
 func common(o harness.StoreOptions) []string {
 	words := []string{"--listen", fmt.Sprintf(":%d", Port), "--admin-listen", fmt.Sprintf(":%d",
 		AdminPort), "--data", Data}
-	for _, b := range buckets {
+	for _, b := range buckets(o) {
 		words = append(words, "--bucket", b)
 	}
 	words = append(words, "--tombstone-interval", o.TombstoneInterval.String(), "--tombstone-grace",
@@ -70,6 +70,12 @@ func common(o harness.StoreOptions) []string {
 		words = append(words, "--admission", o.Admission.String())
 	} else if o.Admission < 0 {
 		words = append(words, "--admission", "off")
+	}
+	if o.Durability != "" {
+		words = append(words, "--durability", o.Durability)
+	}
+	if o.TransferRate > 0 {
+		words = append(words, "--transfer-rate", strconv.Itoa(o.TransferRate))
 	}
 	if o.NoAntiEntropy {
 		words = append(words, "--repair-interval", "0s")

@@ -2,6 +2,7 @@ package cartwheel
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"cartwheel/harness"
@@ -36,7 +37,7 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 	if k := trees.Check; k != nil && k.Damaged == 0 && t.collects == 0 {
 		t.expect(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
-	return nil
+	return errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n))
 }
 
 // checkMembers compares a layout that has settled with the list of members.

@@ -164,7 +164,13 @@ func (t *Target) change(ctx context.Context, c harness.Cluster,
 	if err != nil {
 		return err
 	}
-	return t.commit(ctx, c, at, number)
+	if err = t.commit(ctx, c, at, number); err == nil && list[0].Kind == client.WishForceRemove {
+		// That cannot be undone. If the node lets an operator try, the audit finds the member.
+		_, _ = ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
+			return a.Abort(ctx, number+1)
+		})
+	}
+	return err
 }
 
 // stage makes wishes the plan of a node, and returns its number.

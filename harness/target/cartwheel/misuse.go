@@ -4,11 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
 )
 
 // A misuse is a request that must be refused, and why. One that is just within a limit has a
@@ -126,4 +132,29 @@ func ofOperators(ctx context.Context, a *client.Admin) (all []misuse) {
 		_, err := a.Archive(ctx, "none", 1<<20)
 		return err
 	}, store.ErrInvalid})
+}
+
+// trespass calls all that only nodes and operators may, as somebody who is neither.
+func (t *Target) trespass(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	r, able := c.(harness.Rotator)
+	if !able || len(r.Strangers()) == 0 {
+		return nil
+	}
+	conn, closer, err := dial(c, slices.Min(r.Strangers()), n) // has the certificate of a client
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for _, service := range []grpc.ServiceDesc{
+		storepb.Peer_ServiceDesc, storepb.PeerKeys_ServiceDesc, storepb.Admin_ServiceDesc,
+	} {
+		for _, m := range service.Methods {
+			name := "/" + service.ServiceName + "/" + m.MethodName
+			err := rpc.Decode(conn.Invoke(ctx, name, &emptypb.Empty{}, &emptypb.Empty{}))
+			t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
+				"it lets a client call %s: %v", name, err)
+		}
+	}
+	return closer()
 }

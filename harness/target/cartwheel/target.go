@@ -46,9 +46,10 @@ type Target struct {
 	clients  atomic.Int64  // clients opened so far; the number of the next one
 	backups  atomic.Int64  // written so far
 	routing  client.Routing
-	hedge    time.Duration         // when reads ask a second node; 0: never
-	sessions bool                  // clients use sessions of the client library
-	together bool                  // clients send requests for several keys in one call
+	hedge    time.Duration // when reads ask a second node; 0: never
+	sessions bool          // clients use sessions of the client library
+	together bool          // clients send requests for several keys in one call
+	settings harness.StoreOptions
 	monitor  func() []harness.Flaw // nil: there is none
 
 	mu      sync.Mutex // guards the fields below
@@ -76,7 +77,7 @@ func (t *Target) Routed() *Target {
 // On tells the target how nodes and clients are set up. Call it before the target is used. It
 // returns t.
 func (t *Target) On(o harness.StoreOptions) *Target {
-	t.collects = o.TombstoneInterval
+	t.collects, t.settings = o.TombstoneInterval, o
 	t.sessions, t.together = o.Sessions, o.Together
 	if o.Routed {
 		t.Routed()
@@ -111,7 +112,7 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 		Rand: t.rand(number), Routing: t.routing, HedgeAfter: t.hedge,
 		Connect: links.to,
 	})
-	s := &session{kv: kv, requests: kv, close: func() error {
+	s := &session{kv: kv, conn: conn, settings: t.settings, requests: kv, close: func() error {
 		defer func() { t.checkStats(n, kv.Stats()) }()
 		return errors.Join(kv.Close(), links.end())
 	}}
@@ -217,6 +218,8 @@ func (k knowing) Delete(ctx context.Context, key store.Key, _ store.Context,
 // A session is the connection of one client.
 type session struct {
 	kv       *client.Client
+	conn     grpc.ClientConnInterface
+	settings harness.StoreOptions
 	requests requests
 	close    func() error
 }

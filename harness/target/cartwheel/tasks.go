@@ -103,6 +103,8 @@ func (t *Target) copyDisk(ctx context.Context, c harness.Cluster, n harness.Node
 		}
 		t.expect(n, size > 0 && path.Base(dir) == name, "backup %s has %d bytes in %s", name, size,
 			dir)
+		_, _, err = a.Backup(ctx, name)
+		t.expect(n, err != nil, "it writes a backup over another one")
 		return "copied its disk", nil
 	})
 }

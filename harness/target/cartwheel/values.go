@@ -45,6 +45,9 @@ func typeOf(key string) string {
 
 // Do changes a value by the client library, as applications do.
 func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
+	if op.F == harness.Episode {
+		return s.play(ctx, op)
+	}
 	key, kind := store.Key(op.Key), typeOf(op.Key)
 	var err error
 	switch kind + " " + op.F {

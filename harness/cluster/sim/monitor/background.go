@@ -76,8 +76,17 @@ type round struct {
 const refillsFrom = 32
 
 // checkCall judges a call as it begins.
-func (l *life) checkCall(c *call, k *link) {
+func (l *life) checkCall(c *call, k *link, ofClient bool) {
 	switch q := c.asks.(type) {
+	case *storepb.FetchRequest:
+		if l.now < l.pause.until && l.pause.under == l.layouts().Stamp() {
+			l.flaw(harness.Neglected, "it copies more than %d bytes a second",
+				l.config.TransferRateBytes)
+		}
+	case *storepb.ReplicaGetRequest:
+		if !ofClient {
+			l.checkDiffers(store.Key(q.GetKey()), l.round)
+		}
 	case *storepb.TreeNodesRequest:
 		p := ring.Partition(q.GetPartition())
 		if peer := l.lives[c.to]; peer != nil && l.sizes[p] == 0 && peer.sizes[p] > refillsFrom {
@@ -92,6 +101,43 @@ func (l *life) checkCall(c *call, k *link) {
 		if peer := l.lives[c.to]; peer != nil {
 			l.round = round{peer, l.now, l.layouts(), peer.layouts()}
 		}
+	}
+}
+
+// A pause is what a transfer owes to its rate. A change of the layout ends it.
+type pause struct {
+	until time.Duration
+	under transition.Stamp
+}
+
+// received notes the answer to a call.
+func (l *life) received(answer any, k *link) {
+	switch a := answer.(type) {
+	case *storepb.ReplicaListReply:
+		k.listed = l.now
+	case *storepb.FetchReply:
+		size := 0
+		for _, state := range a.GetStates() {
+			size += len(state)
+		}
+		if rate := l.config.TransferRateBytes; rate > 0 && l.well() && !l.damage {
+			l.pause = pause{
+				l.now + time.Duration(size/2)*time.Second/time.Duration(rate),
+				l.layouts().Stamp(),
+			}
+		}
+	}
+}
+
+// checkDiffers wants anti-entropy to fetch only what differs, which is what hash trees are for.
+func (l *life) checkDiffers(key store.Key, r round) {
+	if r.peer == nil || l.damage || l.config.TombstoneInterval > 0 {
+		return
+	}
+	ours, theirs := l.copies[key][""], r.peer.copies[key][""]
+	if ours.certain() && theirs.certain() && max(ours.since, theirs.since) < r.began-time.Second &&
+		ours.Set.Equal(theirs.Set) {
+		l.flaw(harness.Needless, "it repairs %v, which is the same on %s", ours, r.peer.ID)
 	}
 }
 

@@ -9,7 +9,8 @@
 //	coordinator.go a request fails, waits or uses stand-ins only if it has to
 //	reads.go       a read asks the owners and repairs them
 //	writes.go      a write reaches each owner, or a hint for it
-//	background.go  probes, syncs, hinted handoff and anti-entropy take place
+//	lists.go       a listing has heard enough owners, and they show all their keys
+//	background.go  probes, syncs, hinted handoff and anti-entropy take place, within their limits
 //	layouts.go     reads go by a new layout only when the data have moved
 //	shares.go      a new layout is fair, and moves little
 //	tombstones.go  they stay as long as a value could come back

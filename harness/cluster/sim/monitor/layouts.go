@@ -30,6 +30,12 @@ func (l *life) checkLayouts() {
 	if c == nil {
 		c = &change{read: len(h.Live()) != 2} // of several pending ones, any may be read by
 		l.changes[v.ID] = c
+		for _, m := range v.Layout.Members() {
+			if h.Fenced(m.ID) {
+				l.flaw(harness.WrongAnswer, "version %d of the layout has %s, which was removed",
+					v.Number, m.ID)
+			}
+		}
 		if from := h.Oldest().Layout; !c.read && from.Digest() != v.Layout.Digest() {
 			c.owed = l.owed(h)
 			if wrong := cmp.Or(unfair(v.Layout), wasteful(from, v.Layout)); wrong != "" {

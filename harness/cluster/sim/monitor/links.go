@@ -18,6 +18,7 @@ type link struct {
 	open     []*call
 	used     time.Duration // when a call began or ended last
 	answered time.Duration // when one succeeded last
+	listed   time.Duration // when it last sent a page of keys
 	clean    time.Duration // since when all have succeeded promptly; 0: the last has not
 }
 
@@ -47,7 +48,7 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 	c, k := &call{to: to, asks: asks}, (*link)(nil)
 	l.see(func() {
 		k, c.began = l.link(to), l.now
-		l.checkCall(c, k)
+		l.checkCall(c, k, store.RequestOf(ctx) != "")
 		k.open, k.used = append(k.open, c), l.now
 		if r := l.requests[store.RequestOf(ctx)]; r != nil {
 			r.calls = append(r.calls, c)
@@ -60,6 +61,9 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 		l.see(func() {
 			k.open = slices.DeleteFunc(k.open, func(o *call) bool { return o == c })
 			c.ended, k.used = l.now, l.now
+			if err == nil {
+				l.received(answer, k)
+			}
 			if err != nil || l.now-c.began >= prompt {
 				k.clean = 0
 				return

@@ -24,6 +24,7 @@ type Monitor struct {
 
 	mu      sync.Mutex // guards the rest, and all lives; never held during a wait
 	now     time.Duration
+	wall    time.Time              // the latest that any node's clock has shown
 	lives   map[store.NodeID]*life // the last of each node
 	keys    map[store.Key]*fate
 	changes map[uint64]*change // by the id of their version
@@ -43,6 +44,7 @@ type life struct {
 	requests map[string]*request // by id
 	engines  []*engine
 	round    round
+	pause    pause
 	identity storage.Identity
 	draining bool
 	closed   bool          // without a kill
@@ -137,6 +139,9 @@ func (l *life) see(event func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.now = l.Now()
+	if wall := l.Clock.Now(); wall.After(l.wall) {
+		l.wall = wall
+	}
 	if harm >= disk.Damaged {
 		l.damaged, l.damage = true, true
 	}

@@ -88,6 +88,12 @@ func (l *life) answered(v *visit) {
 		}
 	case *storepb.TreeLeavesRequest:
 		l.listed(v, q, v.answer.(*storepb.TreeLeavesReply))
+	case *storepb.ReplicaListRequest:
+		l.checkPage(v, q, v.answer.(*storepb.ReplicaListReply))
+	case *storepb.ListRequest:
+		l.checkListing(v, string(q.GetPrefix()))
+	case *storepb.StageRequest:
+		l.checkPlan(v, rpc.PlanOf(v.answer.(*storepb.PlanReply)))
 	case *storepb.GossipRequest:
 		a := v.answer.(*storepb.GossipReply)
 		differ := a.GetDigest() != q.GetDigest()

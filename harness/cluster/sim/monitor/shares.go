@@ -2,8 +2,13 @@ package monitor
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
+	"cartwheel/harness"
 	"cartwheel/store"
+	"cartwheel/store/admin"
+	"cartwheel/store/membership"
 	"cartwheel/store/ring"
 )
 
@@ -13,11 +18,10 @@ func unfair(l *ring.Layout) string {
 	for _, r := range l.Roles() {
 		roles[r.ID], zones[r.Zone] = r, true
 	}
-	owns, leads := map[store.NodeID]int{}, map[store.NodeID]int{}
+	leads := map[store.NodeID]int{}
 	for p := range ring.Partition(l.Partitions()) {
 		in := map[string]bool{}
 		for _, o := range l.Owners(p) {
-			owns[o]++
 			in[roles[o].Zone] = true
 		}
 		leads[l.Owners(p)[0]]++
@@ -25,27 +29,72 @@ func unfair(l *ring.Layout) string {
 			return fmt.Sprintf("partition %d is in %d of %d zones", p, len(in), len(zones))
 		}
 	}
-	// exceeds allows for shares that were rounded.
-	exceeds := func(count map[store.NodeID]int, a, b store.NodeID) bool {
-		return (count[a]-1)*roles[b].Capacity >= (count[b]+1)*roles[a].Capacity
-	}
-	for _, a := range l.Roles() {
-		for _, b := range l.Roles() {
-			if a.Zone == b.Zone && owns[b.ID] < l.Partitions() && exceeds(owns, a.ID, b.ID) {
-				return fmt.Sprintf("%s owns %d partitions and %s %d, with capacities of %d and %d",
-					a.ID, owns[a.ID], b.ID, owns[b.ID], a.Capacity, b.Capacity)
-			}
-		}
-	}
 	for p := range ring.Partition(l.Partitions()) {
 		for _, o := range l.Owners(p) {
-			if first := l.Owners(p)[0]; exceeds(leads, first, o) {
+			if first := l.Owners(p)[0]; (part{leads[first], roles[first].Capacity}).exceeds(
+				part{leads[o], roles[o].Capacity}) {
 				return fmt.Sprintf("%s is the first owner of %d partitions and %s of %d",
 					first, leads[first], o, leads[o])
 			}
 		}
 	}
+	return uneven(ring.Shares(l, l), l)
+}
+
+// A part is what a node or a zone has, and its capacity.
+type part struct{ has, capacity int }
+
+// exceeds allows for parts that were rounded.
+func (a part) exceeds(b part) bool { return (a.has-1)*b.capacity >= (b.has+1)*a.capacity }
+
+// uneven returns which shares do not follow capacity although they could, or "". They are of a
+// layout with as many partitions and replicas as the given one, and of its members only.
+func uneven(shares []ring.Share, like *ring.Layout) string {
+	q, zones, room := like.Partitions(), map[string]part{}, map[string]int{}
+	for _, a := range shares {
+		z := zones[a.Zone]
+		zones[a.Zone], room[a.Zone] = part{z.has + a.After, z.capacity + a.Capacity}, room[a.Zone]+q
+		for _, b := range shares {
+			if a.Zone == b.Zone && b.After < q &&
+				(part{a.After, a.Capacity}).exceeds(part{b.After, b.Capacity}) {
+				return fmt.Sprintf("%s owns %d partitions and %s %d, with capacities of %d and %d",
+					a.ID, a.After, b.ID, b.After, a.Capacity, b.Capacity)
+			}
+		}
+	}
+	least, most := 0, q // of a zone, so that each partition is in as many as possible
+	if spare := like.Replicas() - len(zones); spare >= 0 {
+		least, most = q, (spare+1)*q
+	}
+	names := slices.Sorted(maps.Keys(zones))
+	for _, a := range names {
+		for _, b := range names {
+			x, y := zones[a], zones[b]
+			if x.has > least && y.has < min(most, room[b]) && x.exceeds(y) {
+				return fmt.Sprintf("zone %q owns %d partitions and %q %d, with capacities of %d and %d",
+					a, x.has, b, y.has, x.capacity, y.capacity)
+			}
+		}
+	}
 	return ""
+}
+
+// checkPlan wants the shares of a plan as fair as those of a layout.
+func (l *life) checkPlan(v *visit, p admin.Plan) {
+	if !l.steady(v.knew) {
+		return
+	}
+	stays := map[store.NodeID]bool{}
+	for _, w := range p.Wishes {
+		stays[w.Node], stays[w.Other] = w.Kind == membership.Join || w.Kind == membership.Set, true
+	}
+	shares := slices.DeleteFunc(p.Shares, func(s ring.Share) bool {
+		is, named := stays[s.ID]
+		return named && !is
+	})
+	if wrong := uneven(shares, v.knew.Newest().Layout); wrong != "" {
+		l.flaw(harness.WrongAnswer, "in its plan %s", wrong)
+	}
 }
 
 // wasteful returns two moves of a change that one could replace, or "": a node gives a partition

@@ -22,6 +22,30 @@ func TestUnfairLayouts(t *testing.T) {
 	}
 }
 
+func TestSharesOfZonesFollowCapacityWhereTheyCan(t *testing.T) {
+	like := layout(t, "xxxx", strings.Repeat("ab ", 8))
+	for _, c := range []struct {
+		zones            string
+		capacities, owns []int
+		says             string
+	}{
+		{"wxyz", []int{1, 1, 1, 1}, []int{4, 4, 4, 4}, ""},
+		{"wxyz", []int{1, 1, 1, 2}, []int{4, 4, 4, 4}, `zone "w" owns 4 partitions and "z" 4`},
+		{"wxyz", []int{1, 1, 1, 9}, []int{3, 3, 2, 8}, ""}, // z has every partition
+		{"xxyy", []int{1, 1, 9, 9}, []int{4, 4, 4, 4}, ""}, // each needs both zones
+	} {
+		var shares []ring.Share
+		for i, r := range like.Roles() {
+			r.Zone, r.Capacity = c.zones[i:i+1], 2*c.capacities[i]
+			shares = append(shares, ring.Share{Role: r, After: c.owns[i]})
+		}
+		got := uneven(shares, like)
+		if !strings.HasPrefix(got, c.says) || (got == "") != (c.says == "") {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
 func TestTwoMovesThatOneCouldReplace(t *testing.T) {
 	from := layout(t, "xxxx", "ab ac")
 	if got := wasteful(from, layout(t, "xxxx", "ab ad")); got != "" {

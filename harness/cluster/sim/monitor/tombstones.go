@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/store"
@@ -17,12 +18,19 @@ func (c *held) dead() bool {
 	})
 }
 
-// collected wants no value left on any member that a tombstone has kept from coming back.
+// collected wants a tombstone old enough, and no value left on any member that it has kept from
+// coming back.
 func (l *life) collected(tomb *held) {
 	h, f := l.layouts(), l.fateOf(tomb.Key)
 	f.collected = f.collected.Join(tomb.Set.Vector)
 	if !l.steady(h) || !h.Owns(l.ID, tomb.Partition) || l.damage {
 		return
+	}
+	for _, v := range tomb.Set.Versions {
+		if age := l.wall.Sub(time.Unix(0, max(v.Stamp, v.Expires))); age < l.config.TombstoneGrace {
+			l.flaw(harness.LostCopy, "it deleted %v %v too early", tomb,
+				(l.config.TombstoneGrace - age).Round(time.Millisecond))
+		}
 	}
 	for id, other := range l.lives {
 		for _, c := range other.copies[tomb.Key] {

@@ -1,4 +1,4 @@
-package cartwheel
+package model
 
 import (
 	"testing"
@@ -38,7 +38,7 @@ func TestAWriteIsHeldToItsOptions(t *testing.T) {
 		if c.spoil != nil {
 			c.spoil(&r.Meta)
 		}
-		if got := wrongWrite(c.asked, nil, r); got != c.want {
+		if got := WrongWrite(c.asked, nil, r); got != c.want {
 			t.Errorf("%+v, %+v: %q, want %q", c.asked, r.Meta, got, c.want)
 		}
 	}

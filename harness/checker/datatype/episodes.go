@@ -1,0 +1,52 @@
+package datatype
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+)
+
+// Episodes reports the answers that the model of a [harness.Episode] has found wrong. If a fault
+// has set a clock wrong, it leaves out the episodes that go by time.
+func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
+
+func episodes(_ context.Context, h []harness.Op) harness.Finding {
+	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
+	skewed := slices.ContainsFunc(h, func(op harness.Op) bool {
+		return op.Fault != nil && op.Fault.Skew != nil
+	})
+	begun, played, whole := map[int]int{}, 0, 0
+	for _, op := range h {
+		if op.F != harness.Episode || skewed && op.Action == harness.OfTime {
+			continue
+		}
+		if op.Kind == harness.Invoke {
+			begun[op.Process] = op.Index
+			continue
+		}
+		if played++; op.Kind == harness.OK {
+			whole++
+		}
+		for _, flaw := range op.Flaws {
+			c.Add(flaw.Kind, 0, func() harness.Anomaly {
+				calls := strings.Split(flaw.What, "\n")
+				head := fmt.Sprintf("The last call of an episode of %s at %s got a wrong answer. %s",
+					op.Action, op.Node, calls[len(calls)-1])
+				return harness.Anomaly{
+					Key: op.Key, Ops: []int{begun[op.Process], op.Index},
+					Story: append([]string{head}, calls[:len(calls)-1]...),
+				}
+			})
+		}
+	}
+	if played == 0 {
+		return finding.Unknown("no episode")
+	}
+	return c.Finding(fmt.Sprintf("%s, of which faults cut %d short",
+		story.Count(played, "episode", "episodes"), played-whole), nil, nil)
+}

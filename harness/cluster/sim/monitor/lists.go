@@ -1,0 +1,56 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/ring"
+	"cartwheel/store/storepb"
+)
+
+// checkPage wants in a node's page of keys each record between its begin and its end.
+func (l *life) checkPage(v *visit, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
+	states, last := map[store.Key][]byte{}, store.Key("")
+	for _, s := range a.GetStates() {
+		last = store.Key(s.GetKey())
+		states[last] = s.GetState()
+	}
+	for c := range l.records(v.began) {
+		if p := uint32(c.Partition); strings.HasPrefix(string(c.Key), string(q.GetPrefix())) &&
+			c.Key > store.Key(q.GetAfter()) && (!a.GetMore() || c.Key <= last) &&
+			slices.Contains(q.GetPartitions(), p) && !slices.Contains(a.GetUnreadable(), p) {
+			l.shows(v, c, states[c.Key])
+		}
+	}
+}
+
+// checkListing wants answers of as many owners as a read of any key with the prefix needs.
+func (l *life) checkListing(v *visit, prefix string) {
+	if !l.steady(v.knew) {
+		return
+	}
+	layout := v.knew.Read().Layout
+	for _, b := range l.config.Buckets {
+		if name := b.Name + "/"; !strings.HasPrefix(name, prefix) && !strings.HasPrefix(prefix, name) {
+			continue
+		}
+		n := cmp.Or(b.N, layout.Replicas())
+		need := max(cmp.Or(b.R, min(2, n)), b.PR)
+		for p := range ring.Partition(layout.Partitions()) {
+			heard := 0
+			for _, o := range layout.PreferenceList(p)[:n] {
+				if k := l.links[o]; o == l.ID || k != nil && k.listed >= v.began {
+					heard++
+				}
+			}
+			if heard < need {
+				l.flaw(harness.WrongAnswer, "it listed keys of bucket %q after %d of %d answers",
+					b.Name, heard, need)
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"cartwheel/harness"
+	"cartwheel/harness/target/cartwheel/model"
+	"cartwheel/store/client"
+)
+
+// play plays an episode.
+func (s *session) play(ctx context.Context, op harness.Op) (harness.Reading, error) {
+	seed, err := strconv.ParseUint(op.Element, 10, 64)
+	if err != nil {
+		return harness.Reading{}, fmt.Errorf("seed of an episode: %w", err)
+	}
+	err = model.Play(ctx, s.conn, settings(s.settings), op.Action, seed)
+	if wrong, is := errors.AsType[*model.Wrong](err); is {
+		flaw := harness.Flaw{Kind: harness.WrongAnswer, Count: 1, What: wrong.Error()}
+		return harness.Reading{Flaws: []harness.Flaw{flaw}}, nil
+	}
+	return harness.Reading{}, err
+}
+
+// rehearse has a node that is at rest plan changes of members, which are not committed.
+func (t *Target) rehearse(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	_, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
+		m, err := a.Members(ctx)
+		if _, is := memberOn(m, n); err != nil || !is || len(m.Live) > 1 || t.names == nil {
+			return m, err
+		}
+		if _, err := a.Abort(ctx, 0); err != nil && !blames(err) { // a plan may be left over
+			return m, err
+		}
+		return m, model.Plan(ctx, a, m, t.names.Named("plans of "+string(n)), func(p client.Plan) {
+			t.checkPlan(n, p)
+		})
+	})
+	if wrong, is := errors.AsType[*model.Wrong](err); is {
+		t.expect(n, false, "%s", wrong.Sentence())
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,108 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+
+	"cartwheel/store"
+)
+
+func unless(holds bool, wrong string) string {
+	if holds {
+		return ""
+	}
+	return wrong
+}
+
+// took counts the replies of those that did what they were asked, and these nodes.
+func took(m store.Meta, which func(store.Reply) bool) (replies, nodes int) {
+	var seen []store.NodeID
+	for _, r := range m.Replies {
+		if r.State < store.ReplicaFailed && which(r) {
+			seen = append(seen, r.Node)
+		}
+	}
+	slices.Sort(seen)
+	return len(seen), len(slices.Compact(seen))
+}
+
+// A quorum is what a request has asked for; 0 leaves a number to the store.
+type quorum struct {
+	n, acks, owners, nodes int
+	mode                   store.Mode
+}
+
+// wrong returns the first thing that is wrong with an acknowledgement, or "".
+func (q quorum) wrong(m store.Meta, siblings int) string {
+	_, nodes := took(m, func(store.Reply) bool { return true })
+	_, owners := took(m, func(r store.Reply) bool { return r.For == "" })
+	_, others := took(m, func(r store.Reply) bool { return r.For != "" })
+	return cmp.Or(
+		unless(m.N == cmp.Or(q.n, m.N) && m.Need >= max(q.acks, 1), "it went by other numbers"),
+		unless(nodes >= max(m.Need, q.nodes), "too few nodes have answered"),
+		unless(owners >= q.owners && (q.mode != store.Strict || owners >= m.Need),
+			"too few owners have answered"),
+		unless(m.Owners <= owners && m.StandIns <= others && m.Owners+m.StandIns >= m.Need,
+			"owners and stand-ins are counted wrong"),
+		unless(m.Degraded == (m.Owners < m.Need), "it is wrong about being degraded"),
+		unless(m.Siblings == siblings && (siblings == 0 || m.VectorEntries > 0),
+			"siblings are counted wrong"),
+		unless(!slices.ContainsFunc(m.Replies, func(r store.Reply) bool {
+			return r.Node == r.For || r.RTT < 0 || r.RTT > m.Total
+		}), "a reply cannot have been so"))
+}
+
+// WrongRead returns the first thing in which the answer to a get contradicts its options, or "".
+func WrongRead(o store.ReadOptions, r store.ReadResult) string {
+	m := r.Meta
+	repaired, _ := took(m, func(r store.Reply) bool { return r.State == store.ReplicaRepaired })
+	knowing, _ := took(m, func(r store.Reply) bool { return r.State != store.ReplicaNotFound })
+	mayBlock := o.Repair == store.RepairBlocking || o.Repair == store.RepairDefault
+	return cmp.Or(
+		quorum{o.N, o.R, o.PR, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),
+		unless(o.R == 0 || m.Need == o.R, "it went by other numbers"),
+		unless(m.Repairs == repaired && (repaired == 0 || mayBlock), "repairs are counted wrong"),
+		unless(len(r.Siblings) == 0 || knowing > 0, "it shows what no replica has"),
+		unless(knowing >= m.Need || searched(o, m), "it stopped looking for the key too early"))
+}
+
+// searched reports whether a read that too few replicas have shown the key has waited for as many
+// as it had to.
+func searched(o store.ReadOptions, m store.Meta) bool {
+	enough := m.N
+	switch {
+	case o.NotFound <= store.NotFoundCounts, o.Repair == store.RepairSampled:
+		return true
+	case o.NotFound == store.NotFoundBasicQuorum:
+		enough = m.N/2 + 1
+	}
+	return len(m.Replies) >= enough
+}
+
+// WrongFailure is [WrongRead] for the error of a get, put or delete that has missed its quorum.
+func WrongFailure(op string, missed *store.QuorumError) string {
+	return cmp.Or(
+		unless(missed.Op == op, "its error names another request"),
+		unless(missed.Acks <= missed.Sent, "its error counts more answers than requests"))
+}
+
+// WrongWrite is [WrongRead] for a put or delete.
+func WrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) string {
+	m := r.Meta
+	hints, _ := took(m, func(r store.Reply) bool { return r.For != "" })
+	_, nodes := took(m, func(store.Reply) bool { return true })
+	durable := 0 // nodes that run already may have any default
+	switch o.Durability {
+	case store.DurabilityOne:
+		durable = 1
+	case store.DurabilityAll:
+		durable = m.Need
+	}
+	return cmp.Or(
+		quorum{o.N, max(o.W, o.DW), o.PW, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),
+		unless(o.W == 0 || m.Need == max(o.W, o.DW), "it went by other numbers"),
+		unless(max(durable, o.DW) <= m.Durable && m.Durable <= nodes, "too few disks have it"),
+		unless(m.Hinted == hints, "hints are counted wrong"),
+		unless(!r.WriteID.IsZero() && len(r.Context) > 0, "it has no name or no context"),
+		unless(len(past) > 0 || len(r.Siblings) <= store.SiblingsMax, "the key was full"))
+}

@@ -1,0 +1,167 @@
+package model
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+	"cartwheel/store/clock"
+)
+
+// A Cluster is what the model has to know of the store's settings.
+type Cluster struct {
+	Buckets    store.Buckets    // of all nodes; the first two fields below name some
+	Owners     string           // a bucket whose defaults make quorums of owners overlap
+	LastWrite  string           // one in which the last write wins
+	Durability store.Durability // of writes whose bucket does not say
+	SlowHints  bool             // large values would not be delivered in time
+}
+
+// A Wrong is the error of an answer that cannot be right.
+type Wrong struct {
+	Calls []string // so far; the last one got the answer
+	Why   string
+}
+
+// Error has a line for each call, and one that says what is wrong.
+func (w *Wrong) Error() string { return strings.Join(w.Calls, "\n") + "\n" + w.Why }
+
+// Sentence is the same as Error, in one line.
+func (w *Wrong) Sentence() string {
+	return strings.Join(w.Calls, "; ") + ". " + strings.TrimSuffix(w.Why, ".")
+}
+
+// lasts is the longest time of an episode.
+const lasts = 3 * time.Second
+
+// Play plays the episode of a seed, of one of [harness.Themes]. Each seed has keys of its own. The
+// error is a *[Wrong], or says what has cut the episode short.
+func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64,
+) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, lasts)
+	defer cancel()
+	e := &episode{Cluster: c, dice: dice{rand.New(rand.NewPCG(seed, 0))}, seed: seed}
+	e.link = &link{ClientConnInterface: conn}
+	defer func() {
+		for _, kv := range e.clients {
+			err = errors.Join(err, kv.Close())
+		}
+	}()
+	e.kv = e.client(clock.System)
+	switch theme {
+	case harness.OfKeys, harness.OfTime:
+		return e.keys(ctx, theme == harness.OfTime)
+	case harness.OfValues:
+		return e.values(ctx)
+	case harness.OfOptions:
+		return e.options(ctx)
+	}
+	return fmt.Errorf("there are no episodes of %q", theme)
+}
+
+type episode struct {
+	Cluster
+	dice
+	transcript
+	seed    uint64
+	link    *link
+	kv      *client.Client // the first of the clients
+	clients []*client.Client
+}
+
+func (e *episode) client(wall clock.Clock) *client.Client {
+	number := uint64(len(e.clients))
+	kv := client.New(e.link, client.Options{Clock: wall, Rand: func(names ...uint64) uint64 {
+		h := fnv.New64a()
+		all := append([]uint64{e.seed, number}, names...)
+		_ = binary.Write(h, binary.BigEndian, all) // a hash never fails
+		return rand.NewPCG(h.Sum64(), 0).Uint64()
+	}})
+	e.clients = append(e.clients, kv)
+	return kv
+}
+
+// prefix draws the begin of all keys of the episode. It leaves room for 8 more bytes.
+func (e *episode) prefix(bucket string) store.Key {
+	p := fmt.Sprintf("m%x.", e.seed)
+	if bucket != "" {
+		p = bucket + "/" + p
+	}
+	long := strings.Repeat("~", store.KeySizeBytesMax-8-len(p))
+	return store.Key(p + pick(e.dice, "", "", "a/b/", "\x00", "\xff\xff", long[:70], long))
+}
+
+// did notes a call, and returns nil if it has ended as wanted.
+func (e *episode) did(ctx context.Context, err, want error, format string, args ...any) error {
+	e.note(err, format, args...)
+	if err := e.disturbed(ctx); err != nil {
+		return err
+	}
+	return e.ended(err, want)
+}
+
+func (e *episode) disturbed(ctx context.Context) error {
+	if err := e.link.disturbance(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// A transcript has the calls so far.
+type transcript struct{ calls []string }
+
+func (t *transcript) note(err error, format string, args ...any) {
+	call := fmt.Sprintf(format, args...)
+	if err != nil {
+		call += ": " + err.Error()
+	}
+	t.calls = append(t.calls, brief(call))
+}
+
+func (t *transcript) ended(err, want error) error {
+	if want == nil {
+		return t.expect(err == nil, "It had to succeed.")
+	}
+	return t.expect(errors.Is(err, want), "It had to fail with %q.", want)
+}
+
+// expect returns a *Wrong about the last call, unless something holds.
+func (t *transcript) expect(holds bool, format string, args ...any) error {
+	if holds {
+		return nil
+	}
+	return &Wrong{t.calls, brief(fmt.Sprintf(format, args...))}
+}
+
+// brief shortens the filling of long keys and values, and makes one line of text.
+func brief(text string) string {
+	for strings.Contains(text, "~~~~") {
+		text = strings.ReplaceAll(text, "~~~~", "~~~")
+	}
+	return strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\n", "; ")
+}
+
+type dice struct{ *rand.Rand }
+
+func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+
+func pick[T any](d dice, all ...T) T { return all[d.IntN(len(all))] }
+
+// some draws one to three, which may be the same.
+func some[T any](d dice, all ...T) []T {
+	out := make([]T, 1+d.IntN(3))
+	for i := range out {
+		out[i] = pick(d, all...)
+	}
+	return out
+}

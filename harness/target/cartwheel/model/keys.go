@@ -1,0 +1,176 @@
+package model
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/store"
+	"cartwheel/store/client"
+	"cartwheel/store/version"
+)
+
+// A key is one of an episode, as the store must have it.
+type key struct {
+	name  store.Key
+	live  map[store.WriteID][]byte // siblings that are no tombstones
+	views []view                   // answers about it that showed something
+	seen  []view                   // those of them that the session got
+}
+
+// A view is an answer. A write with its context supersedes what it shows.
+type view struct {
+	context store.Context
+	shows   []store.Sibling
+}
+
+// A keyring is an episode of plain keys.
+type keyring struct {
+	*episode
+	prefix  store.Key
+	keys    []*key // sorted
+	session *client.Session
+	bucket  string
+	timed   bool // values expire, and the last write may win
+	read    store.ReadOptions
+	write   store.WriteOptions
+	values  int // so far
+}
+
+func (e *episode) keys(ctx context.Context, timed bool) error {
+	bucket := pick(e.dice, "", e.Owners)
+	if timed && e.oneIn(2) {
+		bucket = e.LastWrite
+	}
+	k := &keyring{
+		episode: e, prefix: e.prefix(bucket), session: e.kv.Session(), bucket: bucket, timed: timed,
+	}
+	if bucket != e.Owners || e.oneIn(2) {
+		k.read = pick(e.dice, store.ReadOptions{PR: 2}, store.ReadOptions{R: 3, Mode: store.Strict})
+		k.write = pick(e.dice, store.WriteOptions{PW: 2},
+			store.WriteOptions{W: 3, Mode: store.Strict})
+		k.write.Durability = store.DurabilityAll
+	}
+	k.note(nil, "K is %q. Reads ask for %s, writes for %s.", k.prefix, set(k.read), set(k.write))
+	ends := []store.Key{"", "\x00", "0", "00", "1", "1/", "2", "3", "4", "5", "6", "\xff", "\xff\xff"}
+	for _, i := range slices.Sorted(slices.Values(e.Perm(len(ends))[:pick(e.dice, 1, 2, 2, 13)])) {
+		k.keys = append(k.keys, &key{name: k.prefix + ends[i], live: map[store.WriteID][]byte{}})
+	}
+	if !timed && e.oneIn(12) {
+		return k.flood(ctx)
+	}
+	steps := []func(context.Context) error{k.get, k.get, k.put, k.put, k.put, k.many, k.confuse}
+	for i := range 9 {
+		step := pick(e.dice, steps...)
+		if i < 2 && len(k.keys) > 2 {
+			step = k.many
+		}
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if err := k.getMany(ctx); err != nil || len(k.keys) <= 2 && e.oneIn(2) {
+		return err
+	}
+	return k.list(ctx)
+}
+
+// name is how a transcript calls a key.
+func (k *keyring) name(of store.Key) string {
+	return fmt.Sprintf("K+%q", strings.TrimPrefix(string(of), string(k.prefix)))
+}
+
+func (k *keyring) get(ctx context.Context) error {
+	of, o := pick(k.dice, k.keys...), k.read
+	switch name := k.name(of.name); {
+	case k.oneIn(4):
+		return k.getMany(ctx)
+	case k.bucket == k.Owners && k.oneIn(3):
+		return k.getOne(ctx, of)
+	case k.oneIn(2):
+		res, err := k.kv.Get(ctx, of.name, o)
+		return cmp.Or(k.did(ctx, err, nil, "Get(%s)", name), k.shown(of, res))
+	default:
+		floors := slices.Clone(of.seen)
+		if len(of.views) > 0 && k.oneIn(2) {
+			floors = append(floors, pick(k.dice, of.views...))
+			o.Floor = floors[len(floors)-1].context
+		}
+		res, err := k.session.Get(ctx, of.name, o)
+		of.seen = append(of.seen, view{res.Context, res.Siblings})
+		return cmp.Or(k.did(ctx, err, nil, "Session.Get(%s)", name), k.shown(of, res),
+			k.expect(covers(of.name, k.link.floor, floors), "It asked for less than it has seen."))
+	}
+}
+
+// covers reports whether a context includes those of all views.
+func covers(of store.Key, c store.Context, views []view) bool {
+	all, _ := version.DecodeToken(of, c) // one that is damaged covers nothing
+	return !slices.ContainsFunc(views, func(v view) bool {
+		one, _ := version.DecodeToken(of, v.context)
+		return !all.Vector.Includes(one.Vector)
+	})
+}
+
+func (k *keyring) getMany(ctx context.Context) error {
+	var names []store.Key
+	for _, of := range k.keys {
+		names = append(names, of.name)
+	}
+	all := k.kv.GetMany(ctx, names, k.read)
+	k.note(nil, "GetMany(all %d keys)", len(names))
+	if err := cmp.Or(k.disturbed(ctx),
+		k.expect(len(all) == len(names), "It has %d outcomes.", len(all))); err != nil {
+		return err
+	}
+	for i, got := range all {
+		if err := cmp.Or(k.expect(got.Err == nil, "%s: %v", k.name(names[i]), got.Err),
+			k.shown(k.keys[i], got.ReadResult)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k *keyring) getOne(ctx context.Context, of *key) error {
+	values := slices.CompactFunc(sorted(of.live), bytes.Equal)
+	value, found, err := k.kv.GetOne(ctx, of.name, client.Only)
+	if len(values) > 1 {
+		return k.did(ctx, err, client.ErrConflict, "GetOne(%s, Only)", k.name(of.name))
+	}
+	return cmp.Or(k.did(ctx, err, nil, "GetOne(%s, Only)", k.name(of.name)),
+		k.expect(found == (len(values) == 1) && bytes.Equal(value, bytes.Join(values, nil)),
+			"It gave %q and %t, and the key has %q.", value, found, values))
+}
+
+// shown judges a read, and remembers it.
+func (k *keyring) shown(of *key, res store.ReadResult) error {
+	if len(res.Siblings) > 0 {
+		of.views = append(of.views, view{res.Context, res.Siblings})
+	}
+	return k.holds(of, client.Live(res.Siblings))
+}
+
+func (k *keyring) holds(of *key, live []store.Sibling) error {
+	got := map[store.WriteID][]byte{}
+	for _, s := range live {
+		got[s.WriteID] = s.Value
+	}
+	if len(live) == len(got) && maps.EqualFunc(got, of.live, bytes.Equal) {
+		return nil
+	}
+	name := k.name(of.name)
+	t := transcript{slices.DeleteFunc(slices.Clone(k.calls), func(call string) bool {
+		return strings.Contains(call, "K+") && !strings.Contains(call, name) // of another key
+	})}
+	return t.expect(false, "It shows %q of %s, in %d siblings, and there is %q.", sorted(got), name,
+		len(live), sorted(of.live))
+}
+
+func sorted(siblings map[store.WriteID][]byte) [][]byte {
+	return slices.SortedFunc(maps.Values(siblings), bytes.Compare)
+}

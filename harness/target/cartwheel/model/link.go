@@ -1,0 +1,187 @@
+package model
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"cartwheel/store"
+	"cartwheel/store/client"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+)
+
+// A mishap is what a link does to one attempt at a write.
+type mishap string
+
+const (
+	lostRequest mishap = "request lost"
+	lostAnswer  mishap = "answer lost"
+	overloaded  mishap = "node overloaded"
+)
+
+// A trip is one write of a client, with all its attempts.
+type trip struct {
+	mishaps []mishap // of the first attempts
+	before  func()   // is called before the first; optional
+
+	sent    []store.Write
+	stored  []store.WriteID // different ones
+	answers []view          // only their contexts
+}
+
+// A link is the connection of an episode.
+type link struct {
+	grpc.ClientConnInterface
+
+	mu       sync.Mutex // guards the rest, and all trips; never held during a call
+	trips    map[store.Key]*trip
+	floor    store.Context // of the last get
+	pageKeys uint32        // pages are no longer, as a node may decide; 0: no limit
+	failed   error
+}
+
+// await returns the trip on which the next writes of a key are.
+func (l *link) await(key store.Key, mishaps ...mishap) *trip {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.trips == nil {
+		l.trips = map[store.Key]*trip{}
+	}
+	l.trips[key] = &trip{mishaps: mishaps}
+	return l.trips[key]
+}
+
+// disturbance returns the first error that is neither a mishap nor a refusal of a wrong request.
+func (l *link) disturbance() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failed
+}
+
+var (
+	errLost = status.Error(codes.Unavailable, "lost on purpose")
+	// The write then has two versions, and a context may cover only one of them.
+	errTwice = errors.New("the coordinator of a repeated write did not have the first attempt")
+)
+
+func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+) error {
+	t, m, before := l.sends(asks)
+	if before != nil {
+		before()
+	}
+	switch m {
+	case lostRequest:
+		return errLost
+	case overloaded:
+		return rpc.Encode(store.ErrOverloaded, "")
+	}
+	err := l.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if cause := rpc.Decode(err); err != nil {
+		if l.failed == nil && !refusal(cause) {
+			l.failed = cause
+		}
+		return err
+	}
+	if t != nil {
+		w, got := t.sent[len(t.sent)-1], store.Context(answer.(*storepb.PutReply).GetContext())
+		if !slices.Contains(t.stored, w.WriteID) {
+			t.stored = append(t.stored, w.WriteID)
+		} else if !covers(w.Key, got, t.answers) {
+			l.failed = errTwice
+		}
+		t.answers = append(t.answers, view{context: got})
+	}
+	if m == lostAnswer {
+		return errLost
+	}
+	return nil
+}
+
+// sends notes a request. For a write it returns the trip, and what is to happen.
+func (l *link) sends(asks any) (t *trip, m mishap, before func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var w store.Write
+	switch q := asks.(type) { // the node refuses what cannot be decoded
+	case *storepb.GetRequest:
+		l.floor = rpc.ReadOptionsOf(q.GetOptions()).Floor
+	case *storepb.ListRequest:
+		if l.pageKeys > 0 {
+			q.Limit = min(q.GetLimit(), l.pageKeys)
+		}
+	case *storepb.PutRequest:
+		w, _ = rpc.PutOf(q)
+	case *storepb.DeleteRequest:
+		w, _ = rpc.DeleteOf(q)
+	}
+	if t = l.trips[w.Key]; t == nil {
+		return nil, "", nil
+	}
+	if len(t.sent) < len(t.mishaps) {
+		m = t.mishaps[len(t.sent)]
+	}
+	if t.sent = append(t.sent, w); len(t.sent) == 1 {
+		before = t.before
+	}
+	return t, m, before
+}
+
+// refusal reports whether an error says that the request is wrong.
+func refusal(err error) bool {
+	return slices.ContainsFunc([]error{
+		store.ErrInvalid, store.ErrBadContext, store.ErrTooLarge, store.ErrSiblings,
+	}, func(wrong error) bool { return errors.Is(err, wrong) })
+}
+
+// mishaps draws those of a write that is sent so often at most. They may outlast its attempts.
+func (e *episode) mishaps(attempts int) (all []mishap) {
+	if e.oneIn(3) {
+		for range 1 + e.IntN(attempts) {
+			all = append(all, pick(e.dice, lostRequest, lostAnswer, lostAnswer, overloaded))
+		}
+	}
+	return all
+}
+
+// arrived judges how a write has ended whose call tries so often, at least if no node refuses it.
+func (e *episode) arrived(ctx context.Context, t *trip, attempts int, err error) error {
+	if err := e.disturbed(ctx); err != nil {
+		return err
+	}
+	var failed *client.Error
+	switch {
+	case len(t.stored) > 1:
+		return e.expect(false, "It took effect %d times.", len(t.stored))
+	case len(t.sent) > attempts:
+		return e.expect(false, "It was sent %d times, and %d are allowed.", len(t.sent), attempts)
+	case err == nil:
+		return e.expect(len(t.sent) == 0 || len(t.sent) > len(t.mishaps),
+			"No node has acknowledged it.")
+	case len(t.sent) == 0, len(t.sent) > len(t.mishaps),
+		len(t.sent) < attempts && !slices.Contains(t.mishaps, overloaded):
+		return e.ended(err, nil)
+	case !errors.As(err, &failed) || failed.WriteID != t.sent[len(t.sent)-1].WriteID:
+		return e.expect(false, "Its error does not name the write.")
+	}
+	never := !slices.ContainsFunc(t.mishaps[:len(t.sent)], func(m mishap) bool {
+		return m != overloaded
+	})
+	return e.expect(client.Definite(err) == never, "Its outcome is not %v.", client.Outcome(err))
+}
+
+func (t *trip) String() string {
+	if len(t.mishaps) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" with %q", t.mishaps)
+}

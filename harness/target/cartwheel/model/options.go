@@ -1,0 +1,134 @@
+package model
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"cartwheel/store"
+	"cartwheel/store/ring"
+)
+
+// quorumDefault is R and W of a node that is not told any.
+const quorumDefault = 2
+
+// options makes requests that set any options, in any bucket. Each must be refused, or served as
+// it, its bucket and the node say, in this order.
+func (e *episode) options(ctx context.Context) error {
+	name := pick(e.dice, e.Buckets...).Name
+	if e.oneIn(2) {
+		name = e.Buckets[len(e.Buckets)-1].Name
+	}
+	key := e.prefix(pick(e.dice, name, name, name, name+"x"))
+	b := e.bucketOf(key)
+	e.note(nil, "The key is %q, and its bucket has %s.", key, set(b))
+	var past store.Context
+	for i := range 5 {
+		var err error
+		if i < 2 || e.oneIn(3) { // first while there is nothing to be found
+			err = e.read(ctx, key, b)
+		} else {
+			past, err = e.write(ctx, key, b, past)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !e.oneIn(3) {
+		return nil
+	}
+	prefix := key[:e.IntN(len(name)+2)] // a monitor knows how many owners had to answer
+	_, err := e.kv.List(ctx, prefix, key, 1)
+	return e.did(ctx, err, nil, "List(%q, after the key, 1)", prefix)
+}
+
+func (c Cluster) bucketOf(key store.Key) (found store.Bucket) {
+	for _, b := range c.Buckets {
+		if strings.HasPrefix(string(key), b.Name+"/") && b.Name != "" {
+			return b
+		}
+		if b.Name == "" {
+			found = b
+		}
+	}
+	return found
+}
+
+// number draws an option that counts nodes. Most are left out, and few are too large.
+func (e *episode) number() int {
+	return e.IntN(2) * pick(e.dice, 1, 1, 2, 2, 2, 3, 3, 4)
+}
+
+// fits returns the error that a request to n owners must have, if it needs so many.
+func fits(b store.Bucket, n int, needs ...int) error {
+	for _, need := range needs {
+		if need > n || n > cmp.Or(b.N, ring.DefaultReplicas) {
+			return store.ErrInvalid
+		}
+	}
+	return nil
+}
+
+func (e *episode) read(ctx context.Context, key store.Key, b store.Bucket) error {
+	o := store.ReadOptions{
+		N: e.number(), R: e.number(), PR: e.number(), NodeConfirms: e.number(),
+		Mode: store.Mode(e.IntN(3)), Repair: store.RepairMode(e.IntN(5)),
+		NotFound: store.NotFoundMode(e.IntN(4)),
+	}
+	res, err := e.kv.Get(ctx, key, o)
+	all := o
+	all.N = cmp.Or(o.N, b.N, ring.DefaultReplicas)
+	all.R, all.PR = cmp.Or(o.R, b.R, min(quorumDefault, all.N)), cmp.Or(o.PR, b.PR)
+	all.NodeConfirms, all.Mode = cmp.Or(o.NodeConfirms, b.NodeConfirms), cmp.Or(o.Mode, b.Mode)
+	all.Repair = cmp.Or(o.Repair, b.Repair, store.RepairAsync)
+	all.NotFound = cmp.Or(o.NotFound, b.NotFound)
+	want := fits(b, all.N, all.R, all.PR, all.NodeConfirms)
+	if err := e.did(ctx, err, want, "Get(%s)", set(o)); err != nil || want != nil {
+		return err
+	}
+	return e.served(WrongRead(all, res), res.Meta)
+}
+
+// write makes a put or, after one, maybe a delete. It returns the context for the next.
+func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past store.Context,
+) (store.Context, error) {
+	o := store.WriteOptions{
+		N: e.number(), W: e.number(), PW: e.number(), DW: e.number(), NodeConfirms: e.number(),
+		Mode:       store.Mode(e.IntN(3)),
+		Durability: pick(e.dice, 0, 0, store.DurabilityAll, store.DurabilityOne),
+	}
+	var res store.WriteResult
+	var err error
+	call := "Put"
+	if len(past) > 0 && e.oneIn(2) {
+		call = "Delete"
+		res, err = e.kv.Delete(ctx, key, past, o)
+	} else {
+		res, err = e.kv.Put(ctx, key, nil, past, o)
+	}
+	all := o
+	all.N = cmp.Or(o.N, b.N, ring.DefaultReplicas)
+	all.W, all.PW = cmp.Or(o.W, b.W, min(quorumDefault, all.N)), cmp.Or(o.PW, b.PW)
+	all.DW, all.NodeConfirms = cmp.Or(o.DW, b.DW), cmp.Or(o.NodeConfirms, b.NodeConfirms)
+	all.Mode = cmp.Or(o.Mode, b.Mode)
+	all.Durability = cmp.Or(o.Durability, b.Durability, e.Durability, store.DurabilityAll)
+	want := fits(b, all.N, all.W, all.PW, all.DW, all.NodeConfirms)
+	if err := e.did(ctx, err, want, "%s(%s)", call, set(o)); err != nil || want != nil {
+		return past, err
+	}
+	return res.Context, e.served(WrongWrite(all, past, res), res.Meta)
+}
+
+func (e *episode) served(wrong string, m store.Meta) error {
+	return e.expect(wrong == "", "The answer is wrong: %s. It says %s.", wrong, set(m))
+}
+
+var unset = regexp.MustCompile(`\w+:(0|0s|\[\]|default|false|)( |$)`)
+
+// set prints the fields of a struct that are set.
+func set(options any) string {
+	text := fmt.Sprintf("%+v", options)
+	return "{" + strings.TrimSpace(unset.ReplaceAllString(text[1:len(text)-1], "")) + "}"
+}

@@ -1,0 +1,65 @@
+package anything
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/harness/generator"
+)
+
+// EpisodesName is the name of [Episodes].
+const EpisodesName = "episodes"
+
+// callsOfEpisode is about how many requests an episode makes.
+const callsOfEpisode = 10
+
+// Episodes returns the workload in which a model draws the calls, and knows their answers.
+func Episodes() harness.Workload {
+	return harness.Workload{
+		Name: EpisodesName,
+		Doc:  "every call of the client library with any arguments, in short episodes whose answers a model knows",
+		Generator: func(s harness.Setup) harness.Generator {
+			return generator.Stagger(cmp.Or(s.Rate, defaultRate)/callsOfEpisode, s.Seed, series(0))
+		},
+		Replay: func(s harness.Setup, steps []harness.Step) harness.Generator {
+			return generator.Replay(steps, s.Time, series(0))
+		},
+		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
+			return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
+		},
+		Checkers: append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
+			checker.Surviving(checker.Episodes())),
+		Events: []harness.Event{{Name: "an episode ran to its end", Count: func(h []harness.Op) (n int) {
+			for _, op := range h {
+				if op.F == harness.Episode && op.Kind == harness.OK {
+					n++
+				}
+			}
+			return n
+		}}},
+	}
+}
+
+// A series is the number of episodes so far.
+type series int
+
+func (n series) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	op := harness.Op{
+		Process: oneOf(c.Rand, c.Free...), F: harness.Episode, Key: fmt.Sprint("episode", n),
+		Action:  oneOf(c.Rand, harness.Themes()...),
+		Element: strconv.FormatUint(c.Rand.Uint64(), 10),
+	}
+	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, n + 1
+}
+
+func (n series) Update(harness.GenContext, harness.Op) harness.Generator { return n }
+
+func (series) Fill(_ int, s harness.Step) (harness.Op, bool) {
+	return harness.Op{F: s.F, Key: s.Key, Action: s.Action, Element: s.Element}, true
+}
+
+func (n series) Saw(int, harness.Op) generator.Memory { return n }
