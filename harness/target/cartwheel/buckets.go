@@ -36,7 +36,7 @@ func buckets(o harness.StoreOptions) []string {
 func settings(o harness.StoreOptions) model.Cluster {
 	c := model.Cluster{
 		Owners: strings.TrimSuffix(Owners, "/"), LastWrite: strings.TrimSuffix(LastWriteWins, "/"),
-		SlowHints: o.HintRate > 0 || o.TransferRate > 0,
+		ObjectBuffer: o.FlushAfter > 0, SlowHints: o.HintRate > 0 || o.TransferRate > 0,
 	}
 	for _, text := range append(buckets(o), ":durability="+cmp.Or(o.Durability, "all")) {
 		b, err := store.ParseBucket(text)

@@ -37,6 +37,9 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 	if k := trees.Check; k != nil && k.Damaged == 0 && t.collects == 0 {
 		t.expect(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
+	if n == c.Nodes()[0] {
+		_, _ = t.misuse(ctx, c, n) // a node that has left refuses everything for another reason
+	}
 	return errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n))
 }
 

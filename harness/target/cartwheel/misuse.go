@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
+	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
@@ -38,7 +39,8 @@ func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID
 	kv, refused := client.New(conn, client.Options{Rand: t.rand(admins)}), 0
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	all := append(ofClients(ctx, kv, l.Replicas), ofOperators(ctx, client.NewAdmin(conn))...)
+	all := append(ofClients(ctx, kv, l.Replicas),
+		ofOperators(ctx, client.NewAdmin(conn), l)...)
 	for _, m := range all {
 		if ctx.Err() != nil {
 			break
@@ -108,7 +110,7 @@ func ofClients(ctx context.Context, kv *client.Client, replicas int) (all []misu
 	}, store.ErrInvalid})
 }
 
-func ofOperators(ctx context.Context, a *client.Admin) (all []misuse) {
+func ofOperators(ctx context.Context, a *client.Admin, l client.Layout) (all []misuse) {
 	for _, w := range []client.Wish{
 		{Kind: client.WishJoin},
 		{Kind: client.WishLeave},
@@ -122,14 +124,21 @@ func ofOperators(ctx context.Context, a *client.Admin) (all []misuse) {
 			return err
 		}, store.ErrInvalid})
 	}
+	for _, name := range []string{"", ".a", "a/b", "a b", "a\n", strings.Repeat("a", 101)} {
+		all = append(all, misuse{fmt.Sprintf("a backup named %q", name), func() error {
+			_, _, err := a.Backup(ctx, name)
+			return err
+		}, store.ErrInvalid})
+	}
+	none := ring.Partition(len(l.Partitions))
 	return append(all, misuse{"a commit of the first version", func() error {
 		_, err := a.Commit(ctx, 1)
 		return err
-	}, store.ErrInvalid}, misuse{"a backup without a name", func() error {
-		_, _, err := a.Backup(ctx, "")
-		return err
 	}, store.ErrInvalid}, misuse{"an archive of no partition", func() error {
-		_, err := a.Archive(ctx, "none", 1<<20)
+		_, err := a.Archive(ctx, "none", none)
+		return err
+	}, store.ErrInvalid}, misuse{"a restore of no partition", func() error {
+		_, _, err := a.Restore(ctx, "none", none)
 		return err
 	}, store.ErrInvalid})
 }

@@ -71,7 +71,7 @@ func WrongRead(o store.ReadOptions, r store.ReadResult) string {
 func searched(o store.ReadOptions, m store.Meta) bool {
 	enough := m.N
 	switch {
-	case o.NotFound <= store.NotFoundCounts, o.Repair == store.RepairSampled:
+	case o.NotFound <= store.NotFoundCounts:
 		return true
 	case o.NotFound == store.NotFoundBasicQuorum:
 		enough = m.N/2 + 1

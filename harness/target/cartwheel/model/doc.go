@@ -5,11 +5,12 @@
 // uses. Its quorums overlap, so every answer is determined:
 //
 //	keys.go    plain keys, and gets by every call that makes one
-//	writes.go  their puts and deletes, with old and foreign contexts, up to a full key
+//	writes.go  their puts and deletes, with any context that an answer gave
+//	edges.go   contexts of other keys, a full key, writes without ids
 //	lists.go   listings of those keys, page by page
-//	values.go  carts, sets, counters and registers, changed by two clients
+//	values.go  carts, sets, counters and registers, changed by two clients (kinds.go)
 //	options.go any options in any bucket, also wrong ones
-//	link.go    loses requests and answers on purpose, and knows which writes took effect
+//	link.go    loses requests and answers, repeats old answers, and knows which writes took effect
 //
 // A fault of the run makes the state of a key uncertain, so the first real error ends an episode.
 // Checkers of histories judge what happens from there on, in other workloads.

@@ -20,11 +20,12 @@ import (
 
 // A Cluster is what the model has to know of the store's settings.
 type Cluster struct {
-	Buckets    store.Buckets    // of all nodes; the first two fields below name some
-	Owners     string           // a bucket whose defaults make quorums of owners overlap
-	LastWrite  string           // one in which the last write wins
-	Durability store.Durability // of writes whose bucket does not say
-	SlowHints  bool             // large values would not be delivered in time
+	Buckets      store.Buckets    // of all nodes; the first two fields below name some
+	Owners       string           // a bucket whose defaults make quorums of owners overlap
+	LastWrite    string           // one in which the last write wins
+	Durability   store.Durability // of writes whose bucket does not say
+	ObjectBuffer bool             // writes may ask for no durability
+	SlowHints    bool             // large values would not be delivered in time
 }
 
 // A Wrong is the error of an answer that cannot be right.

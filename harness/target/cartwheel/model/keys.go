@@ -18,6 +18,7 @@ import (
 type key struct {
 	name  store.Key
 	live  map[store.WriteID][]byte // siblings that are no tombstones
+	ever  map[store.WriteID][]byte // also those that are superseded, but not expired ones
 	views []view                   // answers about it that showed something
 	seen  []view                   // those of them that the session got
 }
@@ -36,6 +37,7 @@ type keyring struct {
 	session *client.Session
 	bucket  string
 	timed   bool // values expire, and the last write may win
+	alike   bool // siblings pile up, with few different values
 	read    store.ReadOptions
 	write   store.WriteOptions
 	values  int // so far
@@ -58,11 +60,15 @@ func (e *episode) keys(ctx context.Context, timed bool) error {
 	k.note(nil, "K is %q. Reads ask for %s, writes for %s.", k.prefix, set(k.read), set(k.write))
 	ends := []store.Key{"", "\x00", "0", "00", "1", "1/", "2", "3", "4", "5", "6", "\xff", "\xff\xff"}
 	for _, i := range slices.Sorted(slices.Values(e.Perm(len(ends))[:pick(e.dice, 1, 2, 2, 13)])) {
-		k.keys = append(k.keys, &key{name: k.prefix + ends[i], live: map[store.WriteID][]byte{}})
+		k.keys = append(k.keys, &key{
+			name: k.prefix + ends[i],
+			live: map[store.WriteID][]byte{}, ever: map[store.WriteID][]byte{},
+		})
 	}
-	if !timed && e.oneIn(12) {
-		return k.flood(ctx)
+	if !timed && e.oneIn(6) {
+		return pick(e.dice, k.flood, k.plain)(ctx)
 	}
+	k.alike = e.oneIn(6)
 	steps := []func(context.Context) error{k.get, k.get, k.put, k.put, k.put, k.many, k.confuse}
 	for i := range 9 {
 		step := pick(e.dice, steps...)
@@ -70,6 +76,11 @@ func (e *episode) keys(ctx context.Context, timed bool) error {
 			step = k.many
 		}
 		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if bucket == e.Owners {
+		if err := k.getOne(ctx, k.keys[0]); err != nil {
 			return err
 		}
 	}
@@ -89,8 +100,6 @@ func (k *keyring) get(ctx context.Context) error {
 	switch name := k.name(of.name); {
 	case k.oneIn(4):
 		return k.getMany(ctx)
-	case k.bucket == k.Owners && k.oneIn(3):
-		return k.getOne(ctx, of)
 	case k.oneIn(2):
 		res, err := k.kv.Get(ctx, of.name, o)
 		return cmp.Or(k.did(ctx, err, nil, "Get(%s)", name), k.shown(of, res))

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"cartwheel/store"
 	"cartwheel/store/client"
@@ -30,6 +31,8 @@ const (
 type trip struct {
 	mishaps []mishap // of the first attempts
 	before  func()   // is called before the first; optional
+	// answers its reads, as replicas would that are behind; optional
+	stale *storepb.GetReply
 
 	sent    []store.Write
 	stored  []store.WriteID // different ones
@@ -40,10 +43,11 @@ type trip struct {
 type link struct {
 	grpc.ClientConnInterface
 
-	mu       sync.Mutex // guards the rest, and all trips; never held during a call
+	mu       sync.Mutex // guards the rest and all trips while calls are under way; never held in one
 	trips    map[store.Key]*trip
-	floor    store.Context // of the last get
-	pageKeys uint32        // pages are no longer, as a node may decide; 0: no limit
+	floor    store.Context     // of the last get
+	got      *storepb.GetReply // its answer
+	pageKeys uint32            // pages are no longer, as a node may decide; 0: no limit
 	failed   error
 }
 
@@ -65,6 +69,13 @@ func (l *link) disturbance() error {
 	return l.failed
 }
 
+// calm forgets that error, for an episode that does not depend on earlier calls.
+func (l *link) calm() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.failed = nil
+}
+
 var (
 	errLost = status.Error(codes.Unavailable, "lost on purpose")
 	// The write then has two versions, and a context may cover only one of them.
@@ -73,6 +84,10 @@ var (
 
 func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
 ) error {
+	if stale := l.staleFor(asks); stale != nil {
+		proto.Merge(answer.(proto.Message), stale)
+		return nil
+	}
 	t, m, before := l.sends(asks)
 	if before != nil {
 		before()
@@ -92,6 +107,9 @@ func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ..
 		}
 		return err
 	}
+	if got, is := answer.(*storepb.GetReply); is {
+		l.got = got
+	}
 	if t != nil {
 		w, got := t.sent[len(t.sent)-1], store.Context(answer.(*storepb.PutReply).GetContext())
 		if !slices.Contains(t.stored, w.WriteID) {
@@ -103,6 +121,15 @@ func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ..
 	}
 	if m == lostAnswer {
 		return errLost
+	}
+	return nil
+}
+
+func (l *link) staleFor(asks any) *storepb.GetReply {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if q, is := asks.(*storepb.GetRequest); is && l.trips[store.Key(q.GetKey())] != nil {
+		return l.trips[store.Key(q.GetKey())].stale
 	}
 	return nil
 }
@@ -145,7 +172,10 @@ func refusal(err error) bool {
 
 // mishaps draws those of a write that is sent so often at most. They may outlast its attempts.
 func (e *episode) mishaps(attempts int) (all []mishap) {
-	if e.oneIn(3) {
+	if e.oneIn(8) {
+		return slices.Repeat([]mishap{lostAnswer}, attempts)
+	}
+	if e.oneIn(4) {
 		for range 1 + e.IntN(attempts) {
 			all = append(all, pick(e.dice, lostRequest, lostAnswer, lostAnswer, overloaded))
 		}
@@ -183,5 +213,5 @@ func (t *trip) String() string {
 	if len(t.mishaps) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" with %q", t.mishaps)
+	return fmt.Sprintf(" with %q", t.mishaps[:min(len(t.mishaps), len(t.sent))])
 }

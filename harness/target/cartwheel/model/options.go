@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -25,23 +26,26 @@ func (e *episode) options(ctx context.Context) error {
 	b := e.bucketOf(key)
 	e.note(nil, "The key is %q, and its bucket has %s.", key, set(b))
 	var past store.Context
-	for i := range 5 {
+	var cut error
+	for i := range 6 {
 		var err error
-		if i < 2 || e.oneIn(3) { // first while there is nothing to be found
+		switch {
+		case i == 0:
+			prefix := key[:e.IntN(len(name)+2)] // a monitor knows how many owners had to answer
+			_, err = e.kv.List(ctx, prefix, key, 1)
+			err = e.did(ctx, err, nil, "List(%q, after the key, 1)", prefix)
+		case i < 3 || e.oneIn(3): // first while there is nothing to be found
 			err = e.read(ctx, key, b)
-		} else {
+		default:
 			past, err = e.write(ctx, key, b, past)
 		}
-		if err != nil {
+		if _, wrong := errors.AsType[*Wrong](err); wrong {
 			return err
 		}
+		cut = cmp.Or(cut, err)
+		e.link.calm()
 	}
-	if !e.oneIn(3) {
-		return nil
-	}
-	prefix := key[:e.IntN(len(name)+2)] // a monitor knows how many owners had to answer
-	_, err := e.kv.List(ctx, prefix, key, 1)
-	return e.did(ctx, err, nil, "List(%q, after the key, 1)", prefix)
+	return cut
 }
 
 func (c Cluster) bucketOf(key store.Key) (found store.Bucket) {
@@ -97,7 +101,7 @@ func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past
 	o := store.WriteOptions{
 		N: e.number(), W: e.number(), PW: e.number(), DW: e.number(), NodeConfirms: e.number(),
 		Mode:       store.Mode(e.IntN(3)),
-		Durability: pick(e.dice, 0, 0, store.DurabilityAll, store.DurabilityOne),
+		Durability: store.Durability(e.IntN(4)),
 	}
 	var res store.WriteResult
 	var err error
@@ -115,6 +119,9 @@ func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past
 	all.Mode = cmp.Or(o.Mode, b.Mode)
 	all.Durability = cmp.Or(o.Durability, b.Durability, e.Durability, store.DurabilityAll)
 	want := fits(b, all.N, all.W, all.PW, all.DW, all.NodeConfirms)
+	if all.Durability == store.DurabilityNone && !e.ObjectBuffer {
+		want = store.ErrInvalid
+	}
 	if err := e.did(ctx, err, want, "%s(%s)", call, set(o)); err != nil || want != nil {
 		return past, err
 	}

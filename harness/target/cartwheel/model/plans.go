@@ -90,6 +90,9 @@ func (p *planner) draw() client.Wish {
 	case client.WishReplace:
 		w.Other, w.Address = other, fmt.Sprintf("planned%d:1", p.joiners)
 	}
+	if p.oneIn(12) {
+		w.Address = p.now.roles[pick(p.dice, slices.Sorted(maps.Keys(p.now.roles))...)].Address
+	}
 	if zone := pick(p.dice, "", "a", "b", "c", "d"); p.oneIn(2) {
 		w.Zone = &zone
 	}
@@ -122,7 +125,12 @@ func (p *planner) with(more []client.Wish) (draft, error) {
 			forced++
 		}
 	}
-	if 0 < forced && forced < len(d.wishes) || len(d.roles) < ring.DefaultReplicas {
+	addresses := map[string]bool{}
+	for _, r := range d.roles {
+		addresses[r.Address] = true
+	}
+	if 0 < forced && forced < len(d.wishes) || len(d.roles) < ring.DefaultReplicas ||
+		len(addresses) < len(d.roles) {
 		return d, store.ErrInvalid
 	}
 	return d, nil

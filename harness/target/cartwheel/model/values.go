@@ -5,144 +5,15 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
 	"cartwheel/store"
-	"cartwheel/store/client"
 	"cartwheel/store/clock"
 	"cartwheel/store/crdt"
+	"cartwheel/store/storepb"
+	"cartwheel/store/version"
 )
-
-// An add is a part of a value. A change removes only adds that its client has read.
-type add struct {
-	item string
-	n    int64
-}
-
-// An edit is a call that changes a value.
-type edit struct {
-	name    string
-	do      func(context.Context) error
-	adds    []add
-	removes func(add) bool // nil: none
-}
-
-func everything(add) bool { return true }
-
-func among(items []string) func(add) bool {
-	return func(a add) bool { return slices.Contains(items, a.item) }
-}
-
-// A kind is a type of value, as one client uses it.
-type kind struct {
-	name string
-	edit func() edit
-	mend func(context.Context) error
-	// read returns what the value has of each item, and sum what it must have.
-	read func(context.Context) (map[string]int64, error)
-	sum  func(before int64, a add) int64
-}
-
-var items = []string{"a", "b", "c", "", "a\x00"}
-
-func plus(before int64, a add) int64 { return before + a.n }
-func once(int64, add) int64          { return 1 }
-
-func (e *episode) cart(kv *client.Client, key store.Key) kind {
-	v := kv.Cart(key)
-	return kind{
-		name: "Cart", mend: v.Mend, sum: plus,
-		edit: func() edit {
-			all, n := some(e.dice, items...), pick(e.dice, 1, 2, 128, crdt.QuantityMax)
-			adding := edit{fmt.Sprintf("Add(%q, %d)", all[0], n), func(ctx context.Context) error {
-				return v.Add(ctx, all[0], n)
-			}, []add{{all[0], int64(n)}}, nil}
-			return pick(e.dice, adding, adding, adding, edit{"Clear()", v.Clear, nil, everything},
-				edit{fmt.Sprintf("Remove(%q)", all[0]), func(ctx context.Context) error {
-					return v.Remove(ctx, all[0])
-				}, nil, among(all[:1])},
-				edit{fmt.Sprintf("RemoveItems(%q)", all), func(ctx context.Context) error {
-					return v.RemoveItems(ctx, all...)
-				}, nil, among(all)})
-		},
-		read: func(ctx context.Context) (map[string]int64, error) {
-			all, err := v.Items(ctx)
-			got := map[string]int64{}
-			for item, n := range all {
-				got[item] = int64(n)
-			}
-			return got, err
-		},
-	}
-}
-
-func (e *episode) set(kv *client.Client, key store.Key) kind {
-	v := kv.Set(key)
-	return kind{
-		name: "Set", mend: v.Mend, sum: once,
-		edit: func() edit {
-			all := some(e.dice, items...)
-			adding := edit{name: fmt.Sprintf("Add(%q)", all), do: func(ctx context.Context) error {
-				return v.Add(ctx, all...)
-			}}
-			for _, item := range all {
-				adding.adds = append(adding.adds, add{item: item})
-			}
-			removing := edit{fmt.Sprintf("Remove(%q)", all), func(ctx context.Context) error {
-				return v.Remove(ctx, all...)
-			}, nil, among(all)}
-			return pick(e.dice, adding, adding, adding, removing, removing,
-				edit{"Clear()", v.Clear, nil, everything})
-		},
-		read: func(ctx context.Context) (map[string]int64, error) {
-			all, err := v.Elements(ctx)
-			got := map[string]int64{}
-			for _, item := range all {
-				got[item]++
-			}
-			return got, err
-		},
-	}
-}
-
-func (e *episode) counter(kv *client.Client, key store.Key) kind {
-	v := kv.Counter(key)
-	return kind{
-		name: "Counter", mend: v.Mend, sum: plus,
-		edit: func() edit {
-			n := pick[int64](e.dice, 0, 1, -1, 64, -1<<31, 1<<40, math.MaxInt64, math.MinInt64)
-			return edit{fmt.Sprintf("Add(%d)", n), func(ctx context.Context) error {
-				return v.Add(ctx, n)
-			}, []add{{"sum", n}}, nil}
-		},
-		read: func(ctx context.Context) (map[string]int64, error) {
-			n, err := v.Value(ctx)
-			return map[string]int64{"sum": n}, err
-		},
-	}
-}
-
-func (e *episode) register(kv *client.Client, key store.Key) kind {
-	v := kv.Register(key)
-	return kind{
-		name: "Register", mend: v.Mend, sum: once,
-		edit: func() edit {
-			value := pick(e.dice, items...)
-			return edit{fmt.Sprintf("Set(%q)", value), func(ctx context.Context) error {
-				return v.Set(ctx, []byte(value))
-			}, []add{{item: value}}, everything}
-		},
-		read: func(ctx context.Context) (map[string]int64, error) {
-			value, found, err := v.Get(ctx)
-			if !found {
-				return nil, err
-			}
-			return map[string]int64{string(value): 1}, err
-		},
-	}
-}
 
 // A value is an episode in which two clients change one value that merges by itself.
 type value struct {
@@ -150,6 +21,12 @@ type value struct {
 	key  store.Key
 	by   [2]kind
 	adds []*add
+	past []snapshot // of each read
+}
+
+type snapshot struct {
+	answer *storepb.GetReply
+	adds   []*add
 }
 
 func (e *episode) values(ctx context.Context) error {
@@ -159,13 +36,13 @@ func (e *episode) values(ctx context.Context) error {
 	of := pick(e.dice, e.cart, e.set, e.set, e.counter, e.register)
 	v.by = [2]kind{of(e.kv, v.key), of(e.client(behind), v.key)}
 	e.note(nil, "Clients 0 and 1 share the %s %q. The clock of 1 is behind.", v.by[0].name, v.key)
-	for range 6 {
-		who := e.IntN(2)
+	for range 8 {
+		who := pick(e.dice, 0, 0, 1)
 		var err error
 		switch {
 		case e.oneIn(8):
 			err = v.spoil(ctx, who)
-		case e.oneIn(2) && v.by[0].name != "Register": // the last of two at once may be either
+		case e.oneIn(3) && v.merges():
 			var other error
 			err = v.change(ctx, who, func() { other = v.change(ctx, 1-who, nil) })
 			err = cmp.Or(other, err)
@@ -182,6 +59,9 @@ func (e *episode) values(ctx context.Context) error {
 	return nil
 }
 
+// merges reports whether the result of concurrent changes is certain. Of a register either may win.
+func (v *value) merges() bool { return v.by[0].name != "Register" }
+
 // change makes one edit. If there is something to do meanwhile, that comes between its read and its
 // write.
 func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
@@ -192,21 +72,40 @@ func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
 	} else {
 		t = v.link.await(v.key)
 		t.before = func() {
-			v.note(nil, "%d reads for its next call", who)
+			v.note(nil, "%d has read for a call that ends after the next", who)
 			meanwhile()
 		}
 	}
-	err := edit.do(ctx)
-	v.note(err, "%d: %s%s", who, edit.name, t)
-	if err == nil || len(t.stored) > 0 {
-		v.adds = slices.DeleteFunc(v.adds, func(a *add) bool {
-			return edit.removes != nil && edit.removes(*a) && slices.Contains(seen, a)
-		})
-		for _, a := range edit.adds {
-			v.adds = append(v.adds, &a)
-		}
+	if back := 2 + v.IntN(2); back <= len(v.past) && v.merges() && v.oneIn(3) {
+		old := v.past[len(v.past)-back]
+		t.stale, seen = old.answer, old.adds
+		edit.name += fmt.Sprintf(", on the value of %d reads ago", back)
 	}
-	return v.arrived(ctx, t, updateAttempts, err)
+	err := edit.do(ctx)
+	v.link.await(v.key)
+	v.note(err, "%d: %s%s", who, edit.name, t)
+	return cmp.Or(v.arrived(ctx, t, updateAttempts, err), v.edited(edit, seen, t, err))
+}
+
+// edited applies an edit if it has taken effect. What it wrote may keep nothing that is removed.
+func (v *value) edited(e edit, seen []*add, t *trip, err error) error {
+	if err != nil && len(t.stored) == 0 {
+		return nil
+	}
+	removed := func(a *add) bool {
+		return e.removes != nil && e.removes(*a) && slices.Contains(seen, a)
+	}
+	most := len(slices.DeleteFunc(slices.Clone(seen), removed)) + len(e.adds)
+	v.adds = slices.DeleteFunc(v.adds, removed)
+	for _, a := range e.adds {
+		v.adds = append(v.adds, &a)
+	}
+	if len(t.sent) == 0 || len(t.sent[0].Value) == 0 {
+		return nil
+	}
+	parts, _ := version.DecodeSet(t.sent[0].Value[1:]) // the next read decodes it, too
+	return v.expect(len(parts.Versions) <= most, "It wrote %d parts, and %d are needed at most.",
+		len(parts.Versions), most)
 }
 
 func (v *value) read(ctx context.Context, who int) error {
@@ -215,6 +114,7 @@ func (v *value) read(ctx context.Context, who int) error {
 		want[a.item] = v.by[who].sum(want[a.item], *a)
 	}
 	got, err := v.by[who].read(ctx)
+	v.past = append(v.past, snapshot{v.link.got, slices.Clone(v.adds)})
 	for _, m := range []map[string]int64{got, want} {
 		if m["sum"] == 0 {
 			delete(m, "sum")
@@ -226,7 +126,6 @@ func (v *value) read(ctx context.Context, who int) error {
 
 // spoil puts something else beside the value, which keeps clients from using it until one mends it.
 func (v *value) spoil(ctx context.Context, who int) error {
-	v.link.await(v.key)
 	if v.oneIn(3) {
 		return v.did(ctx, v.by[who].mend(ctx), nil, "%d: Mend()", who)
 	}
@@ -242,6 +141,10 @@ func (v *value) spoil(ctx context.Context, who int) error {
 	_, err = v.by[who].read(ctx)
 	if err := v.did(ctx, err, store.ErrInvalid, "%d reads", who); err != nil {
 		return err
+	}
+	if v.by[who].clear != nil && v.oneIn(2) {
+		v.adds = nil
+		return v.did(ctx, v.by[who].clear(ctx), nil, "%d: Clear()", who)
 	}
 	return v.did(ctx, v.by[who].mend(ctx), nil, "%d: Mend()", who)
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,7 +27,7 @@ var lives = []time.Duration{briefly, 2 * lasts, store.TTLMax}
 
 func (k *keyring) draw(of *key) change {
 	c := change{Write: store.Write{Key: of.name, Options: k.write}, of: of}
-	if n := len(of.views); n > 0 && !k.oneIn(4) {
+	if n := len(of.views); n > 0 && !k.oneIn(4) && !k.alike {
 		c.past = []view{pick(k.dice, of.views[n-1], pick(k.dice, of.views...))}
 		c.Context, c.Tombstone = c.past[0].context, k.oneIn(2)
 	}
@@ -38,8 +37,8 @@ func (k *keyring) draw(of *key) change {
 	k.values++
 	c.Value = fmt.Appendf(nil, "v%d", k.values)
 	switch {
-	case k.oneIn(8):
-		c.Value = pick(k.dice, nil, []byte{0}, []byte("same"))
+	case k.alike || k.oneIn(8):
+		c.Value = pick(k.dice, nil, []byte("same"), []byte("same"), []byte{0})
 	case k.oneIn(60) && !k.SlowHints:
 		c.Value = append(c.Value, strings.Repeat("~", 70<<10)...)
 	}
@@ -137,10 +136,16 @@ func (k *keyring) wrote(c change, t *trip, res store.WriteResult, err error) err
 		}
 	}
 	if !c.Tombstone && c.Options.TTL != briefly {
-		c.of.live[id] = c.Value
+		c.of.live[id], c.of.ever[id] = c.Value, c.Value
 	}
 	if err != nil {
 		return nil
+	}
+	for _, s := range client.Live(res.Siblings) { // the coordinator may not know what is superseded
+		if was, is := c.of.ever[s.WriteID]; s.WriteID != id && (!is || !bytes.Equal(was, s.Value)) {
+			return k.expect(false, "Its answer shows %q, which was not written or has expired.",
+				s.Value)
+		}
 	}
 	c.of.views = append(c.of.views, view{res.Context, res.Siblings})
 	shown := slices.ContainsFunc(res.Siblings, func(s store.Sibling) bool {
@@ -188,49 +193,4 @@ func (k *keyring) many(ctx context.Context) error {
 		}
 	}
 	return expire(ctx, all...)
-}
-
-// confuse uses a context for another key, which may differ only in its last byte.
-func (k *keyring) confuse(ctx context.Context) error {
-	of := pick(k.dice, k.keys...)
-	if len(of.views) == 0 {
-		return nil
-	}
-	past, n := pick(k.dice, of.views...).context, len(of.name)
-	other := pick(k.dice, of.name+"x", of.name[:n-1]+"x", of.name[:n-1])
-	k.link.await(other)
-	_, err := k.kv.Put(ctx, other, nil, past, k.write)
-	return k.did(ctx, err, store.ErrBadContext, "Put(%s, with a context of %s)", k.name(other),
-		k.name(of.name))
-}
-
-// flood adds siblings until the key takes no more, and then merges them.
-func (k *keyring) flood(ctx context.Context) error {
-	of := k.keys[0]
-	put := func(past store.Context) (store.WriteResult, error) {
-		return k.kv.Put(ctx, of.name, nil, past, k.write)
-	}
-	res, err := put(nil)
-	if err := k.did(ctx, err, nil, "Put(%s)", k.name(of.name)); err != nil {
-		return err
-	}
-	past, n := pick(k.dice, nil, res.Context), 0
-	if past == nil {
-		n = 1
-	}
-	for ; err == nil && n <= store.SiblingsMax && len(res.Siblings) <= store.SiblingsMax; n++ {
-		res, err = put(past)
-	}
-	k.note(err, "Put(%s, with a context of %d bytes), up to sibling %d", k.name(of.name), len(past), n)
-	full := errors.Is(err, store.ErrSiblings)
-	if err := cmp.Or(k.disturbed(ctx),
-		k.expect(len(res.Siblings) <= store.SiblingsMax, "The key was full, and took it."),
-		k.expect(err == nil || full && n > store.SiblingsMax, "The key had room for it.")); err != nil {
-		return err
-	}
-	all, err := k.kv.Get(ctx, of.name, k.read)
-	if err == nil {
-		_, err = put(all.Context)
-	}
-	return k.did(ctx, err, nil, "Get, and Put with its context")
 }

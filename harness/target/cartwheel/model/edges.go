@@ -1,0 +1,85 @@
+package model
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"cartwheel/store"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+)
+
+// confuse uses a context for another key, which may differ only in its last byte.
+func (k *keyring) confuse(ctx context.Context) error {
+	of := pick(k.dice, k.keys...)
+	if len(of.views) == 0 {
+		return nil
+	}
+	past, n := pick(k.dice, of.views...).context, len(of.name)
+	other := pick(k.dice, of.name+"x", of.name[:n-1]+"x", of.name[:n-1])
+	k.link.await(other)
+	_, err := k.kv.Put(ctx, other, nil, past, k.write)
+	return k.did(ctx, err, store.ErrBadContext, "Put(%s, with a context of %s)", k.name(other),
+		k.name(of.name))
+}
+
+// flood adds siblings until the key takes no more, and then merges them.
+func (k *keyring) flood(ctx context.Context) error {
+	of := k.keys[0]
+	put := func(past store.Context) (store.WriteResult, error) {
+		return k.kv.Put(ctx, of.name, nil, past, k.write)
+	}
+	res, err := put(nil)
+	if err := k.did(ctx, err, nil, "Put(%s)", k.name(of.name)); err != nil {
+		return err
+	}
+	past, n := pick(k.dice, nil, res.Context), 0
+	if past == nil {
+		n = 1
+	}
+	for ; err == nil && n <= store.SiblingsMax && len(res.Siblings) <= store.SiblingsMax; n++ {
+		res, err = put(past)
+	}
+	k.note(err, "Put(%s, with a context of %d bytes), up to sibling %d", k.name(of.name), len(past), n)
+	full := errors.Is(err, store.ErrSiblings)
+	if err := cmp.Or(k.disturbed(ctx),
+		k.expect(len(res.Siblings) <= store.SiblingsMax, "The key was full, and took it."),
+		k.expect(err == nil || full && n > store.SiblingsMax, "The key had room for it.")); err != nil {
+		return err
+	}
+	all, err := k.kv.Get(ctx, of.name, k.read)
+	if err == nil {
+		_, err = put(all.Context)
+	}
+	return k.did(ctx, err, nil, "Get, and Put with its context")
+}
+
+// plain writes without the client library, and so without ids, as programs in other languages may.
+func (k *keyring) plain(ctx context.Context) error {
+	kv, name := storepb.NewKVClient(rpc.Requesting(k.link)), k.keys[0].name
+	request := func() context.Context { return store.WithRequest(ctx, fmt.Sprint(k.Uint32())) }
+	var trailer metadata.MD
+	_, err := kv.Delete(request(), rpc.DeleteRequest(store.Write{Key: name}),
+		grpc.Trailer(&trailer))
+	err = k.did(ctx, rpc.Decode(err), store.ErrInvalid, "KV/Delete(%s)", k.name(name))
+	if said := strings.Join(trailer.Get(rpc.TrailerOutcome), ""); err == nil {
+		err = k.expect(said == store.OutcomeNotWritten.String(), "Its trailer says %q.", said)
+	}
+	for i := 0; i < 2 && err == nil; i++ {
+		_, err = kv.Put(request(),
+			rpc.PutRequest(store.Write{Key: name, Value: []byte("v"), Options: k.write}))
+		err = k.did(ctx, rpc.Decode(err), nil, "KV/Put(%s)", k.name(name))
+	}
+	if err != nil {
+		return err
+	}
+	res, err := k.kv.Get(ctx, name, k.read)
+	return cmp.Or(k.did(ctx, err, nil, "Get(%s)", k.name(name)),
+		k.expect(len(res.Siblings) == 2, "It shows %d siblings.", len(res.Siblings)))
+}
