@@ -201,6 +201,9 @@ func memberIDs(h transition.History) (ids []store.NodeID) {
 // Layouts returns what the node knows of the cluster's layouts.
 func (n *Node) Layouts() transition.History { return n.placement.Now() }
 
+// Unreadable returns what damage keeps the node from reading, see [storage.Replica.Unreadable].
+func (n *Node) Unreadable() []storage.Unreadable { return n.disk.Unreadable() }
+
 // Register adds the node's services to a server.
 func (n *Node) Register(r grpc.ServiceRegistrar) { n.server.Register(r) }
 

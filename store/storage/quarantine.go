@@ -65,6 +65,25 @@ func (q *quarantine) size() int {
 	return len(q.keys)
 }
 
+// An Unreadable is a record in quarantine or, without a key, a lost partition.
+type Unreadable struct {
+	Partition ring.Partition
+	Key       store.Key
+}
+
+// Unreadable returns all whose reads fail until other owners have restored it, in no order.
+func (r *Replica) Unreadable() (all []Unreadable) {
+	for _, p := range r.Lost() {
+		all = append(all, Unreadable{Partition: p})
+	}
+	r.quarantine.mu.Lock()
+	defer r.quarantine.mu.Unlock()
+	for at := range r.quarantine.keys {
+		all = append(all, Unreadable{at.p, at.key})
+	}
+	return all
+}
+
 // loadQuarantine reads the quarantine at the start.
 func (r *Replica) loadQuarantine() error {
 	var bad error

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
+	"cartwheel/store/ring"
 )
 
 // crosscheck compares what a node that is at rest tells its operators in several ways.
@@ -38,6 +39,7 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 		t.expect(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
 	if n == c.Nodes()[0] {
+		t.checkArchives(ctx, c, n, trees)
 		_, _ = t.misuse(ctx, c, n) // a node that has left refuses everything for another reason
 	}
 	return errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n))
@@ -81,3 +83,37 @@ func (t *Target) checkPlan(n harness.NodeID, p client.Plan) {
 	}
 	t.expect(n, after == p.Replicas, "its plan shares out %d of %d replicas", after, p.Replicas)
 }
+
+// checkArchives has a node write some partitions to files and read them again, and try one
+// that it does not own.
+func (t *Target) checkArchives(ctx context.Context, c harness.Cluster, n harness.NodeID,
+	trees client.TreeReport,
+) {
+	// If a call fails, so do the other questions of the audit.
+	_, _ = ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
+		l, err := a.Ring(ctx)
+		if err != nil || len(trees.Trees) == 0 || t.collects > 0 {
+			return l, err
+		}
+		name := t.nameBackup()
+		if p := slices.IndexFunc(l.Partitions, func(list []store.NodeID) bool {
+			return !slices.Contains(list[:l.Replicas], trees.Node)
+		}); p >= 0 {
+			_, err := a.Archive(ctx, name, ring.Partition(p))
+			t.expect(n, err != nil, "it archives partition %d, which it does not own", p)
+		}
+		for _, tree := range trees.Trees[:min(len(trees.Trees), archivesChecked)] {
+			file, err := a.Archive(ctx, name, tree.Partition)
+			if err != nil || file.LeftOut > 0 {
+				return l, err
+			}
+			keys, changed, err := a.Restore(ctx, name, tree.Partition)
+			t.expect(n, file.Keys == tree.Keys && (err != nil || keys == tree.Keys && changed == 0),
+				"of %d keys it archives %d, restores %d and changes %d", tree.Keys, file.Keys, keys,
+				changed)
+		}
+		return l, nil
+	})
+}
+
+const archivesChecked = 8

@@ -111,10 +111,12 @@ type pause struct {
 }
 
 // received notes the answer to a call.
-func (l *life) received(answer any, k *link) {
+func (l *life) received(asks, answer any, k *link) {
 	switch a := answer.(type) {
 	case *storepb.ReplicaListReply:
 		k.listed = l.now
+	case *storepb.TreeNodesReply:
+		k.compared[ring.Partition(asks.(*storepb.TreeNodesRequest).GetPartition())] = l.now
 	case *storepb.FetchReply:
 		size := 0
 		for _, state := range a.GetStates() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/ring"
 	"cartwheel/store/storepb"
 )
 
@@ -20,6 +21,8 @@ type link struct {
 	answered time.Duration // when one succeeded last
 	listed   time.Duration // when it last sent a page of keys
 	clean    time.Duration // since when all have succeeded promptly; 0: the last has not
+	// when it last showed its hash tree of a partition
+	compared map[ring.Partition]time.Duration
 }
 
 // A call is one of a node to another.
@@ -31,7 +34,7 @@ type call struct {
 
 func (l *life) link(to store.NodeID) *link {
 	if l.links[to] == nil {
-		l.links[to] = &link{used: l.now}
+		l.links[to] = &link{used: l.now, compared: map[ring.Partition]time.Duration{}}
 	}
 	return l.links[to]
 }
@@ -62,7 +65,7 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 			k.open = slices.DeleteFunc(k.open, func(o *call) bool { return o == c })
 			c.ended, k.used = l.now, l.now
 			if err == nil {
-				l.received(answer, k)
+				l.received(asks, answer, k)
 			}
 			if err != nil || l.now-c.began >= prompt {
 				k.clean = 0

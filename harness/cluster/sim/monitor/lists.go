@@ -13,14 +13,23 @@ import (
 
 // checkPage wants in a node's page of keys each record between its begin and its end.
 func (l *life) checkPage(v *visit, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
+	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
+	if after > prefix && !strings.HasPrefix(after, prefix) {
+		return // no key can be there
+	}
 	states, last := map[store.Key][]byte{}, store.Key("")
 	for _, s := range a.GetStates() {
 		last = store.Key(s.GetKey())
 		states[last] = s.GetState()
 	}
+	for _, p := range q.GetPartitions() {
+		if len(l.gaps) > 0 && !slices.Contains(a.GetUnreadable(), p) {
+			l.checkReadable(v, ring.Partition(p), "")
+		}
+	}
 	for c := range l.records(v.began) {
-		if p := uint32(c.Partition); strings.HasPrefix(string(c.Key), string(q.GetPrefix())) &&
-			c.Key > store.Key(q.GetAfter()) && (!a.GetMore() || c.Key <= last) &&
+		if p := uint32(c.Partition); strings.HasPrefix(string(c.Key), prefix) &&
+			string(c.Key) > after && (!a.GetMore() || c.Key <= last) &&
 			slices.Contains(q.GetPartitions(), p) && !slices.Contains(a.GetUnreadable(), p) {
 			l.shows(v, c, states[c.Key])
 		}

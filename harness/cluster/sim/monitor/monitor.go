@@ -45,6 +45,7 @@ type life struct {
 	engines  []*engine
 	round    round
 	pause    pause
+	gaps     map[storage.Unreadable]gap
 	identity storage.Identity
 	draining bool
 	closed   bool          // without a kill
@@ -144,6 +145,9 @@ func (l *life) see(event func()) {
 	}
 	if harm >= disk.Damaged {
 		l.damaged, l.damage = true, true
+	}
+	if l.node != nil && (l.damaged || l.refills) {
+		l.watchGaps()
 	}
 	if l.now-l.ticked >= tickEvery {
 		l.tick()

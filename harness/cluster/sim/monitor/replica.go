@@ -76,6 +76,9 @@ func (l *life) answered(v *visit) {
 			l.stored(s.GetKey(), "", s.GetState(), true)
 		}
 	case *storepb.ReplicaGetRequest:
+		if key := store.Key(q.GetKey()); v.knew.Joined() {
+			l.checkReadable(v, v.knew.Newest().Layout.Partition(key), key)
+		}
 		l.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
 		for _, c := range l.copies[store.Key(q.GetKey())] {
 			if c.Target == "" || l.well() { // a node does not count a hint whose write has failed

@@ -6,7 +6,7 @@
 //
 //	keys.go    plain keys, and gets by every call that makes one
 //	writes.go  their puts and deletes, with any context that an answer gave
-//	edges.go   contexts of other keys, a full key, writes without ids
+//	edges.go   foreign contexts, a full key or session, a floor out of reach, writes without ids
 //	lists.go   listings of those keys, page by page
 //	values.go  carts, sets, counters and registers, changed by two clients (kinds.go)
 //	options.go any options in any bucket, also wrong ones

@@ -5,14 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"cartwheel/store"
+	"cartwheel/store/client"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
+	"cartwheel/store/version"
 )
 
 // confuse uses a context for another key, which may differ only in its last byte.
@@ -82,4 +86,34 @@ func (k *keyring) plain(ctx context.Context) error {
 	res, err := k.kv.Get(ctx, name, k.read)
 	return cmp.Or(k.did(ctx, err, nil, "Get(%s)", k.name(name)),
 		k.expect(len(res.Siblings) == 2, "It shows %d siblings.", len(res.Siblings)))
+}
+
+// unseen reads with a floor that no replica can reach. The read must say so when its time is over.
+func (k *keyring) unseen(ctx context.Context) error {
+	name, o := k.keys[0].name, k.read
+	nobody := version.Dot{Actor: version.Actor{Node: k.Uint64(), Epoch: 1}, Counter: 1}
+	o.Floor = version.Token{Vector: version.Vector{}.With(nobody)}.Encode(name)
+	o.Timeout = pick(k.dice, 50*time.Millisecond, 300*time.Millisecond)
+	_, err := k.kv.Get(ctx, name, o)
+	k.note(err, "Get(%s, a floor of nobody's, within %v)", k.name(name), o.Timeout)
+	if late, is := errors.AsType[*store.SessionError](err); is {
+		return k.expect(late.Meta.Total < o.Timeout+time.Second, "It went on for %v.", late.Meta.Total)
+	}
+	return cmp.Or(k.disturbed(ctx), k.ended(err, store.ErrSession))
+}
+
+// crowd fills a session with keys, whose reads need no node. It then takes no others.
+func (k *keyring) crowd(ctx context.Context) (err error) {
+	k.link.empty = true
+	get := func(n int) error {
+		_, err := k.session.Get(ctx, store.Key(strconv.Itoa(n)), store.ReadOptions{})
+		return err
+	}
+	n := 0
+	for ; n < client.SessionKeysMax && err == nil; n++ {
+		err = get(n)
+	}
+	return cmp.Or(k.did(ctx, err, nil, "Session.Get(%d keys)", n),
+		k.did(ctx, get(0), nil, "Session.Get(the first again)"),
+		k.did(ctx, get(n), store.ErrInvalid, "Session.Get(one more)"))
 }

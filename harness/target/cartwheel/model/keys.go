@@ -58,15 +58,17 @@ func (e *episode) keys(ctx context.Context, timed bool) error {
 		k.write.Durability = store.DurabilityAll
 	}
 	k.note(nil, "K is %q. Reads ask for %s, writes for %s.", k.prefix, set(k.read), set(k.write))
-	ends := []store.Key{"", "\x00", "0", "00", "1", "1/", "2", "3", "4", "5", "6", "\xff", "\xff\xff"}
+	ends := []store.Key{
+		"", "\x00", "0", "00", "0\xff", "1", "1/", "2", "3", "4", "5", "\xff", "\xff\xff",
+	}
 	for _, i := range slices.Sorted(slices.Values(e.Perm(len(ends))[:pick(e.dice, 1, 2, 2, 13)])) {
 		k.keys = append(k.keys, &key{
 			name: k.prefix + ends[i],
 			live: map[store.WriteID][]byte{}, ever: map[store.WriteID][]byte{},
 		})
 	}
-	if !timed && e.oneIn(6) {
-		return pick(e.dice, k.flood, k.plain)(ctx)
+	if !timed && e.oneIn(5) {
+		return pick(e.dice, k.flood, k.plain, k.unseen, k.unseen, k.crowd)(ctx)
 	}
 	k.alike = e.oneIn(6)
 	steps := []func(context.Context) error{k.get, k.get, k.put, k.put, k.put, k.many, k.confuse}

@@ -43,11 +43,12 @@ type trip struct {
 type link struct {
 	grpc.ClientConnInterface
 
-	mu       sync.Mutex // guards the rest and all trips while calls are under way; never held in one
+	mu       sync.Mutex // guards the rest, and all trips, while calls are under way
 	trips    map[store.Key]*trip
 	floor    store.Context     // of the last get
 	got      *storepb.GetReply // its answer
 	pageKeys uint32            // pages are no longer, as a node may decide; 0: no limit
+	empty    bool              // answers all gets itself
 	failed   error
 }
 
@@ -62,11 +63,18 @@ func (l *link) await(key store.Key, mishaps ...mishap) *trip {
 	return l.trips[key]
 }
 
-// disturbance returns the first error that is neither a mishap nor a refusal of a wrong request.
+// disturbance returns an error that was neither a mishap nor a refusal of a wrong request.
 func (l *link) disturbance() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.failed
+}
+
+// fail notes such an error. Of several it keeps the same, in whatever order they come.
+func (l *link) fail(err error) {
+	if l.failed == nil || err.Error() < l.failed.Error() {
+		l.failed = err
+	}
 }
 
 // calm forgets that error, for an episode that does not depend on earlier calls.
@@ -102,8 +110,8 @@ func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ..
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if cause := rpc.Decode(err); err != nil {
-		if l.failed == nil && !refusal(cause) {
-			l.failed = cause
+		if !refusal(cause) {
+			l.fail(cause)
 		}
 		return err
 	}
@@ -115,7 +123,7 @@ func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ..
 		if !slices.Contains(t.stored, w.WriteID) {
 			t.stored = append(t.stored, w.WriteID)
 		} else if !covers(w.Key, got, t.answers) {
-			l.failed = errTwice
+			l.fail(errTwice)
 		}
 		t.answers = append(t.answers, view{context: got})
 	}
@@ -128,8 +136,12 @@ func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ..
 func (l *link) staleFor(asks any) *storepb.GetReply {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if q, is := asks.(*storepb.GetRequest); is && l.trips[store.Key(q.GetKey())] != nil {
-		return l.trips[store.Key(q.GetKey())].stale
+	q, is := asks.(*storepb.GetRequest)
+	switch t := l.trips[store.Key(q.GetKey())]; {
+	case is && l.empty:
+		return &storepb.GetReply{}
+	case is && t != nil:
+		return t.stale
 	}
 	return nil
 }

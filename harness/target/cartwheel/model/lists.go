@@ -11,7 +11,7 @@ import (
 
 // list goes through the keys that have a value, from any of them on, in pages of any length.
 func (k *keyring) list(ctx context.Context) error {
-	prefix := pick(k.dice, k.prefix, k.prefix, pick(k.dice, k.keys...).name)
+	prefix := k.prefix + pick[store.Key](k.dice, "", "", "", "0", "0\xff", "\xff")
 	after := pick(k.dice, "", "", prefix, pick(k.dice, k.keys...).name, prefix[:len(prefix)-1])
 	limit, byKeys := pick(k.dice, 2, 3, 5), after == "" && k.oneIn(2)
 	if len(k.keys) <= 2 {

@@ -60,15 +60,15 @@ func (c Cluster) bucketOf(key store.Key) (found store.Bucket) {
 	return found
 }
 
-// number draws an option that counts nodes. Most are left out, and few are too large.
+// number draws an option that counts nodes. Half are left out, and few are out of range.
 func (e *episode) number() int {
-	return e.IntN(2) * pick(e.dice, 1, 1, 2, 2, 2, 3, 3, 4)
+	return e.IntN(2) * pick(e.dice, 1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 4, -1)
 }
 
 // fits returns the error that a request to n owners must have, if it needs so many.
 func fits(b store.Bucket, n int, needs ...int) error {
 	for _, need := range needs {
-		if need > n || n > cmp.Or(b.N, ring.DefaultReplicas) {
+		if need < 0 || need > n || n > cmp.Or(b.N, ring.DefaultReplicas) {
 			return store.ErrInvalid
 		}
 	}

@@ -1,0 +1,65 @@
+package monitor
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/ring"
+	"cartwheel/store/ring/transition"
+	"cartwheel/store/storage"
+)
+
+// A gap is a record or a partition that a node knows it cannot read.
+type gap struct {
+	since time.Duration
+	from  time.Duration // comparisons with other owners count from then on
+	under transition.History
+}
+
+// watchGaps notes new gaps, and judges those that the node has closed.
+func (l *life) watchGaps() {
+	open := map[storage.Unreadable]gap{}
+	for _, u := range l.node.Unreadable() {
+		g, known := l.gaps[u]
+		if !known { // it may have come up in the last round of anti-entropy
+			g = gap{since: l.now, from: l.round.began, under: l.layouts()}
+		}
+		open[u] = g
+	}
+	for u, g := range l.gaps {
+		if _, is := open[u]; !is && !l.over() {
+			l.checkClosed(u, g)
+		}
+	}
+	l.gaps = open
+}
+
+// checkClosed wants all other owners asked: a write may be on only one of them.
+func (l *life) checkClosed(u storage.Unreadable, g gap) {
+	if !l.steady(g.under) || !g.under.Owns(l.ID, u.Partition) {
+		return
+	}
+	// An earlier life may have asked for a record, and its bytes may be right after all.
+	if c := l.copies[u.Key][""]; u.Key != "" && (g.from == 0 || c == nil || c.write == 0 ||
+		c.since < g.since) {
+		return
+	}
+	for _, o := range g.under.Owners(u.Partition) {
+		if o != l.ID && l.link(o).compared[u.Partition] <= g.from {
+			l.flaw(harness.LostCopy, "it takes damage in partition %d for mended, and has not asked %s",
+				u.Partition, o)
+		}
+	}
+}
+
+// checkReadable wants no answer from a gap that was open during all of a call.
+func (l *life) checkReadable(v *visit, p ring.Partition, key store.Key) {
+	if slices.ContainsFunc([]store.Key{"", key}, func(key store.Key) bool {
+		g, is := l.gaps[storage.Unreadable{Partition: p, Key: key}]
+		return is && g.since < v.began
+	}) {
+		l.flaw(harness.WrongAnswer, "its answer to %s hides damage in partition %d", v.method, p)
+	}
+}
