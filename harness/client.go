@@ -172,6 +172,12 @@ type Auditor interface {
 	Audit(ctx context.Context, c Cluster, n NodeID) ([]Flaw, error)
 }
 
+// A Scrubber is a target whose nodes can read all that they store, and so find damage that no
+// request has met.
+type Scrubber interface {
+	Scrub(ctx context.Context, c Cluster, n NodeID) error
+}
+
 // A Quiescer is a target that can tell when its nodes have no background work left.
 type Quiescer interface {
 	// Quiet returns "" when no hints wait and all replicas have compared equal since the last

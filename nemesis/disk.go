@@ -105,7 +105,8 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 
 // Plan draws faults, one at a time. Hints are written only while another fault is in force, so
 // bad-hints last longer and leave time after the last. Between two faults of bad-records the
-// other owners need time to mend the records.
+// other owners need time to mend the records. All of them strike one node: damage that nobody has
+// read stays, and a record that is damaged on two owners cannot be restored.
 func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	t := d.Timing
 	if slices.Contains(d.Names, harness.DiskBadHints) {
@@ -115,7 +116,17 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	if slices.Contains(d.Names, harness.DiskBadRecords) {
 		t.GapMin, t.GapMax = cmp.Or(t.GapMin, 12*time.Second), cmp.Or(t.GapMax, 18*time.Second)
 	}
-	return disks.draw(r, nodes, span, t, d.either(d.Names))
+	faults := disks.draw(r, nodes, span, t, d.either(d.Names))
+	var spoils []harness.NodeID
+	for i, f := range faults {
+		if f.Name == harness.DiskBadRecords {
+			if spoils == nil {
+				spoils = f.Nodes
+			}
+			faults[i].Nodes = slices.Clone(spoils)
+		}
+	}
+	return faults
 }
 
 // Inject makes the disks of the fault's nodes bad, but for those that are dead. The proof:

@@ -23,6 +23,7 @@ func (r *run) settle(ctx context.Context) error {
 		return err
 	}
 	op.Kind = harness.OK
+	r.scrub(ctx)
 	reason, told := r.quiet(ctx)
 	// A real network may deliver a write late, and a collection of tombstones goes on for ever.
 	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
@@ -39,6 +40,22 @@ func (r *run) settle(ctx context.Context) error {
 	}
 	_, err := r.journal.Append(op)
 	return err
+}
+
+// scrub has nodes that wrote bad records look for them. The final reads would be the first to meet
+// some, and a store cannot mend what it does not know of.
+func (r *run) scrub(ctx context.Context) {
+	s, able := r.o.Target.(harness.Scrubber)
+	for _, f := range r.rec.Plan.Schedule {
+		if !able || f.Disk == nil || f.Disk.BadRecords == 0 {
+			continue
+		}
+		for _, n := range f.Nodes {
+			if err := s.Scrub(ctx, r.o.Cluster, n); err != nil {
+				r.board.note("not scrubbed: " + err.Error())
+			}
+		}
+	}
 }
 
 // quietPoll is the pause between two questions. Each asks all nodes for all their counters.

@@ -28,7 +28,7 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 func Swarm(seed uint64, workload string) string {
 	r := ofFaults.rand(seed)
 	// Only a store that has a second copy, and compares them, survives a disk that spoils writes.
-	if w, err := Workload(workload); r.IntN(6) == 0 && err == nil && w.Write.W > 1 &&
+	if w, err := Workload(workload); r.IntN(4) == 0 && err == nil && w.Write.W > 1 &&
 		!w.Store.NoAntiEntropy {
 		return []string{"disk=bad-records", "disk=bad-hints,partition"}[r.IntN(2)]
 	}

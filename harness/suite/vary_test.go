@@ -148,3 +148,22 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 		t.Errorf("with a quorum for both: %v", err)
 	}
 }
+
+// Some spoiled records are not read during the load. Without a scrub the final reads would be the
+// first to meet them, and with two bad nodes one may be damaged on both.
+func TestRecordsThatANodeSpoilsAreMendedInTheEnd(t *testing.T) {
+	for _, seed := range []uint64{92, 214, 496} {
+		res, err := Run(t.Context(), Knobs{
+			Workload: "cart-deleted-full", Nemesis: "disk=bad-records", Cluster: "sim", Seed: seed,
+			Rate: 15, Vary: true,
+		}, Hooks{})
+		if err != nil || res.Verdict != harness.Valid && !res.Thin {
+			t.Errorf("seed %d: %s: %v, %v", seed, res.Verdict, res.Reasons, err)
+		}
+		for _, f := range res.Plan.Schedule {
+			if first := res.Plan.Schedule[0]; f.Nodes[0] != first.Nodes[0] {
+				t.Errorf("seed %d: %s strikes %s, not %s", seed, f.ID, f.Nodes, first.Nodes)
+			}
+		}
+	}
+}

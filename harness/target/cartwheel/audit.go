@@ -22,11 +22,7 @@ func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	if err != nil {
 		return nil, err
 	}
-	report, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.TreeReport,
-		error,
-	) {
-		return a.Trees(ctx, true)
-	})
+	report, err := ask(ctx, c, n, checkTrees)
 	if err != nil {
 		return nil, err
 	}
@@ -37,6 +33,16 @@ func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	}
 	return slices.Concat(flaws(st, report), usage(st, exact), t.tombstoneFlaws(report), layout,
 		t.noted()), err
+}
+
+func checkTrees(ctx context.Context, a *client.Admin) (client.TreeReport, error) {
+	return a.Trees(ctx, true)
+}
+
+// Scrub makes a node read all its records, and set damaged ones aside.
+func (t *Target) Scrub(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	_, err := ask(ctx, c, n, checkTrees)
+	return err
 }
 
 // tombstoneFlaws reports tombstones that are left although every node has searched for them
