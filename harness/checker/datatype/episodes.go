@@ -32,13 +32,14 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 		if played++; op.Kind == harness.OK {
 			whole++
 		}
+		proof := []int{begun[op.Process], op.Index}
 		for _, flaw := range op.Flaws {
 			c.Add(flaw.Kind, 0, func() harness.Anomaly {
 				calls := strings.Split(flaw.What, "\n")
 				head := fmt.Sprintf("The last call of an episode of %s at %s got a wrong answer. %s",
 					op.Action, op.Node, calls[len(calls)-1])
 				return harness.Anomaly{
-					Key: op.Key, Ops: []int{begun[op.Process], op.Index},
+					Key: op.Key, Ops: proof,
 					Story: append([]string{head}, calls[:len(calls)-1]...),
 				}
 			})

@@ -2,6 +2,7 @@ package cartwheel
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 
 	"cartwheel/harness"
@@ -38,15 +39,15 @@ func settings(o harness.StoreOptions) model.Cluster {
 		Owners: strings.TrimSuffix(Owners, "/"), LastWrite: strings.TrimSuffix(LastWriteWins, "/"),
 		ObjectBuffer: o.FlushAfter > 0, SlowHints: o.HintRate > 0 || o.TransferRate > 0,
 	}
-	for _, text := range append(buckets(o), ":durability="+cmp.Or(o.Durability, "all")) {
-		b, err := store.ParseBucket(text)
-		if err != nil {
-			panic(err) // the texts are the harness's own
-		}
-		c.Buckets = append(c.Buckets, b)
+	var err error
+	c.Durability, err = store.ParseDurability(cmp.Or(o.Durability, "all"))
+	for _, text := range buckets(o) {
+		b, wrong := store.ParseBucket(text)
+		c.Buckets, err = append(c.Buckets, b), errors.Join(err, wrong)
 	}
-	last := len(c.Buckets) - 1
-	c.Buckets, c.Durability = c.Buckets[:last], c.Buckets[last].Durability
+	if err != nil {
+		panic(err) // the texts are the harness's own
+	}
 	return c
 }
 

@@ -53,7 +53,8 @@ func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID
 			refused++
 			continue
 		}
-		t.expect(n, got != nil && !blames(got) && !errors.Is(got, store.ErrTooLarge),
+		t.expect(n, got != nil && !blames(got) && !errors.Is(got, store.ErrTooLarge) &&
+			!errors.Is(got, store.ErrNotOwner),
 			"%s must be refused as %q, but the error is: %v", m.what, m.want, got)
 	}
 	if refused == 0 {

@@ -118,13 +118,13 @@ func (l *life) received(asks, answer any, k *link) {
 	case *storepb.TreeNodesReply:
 		k.compared[ring.Partition(asks.(*storepb.TreeNodesRequest).GetPartition())] = l.now
 	case *storepb.FetchReply:
-		size := 0
+		size := 0 // half of it, since a node may count bytes in another way
 		for _, state := range a.GetStates() {
-			size += len(state)
+			size += len(state) / 2
 		}
 		if rate := l.config.TransferRateBytes; rate > 0 && l.well() && !l.damage {
 			l.pause = pause{
-				l.now + time.Duration(size/2)*time.Second/time.Duration(rate),
+				l.now + time.Duration(size)*time.Second/time.Duration(rate),
 				l.layouts().Stamp(),
 			}
 		}

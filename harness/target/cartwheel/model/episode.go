@@ -131,9 +131,9 @@ func (t *transcript) note(err error, format string, args ...any) {
 
 func (t *transcript) ended(err, want error) error {
 	if want == nil {
-		return t.expect(err == nil, "It had to succeed.")
+		return t.expect(err == nil, "It failed: %v.", err)
 	}
-	return t.expect(errors.Is(err, want), "It had to fail with %q.", want)
+	return t.expect(errors.Is(err, want), "It had to fail with %q, and its error is %v.", want, err)
 }
 
 // expect returns a *Wrong about the last call, unless something holds.

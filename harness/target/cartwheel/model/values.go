@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/store"
@@ -35,7 +36,7 @@ func (e *episode) values(ctx context.Context) error {
 	v := &value{episode: e, key: e.prefix(e.Owners)}
 	of := pick(e.dice, e.cart, e.set, e.set, e.counter, e.register)
 	v.by = [2]kind{of(e.kv, v.key), of(e.client(behind), v.key)}
-	e.note(nil, "Clients 0 and 1 share the %s %q. The clock of 1 is behind.", v.by[0].name, v.key)
+	e.note(nil, "Clients A and B share the %s %q. The clock of B is behind.", v.by[0].name, v.key)
 	for range 8 {
 		who := pick(e.dice, 0, 0, 1)
 		var err error
@@ -72,7 +73,7 @@ func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
 	} else {
 		t = v.link.await(v.key)
 		t.before = func() {
-			v.note(nil, "%d has read for a call that ends after the next", who)
+			v.note(nil, "%c has read for a call that ends after the next", 'A'+who)
 			meanwhile()
 		}
 	}
@@ -83,7 +84,7 @@ func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
 	}
 	err := edit.do(ctx)
 	v.link.await(v.key)
-	v.note(err, "%d: %s%s", who, edit.name, t)
+	v.note(err, "%c: %s%s", 'A'+who, edit.name, t)
 	return cmp.Or(v.arrived(ctx, t, updateAttempts, err), v.edited(edit, seen, t, err))
 }
 
@@ -120,14 +121,18 @@ func (v *value) read(ctx context.Context, who int) error {
 			delete(m, "sum")
 		}
 	}
-	return cmp.Or(v.did(ctx, err, nil, "%d reads", who),
-		v.expect(maps.Equal(got, want), "It got %#v, and there is %#v.", got, want))
+	return cmp.Or(v.did(ctx, err, nil, "%c: a read", 'A'+who),
+		v.expect(maps.Equal(got, want), "It got %s, and there is %s.", text(got), text(want)))
+}
+
+func text(value map[string]int64) string {
+	return strings.TrimPrefix(fmt.Sprintf("%#v", value), "map[string]int64")
 }
 
 // spoil puts something else beside the value, which keeps clients from using it until one mends it.
 func (v *value) spoil(ctx context.Context, who int) error {
 	if v.oneIn(3) {
-		return v.did(ctx, v.by[who].mend(ctx), nil, "%d: Mend()", who)
+		return v.did(ctx, v.by[who].mend(ctx), nil, "%c: Mend()", 'A'+who)
 	}
 	other := crdt.Counter{}.Encode()
 	if v.by[who].name == "Counter" {
@@ -139,12 +144,12 @@ func (v *value) spoil(ctx context.Context, who int) error {
 		return err
 	}
 	_, err = v.by[who].read(ctx)
-	if err := v.did(ctx, err, store.ErrInvalid, "%d reads", who); err != nil {
+	if err := v.did(ctx, err, store.ErrInvalid, "%c: a read", 'A'+who); err != nil {
 		return err
 	}
 	if v.by[who].clear != nil && v.oneIn(2) {
 		v.adds = nil
-		return v.did(ctx, v.by[who].clear(ctx), nil, "%d: Clear()", who)
+		return v.did(ctx, v.by[who].clear(ctx), nil, "%c: Clear()", 'A'+who)
 	}
-	return v.did(ctx, v.by[who].mend(ctx), nil, "%d: Mend()", who)
+	return v.did(ctx, v.by[who].mend(ctx), nil, "%c: Mend()", 'A'+who)
 }
