@@ -184,7 +184,8 @@ func TestARunThatIsKeptGetsItsTrace(t *testing.T) {
 		}
 		requests := 0
 		for _, l := range lines {
-			if l.What != trace.Client || l.Kind != trace.Request {
+			const operator = "c-1" // whose wrong requests belong to the audit, not to the history
+			if l.What != trace.Client || l.Kind != trace.Request || l.From == operator {
 				continue
 			}
 			if requests++; !begun[l.Time] {
