@@ -174,6 +174,9 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 	}
 	told := k.accounts.sets[w.account]
 	return struck(told.coordinator, func(v timeline.Window) bool {
+		if d := v.Fault.Disk; d != nil && d.HarmsFile() { // its heal kills the node
+			return from <= v.To
+		}
 		return v.Fault.Kind == "kill" && v.Fault.Signal != "TERM" && from <= v.From
 	}) || !slices.ContainsFunc(told.copies, func(c storedCopy) bool {
 		return !struck(
