@@ -41,3 +41,15 @@ func TestTheStoreBearsAnythingFromClientsAndOperators(t *testing.T) {
 		}
 	}
 }
+
+// The new node begins to copy for one version, and breaks off amid a pause when it may copy for the
+// next one.
+func TestATransferThatIsOvertakenOwesNoPause(t *testing.T) {
+	res, err := Run(t.Context(), Knobs{
+		Cluster: "sim", Workload: "anything+episodes", Seed: 5105, Rate: 15, Vary: true,
+		Nemesis: "pause=coordinator+one,clock,membership=rebuild+abort",
+	}, Hooks{})
+	if err != nil || res.Verdict != harness.Valid {
+		t.Errorf("%v, %v", res.Reasons, err)
+	}
+}

@@ -79,7 +79,7 @@ const refillsFrom = 32
 func (l *life) checkCall(c *call, k *link, ofClient bool) {
 	switch q := c.asks.(type) {
 	case *storepb.FetchRequest:
-		if l.now < l.pause.until && l.pause.under == l.layouts().Stamp() {
+		if l.now < l.pause.until && l.pause.of == l.transfer() {
 			l.flaw(harness.Neglected, "it copies more than %d bytes a second",
 				l.config.TransferRateBytes)
 		}
@@ -104,10 +104,22 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 	}
 }
 
-// A pause is what a transfer owes to its rate. A change of the layout ends it.
+// A pause is what a transfer owes to its rate.
 type pause struct {
 	until time.Duration
-	under transition.Stamp
+	of    transfer
+}
+
+// A transfer copies data for one version. A node breaks it off when it hears of a newer version,
+// and again when it may copy for that one.
+type transfer struct {
+	newest transition.Stamp
+	copies uint64 // the id of the version
+}
+
+func (l *life) transfer() transfer {
+	h := l.layouts()
+	return transfer{h.Stamp(), h.Next(l.ID).Sync.ID}
 }
 
 // received notes the answer to a call.
@@ -125,7 +137,7 @@ func (l *life) received(asks, answer any, k *link) {
 		if rate := l.config.TransferRateBytes; rate > 0 && l.well() && !l.damage {
 			l.pause = pause{
 				l.now + time.Duration(size)*time.Second/time.Duration(rate),
-				l.layouts().Stamp(),
+				l.transfer(),
 			}
 		}
 	}
