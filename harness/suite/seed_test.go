@@ -42,14 +42,20 @@ func TestTheStoreBearsAnythingFromClientsAndOperators(t *testing.T) {
 	}
 }
 
-// The new node begins to copy for one version, and breaks off amid a pause when it may copy for the
-// next one.
-func TestATransferThatIsOvertakenOwesNoPause(t *testing.T) {
-	res, err := Run(t.Context(), Knobs{
-		Cluster: "sim", Workload: "anything+episodes", Seed: 5105, Rate: 15, Vary: true,
-		Nemesis: "pause=coordinator+one,clock,membership=rebuild+abort",
-	}, Hooks{})
-	if err != nil || res.Verdict != harness.Valid {
-		t.Errorf("%v, %v", res.Reasons, err)
+func TestTheMonitorBearsRareMomentsOfASoundStore(t *testing.T) {
+	for moment, k := range map[string]Knobs{
+		"a newer version ends a transfer amid its pause": {
+			Seed: 5105, Workload: "anything+episodes",
+			Nemesis: "pause=coordinator+one,clock,membership=rebuild+abort",
+		},
+		"a restarted node tells its status amid its first request": {
+			Seed: 6643, Workload: "anything+episodes+cart",
+			Nemesis: "partition,packet=slow,clock,disk,operator",
+		},
+	} {
+		k.Cluster, k.Rate, k.Vary = "sim", 15, true
+		if res, err := Run(t.Context(), k, Hooks{}); err != nil || res.Verdict != harness.Valid {
+			t.Errorf("%s: %v, %v", moment, res.Reasons, err)
+		}
 	}
 }

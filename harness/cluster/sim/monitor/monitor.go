@@ -49,7 +49,7 @@ type life struct {
 	identity storage.Identity
 	draining bool
 	closed   bool          // without a kill
-	busy     time.Duration // when it last served a request
+	busy     time.Duration // when a request last began or ended
 	full     time.Duration // when it last had no room for a hint
 }
 

@@ -16,15 +16,20 @@ import (
 	"cartwheel/store/version"
 )
 
+// works notes that a client's request begins or ends at a node.
+func (l *life) works(v *visit) {
+	if v.request != nil || strings.HasPrefix(v.method, "Replica") {
+		l.busy = l.now
+	}
+}
+
 // served judges a call that a node has served.
 func (l *life) served(v *visit) {
 	if l.over() {
 		return
 	}
 	l.checkLayouts()
-	if v.request != nil || strings.HasPrefix(v.method, "Replica") {
-		l.busy = l.now
-	}
+	l.works(v)
 	switch {
 	case v.request != nil:
 		l.coordinated(v)

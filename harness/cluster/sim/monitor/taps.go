@@ -68,6 +68,7 @@ func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterce
 			l.see(func() {
 				v.began, v.knew, v.drained = l.now, l.layouts(), l.draining
 				v.request = l.coordinates(ctx, asks)
+				l.works(v)
 			})
 			answer, err := serve(ctx, asks)
 			v.answer, v.err, v.late = answer, rpc.Decode(err), ctx.Err() != nil
