@@ -9,30 +9,36 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
 )
 
-// Episodes reports the answers that the model of a [harness.Episode] has found wrong. If a fault
-// has set a clock wrong, it leaves out the episodes that go by time.
+// Episodes reports the answers that the model of a [harness.Episode] has found wrong. While a fault
+// sets a clock wrong, it leaves out the episodes that go by time.
 func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
 
 func episodes(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
-	skewed := slices.ContainsFunc(h, func(op harness.Op) bool {
-		return op.Fault != nil && op.Fault.Skew != nil
+	skews := slices.DeleteFunc(timeline.Windows(h), func(w timeline.Window) bool {
+		return w.Fault.Kind != "clock"
 	})
-	begun, played, whole := map[int]int{}, 0, 0
+	begun, played, whole := map[int]harness.Op{}, 0, 0
 	for _, op := range h {
-		if op.F != harness.Episode || skewed && op.Action == harness.OfTime {
+		if op.F != harness.Episode {
 			continue
 		}
 		if op.Kind == harness.Invoke {
-			begun[op.Process] = op.Index
+			begun[op.Process] = op
+			continue
+		}
+		if op.Action == harness.OfTime && slices.ContainsFunc(skews, func(w timeline.Window) bool {
+			return w.Begun <= op.Time && begun[op.Process].Time <= w.To
+		}) {
 			continue
 		}
 		if played++; op.Kind == harness.OK {
 			whole++
 		}
-		proof := []int{begun[op.Process], op.Index}
+		proof := []int{begun[op.Process].Index, op.Index}
 		for _, flaw := range op.Flaws {
 			c.Add(flaw.Kind, 0, func() harness.Anomaly {
 				calls := strings.Split(flaw.What, "\n")
