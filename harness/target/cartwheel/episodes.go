@@ -17,7 +17,7 @@ func (s *session) play(ctx context.Context, op harness.Op) (harness.Reading, err
 	if err != nil {
 		return harness.Reading{}, fmt.Errorf("seed of an episode: %w", err)
 	}
-	err = model.Play(ctx, s.conn, settings(s.settings), op.Action, seed)
+	err = model.Play(ctx, s.conn, s.cluster, op.Action, seed)
 	if wrong, is := errors.AsType[*model.Wrong](err); is {
 		flaw := harness.Flaw{Kind: harness.WrongAnswer, Count: 1, What: wrong.Error()}
 		return harness.Reading{Flaws: []harness.Flaw{flaw}}, nil

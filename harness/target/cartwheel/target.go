@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"cartwheel/harness"
+	"cartwheel/harness/target/cartwheel/model"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/ring"
@@ -112,7 +113,9 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 		Rand: t.rand(number), Routing: t.routing, HedgeAfter: t.hedge,
 		Connect: links.to,
 	})
-	s := &session{kv: kv, conn: conn, settings: t.settings, requests: kv, close: func() error {
+	known := settings(t.settings)
+	known.Virtual = harness.Simulated(c.World())
+	s := &session{kv: kv, conn: conn, cluster: known, requests: kv, close: func() error {
 		defer func() { t.checkStats(n, kv.Stats()) }()
 		return errors.Join(kv.Close(), links.end())
 	}}
@@ -219,7 +222,7 @@ func (k knowing) Delete(ctx context.Context, key store.Key, _ store.Context,
 type session struct {
 	kv       *client.Client
 	conn     grpc.ClientConnInterface
-	settings harness.StoreOptions
+	cluster  model.Cluster
 	requests requests
 	close    func() error
 }

@@ -83,6 +83,7 @@ func searched(o store.ReadOptions, m store.Meta) bool {
 func WrongFailure(op string, missed *store.QuorumError) string {
 	return cmp.Or(
 		unless(missed.Op == op, "its error names another request"),
+		unless(missed.Acks < missed.Need, "its error counts enough answers"),
 		unless(missed.Acks <= missed.Sent, "its error counts more answers than requests"))
 }
 

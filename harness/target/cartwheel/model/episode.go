@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -26,6 +27,7 @@ type Cluster struct {
 	Durability   store.Durability // of writes whose bucket does not say
 	ObjectBuffer bool             // writes may ask for no durability
 	SlowHints    bool             // large values would not be delivered in time
+	Virtual      bool             // time is simulated, so waits are exact
 }
 
 // A Wrong is the error of an answer that cannot be right.
@@ -65,6 +67,9 @@ func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme s
 	case harness.OfValues:
 		return e.values(ctx)
 	case harness.OfOptions:
+		if c.Virtual && e.oneIn(4) {
+			return e.routes(ctx)
+		}
 		return e.options(ctx)
 	}
 	return fmt.Errorf("there are no episodes of %q", theme)
@@ -81,13 +86,18 @@ type episode struct {
 }
 
 func (e *episode) client(wall clock.Clock) *client.Client {
+	return e.connect(e.link, client.Options{Clock: wall})
+}
+
+func (e *episode) connect(conn grpc.ClientConnInterface, o client.Options) *client.Client {
 	number := uint64(len(e.clients))
-	kv := client.New(e.link, client.Options{Clock: wall, Rand: func(names ...uint64) uint64 {
+	o.Rand = func(names ...uint64) uint64 {
 		h := fnv.New64a()
 		all := append([]uint64{e.seed, number}, names...)
 		_ = binary.Write(h, binary.BigEndian, all) // a hash never fails
 		return rand.NewPCG(h.Sum64(), 0).Uint64()
-	}})
+	}
+	kv := client.New(conn, o)
 	e.clients = append(e.clients, kv)
 	return kv
 }
@@ -108,7 +118,9 @@ func (e *episode) did(ctx context.Context, err, want error, format string, args 
 	if err := e.disturbed(ctx); err != nil {
 		return err
 	}
-	return e.ended(err, want)
+	return cmp.Or(e.ended(err, want),
+		e.expect(!errors.As(err, new(*client.Error)) || client.Definite(err),
+			"It was refused, and may still take effect."))
 }
 
 func (e *episode) disturbed(ctx context.Context) error {

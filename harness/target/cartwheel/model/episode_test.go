@@ -18,11 +18,14 @@ import (
 	"cartwheel/store/storepb"
 )
 
-var settings = model.Cluster{Owners: "owners", LastWrite: "lww", Buckets: store.Buckets{
-	{Name: "lww", LastWriteWins: true},
-	{Name: "owners", PR: 2, PW: 2},
-	{Name: "pair", N: 2, R: 1, NotFound: store.NotFoundBasicQuorum},
-}}
+var settings = model.Cluster{
+	Owners: "owners", LastWrite: "lww", Virtual: true,
+	Buckets: store.Buckets{
+		{Name: "lww", LastWriteWins: true},
+		{Name: "owners", PR: 2, PW: 2},
+		{Name: "pair", N: 2, R: 1, NotFound: store.NotFoundBasicQuorum},
+	},
+}
 
 // A bug changes a request on its way, so that it seems to be the store's.
 type bug struct {

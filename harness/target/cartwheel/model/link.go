@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -34,6 +35,8 @@ type trip struct {
 	// answers its reads, as replicas would that are behind; optional
 	stale *storepb.GetReply
 
+	began   time.Time
+	idled   time.Duration // until the read that it begins with; negative: it has made no call
 	sent    []store.Write
 	stored  []store.WriteID // different ones
 	answers []view          // only their contexts
@@ -59,7 +62,7 @@ func (l *link) await(key store.Key, mishaps ...mishap) *trip {
 	if l.trips == nil {
 		l.trips = map[store.Key]*trip{}
 	}
-	l.trips[key] = &trip{mishaps: mishaps}
+	l.trips[key] = &trip{mishaps: mishaps, began: time.Now(), idled: -1}
 	return l.trips[key]
 }
 
@@ -137,7 +140,11 @@ func (l *link) staleFor(asks any) *storepb.GetReply {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	q, is := asks.(*storepb.GetRequest)
-	switch t := l.trips[store.Key(q.GetKey())]; {
+	t := l.trips[store.Key(q.GetKey())]
+	if t != nil && t.idled < 0 {
+		t.idled = time.Since(t.began)
+	}
+	switch {
 	case is && l.empty:
 		return &storepb.GetReply{}
 	case is && t != nil:
@@ -169,6 +176,9 @@ func (l *link) sends(asks any) (t *trip, m mishap, before func()) {
 	if len(t.sent) < len(t.mishaps) {
 		m = t.mishaps[len(t.sent)]
 	}
+	if t.idled < 0 {
+		t.idled = 0
+	}
 	if t.sent = append(t.sent, w); len(t.sent) == 1 {
 		before = t.before
 	}
@@ -197,11 +207,16 @@ func (e *episode) mishaps(attempts int) (all []mishap) {
 
 // arrived judges how a write has ended whose call tries so often, at least if no node refuses it.
 func (e *episode) arrived(ctx context.Context, t *trip, attempts int, err error) error {
+	if err != nil && len(t.sent) == 0 && !client.Definite(err) {
+		return e.expect(false, "It was not sent, and may still take effect.")
+	}
 	if err := e.disturbed(ctx); err != nil {
 		return err
 	}
 	var failed *client.Error
 	switch {
+	case e.Virtual && t.idled > 0:
+		return e.expect(false, "It waited for %v before it read.", t.idled)
 	case len(t.stored) > 1:
 		return e.expect(false, "It took effect %d times.", len(t.stored))
 	case len(t.sent) > attempts:

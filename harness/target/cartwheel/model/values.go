@@ -23,6 +23,9 @@ type value struct {
 	by   [2]kind
 	adds []*add
 	past []snapshot // of each read
+
+	written version.Vector // by all changes
+	author  [2]bool        // a client has one, and no reason to take another
 }
 
 type snapshot struct {
@@ -85,7 +88,23 @@ func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
 	err := edit.do(ctx)
 	v.link.await(v.key)
 	v.note(err, "%c: %s%s", 'A'+who, edit.name, t)
-	return cmp.Or(v.arrived(ctx, t, updateAttempts, err), v.edited(edit, seen, t, err))
+	return cmp.Or(v.arrived(ctx, t, updateAttempts, err), v.edited(edit, seen, t, err),
+		v.signed(who, t))
+}
+
+// signed wants a client to keep its author while nothing goes wrong. Each makes the value larger.
+func (v *value) signed(who int, t *trip) error {
+	before := len(v.written)
+	for _, w := range t.sent {
+		if len(w.Value) > 0 {
+			parts, _ := version.DecodeSet(w.Value[1:]) // the next read decodes it, too
+			v.written = v.written.Join(parts.Vector)
+		}
+	}
+	calm, fresh := t.stale == nil && len(t.mishaps) == 0 && v.merges(), len(v.written) > before
+	had := v.author[who]
+	v.author[who] = calm && (had || fresh)
+	return v.expect(!calm || !had || !fresh, "It has taken a new author.")
 }
 
 // edited applies an edit if it has taken effect. What it wrote may keep nothing that is removed.
@@ -131,7 +150,7 @@ func text(value map[string]int64) string {
 
 // spoil puts something else beside the value, which keeps clients from using it until one mends it.
 func (v *value) spoil(ctx context.Context, who int) error {
-	if v.oneIn(3) {
+	if v.author = [2]bool{}; v.oneIn(3) {
 		return v.did(ctx, v.by[who].mend(ctx), nil, "%c: Mend()", 'A'+who)
 	}
 	other := crdt.Counter{}.Encode()
