@@ -13,9 +13,8 @@ import (
 )
 
 const (
-	idleAfter      = 2 * time.Second // a peer is probed that was not called for so long
-	handsOffWithin = 4 * time.Second
-	flushDefault   = 100 * time.Millisecond
+	idleAfter    = 2 * time.Second // a peer is probed that was not called for so long
+	flushDefault = 100 * time.Millisecond
 )
 
 // checkProbes wants a call to each peer from time to time, whether it is up or down.
@@ -42,28 +41,6 @@ func (l *life) checkSyncs() {
 	}
 }
 
-// checkHints wants hints within their limit, and none to wait long while their owner answers.
-func (l *life) checkHints() {
-	if l.hints == 0 {
-		return
-	}
-	size, since := map[store.NodeID]uint64{}, l.now-handsOffWithin
-	for c := range l.all(l.now) {
-		if c.Target == "" {
-			continue
-		}
-		size[c.Target] += uint64(c.sizeBytes)
-		if most := l.config.HintSizeBytesMax / 2; 0 < most && most < size[c.Target] {
-			l.flaw(harness.Neglected, "it keeps more than %d bytes of hints for %s", most, c.Target)
-		}
-		if l.config.HintRateBytes == 0 && c.since < since && l.handedOff < since && l.known == 1 &&
-			l.trusts(c.Target, since) {
-			l.flaw(harness.Neglected, "%v has waited for %v while that node answers",
-				c, handsOffWithin)
-		}
-	}
-}
-
 // A round is one of anti-entropy.
 type round struct {
 	peer         *life // nil: there was none
@@ -77,6 +54,9 @@ const refillsFrom = 32
 
 // checkCall judges a call as it begins.
 func (l *life) checkCall(c *call, k *link, ofClient bool) {
+	if c.to == l.ID {
+		l.flaw(harness.Needless, "it calls itself with a %T", c.asks)
+	}
 	switch q := c.asks.(type) {
 	case *storepb.FetchRequest:
 		if l.now < l.pause.until && l.pause.of == l.transfer() {
@@ -86,7 +66,14 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 	case *storepb.ReplicaGetRequest:
 		if !ofClient {
 			l.checkDiffers(store.Key(q.GetKey()), l.round)
+			k.handoff.repairs[store.Key(q.GetKey())] = true
 		}
+	case *storepb.ReplicaMergeRequest:
+		if l.checkFormat(q.GetState()); !ofClient {
+			l.checkDelivery(c, q, &k.handoff)
+		}
+	case *storepb.ReapRequest:
+		l.checkCollector(q, k)
 	case *storepb.TreeNodesRequest:
 		p := ring.Partition(q.GetPartition())
 		if peer := l.lives[c.to]; peer != nil && l.sizes[p] == 0 && peer.sizes[p] > refillsFrom {
@@ -127,6 +114,11 @@ func (l *life) received(asks, answer any, k *link) {
 	switch a := answer.(type) {
 	case *storepb.ReplicaListReply:
 		k.listed = l.now
+	case *storepb.ReapReply:
+		q := asks.(*storepb.ReapRequest)
+		if q.GetStep() == storepb.ReapRequest_READY && a.GetWaitsFor() == "" {
+			k.ready = cmp.Or(k.ready, q.GetStamp().GetVersion())
+		}
 	case *storepb.TreeNodesReply:
 		k.compared[ring.Partition(asks.(*storepb.TreeNodesRequest).GetPartition())] = l.now
 	case *storepb.FetchReply:

@@ -17,6 +17,8 @@ import (
 // coordinated judges a request at the time of its reply.
 func (l *life) coordinated(v *visit) {
 	r := v.request
+	r.ended = l.now
+	l.checkNoted(v)
 	if refused := errors.Is(v.err, store.ErrDraining); v.drained && v.err == nil ||
 		refused && !v.drained && len(r.calls) == 0 && !r.twice {
 		l.flaw(harness.WrongAnswer, "draining is %t, and the error of %v is %v",
@@ -34,7 +36,12 @@ func (l *life) coordinated(v *visit) {
 	if v.err != nil {
 		return
 	}
-	if m.GetCoordinator() != string(l.ID) {
+	came, went := v.method == "Forward", m.GetCoordinator() != string(l.ID)
+	if came && went || m.GetForwarded() != (came || went) {
+		l.flaw(harness.WrongAnswer, "%s has coordinated its %s of key %q, and forwarded is %t",
+			m.GetCoordinator(), v.method, r.key, m.GetForwarded())
+	}
+	if went {
 		if l.steady(v.knew) && l.owns(v, int(m.GetN())) {
 			l.flaw(harness.Needless, "it forwarded %v, which it owns", r)
 		}
@@ -44,6 +51,7 @@ func (l *life) coordinated(v *visit) {
 	l.checkAwaited(v)
 	if r.write != nil {
 		l.checkWrite(v, int(m.GetN()))
+		l.checkReply(v, m)
 	} else if l.steady(v.knew) {
 		l.checkRead(v, m)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -46,10 +47,25 @@ func (l *life) checkClosed(u storage.Unreadable, g gap) {
 		c.since < g.since) {
 		return
 	}
+	l.checkAsked(u, g)
+}
+
+func (l *life) checkAsked(u storage.Unreadable, g gap) {
 	for _, o := range g.under.Owners(u.Partition) {
 		if o != l.ID && l.link(o).compared[u.Partition] <= g.from {
 			l.flaw(harness.LostCopy, "it takes damage in partition %d for mended, and has not asked %s",
 				u.Partition, o)
+		}
+	}
+}
+
+// checkRemembered wants a partition that was lost to be so after a restart, too.
+func (l *life) checkRemembered(last *life) {
+	now := l.node.Unreadable()
+	for u, g := range last.gaps {
+		if u.Key == "" && l.Harm() != disk.Rewound && !slices.Contains(now, u) &&
+			l.steady(g.under) && g.under.Owns(l.ID, u.Partition) {
+			last.checkAsked(u, g)
 		}
 	}
 }

@@ -45,15 +45,12 @@ func (l *life) wrote(c *held) {
 	for _, n := range slices.Compact([]store.NodeID{owner, l.ID}) {
 		f.reached[n] = f.reached[n].Join(c.Set.Vector)
 	}
-	for _, v := range c.Set.Versions {
-		if !f.dots[v.WriteID].Covers(v.Dot) {
-			f.dots[v.WriteID] = f.dots[v.WriteID].With(v.Dot)
-		}
+	for _, v := range l.meet(c) {
+		l.checkIssued(v, was)
+		f.issued[v.WriteID] = l.now
 	}
 	if c.Target == "" {
 		l.changed = l.now
-	} else if c.Set.IsZero() {
-		l.handedOff = l.now
 	}
 	switch {
 	case was == nil:

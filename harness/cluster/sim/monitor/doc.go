@@ -11,12 +11,15 @@
 //	reads.go       a read asks the owners and repairs them
 //	writes.go      a write reaches each owner, or a hint for it
 //	lists.go       a listing has heard enough owners, and they show all their keys
-//	background.go  probes, syncs, hinted handoff and anti-entropy take place, within their limits
+//	background.go  probes, syncs and anti-entropy take place, within their limits
+//	hints.go       hints are delivered, no faster than their rate
+//	gossip.go      news travel at once, and nodes are quiet without any
 //	layouts.go     reads go by a new layout only when the data have moved
 //	shares.go      a new layout is fair, and moves little
 //	tombstones.go  they stay as long as a value could come back
+//	vectors.go     entries are pruned that no record needs, and no others
 //	operator.go    what a node says of itself is true
-//	logs.go        a node complains only of what has happened
+//	logs.go        a node complains of what has happened, and of nothing else
 //
 // It knows nothing of faults of the network. A node is excused by what it has experienced: a call
 // that failed or was slow (links.go), or harm to its disk. So rules hold under any mix of faults.

@@ -18,7 +18,20 @@ type engine struct {
 func (l *life) engine(kv storage.KV) storage.KV {
 	e := &engine{KV: kv, life: l}
 	l.see(func() { l.engines = append(l.engines, e) })
+	if l.heir {
+		e.inherit()
+	}
 	return l.Disk(e)
+}
+
+// inherit notes what an earlier release has left. If it cannot be read, the node will say so.
+func (e *engine) inherit() {
+	_ = e.KV.Scan(nil, nil, func(key, value []byte) bool {
+		if c := e.inspect(key, value); c != nil {
+			e.life.see(func() { e.life.meet(c); e.life.keep(c) })
+		}
+		return true
+	})
 }
 
 func (e *engine) Apply(b *storage.Batch, sync bool) error {
@@ -33,11 +46,9 @@ func (e *engine) Apply(b *storage.Batch, sync bool) error {
 			e.synced = e.writes
 		}
 		b.Changes(func(key, value []byte, _ bool) {
-			if h, ok := inspect(key, value); ok {
-				e.life.wrote(&held{
-					Hint: h, sizeBytes: len(key) + len(value),
-					since: e.life.now, engine: e, write: e.writes,
-				})
+			if c := e.inspect(key, value); c != nil {
+				c.since, c.write = e.life.now, e.writes
+				e.life.wrote(c)
 			}
 		})
 	})
@@ -62,16 +73,28 @@ func (e *engine) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 }
 
 func (e *engine) read(key, value []byte) {
-	if h, ok := inspect(key, value); ok {
-		e.life.see(func() { e.life.found(&held{Hint: h, since: e.life.now, engine: e}) })
+	if c := e.inspect(key, value); c != nil {
+		e.life.see(func() {
+			c.since = e.life.now
+			e.life.found(c)
+		})
 	}
 }
 
-// inspect decodes records and hints that are not damaged.
-func inspect(key, value []byte) (storage.Hint, bool) {
+// prunedFormat is the first byte of a record with pruned entries (docs/COMPATIBILITY.md).
+const prunedFormat = 2
+
+// inspect decodes records and hints that are not damaged. For all else it returns nil.
+func (e *engine) inspect(key, value []byte) *held {
 	if !storage.IsRecord(key) && !storage.IsHint(key) {
-		return storage.Hint{}, false
+		return nil
 	}
 	h, err := storage.Inspect(key, value)
-	return h, err == nil
+	if err != nil {
+		return nil
+	}
+	return &held{
+		Hint: h, sizeBytes: len(key) + len(value), engine: e,
+		pruned: len(value) > 0 && value[0] == prunedFormat,
+	}
 }

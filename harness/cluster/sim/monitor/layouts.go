@@ -30,6 +30,10 @@ func (l *life) checkLayouts() {
 	if c == nil {
 		c = &change{read: len(h.Live()) != 2} // of several pending ones, any may be read by
 		l.changes[v.ID] = c
+		if v.Kind == transition.Sweep && !l.waste {
+			l.flaw(harness.Needless, "version %d of the layout is a sweep, with nothing to collect",
+				v.Number)
+		}
 		for _, m := range v.Layout.Members() {
 			if h.Fenced(m.ID) {
 				l.flaw(harness.WrongAnswer, "version %d of the layout has %s, which was removed",

@@ -4,6 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"cartwheel/harness"
 	"cartwheel/store"
@@ -27,6 +32,8 @@ func (r reader) WithGroup(name string) slog.Handler {
 func (r reader) Handle(ctx context.Context, line slog.Record) error {
 	if line.Level >= slog.LevelWarn {
 		r.life.see(func() { r.life.logged(line) })
+	} else if line.Message == "call failed" || line.Message == "call was slow" {
+		r.life.see(func() { r.life.notes = append(r.life.notes, r.life.now) })
 	}
 	return r.Handler.Handle(ctx, line)
 }
@@ -47,5 +54,27 @@ func (l *life) logged(line slog.Record) {
 		(alarm || errors.Is(cause, store.ErrCorrupt) || errors.Is(cause, store.ErrInvalid)) {
 		l.flaw(harness.Needless, "all disks are sound, and it logs %q (error: %v)",
 			line.Message, cause)
+	}
+}
+
+// A node logs calls that fail or are slow, within a limit (docs/OPERATIONS.md).
+const (
+	slowAfter    = 500 * time.Millisecond
+	notesASecond = 10
+)
+
+// checkNoted wants a line in the log for such a request, and for no other.
+func (l *life) checkNoted(v *visit) {
+	l.notes = slices.DeleteFunc(l.notes, func(at time.Duration) bool {
+		return l.now-at > time.Second
+	})
+	noted := len(l.notes) > 0 && l.notes[len(l.notes)-1] == l.now
+	failed := errors.Is(v.err, store.ErrNoQuorum) && status.Code(v.err) == codes.Unavailable &&
+		!errors.Is(v.err, store.ErrDraining)
+	switch odd := failed || l.now-v.began >= slowAfter; {
+	case odd && !noted && len(l.notes) < notesASecond:
+		l.flaw(harness.Neglected, "its log does not say that %v has failed or was slow", v.request)
+	case !odd && noted && v.err == nil && len(l.notes) == 1, len(l.notes) > 2*notesASecond:
+		l.flaw(harness.Needless, "it logs more calls than it should, up to %v", v.request)
 	}
 }

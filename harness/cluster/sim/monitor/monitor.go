@@ -29,6 +29,7 @@ type Monitor struct {
 	keys    map[store.Key]*fate
 	changes map[uint64]*change // by the id of their version
 	damage  bool               // some disk has had some
+	waste   bool               // some record has had something to collect
 	duties  []duty
 	ticked  time.Duration
 	first   map[string]sighting // by kind
@@ -44,9 +45,12 @@ type life struct {
 	requests map[string]*request // by id
 	engines  []*engine
 	round    round
+	talk     talk
 	pause    pause
 	gaps     map[storage.Unreadable]gap
 	identity storage.Identity
+	notes    []time.Duration // when it has logged calls
+	heir     bool            // it is the first that the monitor sees of its disk
 	draining bool
 	closed   bool          // without a kill
 	busy     time.Duration // when a request last began or ended
@@ -99,13 +103,17 @@ func (m *Monitor) begin(s sim.Seams) (l, last *life) {
 		Monitor: m, Seams: s,
 		shelf: &shelf{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
 		links: map[store.NodeID]*link{}, requests: map[string]*request{},
+		talk: talk{
+			opened: s.Now(),
+			with:   map[store.NodeID]time.Duration{}, told: map[store.NodeID]time.Duration{},
+		},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if last = m.lives[s.ID]; last != nil {
 		l.shelf = last.shelf
 	}
-	m.lives[s.ID] = l
+	m.lives[s.ID], l.heir = l, last == nil
 	return l, last
 }
 
@@ -166,6 +174,7 @@ func (m *Monitor) tick() {
 	for _, l := range m.lives {
 		if l.well() {
 			l.checkProbes()
+			l.checkGossip()
 			l.checkSyncs()
 			l.checkHints()
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim"
@@ -55,6 +56,35 @@ func swallows[Message any](which func(ofClient bool, m *Message) bool) bug {
 }
 
 func all[Message any](bool, *Message) bool { return true }
+
+type sending struct {
+	grpc.ClientConnInterface
+	times func(ctx *context.Context, asks any) int
+}
+
+func (s sending) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+) error {
+	err := store.ErrDown // of a call that is not made
+	for range s.times(&ctx, asks) {
+		err = s.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+	}
+	return err
+}
+
+// sends may change calls, and says how often each is made.
+func sends[Message any](times func(ctx *context.Context, m *Message) int) bug {
+	return func(s *sim.Seams) {
+		dial := s.Peers
+		s.Peers = func(to store.Member) grpc.ClientConnInterface {
+			return sending{dial(to), func(ctx *context.Context, asks any) int {
+				if m, is := asks.(*Message); is {
+					return times(ctx, m)
+				}
+				return 1
+			}}
+		}
+	}
+}
 
 type unsynced struct{ storage.KV }
 
@@ -151,6 +181,30 @@ func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 		{harness.Neglected, "did not repair", swallows(all[merge])},
 		{harness.Neglected, "did not ask the owner", swallows(all[storepb.ReplicaGetRequest])},
 		{harness.Neglected, "has not probed", swallows(all[storepb.PingRequest])},
+		{harness.Neglected, "has not gossiped", swallows(all[storepb.GossipRequest])},
+		{
+			harness.Needless, "gossips more often",
+			sends(func(*context.Context, *storepb.GossipRequest) int { return 2 }),
+		},
+		{
+			harness.Neglected, "its hints for n2 have waited",
+			sends(func(ctx *context.Context, _ *merge) int { return min(len(store.RequestOf(*ctx)), 1) }),
+		},
+		{
+			harness.LostCopy, "has asked 1 to sync",
+			sends(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
+		},
+		{
+			harness.Neglected, "without the version of its protocol",
+			sends(func(ctx *context.Context, _ *storepb.TreeRootsRequest) int {
+				*ctx = metadata.NewOutgoingContext(*ctx, nil)
+				return 1
+			}),
+		},
+		{
+			harness.Needless, "waited for a disk",
+			sends(func(*context.Context, *merge) int { time.Sleep(5 * time.Millisecond); return 1 }),
+		},
 		{harness.Needless, `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
 	} {
 		t.Run(c.says, func(t *testing.T) {

@@ -14,6 +14,9 @@ import (
 // unlimitedAfter is a time without requests after which background work has no limit.
 const unlimitedAfter = 10 * time.Second
 
+// checksWithin is enough time for a check of all records, while background work is slowed down.
+const checksWithin = 25 * time.Second
+
 // told compares a node's status with what it has experienced.
 func (l *life) told(st admin.Status) {
 	if age := l.now - l.changed; l.well() && prompt < age && age < st.WriteAge {
@@ -24,6 +27,13 @@ func (l *life) told(st admin.Status) {
 	if l.well() && gated &&
 		(p99 > time.Second || share < admission.ShareMax && l.now-l.busy > unlimitedAfter) {
 		l.flaw(harness.Needless, "it slows background work down, although no client waits")
+	}
+	if held := st.Counters["tombstones_held"]; held > 0 && !l.waste {
+		l.flaw(harness.WrongAnswer, "it counts %d tombstones, and there were none", held)
+	}
+	if every := l.config.CheckInterval; every > 0 && l.config.RepairInterval == 0 && l.well() &&
+		!l.damage && st.Uptime > every+checksWithin && st.Counters["repair_checks"] == 0 {
+		l.flaw(harness.Neglected, "it has not checked its hash trees in %v", st.Uptime.Round(time.Second))
 	}
 	down := uint64(0)
 	for i, p := range st.Peers {
@@ -62,11 +72,17 @@ func (l *life) checkPending(m admin.Members) {
 // not continue its actors. After a clean end it should, or vectors grow.
 func (l *life) opened(last *life, st admin.Status) {
 	l.identity = storage.Identity{Node: st.NodeNumber, Incarnation: st.Incarnation}
+	if last != nil {
+		l.checkRemembered(last)
+	}
 	if last == nil || last.node == nil || l.damage {
 		return
 	}
 	raised := l.identity.Incarnation > last.identity.Incarnation
-	switch {
+	switch step := l.identity.Incarnation - last.identity.Incarnation; {
+	case step > 100: // or negative
+		l.flaw(harness.WrongAnswer, "its incarnation has jumped from %d to %d",
+			last.identity.Incarnation, l.identity.Incarnation)
 	case last.Harm() == disk.Off && !last.closed && !raised:
 		l.flaw(harness.Neglected, "it has crashed, and goes on with the same incarnation")
 	case last.Harm() == disk.Well && last.closed && raised, l.identity.Node != last.identity.Node:

@@ -66,5 +66,7 @@ func (l *life) checkRepair(v *visit, m *storepb.Meta, o store.NodeID, result ver
 	case r.repair == store.RepairNone, asked.ended < mended.began &&
 		bytes.Equal(had, mended.asks.(*storepb.ReplicaMergeRequest).GetState()):
 		l.flaw(harness.Needless, "%v wrote its result back to %s", r, o)
+	case mended.began > r.heard(mended.began)+prompt/4:
+		l.flaw(harness.Needless, "%v waited for nobody before it repaired %s", r, o)
 	}
 }

@@ -1,11 +1,13 @@
 package monitor
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"cartwheel/harness"
@@ -29,6 +31,7 @@ func (l *life) served(v *visit) {
 		return
 	}
 	l.checkLayouts()
+	l.checkNews()
 	l.works(v)
 	switch {
 	case v.request != nil:
@@ -43,9 +46,17 @@ func (l *life) served(v *visit) {
 // stamped are the requests of nodes that go by a layout.
 type stamped interface{ GetStamp() *storepb.Stamp }
 
-// refused wants a cause for an error. Only operators send wrong requests.
+// checkHeaders wants such a request to say which protocol it speaks.
+func (l *life) checkHeaders(ctx context.Context, v *visit) {
+	if _, ofPeer := v.asks.(stamped); ofPeer &&
+		len(metadata.ValueFromIncomingContext(ctx, "cartwheel-protocol")) != 1 {
+		l.flaw(harness.Neglected, "%s has come without the version of its protocol", v.method)
+	}
+}
+
+// refused wants a cause for an error. Only operators send wrong requests, or damaged archives.
 func (l *life) refused(v *visit) {
-	if !l.well() || v.late {
+	if !l.well() || v.late || v.method == "Restore" && errors.Is(v.err, store.ErrCorrupt) {
 		return
 	}
 	wrong := status.Code(v.err) == codes.Internal
@@ -53,6 +64,9 @@ func (l *life) refused(v *visit) {
 		h, stamp := l.layouts(), s.GetStamp()
 		agree := h.Stamp() == v.knew.Stamp() && h.Stamp().ID == stamp.GetId() &&
 			member(h, l.ID) && member(h, store.NodeID(stamp.GetFrom()))
+		if q, is := v.asks.(*storepb.ReplicaMergeRequest); is && q.GetHintFor() == "" {
+			agree = v.knew.Joined() && !h.Fenced(store.NodeID(stamp.GetFrom())) // also if it leaves
+		}
 		wrong = wrong || errors.Is(v.err, store.ErrInvalid) ||
 			agree && errors.Is(v.err, store.ErrNotMember) ||
 			l.config.HintSizeBytesMax == 0 && errors.Is(v.err, store.ErrOverloaded) ||
@@ -76,6 +90,12 @@ func (l *life) answered(v *visit) {
 	switch q := v.asks.(type) {
 	case *storepb.ReplicaMergeRequest:
 		l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
+		if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
+			l.flaw(harness.LostCopy, "it takes a hint although it is leaving")
+		}
+		if v.ofClient && l.well() && !l.damage && l.now-v.began > prompt {
+			l.flaw(harness.Needless, "it let a client's write wait for %v", l.now-v.began)
+		}
 	case *storepb.HandOverRequest:
 		for _, s := range q.GetStates() {
 			l.stored(s.GetKey(), "", s.GetState(), true)
@@ -110,6 +130,7 @@ func (l *life) answered(v *visit) {
 		}
 	case *storepb.ReapRequest:
 		l.reaped(v, q, v.answer.(*storepb.ReapReply))
+		l.checkRetired(v, q, v.answer.(*storepb.ReapReply))
 	case *storepb.MembersRequest:
 		l.checkPending(rpc.MembersOf(v.answer.(*storepb.MembersReply)))
 	case *storepb.TreesRequest:

@@ -26,7 +26,7 @@ type request struct {
 	owners, nodes int // that must answer
 	repair        store.RepairMode
 	floor         bool // it waits for what a session has seen
-	began         time.Duration
+	began, ended  time.Duration
 	calls         []*call
 	twice         bool // another one has its id, so their calls are mixed
 }
@@ -44,8 +44,7 @@ func (l *life) coordinates(ctx context.Context, asks any) *request {
 	if r == nil {
 		return nil
 	}
-	id := cmp.Or(store.RequestOf(ctx),
-		strings.Join(metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest), ""))
+	id := idOf(ctx)
 	if id == "" {
 		l.flaw(harness.Neglected, "%v has come without the id by which logs name it", r)
 	}
@@ -54,6 +53,12 @@ func (l *life) coordinates(ctx context.Context, asks any) *request {
 	}
 	l.requests[id], r.began = r, l.now
 	return r
+}
+
+// idOf returns the id of the client's request that a call has come with, or "".
+func idOf(ctx context.Context) string {
+	return cmp.Or(store.RequestOf(ctx),
+		strings.Join(metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest), ""))
 }
 
 func requestOf(asks any, buckets store.Buckets) *request {
@@ -84,6 +89,18 @@ func requestOf(asks any, buckets store.Buckets) *request {
 		key: w.Key, write: &w, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
 		owners: cmp.Or(o.PW, b.PW), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
 	}
+}
+
+// heard returns until when a request had its reply to give, or calls from before some time to wait
+// for.
+func (r *request) heard(before time.Duration) time.Duration {
+	last := r.ended
+	for _, c := range r.calls {
+		if c.began < before {
+			last = max(last, cmp.Or(c.ended, before))
+		}
+	}
+	return last
 }
 
 // sent returns the first call of a request to a node with a message of some type, or nil.

@@ -18,9 +18,8 @@ type shelf struct {
 	sizes  [ring.PartitionsMax]int // numbers of records
 	hints  int
 
-	changed   time.Duration // when it last wrote a record
-	handedOff time.Duration // when it last deleted a hint
-	known     uint64        // the newest version of the layout under which it has served
+	changed time.Duration // when it last wrote a record
+	known   uint64        // the newest version of the layout under which it has served
 
 	damaged bool                // so it may lack anything
 	alarmed bool                // it has logged an error since
@@ -35,6 +34,7 @@ type copies map[store.NodeID]*held
 type held struct {
 	storage.Hint
 	sizeBytes int
+	pruned    bool // its vector has entries here that the node has put aside
 	since     time.Duration
 	engine    *engine
 	write     int            // the number of its batch
@@ -68,7 +68,8 @@ func (c *held) events(durable bool) version.Vector {
 
 // A fate is what has become of a key on all nodes.
 type fate struct {
-	dots map[store.WriteID]version.Vector // a write that was repeated has several
+	dots   map[store.WriteID]version.Vector // a write that was repeated has several
+	issued map[store.WriteID]time.Duration  // when a disk first had its last one
 	// the events that were ever stored on or for each node
 	reached map[store.NodeID]version.Vector
 	// the events that nodes may forget: they were superseded, and their traces collected
@@ -79,9 +80,22 @@ func (m *Monitor) fateOf(key store.Key) *fate {
 	if m.keys[key] == nil {
 		m.keys[key] = &fate{
 			dots: map[store.WriteID]version.Vector{}, reached: map[store.NodeID]version.Vector{},
+			issued: map[store.WriteID]time.Duration{},
 		}
 	}
 	return m.keys[key]
+}
+
+// meet notes a copy, and returns its versions that no disk has had.
+func (m *Monitor) meet(c *held) (news []version.Version) {
+	f := m.fateOf(c.Key)
+	m.waste = m.waste || c.Target == "" && !c.Set.IsZero() && c.wasteful()
+	for _, v := range c.Set.Versions {
+		if !f.dots[v.WriteID].Covers(v.Dot) {
+			f.dots[v.WriteID], news = f.dots[v.WriteID].With(v.Dot), append(news, v)
+		}
+	}
+	return news
 }
 
 // covers reports whether a vector has the versions of a set, or what has superseded them.

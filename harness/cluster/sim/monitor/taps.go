@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/store"
@@ -55,6 +56,7 @@ type visit struct {
 	began        time.Duration
 	knew         transition.History // then
 	drained      bool               // then
+	ofClient     bool               // it is part of a client's request
 	late         bool               // the caller has given up
 	request      *request           // nil: the node coordinates nothing for it
 }
@@ -64,11 +66,13 @@ func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterce
 	return func(ctx context.Context, asks any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler,
 	) (any, error) {
 		watched := func(ctx context.Context, asks any) (any, error) {
-			v := &visit{method: path.Base(info.FullMethod), asks: asks}
+			v := &visit{method: path.Base(info.FullMethod), asks: asks, ofClient: idOf(ctx) != ""}
 			l.see(func() {
 				v.began, v.knew, v.drained = l.now, l.layouts(), l.draining
 				v.request = l.coordinates(ctx, asks)
 				l.works(v)
+				l.visited(v)
+				l.checkHeaders(ctx, v)
 			})
 			answer, err := serve(ctx, asks)
 			v.answer, v.err, v.late = answer, rpc.Decode(err), ctx.Err() != nil
@@ -102,7 +106,9 @@ func (l *life) dial(to store.Member) grpc.ClientConnInterface {
 
 func (c conn) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
 ) (err error) {
-	if method != storepb.Peer_Gossip_FullMethodName {
+	if q, is := asks.(*storepb.GossipRequest); is {
+		defer c.life.gossips(c.to, q)()
+	} else {
 		ended := c.life.calls(ctx, c.to, asks)
 		defer func() { ended(answer, err) }()
 	}
@@ -115,6 +121,9 @@ type carrier interface {
 		o ...grpc.CallOption) (handled bool, err error)
 	Beneath() grpc.ClientConnInterface
 }
+
+// smallBytes is less than the size from which calls do not take a stream.
+const smallBytes = 32 << 10
 
 // A stream is a conn of a carrier.
 type stream struct {
@@ -134,7 +143,10 @@ func (s stream) Try(ctx context.Context, headers []string, method string, asks, 
 	if handled, err = s.carrier.Try(ctx, headers, method, asks, answer, o...); handled {
 		ended(answer, err)
 	} else {
-		ended(nil, store.ErrDown)
+		ended(nil, errPlain)
+	}
+	if proto.Size(asks.(proto.Message)) < smallBytes {
+		s.life.see(func() { s.life.checkStream(s.to, handled) })
 	}
 	return handled, err
 }

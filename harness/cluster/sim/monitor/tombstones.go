@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/admin"
+	"cartwheel/store/ring"
 	"cartwheel/store/storepb"
 	"cartwheel/store/version"
 )
@@ -16,6 +17,26 @@ func (c *held) dead() bool {
 	return !slices.ContainsFunc(c.Set.Versions, func(v version.Version) bool {
 		return !v.Tombstone && v.Expires == 0
 	})
+}
+
+// wasteful reports whether a collection may find something in a record.
+func (c *held) wasteful() bool { return c.dead() || len(c.Set.Vector) > ring.DefaultReplicas }
+
+// checkCollector wants a partition collected by its first owner only. The others must be ready,
+// and a sweep must follow, before they delete anything.
+func (l *life) checkCollector(q *storepb.ReapRequest, k *link) {
+	deletes := q.GetStep() == storepb.ReapRequest_DROP || q.GetStep() == storepb.ReapRequest_PRUNE
+	h, p := l.layouts(), ring.Partition(q.GetPartition())
+	switch {
+	case q.GetStep() == storepb.ReapRequest_READY:
+	case len(q.GetLeaves())+len(q.GetRetired()) == 0:
+		l.flaw(harness.Needless, "it sends a %v of nothing", q.GetStep())
+	case deletes && (k.ready == 0 || k.ready >= q.GetStamp().GetVersion()):
+		l.flaw(harness.LostCopy, "it sends a %v before a sweep has followed READY", q.GetStep())
+	case l.steady(h) && h.Stamp().ID == q.GetStamp().GetId() &&
+		h.Newest().Layout.Owners(p)[0] != l.ID:
+		l.flaw(harness.Needless, "it collects in partition %d, and is not its first owner", p)
+	}
 }
 
 // collected wants a tombstone old enough, and no value left on any member that it has kept from

@@ -24,6 +24,7 @@ func (l *life) checkWrite(v *visit, n int) {
 		l.owns(v, n) && has(own.events(false)) && !has(own.events(true)) {
 		l.flaw(harness.LostCopy, "it acknowledged %v that it has not synced", r)
 	}
+	l.checkAtOnce(v, n)
 	l.within(hintsWithin, func() {
 		l.checkPatience(r)
 		for _, layout := range v.knew.Live() {
@@ -34,6 +35,49 @@ func (l *life) checkWrite(v *visit, n int) {
 			}
 		}
 	})
+}
+
+// checkAtOnce wants the other owners asked while the coordinator's own disk writes.
+func (l *life) checkAtOnce(v *visit, n int) {
+	r, f := v.request, l.fateOf(v.request.key)
+	id := r.write.WriteID
+	if id.IsZero() || len(f.dots[id]) != 1 || f.issued[id] <= v.began || !l.steady(v.knew) {
+		return // it may have been repeated
+	}
+	for _, o := range preferred(v.knew.Read(), r.key, n) {
+		c := sent[storepb.ReplicaMergeRequest](r, o)
+		if c != nil && c.began > f.issued[id] && l.trusts(o, v.began) {
+			l.flaw(harness.Needless, "%v waited for a disk before it asked %s", r, o)
+		}
+	}
+}
+
+// checkReply wants only disks counted that were asked to sync. The context must send the next write
+// to an owner that coordinates, so that vectors stay short.
+func (l *life) checkReply(v *visit, m *storepb.Meta) {
+	r, disks := v.request, uint32(1)
+	for _, c := range r.calls {
+		if q, is := c.asks.(*storepb.ReplicaMergeRequest); is && !q.GetBuffered() {
+			disks++
+		}
+	}
+	if m.GetDurable() > disks {
+		l.flaw(harness.LostCopy, "%v counts %d disks, and has asked %d to sync", r, m.GetDurable(),
+			disks)
+	}
+	for _, o := range preferred(v.knew.Read(), r.key, int(m.GetN())) {
+		if sent[storepb.ReplicaMergeRequest](r, o) == nil && l.steady(v.knew) &&
+			!slices.ContainsFunc(m.GetReplies(), func(a *storepb.Reply) bool {
+				return a.GetNode() == string(o)
+			}) {
+			l.flaw(harness.WrongAnswer, "%v does not say that it has passed over %s", r, o)
+		}
+	}
+	// Clients notice a context that is wrong.
+	next, _ := version.DecodeToken(r.key, v.answer.(*storepb.PutReply).GetContext())
+	if l.steady(v.knew) && l.owns(v, int(m.GetN())) && next.Hint != l.ID {
+		l.flaw(harness.Needless, "%v sends the next one to %q", r, next.Hint)
+	}
 }
 
 // checkPatience wants the first stand-in for a silent owner asked long before the call times out.

@@ -1,0 +1,92 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/storepb"
+)
+
+const (
+	handsOffWithin = 3 * time.Second
+	hintRate       = 10 << 20 // by default
+	slowStart      = 16       // divides the rate after a failure
+)
+
+// A handoff is a life's delivery of hints to one owner.
+type handoff struct {
+	repairs map[store.Key]bool // which anti-entropy has read there, and may write
+	paid    time.Duration      // when the rate allows all that was sent
+	sent    []*call
+}
+
+// costs returns how long the rate makes some bytes take.
+func (l *life) costs(bytes int) time.Duration {
+	rate := cmp.Or(l.config.HintRateBytes, hintRate)
+	return time.Duration(bytes) * time.Second / time.Duration(rate)
+}
+
+// checkDelivery wants hints sent within their rate, and one at a time after a failure.
+func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff) {
+	key := store.Key(q.GetKey())
+	if h.repairs[key] || l.copies[key][c.to] == nil {
+		delete(h.repairs, key)
+		return
+	}
+	if n := len(h.sent); l.known == 1 {
+		if h.paid > l.now+time.Second {
+			l.flaw(harness.Neglected, "it sends %s hints faster than their rate allows", c.to)
+		}
+		if n > 1 && h.sent[n-1].ended == 0 && h.sent[n-2].lost &&
+			h.sent[n-2].ended < h.sent[n-1].began {
+			l.flaw(harness.Neglected, "it sends %s several hints at once after a failure", c.to)
+		}
+	}
+	// half of it, since a call that misses the stream is seen twice
+	h.paid, h.sent = max(h.paid, l.now-time.Second)+l.costs(len(q.GetState())/2), append(h.sent, c)
+}
+
+// checkHints wants hints within their limit, and none to wait while their owner answers.
+func (l *life) checkHints() {
+	if l.hints == 0 {
+		return
+	}
+	size, oldest := map[store.NodeID]uint64{}, map[store.NodeID]time.Duration{}
+	for c := range l.all(l.now) {
+		if c.Target != "" {
+			size[c.Target] += uint64(c.sizeBytes)
+			oldest[c.Target] = min(cmp.Or(oldest[c.Target], c.since), c.since)
+		}
+	}
+	for owner, since := range oldest {
+		if most := l.config.HintSizeBytesMax / 2; 0 < most && most < size[owner] {
+			l.flaw(harness.Neglected, "it keeps more than %d bytes of hints for %s", most, owner)
+		}
+		if l.known == 1 && l.trusts(owner, l.now) &&
+			l.idled(l.links[owner], since) > handsOffWithin {
+			l.flaw(harness.Neglected, "its hints for %s have waited for %v while that node answers",
+				owner, handsOffWithin)
+		}
+	}
+}
+
+// idled returns how much of the time since then a node could have sent more hints over a link.
+// Background work may be slowed down, so each delivery is allowed some time.
+func (l *life) idled(k *link, since time.Duration) time.Duration {
+	since, each := max(since, k.clean), prompt/2
+	if l.config.AdmissionTarget > 0 {
+		each = handsOffWithin
+	}
+	idle := l.now - since
+	for _, c := range slices.Backward(k.handoff.sent) {
+		q := c.asks.(*storepb.ReplicaMergeRequest)
+		idle -= each + 2*slowStart*l.costs(len(q.GetKey())+len(q.GetState()))
+		if c.began < since {
+			break
+		}
+	}
+	return idle
+}

@@ -1,0 +1,72 @@
+package monitor
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/storage"
+	"cartwheel/store/storepb"
+	"cartwheel/store/version"
+)
+
+// retired decodes entries of vectors by their keys. The receiver refuses what is wrong.
+func retired(all []*storepb.Retired) map[store.Key]version.Vector {
+	out := map[store.Key]version.Vector{}
+	for _, r := range all {
+		out[store.Key(r.GetKey())], _ = storage.DecodeEntries(r.GetEntries())
+	}
+	return out
+}
+
+// spent reports whether a copy has an entry, and no version of its actor.
+func (c *held) spent(entry version.Dot) bool {
+	return c.Set.Vector.At(entry.Actor) == entry.Counter &&
+		!slices.ContainsFunc(c.Set.Versions, func(v version.Version) bool {
+			return v.Dot.Actor == entry.Actor
+		})
+}
+
+// checkRetired wants a node to confirm, and then to prune, the entries that its records do not
+// need. It may keep those of its own actors.
+func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapReply) {
+	confirmed, prunes := retired(a.GetRetired()), q.GetStep() == storepb.ReapRequest_PRUNE
+	for key, asked := range retired(q.GetRetired()) {
+		c := l.copies[key][""]
+		if !c.certain() || c.since >= v.began || l.damage {
+			continue
+		}
+		for _, entry := range asked {
+			switch is := confirmed[key].Covers(entry); {
+			case is && !c.spent(entry):
+				l.flaw(harness.WrongAnswer, "it lets an entry go that %v needs", c)
+			case is || !c.spent(entry) || entry.Node == l.identity.Node ||
+				c.pruned:
+			case prunes:
+				l.flaw(harness.Neglected, "it has not pruned the vector of %v", c)
+			default:
+				l.flaw(harness.Needless, "it keeps an entry that %v does not need", c)
+			}
+		}
+	}
+}
+
+// checkIssued wants a node's new version later than those that it held, whatever its clock shows.
+func (l *life) checkIssued(v version.Version, was *held) {
+	if v.Dot.Node == l.identity.Node && was.certain() && slices.ContainsFunc(was.Set.Versions,
+		func(old version.Version) bool { return old.Stamp >= v.Stamp }) {
+		l.flaw(harness.WrongAnswer, "its write is not later than the versions of %v", was)
+	}
+}
+
+// checkFormat wants versions sent so that nodes of the first release can read them, unless one
+// expires (docs/COMPATIBILITY.md).
+func (l *life) checkFormat(state []byte) {
+	expires := slices.ContainsFunc(decoded(state).Versions, func(v version.Version) bool {
+		return v.Expires != 0
+	})
+	if len(state) > 0 && expires == (state[0] == 1) {
+		l.flaw(harness.WrongAnswer, "it sends versions in format %d, and expiry is %t", state[0],
+			expires)
+	}
+}
