@@ -23,6 +23,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/cluster/sim/wire"
 	"cartwheel/harness/hunt"
@@ -232,8 +233,8 @@ func (a *app) announce(s search, first uint64, count int) {
 	if s.ties && !raceDetector() {
 		a.say("this build has no race detector, which sees most of what --ties can show: use make test-ties")
 	}
-	a.say("%d seeds from %d, %s under %s, %v each", count, first, strings.Join(s.workloads,
-		" and "), s.knobs.Nemesis, s.knobs.Time)
+	a.say("%s from %d, %s under %s, %v each", story.Count(count, "seed", "seeds"), first,
+		strings.Join(s.workloads, " and "), s.knobs.Nemesis, s.knobs.Time)
 }
 
 // search runs the seeds, reports failures at once, and prints a summary.
@@ -277,8 +278,8 @@ func (a *app) search(ctx context.Context, s search) error {
 	}
 	lo, hi := seeds.Interval(t.Failures, t.Seeds-t.Unknown)
 	word, failures := t.Word(a.verdict)
-	a.tell("%s: %d seeds: %d valid, %d unknown, %s; %d ran twice", word, t.Seeds,
-		t.Valid, t.Unknown, failures, sum.Rechecks)
+	a.tell("%s: %s: %d valid, %d unknown, %s; %d ran twice", word,
+		story.Count(t.Seeds, "seed", "seeds"), t.Valid, t.Unknown, failures, sum.Rechecks)
 	for _, e := range slices.Sorted(maps.Keys(t.Missing)) {
 		a.tell("  required event: it happened in %[2]d seeds and was missing in %[1]d of the valid ones: %[3]s", t.Missing[e], t.Seen[e], e)
 	}
