@@ -70,12 +70,12 @@ image: build ## put cartwheel into the container image IMAGE, cartwheel by defau
 go:
 	@command -v go >/dev/null || { echo "Go is missing: see https://go.dev/doc/install; go.mod names the version" >&2; exit 1; }
 
+# Packages that play whole runs and commands, or compile the client of Kubernetes.
+LONG := harness/suite harness/shrink/trial harness/cmd/cartwheel harness/cluster/k8s/...
 # Packages that gain nothing by the race detector, at ten times the work: pure ones, which start no goroutine, and whole runs on
 # the simulated cluster, whose parts are tested with it (store/node, harness/cluster/sim, harness/runner, and 'make test-ties').
-PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy harness/suite harness/shrink/trial harness/cmd/cartwheel harness/cluster/k8s/... workloads/...
-# The packages among them that "make test" leaves out, and all that it leaves to "make test-race": they play whole runs and
-# commands, or compile the client of Kubernetes.
-LONG := harness/suite harness/shrink/trial harness/cmd/cartwheel harness/cluster/k8s/...
+PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy workloads/... $(LONG)
+# What "make test" leaves to "make test-race".
 SLOW := $(LONG) harness/compat harness/bridge/rules store/cmd/...
 # What it leaves to "make test-sim": the simulation, whole runs, and the tools that make many of them.
 RUNS := workloads/... harness/cluster/sim/... harness/suite harness/shrink/trial harness/lab/... harness/mutation/... \
