@@ -127,6 +127,9 @@ type StoreOptions struct {
 	TransferRate int `json:"transfer_rate,omitempty"`
 	// Upgrading lets half of the simulated processes speak the next version of the protocol, too.
 	Upgrading bool `json:"upgrading,omitempty"`
+	// Release lets a simulated cluster of five nodes begin on the disks that this release has left.
+	// They decide the number of partitions.
+	Release string `json:"release,omitempty"`
 }
 
 // A Reading is the current state of a key as one request saw it.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/target/cartwheel"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/together"
@@ -96,7 +97,7 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 // what the workload or the user has set, and nothing that it draws changes what the store promises.
 // Most limits are far below those of a real cluster, so that short runs reach them.
 func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
-	r := ofSettings.rand(seed)
+	r, partitioned := ofSettings.rand(seed), o.Partitions > 0
 	draw := func(set bool, change func()) {
 		if r.IntN(2) == 0 && !set { // always draws, so that a setting does not depend on others
 			change()
@@ -114,7 +115,7 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.FlushAfter > 0, func() { o.FlushAfter = flush })
 	draw(o.HintBytes > 0, func() { o.HintBytes = hints })
 	draw(o.HintRate > 0, func() { o.HintRate = rate })
-	draw(o.Partitions > 0, func() { o.Partitions = partitions })
+	draw(partitioned, func() { o.Partitions = partitions })
 	draw(o.Routed, func() { o.Routed = true })
 	// Reads that begin together would race for the one hedge that is allowed.
 	draw(o.Hedged || o.Together, func() { o.Hedged = true })
@@ -134,6 +135,11 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.Durability != "", func() { o.Durability = "one" })
 	draw(o.TransferRate > 0, func() { o.TransferRate = copies })
 	draw(o.Upgrading, func() { o.Upgrading = true })
+	releases := cartwheel.Releases()
+	release, upgrades := releases[r.IntN(len(releases))], r.IntN(3) == 0
+	// Only anti-entropy is sure to bring old keys to the node that has none.
+	fits := !partitioned && !o.NoAntiEntropy
+	draw(o.Release != "" || !fits || !upgrades, func() { o.Release = release })
 	return o
 }
 

@@ -31,7 +31,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 	for _, name := range []string{
 		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
 		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
-		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading",
+		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading", "Release",
 	} {
 		if n := set[name]; n < seeds/8 || n > seeds*3/4 {
 			t.Errorf("%s is set in %d of %d seeds", name, n, seeds)

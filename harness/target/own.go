@@ -1,6 +1,8 @@
 package target
 
 import (
+	"cmp"
+
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
@@ -28,12 +30,17 @@ func Own() Store {
 		Simulate: func(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, error),
 			harness.Target,
 		) {
-			tier.Secure = true
+			if tier.Secure = true; cmp.Or(tier.Nodes, 5) != cartwheel.ReleasedNodes {
+				o.Release = ""
+			}
 			reached := cartwheel.Seeded(sim.Names(tier.Seed)).On(o)
 			if tier.Wire.Round == 0 { // a monitor needs events in one order
 				m := monitor.New(cartwheel.Configure(o))
 				tier.Watch = m.Watch
 				reached.Monitored(m.Flaws)
+			}
+			if o.Release != "" {
+				tier.Watch = upgrade(o.Release, tier.Watch)
 			}
 			fresh := func() (*sim.Cluster, error) {
 				return sim.NewStore(tier, cartwheel.Configure(o))
@@ -41,5 +48,20 @@ func Own() Store {
 			return fresh, reached
 		},
 		Connect: func(r Run) harness.Target { return cartwheel.New().On(r.Store) },
+	}
+}
+
+// upgrade lets the first members of a simulated cluster begin on the disks of a release.
+func upgrade(release string, watch func(sim.Open) sim.Open) func(sim.Open) sim.Open {
+	return func(open sim.Open) sim.Open {
+		if watch != nil {
+			open = watch(open)
+		}
+		return func(s sim.Seams) (sim.Process, error) {
+			if err := cartwheel.Inherit(release, s.ID, s.FS, s.Dir); err != nil {
+				return nil, err
+			}
+			return open(s)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,8 +64,14 @@ func (t *Target) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID)
 		return fmt.Errorf("%s calls itself %q", n, st.Node)
 	case st.Fault != "":
 		return fmt.Errorf("%s takes no writes: %s", n, st.Fault)
+	case t.settings.Release != "" && t.clients.Load() == 0:
+		return t.takeOver(ctx, c, n, st)
 	}
 	return nil
+}
+
+func missesPeers(st client.Status) bool {
+	return slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool { return !p.Up })
 }
 
 // Wall returns the time according to a node's own clock.

@@ -235,8 +235,7 @@ func usage(st client.Status, exact bool) (out []harness.Flaw) {
 				broken),
 		})
 	}
-	away := slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool { return !p.Up })
-	if st.Hints > 0 && !away && exact {
+	if st.Hints > 0 && !missesPeers(st) && exact {
 		out = append(out, harness.Flaw{
 			Kind: harness.StuckHints, Count: int(st.Hints),
 			What: fmt.Sprintf(

@@ -65,6 +65,9 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 		c.CacheSizeBytes, c.MemtableSizeBytes = o.CacheBytes, o.MemtableBytes
 		c.CheckInterval, c.TombstoneInterval = o.CheckInterval, o.TombstoneInterval
 		c.Partitions, c.BatchKeys = o.Partitions, o.BatchKeys
+		if o.Release != "" {
+			c.Partitions = releasedPartitions
+		}
 		c.TombstoneGrace, c.AdmissionTarget = o.TombstoneGrace, o.Admission
 		if o.NoAntiEntropy {
 			c.RepairInterval = -1

@@ -11,6 +11,12 @@ import (
 	"cartwheel/store/ring"
 )
 
+// audited are counters of which the audit wants a low number. A missing one would pass for 0.
+var audited = []string{
+	"hints_astray", "hints_at_once", "peer_calls_wasted", "repair_checks_broken", "repair_same",
+	"storage_amnesia", "tree_drift",
+}
+
 // crosscheck compares what a node that is at rest tells its operators in several ways.
 func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	st client.Status, trees client.TreeReport,
@@ -26,9 +32,16 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 	t.expect(n, len(hints) == 0 && moves.Hints == 0 && st.Counters["hint_bytes_held"] == 0,
 		"it has no hints, and counts %v and %d bytes", hints, st.Counters["hint_bytes_held"])
 	t.expect(n, moves.Held == 0, "it keeps %d records of partitions that it has given up", moves.Held)
+	t.expect(n, len(moves.Work) == 0, "it is at rest, and says that it works on %+v", moves.Work)
 	t.expect(n, !st.Draining, "it is still being drained")
 	for _, name := range []string{"gossip_damaged", "protocol_refused", "coordinator_refused"} {
 		t.expect(n, st.Counters[name] == 0, "it counts %d %s without a cause", st.Counters[name], name)
+	}
+	_, gated := st.Counters["admission_granted_beyond"]
+	t.expect(n, gated == (t.settings.Admission >= 0), "admission is %t, against its setting", gated)
+	for _, name := range audited {
+		_, is := st.Counters[name]
+		t.expect(n, is, "it does not count %s", name)
 	}
 	keys := 0
 	for _, tree := range trees.Trees {
@@ -42,7 +55,7 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 		t.checkArchives(ctx, c, n, trees)
 		_, _ = t.misuse(ctx, c, n) // a node that has left refuses everything for another reason
 	}
-	return errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n))
+	return errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n), t.checkInherited(ctx, c, n))
 }
 
 // checkMembers compares a layout that has settled with the list of members.

@@ -26,6 +26,7 @@ go run "$here/api.go" "$work/source" "$release/api.gz"
 (cd "$work/source" && go run "$here/services.go" "$release/services.binpb")
 (cd "$work/source" && go run "$here/data.go" "$work/programs/cartwheeld" "$work/data")
 pack "$work/data" "$release/data.tar.gz"
+(cd "$work/source" && go run "$here/disks.go" "$here/../../../target/cartwheel/releases/$commit.zip")
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
 go test ./harness/compat -count=1 -run 'Commands|Make|Metrics' -record "$commit=$work/programs"

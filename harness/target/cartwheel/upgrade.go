@@ -1,0 +1,140 @@
+package cartwheel
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// releases has the disks that each release has left, see harness/compat/testdata/record/disks.go.
+//
+//go:embed releases/*.zip
+var releases embed.FS
+
+// The cluster that has written them.
+const (
+	ReleasedNodes      = 5
+	releasedPartitions = 16
+)
+
+// Releases returns the names of those whose disks a simulated cluster can begin on.
+func Releases() (names []string) {
+	files, _ := releases.ReadDir("releases") // the compiler has found it
+	for _, f := range files {
+		names = append(names, f.Name()[:len(f.Name())-len(".zip")])
+	}
+	return names
+}
+
+func released(name string) (fs.FS, error) {
+	b, err := releases.ReadFile("releases/" + name + ".zip")
+	if err != nil {
+		return nil, fmt.Errorf("no disks of release %q, only of %q", name, Releases())
+	}
+	return zip.NewReader(bytes.NewReader(b), int64(len(b)))
+}
+
+// Inherit makes dir what a release has left of a node's files, if it has left any and dir does not
+// exist yet.
+func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
+	all, err := released(release)
+	if err != nil {
+		return err
+	}
+	_, mine := disk.Stat(dir)
+	if _, theirs := fs.Stat(all, string(n)); mine == nil || theirs != nil {
+		return nil
+	}
+	files := vfs.NewMem()
+	if err := fs.WalkDir(all, string(n), func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return errors.Join(err, files.MkdirAll(name, 0o755))
+		}
+		text, err := fs.ReadFile(all, name)
+		f, failed := files.Create(name, vfs.WriteCategoryUnspecified)
+		if err = errors.Join(err, failed); err != nil {
+			return err
+		}
+		_, err = f.Write(text)
+		return errors.Join(err, f.Close())
+	}); err != nil {
+		return fmt.Errorf("unpack the disk of %s: %w", n, err)
+	}
+	if _, err := vfs.Clone(files, disk, string(n), dir, vfs.CloneSync); err != nil {
+		return fmt.Errorf("copy the disk of %s: %w", n, err)
+	}
+	parent, err := disk.OpenDir(path.Dir(dir))
+	if err != nil {
+		return fmt.Errorf("copy the disk of %s: %w", n, err)
+	}
+	return errors.Join(parent.Sync(), parent.Close())
+}
+
+// takeOver has a node restore the archive that a release has left it, before the load begins.
+func (t *Target) takeOver(ctx context.Context, c harness.Cluster, n harness.NodeID,
+	st client.Status,
+) error {
+	if missesPeers(st) { // it has offered its hints to a node that had not begun
+		return fmt.Errorf("%s has not found all others", n)
+	}
+	all, err := released(t.settings.Release)
+	if err != nil {
+		return err
+	}
+	backups, _ := fs.ReadDir(all, path.Join(string(n), "backups")) // most nodes have none
+	for _, b := range backups {
+		_, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (int, error) {
+			keys, _, err := a.Restore(ctx, b.Name(), 0)
+			return keys, err
+		})
+		t.expect(n, (err == nil) == (b.Name() == "whole"),
+			"it was given the %s archive of release %s, and its error is %v", b.Name(),
+			t.settings.Release, err)
+	}
+	return nil
+}
+
+// checkInherited wants on a node at rest what the release has written of its keys.
+func (t *Target) checkInherited(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	if t.settings.Release == "" {
+		return nil
+	}
+	all, err := released(t.settings.Release)
+	if err != nil {
+		return err
+	}
+	var values map[string][]string
+	text, err := fs.ReadFile(all, "values.json")
+	if err = errors.Join(err, json.Unmarshal(text, &values)); err != nil {
+		return fmt.Errorf("values of release %s: %w", t.settings.Release, err)
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		held, err := readReplica(ctx, c, n, key)
+		if err != nil {
+			return err
+		}
+		var got []string
+		for _, s := range client.Live(held.Siblings) {
+			got = append(got, string(s.Value))
+		}
+		slices.Sort(got)
+		t.expect(n, !held.Owner || slices.Equal(got, values[key]),
+			"it has %q of key %q, and release %s has written %q", got, key, t.settings.Release,
+			values[key])
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+package target_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/target"
+	"cartwheel/harness/target/cartwheel"
+)
+
+// upgraded returns the flaws of a cluster that has run for a while. It begins on the disks of one
+// release, or on empty ones, and is audited for the data of another.
+func upgraded(t *testing.T, disks, audit string) (flaws []harness.Flaw) {
+	synctest.Test(t, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		ctx, o := t.Context(), harness.StoreOptions{Partitions: 16, Release: disks}
+		fresh, _ := target.Own().Simulate(sim.Options{}, o)
+		o.Release = audit
+		store := cartwheel.Seeded(sim.Names(0)).On(o)
+		c, err := fresh()
+		must(err)
+		must(c.Start(ctx))
+		defer func() { must(c.Stop(ctx)) }()
+		time.Sleep(2 * time.Second)
+		for _, n := range c.Nodes() {
+			must(store.Ready(ctx, c, n))
+		}
+		time.Sleep(30 * time.Second)
+		for _, n := range c.Nodes() {
+			found, err := store.Audit(ctx, c, n)
+			must(err)
+			flaws = append(flaws, found...)
+		}
+	})
+	return flaws
+}
+
+func TestAnUpgradeKeepsWhatEachReleaseHasWritten(t *testing.T) {
+	for _, release := range cartwheel.Releases() {
+		if flaws := upgraded(t, release, release); len(flaws) > 0 {
+			t.Errorf("from %s: %v", release, flaws)
+		}
+	}
+}
+
+func TestDataThatAnUpgradeLosesAreMissed(t *testing.T) {
+	flaws := upgraded(t, "", "83c09d4")
+	for _, says := range []string{"the whole archive", `key "archived-`, `key "released-`} {
+		if !slices.ContainsFunc(flaws, func(f harness.Flaw) bool {
+			return strings.Contains(f.What, says)
+		}) {
+			t.Errorf("nothing about %s in %v", says, flaws)
+		}
+	}
+}
