@@ -12,6 +12,7 @@ import (
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storepb"
+	"cartwheel/store/version"
 )
 
 // coordinated judges a request at the time of its reply.
@@ -45,6 +46,7 @@ func (l *life) coordinated(v *visit) {
 		if l.steady(v.knew) && l.owns(v, int(m.GetN())) {
 			l.flaw(harness.Needless, "it forwarded %v, which it owns", r)
 		}
+		l.checkForward(v, m)
 		return
 	}
 	l.checkStandIns(v, m)
@@ -54,6 +56,19 @@ func (l *life) coordinated(v *visit) {
 		l.checkReply(v, m)
 	} else if l.steady(v.knew) {
 		l.checkRead(v, m)
+	}
+}
+
+// checkForward wants a write sent first to the owner that its context names.
+func (l *life) checkForward(v *visit, m *storepb.Meta) {
+	r := v.request
+	if r.write == nil || len(r.calls) == 0 {
+		return
+	}
+	past, _ := version.DecodeToken(r.key, r.write.Context) // it was accepted
+	if to := r.calls[0].to; to != past.Hint && l.steady(v.knew) && l.trusts(past.Hint, v.began) &&
+		slices.Contains(preferred(v.knew.Read(), r.key, int(m.GetN())), past.Hint) {
+		l.flaw(harness.Needless, "%v went to %s, and its context names %s", r, to, past.Hint)
 	}
 }
 

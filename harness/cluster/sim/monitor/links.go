@@ -27,6 +27,7 @@ type link struct {
 	// when it last showed its hash tree of a partition
 	compared map[ring.Partition]time.Duration
 	ready    uint64 // the first version of the layout under which it let tombstones go
+	failures int    // calls in a row
 	handoff  handoff
 	plain    []time.Duration // when small calls missed its stream, since one took it or failed
 }
@@ -78,7 +79,8 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 			if err != nil && !errors.Is(err, errPlain) || l.now-c.began >= prompt {
 				k.plain = nil
 			}
-			if err == nil {
+			if k.failures++; err == nil {
+				k.failures = 0
 				l.received(asks, answer, k)
 			}
 			if err != nil || l.now-c.began >= prompt {

@@ -30,21 +30,32 @@ func (r reader) WithGroup(name string) slog.Handler {
 }
 
 func (r reader) Handle(ctx context.Context, line slog.Record) error {
-	if line.Level >= slog.LevelWarn {
-		r.life.see(func() { r.life.logged(line) })
-	} else if line.Message == "call failed" || line.Message == "call was slow" {
-		r.life.see(func() { r.life.notes = append(r.life.notes, r.life.now) })
-	}
+	r.life.see(func() { r.life.logged(line) })
 	return r.Handler.Handle(ctx, line)
 }
 
 func (l *life) logged(line slog.Record) {
 	var cause error
+	var peer store.NodeID
 	for a := range line.Attrs {
-		if err, is := a.Value.Any().(error); is {
-			cause = err
+		switch value := a.Value.Any().(type) {
+		case error:
+			cause = value
+		case store.NodeID:
+			peer = value
 		}
 	}
+	switch {
+	case line.Level >= slog.LevelWarn:
+		l.warned(line, cause)
+	case line.Message == "call failed", line.Message == "call was slow":
+		l.notes = append(l.notes, l.now)
+	case line.Message == "peer went down" && l.links[peer] != nil && l.links[peer].failures < 2:
+		l.flaw(harness.Needless, "it takes %s for down after a single failure", peer)
+	}
+}
+
+func (l *life) warned(line slog.Record, cause error) {
 	if errors.Is(cause, store.ErrOverloaded) && l.config.HintSizeBytesMax > 0 {
 		l.full = l.now
 	}

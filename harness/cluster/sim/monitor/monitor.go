@@ -54,6 +54,7 @@ type life struct {
 	draining bool
 	closed   bool          // without a kill
 	busy     time.Duration // when a request last began or ended
+	measured time.Duration // when it last stored a client's write for another node
 	full     time.Duration // when it last had no room for a hint
 }
 

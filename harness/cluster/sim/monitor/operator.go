@@ -6,8 +6,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/disk"
+	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/admission"
+	"cartwheel/store/ring"
 	"cartwheel/store/storage"
 )
 
@@ -27,6 +29,10 @@ func (l *life) told(st admin.Status) {
 	if l.well() && gated &&
 		(p99 > time.Second || share < admission.ShareMax && l.now-l.busy > unlimitedAfter) {
 		l.flaw(harness.Needless, "it slows background work down, although no client waits")
+	}
+	if age := l.now - l.measured; l.well() && gated && p99 == 0 && l.measured > 0 &&
+		2*prompt < age && age < time.Second {
+		l.flaw(harness.Neglected, "it has not measured how long clients wait for its disk")
 	}
 	if held := st.Counters["tombstones_held"]; held > 0 && !l.waste {
 		l.flaw(harness.WrongAnswer, "it counts %d tombstones, and there were none", held)
@@ -64,6 +70,28 @@ func (l *life) checkPending(m admin.Members) {
 		if waits != slices.Contains(m.WaitsFor, n.ID) {
 			l.flaw(harness.WrongAnswer, "it waits for %q of %v, and knows %+v of %s", m.Step,
 				m.WaitsFor, n.Notes, n.ID)
+		}
+	}
+}
+
+// checkOwns wants an operator told what each node owns before and after a change.
+func (l *life) checkOwns(v *visit, m admin.Members) {
+	h := l.layouts()
+	if !h.Joined() || h.Stamp() != v.knew.Stamp() || len(h.Live()) != len(v.knew.Live()) {
+		return
+	}
+	owns := func(in *ring.Layout, n store.NodeID) (count int) {
+		for p := range ring.Partition(in.Partitions()) {
+			if in.Owns(n, p) {
+				count++
+			}
+		}
+		return count
+	}
+	for _, n := range m.Nodes {
+		if n.Owns != owns(h.Oldest().Layout, n.ID) || n.WillOwn != owns(h.Newest().Layout, n.ID) {
+			l.flaw(harness.WrongAnswer, "%s does not go from %d to %d partitions", n.ID, n.Owns,
+				n.WillOwn)
 		}
 	}
 }

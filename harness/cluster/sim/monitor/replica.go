@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"cartwheel/harness"
 	"cartwheel/store"
@@ -46,10 +47,15 @@ func (l *life) served(v *visit) {
 // stamped are the requests of nodes that go by a layout.
 type stamped interface{ GetStamp() *storepb.Stamp }
 
-// checkHeaders wants such a request to say which protocol it speaks.
+// checkHeaders wants such a request to say which protocol it speaks, and how long it waits.
 func (l *life) checkHeaders(ctx context.Context, v *visit) {
-	if _, ofPeer := v.asks.(stamped); ofPeer &&
-		len(metadata.ValueFromIncomingContext(ctx, "cartwheel-protocol")) != 1 {
+	if _, ofPeer := v.asks.(stamped); !ofPeer {
+		return
+	}
+	if _, ends := ctx.Deadline(); !ends {
+		l.flaw(harness.Neglected, "%s has come without a deadline", v.method)
+	}
+	if len(metadata.ValueFromIncomingContext(ctx, "cartwheel-protocol")) != 1 {
 		l.flaw(harness.Neglected, "%s has come without the version of its protocol", v.method)
 	}
 }
@@ -89,13 +95,7 @@ func (l *life) answered(v *visit) {
 	}
 	switch q := v.asks.(type) {
 	case *storepb.ReplicaMergeRequest:
-		l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
-		if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
-			l.flaw(harness.LostCopy, "it takes a hint although it is leaving")
-		}
-		if v.ofClient && l.well() && !l.damage && l.now-v.began > prompt {
-			l.flaw(harness.Needless, "it let a client's write wait for %v", l.now-v.began)
-		}
+		l.merged(v, q)
 	case *storepb.HandOverRequest:
 		for _, s := range q.GetStates() {
 			l.stored(s.GetKey(), "", s.GetState(), true)
@@ -111,9 +111,7 @@ func (l *life) answered(v *visit) {
 			}
 		}
 	case *storepb.FetchRequest:
-		for i, state := range v.answer.(*storepb.FetchReply).GetStates() {
-			l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
-		}
+		l.fetched(v, q, v.answer.(*storepb.FetchReply))
 	case *storepb.TreeLeavesRequest:
 		l.listed(v, q, v.answer.(*storepb.TreeLeavesReply))
 	case *storepb.ReplicaListRequest:
@@ -132,7 +130,9 @@ func (l *life) answered(v *visit) {
 		l.reaped(v, q, v.answer.(*storepb.ReapReply))
 		l.checkRetired(v, q, v.answer.(*storepb.ReapReply))
 	case *storepb.MembersRequest:
-		l.checkPending(rpc.MembersOf(v.answer.(*storepb.MembersReply)))
+		m := rpc.MembersOf(v.answer.(*storepb.MembersReply))
+		l.checkPending(m)
+		l.checkOwns(v, m)
 	case *storepb.TreesRequest:
 		trees, _ := rpc.TreeReportOf(v.answer.(*storepb.TreesReply)) // its caller decodes it, too
 		l.checkOverdue(v, trees.Check)
@@ -147,6 +147,30 @@ func (l *life) answered(v *visit) {
 func decoded(state []byte) version.Set {
 	s, _ := version.DecodeSet(state)
 	return s
+}
+
+// merged judges a write of another node. That of a client must not wait for background work.
+func (l *life) merged(v *visit, q *storepb.ReplicaMergeRequest) {
+	l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
+	if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
+		l.flaw(harness.LostCopy, "it takes a hint although it is leaving")
+	}
+	if v.ofClient && l.well() && !l.damage {
+		if l.measured = l.now; l.now-v.began > prompt {
+			l.flaw(harness.Needless, "it let a client's write wait for %v", l.now-v.began)
+		}
+	}
+}
+
+// fetched wants the records that were asked for, all at once if they are small.
+func (l *life) fetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchReply) {
+	for i, state := range a.GetStates() {
+		l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
+	}
+	if len(a.GetStates()) < len(q.GetKeys()) && proto.Size(a) < smallBytes {
+		l.flaw(harness.Needless, "it sends %d of %d small records", len(a.GetStates()),
+			len(q.GetKeys()))
+	}
 }
 
 // stored wants on the disk what a node has acknowledged.

@@ -114,7 +114,8 @@ func (k *keyring) get(ctx context.Context) error {
 		res, err := k.session.Get(ctx, of.name, o)
 		of.seen = append(of.seen, view{res.Context, res.Siblings})
 		return cmp.Or(k.did(ctx, err, nil, "Session.Get(%s)", name), k.shown(of, res),
-			k.expect(covers(of.name, k.link.floor, floors), "It asked for less than it has seen."))
+			k.expect(covers(of.name, k.link.read.Floor, floors), "It asked for less than it has seen."),
+			k.expect(k.link.read.Timeout > 0, "It has not told the node when to give up."))
 	}
 }
 

@@ -48,7 +48,7 @@ type link struct {
 
 	mu       sync.Mutex // guards the rest, and all trips, while calls are under way
 	trips    map[store.Key]*trip
-	floor    store.Context     // of the last get
+	read     store.ReadOptions // of the last get
 	got      *storepb.GetReply // its answer
 	pageKeys uint32            // pages are no longer, as a node may decide; 0: no limit
 	empty    bool              // answers all gets itself
@@ -160,7 +160,7 @@ func (l *link) sends(asks any) (t *trip, m mishap, before func()) {
 	var w store.Write
 	switch q := asks.(type) { // the node refuses what cannot be decoded
 	case *storepb.GetRequest:
-		l.floor = rpc.ReadOptionsOf(q.GetOptions()).Floor
+		l.read = rpc.ReadOptionsOf(q.GetOptions())
 	case *storepb.ListRequest:
 		if l.pageKeys > 0 {
 			q.Limit = min(q.GetLimit(), l.pageKeys)
