@@ -60,7 +60,7 @@ var promises = []promise{
 		property: "an acknowledged write is at the end present or superseded by what is present",
 		checker:  "lost-writes",
 		kinds:    []string{LostWrite}, modes: siblingModes,
-		note: "while no more than W-1 disks are lost: a write is not judged if the disks of all copies that its acknowledgement counted were lost later, or all but one and a file of that; the last write wins by throwing others away",
+		note: "while no more than W-1 disks are lost: a write is not judged if the disks of all copies that its acknowledgement counted were lost later, or all but one and a file of that, or a file of each while other faults hindered repair; the last write wins by throwing others away",
 	},
 	{
 		property: "what an acknowledged delete has removed does not come back, also when its tombstone has been collected", checker: "lost-writes",

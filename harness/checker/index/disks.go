@@ -16,6 +16,8 @@ type lostDisk struct {
 	until time.Duration // at the latest
 	// only a part was lost, in damaged files, and the other owners restore it
 	part bool
+	// from when on a fault of another kind may have kept them from that
+	hindered time.Duration
 }
 
 // lostDisks lists the disks whose files were damaged, and those that were lost in changes of
@@ -44,11 +46,21 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 			continue
 		}
 		if op.Kind == harness.Invoke {
-			out = append(out, lostDisk{op.Fault.ID, op.Fault.Nodes, timeline.Forever, damaged})
+			out = append(out, lostDisk{
+				fault: op.Fault.ID, nodes: op.Fault.Nodes, part: damaged,
+				until: timeline.Forever, hindered: timeline.Forever,
+			})
 		} else if i := slices.IndexFunc(out, func(d lostDisk) bool {
 			return d.fault == op.Fault.ID
 		}); i >= 0 {
 			out[i].until = op.Time
+		}
+	}
+	for _, w := range timeline.Windows(h) {
+		for i, d := range out {
+			if w.Fault.Kind != "disk" && w.Fault.Kind != "clock" && d.until <= w.To {
+				out[i].hindered = min(d.hindered, w.Begun)
+			}
 		}
 	}
 	return out
@@ -122,18 +134,20 @@ func onDisk(m *harness.Meta, r harness.Reply) bool {
 // GoneWithDisks reports whether all copies that a write's acknowledgement counted were on disks
 // that were lost later. A store promises to survive the loss of W-1 disks and no more. A hint
 // moves to its owner's disk at a time that nobody knows, so it is gone with either disk. Damage to
-// files takes one copy at most: the others restore it, unless their disks are lost as a whole.
+// files takes one copy at most: the others restore it, unless their disks are lost as a whole, or
+// another fault hinders them until the next copy is damaged.
 func (k *Key) GoneWithDisks(w *Write) bool {
 	if len(k.lost) == 0 || w.account == 0 {
 		return false
 	}
-	damaged := 0
+	damaged, first, last := 0, timeline.Forever, time.Duration(0)
 	for _, c := range k.accounts.sets[w.account].copies {
 		gone, whole := false, false
 		for _, d := range k.lost {
 			if k.Times[w.Inv] <= d.until && (slices.Contains(d.nodes, c.node) ||
 				c.owner != "" && slices.Contains(d.nodes, c.owner)) {
 				gone, whole = true, whole || !d.part
+				first, last = min(first, d.hindered), max(last, d.until)
 			}
 		}
 		if !gone {
@@ -143,7 +157,15 @@ func (k *Key) GoneWithDisks(w *Write) bool {
 			damaged++
 		}
 	}
-	return damaged <= 1
+	return damaged <= 1 || first <= last && k.vanished(w)
+}
+
+// vanished reports whether a key was read at the end, and no copy had a write.
+func (k *Key) vanished(w *Write) bool {
+	last := k.FinalReads()
+	return len(last) > 0 && !slices.ContainsFunc(last, func(r CopyRead) bool {
+		return r.Answer == None || k.Answers[r.Answer].Holds(w)
+	})
 }
 
 // NodesFailed reports whether a node may have failed in the middle of a write: it was killed, lost
