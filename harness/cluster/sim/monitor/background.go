@@ -85,6 +85,7 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 		}
 	case *storepb.TreeRootsRequest:
 		l.checkRound(l.round)
+		clear(k.handoff.repairs)
 		if peer := l.lives[c.to]; peer != nil {
 			l.round = round{peer, l.now, l.layouts(), peer.layouts()}
 		}

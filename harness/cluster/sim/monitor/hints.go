@@ -18,9 +18,10 @@ const (
 
 // A handoff is a life's delivery of hints to one owner.
 type handoff struct {
-	repairs map[store.Key]bool // which anti-entropy has read there, and may write
+	repairs map[store.Key]bool // which anti-entropy has read there in its round, and may write
 	paid    time.Duration      // when the rate allows all that was sent
 	sent    []*call
+	sure    int // so many of the last are no writes of anti-entropy
 }
 
 // costs returns how long the rate makes some bytes take.
@@ -32,21 +33,23 @@ func (l *life) costs(bytes int) time.Duration {
 // checkDelivery wants hints sent within their rate, and one at a time after a failure.
 func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff) {
 	key := store.Key(q.GetKey())
-	if h.repairs[key] || l.copies[key][c.to] == nil {
-		delete(h.repairs, key)
+	if l.copies[key][c.to] == nil {
 		return
 	}
-	if n := len(h.sent); l.known == 1 {
-		if h.paid > l.now+time.Second {
-			l.flaw(harness.Neglected, "it sends %s hints faster than their rate allows", c.to)
-		}
-		if n > 1 && h.sent[n-1].ended == 0 && h.sent[n-2].lost &&
-			h.sent[n-2].ended < h.sent[n-1].began {
-			l.flaw(harness.Neglected, "it sends %s several hints at once after a failure", c.to)
-		}
+	n := len(h.sent)
+	if h.sent = append(h.sent, c); h.repairs[key] || l.known > 1 {
+		h.sure = 0
+		return
+	}
+	if h.paid > l.now+time.Second {
+		l.flaw(harness.Neglected, "it sends %s hints faster than their rate allows", c.to)
+	}
+	if h.sure++; h.sure > 2 && h.sent[n-1].ended == 0 && h.sent[n-2].lost &&
+		h.sent[n-2].ended < h.sent[n-1].began {
+		l.flaw(harness.Neglected, "it sends %s several hints at once after a failure", c.to)
 	}
 	// half of it, since a call that misses the stream is seen twice
-	h.paid, h.sent = max(h.paid, l.now-time.Second)+l.costs(len(q.GetState())/2), append(h.sent, c)
+	h.paid = max(h.paid, l.now-time.Second) + l.costs(len(q.GetState())/2)
 }
 
 // checkHints wants hints within their limit, and none to wait while their owner answers.
