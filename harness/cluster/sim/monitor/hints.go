@@ -55,6 +55,9 @@ func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff
 // checkHints wants hints within their limit, and none to wait while their owner answers.
 func (l *life) checkHints() {
 	if l.hints == 0 {
+		for _, k := range l.links {
+			k.handoff.sent, k.handoff.sure = nil, 0
+		}
 		return
 	}
 	size, oldest := map[store.NodeID]uint64{}, map[store.NodeID]time.Duration{}

@@ -16,9 +16,6 @@ import (
 // unlimitedAfter is a time without requests after which background work has no limit.
 const unlimitedAfter = 10 * time.Second
 
-// checksWithin is enough time for a check of all records, while background work is slowed down.
-const checksWithin = 25 * time.Second
-
 // told compares a node's status with what it has experienced.
 func (l *life) told(st admin.Status) {
 	if age := l.now - l.changed; l.well() && prompt < age && age < st.WriteAge {
@@ -30,17 +27,7 @@ func (l *life) told(st admin.Status) {
 		(p99 > time.Second || share < admission.ShareMax && l.now-l.busy > unlimitedAfter) {
 		l.flaw(harness.Needless, "it slows background work down, although no client waits")
 	}
-	if age := l.now - l.measured; l.well() && gated && p99 == 0 && l.measured > 0 &&
-		2*prompt < age && age < time.Second {
-		l.flaw(harness.Neglected, "it has not measured how long clients wait for its disk")
-	}
-	if held := st.Counters["tombstones_held"]; held > 0 && !l.waste {
-		l.flaw(harness.WrongAnswer, "it counts %d tombstones, and there were none", held)
-	}
-	if every := l.config.CheckInterval; every > 0 && l.config.RepairInterval == 0 && l.well() &&
-		!l.damage && st.Uptime > every+checksWithin && st.Counters["repair_checks"] == 0 {
-		l.flaw(harness.Neglected, "it has not checked its hash trees in %v", st.Uptime.Round(time.Second))
-	}
+	l.checkCounts(st)
 	down := uint64(0)
 	for i, p := range st.Peers {
 		if !p.Up {
@@ -56,6 +43,30 @@ func (l *life) told(st admin.Status) {
 	counted := st.Counters["detector_downs"] - st.Counters["detector_ups"]
 	if st.Version.Number == 1 && counted != down { // later, a peer may have left while it was down
 		l.flaw(harness.WrongAnswer, "it counts %d peers as down, and lists %d", counted, down)
+	}
+}
+
+// checksWithin is enough time to begin a check of all records, and to go through empty partitions.
+const checksWithin = 25 * time.Second
+
+// checkCounts wants signs of work that only the counters show.
+func (l *life) checkCounts(st admin.Status) {
+	if held := st.Counters["tombstones_held"]; held > 0 && !l.waste {
+		l.flaw(harness.WrongAnswer, "it counts %d tombstones, and there were none", held)
+	}
+	if !l.well() || l.damage {
+		return
+	}
+	p99, gated := st.Counters["admission_foreground_p99_microseconds"]
+	if age := l.now - l.measured; gated && p99 == 0 && l.measured > 0 &&
+		2*prompt < age && age < time.Second {
+		l.flaw(harness.Neglected, "it has not measured how long clients wait for its disk")
+	}
+	slowest := checksWithin + time.Duration(len(l.copies))*time.Second/admission.ShareMin
+	if every := l.config.CheckInterval; every > 0 && l.config.RepairInterval == 0 &&
+		st.Uptime > every+slowest && st.Counters["repair_checks"] == 0 {
+		l.flaw(harness.Neglected, "it has not checked its hash trees in %v",
+			st.Uptime.Round(time.Second))
 	}
 }
 
