@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/target/cartwheel"
 	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/together"
 )
@@ -43,6 +45,20 @@ func Swarm(seed uint64, workload string) string {
 		}
 	}
 	return strings.Join(list, ",")
+}
+
+// Fitting returns the kinds of a list of nemeses that can strike so many nodes, or "none".
+func Fitting(list string, nodes int) string {
+	kinds := nemesis.Kinds()
+	left := slices.DeleteFunc(strings.Split(list, ","), func(one string) bool {
+		name, faults, _ := strings.Cut(one, "=")
+		i := slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == name })
+		return i >= 0 && !slices.ContainsFunc(kinds[i].Faults, func(m schedule.Maker) bool {
+			return m.Nodes <= nodes &&
+				(faults == "" && !m.Asked || slices.Contains(strings.Split(faults, "+"), m.Name))
+		})
+	})
+	return cmp.Or(strings.Join(left, ","), "none")
 }
 
 // Crowd draws for a seed what clients do, as [Knobs].Workload names it, of all that a correct store
@@ -113,7 +129,8 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.CacheBytes > 0, func() { o.CacheBytes = 1 })
 	draw(o.CheckInterval > 0, func() { o.CheckInterval = check })
 	draw(o.FlushAfter > 0, func() { o.FlushAfter = flush })
-	draw(o.HintBytes > 0, func() { o.HintBytes = hints })
+	// Without anti-entropy, an owner never gets a write whose hint found no room.
+	draw(o.HintBytes > 0 || o.NoAntiEntropy, func() { o.HintBytes = hints })
 	draw(o.HintRate > 0, func() { o.HintRate = rate })
 	draw(partitioned, func() { o.Partitions = partitions })
 	draw(o.Routed, func() { o.Routed = true })

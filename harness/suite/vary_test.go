@@ -167,3 +167,26 @@ func TestRecordsThatANodeSpoilsAreMendedInTheEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestVaryLimitsNoHintsThatNothingMakesUpFor(t *testing.T) {
+	for seed := range uint64(50) {
+		if o := vary(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
+			t.Fatalf("seed %d: %+v", seed, o)
+		}
+	}
+}
+
+func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
+	for list, want := range map[string]string{
+		"partition,membership=leave,kill=one": "partition,kill=one",
+		"membership=leave":                    "none",
+		"membership=leave+join,pause":         "membership=leave+join,pause",
+	} {
+		if got := Fitting(list, 3); got != want {
+			t.Errorf("%s on three nodes: %s, want %s", list, got, want)
+		}
+		if got := Fitting(list, 5); got != list {
+			t.Errorf("%s on five nodes: %s", list, got)
+		}
+	}
+}

@@ -61,7 +61,9 @@ func (s search) knobsOf(seed uint64) suite.Knobs {
 		k.Workload = suite.Crowd(seed)
 	}
 	if k.Vary && k.Nemesis == suite.AllNemeses {
-		k.Nemesis = suite.Swarm(seed, k.Workload)
+		if k.Nemesis = suite.Swarm(seed, k.Workload); k.Nodes > 0 {
+			k.Nemesis = suite.Fitting(k.Nemesis, k.Nodes)
+		}
 	}
 	if k.Vary && k.Cluster == sim.World && seed%grpcInto == grpcInto-1 {
 		k.Cluster = sim.WorldGRPC
