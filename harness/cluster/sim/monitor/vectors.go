@@ -55,7 +55,9 @@ func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapRep
 // A hint says nothing: the version may have been merged into it.
 func (l *life) checkIssued(v version.Version, was *held) {
 	if v.Dot.Node == l.identity.Node && was.certain() && was.Target == "" &&
-		slices.ContainsFunc(was.Set.Versions, func(old version.Version) bool { return old.Stamp >= v.Stamp }) {
+		slices.ContainsFunc(was.Set.Versions, func(old version.Version) bool {
+			return old.Stamp >= v.Stamp
+		}) {
 		l.flaw(harness.WrongAnswer, "its write is not later than the versions of %v", was)
 	}
 }
