@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -298,34 +296,50 @@ func (h *Handoff) round(ctx context.Context, l *line) {
 // deliver sends a page of hints. After a failure it sends no more and waits for deliveries under
 // way. It returns the last hint that failed, or nil.
 func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *storage.Hint {
-	var eg errgroup.Group
-	eg.SetLimit(p.window)
-	var last atomic.Int64 // 1 + index of the last hint that failed
+	ended := make(chan int, p.window) // of each delivery: its index if it ends the round, or -1
+	open, last := 0, -1
+	take := func() { open, last = open-1, max(last, <-ended) }
 	for i, one := range page {
-		if last.Load() > 0 || !h.pause(ctx, p.spend(h.opts.Now(), one.SizeBytes())) ||
+		now := h.opts.Now()
+		if !h.pause(ctx, p.spend(now, one.SizeBytes())) ||
 			h.opts.Admit(ctx, one.SizeBytes()) != nil {
 			break
 		}
-		eg.Go(func() error { // Go waits for a free slot; another delivery may have failed by then
-			if last.Load() > 0 || ctx.Err() != nil {
-				return nil
+		// Without a wait, the scheduler would decide whether a delivery that fails at once has
+		// ended yet, and simulated runs would not repeat.
+		for waited := h.opts.Now() > now; open == p.window || waited && len(ended) > 0; {
+			take()
+		}
+		if last >= 0 || ctx.Err() != nil {
+			break
+		}
+		open++
+		go func() {
+			if h.try(ctx, one) {
+				ended <- -1
+			} else {
+				ended <- i
 			}
-			defer h.underWay(one.Target)()
-			if err := h.deliverOne(ctx, one); err != nil && ctx.Err() == nil {
-				h.log.Debug("hint was not delivered", "target", one.Target, "key", string(one.Key),
-					"err", err)
-				for was := last.Load(); !store.OfOneKey(err) && was <= int64(i) &&
-					!last.CompareAndSwap(was, int64(i)+1); was = last.Load() {
-				}
-			}
-			return nil
-		})
+		}()
 	}
-	_ = eg.Wait() // always nil: failures are in last
-	if at := last.Load(); at > 0 {
-		return &page[at-1]
+	for open > 0 {
+		take()
 	}
-	return nil
+	if last < 0 {
+		return nil
+	}
+	return &page[last]
+}
+
+// try delivers a hint, and reports whether the round may go on.
+func (h *Handoff) try(ctx context.Context, one storage.Hint) bool {
+	defer h.underWay(one.Target)()
+	err := h.deliverOne(ctx, one)
+	if err == nil || ctx.Err() != nil {
+		return true
+	}
+	h.log.Debug("hint was not delivered", "target", one.Target, "key", string(one.Key), "err", err)
+	return store.OfOneKey(err)
 }
 
 // underWay counts a delivery until end is called. It ignores the limit, so that the statistics

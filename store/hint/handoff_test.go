@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"slices"
 	"sync"
 	"testing"
@@ -34,6 +35,7 @@ type owners struct {
 	onMerge  func(to store.NodeID, key store.Key)
 	slow     map[store.Key]bool // requests take longer than they may
 	owners   []store.NodeID     // of every partition
+	dies     int                // if set: all later requests fail at once
 }
 
 func newOwners() *owners {
@@ -85,12 +87,16 @@ func (o *owners) Merge(ctx context.Context, _ transition.Stamp, to store.NodeID,
 	o.under[to]++
 	o.underMax = max(o.underMax, o.under[to])
 	cut, refusal, onMerge := o.cut[to] || o.slow[key], o.refuse[key], o.onMerge
+	dead := 0 < o.dies && o.dies < o.calls
 	o.mu.Unlock()
 	defer func() {
 		o.mu.Lock()
 		o.under[to]--
 		o.mu.Unlock()
 	}()
+	if dead {
+		return io.EOF
+	}
 	if cut {
 		<-ctx.Done()
 		return ctx.Err()
@@ -261,6 +267,27 @@ func TestANodeThatDoesNotAnswerIsNotFlooded(t *testing.T) {
 			t.Errorf("after the heal %d hints are left", held(r))
 		}
 	})
+}
+
+// How many deliveries begin must not depend on which goroutine runs first.
+func TestAFailureWithoutDelayEndsTheRoundAfterOneWindow(t *testing.T) {
+	const page, secondWindow = 64, 2
+	for range 20 {
+		synctest.Test(t, func(t *testing.T) {
+			r, o := openReplica(t, vfs.NewMem()), newOwners()
+			for n := range page + 10 {
+				park(t, r, "n2", store.Key(fmt.Sprint("key", n)))
+			}
+			o.dies = page
+			h := start(t, r, o)
+			defer closeAll(t, h, r)
+			time.Sleep(page*10*time.Millisecond + time.Millisecond)
+			if calls, _ := o.requests(); calls != page+secondWindow || held(r) != 10 {
+				t.Errorf("%d requests and %d hints held, want %d and 10", calls, held(r),
+					page+secondWindow)
+			}
+		})
+	}
 }
 
 // What is merged into a hint while it is under way reaches the owner too.
