@@ -101,12 +101,15 @@ func (d *Disk) Disturbed() uint64 {
 }
 
 // hits counts an operation that will take longer or fail, as it begins: when it ends the
-// fault may be another one.
-func (d *Disk) hits(so bool) {
-	if so {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.hit++
+// fault may be another one. What a killed life still tries is chance, and does not count.
+func (m *Mount) hits(so bool) {
+	if !so {
+		return
+	}
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	if m.disk.mount == m {
+		m.disk.hit++
 	}
 }
 
@@ -221,7 +224,7 @@ func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 	refused := refusal(fault)
 	early := fate.Chance(0.5, fate.Hash(name, 'e')) && refused == nil
 	b, spoilt := spoil(b, fault, name)
-	w.mount.disk.hits(fails || refused != nil || fault.Slow > 0 || spoilt)
+	w.mount.hits(fails || refused != nil || fault.Slow > 0 || spoilt)
 	if !early {
 		if err := w.mount.wait(d); err != nil {
 			return err
@@ -308,7 +311,7 @@ func (m *Mount) flip(name uint64, value []byte) []byte {
 	if len(value) == 0 || !fate.Chance(chance, fate.Hash(name, 'b')) {
 		return value
 	}
-	m.disk.hits(true)
+	m.hits(true)
 	return wrongBit(value, name)
 }
 
@@ -316,7 +319,7 @@ func (m *Mount) flip(name uint64, value []byte) []byte {
 func (m *Mount) read(what uint64) (uint64, error) {
 	d, fault, name := m.delay(what, m.disk.opts.ReadMin, m.disk.opts.ReadMax)
 	fails := fate.Chance(fault.ReadErrors, fate.Hash(name, 'f'))
-	m.disk.hits(fails || fault.Slow > 0)
+	m.hits(fails || fault.Slow > 0)
 	if err := m.wait(d); err != nil {
 		return 0, err
 	}

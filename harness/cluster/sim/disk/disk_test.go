@@ -226,6 +226,23 @@ func TestHintsAreWrittenWrongForGood(t *testing.T) {
 	})
 }
 
+func TestAFaultDoesNotHitAKilledLife(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := New(Options{})
+		kv := open(t, d.Mount())
+		defer closeKV(t, kv)
+		disturb(t, d, harness.DiskFault{Slow: time.Second})
+		if err := set(kv, "a", "1", true); err != nil {
+			t.Fatal(err)
+		}
+		d.Crash()
+		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) || d.Disturbed() != 1 {
+			t.Errorf("a read gave %v and %d operations were hit, want only the write", err,
+				d.Disturbed())
+		}
+	})
+}
+
 func TestInjectedErrorsLeaveWritesUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Seed: 5})
