@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/ring"
+	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
 
@@ -136,7 +137,8 @@ func (r *router) probe(ctx context.Context) {
 func (r *router) fetch(ctx context.Context, conn grpc.ClientConnInterface) (Layout, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	return layoutFrom(ctx, storepb.NewKVClient(conn))
+	// A request that needs the layout names itself, so its fetch differs from a probe.
+	return layoutFrom(ctx, storepb.NewKVClient(rpc.Requesting(conn)))
 }
 
 // refresh fetches the layout from the first node that answers. It reports whether the layout was
