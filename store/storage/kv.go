@@ -16,6 +16,13 @@ type KV interface {
 	Close() error
 }
 
+// A Flusher is a KV that keeps its latest writes in a memtable. Those that [Options].Wrap gets are.
+type Flusher interface {
+	KV
+	// Flush begins to write the memtable to a table, as if it were full.
+	Flush() error
+}
+
 // A Batch is a list of changes that are applied together. The zero Batch is empty. The batch and
 // the KV keep the slices, so do not change them afterwards.
 type Batch struct {

@@ -56,6 +56,14 @@ func (r *Replica) mend() (err error) {
 		cmp.Or(err, store.ErrCorrupt))
 }
 
+// A cachedEngine is an engine behind its cache of recent writes.
+type cachedEngine struct {
+	*recentKV
+	engine Flusher
+}
+
+func (c cachedEngine) Flush() error { return c.engine.Flush() }
+
 // start opens the databases and reads what the node needs to know.
 func (r *Replica) start() error {
 	r.engines, r.ledger.targets, r.ledger.total, r.ledger.bytes = map[string]*pebbleKV{}, nil, 0, 0
@@ -71,7 +79,7 @@ func (r *Replica) start() error {
 			continue
 		}
 		r.recent = newRecentKV(kv, cmp.Or(r.opts.CacheSizeBytes, CacheSizeBytesDefault)/4)
-		r.data = r.opts.Wrap(r.recent)
+		r.data = r.opts.Wrap(cachedEngine{r.recent, kv})
 	}
 	_, clean, err := r.data.Get(cleanKey) // openIdentity deletes it
 	if err != nil {

@@ -330,6 +330,19 @@ func (k *pebbleKV) commit(b *Batch, sync bool) error {
 	return nil
 }
 
+func (k *pebbleKV) Flush() error {
+	k.disk.waiting.Add(1) // as in commit
+	defer k.disk.waiting.Add(-1)
+	err := k.failed()
+	if err == nil {
+		_, err = k.db.AsyncFlush()
+	}
+	if err != nil {
+		return fmt.Errorf("flush: %w", err)
+	}
+	return nil
+}
+
 func (k *pebbleKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) (err error) {
 	it, err := k.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 	if err != nil {

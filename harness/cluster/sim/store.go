@@ -3,6 +3,7 @@ package sim
 import (
 	"cartwheel/store/node"
 	"cartwheel/store/rpc"
+	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
 )
 
@@ -18,7 +19,9 @@ func Store(configure func(*node.Config)) Open {
 		for _, m := range s.Seeds {
 			c.Seeds = append(c.Seeds, m.Address)
 		}
-		c.Dir, c.FS, c.Disk = s.Dir, s.FS, s.Disk
+		memtableBytes := c.MemtableSizeBytes
+		c.Dir, c.FS, c.MemtableSizeBytes = s.Dir, s.FS, 0
+		c.Disk = func(kv storage.KV) storage.KV { return s.Disk(withMemtable(kv, memtableBytes)) }
 		c.Clock, c.Now = s.Clock, s.Now
 		c.Peers = s.Peers
 		c.Logger, c.OnDamage = s.Logger, s.Again

@@ -212,6 +212,9 @@ func (w *wrapped) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	})
 }
 
+// earlyMax bounds when the engine gets a write that takes its time afterwards.
+const earlyMax = 20 * time.Microsecond
+
 // Apply takes its time before or after the engine's work, so that a crash may find a
 // write under way that is on disk, or one that is not.
 func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
@@ -225,10 +228,12 @@ func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 	early := fate.Chance(0.5, fate.Hash(name, 'e')) && refused == nil
 	b, spoilt := spoil(b, fault, name)
 	w.mount.hits(fails || refused != nil || fault.Slow > 0 || spoilt)
-	if !early {
-		if err := w.mount.wait(d); err != nil {
-			return err
-		}
+	before := d
+	if early { // not at once: the order of writes that begin together shows in the engine's files
+		before = min(d, fate.Between(1, earlyMax, fate.Hash(name, 'b')))
+	}
+	if err := w.mount.wait(before); err != nil {
+		return err
 	}
 	if refused != nil {
 		return refused
@@ -240,7 +245,7 @@ func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 		return err
 	}
 	if early {
-		if err := w.mount.wait(d); err != nil {
+		if err := w.mount.wait(d - before); err != nil {
 			return err
 		}
 	}
