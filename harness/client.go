@@ -154,6 +154,12 @@ type Target interface {
 	Ready(ctx context.Context, c Cluster, n NodeID) error
 }
 
+// A Preparer is a target that has work to do on each node between the start and the load.
+type Preparer interface {
+	// Prepare is called when all nodes are ready, and again until it returns nil.
+	Prepare(ctx context.Context, c Cluster, n NodeID) error
+}
+
 // A ReplicaReader is a target that can read one node's own copy of a key.
 type ReplicaReader interface {
 	// Replicas names the nodes that hold the key once the cluster is quiet.

@@ -83,6 +83,14 @@ func (k Kind) chosen(names []string) (chosen []schedule.Maker) {
 	return chosen
 }
 
+// Fits reports whether one of the named faults can strike a cluster of so many nodes. No names mean
+// what they mean to New.
+func (k Kind) Fits(names []string, nodes int) bool {
+	return slices.ContainsFunc(k.chosen(names), func(m schedule.Maker) bool {
+		return m.Nodes <= nodes
+	})
+}
+
 // check says what keeps a cluster from having the named faults.
 func (k Kind) check(c harness.Cluster, names []string) error {
 	var errs []error
@@ -106,10 +114,7 @@ func (k Kind) check(c harness.Cluster, names []string) error {
 			bad("there is no %q, only %s", name, strings.Join(known, ", "))
 		}
 	}
-	enough := slices.ContainsFunc(k.chosen(names), func(m schedule.Maker) bool {
-		return m.Nodes <= len(c.Nodes())
-	})
-	if len(errs) == 0 && !enough {
+	if len(errs) == 0 && !k.Fits(names, len(c.Nodes())) {
 		bad("%d nodes are too few", len(c.Nodes()))
 	}
 	return errors.Join(errs...)

@@ -227,14 +227,25 @@ func (r *run) play(ctx context.Context) (err error) {
 	return r.final(ctx)
 }
 
-// ready waits until every node serves requests.
+// ready waits until every node serves requests, and is prepared for the load.
 func (r *run) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.o.StartLimit)
 	defer cancel()
+	err := r.insist(ctx, r.o.Target.Ready)
+	if p, able := r.o.Target.(harness.Preparer); able && err == nil {
+		return r.insist(ctx, p.Prepare)
+	}
+	return err
+}
+
+// insist repeats a step on each node until it succeeds there.
+func (r *run) insist(ctx context.Context,
+	step func(context.Context, harness.Cluster, harness.NodeID) error,
+) error {
 	for _, n := range r.nodes {
 		for {
 			attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
-			err := r.o.Target.Ready(attempt, r.o.Cluster, n)
+			err := step(attempt, r.o.Cluster, n)
 			cancel()
 			if err == nil {
 				break

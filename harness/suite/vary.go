@@ -11,7 +11,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/target/cartwheel"
 	"cartwheel/nemesis"
-	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/together"
 )
@@ -50,12 +49,10 @@ func Swarm(seed uint64, workload string) string {
 // Fitting returns the kinds of a list of nemeses that can strike so many nodes, or "none".
 func Fitting(list string, nodes int) string {
 	kinds := nemesis.Kinds()
-	left := slices.DeleteFunc(strings.Split(list, ","), func(one string) bool {
-		name, faults, _ := strings.Cut(one, "=")
-		i := slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == name })
-		return i >= 0 && !slices.ContainsFunc(kinds[i].Faults, func(m schedule.Maker) bool {
-			return m.Nodes <= nodes &&
-				(faults == "" && !m.Asked || slices.Contains(strings.Split(faults, "+"), m.Name))
+	left := slices.DeleteFunc(listed(list), func(one string) bool {
+		name, faults := limited(one)
+		return slices.ContainsFunc(kinds, func(k nemesis.Kind) bool {
+			return k.Name == name && !k.Fits(faults, nodes)
 		})
 	})
 	return cmp.Or(strings.Join(left, ","), "none")

@@ -56,6 +56,9 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 			out[i].until = op.Time
 		}
 	}
+	if len(out) == 0 {
+		return nil
+	}
 	for _, w := range timeline.Windows(h) {
 		for i, d := range out {
 			if w.Fault.Kind != "disk" && w.Fault.Kind != "clock" && d.until <= w.To {

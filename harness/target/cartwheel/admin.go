@@ -64,8 +64,6 @@ func (t *Target) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID)
 		return fmt.Errorf("%s calls itself %q", n, st.Node)
 	case st.Fault != "":
 		return fmt.Errorf("%s takes no writes: %s", n, st.Fault)
-	case t.settings.Release != "" && t.clients.Load() == 0:
-		return t.takeOver(ctx, c, n, st)
 	}
 	return nil
 }

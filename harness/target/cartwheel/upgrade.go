@@ -84,10 +84,18 @@ func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	return errors.Join(parent.Sync(), parent.Close())
 }
 
-// takeOver has a node restore the archive that a release has left it, before the load begins.
-func (t *Target) takeOver(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	st client.Status,
-) error {
+var _ harness.Preparer = (*Target)(nil)
+
+// Prepare has a node restore the archives that a release has left it, if the run begins on such
+// disks.
+func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	if t.settings.Release == "" {
+		return nil
+	}
+	st, err := statusOf(ctx, c, n)
+	if err != nil {
+		return err
+	}
 	if missesPeers(st) { // it has offered its hints to a node that had not begun
 		return fmt.Errorf("%s has not found all others", n)
 	}
