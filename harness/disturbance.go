@@ -154,7 +154,8 @@ type DiskFault struct {
 	Rotting float64 `json:"rotting,omitempty"`
 	// Truncated removes this fraction of the file from its end; at 1 all of it.
 	Truncated float64 `json:"truncated,omitempty"`
-	// File chooses the file, in the order of names: from 0, the first, to 1, the last.
+	// File chooses the file, in the order of names: from 0, the first, to 1, the last. A simulation
+	// counts the logs of a folder first.
 	File float64 `json:"file,omitempty"`
 }
 

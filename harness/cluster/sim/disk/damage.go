@@ -7,6 +7,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -19,7 +20,7 @@ type damage struct {
 	before, after []byte
 }
 
-// harm damages one file, chosen in the order of their names.
+// harm damages one file.
 func harm(fs vfs.FS, f harness.DiskFault) (*damage, error) {
 	files, err := filled(fs, "")
 	if err != nil {
@@ -51,13 +52,17 @@ func (x *damage) undo(fs vfs.FS) error {
 	return put(fs, x.file, x.before)
 }
 
-// filled reads all files that are not empty, in the order of their names.
+// filled reads all files that are not empty, in the order of their names. Logs come first: an
+// engine that opens numbers its log and a table in an order that the scheduler decides.
 func filled(fs vfs.FS, dir string) (all []*damage, err error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list %q: %w", dir, err)
 	}
 	slices.Sort(names)
+	slices.SortStableFunc(names, func(a, b string) int {
+		return strings.Count(b, ".log") - strings.Count(a, ".log")
+	})
 	for _, name := range names {
 		at := path.Join(dir, name)
 		info, err := fs.Stat(at)
