@@ -55,6 +55,17 @@ func (l *lock) hold(ctx context.Context, e proof, s side, f harness.Fault) error
 	return fmt.Errorf("%s %s: %w", s.verb, f.ID, err)
 }
 
+// await acquires a lock that the fault before holds until it is healed. If that takes too long, the
+// fault before has the problem, and this one is left out.
+func (l *lock) await(ctx context.Context, e proof, f harness.Fault) error {
+	err := l.acquire(ctx)
+	if err == nil {
+		return nil
+	}
+	e.missed("it was not injected: the fault before it was not healed in time")
+	return fmt.Errorf("inject %s: %w", f.ID, err)
+}
+
 // turns keeps two faults of a nemesis from being in force at once, since their proofs would
 // look at the same clock or disk. Plans keep them apart, but a heal may be late: it may wait
 // for a node to run.
@@ -65,7 +76,7 @@ type turns struct {
 
 // begin waits for the fault's turn and acquires the registry's lock.
 func (t *turns) begin(ctx context.Context, reg *registry, e proof, f harness.Fault) error {
-	if err := t.turn.hold(ctx, e, injecting, f); err != nil {
+	if err := t.turn.await(ctx, e, f); err != nil {
 		return err
 	}
 	if err := reg.hold(ctx, e, injecting, f); err != nil {

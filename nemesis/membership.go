@@ -176,7 +176,7 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 		ch.problem("%v", err)
 		return *ch.Evidence, fmt.Errorf("inject %s: %w", f.ID, err)
 	}
-	if err := m.turn.hold(ctx, ch.proof, injecting, f); err != nil {
+	if err := m.turn.await(ctx, ch.proof, f); err != nil {
 		return *ch.Evidence, err
 	}
 	if err := ch.reg.hold(ctx, ch.proof, injecting, f); err != nil {

@@ -174,6 +174,10 @@ func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fau
 ) (harness.Evidence, error) {
 	e, f := proof{&harness.Evidence{}, now}, aimed(c, f)
 	net, ok := c.(harness.Partitioner)
+	if ok && len(f.Links) == 0 && f.Role != nil {
+		e.missed(fmt.Sprintf("all nodes were %s, so there was nothing to cut", f.Role.Name))
+		return *e.Evidence, nil
+	}
 	if !ok || len(f.Links) == 0 {
 		e.problem("the cluster cannot cut links, or the fault names none")
 		return *e.Evidence, fmt.Errorf("inject %s: nothing to cut", f.ID)

@@ -239,3 +239,21 @@ func TestSortsThatMustBeAskedForAreNotPlannedOtherwise(t *testing.T) {
 		t.Errorf("planned %v", names)
 	}
 }
+
+func TestARoleOfAllNodesLeavesNothingToCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, now := stage(t)
+		f := harness.Fault{
+			ID: "f1", Kind: PartitionKind, Name: harness.PreferenceList, Nodes: c.Nodes(),
+			Role: &harness.Role{Name: harness.PreferenceList},
+		}
+		var p Partition
+		e, err := p.Inject(t.Context(), c, f, now)
+		if err == nil {
+			err = p.Heal(t.Context(), c, f, &e, now)
+		}
+		if err != nil || !e.Missed || len(e.Problems) != 1 || !c.Healthy() {
+			t.Errorf("%v, %+v, want a fault that has missed", err, e)
+		}
+	})
+}

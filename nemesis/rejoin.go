@@ -137,13 +137,7 @@ func (ch change) restoreDisk(ctx context.Context) (change, error) {
 		wait(ctx, rewoundFor)
 		return nil
 	})
-	ch.state(
-		during,
-		n,
-		"alive",
-		ch.reg.serves(n),
-		func() (bool, error) { return ch.Alive(ctx, n) },
-	)
+	ch.state(during, n, "alive", !ch.reg.isDead(n), func() (bool, error) { return ch.Alive(ctx, n) })
 	ch.fault.Name = "replace"
 	if err := ch.make(ctx); err != nil {
 		ch.problem("%s was not replaced: %v", n, err)

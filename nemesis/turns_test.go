@@ -224,3 +224,51 @@ func TestAFaultOfPacketsMeetsSome(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeWhoseTurnNeverComesHasMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, now := stage(t)
+		m := acquainted(&fake.Store{})
+		first, err := m.Inject(t.Context(), c, leaveOne, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := harness.Fault{ID: "f2", Kind: MembershipKind, Name: "join", Spare: "n6"}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		e, _ := m.Inject(ctx, c, next, now)
+		err = errors.Join(m.Heal(t.Context(), c, next, &e, now),
+			m.Heal(t.Context(), c, leaveOne, &first, now))
+		if err != nil || !e.Missed || len(e.Problems) != 1 || !first.Proven() || !c.Healthy() {
+			t.Errorf("%v; the first %+v, the next %+v", err, first, e)
+		}
+	})
+}
+
+func TestARewoundMemberThatIsPausedIsAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, now := stage(t)
+		n := Compose(&Membership{Names: []string{rewind}}, &Pause{})
+		n.(harness.Acquainted).Meet(&fake.Store{})
+		member := []harness.NodeID{"n3"}
+		f := harness.Fault{ID: "f1", Kind: MembershipKind, Name: rewind, Nodes: member, Spare: "n6"}
+		e, err := n.Inject(t.Context(), c, f, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var heal sync.WaitGroup
+		heal.Go(func() {
+			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
+				t.Errorf("%v, %+v", err, e)
+			}
+		})
+		time.Sleep(rewoundFor / 2)
+		pause := harness.Fault{ID: "f2", Kind: PauseKind, Name: "one", Nodes: member}
+		paused, err := n.Inject(t.Context(), c, pause, now)
+		time.Sleep(rewoundFor)
+		if err := errors.Join(err, n.Heal(t.Context(), c, pause, &paused, now)); err != nil {
+			t.Error(err)
+		}
+		heal.Wait()
+	})
+}

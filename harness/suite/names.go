@@ -220,20 +220,16 @@ func asks(list, kind string) bool {
 func asked(list string) iter.Seq2[string, []string] {
 	return func(yield func(string, []string) bool) {
 		for part := range strings.SplitSeq(list, ",") {
-			if !yield(limited(part)) {
+			name, which, limited := strings.Cut(strings.TrimSpace(part), "=")
+			var faults []string
+			if limited {
+				faults = strings.Split(which, "+")
+			}
+			if !yield(name, faults) {
 				return
 			}
 		}
 	}
-}
-
-// limited takes one kind of such a list apart.
-func limited(part string) (kind string, faults []string) {
-	kind, which, some := strings.Cut(strings.TrimSpace(part), "=")
-	if some {
-		faults = strings.Split(which, "+")
-	}
-	return kind, faults
 }
 
 func names[T any](table []entry[T]) []string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/target"
 	"cartwheel/harness/target/cartwheel"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/anything"
@@ -46,15 +47,24 @@ func Swarm(seed uint64, workload string) string {
 	return strings.Join(list, ",")
 }
 
-// Fitting returns the kinds of a list of nemeses that can strike so many nodes, or "none".
+// Fitting returns those of a list of nemeses that can strike so many nodes, or "none".
 func Fitting(list string, nodes int) string {
-	kinds := nemesis.Kinds()
-	left := slices.DeleteFunc(listed(list), func(one string) bool {
-		name, faults := limited(one)
-		return slices.ContainsFunc(kinds, func(k nemesis.Kind) bool {
+	var left []string
+	for name, faults := range asked(list) {
+		if name == nemesis.PartitionKind && faults != nil && nodes <= target.Own().Copies {
+			// all nodes own each key, so none is left to cut its owners off from
+			faults = slices.DeleteFunc(faults, func(f string) bool { return f == harness.PreferenceList })
+			if len(faults) == 0 {
+				continue
+			}
+		}
+		if slices.ContainsFunc(nemesis.Kinds(), func(k nemesis.Kind) bool {
 			return k.Name == name && !k.Fits(faults, nodes)
-		})
-	})
+		}) {
+			continue
+		}
+		left = append(left, strings.TrimSuffix(name+"="+strings.Join(faults, "+"), "="))
+	}
 	return cmp.Or(strings.Join(left, ","), "none")
 }
 

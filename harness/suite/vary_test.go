@@ -179,6 +179,8 @@ func TestVaryLimitsNoHintsThatNothingMakesUpFor(t *testing.T) {
 func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 	for list, want := range map[string]string{
 		"partition,membership=leave,kill=one": "partition,kill=one",
+		"partition=preference-list":           "none",
+		"partition=preference-list+bridge":    "partition=bridge",
 		"membership=leave":                    "none",
 		"membership=leave+join,pause":         "membership=leave+join,pause",
 	} {
