@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -46,9 +47,10 @@ type Options struct {
 	// for the injection or the healing of a fault; healing may also take the rest of the load;
 	// default 45s
 	FaultLimit time.Duration
-	// for the cluster to become quiet; if it does not, the run is unknown; default 60s
+	// for the cluster to become quiet; default 60s, or 12s a node, or 20ms an operation up to 10m,
+	// whichever is longest
 	SettleLimit time.Duration
-	FinalLimit  time.Duration // for reading all replicas; default 60s
+	FinalLimit  time.Duration // for reading all replicas; with the same default
 	// for replicas that differ at the end to become equal; default 10s
 	EqualLimit time.Duration
 	// for stopping the cluster, and for clients that do not return; default 30s
@@ -100,24 +102,38 @@ type Progress struct {
 	SoFar        string          // see [harness.Result]
 }
 
+// The end of a run takes longer in a large cluster, where a node compares with one other at a time,
+// and after a heavy load, which leaves more to repair and to read.
+const (
+	endForNode = 12 * time.Second
+	endForOp   = 20 * time.Millisecond
+	endMost    = 10 * time.Minute // for the load
+)
+
 func (o Options) withDefaults() Options {
 	if o.Suite == "" {
 		o.Suite = o.Workload.Name
 	}
-	if o.Concurrency == 0 && o.Cluster != nil {
-		o.Concurrency = 2 * len(o.Cluster.Nodes())
+	nodes := 0
+	if o.Cluster != nil {
+		nodes = len(o.Cluster.Nodes())
 	}
+	if o.Concurrency == 0 {
+		o.Concurrency = 2 * nodes
+	}
+	o.Time = cmp.Or(o.Time, 30*time.Second)
+	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endForOp), float64(endMost)))
+	end := max(time.Minute, time.Duration(nodes)*endForNode, forLoad)
 	for _, d := range []struct {
 		field *time.Duration
 		value time.Duration
 	}{
-		{&o.Time, 30 * time.Second},
 		{&o.OpTimeout, 3 * time.Second},
 		{&o.Grace, time.Second},
 		{&o.StartLimit, 2 * time.Minute},
 		{&o.FaultLimit, 45 * time.Second},
-		{&o.SettleLimit, time.Minute},
-		{&o.FinalLimit, time.Minute},
+		{&o.SettleLimit, end},
+		{&o.FinalLimit, end},
 		{&o.EqualLimit, 10 * time.Second},
 		{&o.StopLimit, 30 * time.Second},
 		{&o.CheckBudget, time.Minute},

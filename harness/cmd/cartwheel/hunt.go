@@ -66,7 +66,7 @@ leaves these files in a new folder of the results:
   cartwheel hunt --coverage`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := errors.Join(s.checkSearch(), h.settle(c.Flags())); err != nil {
+			if err := errors.Join(s.checkSearch(c.Flags()), h.settle(c.Flags())); err != nil {
 				return err
 			}
 			if coverage {

@@ -85,7 +85,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
   cartwheel sim --mutant M48 --results results   # with a planted bug, and a report of the failure`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := s.checkSearch(); err != nil {
+			if err := s.checkSearch(c.Flags()); err != nil {
 				return err
 			}
 			if s.isWorker {
@@ -183,14 +183,14 @@ func (s search) worker() (func() *exec.Cmd, error) {
 }
 
 // workerEnv returns settings for the Go runtime of workers. A simulation runs one event after the
-// other, so one process for each core is faster than many threads. The heap is small, so rare
-// garbage collection costs little memory. With --ties, code must run in parallel to show data
-// races. A race then ends the worker, and is reported as a crash.
+// other, so one process for each core is faster than many threads. The heap is small, so garbage
+// collection is rare, unless a heavy load makes it large. With --ties, code must run in parallel to
+// show data races. A race then ends the worker, and is reported as a crash.
 func (s search) workerEnv() []string {
 	if s.ties {
 		return []string{"GOMAXPROCS=4", "GOGC=400", "GORACE=halt_on_error=1"}
 	}
-	return []string{"GOMAXPROCS=1", "GOGC=400"}
+	return []string{"GOMAXPROCS=1", "GOGC=400", "GOMEMLIMIT=4GiB"}
 }
 
 // secondProcs is GOMAXPROCS for the second run of a seed. It differs from the first on purpose:

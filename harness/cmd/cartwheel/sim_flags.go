@@ -23,7 +23,7 @@ func (a *app) searchFlags(c *cobra.Command, s *search) {
 	s.seedFlags(f)
 	f.IntVar(&s.workers, "workers", 0, "number of worker processes (default: one for each core)")
 	f.DurationVar(&s.limit, "limit", time.Minute,
-		"real time that one seed may take; after it, it counts as hung")
+		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
 	f.BoolVar(&s.keepGoing, "keep-going", false, "continue after a failure")
 	f.BoolVar(&s.unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
 	f.BoolVar(&s.verbose, "verbose", false, "print the command of every seed")
@@ -50,7 +50,16 @@ func notSimulated(flag string) error {
 		flag)
 }
 
-func (s *search) checkSearch() error {
+// A seed of up to so many operations, and seconds of all nodes, ends well within the default limit.
+const limitOps, limitNodeSeconds = 1000, 300
+
+func (s *search) checkSearch(f *pflag.FlagSet) error {
+	if k := s.knobs; !f.Changed("limit") {
+		size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
+		if size > 1 {
+			s.limit = time.Duration(float64(s.limit) * min(size, 1000)).Round(time.Second)
+		}
+	}
 	if s.seeds < 1 || s.workers < 0 || s.limit <= 0 {
 		return fmt.Errorf(
 			"%w: --seeds %d, --workers %d, --limit %v: want seeds and a limit above 0, and no negative workers",
