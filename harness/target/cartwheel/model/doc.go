@@ -4,15 +4,16 @@
 // An episode is a dozen calls of the client library, one after the other, on keys that nobody else
 // uses. Its quorums overlap, so every answer is determined:
 //
-//	keys.go    plain keys, and gets by every call that makes one
-//	writes.go  their puts and deletes, with any context that an answer gave
-//	edges.go   foreign contexts, a full key or session, a floor out of reach, writes without ids
-//	lists.go   listings of those keys, page by page
-//	values.go  carts, sets, counters and registers, changed by two clients (kinds.go)
-//	options.go any options in any bucket, also wrong ones
-//	routes.go  whom a client asks while nodes fail, which the episode plays (front.go)
-//	hedges.go  when it asks a second one
-//	link.go    loses requests and answers, repeats old answers, and knows which writes took effect
+//	keys.go      plain keys, and gets by every call that makes one
+//	writes.go    their puts and deletes, with any context that an answer gave
+//	edges.go     foreign contexts, full keys and sessions, a floor out of reach, writes without ids
+//	lists.go     listings of those keys, page by page
+//	values.go    carts, sets, counters and registers, changed by two clients (kinds.go)
+//	options.go   any options in any bucket, also wrong ones
+//	routes.go    whom a client asks while nodes fail, which the episode plays (front.go)
+//	hedges.go    when it asks a second one
+//	addresses.go whom a client asks that has several addresses, and does not route
+//	link.go      loses requests and answers, repeats old answers, and knows which writes took effect
 //
 // A fault of the run makes the state of a key uncertain, so the first real error ends an episode.
 // Checkers of histories judge what happens from there on, in other workloads.

@@ -28,6 +28,7 @@ type Cluster struct {
 	ObjectBuffer bool             // writes may ask for no durability
 	SlowHints    bool             // large values would not be delivered in time
 	Virtual      bool             // time is simulated, so waits are exact
+	Heavy        bool             // some keys are to be larger than gRPC allows by default
 }
 
 // A Wrong is the error of an answer that cannot be right.
@@ -67,8 +68,8 @@ func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme s
 	case harness.OfValues:
 		return e.values(ctx)
 	case harness.OfOptions:
-		if c.Virtual && e.oneIn(4) {
-			return e.routes(ctx)
+		if c.Virtual && e.oneIn(3) {
+			return pick(e.dice, e.routes, e.routes, e.routes, e.addresses)(ctx)
 		}
 		return e.options(ctx)
 	}
@@ -90,16 +91,21 @@ func (e *episode) client(wall clock.Clock) *client.Client {
 }
 
 func (e *episode) connect(conn grpc.ClientConnInterface, o client.Options) *client.Client {
+	o.Rand = e.chance()
+	kv := client.New(conn, o)
+	e.clients = append(e.clients, kv)
+	return kv
+}
+
+// chance returns the random choices of the next client.
+func (e *episode) chance() store.Rand {
 	number := uint64(len(e.clients))
-	o.Rand = func(names ...uint64) uint64 {
+	return func(names ...uint64) uint64 {
 		h := fnv.New64a()
 		all := append([]uint64{e.seed, number}, names...)
 		_ = binary.Write(h, binary.BigEndian, all) // a hash never fails
 		return rand.NewPCG(h.Sum64(), 0).Uint64()
 	}
-	kv := client.New(conn, o)
-	e.clients = append(e.clients, kv)
-	return kv
 }
 
 // prefix draws the begin of all keys of the episode. It leaves room for 8 more bytes.

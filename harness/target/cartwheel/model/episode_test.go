@@ -8,6 +8,9 @@ import (
 	"testing/synctest"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim"
@@ -19,7 +22,7 @@ import (
 )
 
 var settings = model.Cluster{
-	Owners: "owners", LastWrite: "lww", Virtual: true,
+	Owners: "owners", LastWrite: "lww", Virtual: true, Heavy: true,
 	Buckets: store.Buckets{
 		{Name: "lww", LastWriteWins: true},
 		{Name: "owners", PR: 2, PW: 2},
@@ -47,8 +50,15 @@ func on[Message any](change func(*Message)) func(any) {
 	}
 }
 
+type connection = grpc.ClientConnInterface
+
 // first returns the first error of some seeds on a cluster without faults.
-func first(t *testing.T, theme string, seeds uint64, change func(any)) (err error) {
+func first(t *testing.T, theme string, seeds uint64, change func(any)) error {
+	return firstOver(t, theme, seeds, func(c connection) connection { return bug{c, change} })
+}
+
+func firstOver(t *testing.T, theme string, seeds uint64, wrap func(connection) connection,
+) (err error) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
@@ -64,10 +74,10 @@ func first(t *testing.T, theme string, seeds uint64, change func(any)) (err erro
 		defer func() { must(c.Stop(t.Context())) }()
 		conn, failed := c.Conn(0, "n1")
 		must(failed)
-		admin := client.NewAdmin(bug{conn, change})
+		admin := client.NewAdmin(wrap(conn))
 		for seed := uint64(0); seed < seeds && err == nil; seed++ {
 			if theme != plans {
-				err = model.Play(t.Context(), bug{conn, change}, settings, theme, seed)
+				err = model.Play(t.Context(), wrap(conn), settings, theme, seed)
 				continue
 			}
 			m, failed := admin.Members(t.Context())
@@ -85,6 +95,26 @@ func TestASoundStoreGivesTheAnswersOfTheModel(t *testing.T) {
 		if err := first(t, theme, 40, func(any) {}); err != nil {
 			t.Errorf("%s:\n%v", theme, err)
 		}
+	}
+}
+
+// A narrow connection takes no larger answers than gRPC's does by default.
+type narrow struct{ grpc.ClientConnInterface }
+
+func (n narrow) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+) error {
+	err := n.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+	if proto.Size(answer.(proto.Message)) > 4<<20 {
+		return status.Error(codes.ResourceExhausted, "received message larger than max")
+	}
+	return err
+}
+
+func TestALimitOfFourMiBIsFound(t *testing.T) {
+	err := firstOver(t, harness.OfKeys, 100, func(c connection) connection { return narrow{c} })
+	if wrong, is := errors.AsType[*model.Wrong](err); !is ||
+		!strings.Contains(wrong.Why, "larger than max") {
+		t.Errorf("got %v, want a put that failed for its size", err)
 	}
 }
 

@@ -48,3 +48,14 @@ func TestAClientThatRoutesOtherwiseIsFound(t *testing.T) {
 		})
 	}
 }
+
+func TestAClientWithSeveralAddressesAsksThemInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for seed := range uint64(30) {
+			e := &episode{dice: dice{rand.New(rand.NewPCG(seed, 0))}, seed: seed, link: &link{}}
+			if err := errors.Join(e.addresses(t.Context()), e.kv.Close()); err != nil {
+				t.Errorf("seed %d:\n%v", seed, err)
+			}
+		}
+	})
+}
