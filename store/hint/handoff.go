@@ -298,6 +298,8 @@ func (h *Handoff) round(ctx context.Context, l *line) {
 func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *storage.Hint {
 	ended := make(chan int, p.window) // of each delivery: its index if it ends the round, or -1
 	open, last := 0, -1
+	var work sync.WaitGroup
+	defer work.Wait()
 	take := func() { open, last = open-1, max(last, <-ended) }
 	for i, one := range page {
 		now := h.opts.Now()
@@ -314,13 +316,13 @@ func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *st
 			break
 		}
 		open++
-		go func() {
+		work.Go(func() {
 			if h.try(ctx, one) {
 				ended <- -1
 			} else {
 				ended <- i
 			}
-		}()
+		})
 	}
 	for open > 0 {
 		take()
