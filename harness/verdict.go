@@ -244,8 +244,11 @@ type Workload struct {
 	// different processes. ctx ends at the operation's deadline.
 	Invoke   func(ctx context.Context, c Client, op Op) Op
 	Checkers []Checker
-	Events   []Event
-	Terms    Terms // for stores of others
+	// IfCollected replace the Checkers if another workload of the run has nodes collect tombstones.
+	// Optional: a workload needs them if its checkers expect a delete to leave something.
+	IfCollected []Checker
+	Events      []Event
+	Terms       Terms // for stores of others
 }
 
 // A Setup is what a workload's generator may depend on.

@@ -2,7 +2,6 @@ package suite
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -116,7 +115,7 @@ func (k Knobs) defaultsFor(s subject) Knobs {
 	k.Nodes = cmp.Or(k.Nodes, nodes)
 	k.Concurrency = cmp.Or(k.Concurrency, 2*k.Nodes)
 	k.Suite = cmp.Or(k.Suite, k.Workload)
-	k.Control = k.Control || slices.Contains(broken, k.Workload)
+	k.Control = k.Control || isBroken(k.Workload)
 	return k
 }
 
@@ -154,13 +153,13 @@ func (k Knobs) validate(s subject) error {
 		k.R, copies)
 	need(k.W >= 0 && k.W <= copies, "write quorum %d: must be from 1 to the %d replicas of a key",
 		k.W, copies)
-	need(k.Quorum == "" || k.Quorum == "strict" || k.Quorum == "sloppy",
+	need(k.Quorum == "" || slices.Contains(quorums, k.Quorum),
 		"quorum %q: strict or sloppy", k.Quorum)
-	need(slices.Contains([]string{"", "async", "blocking", "none", "sampled"}, k.Repair),
+	need(k.Repair == "" || slices.Contains(repairs, k.Repair),
 		"repair %q: async, blocking, none or sampled", k.Repair)
-	need(!strings.Contains(k.Workload, together.Separator) || k.R == 0 && k.W == 0 &&
-		k.Quorum == "" && k.Repair == "" && k.Durability == "",
-		"workload %q: each part has its own quorums, repair and durability", k.Workload)
+	need(!strings.Contains(k.Workload, together.Separator) || k.ask() == ask{},
+		"workload %q: each part has its own quorums, repair and durability, as in cart.r1.w3.strict+set",
+		k.Workload)
 	need(k.HintRate >= 0, "hint rate %d: must be a number from 0", k.HintRate)
 	need(slices.Contains([]string{"", "all", "one", "none"}, k.Durability),
 		"durability %q: all, one or none", k.Durability)
@@ -205,8 +204,7 @@ func (k Knobs) disturbsFiles() bool {
 		asks(k.Nemesis, AllNemeses))
 }
 
-// apply sets the knobs of a workload's store and of its requests. Workloads invoke by
-// [harness.Perform]; one whose requests are to ask for something else does so with the new knobs.
+// apply sets the knobs of a workload's store and of its requests.
 func (k Knobs) apply(w harness.Workload) harness.Workload {
 	w.Store.NoAntiEntropy = w.Store.NoAntiEntropy || k.NoAntiEntropy
 	w.Store.HintBytes = cmp.Or(k.HintBytes, w.Store.HintBytes)
@@ -220,22 +218,10 @@ func (k Knobs) apply(w harness.Workload) harness.Workload {
 		w.Store.CacheBytes, w.Store.MemtableBytes = cmp.Or(w.Store.CacheBytes, cacheLittle),
 			cmp.Or(w.Store.MemtableBytes, memtableLittle)
 	}
-	if k.R == 0 && k.W == 0 && k.Quorum == "" && k.Repair == "" && k.Durability == "" {
-		return w
-	}
-	w.Read.R = cmp.Or(k.R, w.Read.R)
-	w.Write.W = cmp.Or(k.W, w.Write.W)
-	w.Read.Repair = cmp.Or(k.Repair, w.Read.Repair)
-	w.Write.Durability = cmp.Or(k.Durability, w.Write.Durability)
-	if k.Quorum != "" {
-		w.Read.Strict, w.Write.Strict = k.Quorum == "strict", k.Quorum == "strict"
-	}
-	read, write := w.Read, w.Write
-	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-		return harness.Perform(ctx, c, op, read, write)
-	}
-	return w
+	return k.ask().of(w)
 }
+
+func (k Knobs) ask() ask { return ask{k.R, k.W, k.Quorum, k.Repair, k.Durability} }
 
 // program is how a command line calls this program from a folder: what "make build" makes, unless
 // it was called by another name.

@@ -119,6 +119,7 @@ func Sound() []string {
 }
 
 // Workload finds a workload by its name, or several that play at the same time: "cart+register".
+// A name may end with what the requests ask for: "cart.r1.w3.strict.blocking".
 func Workload(name string) (harness.Workload, error) {
 	if !strings.Contains(name, together.Separator) {
 		return workload(name)
@@ -126,7 +127,7 @@ func Workload(name string) (harness.Workload, error) {
 	var parts []harness.Workload
 	for one := range strings.SplitSeq(name, together.Separator) {
 		w, err := workload(one)
-		if err == nil && slices.Contains(broken, one) {
+		if err == nil && isBroken(one) {
 			err = fmt.Errorf("%w: workload %s must be found invalid, so it runs alone", ErrKnobs, one)
 		}
 		if err != nil {
@@ -142,14 +143,43 @@ func Workload(name string) (harness.Workload, error) {
 }
 
 func workload(name string) (harness.Workload, error) {
-	w, err := find("workload", name, workloads())
-	w.Checkers = append(slices.Clone(w.Checkers), checker.Progress())
-	for i, c := range w.Checkers {
+	base, words, asks := strings.Cut(name, askSeparator)
+	w, err := find("workload", base, workloads())
+	if err != nil {
+		return w, err
+	}
+	if w.Checkers = judged(w.Checkers); w.IfCollected != nil {
+		w.IfCollected = judged(w.IfCollected)
+	}
+	if !asks {
+		return w, nil
+	}
+	a, err := parseAsk(words)
+	if err != nil {
+		return w, fmt.Errorf("%w: workload %q: %w", ErrKnobs, name, err)
+	}
+	if w.Read.R == 0 {
+		return w, fmt.Errorf("%w: workload %q: %s chooses its quorums itself", ErrKnobs, name, base)
+	}
+	w.Name = name
+	return a.of(w), nil
+}
+
+// isBroken reports whether a workload must be found invalid.
+func isBroken(name string) bool {
+	base, _, _ := strings.Cut(name, askSeparator)
+	return slices.Contains(broken, base)
+}
+
+// judged adds to a workload's checkers what all runs have.
+func judged(own []harness.Checker) []harness.Checker {
+	all := append(slices.Clone(own), checker.Progress())
+	for i, c := range all {
 		if slices.Contains(ofAnswers, c.Name()) {
-			w.Checkers[i] = checker.Outliving(c)
+			all[i] = checker.Outliving(c)
 		}
 	}
-	return w, err
+	return all
 }
 
 // ofAnswers are the checkers that compare answers with what was acknowledged before.

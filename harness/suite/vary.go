@@ -53,7 +53,9 @@ func Fitting(list string, nodes int) string {
 	for name, faults := range asked(list) {
 		if name == nemesis.PartitionKind && faults != nil && nodes <= target.Own().Copies {
 			// all nodes own each key, so none is left to cut its owners off from
-			faults = slices.DeleteFunc(faults, func(f string) bool { return f == harness.PreferenceList })
+			faults = slices.DeleteFunc(faults, func(f string) bool {
+				return f == harness.PreferenceList
+			})
 			if len(faults) == 0 {
 				continue
 			}
@@ -69,21 +71,27 @@ func Fitting(list string, nodes int) string {
 }
 
 // Crowd draws for a seed what clients do, as [Knobs].Workload names it, of all that a correct store
-// passes: every second seed has one workload, and the others have "anything", "episodes" and
-// up to three more at the same time.
+// passes. Every second seed has one workload as it is named. The others have "anything", "episodes"
+// and up to three more, each with quorums of its own, on nodes with the settings of all.
 func Crowd(seed uint64) string {
 	all := Sound()
 	if seed%2 == 0 {
 		return all[ofWorkloads.of(seed)/2%uint64(len(all))]
 	}
-	always := []string{anything.Name, anything.EpisodesName}
-	common := slices.DeleteFunc(all, func(name string) bool {
-		w, err := workload(name)
-		return err != nil || slices.Contains(always, name) || w.Store != harness.StoreOptions{}
-	})
+	crowd := anything.Name + together.Separator + anything.EpisodesName
 	r := ofWorkloads.rand(seed)
-	r.Shuffle(len(common), func(i, j int) { common[i], common[j] = common[j], common[i] })
-	return strings.Join(append(always, common[:r.IntN(4)]...), together.Separator)
+	more := r.IntN(4)
+	for _, i := range r.Perm(len(all)) {
+		if more == 0 {
+			break
+		}
+		w, _ := workload(all[i]) // it is from the table
+		larger := crowd + together.Separator + all[i] + drawAsk(r, w).String()
+		if _, err := Workload(larger); err == nil {
+			crowd, more = larger, more-1
+		}
+	}
+	return crowd
 }
 
 // unfit are faults that a search does not ask for by name. They may destroy more than the

@@ -122,7 +122,8 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 			if len(parts) == 1 {
 				alone[p]++
 			} else {
-				among[p]++
+				base, _, _ := strings.Cut(p, askSeparator)
+				among[base]++
 			}
 		}
 	}
@@ -130,16 +131,14 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 		if alone[name] < 5 {
 			t.Errorf("%s runs alone in %d seeds", name, alone[name])
 		}
-	}
-	for _, name := range []string{"cart", "register", "session", "counter", "library"} {
-		if among[name] < 10 {
+		if w, _ := Workload(name); among[name] < 5 && !w.Store.NoAntiEntropy && !w.Store.Sessions {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
 		}
 	}
 }
 
 func TestSomeWorkloadsRunAlone(t *testing.T) {
-	for _, name := range []string{"cart+cart", "cart+cart-hints", "cart+register-weak", "cart+", "+"} {
+	for _, name := range []string{"cart+cart", "cart+cart-hints", "cart+register-weak.r3", "cart+", "+"} {
 		if _, err := Workload(name); !errors.Is(err, ErrKnobs) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -17,10 +17,18 @@ var rewriteDocs = flag.Bool("rewrite", false, "write docs/WORKLOADS.md anew from
 
 const workloadsHead = `# Workloads
 
-What clients do in a run. ` + "`--workload NAME`" + ` chooses one. ` + "`--workload cart+register`" + ` plays several at
-the same time, each on keys of its own and judged by its own checkers, if their nodes have the same
-settings. ` + "`sim --workload all`" + ` plays all that a correct store passes, alone and together. The tables are
-generated from the code (` + "`make golden`" + `). These six are where to begin:
+What clients do in a run. ` + "`--workload NAME`" + ` chooses one. A workload has three parts: what clients
+do, what their requests ask for, and settings of the nodes. Each name below is one case, and you
+can make others:
+
+- ` + "`cart.r1.w3.strict.blocking`" + ` asks for other quorums: R, W, ` + "`strict`" + ` or ` + "`sloppy`" + `, and the repair
+  (` + "`async`" + `, ` + "`blocking`" + `, ` + "`none`" + ` or ` + "`sampled`" + `). Each word is optional. The checkers stay the same.
+- ` + "`cart-deleted+session.r2`" + ` plays several at the same time, each on keys of its own and judged by its
+  own checkers. Nodes get the settings of all. Workloads without anti-entropy, and
+  ` + "`session-library`" + `, run only with those that have equal settings.
+
+` + "`sim --workload all`" + ` [draws such cases](HUNTS.md#what-a-seed-draws). The tables are generated from
+the code (` + "`make golden`" + `). These six are where to begin:
 
 ## All workloads
 

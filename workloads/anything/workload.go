@@ -13,7 +13,6 @@ const Name = "anything"
 
 // Workload returns the workload.
 func Workload() harness.Workload {
-	recency := checker.Under(checker.Claims{Mode: checker.Strict}, checker.Recency())[0]
 	return harness.Workload{
 		Name:      Name,
 		Doc:       "any request with any options, on hot, cold and odd keys; the seed draws the mix",
@@ -22,11 +21,17 @@ func Workload() harness.Workload {
 		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 			return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
 		},
-		Checkers: append(checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
-			checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(),
-			checker.Availability(),
-		)...), checker.Among("recency", isRecent, recency)),
+		Checkers: checkers(false), IfCollected: checkers(true),
 	}
+}
+
+func checkers(collects bool) []harness.Checker {
+	all := checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
+		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(),
+		checker.Availability())
+	recency := checker.Under(checker.Claims{Mode: checker.Strict, Collects: collects},
+		checker.Recency())
+	return append(checker.ShareIndex(all...), checker.Among("recency", isRecent, recency[0]))
 }
 
 // recent begins the keys whose reads must show every acknowledged write.

@@ -65,7 +65,7 @@ func deleting(name, doc string) harness.Workload {
 	w.Name, w.Doc = name, doc
 	w.Store.TombstoneInterval = collectEvery
 	w.Generator = func(s harness.Setup) harness.Generator { return shopping(s, shop{rests: true}) }
-	w.Checkers = checkers(checker.Claims{Mode: checker.Sloppy, Collects: true})
+	w.Checkers = w.IfCollected
 	w.Events = []harness.Event{checker.Hinted(), checker.TombstoneCollected()}
 	return w
 }

@@ -24,8 +24,9 @@ func Workload() harness.Workload {
 		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 			return harness.Perform(ctx, c, op, read, write)
 		},
-		Checkers: checkers(checker.Claims{Mode: checker.Sloppy}),
-		Events:   events(),
+		Checkers:    checkers(checker.Claims{Mode: checker.Sloppy}),
+		IfCollected: checkers(checker.Claims{Mode: checker.Sloppy, Collects: true}),
+		Events:      events(),
 	}
 }
 
@@ -56,10 +57,14 @@ func LastWriteHeld() harness.Workload {
 	w := LastWriteWins()
 	w.Name, w.Doc = "cart-lww-held",
 		"the cart where the last write wins, held to what is promised then: replicas agree on a winner"
-	w.Checkers = checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.LWW},
-		checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
-		checker.Availability(),
-	)...)
+	held := func(collects bool) []harness.Checker {
+		claims := checker.Claims{Mode: checker.LWW, Collects: collects}
+		return checker.ShareIndex(checker.Under(claims,
+			checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
+			checker.Availability(),
+		)...)
+	}
+	w.Checkers, w.IfCollected = held(false), held(true)
 	return w
 }
 

@@ -22,22 +22,23 @@ const mark = "@"
 var ErrApart = errors.New("cannot run together")
 
 // Workload plays all parts at the same time. Each is judged by its own checkers, on its own keys.
-// What must have happened in a run of one workload is not required here.
+// Nodes get the settings of all parts. What must have happened in a run of one workload is not
+// required here.
 func Workload(parts ...harness.Workload) (harness.Workload, error) {
+	store, err := settings(parts)
+	if err != nil {
+		return harness.Workload{}, err
+	}
 	names, docs := make([]string, len(parts)), make([]string, len(parts))
 	for i, p := range parts {
 		if slices.Contains(names, p.Name) {
 			return harness.Workload{}, fmt.Errorf("%s %w with itself", p.Name, ErrApart)
 		}
-		if p.Store != parts[0].Store {
-			return harness.Workload{}, fmt.Errorf("%s and %s %w: their nodes have other settings",
-				parts[0].Name, p.Name, ErrApart)
-		}
 		names[i], docs[i] = p.Name, p.Doc
 	}
 	w := harness.Workload{
 		Name: strings.Join(names, Separator), Doc: strings.Join(docs, ". At the same time: "),
-		Store: parts[0].Store, Checkers: checkers(parts),
+		Store: store, Checkers: checkers(parts, store.TombstoneInterval > 0),
 		Generator: func(s harness.Setup) harness.Generator {
 			return each(parts, func(p harness.Workload) harness.Generator { return p.Generator(s) })
 		},
@@ -101,8 +102,11 @@ func (g part) Update(c harness.GenContext, op harness.Op) harness.Generator {
 // ofNodes are the checkers that judge nodes, whatever clients do. One of each is enough.
 var ofNodes = []string{"audits", "progress"}
 
-func checkers(parts []harness.Workload) (all []harness.Checker) {
+func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
 	for i, p := range parts {
+		if collects && p.IfCollected != nil {
+			p.Checkers = p.IfCollected
+		}
 		var own []harness.Checker
 		for _, c := range p.Checkers {
 			b, needs := c.(harness.Briefed)

@@ -3,6 +3,7 @@ package together
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -96,9 +97,59 @@ func TestSomeRunApart(t *testing.T) {
 	for name, parts := range map[string][]harness.Workload{
 		"twice the same": {cart.Workload(), cart.Workload()},
 		"other nodes":    {cart.Workload(), session.Mended()},
+		"other clients":  {session.Library(), cart.Workload()},
+		"other limits":   {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
 	} {
 		if _, err := Workload(parts...); !errors.Is(err, ErrApart) {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestNodesGetTheSettingsOfAllParts(t *testing.T) {
+	w, err := Workload(cart.Routed(), register.Workload(), cart.DeletedLate())
+	want := cart.DeletedLate().Store
+	if want.Routed = true; err != nil || w.Store != want {
+		t.Errorf("got %+v, %v, want %+v", w.Store, err, want)
+	}
+}
+
+// A deleted cart must leave a tombstone, unless another workload has nodes collect them.
+func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
+	const key = "k@cart"
+	value := []harness.Sibling{{Value: "v1"}}
+	h := []harness.Op{
+		{Kind: harness.Invoke, F: harness.Put, Value: "v1"},
+		{Kind: harness.OK, F: harness.Put, Value: "v1", Token: []byte("A"), Siblings: value},
+		{Kind: harness.Invoke, F: harness.Delete, Context: []byte("A")},
+		{
+			Kind: harness.OK, F: harness.Delete, Context: []byte("A"), Token: []byte("B"),
+			Siblings: []harness.Sibling{{Tombstone: true}},
+		},
+	}
+	for _, n := range []harness.NodeID{"n1", "n2", "n3"} {
+		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
+			h = append(h, harness.Op{
+				Kind: kind, F: harness.ReplicaRead, Node: n, Process: harness.FinalProcess,
+				Phase: harness.Final,
+			})
+		}
+	}
+	for i := range h {
+		h[i].Index, h[i].Time, h[i].Key = i, time.Duration(i), key
+	}
+	for want, other := range map[harness.Verdict]harness.Workload{
+		harness.Invalid: register.Workload(), harness.Valid: cart.Deleted(),
+	} {
+		w, err := Workload(cart.Workload(), other)
+		if err != nil {
+			t.Fatal(err)
+		}
+		i := slices.IndexFunc(w.Checkers, func(c harness.Checker) bool {
+			return c.Name() == "cart lost-writes"
+		})
+		if f := w.Checkers[i].Check(t.Context(), h); f.Verdict != want {
+			t.Errorf("beside %s: %s, want %s: %s", other.Name, f.Verdict, want, f.Summary)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func (s *search) seedFlags(f *pflag.FlagSet) []string {
 	f.SetNormalizeFunc(quorumFlags)
 	own.StringSliceVar(&s.workloads, "workload", []string{"cart", "register"},
 		"what clients do; seeds take turns: "+strings.Join(suite.Workloads(),
-			", ")+", several at once as in cart+register, or \"all\" that a correct store passes")
+			", ")+", several at once and with other quorums as in cart.r1.w3+register, or \"all\" that a correct store passes")
 	own.StringVar(&s.knobs.Nemesis, "nemesis", "partition,pause",
 		"faults: "+strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
 	own.DurationVar(&s.knobs.Time, "time", 20*time.Second, "length of the load, in virtual time")
