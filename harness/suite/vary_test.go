@@ -191,3 +191,14 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 		}
 	}
 }
+
+// In this seed anti-entropy writes a key that the peer lacks, while a hint of it is under way.
+func TestAWriteOfAntiEntropyIsNotTakenForAHint(t *testing.T) {
+	res, err := Run(t.Context(), Knobs{
+		Workload: "episodes", Cluster: "sim", Seed: 5566, Rate: 15, Vary: true,
+		Nemesis: "pause=one+coordinator+majority,packet,clock=freeze+bump,operator",
+	}, Hooks{})
+	if err != nil || res.Verdict != harness.Valid && !res.Thin {
+		t.Errorf("%s: %v, %v", res.Verdict, res.Reasons, err)
+	}
+}

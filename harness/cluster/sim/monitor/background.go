@@ -66,8 +66,9 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 	case *storepb.ReplicaGetRequest:
 		if !ofClient {
 			l.checkDiffers(store.Key(q.GetKey()), l.round)
-			k.handoff.repairs[store.Key(q.GetKey())] = true
 		}
+	case *storepb.TreeLeavesRequest:
+		k.handoff.repairs = q
 	case *storepb.ReplicaMergeRequest:
 		if l.checkFormat(q.GetState()); !ofClient {
 			l.checkDelivery(c, q, &k.handoff)
@@ -85,7 +86,7 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 		}
 	case *storepb.TreeRootsRequest:
 		l.checkRound(l.round)
-		clear(k.handoff.repairs)
+		k.handoff.repairs = nil
 		if peer := l.lives[c.to]; peer != nil {
 			l.round = round{peer, l.now, l.layouts(), peer.layouts()}
 		}

@@ -18,8 +18,9 @@ const (
 
 // A handoff is a life's delivery of hints to one owner.
 type handoff struct {
-	repairs map[store.Key]bool // which anti-entropy has read there in its round, and may write
-	paid    time.Duration      // when the rate allows all that was sent
+	// the last leaves that anti-entropy has read there in its round; it may write their keys
+	repairs *storepb.TreeLeavesRequest
+	paid    time.Duration // when the rate allows all that was sent
 	sent    []*call
 	sure    int // so many of the last are no writes of anti-entropy
 }
@@ -32,12 +33,13 @@ func (l *life) costs(bytes int) time.Duration {
 
 // checkDelivery wants hints sent within their rate, and one at a time after a failure.
 func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff) {
-	key := store.Key(q.GetKey())
-	if l.copies[key][c.to] == nil {
+	hint := l.copies[store.Key(q.GetKey())][c.to]
+	if hint == nil {
 		return
 	}
 	n := len(h.sent)
-	if h.sent = append(h.sent, c); h.repairs[key] || l.known > 1 {
+	repairs := h.repairs != nil && h.repairs.GetPartition() == uint32(hint.Partition)
+	if h.sent = append(h.sent, c); repairs || l.known > 1 {
 		h.sure = 0
 		return
 	}

@@ -44,7 +44,6 @@ func (l *life) link(to store.NodeID) *link {
 	if l.links[to] == nil {
 		l.links[to] = &link{
 			used: l.now, compared: map[ring.Partition]time.Duration{},
-			handoff: handoff{repairs: map[store.Key]bool{}},
 		}
 	}
 	return l.links[to]
