@@ -34,6 +34,7 @@ func upgraded(t *testing.T, disks, audit string) (flaws []harness.Flaw) {
 		time.Sleep(2 * time.Second)
 		for _, n := range c.Nodes() {
 			must(store.Ready(ctx, c, n))
+			must(store.Prepare(ctx, c, n))
 		}
 		time.Sleep(30 * time.Second)
 		for _, n := range c.Nodes() {

@@ -22,7 +22,7 @@ import (
 )
 
 var settings = model.Cluster{
-	Owners: "owners", LastWrite: "lww", Virtual: true, Heavy: true,
+	Owners: "owners", LastWrite: "lww", Virtual: true,
 	Buckets: store.Buckets{
 		{Name: "lww", LastWriteWins: true},
 		{Name: "owners", PR: 2, PW: 2},
@@ -54,10 +54,13 @@ type connection = grpc.ClientConnInterface
 
 // first returns the first error of some seeds on a cluster without faults.
 func first(t *testing.T, theme string, seeds uint64, change func(any)) error {
-	return firstOver(t, theme, seeds, func(c connection) connection { return bug{c, change} })
+	return firstOver(t, settings, theme, seeds, func(c connection) connection {
+		return bug{c, change}
+	})
 }
 
-func firstOver(t *testing.T, theme string, seeds uint64, wrap func(connection) connection,
+func firstOver(t *testing.T, known model.Cluster, theme string, seeds uint64,
+	wrap func(connection) connection,
 ) (err error) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
@@ -77,7 +80,7 @@ func firstOver(t *testing.T, theme string, seeds uint64, wrap func(connection) c
 		admin := client.NewAdmin(wrap(conn))
 		for seed := uint64(0); seed < seeds && err == nil; seed++ {
 			if theme != plans {
-				err = model.Play(t.Context(), wrap(conn), settings, theme, seed)
+				err = model.Play(t.Context(), wrap(conn), known, theme, seed)
 				continue
 			}
 			m, failed := admin.Members(t.Context())
@@ -111,7 +114,9 @@ func (n narrow) Invoke(ctx context.Context, method string, asks, answer any, o .
 }
 
 func TestALimitOfFourMiBIsFound(t *testing.T) {
-	err := firstOver(t, harness.OfKeys, 100, func(c connection) connection { return narrow{c} })
+	heavy := settings
+	heavy.Heavy = true
+	err := firstOver(t, heavy, harness.OfKeys, 100, func(c connection) connection { return narrow{c} })
 	if wrong, is := errors.AsType[*model.Wrong](err); !is ||
 		!strings.Contains(wrong.Why, "larger than max") {
 		t.Errorf("got %v, want a put that failed for its size", err)
