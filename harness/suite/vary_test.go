@@ -192,13 +192,21 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 	}
 }
 
-// In this seed anti-entropy writes a key that the peer lacks, while a hint of it is under way.
-func TestAWriteOfAntiEntropyIsNotTakenForAHint(t *testing.T) {
-	res, err := Run(t.Context(), Knobs{
-		Workload: "episodes", Cluster: "sim", Seed: 5566, Rate: 15, Vary: true,
-		Nemesis: "pause=one+coordinator+majority,packet,clock=freeze+bump,operator",
-	}, Hooks{})
-	if err != nil || res.Verdict != harness.Valid && !res.Thin {
-		t.Errorf("%s: %v, %v", res.Verdict, res.Reasons, err)
+func TestRareCoincidencesRaiseNoAlarm(t *testing.T) {
+	for name, k := range map[string]Knobs{
+		"anti-entropy writes a key that the peer lacks, while a hint of it is under way": {
+			Seed: 5566, Workload: "episodes",
+			Nemesis: "pause=one+coordinator+majority,packet,clock=freeze+bump,operator",
+		},
+		"only the member that is replaced knows of that, when it is to be removed by force": {
+			Seed: 6453, Workload: "anything+episodes+library+cart-routed.r1.w3.strict.none",
+			Nemesis: "partition=minority+flapping,pause=preference-list,kill,clock,disk,membership=evict",
+		},
+	} {
+		k.Cluster, k.Rate, k.Vary = "sim", 15, true
+		if res, err := Run(t.Context(), k, Hooks{}); err != nil ||
+			res.Verdict != harness.Valid && !res.Thin {
+			t.Errorf("%s: %s: %v, %v", name, res.Verdict, res.Reasons, err)
+		}
 	}
 }

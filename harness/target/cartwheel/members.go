@@ -106,6 +106,11 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 		if lost == "" {
 			return nil, nil
 		}
+		// A removal there would be a rival of the replacement, and one of the two would be void.
+		successor, _ := memberOn(m, by)
+		if _, stays := memberOn(m, gone); stays && successor != who.Node {
+			return nil, fmt.Errorf("%s has not heard that %s is replaced", m.Node, gone)
+		}
 		return []client.Wish{{Kind: client.WishForceRemove, Node: lost}}, nil
 	})
 	return t.note(lost, err)
