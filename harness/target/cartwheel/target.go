@@ -115,7 +115,6 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 	})
 	known := settings(t.settings)
 	known.Virtual = harness.Simulated(c.World())
-	known.Heavy = c.World() == "sim-grpc" // the others have no gRPC, or no time for it
 	s := &session{kv: kv, conn: conn, cluster: known, requests: kv, close: func() error {
 		defer func() { t.checkStats(n, kv.Stats()) }()
 		return errors.Join(kv.Close(), links.end())

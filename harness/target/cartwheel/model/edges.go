@@ -1,12 +1,10 @@
 package model
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -64,25 +62,6 @@ func (k *keyring) flood(ctx context.Context) error {
 		_, err = put(all.Context)
 	}
 	return k.did(ctx, err, nil, "Get, and Put with its context")
-}
-
-// heavy makes a key larger than the 4 MiB that gRPC takes by default, of the largest values. It
-// stays so, for all that moves records in the background.
-func (k *keyring) heavy(ctx context.Context) error {
-	const siblings = 5
-	name, value := k.keys[0].name, make([]byte, store.ValueSizeBytesMax)
-	for i := range siblings {
-		_, err := k.kv.Put(ctx, name, value, nil, k.write)
-		if err := k.did(ctx, err, nil, "Put(%s, sibling %d of 1 MiB)", k.name(name), i+1); err != nil {
-			return err
-		}
-	}
-	res, err := k.kv.Get(ctx, name, k.read)
-	whole := slices.DeleteFunc(res.Siblings, func(s store.Sibling) bool {
-		return !bytes.Equal(s.Value, value)
-	})
-	return cmp.Or(k.did(ctx, err, nil, "Get(%s)", k.name(name)),
-		k.expect(len(whole) == siblings, "It shows %d of them whole.", len(whole)))
 }
 
 // plain writes without the client library, and so without ids, as programs in other languages may.

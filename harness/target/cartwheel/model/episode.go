@@ -28,7 +28,6 @@ type Cluster struct {
 	ObjectBuffer bool             // writes may ask for no durability
 	SlowHints    bool             // large values would not be delivered in time
 	Virtual      bool             // time is simulated, so waits are exact
-	Heavy        bool             // some keys are to be larger than gRPC allows by default
 }
 
 // A Wrong is the error of an answer that cannot be right.

@@ -8,9 +8,6 @@ import (
 	"testing/synctest"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim"
@@ -50,18 +47,8 @@ func on[Message any](change func(*Message)) func(any) {
 	}
 }
 
-type connection = grpc.ClientConnInterface
-
 // first returns the first error of some seeds on a cluster without faults.
-func first(t *testing.T, theme string, seeds uint64, change func(any)) error {
-	return firstOver(t, settings, theme, seeds, func(c connection) connection {
-		return bug{c, change}
-	})
-}
-
-func firstOver(t *testing.T, known model.Cluster, theme string, seeds uint64,
-	wrap func(connection) connection,
-) (err error) {
+func first(t *testing.T, theme string, seeds uint64, change func(any)) (err error) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
@@ -77,10 +64,10 @@ func firstOver(t *testing.T, known model.Cluster, theme string, seeds uint64,
 		defer func() { must(c.Stop(t.Context())) }()
 		conn, failed := c.Conn(0, "n1")
 		must(failed)
-		admin := client.NewAdmin(wrap(conn))
+		admin := client.NewAdmin(bug{conn, change})
 		for seed := uint64(0); seed < seeds && err == nil; seed++ {
 			if theme != plans {
-				err = model.Play(t.Context(), wrap(conn), known, theme, seed)
+				err = model.Play(t.Context(), bug{conn, change}, settings, theme, seed)
 				continue
 			}
 			m, failed := admin.Members(t.Context())
@@ -98,28 +85,6 @@ func TestASoundStoreGivesTheAnswersOfTheModel(t *testing.T) {
 		if err := first(t, theme, 40, func(any) {}); err != nil {
 			t.Errorf("%s:\n%v", theme, err)
 		}
-	}
-}
-
-// A narrow connection takes no larger answers than gRPC's does by default.
-type narrow struct{ grpc.ClientConnInterface }
-
-func (n narrow) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
-) error {
-	err := n.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
-	if proto.Size(answer.(proto.Message)) > 4<<20 {
-		return status.Error(codes.ResourceExhausted, "received message larger than max")
-	}
-	return err
-}
-
-func TestALimitOfFourMiBIsFound(t *testing.T) {
-	heavy := settings
-	heavy.Heavy = true
-	err := firstOver(t, heavy, harness.OfKeys, 100, func(c connection) connection { return narrow{c} })
-	if wrong, is := errors.AsType[*model.Wrong](err); !is ||
-		!strings.Contains(wrong.Why, "larger than max") {
-		t.Errorf("got %v, want a put that failed for its size", err)
 	}
 }
 

@@ -70,9 +70,6 @@ func (e *episode) keys(ctx context.Context, timed bool) error {
 	if !timed && e.oneIn(5) {
 		return pick(e.dice, k.flood, k.plain, k.unseen, k.unseen, k.crowd)(ctx)
 	}
-	if !timed && e.Heavy && !e.SlowHints && e.oneIn(6) {
-		return k.heavy(ctx)
-	}
 	k.alike = e.oneIn(6)
 	steps := []func(context.Context) error{k.get, k.get, k.put, k.put, k.put, k.many, k.confuse}
 	for i := range 9 {

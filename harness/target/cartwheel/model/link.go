@@ -113,7 +113,7 @@ func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ..
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if cause := rpc.Decode(err); err != nil {
-		if !refusal(cause) && !oversize(err) {
+		if !refusal(cause) {
 			l.fail(cause)
 		}
 		return err
@@ -190,12 +190,6 @@ func refusal(err error) bool {
 	return slices.ContainsFunc([]error{
 		store.ErrInvalid, store.ErrBadContext, store.ErrTooLarge, store.ErrSiblings,
 	}, func(wrong error) bool { return errors.Is(err, wrong) })
-}
-
-// oversize reports whether gRPC itself has refused a message for its size. No fault does that.
-func oversize(err error) bool {
-	s := status.Convert(err)
-	return s.Code() == codes.ResourceExhausted && len(s.Details()) == 0
 }
 
 // mishaps draws those of a write that is sent so often at most. They may outlast its attempts.
