@@ -42,7 +42,7 @@ func TestTheStoreBearsAnythingFromClientsAndOperators(t *testing.T) {
 	}
 }
 
-func TestTheMonitorBearsRareMomentsOfASoundStore(t *testing.T) {
+func TestTheHarnessBearsRareMomentsOfASoundStore(t *testing.T) {
 	for moment, k := range map[string]Knobs{
 		"a newer version ends a transfer amid its pause": {
 			Seed: 5105, Workload: "anything+episodes",
@@ -51,6 +51,14 @@ func TestTheMonitorBearsRareMomentsOfASoundStore(t *testing.T) {
 		"a restarted node tells its status amid its first request": {
 			Seed: 6643, Workload: "anything+episodes+cart",
 			Nemesis: "partition,packet=slow,clock,disk,operator",
+		},
+		"anti-entropy writes a key that the peer lacks, while a hint of it is under way": {
+			Seed: 5566, Workload: "episodes",
+			Nemesis: "pause=one+coordinator+majority,packet,clock=freeze+bump,operator",
+		},
+		"only the member that is replaced knows of that, when it is to be removed by force": {
+			Seed: 6453, Workload: "anything+episodes+library+cart-routed.r1.w3.strict.none",
+			Nemesis: "partition=minority+flapping,pause=preference-list,kill,clock,disk,membership=evict",
 		},
 	} {
 		k.Cluster, k.Rate, k.Vary = "sim", 15, true

@@ -135,10 +135,17 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
 		}
 	}
+	for _, name := range []string{"cart", "register", "session", "counter", "library"} {
+		if among[name] < 10 {
+			t.Errorf("%s runs with others in %d seeds", name, among[name])
+		}
+	}
 }
 
 func TestSomeWorkloadsRunAlone(t *testing.T) {
-	for _, name := range []string{"cart+cart", "cart+cart-hints", "cart+register-weak.r3", "cart+", "+"} {
+	for _, name := range []string{
+		"cart+cart", "cart+cart-hints", "cart+register-weak", "cart+register-weak.r3", "cart+", "+",
+	} {
 		if _, err := Workload(name); !errors.Is(err, ErrKnobs) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -188,25 +195,6 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 		}
 		if got := Fitting(list, 5); got != list {
 			t.Errorf("%s on five nodes: %s", list, got)
-		}
-	}
-}
-
-func TestRareCoincidencesRaiseNoAlarm(t *testing.T) {
-	for name, k := range map[string]Knobs{
-		"anti-entropy writes a key that the peer lacks, while a hint of it is under way": {
-			Seed: 5566, Workload: "episodes",
-			Nemesis: "pause=one+coordinator+majority,packet,clock=freeze+bump,operator",
-		},
-		"only the member that is replaced knows of that, when it is to be removed by force": {
-			Seed: 6453, Workload: "anything+episodes+library+cart-routed.r1.w3.strict.none",
-			Nemesis: "partition=minority+flapping,pause=preference-list,kill,clock,disk,membership=evict",
-		},
-	} {
-		k.Cluster, k.Rate, k.Vary = "sim", 15, true
-		if res, err := Run(t.Context(), k, Hooks{}); err != nil ||
-			res.Verdict != harness.Valid && !res.Thin {
-			t.Errorf("%s: %s: %v, %v", name, res.Verdict, res.Reasons, err)
 		}
 	}
 }

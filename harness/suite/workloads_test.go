@@ -21,8 +21,10 @@ What clients do in a run. ` + "`--workload NAME`" + ` chooses one. A workload ha
 do, what their requests ask for, and settings of the nodes. Each name below is one case, and you
 can make others:
 
-- ` + "`cart.r1.w3.strict.blocking`" + ` asks for other quorums: R, W, ` + "`strict`" + ` or ` + "`sloppy`" + `, and the repair
-  (` + "`async`" + `, ` + "`blocking`" + `, ` + "`none`" + ` or ` + "`sampled`" + `). Each word is optional. The checkers stay the same.
+- ` + "`cart.r1.w3.strict.blocking`" + ` asks for other quorums: R, W, ` +
+	"`strict`" + ` or ` + "`sloppy`" + `, and the repair
+  (` + "`async`" + `, ` + "`blocking`" + `, ` + "`none`" + ` or ` +
+	"`sampled`" + `). Each word is optional. The checkers stay the same.
 - ` + "`cart-deleted+session.r2`" + ` plays several at the same time, each on keys of its own and judged by its
   own checkers. Nodes get the settings of all. Workloads without anti-entropy, and
   ` + "`session-library`" + `, run only with those that have equal settings.
