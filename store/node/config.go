@@ -91,8 +91,8 @@ type Config struct {
 	// most bytes a second that this node copies or hands over when the layout changes; default 32
 	// MiB
 	TransferRateBytes int
-	// most keys that anti-entropy, transfers, hints and the collection of tombstones handle in one
-	// request, up to 256; default 64 to 1024, by the kind of work
+	// most keys that background work sends, reads or restores at once, up to 256; default 64 to
+	// 1024, by the kind of work
 	BatchKeys        int
 	HintRateBytes    int    // most bytes a second of hints to one owner; default 10 MiB
 	HintSizeBytesMax uint64 // limit for all hints, half of it for one owner; default 1 GiB

@@ -28,8 +28,8 @@ func (n *Node) openDisk() (err error) {
 		MemtableSizeBytes: c.MemtableSizeBytes, CacheSizeBytes: c.CacheSizeBytes,
 		GroupCommit: c.GroupCommit, ShareSyncs: c.ShareSyncs,
 		Pause: c.Pause, HintSizeBytesMax: c.HintSizeBytesMax,
-		FlushAfter: c.FlushAfter,
-		Admit:      n.admission.Of(admission.Rebuild), OnStall: n.admission.Stalled,
+		FlushAfter: c.FlushAfter, PageKeys: c.BatchKeys,
+		Admit: n.admission.Of(admission.Rebuild), OnStall: n.admission.Stalled,
 		OnDamage: c.OnDamage,
 	})
 	if err != nil {

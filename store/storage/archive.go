@@ -298,7 +298,7 @@ func (r *Replica) RestoreArchive(ctx context.Context, name string, p ring.Partit
 		for _, v := range s.Versions {
 			size += len(v.Value)
 		}
-		if len(states) < restoreKeysMax && size < restoreBytesMax {
+		if len(states) < min(r.pageKeys, restoreKeysMax) && size < restoreBytesMax {
 			return nil
 		}
 		return merge()

@@ -39,6 +39,8 @@ type Options struct {
 
 	// how long a buffered write waits for its sync; default 100ms
 	FlushAfter time.Duration
+	// most records that background work reads or restores at once; default 1024, and 256 restored
+	PageKeys int
 
 	// Admit waits until background work on sizeBytes bytes may go on, or returns the error of ctx;
 	// default: no wait.
@@ -52,6 +54,9 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
+	if o.PageKeys <= 0 {
+		o.PageKeys = 1024
+	}
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}

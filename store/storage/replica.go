@@ -67,7 +67,7 @@ func Open(o Options) (*Replica, error) {
 		return nil, err
 	}
 	r := &Replica{
-		opts: o, pageKeys: 1024, log: o.Logger.With("component", "storage"),
+		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
 		closed: make(chan struct{}),
 	}
 	if err := r.mend(); err != nil {

@@ -138,7 +138,7 @@ func (s *settings) register(f *pflag.FlagSet) {
 	f.IntVar(&s.transferRate, "transfer-rate", 32<<20,
 		"most bytes a second that this node copies or hands over when members change")
 	f.IntVar(&s.batchKeys, "batch-keys", 0,
-		"most keys in one request of background work, up to 256; 0: 64 to 1024, by the kind of work")
+		"most keys in one step of background work, up to 256; 0: 64 to 1024, by the kind of work")
 	f.StringVar(&s.admission, "admission", "50ms",
 		"highest 99th percentile of the latency of client reads and writes on this node's disk.\nAbove it, hints, transfers, anti-entropy and checks slow down; off: never")
 	f.StringVar(&s.httpListen, "http-listen", "",
