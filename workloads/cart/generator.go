@@ -47,14 +47,18 @@ func shopping(s harness.Setup, g shop) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, rate), s.Seed, g)
 }
 
-// setGenerator is the experiment of 2013 with Dynamo-like stores: all clients add to one set,
-// which is never full, and nobody removes. If locked, only one thread at a time reads and writes
-// the set, as if under a perfect lock.
+// readElementsMax bounds the items in all siblings of a set, of which each client may leave one. A
+// history has every read, so without a bound it would grow with the square of the operations.
+const readElementsMax = 30_000
+
+// setGenerator is the experiment of 2013 with Dynamo-like stores: all clients add to one set, and
+// nobody removes. Ten clients begin another after 3,000 adds. If locked, only one thread at a time
+// reads and writes the set, as if under a perfect lock.
 func setGenerator(prefix string, locked bool) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed, shop{
-			prefix: prefix, set: true,
-			locked: locked,
+			prefix: prefix, set: true, locked: locked,
+			full: max(elementsMax, readElementsMax/max(s.Concurrency, 1)),
 		}.opened())
 	}
 }
@@ -70,7 +74,7 @@ type shop struct {
 	values   int       // puts so far
 
 	full   int           // items added to a cart before another replaces it; default elementsMax
-	set    bool          // one cart, which is never full and from which nothing is removed
+	set    bool          // one cart at a time, from which nothing is removed
 	locked bool          // one client at a time
 	rests  bool          // a cart is not used for a while after its check-out, see deleted.go
 	keeps  time.Duration // carts that rest are not emptied after this time; 0: always
@@ -184,7 +188,7 @@ func (g shop) filled(key string) shop {
 		return g
 	}
 	g.carts = slices.Clone(g.carts)
-	if g.carts[i].added++; g.carts[i].added < cmp.Or(g.full, elementsMax) || g.set {
+	if g.carts[i].added++; g.carts[i].added < cmp.Or(g.full, elementsMax) {
 		return g
 	}
 	g.carts = slices.Delete(g.carts, i, i+1)

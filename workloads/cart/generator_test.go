@@ -249,6 +249,22 @@ func TestASetIsOneKeyThatOnlyGrows(t *testing.T) {
 	}
 }
 
+func TestManyClientsBeginAnotherSetSooner(t *testing.T) {
+	adds := map[string]int{}
+	for _, op := range play(t, func(s harness.Setup) harness.Generator {
+		s.Concurrency = 300
+		return setGenerator("", false)(s)
+	}, 3, false) {
+		if op.Kind == harness.Invoke && op.Action == "add" {
+			adds[op.Key]++
+		}
+	}
+	// Threads that have read a set before it was full still add to it.
+	if first := adds["cart1"]; first < 100 || first > 110 || len(adds) < 9 {
+		t.Errorf("adds by key: %v, want about 100 each", adds)
+	}
+}
+
 // A check-out deletes exactly what its thread saw, and only where that was something.
 func TestACheckOutDeletesWhatItsThreadSaw(t *testing.T) {
 	checkOuts := 0
