@@ -53,12 +53,15 @@ func notSimulated(flag string) error {
 // A seed of up to so many operations, and seconds of all nodes, ends well within the default limit.
 const limitOps, limitNodeSeconds = 1000, 300
 
+// limitFor returns how long a seed of a run may take, if one of the usual size may take usual.
+func limitFor(k suite.Knobs, usual time.Duration) time.Duration {
+	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
+	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
+}
+
 func (s *search) checkSearch(f *pflag.FlagSet) error {
-	if k := s.knobs; !f.Changed("limit") {
-		size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
-		if size > 1 {
-			s.limit = time.Duration(float64(s.limit) * min(size, 1000)).Round(time.Second)
-		}
+	if !f.Changed("limit") {
+		s.limit = limitFor(s.knobs, s.limit)
 	}
 	if s.seeds < 1 || s.workers < 0 || s.limit <= 0 {
 		return fmt.Errorf(

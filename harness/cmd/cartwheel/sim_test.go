@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/pflag"
+
+	"cartwheel/harness/suite"
 )
 
 // beCartwheel makes this test binary the program: a search starts itself as its workers.
@@ -128,5 +131,21 @@ func TestAHuntFindsAPlantedBug(t *testing.T) {
 	if code != exitInvalid || !strings.Contains(out, "--mutant M14\n") ||
 		!strings.Contains(out, "FOUND, AS IT MUST BE: 2 of 2 seeds") {
 		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
+	}
+}
+
+func TestTheLimitOfASeedGrowsWithItsRun(t *testing.T) {
+	for _, c := range []struct {
+		knobs suite.Knobs
+		want  time.Duration
+	}{
+		{suite.Knobs{Time: 30 * time.Second, Nodes: 5, Rate: 15}, time.Minute},
+		{suite.Knobs{Time: 4 * time.Minute, Nodes: 5, Rate: 15}, 4 * time.Minute},
+		{suite.Knobs{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
+		{suite.Knobs{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
+	} {
+		if got := limitFor(c.knobs, time.Minute); got != c.want {
+			t.Errorf("%v at %v a second: %v, want %v", c.knobs.Time, c.knobs.Rate, got, c.want)
+		}
 	}
 }
