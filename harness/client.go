@@ -113,7 +113,7 @@ type StoreOptions struct {
 	TombstoneInterval time.Duration `json:"tombstone_interval,omitempty"`
 	// TombstoneGrace is the age that a tombstone must have to be collected.
 	TombstoneGrace time.Duration `json:"tombstone_grace,omitempty"`
-	// BatchKeys is the most keys in one request of background work. 0: the store's default.
+	// BatchKeys is the most keys in one step of background work. 0: the store's default.
 	BatchKeys int `json:"batch_keys,omitempty"`
 	// Admission is the latency of a disk at which background work slows down. 0: the store's
 	// default; negative: it never does.
@@ -125,6 +125,9 @@ type StoreOptions struct {
 	// TransferRate is how many bytes a second a node copies when members change. 0: the store's
 	// default.
 	TransferRate int `json:"transfer_rate,omitempty"`
+	// RequestsMax is how many requests a node coordinates at the same time. It refuses further ones.
+	// 0: the store's default.
+	RequestsMax int `json:"requests_max,omitempty"`
 	// Upgrading lets half of the simulated processes speak the next version of the protocol, too.
 	Upgrading bool `json:"upgrading,omitempty"`
 	// Release lets a simulated cluster of five nodes begin on the disks that this release has left.

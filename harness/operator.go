@@ -21,12 +21,24 @@ type Operator interface {
 	EndTask(ctx context.Context, c Cluster, n NodeID, task string) (done string, err error)
 }
 
+// A Rotation is a step of replacing credentials.
+type Rotation int
+
+// Steps of replacing credentials.
+const (
+	Trust Rotation = iota // all trust a new authority and the present one, and no earlier one
+	Issue                 // all get certificates of the new authority, and operators a new token
+	Spoil                 // until Issue, the files of the nodes' key and of the token are empty
+)
+
 // A Rotator is a cluster that can replace the credentials of nodes and clients while they run.
 type Rotator interface {
-	// Rotate makes all trust a new authority or, in the second step, replaces their certificates
-	// and the operators' token.
-	Rotate(second bool) error
+	// Rotate does a step. Calls must not overlap.
+	Rotate(Rotation) error
 	// Strangers returns the numbers of clients that the nodes must not take for operators. There
 	// are none if the cluster runs without credentials.
 	Strangers() []int
+	// Newcomers returns the numbers of two operators that have no connection yet. The second has
+	// the certificate that was replaced last.
+	Newcomers() (present, former int)
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,11 +28,15 @@ const (
 	ofClients   = "client"
 )
 
+// ofFormer names the files of the operators' certificate that was replaced last.
+const ofFormer = "former"
+
 // Numbers of the harness's own connections.
 const (
-	operator       = -1 - iota
-	formerOperator // has the token that was replaced last
-	pretender      // has the token, and the certificate of a client
+	formerOperator = -2 - iota // has the token that was replaced last; -1 is an operator
+	tokenless                  // has an empty token
+	pretender                  // has the token, and the certificate of a client
+	newcomer                   // and all below it, see [Cluster.Newcomers]
 )
 
 // secrets are the certificates and the operators' token of a cluster with real gRPC. They are in
@@ -41,10 +47,14 @@ type secrets struct {
 	issued  atomic.Int64 // how often certificates and token were made
 	next    string       // folder of the newest authority
 	trusted []byte       // its certificate
+
+	mu      sync.Mutex                     // guards the rest
+	callers map[string]*credentials.Source // by name; they last, so they must read new files
+	former  map[harness.NodeID]bool        // newcomers with the former certificate
 }
 
 func newSecrets() (s *secrets, err error) {
-	s = new(secrets)
+	s = &secrets{callers: map[string]*credentials.Source{}, former: map[harness.NodeID]bool{}}
 	if s.dir, err = os.MkdirTemp("", "cartwheel-secrets-"); err != nil {
 		return nil, err
 	}
@@ -99,20 +109,32 @@ func (s *secrets) issue() error {
 	if err != nil {
 		return err
 	}
+	if s.issued.Load() > 0 {
+		if err := move(s.files(ofOperators), s.files(ofFormer)); err != nil {
+			return err
+		}
+	}
 	for _, name := range []string{ofNodes, ofOperators, ofClients} {
 		made, err := authority.Issue(name, nil, aYear())
-		if err := errors.Join(err, os.Rename(made.Cert, s.path(name+".pem")),
-			os.Rename(made.Key, s.path(name+".key"))); err != nil {
+		if err := errors.Join(err, move(made, s.files(name))); err != nil {
 			return err
 		}
 	}
 	return os.WriteFile(s.path("token"), []byte(token(s.issued.Add(1))+"\n"), 0o600)
 }
 
-func (s *secrets) open(name string) (*credentials.Source, error) {
-	return credentials.Open(credentials.Files{
+func move(from, to credentials.Files) error {
+	return errors.Join(os.Rename(from.Cert, to.Cert), os.Rename(from.Key, to.Key))
+}
+
+func (s *secrets) files(name string) credentials.Files {
+	return credentials.Files{
 		Cert: s.path(name + ".pem"), Key: s.path(name + ".key"), CA: s.path("ca.pem"),
-	}, slog.New(slog.DiscardHandler))
+	}
+}
+
+func (s *secrets) open(name string) (*credentials.Source, error) {
+	return credentials.Open(s.files(name), slog.New(slog.DiscardHandler))
 }
 
 // server returns what secures a node.
@@ -135,35 +157,59 @@ func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
 	if s == nil {
 		return nil, nil
 	}
-	name, behind := ofNodes, int64(0)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	name, bearer := ofOperators, func() string { return token(s.issued.Load()) }
 	switch {
-	case who == clientName(operator):
-		name = ofOperators
 	case who == clientName(formerOperator):
-		name, behind = ofOperators, 1
+		bearer = func() string { return token(s.issued.Load() - 1) }
+	case who == clientName(tokenless):
+		bearer = func() string { return "" }
 	case who == clientName(pretender), crowd(who) == harness.Clients:
 		name = ofClients
+	case s.former[who]:
+		name = ofFormer
+	case !strings.HasPrefix(string(who), "c-"):
+		name = ofNodes
 	}
-	source, err := s.open(name)
-	if err != nil {
-		return nil, err
+	if s.callers[name] == nil {
+		source, err := s.open(name)
+		if err != nil {
+			return nil, err
+		}
+		s.callers[name] = source
 	}
 	return []grpc.DialOption{
-		grpc.WithTransportCredentials(source.Client()), grpc.WithAuthority(ofNodes),
-		rpc.WithBearer(func() string { return token(s.issued.Load() - behind) }),
+		grpc.WithTransportCredentials(s.callers[name].Client()), grpc.WithAuthority(ofNodes),
+		rpc.WithBearer(bearer),
 	}, nil
 }
 
-// Rotate does one of the two steps in which operators replace credentials: everybody trusts a new
-// authority, or gets its certificates and a new token. Calls must not overlap.
-func (c *Cluster) Rotate(second bool) error {
-	switch {
-	case c.secrets == nil:
+var _ harness.Rotator = (*Cluster)(nil)
+
+// Rotate does a step of replacing the credentials. Calls must not overlap.
+func (c *Cluster) Rotate(step harness.Rotation) error {
+	switch s := c.secrets; {
+	case s == nil:
 		return fmt.Errorf("only the cluster %s has certificates", WorldGRPC)
-	case second:
-		return c.secrets.issue()
+	case step == harness.Issue:
+		return s.issue()
+	case step == harness.Spoil:
+		return errors.Join(os.Truncate(s.files(ofNodes).Key, 0), os.Truncate(s.path("token"), 0))
+	default:
+		return s.trust()
 	}
-	return c.secrets.trust()
+}
+
+// Newcomers returns the numbers of two operators, for [Cluster.Conn], that nobody has used. The
+// second has the certificate that was replaced last. The cluster must run with credentials.
+func (c *Cluster) Newcomers() (present, former int) {
+	s := c.secrets
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	present = newcomer - 2*len(s.former)
+	s.former[clientName(present-1)] = true
+	return present, present - 1
 }
 
 // Strangers returns the numbers of clients, for [Cluster.Conn], that are no operators but have one
@@ -172,5 +218,5 @@ func (c *Cluster) Strangers() []int {
 	if !c.opts.GRPC || !c.opts.Secure {
 		return nil
 	}
-	return []int{formerOperator, pretender}
+	return []int{formerOperator, tokenless, pretender}
 }

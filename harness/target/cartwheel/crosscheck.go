@@ -34,7 +34,11 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 	t.expect(n, moves.Held == 0, "it keeps %d records of partitions that it has given up", moves.Held)
 	t.expect(n, len(moves.Work) == 0, "it is at rest, and says that it works on %+v", moves.Work)
 	t.expect(n, !st.Draining, "it is still being drained")
-	for _, name := range []string{"gossip_damaged", "protocol_refused", "coordinator_refused"} {
+	uncaused := []string{"gossip_damaged", "protocol_refused"}
+	if t.settings.RequestsMax == 0 {
+		uncaused = append(uncaused, "coordinator_refused")
+	}
+	for _, name := range uncaused {
 		t.expect(n, st.Counters[name] == 0, "it counts %d %s without a cause", st.Counters[name], name)
 	}
 	_, gated := st.Counters["admission_granted_beyond"]
@@ -55,7 +59,11 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 		t.checkArchives(ctx, c, n, trees)
 		_, _ = t.misuse(ctx, c, n) // a node that has left refuses everything for another reason
 	}
-	return errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n), t.checkInherited(ctx, c, n))
+	err = errors.Join(t.rehearse(ctx, c, n), t.trespass(ctx, c, n), t.checkInherited(ctx, c, n))
+	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] { // the rest ends with these
+		err = errors.Join(t.renew(ctx, c, n), t.checkLarge(ctx, c, n))
+	}
+	return err
 }
 
 // checkMembers compares a layout that has settled with the list of members.

@@ -1,26 +1,15 @@
 package cartwheel
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-
-	spb "google.golang.org/genproto/googleapis/rpc/status"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/ring"
-	"cartwheel/store/rpc"
-	"cartwheel/store/storepb"
-	"cartwheel/store/transport"
 )
 
 // A misuse is a request that must be refused, and why. One that is just within a limit has a
@@ -147,54 +136,4 @@ func ofOperators(ctx context.Context, a *client.Admin, l client.Layout) (all []m
 		_, _, err := a.Restore(ctx, "none", none)
 		return err
 	}, store.ErrInvalid})
-}
-
-// trespass calls all that only nodes and operators may, as somebody who is neither.
-func (t *Target) trespass(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	r, able := c.(harness.Rotator)
-	if !able || len(r.Strangers()) == 0 {
-		return nil
-	}
-	conn, closer, err := dial(c, slices.Min(r.Strangers()), n) // has the certificate of a client
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	for _, name := range transport.Frequent {
-		err := rpc.Decode(overStream(ctx, conn, name))
-		t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
-			"it lets a client call %s over a stream: %v", name, err)
-	}
-	for _, service := range []grpc.ServiceDesc{
-		storepb.Peer_ServiceDesc, storepb.PeerKeys_ServiceDesc, storepb.Admin_ServiceDesc,
-	} {
-		for _, m := range service.Methods {
-			name := "/" + service.ServiceName + "/" + m.MethodName
-			err := rpc.Decode(conn.Invoke(ctx, name, &emptypb.Empty{}, &emptypb.Empty{}))
-			t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
-				"it lets a client call %s: %v", name, err)
-		}
-	}
-	return closer()
-}
-
-// overStream makes an empty call on a stream of its own.
-func overStream(ctx context.Context, conn grpc.ClientConnInterface, method string) error {
-	s, err := storepb.NewTrunkClient(conn).Carry(ctx)
-	if err != nil {
-		return err
-	}
-	// If the stream has ended, Recv says why.
-	_ = s.Send(&storepb.Batch{Calls: []*storepb.Call{{Number: 1, Method: method}}})
-	for {
-		b, err := s.Recv()
-		if err != nil {
-			return err
-		}
-		if answers := b.GetAnswers(); len(answers) > 0 {
-			st := &spb.Status{}
-			return cmp.Or(proto.Unmarshal(answers[0].GetStatus(), st), status.ErrorProto(st))
-		}
-	}
 }

@@ -58,37 +58,14 @@ func (t *Target) task(ctx context.Context, c harness.Cluster, n harness.NodeID, 
 		return t.copyDisk(ctx, c, n)
 	case task == harness.TaskMisuse:
 		return t.misuse(ctx, c, n)
+	case task == harness.TaskRotate && end:
+		return t.rotate(ctx, c, n, harness.Issue)
 	case task == harness.TaskRotate:
-		return t.rotate(ctx, c, n, end)
+		return t.rotate(ctx, c, n, harness.Trust)
 	case end:
 		return t.restore(ctx, c, n)
 	}
 	return t.backup(ctx, c, n)
-}
-
-// rotate does a step of replacing the credentials. Then a node must know who is an operator.
-func (t *Target) rotate(ctx context.Context, c harness.Cluster, n harness.NodeID, second bool,
-) (string, error) {
-	r, able := c.(harness.Rotator)
-	if !able {
-		return "", errors.New("the cluster has no credentials")
-	}
-	if _, err := statusOf(ctx, c, n); err != nil {
-		return "", err
-	}
-	if err := r.Rotate(second); err != nil {
-		return "", err
-	}
-	for _, who := range append(r.Strangers(), admins) {
-		_, err := askAs(ctx, c, who, n, method((*client.Admin).Status))
-		denied := errors.Is(err, store.ErrDenied)
-		if err != nil && !denied {
-			return "", err
-		}
-		t.expect(n, denied || who == admins, "it takes a former token or a client for an operator")
-		t.expect(n, !denied || who != admins, "it refuses the operators' new token")
-	}
-	return "admits operators, and nobody else", nil
 }
 
 // copyDisk makes a node copy all that it stores.

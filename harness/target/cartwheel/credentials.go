@@ -1,0 +1,133 @@
+package cartwheel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	spb "google.golang.org/genproto/googleapis/rpc/status"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+	"cartwheel/store/transport"
+)
+
+// rotator returns nil if a cluster has no credentials.
+func rotator(c harness.Cluster) harness.Rotator {
+	if r, able := c.(harness.Rotator); able && len(r.Strangers()) > 0 {
+		return r
+	}
+	return nil
+}
+
+// rotate does a step of replacing the credentials. Then a node must know who is an operator.
+func (t *Target) rotate(ctx context.Context, c harness.Cluster, n harness.NodeID,
+	step harness.Rotation,
+) (string, error) {
+	r := rotator(c)
+	if r == nil {
+		return "", errors.New("the cluster has no credentials")
+	}
+	if _, err := statusOf(ctx, c, n); err != nil {
+		return "", err
+	}
+	if err := r.Rotate(step); err != nil {
+		return "", err
+	}
+	for _, who := range append(r.Strangers(), admins) {
+		_, err := askAs(ctx, c, who, n, method((*client.Admin).Status))
+		denied := errors.Is(err, store.ErrDenied)
+		if err != nil && !denied {
+			return "", err
+		}
+		t.expect(n, denied || who == admins, "it takes a wrong token or a client for an operator")
+		t.expect(n, !denied || who != admins, "it refuses the operators' token")
+	}
+	return "admits operators, and nobody else", nil
+}
+
+// renew replaces the authority of a cluster at rest, where a connection that fails has no other
+// cause. A node must go by the newest files that it can use.
+func (t *Target) renew(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	r := rotator(c)
+	if r == nil {
+		return nil
+	}
+	for i, step := range []harness.Rotation{
+		harness.Trust, harness.Issue, harness.Trust, harness.Spoil, harness.Issue,
+	} {
+		if _, err := t.rotate(ctx, c, n, step); err != nil {
+			return err
+		}
+		if i == 0 {
+			continue // no certificate has been replaced
+		}
+		present, former := r.Newcomers()
+		_, err := askAs(ctx, c, present, n, method((*client.Admin).Status))
+		t.expect(n, err == nil, "an operator cannot connect while certificates are replaced: %v", err)
+		_, err = askAs(ctx, c, former, n, method((*client.Admin).Status))
+		trusted := step == harness.Issue
+		t.expect(n, trusted == (err == nil),
+			"the former authority is trusted: %t; the error of an operator with its certificate: %v",
+			trusted, err)
+	}
+	return nil
+}
+
+// trespass calls all that only nodes and operators may, as somebody who is neither.
+func (t *Target) trespass(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	r := rotator(c)
+	if r == nil {
+		return nil
+	}
+	conn, closer, err := dial(c, slices.Min(r.Strangers()), n) // has the certificate of a client
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for _, name := range transport.Frequent {
+		err := rpc.Decode(overStream(ctx, conn, name))
+		t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
+			"it lets a client call %s over a stream: %v", name, err)
+	}
+	for _, service := range []grpc.ServiceDesc{
+		storepb.Peer_ServiceDesc, storepb.PeerKeys_ServiceDesc, storepb.Admin_ServiceDesc,
+	} {
+		for _, m := range service.Methods {
+			name := "/" + service.ServiceName + "/" + m.MethodName
+			err := rpc.Decode(conn.Invoke(ctx, name, &emptypb.Empty{}, &emptypb.Empty{}))
+			t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
+				"it lets a client call %s: %v", name, err)
+		}
+	}
+	return closer()
+}
+
+// overStream makes an empty call on a stream of its own.
+func overStream(ctx context.Context, conn grpc.ClientConnInterface, method string) error {
+	s, err := storepb.NewTrunkClient(conn).Carry(ctx)
+	if err != nil {
+		return err
+	}
+	// If the stream has ended, Recv says why.
+	_ = s.Send(&storepb.Batch{Calls: []*storepb.Call{{Number: 1, Method: method}}})
+	for {
+		b, err := s.Recv()
+		if err != nil {
+			return err
+		}
+		if answers := b.GetAnswers(); len(answers) > 0 {
+			st := &spb.Status{}
+			return cmp.Or(proto.Unmarshal(answers[0].GetStatus(), st), status.ErrorProto(st))
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim"
+)
+
+// A careless cluster leaves out a step of replacing credentials, or has clients with a limit.
+type careless struct {
+	*sim.Cluster
+	skips    int // the number of the step, from 1
+	steps    int
+	bytesMax int
+}
+
+func (c *careless) Rotate(step harness.Rotation) error {
+	if c.steps++; c.steps == c.skips {
+		return nil
+	}
+	return c.Cluster.Rotate(step)
+}
+
+func (c *careless) Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, error) {
+	conn, err := c.Cluster.Conn(client, n)
+	if c.bytesMax > 0 {
+		conn = limited{conn, c.bytesMax}
+	}
+	return conn, err
+}
+
+type limited struct {
+	grpc.ClientConnInterface
+	bytesMax int
+}
+
+func (l limited) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+) error {
+	o = append(slices.Clip(o), grpc.MaxCallRecvMsgSize(l.bytesMax))
+	return l.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+}
+
+func TestTheEndOfARunWithGRPCTriesCredentialsAndLargeMessages(t *testing.T) {
+	for name, c := range map[string]struct {
+		cluster careless
+		says    string // of the first flaw; "": there is none
+	}{
+		"sound":                   {},
+		"the old authority stays": {careless{skips: 3}, "the former authority is trusted: false"},
+		"gRPC's default limit":    {careless{bytesMax: 4 << 20}, "it shows 0 of 4 large siblings"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var err error
+				ctx, cluster, target := t.Context(), &c.cluster, Seeded(sim.Names(0))
+				cluster.Cluster, err = sim.NewStore(sim.Options{Nodes: 3, GRPC: true, Secure: true}, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := cluster.Start(ctx); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(5 * time.Second) // in which the nodes find each other
+				if err := errors.Join(target.renew(ctx, cluster, "n3"),
+					target.checkLarge(ctx, cluster, "n3"), cluster.Stop(ctx)); err != nil {
+					t.Fatal(err)
+				}
+				flaws := target.noted()
+				if (len(flaws) > 0) != (c.says != "") ||
+					c.says != "" && !strings.Contains(flaws[0].What, c.says) {
+					t.Errorf("flaws: %v, want %q", flaws, c.says)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,41 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// largeSiblings of the largest value make a message larger than gRPC's default limit of 4 MiB.
+const largeSiblings = 4
+
+// checkLarge writes and reads a key that needs such messages, between nodes and to a client. It is
+// the last thing that a run does: repairing the key under faults would cost more than all the rest.
+func (t *Target) checkLarge(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
+	if rotator(c) == nil { // the cluster has no real gRPC
+		return nil
+	}
+	const key = "large"
+	owners, err := t.Replicas(ctx, c, key)
+	if err != nil {
+		return err
+	}
+	conn, closer, err := dial(c, admins, owners[0])
+	if err != nil {
+		return err
+	}
+	kv := client.New(conn, client.Options{Rand: t.rand(admins)})
+	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
+	value := make([]byte, store.ValueSizeBytesMax)
+	for i := range largeSiblings {
+		_, err := kv.Put(ctx, key, value, nil, store.WriteOptions{N: 2, W: 2, Mode: store.Strict})
+		t.expect(n, err == nil, "it does not take sibling %d of the largest size: %v", i+1, err)
+	}
+	got, err := kv.Get(ctx, key, store.ReadOptions{N: 2, R: 2, Mode: store.Strict})
+	t.expect(n, len(got.Siblings) == largeSiblings, "it shows %d of %d large siblings: %v",
+		len(got.Siblings), largeSiblings, err)
+	return nil
+}
