@@ -172,6 +172,8 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	// Only anti-entropy is sure to bring old keys to the node that has none.
 	fits := !partitioned && !o.NoAntiEntropy
 	draw(o.Release != "" || !fits || !upgrades, func() { o.Release = release })
+	requests, refuses := 2<<r.IntN(4), r.IntN(3) == 0
+	draw(o.RequestsMax > 0 || !refuses, func() { o.RequestsMax = requests })
 	return o
 }
 

@@ -32,6 +32,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
 		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
 		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading", "Release",
+		"RequestsMax",
 	} {
 		if n := set[name]; n < seeds/8 || n > seeds*3/4 {
 			t.Errorf("%s is set in %d of %d seeds", name, n, seeds)
@@ -100,6 +101,7 @@ func TestVaryLeavesAloneWhatIsSet(t *testing.T) {
 		MemtableBytes: 1 << 20, CacheBytes: 1 << 20, CheckInterval: 1, HintBytes: 1, HintRate: 1,
 		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1, BatchKeys: 1, Admission: 1,
 		TombstoneGrace: 1, Bucket: "n=1", Durability: "all", TransferRate: 1, Upgrading: true,
+		RequestsMax: 1,
 	}
 	for seed := range uint64(20) {
 		if got := vary(seed, want); got != want {

@@ -153,6 +153,9 @@ func (m *model) judge(r request, c *finding.Collector) {
 	if r.done.Blamed && m.blameless(r) {
 		c.Add(Blamed, r.inv.Index, func() harness.Anomaly { return m.tellBlamed(r) })
 	}
+	if m.plan.Store.RequestsMax > 0 {
+		return // any node may have refused it, and the history does not tell how busy they were
+	}
 	need, strict := m.need(r.inv)
 	at := m.timeline.During(r.inv.Time, r.done.Time)
 	if m.misrouted(r) {

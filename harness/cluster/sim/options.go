@@ -100,4 +100,7 @@ type Seams struct {
 	// For those who watch the node:
 	Harm func() disk.Harm // what faults have done to its disk
 	Over <-chan struct{}  // closed when the life begins to end
+	// what the node tells its process, as in node.Config; optional
+	OnDrain   func(draining bool)
+	OnMembers func([]store.Member)
 }

@@ -25,6 +25,7 @@ func Store(configure func(*node.Config)) Open {
 		c.Clock, c.Now = s.Clock, s.Now
 		c.Peers = s.Peers
 		c.Logger, c.OnDamage = s.Logger, s.Again
+		c.OnDrain, c.OnMembers = s.OnDrain, s.OnMembers
 		n, err := node.Open(c)
 		if err != nil {
 			return nil, err // a nil *node.Node must not become a Process

@@ -56,7 +56,7 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 	known := settings(o)
 	return func(c *storenode.Config) {
 		c.Buckets, c.Durability = known.Buckets, known.Durability
-		c.TransferRateBytes = o.TransferRate
+		c.TransferRateBytes, c.InFlight = o.TransferRate, o.RequestsMax
 		if o.Upgrading && c.Rand != nil { // a monitor asks without a process
 			c.Protocol = transport.Current
 			c.Protocol.Max += int(c.Rand.Named("harness: release") % 2)

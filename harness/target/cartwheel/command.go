@@ -77,6 +77,9 @@ func common(o harness.StoreOptions) []string {
 	if o.TransferRate > 0 {
 		words = append(words, "--transfer-rate", strconv.Itoa(o.TransferRate))
 	}
+	if o.RequestsMax > 0 {
+		words = append(words, "--requests-max", strconv.Itoa(o.RequestsMax))
+	}
 	if o.NoAntiEntropy {
 		words = append(words, "--repair-interval", "0s")
 	}

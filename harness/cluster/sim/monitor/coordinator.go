@@ -25,6 +25,10 @@ func (l *life) coordinated(v *visit) {
 		l.flaw(harness.WrongAnswer, "draining is %t, and the error of %v is %v",
 			v.drained, r, v.err)
 	}
+	if most := l.config.InFlight; most > 0 && r.beside >= most && v.err == nil {
+		l.flaw(harness.Neglected, "it served %v beside %d others, with a limit of %d", r, r.beside,
+			most)
+	}
 	if !l.well() || r.twice || !v.knew.Joined() {
 		return
 	}

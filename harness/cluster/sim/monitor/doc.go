@@ -6,6 +6,7 @@
 //
 //	disks.go       copies only grow, and are deleted only when others have them
 //	damage.go      what is damaged is not read until all other owners were asked for it
+//	backups.go     a node could start from a backup, with all that it had
 //	replica.go     answers to other nodes agree with the disk
 //	coordinator.go a request fails, waits or uses stand-ins only if it has to
 //	reads.go       a read asks the owners and repairs them

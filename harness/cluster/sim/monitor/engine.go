@@ -26,9 +26,14 @@ func (l *life) engine(kv storage.KV) storage.KV {
 
 // inherit notes what an earlier release has left. If it cannot be read, the node will say so.
 func (e *engine) inherit() {
-	_ = e.KV.Scan(nil, nil, func(key, value []byte) bool {
+	_ = e.each(func(c *held) { e.life.see(func() { e.life.meet(c); e.life.keep(c) }) })
+}
+
+// each calls fn for every record and hint that is not damaged.
+func (e *engine) each(fn func(*held)) error {
+	return e.KV.Scan(nil, nil, func(key, value []byte) bool {
 		if c := e.inspect(key, value); c != nil {
-			e.life.see(func() { e.life.meet(c); e.life.keep(c) })
+			fn(c)
 		}
 		return true
 	})

@@ -52,6 +52,7 @@ type life struct {
 	notes    []time.Duration // when it has logged calls
 	heir     bool            // it is the first that the monitor sees of its disk
 	draining bool
+	says     notice
 	closed   bool          // without a kill
 	busy     time.Duration // when a request last began or ended
 	measured time.Duration // when it last stored a client's write for another node
@@ -85,6 +86,8 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 	return func(s sim.Seams) (sim.Process, error) {
 		l, last := m.begin(s)
 		s.Disk, s.Peers, s.Logger = l.engine, l.dial, slog.New(reader{s.Logger.Handler(), l})
+		s.OnDrain = func(draining bool) { l.see(func() { l.says.draining = draining }) }
+		s.OnMembers = func(all []store.Member) { l.see(func() { l.says.members = all }) }
 		p, err := open(s)
 		if err != nil {
 			return nil, err

@@ -2,6 +2,7 @@ package monitor_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
@@ -106,6 +108,26 @@ func stores(wrong func(storage.KV) storage.KV) bug {
 	}
 }
 
+// forgetful files lose the logs of a backup.
+type forgetful struct{ vfs.FS }
+
+func (f forgetful) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.Contains(name, "backups") && strings.HasSuffix(name, ".log") {
+		name += ".lost"
+	}
+	return f.FS.Create(name, kind)
+}
+
+// operate has a node write a backup, and drains it for a moment.
+func operate(ctx context.Context, conn grpc.ClientConnInterface) error {
+	a := client.NewAdmin(conn)
+	_, _, backup := a.Backup(ctx, "b")
+	_, drain := a.Drain(ctx, false)
+	_, status := a.Status(ctx)
+	_, undo := a.Drain(ctx, true)
+	return errors.Join(backup, drain, status, undo)
+}
+
 // play writes and reads some keys before, while and after a node is dead.
 func play(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally) {
 	synctest.Test(t, func(t *testing.T) {
@@ -130,12 +152,15 @@ func play(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally)
 			time.Sleep(5 * time.Second)
 			for i := range 8 { // with a bug, requests may fail
 				key := store.Key(fmt.Sprint("k", i))
-				_, _ = kv.Put(ctx, key, []byte("v"), nil, store.WriteOptions{})
+				put, _ := kv.Put(ctx, key, []byte("v"), nil, store.WriteOptions{})
 				_, _ = kv.Get(ctx, key, store.ReadOptions{})
+				_, _ = kv.Get(ctx, key, store.ReadOptions{Floor: put.Context})
 			}
+			kv.GetMany(ctx, []store.Key{"k0", "k1", "k2", "k3"}, store.ReadOptions{})
 			time.Sleep(6 * time.Second)
 			must(then(ctx, "n2"))
 		}
+		must(operate(ctx, conn))
 		time.Sleep(12 * time.Second)
 		tally = c.Tally()
 	})
@@ -205,6 +230,16 @@ func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 			harness.Needless, "waited for a disk",
 			sends(func(*context.Context, *merge) int { time.Sleep(5 * time.Millisecond); return 1 }),
 		},
+		{
+			harness.Neglected, "for pruned entries",
+			sends(func(_ *context.Context, m *storepb.ReplicaGetRequest) int {
+				m.Recall = false
+				return 1
+			}),
+		},
+		{harness.LostCopy, "does not bring back", func(s *sim.Seams) { s.FS = forgetful{s.FS} }},
+		{harness.Neglected, "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
+		{harness.Neglected, "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
 		{harness.Needless, `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
 	} {
 		t.Run(c.says, func(t *testing.T) {
@@ -219,5 +254,13 @@ func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 				t.Errorf("reported twice: %v", again)
 			}
 		})
+	}
+}
+
+func TestANodeThatIgnoresItsLimitOfRequestsIsSeen(t *testing.T) {
+	m := monitor.New(func(c *node.Config) { c.InFlight = 1 }) // which the nodes do not get
+	play(t, none, m.Watch)
+	if flaws := m.Flaws(); len(flaws) != 1 || !strings.Contains(flaws[0].What, "a limit of 1") {
+		t.Error(flaws)
 	}
 }

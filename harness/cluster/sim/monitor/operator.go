@@ -16,6 +16,24 @@ import (
 // unlimitedAfter is a time without requests after which background work has no limit.
 const unlimitedAfter = 10 * time.Second
 
+// A notice is what a node has last told its process, which sets its health and its connections.
+type notice struct {
+	draining bool
+	members  []store.Member
+}
+
+// checkNotice wants the process told what an operator is told.
+func (l *life) checkNotice(v *visit, st admin.Status) {
+	if l.says.draining != st.Draining {
+		l.flaw(harness.Neglected, "draining is %t, and it has not told its process", st.Draining)
+	}
+	if h := l.layouts(); h.Stamp() == v.knew.Stamp() && len(h.Live()) == len(v.knew.Live()) &&
+		!slices.Equal(l.says.members, h.Members()) {
+		l.flaw(harness.Neglected, "it has told its process of the members %v, and knows %v",
+			l.says.members, h.Members())
+	}
+}
+
 // told compares a node's status with what it has experienced.
 func (l *life) told(st admin.Status) {
 	if age := l.now - l.changed; l.well() && prompt < age && age < st.WriteAge {

@@ -26,6 +26,9 @@ func (l *life) checkRead(v *visit, m *storepb.Meta) {
 		}
 		// A read that spares owners asks them when another is late.
 		asked := sent[storepb.ReplicaGetRequest](r, o)
+		if r.floor && asked != nil && !asked.asks.(*storepb.ReplicaGetRequest).GetRecall() {
+			l.flaw(harness.Neglected, "%v has a floor, and did not ask %s for pruned entries", r, o)
+		}
 		if o != l.ID && l.trusts(o, v.began) && (asked == nil || asked.began > v.began+prompt) &&
 			(r.repair != store.RepairSampled || l.now > v.began+prompt) {
 			l.flaw(harness.Neglected, "%v did not ask the owner %s in time", r, o)

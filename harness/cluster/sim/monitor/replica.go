@@ -104,6 +104,7 @@ func (l *life) answered(v *visit) {
 		if key := store.Key(q.GetKey()); v.knew.Joined() {
 			l.checkReadable(v, v.knew.Newest().Layout.Partition(key), key)
 		}
+		l.checkRecalled(v, q, v.answer.(*storepb.ReplicaGetReply).GetState())
 		l.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
 		for _, c := range l.copies[store.Key(q.GetKey())] {
 			if c.Target == "" || l.well() { // a node does not count a hint whose write has failed
@@ -139,7 +140,9 @@ func (l *life) answered(v *visit) {
 	case *storepb.DrainRequest:
 		l.draining = !q.GetUndo()
 	case *storepb.StatusRequest:
-		l.told(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
+		st := rpc.StatusOf(v.answer.(*storepb.StatusReply))
+		l.told(st)
+		l.checkNotice(v, st)
 	}
 }
 

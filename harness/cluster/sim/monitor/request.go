@@ -13,6 +13,7 @@ import (
 	"cartwheel/store"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
+	"cartwheel/store/version"
 )
 
 // requestsKept is longer than any request works.
@@ -28,6 +29,7 @@ type request struct {
 	floor         bool // it waits for what a session has seen
 	began, ended  time.Duration
 	calls         []*call
+	beside        int  // other requests that the node was at work on when it began
 	twice         bool // another one has its id, so their calls are mixed
 }
 
@@ -51,6 +53,13 @@ func (l *life) coordinates(ctx context.Context, asks any) *request {
 	if other := l.requests[id]; other != nil {
 		r.twice, other.twice = true, true
 	}
+	if l.config.InFlight > 0 {
+		for _, other := range l.requests {
+			if other.ended == 0 && len(other.calls) > 0 && !other.twice {
+				r.beside++
+			}
+		}
+	}
 	l.requests[id], r.began = r, l.now
 	return r
 }
@@ -67,10 +76,11 @@ func requestOf(asks any, buckets store.Buckets) *request {
 	case *storepb.GetRequest:
 		key, o := store.Key(q.GetKey()), rpc.ReadOptionsOf(q.GetOptions())
 		b := buckets.Of(key)
+		floor, _ := version.DecodeToken(key, o.Floor)
 		return &request{
 			key: key, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
 			owners: cmp.Or(o.PR, b.PR), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
-			repair: cmp.Or(o.Repair, b.Repair), floor: len(o.Floor) > 0,
+			repair: cmp.Or(o.Repair, b.Repair), floor: len(floor.Vector) > 0,
 		}
 	case *storepb.ForwardRequest:
 		if q.GetPut() != nil {

@@ -77,6 +77,9 @@ func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterce
 			answer, err := serve(ctx, asks)
 			v.answer, v.err, v.late = answer, rpc.Decode(err), ctx.Err() != nil
 			l.see(func() { l.served(v) })
+			if q, is := asks.(*storepb.BackupRequest); is && q.Partition == nil && err == nil {
+				l.checkBackup(v, answer.(*storepb.BackupReply).GetDir())
+			}
 			return answer, err
 		}
 		if outer == nil {

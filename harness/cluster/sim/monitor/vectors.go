@@ -51,6 +51,14 @@ func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapRep
 	}
 }
 
+// checkRecalled wants pruned entries shown to a session, whose floor may have them.
+func (l *life) checkRecalled(v *visit, q *storepb.ReplicaGetRequest, state []byte) {
+	if c := l.copies[store.Key(q.GetKey())][""]; q.GetRecall() && c.certain() && c.pruned &&
+		c.since < v.began && !decoded(state).Vector.Includes(c.Set.Vector) {
+		l.flaw(harness.WrongAnswer, "it does not recall the pruned entries of %v", c)
+	}
+}
+
 // checkIssued wants a node's new version later than those that it held, whatever its clock shows.
 // A hint says nothing: the version may have been merged into it.
 func (l *life) checkIssued(v version.Version, was *held) {
