@@ -130,6 +130,9 @@ func (r *run) final(ctx context.Context) error {
 	return err
 }
 
+// auditOps is how many operations' time an audit may take. It asks a node many questions.
+const auditOps = 10
+
 // audit asks every node whether it finds anything wrong with itself. It returns only errors of the
 // journal.
 func (r *run) audit(ctx context.Context, auditor harness.Auditor) error {
@@ -142,7 +145,7 @@ func (r *run) audit(ctx context.Context, auditor harness.Auditor) error {
 			return err
 		}
 		err := guarded(func() (err error) {
-			attempt, cancel := context.WithTimeout(ctx, r.o.OpTimeout)
+			attempt, cancel := context.WithTimeout(ctx, auditOps*r.o.OpTimeout)
 			defer cancel()
 			op.Flaws, err = auditor.Audit(attempt, r.o.Cluster, n)
 			return err

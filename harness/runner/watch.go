@@ -107,7 +107,7 @@ func (r *run) silence(p harness.Phase) time.Duration {
 		return r.o.SettleLimit
 	}
 	// from one answer to the next, and until the cluster has stopped
-	return max(r.o.OpTimeout+time.Second, 2*r.o.StopLimit)
+	return max(auditOps*r.o.OpTimeout+time.Second, 2*r.o.StopLimit)
 }
 
 // between returns a time in which even a slow load begins an operation.

@@ -34,11 +34,11 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 	var doubts []string
 	bad := damagers(x.Faults)
 	for _, op := range x.Audits {
-		if op.Kind != harness.OK {
+		if op.Kind == harness.OK {
+			nodes++
+		} else { // what it found until then is true nevertheless
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
-			continue
 		}
-		nodes++
 		for _, flaw := range op.Flaws {
 			if flaw.Kind == harness.DamagedRecord && len(bad) > 1 && slices.Contains(bad, op.Node) {
 				doubts = append(doubts,

@@ -42,6 +42,11 @@ func TestAuditsReportWhatNodesFoundInThemselves(t *testing.T) {
 			says: "n2 was not audited: time-out",
 		},
 		{
+			name: "a flaw of an audit that broke off", audits: []harness.Op{
+				{Node: "n1", Kind: harness.Fail, Error: "denied", Flaws: []harness.Flaw{drift}},
+			}, want: harness.Invalid, says: "2 leaves that are wrong",
+		},
+		{
 			name: "a record that nothing damaged", audits: one, want: harness.Invalid,
 			says: "damaged-record",
 		},
