@@ -125,9 +125,15 @@ type StoreOptions struct {
 	// TransferRate is how many bytes a second a node copies when members change. 0: the store's
 	// default.
 	TransferRate int `json:"transfer_rate,omitempty"`
-	// RequestsMax is how many requests a node coordinates at the same time. It refuses further ones.
-	// 0: the store's default.
+	// RequestsMax is how many requests a node coordinates at once. It refuses further ones. 0: the
+	// store's default.
 	RequestsMax int `json:"requests_max,omitempty"`
+	// R and W are the nodes' own defaults, for requests and buckets that name none. 0: the store's.
+	R int `json:"r,omitempty"`
+	W int `json:"w,omitempty"`
+	// Grown lets a simulated cluster of five nodes begin as one node with one copy of each key. The
+	// others join it before the load.
+	Grown bool `json:"grown,omitempty"`
 	// Upgrading lets half of the simulated processes speak the next version of the protocol, too.
 	Upgrading bool `json:"upgrading,omitempty"`
 	// Release lets a simulated cluster of five nodes begin on the disks that this release has left.

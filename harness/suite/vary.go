@@ -174,6 +174,11 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.Release != "" || !fits || !upgrades, func() { o.Release = release })
 	requests, refuses := 2<<r.IntN(4), r.IntN(3) == 0
 	draw(o.RequestsMax > 0 || !refuses, func() { o.RequestsMax = requests })
+	// A default is only raised, so that quorums overlap as before.
+	raised := []*int{&o.R, &o.W, new(int)}[r.IntN(3)]
+	draw(o.R+o.W > 0, func() { *raised = cartwheel.Replicas })
+	grows := r.IntN(3) == 0
+	draw(o.Grown || o.Release != "" || o.NoAntiEntropy || !grows, func() { o.Grown = true })
 	return o
 }
 

@@ -2,9 +2,12 @@ package suite
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim"
@@ -32,9 +35,9 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
 		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
 		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading", "Release",
-		"RequestsMax",
+		"RequestsMax", "R", "W", "Grown",
 	} {
-		if n := set[name]; n < seeds/8 || n > seeds*3/4 {
+		if n := set[name]; n < seeds/12 || n > seeds*3/4 {
 			t.Errorf("%s is set in %d of %d seeds", name, n, seeds)
 		}
 		delete(set, name)
@@ -101,7 +104,7 @@ func TestVaryLeavesAloneWhatIsSet(t *testing.T) {
 		MemtableBytes: 1 << 20, CacheBytes: 1 << 20, CheckInterval: 1, HintBytes: 1, HintRate: 1,
 		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1, BatchKeys: 1, Admission: 1,
 		TombstoneGrace: 1, Bucket: "n=1", Durability: "all", TransferRate: 1, Upgrading: true,
-		RequestsMax: 1,
+		RequestsMax: 1, R: 1, W: 1, Grown: true,
 	}
 	for seed := range uint64(20) {
 		if got := vary(seed, want); got != want {
@@ -197,6 +200,26 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 		}
 		if got := Fitting(list, 5); got != list {
 			t.Errorf("%s on five nodes: %s", list, got)
+		}
+	}
+}
+
+func TestAClusterGrowsFromOneNodeBeforeTheLoad(t *testing.T) {
+	seed := uint64(0)
+	for !vary(seed, harness.StoreOptions{}).Grown {
+		seed++
+	}
+	res, err := Run(t.Context(), Knobs{
+		Workload: "cart", Nemesis: "none", Cluster: "sim", Seed: seed, Time: 2 * time.Second,
+		Vary: true, Results: t.TempDir(),
+	}, Hooks{})
+	if err != nil || res.Verdict != harness.Valid && !res.Thin {
+		t.Fatalf("seed %d: %s: %v, %v", seed, res.Verdict, res.Reasons, err)
+	}
+	log, err := os.ReadFile(filepath.Join(res.Dir, "logs", "n1.log"))
+	for _, step := range []string{"copies=1 configured=3", "of n1 n2\"", "of n1 n2 n3 n4 n5\""} {
+		if !strings.Contains(string(log), step) {
+			t.Errorf("the log of n1 does not say %q: %v", step, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func Own() Store {
 			harness.Target,
 		) {
 			if tier.Secure = true; cmp.Or(tier.Nodes, 5) != cartwheel.ReleasedNodes {
-				o.Release = ""
+				o.Release, o.Grown = "", false
 			}
 			reached := cartwheel.Seeded(sim.Names(tier.Seed)).On(o)
 			if tier.Wire.Round == 0 { // a monitor needs events in one order
@@ -39,8 +39,13 @@ func Own() Store {
 				tier.Watch = m.Watch
 				reached.Monitored(m.Flaws)
 			}
-			if o.Release != "" {
-				tier.Watch = upgrade(o.Release, tier.Watch)
+			switch {
+			case o.Release != "":
+				tier.Watch = before(tier.Watch, func(s *sim.Seams) error {
+					return cartwheel.Inherit(o.Release, s.ID, s.FS, s.Dir)
+				})
+			case o.Grown:
+				tier.Watch = before(tier.Watch, func(s *sim.Seams) error { return found(o, s) })
 			}
 			fresh := func() (*sim.Cluster, error) {
 				return sim.NewStore(tier, cartwheel.Configure(o))
@@ -51,17 +56,39 @@ func Own() Store {
 	}
 }
 
-// upgrade lets the first members of a simulated cluster begin on the disks of a release.
-func upgrade(release string, watch func(sim.Open) sim.Open) func(sim.Open) sim.Open {
+// before adds to a watch what happens before each process of a simulated cluster begins.
+func before(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.Open) sim.Open {
 	return func(open sim.Open) sim.Open {
 		if watch != nil {
 			open = watch(open)
 		}
 		return func(s sim.Seams) (sim.Process, error) {
-			if err := cartwheel.Inherit(release, s.ID, s.FS, s.Dir); err != nil {
+			if err := do(&s); err != nil {
 				return nil, err
 			}
 			return open(s)
 		}
 	}
+}
+
+// found has the first member begin a cluster by itself, with one copy of each key. From then on
+// nodes are not told the members, only where to ask.
+func found(o harness.StoreOptions, s *sim.Seams) error {
+	members := s.Members
+	for _, m := range members {
+		if m.ID != s.ID {
+			s.Seeds = append(s.Seeds, m)
+		}
+	}
+	s.Members = nil
+	if _, err := s.FS.Stat(s.Dir); err == nil || len(members) == 0 || members[0].ID != s.ID {
+		return nil
+	}
+	alone := *s
+	alone.Members, alone.Seeds = members[:1], nil
+	p, err := sim.Store(cartwheel.Alone(o))(alone)
+	if err != nil {
+		return err
+	}
+	return p.Close()
 }

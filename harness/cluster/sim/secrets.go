@@ -35,6 +35,7 @@ const ofFormer = "former"
 const (
 	formerOperator = -2 - iota // has the token that was replaced last; -1 is an operator
 	tokenless                  // has an empty token
+	colleague                  // has the token, and the certificate of a node
 	pretender                  // has the token, and the certificate of a client
 	newcomer                   // and all below it, see [Cluster.Newcomers]
 )
@@ -169,7 +170,7 @@ func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
 		name = ofClients
 	case s.former[who]:
 		name = ofFormer
-	case !strings.HasPrefix(string(who), "c-"):
+	case who == clientName(colleague), !strings.HasPrefix(string(who), "c-"):
 		name = ofNodes
 	}
 	if s.callers[name] == nil {
@@ -218,5 +219,5 @@ func (c *Cluster) Strangers() []int {
 	if !c.opts.GRPC || !c.opts.Secure {
 		return nil
 	}
-	return []int{formerOperator, tokenless, pretender}
+	return []int{formerOperator, tokenless, colleague, pretender}
 }

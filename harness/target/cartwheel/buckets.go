@@ -38,6 +38,7 @@ func settings(o harness.StoreOptions) model.Cluster {
 	c := model.Cluster{
 		Owners: strings.TrimSuffix(Owners, "/"), LastWrite: strings.TrimSuffix(LastWriteWins, "/"),
 		ObjectBuffer: o.FlushAfter > 0, SlowHints: o.HintRate > 0 || o.TransferRate > 0,
+		R: o.R, W: o.W,
 	}
 	var err error
 	c.Durability, err = store.ParseDurability(cmp.Or(o.Durability, "all"))
@@ -55,7 +56,7 @@ func settings(o harness.StoreOptions) model.Cluster {
 func Configure(o harness.StoreOptions) func(*storenode.Config) {
 	known := settings(o)
 	return func(c *storenode.Config) {
-		c.Buckets, c.Durability = known.Buckets, known.Durability
+		c.Buckets, c.Durability, c.R, c.W = known.Buckets, known.Durability, o.R, o.W
 		c.TransferRateBytes, c.InFlight = o.TransferRate, o.RequestsMax
 		if o.Upgrading && c.Rand != nil { // a monitor asks without a process
 			c.Protocol = transport.Current
@@ -76,4 +77,9 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 			c.ObjectBuffer, c.FlushAfter = true, o.FlushAfter
 		}
 	}
+}
+
+// Alone sets up a simulated node that begins a cluster by itself, with one copy of each key.
+func Alone(o harness.StoreOptions) func(*storenode.Config) {
+	return func(c *storenode.Config) { c.N, c.Partitions = 1, o.Partitions }
 }

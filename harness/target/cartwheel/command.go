@@ -77,6 +77,12 @@ func common(o harness.StoreOptions) []string {
 	if o.TransferRate > 0 {
 		words = append(words, "--transfer-rate", strconv.Itoa(o.TransferRate))
 	}
+	if o.R > 0 {
+		words = append(words, "--read-quorum", strconv.Itoa(o.R))
+	}
+	if o.W > 0 {
+		words = append(words, "--write-quorum", strconv.Itoa(o.W))
+	}
 	if o.RequestsMax > 0 {
 		words = append(words, "--requests-max", strconv.Itoa(o.RequestsMax))
 	}

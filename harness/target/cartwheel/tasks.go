@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/store"
@@ -25,10 +27,10 @@ type backup struct {
 }
 
 // Tasks returns what operators can do. A backup may bring back what was deleted once tombstones
-// are collected, so it is not restored then.
+// are collected, so it is not restored then. A run is over before a grace of an hour.
 func (t *Target) Tasks() []string {
 	all := []string{harness.TaskDrain, harness.TaskBackup, harness.TaskMisuse, harness.TaskRotate}
-	if t.collects > 0 {
+	if t.collects > 0 && t.settings.TombstoneGrace < time.Hour {
 		return all
 	}
 	return append(all, harness.TaskRestore)
@@ -141,6 +143,20 @@ func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID
 	}
 	t.written[n] = b
 	return fmt.Sprintf("wrote %d keys of %d partitions to files", keys, len(b.parts)), nil
+}
+
+// restoreAll has each node merge its last backup once more. At the end of a run much that is in it
+// has been superseded, and pruned from vectors. The monitor sees if any of it comes back.
+func (t *Target) restoreAll(ctx context.Context, c harness.Cluster) error {
+	t.mu.Lock()
+	nodes := slices.Sorted(maps.Keys(t.written))
+	t.mu.Unlock()
+	for _, n := range nodes {
+		if _, err := t.restore(ctx, c, n); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // restore makes a node merge its last backup into its records.

@@ -9,9 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -84,14 +82,8 @@ func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	return errors.Join(parent.Sync(), parent.Close())
 }
 
-var _ harness.Preparer = (*Target)(nil)
-
-// Prepare has a node restore the archives that a release has left it, if the run begins on such
-// disks.
-func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	if t.settings.Release == "" {
-		return nil
-	}
+// restoreReleased has a node restore the archives that a release has left it.
+func (t *Target) restoreReleased(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	st, err := statusOf(ctx, c, n)
 	if err != nil {
 		return err
@@ -116,33 +108,15 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 	return nil
 }
 
-// checkInherited wants on a node at rest what the release has written of its keys.
-func (t *Target) checkInherited(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	if t.settings.Release == "" {
-		return nil
-	}
-	all, err := released(t.settings.Release)
+// releasedValues returns what a release has written, by key.
+func releasedValues(release string) (values map[string][]string, err error) {
+	all, err := released(release)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var values map[string][]string
 	text, err := fs.ReadFile(all, "values.json")
 	if err = errors.Join(err, json.Unmarshal(text, &values)); err != nil {
-		return fmt.Errorf("values of release %s: %w", t.settings.Release, err)
+		return nil, fmt.Errorf("values of release %s: %w", release, err)
 	}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		held, err := readReplica(ctx, c, n, key)
-		if err != nil {
-			return err
-		}
-		var got []string
-		for _, s := range client.Live(held.Siblings) {
-			got = append(got, string(s.Value))
-		}
-		slices.Sort(got)
-		t.expect(n, !held.Owner || slices.Equal(got, values[key]),
-			"it has %q of key %q, and release %s has written %q", got, key, t.settings.Release,
-			values[key])
-	}
-	return nil
+	return values, nil
 }

@@ -25,6 +25,7 @@ type Cluster struct {
 	Owners       string           // a bucket whose defaults make quorums of owners overlap
 	LastWrite    string           // one in which the last write wins
 	Durability   store.Durability // of writes whose bucket does not say
+	R, W         int              // of requests whose bucket does not say; 0: the store's default
 	ObjectBuffer bool             // writes may ask for no durability
 	SlowHints    bool             // large values would not be delivered in time
 	Virtual      bool             // time is simulated, so waits are exact

@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/ring"
 )
 
-// quorumDefault is R and W of a node that is not told any.
-const quorumDefault = 2
+// quorumOf returns R or W of a request to n owners that leaves it to the node's setting.
+func quorumOf(setting, n int) int { return min(cmp.Or(setting, 2), n) }
 
 // options makes requests that set any options, in any bucket. Each must be refused, or served as
 // it, its bucket and the node say, in this order.
@@ -84,7 +84,7 @@ func (e *episode) read(ctx context.Context, key store.Key, b store.Bucket) error
 	res, err := e.kv.Get(ctx, key, o)
 	all := o
 	all.N = cmp.Or(o.N, b.N, ring.DefaultReplicas)
-	all.R, all.PR = cmp.Or(o.R, b.R, min(quorumDefault, all.N)), cmp.Or(o.PR, b.PR)
+	all.R, all.PR = cmp.Or(o.R, b.R, quorumOf(e.R, all.N)), cmp.Or(o.PR, b.PR)
 	all.NodeConfirms, all.Mode = cmp.Or(o.NodeConfirms, b.NodeConfirms), cmp.Or(o.Mode, b.Mode)
 	all.Repair = cmp.Or(o.Repair, b.Repair, store.RepairAsync)
 	all.NotFound = cmp.Or(o.NotFound, b.NotFound)
@@ -114,7 +114,7 @@ func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past
 	}
 	all := o
 	all.N = cmp.Or(o.N, b.N, ring.DefaultReplicas)
-	all.W, all.PW = cmp.Or(o.W, b.W, min(quorumDefault, all.N)), cmp.Or(o.PW, b.PW)
+	all.W, all.PW = cmp.Or(o.W, b.W, quorumOf(e.W, all.N)), cmp.Or(o.PW, b.PW)
 	all.DW, all.NodeConfirms = cmp.Or(o.DW, b.DW), cmp.Or(o.NodeConfirms, b.NodeConfirms)
 	all.Mode = cmp.Or(o.Mode, b.Mode)
 	all.Durability = cmp.Or(o.Durability, b.Durability, e.Durability, store.DurabilityAll)

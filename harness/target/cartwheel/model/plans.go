@@ -51,7 +51,13 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64,
 			return err
 		}
 	}
-	return nil
+	// An operator who has not seen the last change, or one who counts wrong.
+	number := pick(p.dice, m.Live[0].Number, m.Live[0].Number-1, m.Live[0].Number+1000)
+	if _, err = a.Commit(ctx, number); err != nil && !errors.Is(err, store.ErrInvalid) {
+		return err
+	}
+	p.note(err, "Commit(%d) after version %d", number, m.Live[0].Number)
+	return p.ended(err, store.ErrInvalid)
 }
 
 type planner struct {

@@ -1,0 +1,52 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+	"cartwheel/store/ring"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+	"cartwheel/store/transport"
+)
+
+// checkWaiting asks the first node for a role twice, as a new node that has moved in between. A
+// plan that joins it must have the later address. With credentials only nodes may ask.
+func (t *Target) checkWaiting(ctx context.Context, c harness.Cluster, n harness.NodeID,
+) (err error) {
+	if n != c.Nodes()[0] {
+		return nil
+	}
+	conn, closer, err := dial(c, admins, n)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closer()) }()
+	const id, last = "moved", "moved:2"
+	peer := storepb.NewPeerClient(transport.Speaking(conn, transport.Current, ""))
+	for _, address := range []string{"moved:1", last} {
+		_, err := peer.Gossip(ctx, &storepb.GossipRequest{
+			From: &storepb.Member{Id: id, Address: address},
+		})
+		if err = rpc.Decode(err); rotator(c) != nil {
+			t.expect(n, errors.Is(err, store.ErrDenied), "it lets an operator gossip: %v", err)
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	a := client.NewAdmin(conn)
+	plan, err := a.Stage(ctx, client.Wish{Kind: client.WishJoin, Node: id})
+	t.expect(n, slices.ContainsFunc(plan.Shares, func(s ring.Share) bool {
+		return s.ID == id && s.Address == last
+	}), "it does not join a node at the address that it gave last: %+v, %v", plan.Shares, err)
+	if err != nil {
+		return nil // which is noted
+	}
+	_, err = a.Abort(ctx, 0)
+	return err
+}
