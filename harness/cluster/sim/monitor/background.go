@@ -124,6 +124,7 @@ func (l *life) received(asks, answer any, k *link) {
 	case *storepb.TreeNodesReply:
 		k.compared[ring.Partition(asks.(*storepb.TreeNodesRequest).GetPartition())] = l.now
 	case *storepb.FetchReply:
+		l.checkKept(a)
 		size := 0 // half of it, since a node may count bytes in another way
 		for _, state := range a.GetStates() {
 			size += len(state) / 2

@@ -37,6 +37,7 @@ func (l *life) coordinated(v *visit) {
 	if errors.As(v.err, &missed) && missed.Meta.Coordinator == l.ID {
 		l.checkFailure(v, missed.Meta)
 	}
+	l.checkSearch(v)
 	m := v.answer.(interface{ GetMeta() *storepb.Meta }).GetMeta()
 	if v.err != nil {
 		return

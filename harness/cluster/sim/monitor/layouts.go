@@ -26,6 +26,10 @@ func (l *life) checkLayouts() {
 		return
 	}
 	v := h.Newest()
+	if was := l.newest; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
+		l.flaw(harness.LostCopy, "a sweep has replaced an operator's version %d", v.Number)
+	}
+	l.newest = v
 	c := l.changes[v.ID]
 	if c == nil {
 		c = &change{read: len(h.Live()) != 2} // of several pending ones, any may be read by

@@ -47,7 +47,7 @@ func (l *life) checkListing(v *visit, prefix string) {
 			continue
 		}
 		n := cmp.Or(b.N, layout.Replicas())
-		need := max(cmp.Or(b.R, min(2, n)), b.PR)
+		need := max(cmp.Or(b.R, min(cmp.Or(l.config.R, 2), n)), b.PR)
 		for p := range ring.Partition(layout.Partitions()) {
 			heard := 0
 			for _, o := range layout.PreferenceList(p)[:n] {

@@ -53,10 +53,11 @@ type life struct {
 	heir     bool            // it is the first that the monitor sees of its disk
 	draining bool
 	says     notice
-	closed   bool          // without a kill
-	busy     time.Duration // when a request last began or ended
-	measured time.Duration // when it last stored a client's write for another node
-	full     time.Duration // when it last had no room for a hint
+	newest   transition.Version // of the layout, when it last served a call
+	closed   bool               // without a kill
+	busy     time.Duration      // when a request last began or ended
+	measured time.Duration      // when it last stored a client's write for another node
+	full     time.Duration      // when it last had no room for a hint
 }
 
 // A duty is something that a life must have done by some time, unless it ends before.

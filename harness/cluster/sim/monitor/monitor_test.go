@@ -23,6 +23,7 @@ import (
 	"cartwheel/store/node"
 	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
+	"cartwheel/store/version"
 )
 
 // A bug sits between a node and the monitor, so that it seems to be the node's.
@@ -118,6 +119,12 @@ func (f forgetful) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, er
 	return f.FS.Create(name, kind)
 }
 
+// outOfReach returns a floor of key "k" with an event that no node has.
+func outOfReach() store.Context {
+	never := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: 1}
+	return version.Token{Vector: version.Vector{never}}.Encode("k")
+}
+
 // operate has a node write a backup, and drains it for a moment.
 func operate(ctx context.Context, conn grpc.ClientConnInterface) error {
 	a := client.NewAdmin(conn)
@@ -162,6 +169,7 @@ func play(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally)
 		}
 		must(operate(ctx, conn))
 		time.Sleep(12 * time.Second)
+		_, _ = kv.Get(ctx, "k", store.ReadOptions{Floor: outOfReach(), Timeout: time.Second / 4})
 		tally = c.Tally()
 	})
 	return tally
@@ -236,6 +244,10 @@ func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 				m.Recall = false
 				return 1
 			}),
+		},
+		{
+			harness.Neglected, "gave up on its floor",
+			swallows(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
 		},
 		{harness.LostCopy, "does not bring back", func(s *sim.Seams) { s.FS = forgetful{s.FS} }},
 		{harness.Neglected, "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},

@@ -2,11 +2,13 @@ package monitor
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/store"
+	"cartwheel/store/ring"
 	"cartwheel/store/storepb"
 	"cartwheel/store/version"
 )
@@ -43,6 +45,21 @@ func (l *life) checkRead(v *visit, m *storepb.Meta) {
 				l.checkRepair(v, m, o, result.Vector)
 			}
 		})
+	}
+}
+
+// checkSearch wants every node asked before a sloppy read gives up on its floor. Any of them may
+// have a hint.
+func (l *life) checkSearch(v *visit) {
+	r := v.request
+	behind, is := errors.AsType[*store.SessionError](v.err)
+	if !is || behind.Meta.Rounds == 0 || r.strict || !l.steady(v.knew) {
+		return
+	}
+	for _, n := range preferred(v.knew.Read(), r.key, ring.MembersMax) {
+		if n != l.ID && l.trusts(n, v.began) && sent[storepb.ReplicaGetRequest](r, n) == nil {
+			l.flaw(harness.Neglected, "%v gave up on its floor, and had not asked %s", r, n)
+		}
 	}
 }
 

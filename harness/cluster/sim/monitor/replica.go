@@ -167,6 +167,7 @@ func (l *life) merged(v *visit, q *storepb.ReplicaMergeRequest) {
 
 // fetched wants the records that were asked for, all at once if they are small.
 func (l *life) fetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchReply) {
+	l.checkFetched(v, q, a)
 	for i, state := range a.GetStates() {
 		l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
 	}

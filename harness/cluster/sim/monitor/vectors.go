@@ -59,6 +59,31 @@ func (l *life) checkRecalled(v *visit, q *storepb.ReplicaGetRequest, state []byt
 	}
 }
 
+// checkFetched wants pruned entries to move with their records.
+func (l *life) checkFetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchReply) {
+	pruned := retired(a.GetPruned())
+	for i, state := range a.GetStates() {
+		c := l.copies[store.Key(q.GetKeys()[i])][""]
+		if c.certain() && c.pruned && c.since < v.began &&
+			!decoded(state).Vector.Join(pruned[c.Key]).Includes(c.Set.Vector) {
+			l.flaw(harness.WrongAnswer, "it sends %v without its pruned entries", c)
+		}
+	}
+}
+
+// checkKept wants the node that has fetched them to keep them.
+func (l *life) checkKept(a *storepb.FetchReply) {
+	during := l.transfer()
+	for key, entries := range retired(a.GetPruned()) {
+		l.within(prompt, func() {
+			if c := l.copies[key][""]; c.certain() && !c.dead() && l.transfer() == during &&
+				!c.Set.Vector.Includes(entries) {
+				l.flaw(harness.LostCopy, "it has copied %v without its pruned entries", c)
+			}
+		})
+	}
+}
+
 // checkIssued wants a node's new version later than those that it held, whatever its clock shows.
 // A hint says nothing: the version may have been merged into it.
 func (l *life) checkIssued(v version.Version, was *held) {
