@@ -176,9 +176,12 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 		ch.problem("%v", err)
 		return *ch.Evidence, fmt.Errorf("inject %s: %w", f.ID, err)
 	}
+	due := time.Now()
 	if err := m.turn.await(ctx, ch.proof, f); err != nil {
 		return *ch.Evidence, err
 	}
+	end, limited := ctx.Deadline()
+	rushed := limited && time.Until(end) < time.Since(due) // the wait took most of its time
 	if err := ch.reg.hold(ctx, ch.proof, injecting, f); err != nil {
 		m.turn.release()
 		return *ch.Evidence, err
@@ -206,6 +209,7 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 		return *ch.Evidence, err
 	}
 	if err := ch.make(ctx); err != nil {
+		ch.Missed = rushed && ctx.Err() != nil
 		ch.problem("the members were not changed: %v", err)
 		return *ch.Evidence, fmt.Errorf("change members for %s: %w", f.ID, err)
 	}

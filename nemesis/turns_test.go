@@ -85,6 +85,26 @@ func TestAChangeOfMembersWaitsUntilOthersLetGoOfMostNodes(t *testing.T) {
 	})
 }
 
+// A change that has waited for its turn may have no time left. That says nothing of the store.
+func TestAChangeWhoseTurnCameLateIsMissed(t *testing.T) {
+	for wait, missed := range map[time.Duration]bool{time.Second: false, 40 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			c, now := stage(t)
+			m := &Membership{}
+			m.Meet(&fake.Store{Refuse: 1000})
+			if err := m.turn.acquire(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.AfterFunc(wait, m.turn.release)
+			ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
+			defer cancel()
+			if e, err := m.Inject(ctx, c, leaveOne, now); err == nil || e.Missed != missed {
+				t.Errorf("after %v: %v, %+v", wait, err, e)
+			}
+		})
+	}
+}
+
 // watched notes whose disk was emptied.
 type watched struct {
 	*fake.Cluster
