@@ -45,7 +45,7 @@ type Options struct {
 	// for all nodes to serve, once their processes run; default 2m
 	StartLimit time.Duration
 	// for the injection or the healing of a fault; healing may also take the rest of the load;
-	// default 45s
+	// default 45s, or 20ms an operation up to 10m if that is longer
 	FaultLimit time.Duration
 	// for the cluster to become quiet; default 60s, or 12s a node, or 20ms an operation up to 10m,
 	// whichever is longest
@@ -103,7 +103,7 @@ type Progress struct {
 }
 
 // The end of a run takes longer in a large cluster, where a node compares with one other at a time,
-// and after a heavy load, which leaves more to repair and to read.
+// and after a heavy load, which leaves more to repair and to read. So does a change of members.
 const (
 	endForNode = 12 * time.Second
 	endForOp   = 20 * time.Millisecond
@@ -131,7 +131,7 @@ func (o Options) withDefaults() Options {
 		{&o.OpTimeout, 3 * time.Second},
 		{&o.Grace, time.Second},
 		{&o.StartLimit, 2 * time.Minute},
-		{&o.FaultLimit, 45 * time.Second},
+		{&o.FaultLimit, max(45*time.Second, forLoad)},
 		{&o.SettleLimit, end},
 		{&o.FinalLimit, end},
 		{&o.EqualLimit, 10 * time.Second},

@@ -211,7 +211,7 @@ func (k Knobs) apply(w harness.Workload) harness.Workload {
 	w.Store.HintRate = cmp.Or(k.HintRate, w.Store.HintRate)
 	w.Store.FlushAfter = cmp.Or(k.FlushAfter, w.Store.FlushAfter)
 	if k.Vary {
-		w.Store = vary(k.Seed, w.Store)
+		w.Store = keepUp(vary(k.Seed, w.Store), w.Store, k.Rate*k.Time.Seconds())
 		k.Durability = cmp.Or(k.Durability, varyDurability(k.Seed, w.Write))
 	}
 	if k.disturbsFiles() {

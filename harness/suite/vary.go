@@ -182,6 +182,18 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	return o
 }
 
+// opsOfRates is how many operations a run may have whose data the drawn rates move in time.
+const opsOfRates = 1000
+
+// keepUp raises the rates that a seed has drawn for a run with more operations. Those that were
+// given stay.
+func keepUp(drawn, given harness.StoreOptions, ops float64) harness.StoreOptions {
+	times := int(min(max(ops/opsOfRates, 1), 1000))
+	drawn.HintRate = cmp.Or(given.HintRate, drawn.HintRate*times)
+	drawn.TransferRate = cmp.Or(given.TransferRate, drawn.TransferRate*times)
+	return drawn
+}
+
 // drawBucket draws some options of a bucket.
 func drawBucket(r *rand.Rand) string {
 	n := 2 + r.IntN(2)

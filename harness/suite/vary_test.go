@@ -223,3 +223,14 @@ func TestAClusterGrowsFromOneNodeBeforeTheLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestDrawnRatesKeepUpWithTheLoad(t *testing.T) {
+	drawn := harness.StoreOptions{HintRate: 100, TransferRate: 200}
+	if got := keepUp(drawn, harness.StoreOptions{}, 450); got != drawn {
+		t.Errorf("in a usual run: %+v", got)
+	}
+	got := keepUp(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
+	if want := (harness.StoreOptions{HintRate: 100, TransferRate: 3000}); got != want {
+		t.Errorf("in a heavy run: %+v, want %+v", got, want)
+	}
+}
