@@ -40,6 +40,9 @@ func (t *Target) checkWaiting(ctx context.Context, c harness.Cluster, n harness.
 		}
 	}
 	a := client.NewAdmin(conn)
+	if _, err := a.Abort(ctx, 0); err != nil && !blames(err) { // a plan may be left over
+		return err
+	}
 	plan, err := a.Stage(ctx, client.Wish{Kind: client.WishJoin, Node: id})
 	t.expect(n, slices.ContainsFunc(plan.Shares, func(s ring.Share) bool {
 		return s.ID == id && s.Address == last
