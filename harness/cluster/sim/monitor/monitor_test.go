@@ -130,9 +130,8 @@ func operate(ctx context.Context, conn grpc.ClientConnInterface) error {
 	a := client.NewAdmin(conn)
 	_, _, backup := a.Backup(ctx, "b")
 	_, drain := a.Drain(ctx, false)
-	_, status := a.Status(ctx)
 	_, undo := a.Drain(ctx, true)
-	return errors.Join(backup, drain, status, undo)
+	return errors.Join(backup, drain, undo)
 }
 
 // play writes and reads some keys before, while and after a node is dead.

@@ -23,9 +23,9 @@ type notice struct {
 }
 
 // checkNotice wants the process told what an operator is told.
-func (l *life) checkNotice(v *visit, st admin.Status) {
-	if l.says.draining != st.Draining {
-		l.flaw(harness.Neglected, "draining is %t, and it has not told its process", st.Draining)
+func (l *life) checkNotice(v *visit) {
+	if l.says.draining != l.draining {
+		l.flaw(harness.Neglected, "draining is %t, and it has not told its process", l.draining)
 	}
 	if h := l.layouts(); h.Stamp() == v.knew.Stamp() && len(h.Live()) == len(v.knew.Live()) &&
 		!slices.Equal(l.says.members, h.Members()) {

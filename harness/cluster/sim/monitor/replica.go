@@ -139,10 +139,10 @@ func (l *life) answered(v *visit) {
 		l.checkOverdue(v, trees.Check)
 	case *storepb.DrainRequest:
 		l.draining = !q.GetUndo()
+		l.checkNotice(v)
 	case *storepb.StatusRequest:
-		st := rpc.StatusOf(v.answer.(*storepb.StatusReply))
-		l.told(st)
-		l.checkNotice(v, st)
+		l.told(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
+		l.checkNotice(v)
 	}
 }
 
