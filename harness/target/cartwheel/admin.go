@@ -49,6 +49,18 @@ func askAs[T any](ctx context.Context, c harness.Cluster, number int, n harness.
 	return answer, nil
 }
 
+// ownClient returns a client of a node for the harness's own requests, and what closes it.
+func (t *Target) ownClient(c harness.Cluster, n harness.NodeID) (*client.Client, func() error,
+	error,
+) {
+	conn, closer, err := dial(c, admins, n)
+	if err != nil {
+		return nil, nil, err
+	}
+	kv := client.New(conn, client.Options{Rand: t.rand(admins)})
+	return kv, func() error { return errors.Join(kv.Close(), closer()) }, nil
+}
+
 // statusOf asks a node how it is.
 func statusOf(ctx context.Context, c harness.Cluster, n harness.NodeID) (client.Status, error) {
 	return ask(ctx, c, n, method((*client.Admin).Status))
@@ -129,12 +141,11 @@ func (t *Target) ReadReplica(ctx context.Context, c harness.Cluster, n harness.N
 func (t *Target) listThrough(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	key string,
 ) (out harness.Reading, err error) {
-	conn, closer, err := dial(c, admins, n)
+	kv, closer, err := t.ownClient(c, n)
 	if err != nil {
 		return harness.Reading{}, err
 	}
-	kv := client.New(conn, client.Options{Rand: t.rand(admins)})
-	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
+	defer func() { err = errors.Join(err, closer()) }()
 	elements, err := listed(ctx, kv, store.Key(key))
 	if err != nil {
 		return harness.Reading{}, fmt.Errorf("list through %s: %w", n, err)

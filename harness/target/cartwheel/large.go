@@ -6,7 +6,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/store"
-	"cartwheel/store/client"
 )
 
 // largeSiblings of the largest value make a message larger than gRPC's default limit of 4 MiB.
@@ -23,12 +22,11 @@ func (t *Target) checkLarge(ctx context.Context, c harness.Cluster, n harness.No
 	if err != nil {
 		return err
 	}
-	conn, closer, err := dial(c, admins, owners[0])
+	kv, closer, err := t.ownClient(c, owners[0])
 	if err != nil {
 		return err
 	}
-	kv := client.New(conn, client.Options{Rand: t.rand(admins)})
-	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
+	defer func() { err = errors.Join(err, closer()) }()
 	value := make([]byte, store.ValueSizeBytesMax)
 	for i := range largeSiblings {
 		_, err := kv.Put(ctx, key, value, nil, store.WriteOptions{N: 2, W: 2, Mode: store.Strict})

@@ -39,12 +39,12 @@ func earlyValues() map[string][]string {
 }
 
 func (t *Target) writeAlone(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
-	conn, closer, err := dial(c, admins, n)
+	kv, closer, err := t.ownClient(c, n)
 	if err != nil {
 		return err
 	}
-	kv, values := client.New(conn, client.Options{Rand: t.rand(admins)}), earlyValues()
-	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
+	defer func() { err = errors.Join(err, closer()) }()
+	values := earlyValues()
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		_, err := kv.Put(ctx, store.Key(key), []byte(values[key][0]), nil, store.WriteOptions{})
 		if err != nil {
