@@ -37,7 +37,11 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading", "Release",
 		"RequestsMax", "R", "W", "Grown",
 	} {
-		if n := set[name]; n < seeds/12 || n > seeds*3/4 {
+		least := seeds / 8
+		if name == "Grown" { // it is drawn only where the disks of a release are not
+			least = seeds / 12
+		}
+		if n := set[name]; n < least || n > seeds*3/4 {
 			t.Errorf("%s is set in %d of %d seeds", name, n, seeds)
 		}
 		delete(set, name)
