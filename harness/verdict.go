@@ -119,6 +119,18 @@ type Terms struct {
 	// all keys begin with it in the store, so that runs do not see each other's data
 	Prefix string `json:"prefix,omitempty"`
 	Where  Where  `json:"where,omitzero"` // which store it was, to repeat the run
+	Pace   Pace   `json:"pace,omitzero"`  // the times that the run allowed the store
+}
+
+// A Pace says how long a store may take for what runs have to wait for. Zero is the default.
+type Pace struct {
+	// until all nodes have noticed that another one is gone. Faults last longer.
+	Notice time.Duration `json:"notice,omitempty"`
+	// after the last fault, until the nodes have converged. It is a deadline.
+	Settle time.Duration `json:"settle,omitempty"`
+	// until a node serves, at the start and after a restart
+	Startup time.Duration `json:"startup,omitempty"`
+	Timeout time.Duration `json:"timeout,omitempty"` // of one operation
 }
 
 // Where says which store was tested and where it ran, in the terms of the command line.
@@ -130,6 +142,9 @@ type Where struct {
 	NodesAt string   `json:"nodes_at,omitempty"` // addresses of nodes that were running already
 	Port    int      `json:"port,omitempty"`     // port on which attached nodes serve clients
 	Dir     string   `json:"dir,omitempty"`      // the folder to which relative file names refer
+	// commands that were given in place of the store's own
+	Ready     string `json:"ready,omitempty"`
+	Quiescent string `json:"quiescent,omitempty"`
 }
 
 // Abilities are what the clients of a store can do.

@@ -44,6 +44,7 @@ type Options struct {
 	Grace time.Duration
 	// for all nodes to serve, once their processes run; default 2m
 	StartLimit time.Duration
+	ReadyLimit time.Duration // for one call of the target's Ready or Prepare; default 2s
 	// for the injection or the healing of a fault; healing may also take the rest of the load;
 	// default 45s, or 20ms an operation up to 10m if that is longer
 	FaultLimit time.Duration
@@ -53,6 +54,8 @@ type Options struct {
 	FinalLimit  time.Duration // for reading all replicas; with the same default
 	// for replicas that differ at the end to become equal; default 10s
 	EqualLimit time.Duration
+	// for a store to converge after the last fault; zero for a store that the other limits cover
+	ConvergeLimit time.Duration
 	// for stopping the cluster, and for clients that do not return; default 30s
 	StopLimit   time.Duration
 	CheckBudget time.Duration // for each checker; default 60s
@@ -131,6 +134,7 @@ func (o Options) withDefaults() Options {
 		{&o.OpTimeout, 3 * time.Second},
 		{&o.Grace, time.Second},
 		{&o.StartLimit, 2 * time.Minute},
+		{&o.ReadyLimit, 2 * time.Second},
 		{&o.FaultLimit, max(45*time.Second, forLoad)},
 		{&o.SettleLimit, end},
 		{&o.FinalLimit, end},

@@ -244,7 +244,7 @@ func (r *run) insist(ctx context.Context,
 ) error {
 	for _, n := range r.nodes {
 		for {
-			attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
+			attempt, cancel := context.WithTimeout(ctx, r.o.ReadyLimit)
 			err := step(attempt, r.o.Cluster, n)
 			cancel()
 			if err == nil {

@@ -31,7 +31,7 @@ type Knobs struct {
 	Gaps        string
 	Cluster     string        // see Clusters; default "docker"
 	Seed        uint64        // of everything random
-	Time        time.Duration // of the load; default 30s
+	Time        time.Duration // of the load; default 30s, or more for a store that is slow
 	Nodes       int           // default 5
 	Concurrency int           // client threads; default twice the nodes
 	Rate        float64       // operations a second, all threads together; default: the workload's
@@ -68,7 +68,10 @@ type Knobs struct {
 	Port int
 	// what the store claims, see [harness.Claims]; default: the store's own word
 	Promises string
-	Settings string // of the store: "NAME=VALUE,NAME=VALUE"
+	Settings string      // of the store: "NAME=VALUE,NAME=VALUE"
+	Pace     target.Pace // times that override the store's own
+	// commands that override the store's own, see [target.Store.WithCommands]
+	Ready, Quiescent string
 
 	Schedule string // file of faults to replay instead of planning them; see schedule.json of a run
 	Image    string // of the store, present in the engine; default: see [docker.StoreImage]
@@ -139,6 +142,11 @@ func (k Knobs) validate(s subject) error {
 		len(s.nodes(k)))
 	need(copies == 0 || k.Promises == "" && k.Settings == "",
 		"promises and settings are for other stores: what %s promises its workloads know, see docs/GUARANTEES.md", s.store.Name)
+	for _, f := range timeFlags(&k.Pace) {
+		need(*f.value >= 0, "%s %v: must be positive", f.flag, *f.value)
+	}
+	need(k.Ready+k.Quiescent == "" || copies == 0 && !k.attachesToPods(),
+		"--ready and --quiescent are for third-party stores outside of Kubernetes")
 	need(k.Port == 0 || k.Attach != "", "port %d: it is for containers that run already (--attach)",
 		k.Port)
 	if others := k.tuned(); copies == 0 && len(others) > 0 {
@@ -281,6 +289,11 @@ func (k Knobs) Arguments() []string {
 	for _, setting := range listed(k.Settings) {
 		words = append(words, "--set", setting)
 	}
+	for _, f := range timeFlags(&k.Pace) {
+		add(f.flag, f.value.String(), *f.value != 0)
+	}
+	add("--ready", k.Ready, k.Ready != "")
+	add("--quiescent", k.Quiescent, k.Quiescent != "")
 	there := k.Attach != "" || k.NodesAt != ""
 	add("--nodes", strconv.Itoa(k.Nodes), k.Nodes != 0 && k.Nodes != own.Nodes && !there)
 	add("--concurrency", strconv.Itoa(k.Concurrency), k.Concurrency != 2*k.Nodes)

@@ -232,8 +232,8 @@ func TestARunIsAsSlowAsItsStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a.options.SettleLimit < 10*time.Second || a.options.SettleLimit > time.Minute {
-		t.Errorf("it may take %v to settle", a.options.SettleLimit)
+	if a.options.ConvergeLimit != 10*time.Second {
+		t.Errorf("it may take %v to settle", a.options.ConvergeLimit)
 	}
 	faults := a.options.Nemesis.Plan(rand.New(rand.NewPCG(1, 2)), fake.New(3).Nodes(),
 		k.Time)

@@ -16,7 +16,6 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
 )
 
@@ -75,6 +74,7 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 	if err != nil {
 		return assembly{}, err
 	}
+	timeChosen := k.Time != 0
 	k = k.defaultsFor(s)
 	verr := k.validate(s)
 	if verr != nil {
@@ -91,12 +91,9 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 	if s.store.Copies > 0 || werr == nil && verr == nil { // others have a client that is asked
 		workload, lerr = s.workload(ctx, k)
 	}
-	pace, perr := s.pace(workload.Terms)
-	if least := pace.Notice + faultMore; perr == nil && pace.Notice > 0 && k.Time < least &&
-		replay == nil && k.Nemesis != "none" {
-		perr = fmt.Errorf(
-			"%w: time %v: %s notices a fault after up to %v, so a run takes %v at least", ErrKnobs,
-			k.Time, s.store.Name, pace.Notice, least)
+	pace, perr := paceOf(s.store, workload.Terms.Settings, k.Pace)
+	if perr == nil {
+		k.Time, perr = loadTime(k, timeChosen, s.store.Name, pace.Notice)
 	}
 	faults, nerr := paced(k.Nemesis, rhythm(k.Gaps, pace))
 	if rerr != nil {
@@ -106,7 +103,7 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 		return assembly{}, err
 	}
 	workload = k.apply(workload)
-	workload.Terms.Where = k.where()
+	workload.Terms.Where, workload.Terms.Pace = k.where(), pace
 	log := new(clientLog)
 	s.run = target.Run{
 		Store: workload.Store, Workload: workload.Name, Terms: workload.Terms,
@@ -120,19 +117,11 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 		Repeat:  k.Command(),
 		Dir:     k.Results, Keep: k.Keep,
 		Planned: log.in(h.Planned), Progress: h.Progress, Report: writeReport, Logger: h.Logger,
-		Journal: h.Journal,
+		Journal:    h.Journal,
+		StartLimit: pace.Startup, OpTimeout: pace.Timeout, ConvergeLimit: pace.Settle,
 	}
 	if s.store.Copies == 0 {
-		o.EqualLimit, o.Report = othersEqual, s.writeReport
-	}
-	if pace.Settle > 0 {
-		o.SettleLimit = pace.Settle + settleMore
-	}
-	switch {
-	case s.there != nil:
-		o.StartLimit = thereLimit
-	case s.store.Copies == 0:
-		o.StartLimit = othersStart
+		o.EqualLimit, o.ReadyLimit, o.Report = othersEqual, pace.Startup, s.writeReport
 	}
 	return assembly{k, s, play, o}, nil
 }
@@ -153,29 +142,6 @@ func (s subject) writeReport(dir string, res harness.Result, h []harness.Op) (er
 	}
 	return errors.Join(err, writeReport(dir, res, h))
 }
-
-// faultMore is how much longer a run must be than the store takes to notice a fault.
-const faultMore = 15 * time.Second
-
-// rhythm is that of a run's faults. Each goes on for some seconds after the store has noticed it.
-func rhythm(gaps string, p target.Pace) schedule.Timing {
-	t := schedule.Timing{Gaps: gaps}
-	if p.Notice > 0 {
-		t.FaultMin, t.FaultMax = p.Notice+3*time.Second, p.Notice+6*time.Second
-	}
-	return t
-}
-
-// thereLimit is how long nodes that run already may take to answer. Nobody has just started them,
-// so a wrong port is more likely than a slow node.
-const thereLimit = 30 * time.Second
-
-// othersStart is how long the nodes of other stores may take to serve: some join one after the
-// other, and then move data.
-const othersStart = 5 * time.Minute
-
-// settleMore is how much longer a run waits for a store to become quiet than the store should take.
-const settleMore = 30 * time.Second
 
 // othersEqual is how long the nodes of other stores may take to agree: a leader that was deposed
 // first has to copy the new one.

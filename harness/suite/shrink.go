@@ -129,7 +129,7 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 	if err != nil {
 		return nil, err
 	}
-	w.Store = p.Store
+	w.Store, w.Terms.Pace = p.Store, p.Terms.Pace
 	if w.Read != p.Read || w.Write != p.Write {
 		w.Read, w.Write = p.Read, p.Write
 		w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {

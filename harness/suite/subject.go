@@ -101,7 +101,7 @@ func (k Knobs) store() (target.Store, error) {
 		}
 		s.Protocol, s.Connect, s.Copies = target.Program(words, k.Dir), nil, 0
 	}
-	return s, nil
+	return s.WithCommands(k.Ready, k.Quiescent)
 }
 
 // nodesAt reads "n1=HOST:PORT,n2=HOST:PORT".
@@ -150,9 +150,6 @@ func (s subject) terms(ctx context.Context, k Knobs) (harness.Terms, error) {
 		}
 		t.Settings[name] = value
 	}
-	if _, err := s.pace(t); err != nil {
-		return t, fmt.Errorf("%w: %s: %w", ErrKnobs, s.store.Name, err)
-	}
 	if k.Promises != "" {
 		if _, err := harness.ParsePromise(k.Promises); err != nil {
 			return t, fmt.Errorf("%w: %w", ErrKnobs, err)
@@ -166,14 +163,6 @@ func (s subject) terms(ctx context.Context, k Knobs) (harness.Terms, error) {
 	t.Promise = cmp.Or(t.Promise, usualPromise(s.store, able))
 	t.Prefix = "cw" + strconv.FormatInt(time.Now().UnixMilli(), 36) + "-"
 	return t, nil
-}
-
-// pace is how fast the store is on these terms. Without terms nothing is known.
-func (s subject) pace(t harness.Terms) (target.Pace, error) {
-	if s.store.Pace == nil || t.Settings == nil {
-		return target.Pace{}, nil
-	}
-	return s.store.Pace(t.Settings)
 }
 
 // usualPromise is what a store is held to unless somebody says otherwise.
@@ -248,7 +237,7 @@ func inPlace(ctx context.Context, s subject, k Knobs, h Hooks, o runner.Options)
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	s.run.Waiting = (&patience{note: h.note, giveUp: giveUp}).waiting
-	o.Cluster, o.Target = s.there, s.store.Target(s.run)
+	o.Cluster, o.Target = s.there, s.target(k)
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
 	if k.attachesToPods() {
 		o.FaultLimit = podsFaultLimit

@@ -30,9 +30,10 @@ func (k Knobs) where() harness.Where {
 	}
 	w := harness.Where{
 		Target: k.Target, Client: k.Client, Attach: listed(k.Attach), NodesAt: k.NodesAt,
-		Port: k.Port,
+		Port: k.Port, Ready: k.Ready, Quiescent: k.Quiescent,
 	}
-	if k.Client != "" || k.byFile() && !filepath.IsAbs(k.Target) {
+	local := k.NodesAt != "" && k.Ready+k.Quiescent != ""
+	if k.Client != "" || local || k.byFile() && !filepath.IsAbs(k.Target) {
 		w.Dir = cmp.Or(k.Dir, here())
 	}
 	return w
@@ -59,6 +60,7 @@ func (k Knobs) at(p harness.Plan, m Made) (Knobs, error) {
 	w := p.Terms.Where
 	k.Store, k.There, k.Target, k.Client = m.Store, m.There, w.Target, w.Client
 	k.Attach, k.NodesAt, k.Port = strings.Join(w.Attach, ","), w.NodesAt, w.Port
+	k.Ready, k.Quiescent, k.Pace = w.Ready, w.Quiescent, p.Terms.Pace
 	if k.ownStore() && p.Terms.Promise != "" { // an earlier release stored it, or a program made it
 		k.Target = p.Target
 		switch {
@@ -138,5 +140,9 @@ func (k Knobs) ofOthers(p harness.Plan) (Knobs, error) {
 		set = append(set, name+"="+value)
 	}
 	k.Settings = strings.Join(set, ",")
-	return k, nil
+	settings := target.Defaults(store.Settings)
+	maps.Copy(settings, p.Terms.Settings)
+	usual, err := paceOf(store, settings, target.Pace{})
+	k.Pace = overrides(p.Terms.Pace, usual)
+	return k, err
 }

@@ -25,8 +25,21 @@ func (s Store) Target(r Run) harness.Target {
 		open: make(map[harness.NodeID]harness.Client), at: make(map[harness.NodeID]string),
 		spares: make(map[harness.NodeID]*spares),
 	}
-	if d, ok := s.Protocol.(dialect); ok && d.leads != nil {
+	d, _ := s.Protocol.(dialect)
+	quiesces := len(s.Quiescent) > 0 && r.Shell != nil
+	switch {
+	case d.leads != nil && quiesces:
+		return struct {
+			*led
+			quiescer
+		}{&led{t, d.leads}, t.quiescent}
+	case d.leads != nil:
 		return &led{t, d.leads}
+	case quiesces:
+		return struct {
+			*clients
+			quiescer
+		}{t, t.quiescent}
 	}
 	return t
 }
@@ -42,15 +55,11 @@ type clients struct {
 	at   map[harness.NodeID]string // addresses of the nodes to which open is connected
 
 	mu     sync.Mutex // guards the fields below; never held while waiting
-	calm   time.Time  // when replicas can be compared; zero: nobody has asked
 	spares map[harness.NodeID]*spares
 	moved  []*spares // for addresses that nodes had before
 }
 
-var (
-	_ harness.ReplicaReader = (*clients)(nil)
-	_ harness.Quiescer      = (*clients)(nil)
-)
+var _ harness.ReplicaReader = (*clients)(nil)
 
 func (t *clients) Name() string { return t.store.Name }
 
@@ -99,6 +108,9 @@ func (t *clients) spare(
 // readyKey is a key that is never written. A node is ready if it answers a read of it.
 const readyKey = "ready"
 
+// readyRead is the least time that a node gets to answer the read of readyKey.
+const readyRead = 2 * time.Second
+
 // A Prober is a cluster that can ask the store itself whether a node is ready.
 type Prober interface {
 	// Ready returns nil once the store says that the node is ready.
@@ -122,8 +134,18 @@ func (t *clients) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID
 	err := error(nil)
 	if p, ok := c.(Prober); ok {
 		err = p.Ready(ctx, n)
+	} else if len(t.store.Ready) > 0 && t.run.Shell != nil {
+		var reason string
+		if reason, err = t.check(ctx, c, n, t.store.Ready); reason != "" {
+			err = errors.New(reason)
+		}
+		if err != nil {
+			err = fmt.Errorf("the ready command: %w", err)
+		}
 	}
 	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, max(t.run.Terms.Pace.Timeout, readyRead))
+		defer cancel()
 		if _, err = t.ask(ctx, c, n, readyKey); err != nil {
 			err = fmt.Errorf("at %s: %w", c.Address(n), err)
 		}
@@ -136,28 +158,6 @@ func (t *clients) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID
 		t.run.Waiting(not)
 	}
 	return not
-}
-
-// Quiet waits until nodes have what others stored in their place. Other stores do not say when this
-// is done, so the time is that of [Store.Pace], from the first question on.
-func (t *clients) Quiet(context.Context, harness.Cluster) (reason string, err error) {
-	if t.store.Pace == nil {
-		return "", nil
-	}
-	pace, err := t.store.Pace(t.run.Terms.Settings)
-	if err != nil {
-		return "", err
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.calm.IsZero() {
-		t.calm = time.Now().Add(pace.Settle)
-	}
-	if left := time.Until(t.calm); left > 0 {
-		return fmt.Sprintf("nodes have %v more to hand over what they keep for others",
-			left.Round(time.Second)), nil
-	}
-	return "", nil
 }
 
 // Gossips returns false: in a store with a leader, two followers may never talk to each other.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"cartwheel/harness"
@@ -147,34 +146,4 @@ func TestSlowClientsStartBeforeTheyAreNeeded(t *testing.T) {
 	if err := s.close(); err != nil || m.open != 0 {
 		t.Errorf("%d clients are left, %v", m.open, err)
 	}
-}
-
-func TestReplicasAreComparedOnceTheStoreHasSettled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := (&memory{}).store()
-		c := fixed.New(map[harness.NodeID]string{"n1": "a"})
-		quiet := func(q harness.Target) bool {
-			reason, err := q.(harness.Quiescer).Quiet(t.Context(), c)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return reason == ""
-		}
-		if !quiet(s.Target(Run{})) {
-			t.Error("a store that says nothing has to wait")
-		}
-		s.Pace = func(map[string]string) (Pace, error) { return Pace{Settle: time.Minute}, nil }
-		reached := s.Target(Run{})
-		if quiet(reached) {
-			t.Error("quiet at once")
-		}
-		time.Sleep(59 * time.Second)
-		if quiet(reached) {
-			t.Error("quiet too early")
-		}
-		time.Sleep(time.Second)
-		if !quiet(reached) {
-			t.Error("not quiet in time")
-		}
-	})
 }

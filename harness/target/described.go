@@ -42,7 +42,7 @@ func (f *file) store(dir, version string) (Store, error) {
 	s := Store{
 		Name: f.Name, Doc: f.About, Promise: harness.Promise(f.Promises),
 		Nodes: f.Nodes, Least: max(1, f.Least), Port: f.Port, Settings: f.settings(),
-		Untried: f.Untried, Prepare: f.Prepare,
+		Untried: f.Untried, Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent,
 	}
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
 		s.Weaker = append(s.Weaker, Weaker{setting, harness.Promise(f.Weaker[setting])})
@@ -53,7 +53,7 @@ func (f *file) store(dir, version string) (Store, error) {
 	if s.Nodes == 0 {
 		s.Nodes = defaultNodes
 	}
-	if f.Notice != "" || f.Settle != "" {
+	if f.Startup+f.Timeout+f.Notice+f.Settle != "" {
 		s.Pace = f.pace
 	}
 	if len(f.Client) > 0 {
@@ -71,14 +71,27 @@ func (f *file) store(dir, version string) (Store, error) {
 	return s, nil
 }
 
+// A timeField is a time in a file, and the place of its value.
+type timeField struct {
+	name, text string
+	value      *time.Duration
+}
+
+func (f *file) times(p *Pace) []timeField {
+	return []timeField{
+		{"startup", f.Startup, &p.Startup},
+		{"timeout", f.Timeout, &p.Timeout},
+		{"notice", f.Notice, &p.Notice},
+		{"settle", f.Settle, &p.Settle},
+	}
+}
+
 // pace returns how fast the store is.
 func (f *file) pace(settings map[string]string) (p Pace, err error) {
-	p.Notice, err = f.duration(f.Notice, settings)
-	if err != nil {
-		return p, fmt.Errorf("notice: %w", err)
-	}
-	if p.Settle, err = f.duration(f.Settle, settings); err != nil {
-		return p, fmt.Errorf("settle: %w", err)
+	for _, t := range f.times(&p) {
+		if *t.value, err = f.duration(t.text, settings); err != nil {
+			return p, fmt.Errorf("%s: %w", t.name, err)
+		}
 	}
 	return p, nil
 }
@@ -101,20 +114,15 @@ func (f *file) duration(text string, settings map[string]string) (time.Duration,
 
 // options returns how the store's nodes run: as the image says, changed by what the file adds.
 func (f *file) options(r Run) docker.Options {
-	members := func(fill func(p place) []string) func(harness.NodeID,
-		map[harness.NodeID]string) []string {
-		return func(n harness.NodeID, all map[harness.NodeID]string) []string {
-			return fill(placeOf(n, all, r.Terms.Settings))
-		}
-	}
 	o := docker.Options{Port: f.Port, Data: f.Data, Custom: &docker.Custom{
 		User: f.User, MainAlone: f.Pauses == "main",
-		Env: members(func(p place) (env []string) {
+		Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {
+			p := placeOf(n, all, r.Terms.Settings)
 			for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
 				env = append(env, name+"="+p.filled(f.Environment[name])[0])
 			}
 			return env
-		}),
+		},
 		Files: func(n harness.NodeID, all map[harness.NodeID]string) map[string]string {
 			files := make(map[string]string, len(f.Files))
 			for path, text := range f.Files {
@@ -122,18 +130,16 @@ func (f *file) options(r Run) docker.Options {
 			}
 			return files
 		},
-		Ready: members(func(p place) []string { return p.filled(f.Ready...) }),
+		Ready: command(f.Ready, r.Terms.Settings),
 	}}
 	if len(f.Entrypoint) > 0 {
-		o.Custom.Entrypoint = members(func(p place) []string { return p.filled(f.Entrypoint...) })
+		o.Custom.Entrypoint = command(f.Entrypoint, r.Terms.Settings)
 	}
 	if len(f.Command) > 0 {
-		o.Command = members(func(p place) []string { return p.filled(f.Command...) })
+		o.Command = command(f.Command, r.Terms.Settings)
 	}
-	for _, command := range f.Once {
-		o.Custom.Once = append(o.Custom.Once, members(func(p place) []string {
-			return p.filled(command...)
-		}))
+	for _, step := range f.Once {
+		o.Custom.Once = append(o.Custom.Once, command(step, r.Terms.Settings))
 	}
 	return o
 }

@@ -38,6 +38,9 @@ type file struct {
 	Pauses      string            `yaml:"pauses"`
 	Ready       words             `yaml:"ready"`
 	Once        []words           `yaml:"once"`
+	Quiescent   words             `yaml:"quiescent"`
+	Startup     string            `yaml:"startup"`
+	Timeout     string            `yaml:"timeout"`
 	Notice      string            `yaml:"notice"`
 	Settle      string            `yaml:"settle"`
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"text/template"
 
@@ -57,13 +58,20 @@ func host(address string) string {
 	return h
 }
 
-// list repeats a text for each node, and replaces NODE and ADDRESS in it. The default separator is
-// a comma.
-func (p place) list(text string, between ...string) string {
+// list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it. The default
+// separator is a comma.
+func (p place) list(text string, between ...string) string { return p.each("", text, between) }
+
+// peers is [place.list] without this node.
+func (p place) peers(text string, between ...string) string { return p.each(p.Node, text, between) }
+
+func (p place) each(except harness.NodeID, text string, between []string) string {
 	var all []string
-	for _, n := range inOrder(p.members) {
-		all = append(all, strings.NewReplacer("NODE", string(n), "ADDRESS",
-			host(p.members[n])).Replace(text))
+	for i, n := range inOrder(p.members) {
+		if n != except {
+			all = append(all, strings.NewReplacer("NODE", string(n), "NUMBER", strconv.Itoa(i+1),
+				"ADDRESS", host(p.members[n])).Replace(text))
+		}
 	}
 	if len(between) > 0 {
 		return strings.Join(all, between[0])
@@ -74,7 +82,7 @@ func (p place) list(text string, between ...string) string {
 // fill executes a template for one node.
 func (p place) fill(text string) (string, error) {
 	t, err := template.New("").Option("missingkey=error").Funcs(
-		template.FuncMap{"list": p.list}).Parse(text)
+		template.FuncMap{"list": p.list, "peers": p.peers}).Parse(text)
 	if err != nil {
 		return "", fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"slices"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
@@ -26,6 +25,9 @@ type Store struct {
 	Settings []Setting
 	// Pace returns how fast the store is with these settings. Nil: as the zero Pace
 	Pace func(settings map[string]string) (Pace, error)
+	// Ready and Quiescent are commands for a [Shell], with templates. They exit with 0 once a node
+	// serves, and once it has no handoff or repair left.
+	Ready, Quiescent []string
 	// Prepare lists commands that nodes need which the harness has not started.
 	Prepare []string
 	// Untried says that nobody has tried the clients against a real server yet.
@@ -62,14 +64,8 @@ type Setting struct {
 	Doc    string
 }
 
-// A Pace says how long a store takes for what runs have to wait for.
-type Pace struct {
-	// until all nodes have noticed that another one is gone. Faults last longer.
-	Notice time.Duration
-	// after the last fault, until every node has what others stored in its place. Replicas are not
-	// compared before.
-	Settle time.Duration
-}
+// A Pace says how long a store may take for what runs have to wait for.
+type Pace = harness.Pace
 
 // Weaker is a setting with which a store promises less. Runs hold it to its usual promise all the
 // same, unless they say otherwise.
@@ -118,6 +114,7 @@ type Run struct {
 	Clients  int           // how many clients use a node at the same time, if known
 	// receives what client programs print to standard error; nil: dropped
 	Stderr io.Writer
+	Shell  Shell // runs the store's Ready and Quiescent commands; nil: they are not run
 
 	// Waiting is called each time a node turns out not to be ready, never concurrently; optional.
 	Waiting func(*NotReady)

@@ -63,9 +63,9 @@ func (f *file) problems() (all problems) {
 	f.container(&all)
 	f.module(&all)
 	f.templates(&all)
-	for field, text := range map[string]string{"notice": f.Notice, "settle": f.Settle} {
-		_, err := f.duration(text, Defaults(f.settings()))
-		all.need(err == nil, field, "%v", err)
+	for _, t := range f.times(new(Pace)) {
+		_, err := f.duration(t.text, Defaults(f.settings()))
+		all.need(err == nil, t.name, "%v", err)
 	}
 	return all
 }
@@ -132,7 +132,9 @@ func (f *file) templates(all *problems) {
 	fills("entrypoint", f.Entrypoint...)
 	fills("command", f.Command...)
 	fills("ready", f.Ready...)
+	fills("quiescent", f.Quiescent...)
 	for i, command := range f.Once {
+		all.need(len(command) > 0, fmt.Sprintf("once[%d]", i), "the command is empty")
 		fills(fmt.Sprintf("once[%d]", i), command...)
 	}
 }

@@ -133,6 +133,13 @@ func (a *Attached) Inside(n harness.NodeID) string {
 	return ""
 }
 
+// Exec runs a command in a node's container, and returns its output and its exit status.
+func (a *Attached) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int,
+	error,
+) {
+	return a.guests.exec(ctx, n, command)
+}
+
 // Containers lists the nodes in their order.
 func (a *Attached) Containers() (all []Container) {
 	for i, g := range a.guests.found {

@@ -119,6 +119,22 @@ func (c *customized) join(ctx context.Context) error {
 	return nil
 }
 
+// Exec runs a command in a node's container, and returns its output and its exit status.
+func (c *customized) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int,
+	error,
+) {
+	return c.cluster.exec(ctx, n, command)
+}
+
+// Inside is where other nodes reach the node, host:port.
+func (c *customized) Inside(n harness.NodeID) string {
+	r, err := c.cluster.started()
+	if err != nil {
+		return ""
+	}
+	return r.plan.reached()[n]
+}
+
 // Terminate asks the store to end, and ends one that takes long to, as "docker stop" does: stores
 // of others may wait for peers that they cannot reach.
 func (c *customized) Terminate(ctx context.Context, n harness.NodeID) error {

@@ -12,6 +12,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
+
+	"cartwheel/harness"
 )
 
 // An execError is a command in a container that ended with a status other than zero.
@@ -31,33 +33,8 @@ func (e *execError) Error() string {
 func execute(ctx context.Context, cli *client.Client, id, stdin string, command ...string) (string,
 	error,
 ) {
-	created, err := cli.ContainerExecCreate(ctx, id, container.ExecOptions{
-		AttachStdin: stdin != "", AttachStdout: true, AttachStderr: true, Cmd: command,
-	})
-	if err != nil {
-		return "", fmt.Errorf("exec: %w", err)
-	}
-	conn, err := cli.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{})
-	if err != nil {
-		return "", fmt.Errorf("exec: %w", err)
-	}
-	defer conn.Close()
-	// The stream is a hijacked connection that knows nothing of contexts.
-	defer context.AfterFunc(ctx, conn.Close)()
-
-	if stdin != "" {
-		if _, err := io.WriteString(conn.Conn, stdin); err != nil {
-			return "", fmt.Errorf("exec: write input: %w", errors.Join(err, ctx.Err()))
-		}
-		if err := conn.CloseWrite(); err != nil {
-			return "", fmt.Errorf("exec: end input: %w", errors.Join(err, ctx.Err()))
-		}
-	}
 	var stdout, stderr bytes.Buffer
-	if _, err := stdcopy.StdCopy(&stdout, &stderr, conn.Reader); err != nil {
-		return "", fmt.Errorf("exec: read output: %w", errors.Join(err, ctx.Err()))
-	}
-	status, err := exitStatus(ctx, cli, created.ID)
+	status, err := stream(ctx, cli, id, stdin, &stdout, &stderr, command)
 	if err != nil {
 		return "", err
 	}
@@ -65,6 +42,52 @@ func execute(ctx context.Context, cli *client.Client, id, stdin string, command 
 		return "", &execError{Command: command[0], Status: status, Stderr: stderr.String()}
 	}
 	return stdout.String(), nil
+}
+
+// exec runs a user's command in the container of a node's store. It returns standard output and
+// standard error together, also if ctx ends first.
+func (c *Cluster) exec(ctx context.Context, n harness.NodeID, command []string) (string, int,
+	error,
+) {
+	r, p, err := c.pod(n)
+	if err != nil {
+		return "", 0, err
+	}
+	var output bytes.Buffer
+	status, err := stream(ctx, r.cli, p.store(), "", &output, &output, command)
+	return output.String(), status, err
+}
+
+// stream runs a command in a container, copies its output, and returns its exit status.
+func stream(ctx context.Context, cli *client.Client, id, stdin string, stdout, stderr io.Writer,
+	command []string,
+) (status int, err error) {
+	created, err := cli.ContainerExecCreate(ctx, id, container.ExecOptions{
+		AttachStdin: stdin != "", AttachStdout: true, AttachStderr: true, Cmd: command,
+	})
+	if err != nil {
+		return 0, fmt.Errorf("exec: %w", err)
+	}
+	conn, err := cli.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{})
+	if err != nil {
+		return 0, fmt.Errorf("exec: %w", err)
+	}
+	defer conn.Close()
+	// The stream is a hijacked connection that knows nothing of contexts.
+	defer context.AfterFunc(ctx, conn.Close)()
+
+	if stdin != "" {
+		if _, err := io.WriteString(conn.Conn, stdin); err != nil {
+			return 0, fmt.Errorf("exec: write input: %w", errors.Join(err, ctx.Err()))
+		}
+		if err := conn.CloseWrite(); err != nil {
+			return 0, fmt.Errorf("exec: end input: %w", errors.Join(err, ctx.Err()))
+		}
+	}
+	if _, err := stdcopy.StdCopy(stdout, stderr, conn.Reader); err != nil {
+		return 0, fmt.Errorf("exec: read output: %w", errors.Join(err, ctx.Err()))
+	}
+	return exitStatus(ctx, cli, created.ID)
 }
 
 // exitStatus waits for the end of a command whose output has ended: the engine closes the

@@ -54,6 +54,7 @@ cartwheel that is a commit, tag or branch of the checkout.`,
 		},
 	}
 	knobFlags(c.Flags(), &k)
+	paceFlags(c.Flags(), &k)
 	c.Flags().IntVar(&rounds, "count", 3, "runs of each store")
 	return c
 }

@@ -104,9 +104,11 @@ func (c contrast) arguments(way string) (args []string, revision string, err err
 		return nil, "", fmt.Errorf("%w: a revision runs only in new containers of its own image",
 			errUsage)
 	}
-	load, err := test.Flags().GetDuration("time")
-	if err != nil {
-		return nil, "", err
+	var pace target.Pace
+	load, _ := test.Flags().GetDuration("time") // both flags exist
+	pace.Notice, _ = test.Flags().GetDuration("notice")
+	if !test.Flags().Changed("time") {
+		load = 0
 	}
 	port, err := test.Flags().GetInt("port")
 	if err != nil {
@@ -116,6 +118,7 @@ func (c contrast) arguments(way string) (args []string, revision string, err err
 		Target: said("target"), Workload: said("workload"), Nemesis: said("nemesis"),
 		Cluster: said("cluster"), Settings: said("set"), Promises: said("promises"), Time: load,
 		Client: said("client"), Attach: said("attach"), NodesAt: said("nodes-at"), Port: port,
+		Pace: pace, Ready: said("ready"), Quiescent: said("quiescent"),
 	})
 }
 

@@ -58,7 +58,7 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 				return fmt.Errorf("%w: --capture= needs a filter: leave the = out to record all packets", errUsage)
 			}
 			if err := meant(c.Flags(), "time", "nodes", "concurrency", "read-quorum",
-				"write-quorum", "count"); err != nil {
+				"write-quorum", "count", "startup", "timeout", "notice", "settle"); err != nil {
 				return err
 			}
 			if err := unsaid(c.Flags(), &k); err != nil {
@@ -89,6 +89,7 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 	f := c.Flags()
 	knobFlags(f, &k)
 	targetFlags(f, &k)
+	paceFlags(f, &k)
 	f.StringVar(&p.mutant, "mutant", "",
 		"plant this bug in the store, such as M48; docs/DETECTION.md lists them")
 	builtFlags(f, &k)
@@ -142,6 +143,9 @@ func unsaid(f *pflag.FlagSet, k *suite.Knobs) (err error) {
 	if k.NodesAt != "" && !f.Changed("nemesis") {
 		k.Nemesis = "none" // the harness cannot cause faults on these nodes
 	}
+	if !f.Changed("time") {
+		k.Time = 0 // a store that notices faults late gets a longer run
+	}
 	if !f.Changed("seed") {
 		k.Seed, err = newSeed()
 	}
@@ -156,7 +160,8 @@ func knobFlags(f *pflag.FlagSet, k *suite.Knobs) {
 		strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
 	f.StringVar(&k.Cluster, "cluster", "docker", "where the store runs: "+
 		strings.Join(suite.Clusters(), ", "))
-	f.DurationVar(&k.Time, "time", 30*time.Second, "length of the load")
+	f.DurationVar(&k.Time, "time", 30*time.Second,
+		"length of the load; without this flag it grows if --notice needs more")
 	f.Uint64Var(&k.Seed, "seed", 0,
 		"number from which operations and faults are drawn; the same seed repeats them (default: a new one, printed first)")
 	f.IntVar(&k.Nodes, "nodes", 0,
@@ -170,6 +175,22 @@ func knobFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	f.StringVar(&k.Image, "image", "",
 		"container image of the store (default: built here, with the store of cartwheel)")
 	f.StringVar(&k.Overlay, "overlay", "", overlayUsage)
+}
+
+// paceFlags adds the flags that say how long to wait for a store, and for what.
+func paceFlags(f *pflag.FlagSet, k *suite.Knobs) {
+	f.DurationVar(&k.Pace.Startup, "startup", 0,
+		"how long a node may take until it serves, at the start and after a restart (default: the store's, or 5m)")
+	f.DurationVar(&k.Pace.Timeout, "timeout", 0,
+		"how long a client waits for one operation (default: the store's, or 3s)")
+	f.DurationVar(&k.Pace.Notice, "notice", 0,
+		"how long nodes take to detect that another one is gone; faults last longer (default: the store's)")
+	f.DurationVar(&k.Pace.Settle, "settle", 0,
+		"deadline for the nodes to converge after the last fault (default: the store's, or 30s)")
+	f.StringVar(&k.Ready, "ready", "",
+		"command that exits with 0 once a node serves; it runs in each node's container, with --nodes-at on this machine")
+	f.StringVar(&k.Quiescent, "quiescent", "",
+		"command that exits with 0 once a node has no handoff or repair left; it runs like --ready")
 }
 
 // storeFlags adds the flags that tune the store, its requests and its faults. Commands

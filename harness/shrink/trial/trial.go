@@ -130,7 +130,9 @@ func (t *Trial) options(c shrink.Case, w harness.Workload) runner.Options {
 		Suite: suite, Control: t.o.Control, Seed: c.Seed, Workload: w,
 		Nemesis: t.o.Nemesis(), Schedule: schedule,
 		Concurrency: len(c.Threads), Homes: c.Threads, Time: c.Time,
-		Started: time.Now(), // real time, which the simulation does not see
+		StartLimit: w.Terms.Pace.Startup, OpTimeout: w.Terms.Pace.Timeout,
+		ConvergeLimit: w.Terms.Pace.Settle,
+		Started:       time.Now(), // real time, which the simulation does not see
 	}
 }
 

@@ -1,0 +1,91 @@
+package suite
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/target"
+)
+
+const threeNodes = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3"
+
+// storeFile writes a file that describes a store with further fields.
+func storeFile(t *testing.T, fields string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "mine.yaml")
+	text := "name: mine\nport: 1\nprotocol: etcd\n" + fields
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
+	const s = time.Second
+	file := storeFile(t, "startup: 7m\nnotice: 40s\ntimeout: '{{.Settings.wait}}'\n"+
+		"settings: {wait: [6s, ...]}\n")
+	for name, c := range map[string]struct {
+		k    Knobs
+		pace target.Pace
+		time time.Duration
+	}{
+		"defaults": {
+			Knobs{Target: storeFile(t, "")},
+			target.Pace{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s}, 30 * s,
+		},
+		"file": {
+			Knobs{Target: file, Settings: "wait=8s"},
+			target.Pace{Startup: 420 * s, Timeout: 8 * s, Notice: 40 * s, Settle: 30 * s}, 110 * s,
+		},
+		"flags": {
+			Knobs{
+				Target: file, Ready: "true", Quiescent: "test -e 'a b'",
+				Pace: target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
+			},
+			target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s}, 30 * s,
+		},
+		"our own store": {Knobs{Target: target.OwnName}, target.Pace{}, 30 * s},
+	} {
+		c.k.NodesAt = threeNodes
+		a, err := assemble(t.Context(), c.k, Hooks{})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if o := a.options; o.Workload.Terms.Pace != c.pace || o.Time != c.time ||
+			o.StartLimit != c.pace.Startup || o.OpTimeout != c.pace.Timeout ||
+			o.ConvergeLimit != c.pace.Settle {
+			t.Errorf("%s: got %+v", name, o)
+		}
+		p := stored(t, c.k)
+		if got, err := knobsOf(p, Made{}); err != nil || got.Command() != p.Repeat ||
+			got.Pace != c.k.Pace {
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.Command(), p.Repeat)
+		}
+	}
+	short := Knobs{Target: file, NodesAt: threeNodes, Time: 30 * s}
+	if err := Check(short); !tells(err, "a run takes 55s at least") {
+		t.Errorf("a run that is too short: %v", err)
+	}
+}
+
+func TestCommandsOfFlagsRunHereForNodesWithoutContainers(t *testing.T) {
+	k := Knobs{Target: storeFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
+	a, err := assemble(t.Context(), k, Hooks{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, ok := a.subject.target(k).(harness.Quiescer); ok {
+		t.Error("a command for containers runs on this machine")
+	}
+	k.Quiescent = `sh -c "echo busy; test {{.Number}} != 2"`
+	if a, err = assemble(t.Context(), k, Hooks{}); err != nil {
+		t.Fatal(err)
+	}
+	reason, err := a.subject.target(k).(harness.Quiescer).Quiet(t.Context(), a.subject.there)
+	if reason != "n2: busy" || err != nil {
+		t.Errorf("got %q, %v", reason, err)
+	}
+}
