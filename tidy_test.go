@@ -27,6 +27,8 @@ import (
 var layers = map[string][]string{
 	".": {"harness", "harness/cluster/fixed", "harness/report", "harness/suite", "harness/target"},
 
+	"internal/plaintext": {},
+
 	"store":                 {},
 	"store/version":         {"store"},
 	"store/ring":            {"store"},
@@ -191,7 +193,7 @@ var layers = map[string][]string{
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report": {
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/target", "harness/trace",
-		"harness/hunt",
+		"harness/hunt", "harness/checker/story",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
@@ -486,6 +488,8 @@ func refuse(from, name string, test bool) string {
 		return ""
 	case moved[to] != "":
 		return fmt.Sprintf("%s has moved to %s", to, moved[to])
+	case to == "internal/plaintext": // for every package that prints
+		return ""
 	case ours && under(from, "store") && !under(to, "store"):
 		return fmt.Sprintf("the store does not know that it is tested: %s imports %s", from, to)
 	case test:

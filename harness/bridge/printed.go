@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"cartwheel/internal/plaintext"
 )
 
 // Limits for passing on the standard error of a process, in bytes.
@@ -46,7 +48,7 @@ func (p *printed) read() {
 	for cut := false; ; {
 		text, err := in.ReadSlice('\n')
 		if !cut {
-			p.line(strings.ToValidUTF8(strings.TrimSpace(string(text)), "\uFFFD"))
+			p.line(plaintext.Lines(strings.ToValidUTF8(strings.TrimSpace(string(text)), "\uFFFD")))
 		}
 		cut = errors.Is(err, bufio.ErrBufferFull)
 		if err != nil && !cut {

@@ -101,10 +101,10 @@ func TestWords(t *testing.T) {
 		{short(3 * time.Second), "3.00 s"},
 		{clip("añb", 2), "a…"},
 		{clip("ab", 2), "ab"},
-		{valueLabel(`{"id":"x","items":["a","b"]}`), "x"},
-		{valueText(`{"id":"x","items":["a","b"]}`), "x {a b}"},
+		{valueLabel(`{"id":"v1","items":["a","b"]}`), "v1"},
+		{valueText(`{"id":"v1","items":["a","b"]}`), "v1 {a b}"},
 		{valueText(`[1]`), "[1]"},
-		{valueLabel(`{"id":"x"`), `{"id":"x"`},
+		{valueLabel(`{"id":"v1"`), `{"id":"v1"`},
 		{seen(nil), "nothing"},
 		{seen([]harness.Sibling{{Value: "a"}, {Tombstone: true}}), "a, deleted"},
 		{links([]harness.Link{

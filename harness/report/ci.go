@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
+	"cartwheel/internal/plaintext"
 )
 
 // JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:
@@ -23,7 +23,7 @@ func JUnit(w io.Writer, results []harness.Result) error {
 	for _, res := range results {
 		suite := junit.Testsuite{ID: len(all.Suites), Name: title(res)}
 		if res.Plan.Repeat != "" { // not in the name, by which CI systems know a test in all runs
-			suite.AddProperty("repeat", res.Plan.Repeat)
+			suite.AddProperty("repeat", plaintext.Line(res.Plan.Repeat))
 		}
 		if !res.Started.IsZero() {
 			suite.SetTimestamp(res.Started)
@@ -80,8 +80,8 @@ func writeJUnit(w io.Writer, all junit.Testsuites) error {
 
 // testcase turns the class of a verdict into what CI systems know.
 func testcase(suite, name, class, message, more string) junit.Testcase {
-	c := junit.Testcase{Classname: suite, Name: name}
-	message, more = strings.Map(inXML, message), strings.Map(inXML, more)
+	c := junit.Testcase{Classname: suite, Name: plaintext.Line(name)}
+	message, more = plaintext.Line(message), plaintext.Lines(more)
 	why := &junit.Result{Message: message, Type: class, Data: more}
 	switch class {
 	case string(harness.Invalid):
@@ -92,14 +92,6 @@ func testcase(suite, name, class, message, more string) junit.Testcase {
 		c.SystemOut = &junit.Output{Data: message}
 	}
 	return c
-}
-
-// inXML replaces characters that XML 1.0 does not allow, not even escaped (section 2.2).
-func inXML(r rune) rune {
-	if r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xFFFE || r == 0xFFFF {
-		return unicode.ReplacementChar
-	}
-	return r
 }
 
 func findingText(res harness.Result, f harness.Finding) string {
@@ -140,25 +132,21 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 // summarize writes one verdict of a summary. The story ends with a newline.
 func summarize(w io.Writer, title, verdict string, reasons []string, story string) error {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "### %s: %s\n\n", literal.Replace(title), verdict)
+	fmt.Fprintf(&b, "### %s: %s\n\n", plaintext.Markdown(title), verdict)
 	for _, reason := range reasons {
-		fmt.Fprintf(&b, "- %s\n", literal.Replace(reason))
+		fmt.Fprintf(&b, "- %s\n", plaintext.Markdown(strings.ReplaceAll(reason, "\n", " ")))
 	}
 	fence := "```"
 	for strings.Contains(story, fence) {
 		fence += "`"
 	}
 	fmt.Fprintf(&b, "\n<details><summary>the whole story</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
-		fence, story, fence)
+		fence, plaintext.Lines(story), fence)
 	if _, err := w.Write(b.Bytes()); err != nil {
 		return fmt.Errorf("write summary: %w", err)
 	}
 	return nil
 }
-
-// literal keeps Markdown from reading more than text in a text.
-var literal = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "<", "&lt;", "&",
-	"&amp;", "[", `\[`, "|", `\|`, "\n", " ")
 
 // title names a run among others.
 func title(res harness.Result) string {
@@ -166,5 +154,5 @@ func title(res harness.Result) string {
 	if res.Plan.World != "" {
 		name += " on " + res.Plan.World
 	}
-	return name
+	return plaintext.Line(name)
 }

@@ -32,7 +32,7 @@ func TestJUnitFailsWhereTheRunDoes(t *testing.T) {
 		{"control characters", harness.Result{Verdict: harness.Invalid, Findings: []harness.Finding{{
 			Checker: "sets", Verdict: harness.Invalid, Summary: "\x1b[31m is lost",
 			Anomalies: []harness.Anomaly{{Kind: "lost", Key: "k", Story: []string{"a\x00b ]]> c"}}},
-		}}}, 1, 0, "a\uFFFDb ]]> c"},
+		}}}, 1, 0, `a\u0000b ]]> c`},
 		{"not proven", harness.Result{
 			Verdict: harness.Unknown, Findings: []harness.Finding{fine},
 			Reasons: []string{"fault f1 is not proven"},

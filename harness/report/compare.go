@@ -13,6 +13,7 @@ import (
 	"text/tabwriter"
 
 	"cartwheel/harness"
+	"cartwheel/internal/plaintext"
 )
 
 // A Figure is one thing by which runs are compared, as text.
@@ -29,7 +30,9 @@ func Figures(res harness.Result) []Figure {
 	add := func(group, name, value string) {
 		value = strings.Join(strings.Fields(value), " ")
 		if value != "" && value != "0" && value != "0s" {
-			all = append(all, Figure{group, name, clip(value, figureMax)})
+			all = append(all, Figure{
+				group, plaintext.Line(name), plaintext.Line(clip(value, figureMax)),
+			})
 		}
 	}
 	p := res.Plan

@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/plaintext"
 )
 
 // A Side is one of two ways to run a store, with all its runs.
@@ -25,7 +26,8 @@ type Side struct {
 func Contrast(w io.Writer, a, b Side) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, of func(Side) string) {
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n", name, of(a), of(b)) // Flush tells errors
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n", name, plaintext.Line(of(a)),
+			plaintext.Line(of(b))) // Flush tells errors
 	}
 	row("", func(s Side) string { return clip(s.Name, 60) })
 	if a.version() != "" || b.version() != "" {

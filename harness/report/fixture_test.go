@@ -179,8 +179,8 @@ func cartValue(id string, items ...string) string {
 // them added is gone.
 func (f *fixture) addStory() {
 	const key = "cart:17"
-	milk, eggs, flour := cartValue("w1", "milk"), cartValue("w2", "milk", "eggs"),
-		cartValue("w3", "milk", "flour")
+	milk, eggs, flour := cartValue("v1", "milk"), cartValue("v2", "milk", "eggs"),
+		cartValue("v3", "milk", "flour")
 	meta := func(nodes ...harness.Reply) *harness.Meta {
 		return &harness.Meta{Coordinator: nodes[0].Node, Replies: nodes}
 	}
@@ -218,7 +218,7 @@ func (f *fixture) addStory() {
 	}))
 	r3 := read(6.1, 102, "n1", "r3", eggs)
 	r4 := read(12.4, 104, "n2", "r4", flour)
-	add(13, 104, "n2", "tea", cartValue("w4", "milk", "flour", "tea"), "r4", 0.003,
+	add(13, 104, "n2", "tea", cartValue("v4", "milk", "flour", "tea"), "r4", 0.003,
 		meta(ok("n1"), ok("n2"), ok("n3")))
 	f.proof = []int{w1, w2, r1, r2, w3, r3, r4}
 }
@@ -231,9 +231,9 @@ func (f *fixture) addFinals() {
 		}
 	}
 	for i, n := range fixtureNodes[:3] {
-		state, value := "a", cartValue("w4", "milk", "flour", "tea")
+		state, value := "a", cartValue("v4", "milk", "flour", "tea")
 		if n == "n3" {
-			state, value = "b", cartValue("w3", "milk", "flour")
+			state, value = "b", cartValue("v3", "milk", "flour")
 		}
 		f.proof = append(f.proof, f.final("cart:17", n, state, seconds(34+float64(i)/100), value))
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/plaintext"
 )
 
 // staleTime lets a browser ask each time whether a file has changed.
@@ -109,8 +111,17 @@ func follow(w http.ResponseWriter, res harness.Result, ops []harness.Op, playbac
 	return err
 }
 
+// A layout is the template of a page.
+type layout struct{ html *template.Template }
+
+// Execute writes the page. html/template escapes markup; this also escapes the characters that
+// would hide or reorder text.
+func (l *layout) Execute(w io.Writer, data any) error {
+	return l.html.Execute(plaintext.Writer(w), data)
+}
+
 // parse reads a page's template.
-func parse(name string) (*template.Template, error) {
+func parse(name string) (*layout, error) {
 	style, err := files.ReadFile("style.css")
 	if err != nil {
 		return nil, fmt.Errorf("read style: %w", err)
@@ -133,5 +144,5 @@ func parse(name string) (*template.Template, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)
 	}
-	return t, nil
+	return &layout{t}, nil
 }

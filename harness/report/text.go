@@ -12,6 +12,8 @@ import (
 	"golang.org/x/term"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/plaintext"
 )
 
 // Text tells the story of a run in plain lines, the verdict first and the page's path
@@ -79,7 +81,27 @@ type teller struct {
 	colour bool
 }
 
-func (t *teller) say(format string, args ...any) { _, _ = fmt.Fprintf(t.w, format+"\n", args...) }
+// say writes one line, whatever characters the arguments contain.
+func (t *teller) say(format string, args ...any) {
+	_, _ = fmt.Fprintln(t.w, plaintext.Line(fmt.Sprintf(format, args...)))
+}
+
+// continued begins the further lines of a reason, which may quote the output of other programs.
+const continued = "  | "
+
+// reasons returns the reasons for a verdict, escaped. A checker's summary is one line even if it
+// quotes a key with a line break.
+func reasons(res harness.Result) (first string, more []string) {
+	first, more = headline(res)
+	all := append([]string{first}, more...)
+	for i, r := range all {
+		for _, f := range res.Findings {
+			r = strings.ReplaceAll(r, f.Summary, plaintext.Line(f.Summary))
+		}
+		all[i] = plaintext.Indent(r, continued)
+	}
+	return all[0], all[1:]
+}
 
 // word shows a verdict in capitals, in its colour on a terminal.
 func (t *teller) word(res harness.Result) string {
@@ -95,10 +117,10 @@ func (t *teller) word(res harness.Result) string {
 }
 
 func (t *teller) verdict(res harness.Result) {
-	first, more := headline(res)
-	t.say("%s: %s", t.word(res), first)
+	first, more := reasons(res)
+	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.word(res), first)
 	for _, r := range more {
-		t.say("  %s", r)
+		_, _ = fmt.Fprintf(t.w, "  %s\n", r)
 	}
 	p, s := res.Plan, res.Stats
 	switch {
@@ -127,12 +149,9 @@ func (t *teller) finding(f harness.Finding, word string, enough func(*harness.An
 		}
 		name := an.Kind
 		if an.Element != "" {
-			name += " " + clip(an.Element, 60)
+			name += " " + story.Value(an.Element)
 		}
-		if an.Key != "" {
-			name += ", key " + an.Key
-		}
-		t.say("  %d. %s", i+1, name)
+		t.say("  %d. %s%s", i+1, name, story.With(", key ", an.Key))
 		for _, s := range an.Story {
 			t.say("     %s", s)
 		}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 )
 
 // class is a verdict of a run, or of one of its checkers, by what it means to a reader: "found" is
@@ -250,30 +251,22 @@ func opLabel(op harness.Op) string {
 	return op.F
 }
 
-// valueLabel names a value: by its id if it has one, as the stories do, or by its text.
-func valueLabel(value string) string {
-	id, _ := parseValue(value)
-	return id
-}
+// valueLabel names a value as the checkers' explanations do.
+func valueLabel(value string) string { return story.Value(value) }
 
-// valueText shows a value in full: its id and its items, or its text.
+// valueText shows a value in full: a cart of our workloads as its id and its items.
 func valueText(value string) string {
-	id, items := parseValue(value)
-	if items == nil {
-		return id
-	}
-	return id + " {" + strings.Join(items, " ") + "}"
-}
-
-func parseValue(value string) (id string, items []string) {
 	var v struct {
 		ID    string   `json:"id"`
 		Items []string `json:"items"`
 	}
-	if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &v) != nil || v.ID == "" {
-		return value, nil
+	switch {
+	case json.Unmarshal([]byte(value), &v) != nil || v.ID != story.Value(value):
+		return value
+	case v.Items == nil:
+		return v.ID
 	}
-	return v.ID, v.Items
+	return v.ID + " {" + strings.Join(v.Items, " ") + "}"
 }
 
 // seen shows what a completion returned, by the names of the values.

@@ -5,9 +5,11 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/plaintext"
 )
 
 type junitSuite struct {
@@ -44,7 +46,7 @@ func JUnit(w io.Writer, res harness.Result) error {
 	}
 	add := func(name string, v harness.Verdict, message, text string) {
 		c := junitCase{Class: "cartwheel." + res.Plan.Suite, Name: name}
-		bad := &junitBad{Message: printable(message), Text: printable(text)}
+		bad := &junitBad{Message: plaintext.Line(message), Text: plaintext.Lines(text)}
 		switch {
 		case v == harness.Valid:
 		case v == harness.Invalid && res.Found():
@@ -62,8 +64,10 @@ func JUnit(w io.Writer, res harness.Result) error {
 	for _, f := range res.Findings {
 		var story []string
 		for _, a := range f.Anomalies {
-			story = append(story, fmt.Sprintf("%s, key %s:\n  %s", a.Kind, a.Key,
-				strings.Join(a.Story, "\n  ")))
+			story = append(story, fmt.Sprintf("%s, key %s:", a.Kind, plaintext.Line(a.Key)))
+			for _, s := range a.Story {
+				story = append(story, "  "+plaintext.Line(s))
+			}
 		}
 		add(f.Checker, f.Verdict, f.Summary, strings.Join(story, "\n"))
 	}
@@ -71,8 +75,11 @@ func JUnit(w io.Writer, res harness.Result) error {
 	if len(res.Reasons) > 0 {
 		headline = res.Reasons[0]
 	}
-	add("verdict", res.Verdict, headline,
-		strings.Join(append(res.Reasons, "repeat: "+res.Plan.Repeat), "\n"))
+	var lines []string
+	for _, r := range slices.Concat(res.Reasons, []string{"repeat: " + res.Plan.Repeat}) {
+		lines = append(lines, plaintext.Indent(r, "  | "))
+	}
+	add("verdict", res.Verdict, headline, strings.Join(lines, "\n"))
 	var buf bytes.Buffer
 	buf.WriteString(xml.Header)
 	enc := xml.NewEncoder(&buf)
@@ -86,6 +93,3 @@ func JUnit(w io.Writer, res harness.Result) error {
 	}
 	return nil
 }
-
-// printable replaces bytes that are not UTF-8, which XML cannot contain.
-func printable(s string) string { return strings.ToValidUTF8(s, "?") }

@@ -168,9 +168,10 @@ func (c *collection) judgeRealTime(found *finding.Collector, order []string) {
 	for _, e := range order {
 		seen[e] = true
 	}
+	order = slices.Clone(order)
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		if c.adds[e].acked < timeline.Forever && !seen[e] {
-			order = append(order[:len(order):len(order)], e)
+			order = append(order, e)
 		}
 	}
 	latest := -1 // of what has been passed, the one that began last
@@ -190,9 +191,9 @@ func (c *collection) judgeRealTime(found *finding.Collector, order []string) {
 					Story: []string{fmt.Sprintf(
 						"Lists%s show %s %s%s; yet %s was acknowledged at %s and %s began only at %s.",
 						story.With(" of key ", c.key),
-						a.inv.Element,
+						story.Value(a.inv.Element),
 						how,
-						b.inv.Element,
+						story.Value(b.inv.Element),
 						story.Op(a.inv),
 						story.Time(a.acked),
 						story.Op(b.inv),
@@ -236,7 +237,7 @@ func (c *collection) tellOrders(a, b wholeRead, at int) harness.Anomaly {
 		if at >= len(r.items) {
 			return "nothing more"
 		}
-		return r.items[at]
+		return story.Value(r.items[at])
 	}
 	return harness.Anomaly{
 		Key: c.key, Ops: []int{a.inv.Index, a.done.Index, b.inv.Index, b.done.Index},

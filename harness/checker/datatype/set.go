@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"cartwheel/harness"
@@ -111,7 +112,7 @@ func collections(h []harness.Op, add string) (out []*collection, removes int, er
 		if other, ok := c.adds[inv.Element]; ok {
 			return nil, 0, fmt.Errorf(
 				"ops %d and %d both add %s to key %q: elements must be unique", other.inv.Index,
-				inv.Index, inv.Element, inv.Key)
+				inv.Index, story.Value(inv.Element), inv.Key)
 		}
 		c.adds[inv.Element] = newAddition(inv, done)
 	}
@@ -199,7 +200,7 @@ func (c *collection) tellElement(r wholeRead, e, why string, more ...int) harnes
 	return harness.Anomaly{
 		Key: c.key, Element: e, Ops: append([]int{r.inv.Index, r.done.Index}, more...),
 		Story: []string{fmt.Sprintf("%s%s showed %s at %s, %s.", story.Subject(r.inv),
-			story.With(" of key ", c.key), e, story.Time(r.done.Time), why)},
+			story.With(" of key ", c.key), story.Value(e), story.Time(r.done.Time), why)},
 	}
 }
 
@@ -228,15 +229,7 @@ func (c *collection) judgeOutcomes(
 		if a.fail || known == timeline.Forever {
 			continue // it may never have been there
 		}
-		present, absent, lacking := -1, -1, 0
-		for i, next := range c.reads {
-			if _, ok := slices.BinarySearch(shown[e], i); ok {
-				present = i
-			} else if next.inv.Time > known {
-				absent = i
-				lacking++
-			}
-		}
+		present, absent, lacking := c.sightings(shown[e], known)
 		switch {
 		case absent > present:
 			figures["lost"]++
@@ -257,6 +250,25 @@ func (c *collection) judgeOutcomes(
 			}
 		}
 	}
+}
+
+// sightings returns the last read that shows an element, the last that lacks it although it began
+// after the element was known, and the number of such reads. shown lists the reads that show it.
+// -1 stands for no read. The time it takes does not grow with the reads that lack the element.
+func (c *collection) sightings(shown []int, known time.Duration) (present, absent, lacking int) {
+	first := sort.Search(len(c.reads), func(i int) bool { return c.reads[i].inv.Time > known })
+	early, _ := slices.BinarySearch(shown, first)
+	present, absent, lacking = -1, -1, len(c.reads)-first-len(shown[early:])
+	if len(shown) > 0 {
+		present = shown[len(shown)-1]
+	}
+	if lacking > 0 {
+		absent = len(c.reads) - 1
+		for i := len(shown) - 1; i >= 0 && shown[i] == absent; i-- {
+			absent--
+		}
+	}
+	return present, absent, lacking
 }
 
 func (c *collection) tellStale(r wholeRead, e string, a addition,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"html"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -79,7 +80,10 @@ func registerModel(m *meter) porcupine.Model {
 			o := input.(registerOp)
 			return o.told()
 		},
-		DescribeState: func(state any) string { return story.Value(state.(string)) },
+		// Porcupine's page inserts a state as HTML, and operations and annotations as text.
+		DescribeState: func(state any) string {
+			return html.EscapeString(story.Value(state.(string)))
+		},
 	}
 }
 

@@ -281,9 +281,4 @@ func (o *registerOp) told() string {
 }
 
 // onKey names a key in a sentence. A history from elsewhere may have one without a name.
-func onKey(key string) string {
-	if key == "" {
-		return ""
-	}
-	return " on key " + key
-}
+func onKey(key string) string { return story.With(" on key ", key) }

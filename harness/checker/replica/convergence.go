@@ -158,15 +158,10 @@ func tellDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harness.
 	)
 	for _, s := range states {
 		i := slices.IndexFunc(read, func(r index.CopyRead) bool { return r.Node == byState[s][0] })
-		a.Story = append(a.Story, fmt.Sprintf(
-			"%s: %s (op %d, state %s).",
-			story.Nodes(
-				byState[s],
-			),
-			story.Siblings(k.Lines[read[i].Done].Siblings),
-			k.Lines[read[i].Inv].Index,
-			story.Value(read[i].State),
-		))
+		done := k.Lines[read[i].Done]
+		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d%s).", story.Nodes(byState[s]),
+			story.Siblings(done.Siblings), k.Lines[read[i].Inv].Index,
+			story.With(", state ", done.State)))
 	}
 	if n := len(k.Rounds); n > 1 {
 		a.Story = append(a.Story, fmt.Sprintf("The replicas were read %d times, over %.1f s.", n,

@@ -1,15 +1,17 @@
 package story
 
 import (
-	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"cartwheel/harness"
+	"cartwheel/internal/plaintext"
 )
 
 // valueMax bounds a value in a sentence, in characters.
@@ -24,7 +26,7 @@ func With(words, name string) string {
 	if name == "" {
 		return ""
 	}
-	return words + name
+	return words + plaintext.Quote(name)
 }
 
 // Count tells a number with its noun.
@@ -35,28 +37,28 @@ func Count(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// Value tells a value: the id of one that has an id, or else the value itself.
+// numbered matches the carts and counters that our workloads write. Their ids are unique.
+var numbered = regexp.MustCompile(`^\{(?:"down":\{[^}]*\},)?"id":"(v\d+)","(?:items|up)":`)
+
+// Value formats a value for a sentence, so that different values read differently. It quotes a
+// value that would not show as it is, and replaces the end of a long one by a checksum. A cart or
+// counter of our workloads is named by its id.
 func Value(value string) string {
-	var v struct {
-		ID string `json:"id"`
+	if m := numbered.FindStringSubmatch(value); m != nil {
+		return m[1]
 	}
-	if strings.HasPrefix(value, "{") && json.Unmarshal([]byte(value), &v) == nil && v.ID != "" {
-		value = v.ID
+	if utf8.RuneCountInString(value) <= valueMax {
+		return plaintext.Quote(value)
 	}
-	if value == "" {
-		return `""`
-	}
-	if utf8.RuneCountInString(value) > valueMax {
-		value = string([]rune(value)[:valueMax-1]) + "…"
-	}
-	return value
+	head := fmt.Sprintf("%.*s…", valueMax-10, value)
+	return fmt.Sprintf("%s#%08x", plaintext.Quote(head), crc32.ChecksumIEEE([]byte(value)))
 }
 
 // Title names an operation by what it means: "add e17", "put v3", "get".
 func Title(op harness.Op) string {
 	switch {
 	case op.Action != "" && op.Element != "":
-		return op.Action + " " + op.Element
+		return op.Action + " " + Value(op.Element)
 	case op.F == harness.Put:
 		return "put " + Value(op.Value)
 	case op.F == harness.Add, op.F == harness.Append, op.F == harness.Remove:
@@ -153,5 +155,6 @@ func Capital(s string) string {
 	if s == "" {
 		return s
 	}
-	return strings.ToUpper(s[:1]) + s[1:]
+	_, n := utf8.DecodeRuneInString(s)
+	return strings.ToUpper(s[:n]) + s[n:]
 }

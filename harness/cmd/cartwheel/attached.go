@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/plaintext"
 	"cartwheel/nemesis"
 )
 
@@ -48,6 +49,6 @@ func (a *app) examineAttached(ctx context.Context, at attachment) error {
 			line("no "+k.Name, "%s", indent(why.Error()))
 		}
 	}
-	_, err = fmt.Fprint(a.out, b.String())
+	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()))
 	return err
 }

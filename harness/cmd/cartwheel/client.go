@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
+	"cartwheel/internal/plaintext"
 )
 
 func (a *app) clientCommand() *cobra.Command {
@@ -96,6 +97,7 @@ func helloOf(at []string) (bridge.Hello, error) {
 func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello) error {
 	kept, broken, skipped := 0, 0, 0
 	err := rules.Try(ctx, o, h, func(r rules.Result) {
+		r.Problem = plaintext.Indent(r.Problem, "           ")
 		switch {
 		case r.Skipped:
 			skipped++

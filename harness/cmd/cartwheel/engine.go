@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/plaintext"
 )
 
 // errNotUsable means that this machine cannot run a cluster in containers.
@@ -34,7 +35,7 @@ func (a *app) doctorCommand() *cobra.Command {
 					fmt.Fprintf(&b, "%-8s %-16s → %s\n", "", "", indent(check.Remedy))
 				}
 			}
-			if _, err := fmt.Fprint(a.out, b.String()); err != nil {
+			if _, err := fmt.Fprint(a.out, plaintext.Lines(b.String())); err != nil {
 				return fmt.Errorf("print findings: %w", err)
 			}
 			if !r.Usable() {

@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
 )
 
 // foreign says how to judge histories of other stores and tools.
@@ -323,7 +324,7 @@ func (a *app) printModel(o foreign, name string, many bool, res harness.Result) 
 	named.Plan.Suite = o.model + " of " + name
 	a.ci.results = append(a.ci.results, named)
 	if o.json {
-		e := json.NewEncoder(a.out)
+		e := json.NewEncoder(plaintext.Writer(a.out))
 		e.SetEscapeHTML(false)
 		err := e.Encode(struct {
 			File     string            `json:"file"`
@@ -339,7 +340,7 @@ func (a *app) printModel(o foreign, name string, many bool, res harness.Result) 
 		return nil
 	}
 	if many {
-		a.tell("== %s", name)
+		a.tell("== %s", plaintext.Line(name))
 	}
 	return report.Text(a.out, res)
 }

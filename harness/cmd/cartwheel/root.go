@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness/runner"
 	below "cartwheel/harness/screen"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
 	"cartwheel/store/build"
 	"cartwheel/store/manual"
 )
@@ -54,7 +55,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
 	if err != nil {
-		a.say("error: %v", err)
+		a.say("error: %s", plaintext.Indent(err.Error(), "  "))
 	}
 	switch {
 	case a.verdict == harness.Invalid:
@@ -163,7 +164,9 @@ func (a *app) environment(flags *pflag.FlagSet) error {
 }
 
 // say prints progress to standard error. It ignores errors: a closed terminal must not end a run.
-func (a *app) say(format string, args ...any) { _, _ = fmt.Fprintf(a.err, format+"\n", args...) }
+func (a *app) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(plaintext.Writer(a.err), format+"\n", args...)
+}
 
 // logger returns the harness's logger, which writes to w.
 func logger(w io.Writer, verbose bool) *slog.Logger {
@@ -171,5 +174,5 @@ func logger(w io.Writer, verbose bool) *slog.Logger {
 	if verbose {
 		level = slog.LevelInfo
 	}
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level}))
+	return slog.New(slog.NewTextHandler(plaintext.Writer(w), &slog.HandlerOptions{Level: level}))
 }

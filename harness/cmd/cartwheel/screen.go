@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	below "cartwheel/harness/screen"
+	"cartwheel/internal/plaintext"
 )
 
 // lineEvery is the time between lines of progress if the output is not a terminal.
@@ -37,7 +38,7 @@ func (s *screen) progress(p runner.Progress) {
 	defer s.mu.Unlock()
 	if p.Note != "" && p.Note != s.noted {
 		s.noted = p.Note
-		s.below.Print("  " + p.Note + "\n")
+		s.print("  " + p.Note)
 	}
 	if s.below.Width != nil {
 		if !s.closed {
@@ -47,21 +48,24 @@ func (s *screen) progress(p runner.Progress) {
 	}
 	if p.Note == "" && (s.now().Sub(s.last) >= lineEvery || p.Phase != s.phase) {
 		s.last, s.phase = s.now(), p.Phase
-		s.below.Print(line(p) + "\n")
+		s.print(line(p))
 	}
 }
 
 func (s *screen) note(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.below.Print("  " + text + "\n")
+	s.print("  " + text)
 }
+
+// print prints a message above the block. The caller holds mu.
+func (s *screen) print(text string) { s.below.Print(plaintext.Indent(text, "    ") + "\n") }
 
 // Write prints log lines above the block. It expects whole lines.
 func (s *screen) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.below.Print(string(b))
+	s.below.Print(plaintext.Lines(string(b)))
 	return len(b), nil
 }
 
@@ -101,6 +105,9 @@ func block(p runner.Progress) []string {
 	}
 	if p.SoFar != "" {
 		lines = append(lines, " checks  "+p.SoFar)
+	}
+	for i, l := range lines {
+		lines[i] = plaintext.Line(l)
 	}
 	return lines
 }

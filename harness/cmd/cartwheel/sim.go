@@ -29,6 +29,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/reach"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
 )
 
 // A search runs many seeds on the simulated cluster.
@@ -341,4 +342,6 @@ func childrenCPU() time.Duration {
 }
 
 // tell prints a result to standard output.
-func (a *app) tell(format string, args ...any) { _, _ = fmt.Fprintf(a.out, format+"\n", args...) }
+func (a *app) tell(format string, args ...any) {
+	_, _ = fmt.Fprintf(plaintext.Writer(a.out), format+"\n", args...)
+}

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/plaintext"
 )
 
 // targetFlags adds the flags that say which store to test, and where its nodes are.
@@ -86,7 +87,7 @@ func (a *app) targetsCommand() *cobra.Command {
 			} else if err := listStores(&b); err != nil {
 				return err
 			}
-			_, err := fmt.Fprint(a.out, b.String())
+			_, err := fmt.Fprint(a.out, plaintext.Lines(b.String()))
 			return err
 		},
 	}

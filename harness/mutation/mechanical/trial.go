@@ -106,7 +106,7 @@ func UnitTests(ctx context.Context, root, overlay, dir string) (trials []Trial, 
 		}
 		return strings.Fields(string(said)), nil
 	}
-	for _, folder := range []string{"store", "docs"} {
+	for _, folder := range []string{"store", "internal", "docs"} {
 		from := os.DirFS(filepath.Join(root, folder))
 		if err := os.CopyFS(filepath.Join(dir, folder), from); err != nil {
 			return nil, err

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )
@@ -27,7 +25,8 @@ func getCommand(g *globals) *cobra.Command {
 		Use: "get KEY...", Short: "Print the value of a key, or of several",
 		Args: cobra.ArbitraryArgs,
 		Long: "Print the value of a key. If there are siblings, print each on its own line. Several keys are read at the\n" +
-			"same time, each for itself, and printed as a table.",
+			"same time, each for itself, and printed as a table. The value of a single key goes to a file or pipe\n" +
+			"byte for byte; everywhere else control characters are escaped.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return g.getMany(cmd, c, args)
@@ -35,12 +34,12 @@ func getCommand(g *globals) *cobra.Command {
 			res, err := g.read(cmd, c, args[0], func(res store.ReadResult) error {
 				for _, s := range res.Siblings {
 					if !s.Tombstone {
-						fmt.Fprintln(cmd.OutOrStdout(), string(s.Value))
+						fmt.Fprintln(g.values, string(s.Value))
 					}
 				}
 				if len(res.Siblings) > 1 {
 					fmt.Fprintf(cmd.ErrOrStderr(),
-						"%d siblings: writes that did not know of each other. 'cartwheelctl siblings %s' shows them, a put with --merge replaces them\n", len(res.Siblings), args[0])
+						"%d siblings: writes that did not know of each other. 'cartwheelctl siblings %s' shows them, a put with --merge replaces them\n", len(res.Siblings), plaintext.Quote(args[0]))
 				}
 				return nil
 			})
@@ -90,7 +89,7 @@ func (g *globals) getMany(cmd *cobra.Command, c choice, keys []string) error {
 					got.Context, got.Meta)))
 			}
 			for _, s := range live {
-				rows = append(rows, []string{oneLine(keys[i]), valueText(s)})
+				rows = append(rows, []string{plaintext.Quote(keys[i]), valueText(s)})
 			}
 		}
 		if !g.json && len(rows) > 1 {
@@ -311,15 +310,7 @@ func valueText(s store.Sibling) string {
 		return fmt.Sprintf("%s... (%d bytes)", valueText(store.Sibling{Value: s.Value[:200]}),
 			len(s.Value))
 	}
-	return oneLine(string(s.Value))
-}
-
-// oneLine quotes text that would not show as it is.
-func oneLine(text string) string {
-	if text == "" || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return strconv.Quote(text)
-	}
-	return text
+	return plaintext.Quote(string(s.Value))
 }
 
 // isAnswer reports whether an error came from a node, and not from a failed connection.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )
@@ -59,7 +60,7 @@ func (g *globals) list(cmd *cobra.Command, c *client.Client, prefix, after store
 		case after == "":
 			return nil
 		case limit > 0 && left == 0:
-			fmt.Fprintf(cmd.ErrOrStderr(), "there may be more: --after %s\n", oneLine(string(after)))
+			fmt.Fprintf(cmd.ErrOrStderr(), "there may be more: --after %s\n", plaintext.Quote(string(after)))
 			return nil
 		}
 	}
@@ -69,7 +70,7 @@ func (g *globals) printKey(cmd *cobra.Command, key store.Key) error {
 	if g.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(listedJSON{string(key), []byte(key)})
 	}
-	_, err := fmt.Fprintln(cmd.OutOrStdout(), oneLine(string(key)))
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), plaintext.Quote(string(key)))
 	return err
 }
 

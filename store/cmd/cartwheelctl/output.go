@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )
@@ -17,6 +19,10 @@ func table(w io.Writer, rows [][]string) error {
 	var text strings.Builder
 	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
+		r = slices.Clone(r)
+		for i, cell := range r {
+			r[i] = plaintext.Line(cell)
+		}
 		// a missing cell would end the column for tabwriter, and the rows below would shift
 		fmt.Fprintln(t, strings.Join(r, "\t")+strings.Repeat("\t", len(rows[0])-len(r)))
 	}

@@ -9,15 +9,18 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/build"
 	"cartwheel/store/client"
@@ -59,19 +62,24 @@ type globals struct {
 	dial    []grpc.DialOption // options for tls and token
 
 	adminPort int // port for operators on every member; 0: the port of its address
+
+	values io.Writer // standard output for a value, which scripts need unchanged
 }
 
 // run runs the command line.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
-	cmd := root(environ)
+	g := &globals{values: stdout}
+	if f, ok := stdout.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		g.values = plaintext.Writer(stdout)
+	}
+	cmd := root(g, environ)
 	cmd.SetArgs(args)
-	cmd.SetOut(stdout)
-	cmd.SetErr(stderr)
+	cmd.SetOut(plaintext.Writer(stdout))
+	cmd.SetErr(plaintext.Writer(stderr))
 	return cmd.ExecuteContext(ctx)
 }
 
-func root(environ []string) *cobra.Command {
-	g := &globals{}
+func root(g *globals, environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cartwheelctl",
 		Short: "Read, write and inspect a cluster of the store",
@@ -299,8 +307,9 @@ func explain(err error) string {
 	case errors.Is(err, context.DeadlineExceeded):
 		hint = "--timeout allows more time, 'cartwheelctl status' shows who is up"
 	}
+	message := plaintext.Indent(err.Error(), "  ")
 	if hint == "" {
-		return err.Error()
+		return message
 	}
-	return err.Error() + "\n" + hint
+	return message + "\n" + plaintext.Line(hint)
 }

@@ -45,7 +45,7 @@ func TestValuesThatMergeByThemselves(t *testing.T) {
 func TestAValueComesFromStandardInput(t *testing.T) {
 	at := cluster(t)
 	put := func(value []byte) error {
-		cmd := root(nil)
+		cmd := root(&globals{}, nil)
 		cmd.SetArgs(slices.Concat([]string{"put", "k", "-", "--merge"}, at))
 		cmd.SetIn(bytes.NewReader(value))
 		cmd.SetOut(&bytes.Buffer{})

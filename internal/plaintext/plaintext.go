@@ -1,0 +1,109 @@
+package plaintext
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Line escapes s, including its line breaks and tabs.
+func Line(s string) string { return escape(s, "") }
+
+// Lines escapes s, but keeps its line breaks and tabs.
+func Lines(s string) string {
+	var b strings.Builder
+	for line := range strings.Lines(strings.ReplaceAll(s, "\r\n", "\n")) {
+		b.WriteString(escape(line, "\n\t"))
+	}
+	return b.String()
+}
+
+// Indent is [Lines] for a message that may have several lines. Those after the first begin with
+// prefix, so that none can pass for a message of its own.
+func Indent(s, prefix string) string {
+	return strings.ReplaceAll(Lines(s), "\n", "\n"+prefix)
+}
+
+// Quote returns s if it shows as it is, and otherwise s as a Go string literal.
+func Quote(s string) string {
+	if s != "" && s == strings.TrimSpace(s) && s == Line(s) {
+		return s
+	}
+	return Line(strconv.Quote(s))
+}
+
+// Markdown escapes s for use within a line of GitHub Flavored Markdown.
+func Markdown(s string) string {
+	s = markdown.Replace(Line(s))
+	// A heading, a list or a quotation can begin only here, after digits at most.
+	rest := strings.TrimLeft(s, " 0123456789")
+	if strings.IndexAny(rest, "#+-.)>") == 0 {
+		s = s[:len(s)-len(rest)] + `\` + rest
+	}
+	return strings.TrimLeft(s, " ")
+}
+
+var markdown = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "<", "&lt;",
+	"&", "&amp;", "[", `\[`, "|", `\|`, "~", `\~`, "$", `\$`,
+	"://", `\://`, "www.", `www\.`) // the last two begin a link without brackets
+
+// Writer returns a writer that applies [Lines] to each write. Callers must not split a character
+// between two writes.
+func Writer(w io.Writer) io.Writer { return writer{w} }
+
+type writer struct{ to io.Writer }
+
+func (w writer) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(w.to, Lines(string(p))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// commands are recognized anywhere in a line by GitHub Actions (Runner.Common/ActionCommand.cs of
+// actions/runner), Azure Pipelines and TeamCity.
+var commands = strings.NewReplacer("##[", `#\u0023[`, "##vso[", `#\u0023vso[`,
+	"##teamcity[", `#\u0023teamcity[`)
+
+// escape escapes one line, except for the characters in keep.
+func escape(s, keep string) string {
+	var b strings.Builder
+	// GitHub's other form is ::name::data, after white space at most.
+	if rest, ok := strings.CutPrefix(strings.TrimSpace(s), "::"); ok &&
+		strings.Contains(rest, "::") {
+		s = strings.Replace(s, ":", `\u003a`, 1)
+	}
+	for len(s) > 0 {
+		r, size := utf8.DecodeRuneInString(s)
+		switch {
+		case r == utf8.RuneError && size == 1:
+			fmt.Fprintf(&b, `\x%02x`, s[0])
+		case !active(r) || strings.ContainsRune(keep, r):
+			b.WriteString(s[:size])
+		case r == '\n':
+			b.WriteString(`\n`)
+		case r == '\r':
+			b.WriteString(`\r`)
+		case r == '\t':
+			b.WriteString(`\t`)
+		default:
+			fmt.Fprintf(&b, `\u%04x`, r)
+		}
+		s = s[size:]
+	}
+	return commands.Replace(b.String())
+}
+
+// active reports whether a character does something other than show itself.
+func active(r rune) bool {
+	switch {
+	case r < utf8.RuneSelf:
+		return r < ' ' || r == 0x7f
+	case r == '\u200c', r == '\u200d', r > 0xffff: // words and emoji need joiners and tags
+		return false
+	}
+	return r >= 0xfffe || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
+}
