@@ -28,6 +28,7 @@ var layers = map[string][]string{
 	".": {"harness", "harness/cluster/fixed", "harness/report", "harness/suite", "harness/target"},
 
 	"internal/plaintext": {},
+	"internal/yamlfile":  {},
 
 	"store":                 {},
 	"store/version":         {"store"},
@@ -92,7 +93,7 @@ var layers = map[string][]string{
 	"store/metrics":          {"store", "store/coordinator", "store/transport"},
 	"store/node":             {"store/..."},
 	"store/machine":          {},
-	"store/cmd/cartwheeld":   {"store/..."},
+	"store/cmd/cartwheeld":   {"store/...", "internal/yamlfile"},
 	"store/cmd/cartwheelctl": {"store/..."},
 
 	"harness":                   {},
@@ -168,7 +169,7 @@ var layers = map[string][]string{
 	},
 	"harness/target": {
 		"harness", "harness/bridge", "harness/cluster/...",
-		"harness/target/...",
+		"harness/target/...", "internal/yamlfile",
 	},
 	"harness/target/cartwheel/model": {"harness", "store/..."},
 
@@ -490,7 +491,7 @@ func refuse(from, name string, test bool) string {
 		return fmt.Sprintf("%s has moved to %s", to, moved[to])
 	case to == "internal/plaintext": // for every package that prints
 		return ""
-	case ours && under(from, "store") && !under(to, "store"):
+	case ours && under(from, "store") && !under(to, "store") && !under(to, "internal"):
 		return fmt.Sprintf("the store does not know that it is tested: %s imports %s", from, to)
 	case test:
 		return ""

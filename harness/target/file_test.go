@@ -1,6 +1,7 @@
 package target
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"cartwheel/harness"
+	"cartwheel/internal/yamlfile"
 )
 
 const whole = `name: shop
@@ -91,13 +93,37 @@ func TestAFileIsAStore(t *testing.T) {
 	}
 }
 
+func TestScalarsReachTheContainerAsTheyWereWritten(t *testing.T) {
+	s, err := parse("f.yaml", ".", "", []byte(`name: shop
+image: shop:1
+port: 8001
+client: x
+command: [1.10, 0755, 007, 1e3, 0x1F, True, null, ~, -, :7000, "{{.Settings.version}}"]
+ready: true
+environment: {UMASK: 0022}
+files: {/etc/version: 1.10}
+settings: {version: [1.20, 1.10]}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	members := map[harness.NodeID]string{"n1": "10.0.0.1:8001"}
+	o := s.Pods.Options(Run{Terms: harness.Terms{Settings: map[string]string{"version": "1.10"}}})
+	got := fmt.Sprint(o.Command("n1", members), o.Custom.Ready("n1", members),
+		o.Custom.Env("n1", members), o.Custom.Files("n1", members))
+	const want = "[1.10 0755 007 1e3 0x1F True null ~ - :7000 1.10] [true] [UMASK=0022] map[/etc/version:1.10]"
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
 func TestAFileThatIsWrongIsToldByLineAndField(t *testing.T) {
 	const least = "name: a\nport: 1\nclient: x\n"
 	for _, c := range []struct{ text, want string }{
 		{"", "empty"},
-		{"name: a\nprot: 1\n", `[2:1] unknown field "prot"`},
-		{"name: a\nport: one\n", "line 2: one: want a whole number"},
-		{"name: a\n\tport: 1\n", "[2:1]"},
+		{"name: a\nprot: 1\n", `line 2: unknown field "prot"`},
+		{"name: a\nport: one\n", `line 2: port: want a whole number, not "one"`},
+		{"name: a\n\tport: 1\n", "indent with spaces"},
 		{"name: a b\nport: 1\nclient: x\n", "line 1: name"},
 		{"name: a\nport: 70000\nclient: x\n", "line 2: port: 70000"},
 		{"name: a\nclient: x\n", "port: 0"},
@@ -134,7 +160,7 @@ func TestAFileThatIsWrongIsToldByLineAndField(t *testing.T) {
 		{least + "settle: 2h\n", "line 4: settle: "},
 		{least + "settle: '{{.Settings.x}}'\n", "line 4: settle: "},
 		{"name: caf\xe9\n", "save it as UTF-8"},
-		{strings.Repeat("#", fileMax+1), "longer"},
+		{strings.Repeat("#", yamlfile.SizeBytesMax+1), "longer"},
 	} {
 		_, err := parse("f.yaml", ".", "", []byte(c.text))
 		if err == nil || !strings.Contains(err.Error(), c.want) {

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/parser"
 	"golang.org/x/mod/module"
 
 	"cartwheel/harness"
+	"cartwheel/internal/yamlfile"
 )
 
 // problems lists what is wrong with the fields of a file.
@@ -140,17 +139,12 @@ func (f *file) templates(all *problems) {
 }
 
 // located adds line numbers to problems. A missing field has none.
-func located(text []byte, all problems) error {
-	tree, perr := parser.ParseBytes(text, 0)
+func located(root *yamlfile.Node, all problems) error {
 	errs := make([]error, len(all))
 	for i, p := range all {
 		errs[i] = fmt.Errorf("%s: %s", p.field, p.what)
-		path, err := yaml.PathString("$." + p.field)
-		if err != nil || perr != nil {
-			continue
-		}
-		if node, err := path.FilterFile(tree); err == nil && node != nil {
-			errs[i] = fmt.Errorf("line %d: %w", node.GetToken().Position.Line, errs[i])
+		if node := root.Find(p.field); node != nil {
+			errs[i] = fmt.Errorf("line %d: %w", node.Line, errs[i])
 		}
 	}
 	slices.SortFunc(errs, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })

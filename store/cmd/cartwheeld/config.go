@@ -404,7 +404,9 @@ func command(s *settings, environ []string, serve func(*cobra.Command) error) *c
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			s.ignored, err = fromEnvironment(cmd.Flags(), environ)
-			err = errors.Join(err, fromFile(cmd.Flags(), s.config))
+			if ferr := fromFile(cmd.Flags(), s.config); ferr != nil {
+				return withHelp(errors.Join(err, ferr)) // check would miss what the file has
+			}
 			if err = errors.Join(err, s.check()); err != nil {
 				return withHelp(err)
 			}

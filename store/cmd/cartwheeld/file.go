@@ -3,29 +3,18 @@ package main
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"os"
+	"regexp"
 	"slices"
+	"strings"
 
-	"github.com/goccy/go-yaml"
 	"github.com/spf13/pflag"
 
+	"cartwheel/internal/yamlfile"
 	"cartwheel/store/spelling"
 )
 
-// fileValues are the values of one flag in a configuration file: one, or a list.
-type fileValues []string
-
-// UnmarshalYAML reads a list or a single value.
-func (v *fileValues) UnmarshalYAML(text []byte) error {
-	if yaml.Unmarshal(text, (*[]string)(v)) == nil {
-		return nil
-	}
-	var one string
-	err := yaml.Unmarshal(text, &one)
-	*v = fileValues{one}
-	return err
-}
+// fileErrorsMax is how many mistakes in a file are reported. With more it is the wrong file.
+const fileErrorsMax = 20
 
 // fromFile sets flags that neither the command line nor the environment has set. The file is YAML,
 // and its keys are the names of flags.
@@ -33,26 +22,36 @@ func fromFile(f *pflag.FlagSet, file string) error {
 	if file == "" {
 		return nil
 	}
-	text, err := os.ReadFile(file)
+	data, err := yamlfile.ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("--config: %w", err)
 	}
-	var settings map[string]fileValues
-	if err := yaml.Unmarshal(text, &settings); err != nil {
+	root, err := yamlfile.Parse(data)
+	if err != nil {
 		return fmt.Errorf("--config %s: %w", file, err)
+	}
+	if root.Kind != yamlfile.Mapping && root.Kind != yamlfile.Null {
+		return fmt.Errorf("--config %s: line %d: want names of flags with values, such as id: n1",
+			file, root.Line)
 	}
 	var known []string
 	f.VisitAll(func(flag *pflag.Flag) { known = append(known, flag.Name) })
 	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		if err := setFrom(f, name, settings[name], known); err != nil {
-			errs = append(errs, fmt.Errorf("--config %s: %s: %w", file, name, err))
+	for _, name := range root.Names {
+		value := root.Values[name]
+		if err := setFrom(f, name, value, known); err != nil {
+			errs = append(errs, fmt.Errorf("--config %s: line %d: %.80q: %w", file, value.Line, name,
+				err))
+		}
+		if len(errs) == fileErrorsMax {
+			break
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func setFrom(f *pflag.FlagSet, name string, values fileValues, known []string) error {
+// setFrom sets a flag as if it were on the command line once for each of its values.
+func setFrom(f *pflag.FlagSet, name string, value *yamlfile.Node, known []string) error {
 	flag := f.Lookup(name)
 	if flag == nil || slices.Contains([]string{"config", "help", "version"}, name) {
 		if near := spelling.Nearest(name, known); near != "" && flag == nil {
@@ -63,12 +62,29 @@ func setFrom(f *pflag.FlagSet, name string, values fileValues, known []string) e
 	if flag.Changed {
 		return nil
 	}
-	if list, ok := flag.Value.(pflag.SliceValue); ok {
-		flag.Changed = true
-		return list.Replace(values)
+	values := []string{value.Text}
+	if value.Kind != yamlfile.Scalar {
+		values = nil
+		if value.Decode(&values) != nil {
+			return errors.New("want a value or a list of values")
+		}
 	}
-	if len(values) != 1 {
+	switch _, many := flag.Value.(pflag.SliceValue); {
+	case !many && value.Kind == yamlfile.Null:
+		return fmt.Errorf("it has no value: remove the line, or write %q with the quotes", value.Text)
+	case !many && len(values) != 1:
 		return fmt.Errorf("it has %d values, want one", len(values))
 	}
-	return f.Set(name, values[0])
+	for _, text := range values {
+		if flag.Value.Type() == "stringSlice" {
+			// The flag would keep the spaces in "a, b", and drop all lines but the first.
+			text = strings.Join(separator.Split(strings.TrimSpace(text), -1), ",")
+		}
+		if err := f.Set(name, text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
+
+var separator = regexp.MustCompile(`\s*[,\n]\s*`)

@@ -44,16 +44,45 @@ bucket:
 	}
 }
 
+func TestAValueInAFileIsReadLikeTheFlag(t *testing.T) {
+	for name, members := range map[string]string{
+		"a list": "[n1=a:1, 007=b:2]", "commas": "n1=a:1,007=b:2", "spaces": "n1=a:1, 007=b:2",
+		"commas in a list": "\r\n  - n1=a:1,007=b:2",
+	} {
+		file := filepath.Join(t.TempDir(), "n1.yaml")
+		text := "\ufeffid: 007\r\ndata: 1.10\r\nreplicas: 2\r\nbucket: carts:r=2,w=2\r\n" +
+			"join: a:1, b:2\r\ntls-peer-names:\r\nmembers: " + members + "\r\n---\r\n"
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var s settings
+		cmd := command(&s, nil, func(*cobra.Command) error { return nil })
+		cmd.SetArgs([]string{"--config", file})
+		if err := cmd.Execute(); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		got := fmt.Sprintf("%s %s %q %q %q", s.id, s.data, s.members, s.join, s.bucketFlags)
+		if want := `007 1.10 ["n1=a:1" "007=b:2"] ["a:1" "b:2"] ["carts:r=2,w=2"]`; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
+
 func TestAWrongFileIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		"replica: 1":          "replica: there is no such flag: replicas is meant?",
-		"config: other.yaml":  "config: there is no such flag for a file",
-		"replicas: many":      "replicas: invalid argument",
-		"replicas: [1, 2]":    "replicas: it has 2 values, want one",
-		"replicas: {n: 1}":    "cannot unmarshal",
-		"id: n1\nid: n2":      "already defined",
-		"--replicas 1":        "--config",
-		"listen: :1\n  - : [": "--config",
+		"replica: 1":                          `"replica": there is no such flag: replicas is meant?`,
+		"config: other.yaml":                  `"config": there is no such flag for a file`,
+		"replicas: many":                      `"replicas": invalid argument`,
+		"replicas: [1, 2]":                    `"replicas": it has 2 values, want one`,
+		"replicas: {n: 1}":                    `line 1: "replicas": want a value or a list of values`,
+		"id: n1\nid: n2":                      `line 2: "id" is already defined in line 1`,
+		"id: n1\n---\ndata: d":                "line 2: a second document",
+		"id: n1\ndata:":                       `line 2: "data": it has no value`,
+		"data: null":                          `line 1: "data": it has no value: remove the line, or write "null"`,
+		"join: [[a:1]]":                       `line 1: "join": want a value or a list of values`,
+		"id: " + strings.Repeat("[", 400_000): "line 1: exceeded max depth of 32",
+		"--replicas 1":                        "--config",
+		"listen: :1\n  - : [":                 "--config",
 	} {
 		file := filepath.Join(t.TempDir(), "n1.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -1,0 +1,60 @@
+package yamlfile
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// normalize converts a file to UTF-8 with Unix line ends and without a byte order mark.
+func normalize(data []byte) (string, error) {
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data)
+	if err != nil {
+		return "", fmt.Errorf("its encoding: %w", err)
+	}
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(decoded))
+	n := 0
+	for line := range strings.Lines(text) {
+		n++
+		if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
+			return "", errorAt(n, "it is not in UTF-8: save it as UTF-8")
+		}
+		if c := control.FindString(line); c != "" {
+			return "", errorAt(n, "the control character %q: write it as an escape in double quotes", c)
+		}
+	}
+	return text, nil
+}
+
+var control = regexp.MustCompile(`[^\P{Cc}\t\n]`)
+
+// dash replaces a dash while the parser runs. It is a noncharacter, which Unicode reserves for such
+// use within a program.
+const dash = "\ufdd0"
+
+var (
+	dashes    = strings.NewReplacer("-,", dash+",", "-]", dash+"]", "-}", dash+"}")
+	version   = regexp.MustCompile(`\A((?:[ \t]*(?:#.*)?\n)*%YAML[ \t]+1\.)2`)
+	surrogate = regexp.MustCompile(`(?i)\\\\|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}`)
+)
+
+// forParser rewrites what other parsers and earlier releases accept, and this parser does not: the
+// dash in [cat, -], the directive %YAML 1.2, and JSON's escapes of surrogate pairs.
+func forParser(text string) string {
+	if json.Valid([]byte(text)) { // elsewhere a backslash need not begin an escape
+		return surrogate.ReplaceAllStringFunc(text, func(escape string) string {
+			var char string
+			if escape == `\\` || json.Unmarshal([]byte(`"`+escape+`"`), &char) != nil {
+				return escape
+			}
+			return char
+		})
+	}
+	return dashes.Replace(version.ReplaceAllString(text, "${1}1"))
+}
