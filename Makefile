@@ -74,12 +74,12 @@ go:
 LONG := harness/suite harness/shrink/trial harness/cmd/cartwheel harness/cluster/k8s/...
 # Packages that gain nothing by the race detector, at ten times the work: pure ones, which start no goroutine, and whole runs on
 # the simulated cluster, whose parts are tested with it (store/node, harness/cluster/sim, harness/runner, and 'make test-ties').
-PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy workloads/... $(LONG)
+PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy workloads/... internal/property $(LONG)
 # What "make test" leaves to "make test-race".
 SLOW := $(LONG) harness/compat harness/bridge/rules store/cmd/...
 # What it leaves to "make test-sim": the simulation, whole runs, and the tools that make many of them.
 RUNS := workloads/... harness/cluster/sim/... harness/suite harness/shrink/trial harness/lab/... harness/mutation/... \
-	harness/runner harness/target/columntest harness/target/dynamotest
+	internal/property harness/runner harness/target/columntest harness/target/dynamotest
 short = echo "building the tests; each package has a line when it is done"; \
 	$(as_images) go test -short -vet=off -timeout 15m $(1) | grep --line-buffered -v 'no test files' | $(ticking)
 

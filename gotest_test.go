@@ -75,7 +75,7 @@ func TestATestFailsWithTheStoryOfABrokenPromise(t *testing.T) {
 			t.Errorf("broken %t: verdict %s, told %q", broken, res.Verdict, story)
 		}
 		if broken && !strings.Contains(story,
-			"forgetful promised linearizable registers, and broke that") {
+			"forgetful violated linearizability for registers") {
 			t.Errorf("the story is %q", story)
 		}
 		if res.Plan.Seed != 7 {
@@ -109,7 +109,7 @@ func TestTheExampleModuleTestsItsStore(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, said)
 		}
 		if command[1] == "test" && !strings.Contains(string(said),
-			"mystore promised linearizable registers, and kept that") {
+			"mystore satisfied linearizability for registers") {
 			t.Errorf("it said:\n%s", said)
 		}
 	}

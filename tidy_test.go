@@ -127,7 +127,7 @@ var layers = map[string][]string{
 	"harness/checker/register": {
 		"harness", "harness/checker/causality", "harness/checker/finding",
 		"harness/checker/index", "harness/checker/replica", "harness/checker/story",
-		"harness/checker/timeline", "harness/history",
+		"harness/checker/timeline", "harness/history", "internal/property",
 	},
 	"harness/checker/datatype": {
 		"harness", "harness/checker/finding", "harness/checker/index",
@@ -231,6 +231,8 @@ var layers = map[string][]string{
 	"harness/cluster/docker/shaper": {"harness"},
 	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "store/build"},
 
+	"internal/property": {"harness", "harness/checker/...", "harness/history"},
+
 	"nemesis":          {"harness", "nemesis/grudge", "nemesis/schedule"},
 	"nemesis/grudge":   {"harness"},
 	"nemesis/schedule": {"harness", "nemesis/grudge"},
@@ -241,8 +243,8 @@ var layers = map[string][]string{
 	"workloads/cart":     {"harness", "harness/generator", "harness/checker"},
 	"workloads/counter":  {"harness", "harness/generator", "harness/checker"},
 	"workloads/kv": {
-		"harness", "harness/generator", "harness/checker", "workloads/cart",
-		"workloads/counter",
+		"harness", "harness/generator", "harness/checker/...", "workloads/cart",
+		"workloads/counter", "internal/property",
 	},
 	"workloads/library":  {"harness", "harness/generator", "harness/checker"},
 	"workloads/register": {"harness", "harness/generator", "harness/checker"},

@@ -59,6 +59,10 @@ func Themes() []string { return []string{OfKeys, OfTime, OfValues, OfOptions} }
 // Functions lists everything that a client of another store may do.
 func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
 
+// AskQuiescent is the Action of the settle phase if a third-party store is asked whether it is
+// quiescent. Without it, only a deadline tells when the store should have converged.
+const AskQuiescent = "ask-quiescent"
+
 // Process numbers of lines that come from no client.
 const (
 	NemesisProcess = -1 // faults: Op.Fault says which

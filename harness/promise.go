@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A Promise is what a store claims about its answers. It decides which checkers judge a run.
+// A Promise is the consistency model that a store claims. It decides which checkers a run uses.
 type Promise string
 
 // Promises.
@@ -21,7 +21,7 @@ const (
 type Claim struct {
 	Promise Promise
 	Doc     string // what the store claims
-	says    string // format of the phrase after "promised"; %s is what clients read and write
+	name    string // in a sentence
 }
 
 // Claims lists all promises, the strongest first.
@@ -29,23 +29,23 @@ func Claims() []Claim {
 	return []Claim{
 		{
 			Linearizable, "every operation takes effect at one moment, for everybody",
-			"linearizable %s",
+			"linearizability",
 		},
 		{
 			SessionOrder, "a client reads what it wrote and never less than before; and all of eventual",
-			"%s on which a client reads what it wrote and never goes back",
+			"session consistency",
 		},
 		{
 			SiblingsKept, "concurrent writes are kept side by side until a client merges them",
-			"%s that keep concurrent writes side by side",
+			"eventual consistency with siblings",
 		},
 		{
 			EventuallyOne, "an acknowledged write stays until a later one, and all nodes agree in the end",
-			"%s that keep what was acknowledged, the same on all nodes in the end",
+			"eventual consistency",
 		},
 		{
 			LastWriteWins, "all nodes agree in the end on one of the writes; others may be lost",
-			"%s with one winner of concurrent writes, the same on all nodes in the end",
+			"last-write-wins convergence",
 		},
 	}
 }
@@ -62,12 +62,12 @@ func ParsePromise(s string) (Promise, error) {
 	return "", fmt.Errorf("there is no promise %q, only %s", s, strings.Join(known, ", "))
 }
 
-// Says returns the phrase that follows "the store promised". things names what clients read and
-// write, such as "registers".
+// Says names the consistency model in a sentence: "linearizability for registers". things is what
+// clients read and write.
 func (p Promise) Says(things string) string {
 	for _, c := range Claims() {
 		if c.Promise == p {
-			return fmt.Sprintf(c.says, things)
+			return c.name + " for " + things
 		}
 	}
 	return string(p) + " " + things

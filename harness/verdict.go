@@ -50,6 +50,8 @@ type Finding struct {
 	Verdict Verdict `json:"verdict"`
 	// one sentence, also if valid: what was checked, and how much
 	Summary string `json:"summary"`
+	// the properties of the store's consistency model that the checker verifies
+	Properties []string `json:"properties,omitempty"`
 	// worst first, and only a few of each kind
 	Anomalies []Anomaly          `json:"anomalies,omitempty"`
 	Counts    map[string]int     `json:"counts,omitempty"` // anomalies found, by kind
@@ -110,7 +112,7 @@ type Plan struct {
 // store, whose workloads know its promises. Only Where is set if somebody else started its nodes.
 type Terms struct {
 	Promise   Promise `json:"promise"` // what the store claims
-	Says      string  `json:"says"`    // the same as a phrase: "linearizable registers"
+	Says      string  `json:"says"`    // as a phrase: "linearizability for registers"
 	Abilities         // what its clients can do
 	// of the store, if a run has started it from packages
 	Version string `json:"version,omitempty"`
@@ -263,7 +265,11 @@ type Workload struct {
 	// Optional: a workload needs them if its checkers expect a delete to leave something.
 	IfCollected []Checker
 	Events      []Event
-	Terms       Terms // for stores of others
+	// Unsettled returns the keys of a history that have not converged by their last final reads.
+	// The runner reads these again until its deadline. Optional: the default is the keys on which
+	// the replicas disagree.
+	Unsettled func(ctx context.Context, h []Op) (keys []string)
+	Terms     Terms // for stores of others
 }
 
 // A Setup is what a workload's generator may depend on.

@@ -35,6 +35,8 @@ type Claims struct {
 	// The store may store a write twice whose outcome is unknown. Such a write may be shown twice,
 	// or beside its successor, which has replaced only one of the two.
 	Doubles bool
+	// ThroughNodes says that final reads are client reads: see [finding.Terms].
+	ThroughNodes bool
 
 	all bool // every row of the table, promised or not: to see the stories
 }
@@ -91,5 +93,6 @@ type claimant interface {
 func (c Claims) terms() finding.Terms {
 	return finding.Terms{
 		Promised: c.Promise, Uncompared: c.Uncompared, Collects: c.Collects, Doubles: c.Doubles,
+		ThroughNodes: c.ThroughNodes,
 	}
 }

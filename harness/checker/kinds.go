@@ -32,6 +32,7 @@ const (
 	// What replicas keep.
 	Divergent      = replica.Divergent
 	MissingReplica = replica.MissingReplica
+	StaleReplica   = replica.StaleReplica
 	CopyWentBack   = replica.CopyWentBack
 	LostWrite      = replica.LostWrite
 	Resurrected    = replica.Resurrected

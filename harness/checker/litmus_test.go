@@ -120,7 +120,7 @@ func checkerNamed(t testing.TB, name string) harness.Checker {
 // scriptOptions are what stands beside the checkers' names in a script.
 var scriptOptions = []string{
 	"figures", "mode", "clients-retry", "told", "asked", "strict", "world",
-	"collects", "uncompared", "routed", "doubles",
+	"collects", "uncompared", "through-nodes", "routed", "doubles",
 }
 
 // TestLitmusScripts judges small histories, one a rule, each with the reason for its verdict.
@@ -138,6 +138,7 @@ func TestLitmusScripts(t *testing.T) {
 				claims.Sessions, claims.all, claims.Collects = d.HasArg("clients-retry"),
 					d.HasArg("told"), d.HasArg("collects")
 				claims.Uncompared, claims.Doubles = d.HasArg("uncompared"), d.HasArg("doubles")
+				claims.ThroughNodes = d.HasArg("through-nodes")
 				for _, arg := range d.CmdArgs {
 					if slices.Contains(scriptOptions, arg.Key) {
 						continue

@@ -71,7 +71,7 @@ func Models() []Model {
 
 // judging returns the checkers that the table names for a model, with one index for all.
 func judging(model string) []harness.Checker {
-	var claims Claims
+	claims := Claims{ThroughNodes: true}
 	if model == "2-atomic-register" {
 		claims.Mode = Strict // which promises it
 	}

@@ -53,7 +53,7 @@ var promises = []promise{
 	{
 		property: "when all is healed and quiet, the replicas of a key are equal",
 		checker:  "convergence",
-		kinds:    []string{Divergent, MissingReplica}, modes: allModes,
+		kinds:    []string{Divergent, MissingReplica, StaleReplica}, modes: allModes,
 		note: "where nodes do not compare what they hold, a write whose coordinator was killed, or of unknown outcome if nodes or disks failed, may stay on some of them",
 	},
 	{

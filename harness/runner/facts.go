@@ -131,7 +131,7 @@ func incomplete(h []harness.Op) []string {
 		}
 		switch {
 		case op.F == SettleOp && op.Kind == harness.Info:
-			doubts = append(doubts, "the cluster did not become quiet: "+op.Error)
+			doubts = append(doubts, "the cluster did not become quiescent: "+op.Error)
 		case op.F == EndOp:
 			ended = true
 			if op.Kind == harness.Info {

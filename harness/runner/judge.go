@@ -2,6 +2,7 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -151,6 +152,7 @@ func Stored(dir string) (harness.Result, error) {
 func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
 	formed func([]harness.Op) error, budget time.Duration, whole bool,
 ) harness.Result {
+	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have other words
 	res := harness.Result{
 		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(h),
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},

@@ -54,7 +54,8 @@ type Options struct {
 	FinalLimit  time.Duration // for reading all replicas; with the same default
 	// for replicas that differ at the end to become equal; default 10s
 	EqualLimit time.Duration
-	// for a store to converge after the last fault; zero for a store that the other limits cover
+	// for a third-party store to become quiescent and converge, from the end of the load; if set,
+	// it replaces SettleLimit
 	ConvergeLimit time.Duration
 	// for stopping the cluster, and for clients that do not return; default 30s
 	StopLimit   time.Duration
@@ -127,6 +128,7 @@ func (o Options) withDefaults() Options {
 	o.Time = cmp.Or(o.Time, 30*time.Second)
 	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endForOp), float64(endMost)))
 	end := max(time.Minute, time.Duration(nodes)*endForNode, forLoad)
+	o.SettleLimit = cmp.Or(o.ConvergeLimit, o.SettleLimit)
 	for _, d := range []struct {
 		field *time.Duration
 		value time.Duration

@@ -95,7 +95,8 @@ func Play(ctx context.Context, o Options) (*Recording, error) {
 	r.rec.Trouble = r.watched(ctx)
 	r.rec.Epoch = *r.epoch.Load()
 	r.board.stop()
-	return r.rec, errors.Join(r.rec.Trouble, r.readBack())
+	r.rec.History, err = r.readBack()
+	return r.rec, errors.Join(r.rec.Trouble, err)
 }
 
 // plan makes the plan of the run, with its faults. Only the operations are drawn later.
@@ -129,6 +130,8 @@ type run struct {
 	epoch  atomic.Pointer[time.Time] // when the load began; before that, when the run began
 	board  board
 	atRest bool // the store has said that it is quiet, and is held to that
+
+	loadEnd time.Duration // when all operations had ended and all faults were healed
 
 	pending atomic.Int32 // faults that have begun, but have not been in force for long enough
 
@@ -284,14 +287,13 @@ func (r *run) stop(ctx context.Context, running bool) error {
 
 // readBack reads the history from the journal, so that later checks of the stored run judge the
 // same data.
-func (r *run) readBack() error {
-	var err error
+func (r *run) readBack() (h []harness.Op, err error) {
 	if r.memory != nil {
-		r.rec.History, _, err = history.Read(r.memory)
-		return err
+		h, _, err = history.Read(bytes.NewReader(r.memory.Bytes()))
+	} else {
+		h, _, err = history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
 	}
-	r.rec.History, _, err = history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
-	return err
+	return h, err
 }
 
 // sleep waits. It returns false if ctx ended first.

@@ -373,7 +373,7 @@ func TestVerdicts(t *testing.T) {
 		},
 		{
 			name: "never quiet", bugs: bugs{neverWell: true}, verdict: harness.Unknown,
-			reason: "did not become quiet: n2 still holds a hint",
+			reason: "did not become quiescent: n2 still holds a hint",
 		},
 		{
 			name: "nothing succeeds", bugs: bugs{refuses: true}, verdict: harness.Unknown,

@@ -107,7 +107,7 @@ func (r *run) silence(p harness.Phase) time.Duration {
 		return r.o.SettleLimit
 	}
 	// from one answer to the next, and until the cluster has stopped
-	return max(auditOps*r.o.OpTimeout+time.Second, 2*r.o.StopLimit)
+	return max(auditOps*r.o.OpTimeout+time.Second, 2*r.o.StopLimit, r.o.ConvergeLimit)
 }
 
 // between returns a time in which even a slow load begins an operation.
@@ -123,7 +123,7 @@ func (r *run) most() time.Duration {
 	o := r.o
 	audits := time.Duration(len(r.nodes)) * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
-		o.SettleLimit + o.FinalLimit + o.EqualLimit + audits + 3*o.StopLimit
+		o.SettleLimit + r.finalLimit() + o.EqualLimit + audits + 3*o.StopLimit
 }
 
 // saveStacks saves the stacks of all goroutines of the harness.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/property"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/counter"
 )
@@ -24,7 +25,7 @@ type kind struct {
 type way struct {
 	needs []string
 	model model
-	judge func(harness.Promise) []harness.Checker
+	data  property.Type
 }
 
 func kinds() []kind {
@@ -32,7 +33,7 @@ func kinds() []kind {
 		{
 			name: "register", doc: "every key is one value, which several clients write and read",
 			things: "registers",
-			ways:   []way{{[]string{harness.Get, harness.Put}, register, registers}},
+			ways:   []way{{[]string{harness.Get, harness.Put}, register, property.Register}},
 		},
 		{
 			name:   "cas-register",
@@ -41,25 +42,25 @@ func kinds() []kind {
 			ways: []way{{
 				[]string{harness.Get, harness.Put, harness.CAS},
 				casRegister,
-				casRegisters,
+				property.Register,
 			}},
 		},
 		{
 			name: "set", doc: "everybody adds; what was acknowledged must stay", things: "sets",
 			merges: cart.Set,
 			ways: []way{
-				{[]string{harness.Get, harness.Add}, set, sets},
-				{[]string{harness.Get, harness.Put}, keySet, registers},
+				{[]string{harness.Get, harness.Add}, set, property.Set},
+				{[]string{harness.Get, harness.Put}, keySet, property.Register},
 			},
 		},
 		{
 			name: "counter", doc: "everybody counts up; what was acknowledged must be counted",
 			things: "counters", merges: counter.Workload,
-			ways: []way{{[]string{harness.Get, harness.Add}, count, counters}},
+			ways: []way{{[]string{harness.Get, harness.Add}, count, property.Counter}},
 		},
 		{
 			name: "list-append", doc: "everybody appends; there is one order", things: "lists",
-			ways: []way{{[]string{harness.Get, harness.Append}, list, lists}},
+			ways: []way{{[]string{harness.Get, harness.Append}, list, property.List}},
 		},
 		{
 			name: "cart", doc: "carts filled by read, merge and write; only for stores with siblings", things: "carts", merges: cart.Workload,
@@ -115,6 +116,7 @@ func build(name string, t harness.Terms) (harness.Workload, error) {
 		return harness.Workload{}, err
 	}
 	var w harness.Workload
+	var offered checks
 	switch {
 	case promise == harness.SiblingsKept && !t.Contexts:
 		return w, fmt.Errorf(
@@ -122,11 +124,9 @@ func build(name string, t harness.Terms) (harness.Workload, error) {
 	case promise == harness.SiblingsKept && k.merges != nil:
 		w = k.merges()
 		w.Read, w.Write, w.Events = harness.ReadOptions{}, harness.WriteOptions{}, nil
-		w.Checkers = merged(name, t.Abilities)
+		offered = withSiblings(name, t.Abilities)
 	case promise == harness.SiblingsKept && name == "register":
-		w = harness.Workload{
-			Generator: operations(register, promise), Checkers: merged(name, t.Abilities),
-		}
+		w.Generator, offered = operations(register, promise), withSiblings(name, t.Abilities)
 	case promise == harness.SiblingsKept:
 		return w, fmt.Errorf("%s is for stores without siblings", name)
 	case name == "cas-register" && promise != harness.Linearizable:
@@ -137,12 +137,15 @@ func build(name string, t harness.Terms) (harness.Workload, error) {
 		if err != nil {
 			return w, err
 		}
-		w = harness.Workload{
-			Generator: operations(way.model, promise),
-			Checkers:  way.judge(promise),
-		}
+		w.Generator, offered = operations(way.model, promise), withoutSiblings(way.data, t)
 	}
-	w.Checkers = append(w.Checkers, outcomes())
+	selected, err := property.Select(promise, offered.properties)
+	if err != nil {
+		return harness.Workload{}, fmt.Errorf("%s %w", name, err)
+	}
+	w.Checkers = slices.Concat(selected, []harness.Checker{property.Liveness(), outcomes()},
+		offered.measured)
+	w.Unsettled = offered.unsettled
 	w.Name, w.Doc, w.Terms = name, k.doc, t
 	w.Terms.Says = promise.Says(k.things)
 	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {

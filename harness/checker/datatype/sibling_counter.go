@@ -179,6 +179,8 @@ func (n *siblingCounter) judgeFinal(x *index.Index, c *finding.Collector, t *sib
 	b := n.tab.bounds(timeline.Forever, timeline.Forever)
 	last := n.FinalReads()
 	whole, late := len(last) > 0, false
+	var short []func() harness.Anomaly // of copies that lack increments
+	answered := 0
 	for i, r := range last {
 		if r.Answer == index.None {
 			whole = false
@@ -190,6 +192,7 @@ func (n *siblingCounter) judgeFinal(x *index.Index, c *finding.Collector, t *sib
 			continue
 		}
 		v := s.total()
+		answered++
 		if t.finals++; i == 0 {
 			t.final, t.slack = t.final+v, t.slack+b.high-b.low
 		}
@@ -200,10 +203,17 @@ func (n *siblingCounter) judgeFinal(x *index.Index, c *finding.Collector, t *sib
 		case x.Unrest != "" && !n.Stuck():
 			late = true
 		default:
-			c.Add(LostCount, len(n.increments), func() harness.Anomaly {
-				return n.tellFinal(x, r, s, b)
-			})
+			short = append(short, func() harness.Anomaly { return n.tellFinal(x, r, s, b) })
 		}
+	}
+	if x.Terms.ThroughNodes { // once, and only if no node has the whole count
+		if len(short) < answered {
+			short = nil
+		}
+		short = short[:min(1, len(short))]
+	}
+	for _, tell := range short {
+		c.Add(LostCount, len(n.increments), tell)
 	}
 	if !whole {
 		t.unread++

@@ -12,6 +12,10 @@ type Terms struct {
 	Collects bool
 	// Doubles says that the store may store a write of unknown outcome twice.
 	Doubles bool
+	// ThroughNodes says that final reads are client reads through each node, not reads of a node's
+	// own copy. A write then counts as lost only if no node shows it, and a key is reported as
+	// lost, stale or divergent, but not as two of them.
+	ThroughNodes bool
 }
 
 // breaks reports whether an anomaly of this kind breaks a promise.

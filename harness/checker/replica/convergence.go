@@ -18,6 +18,8 @@ import (
 const (
 	Divergent      = "divergent"       // copies of a key differ
 	MissingReplica = "missing-replica" // a replica has nothing of a key that others hold
+	// some nodes show all acknowledged writes of a key, and others do not
+	StaleReplica = "stale-replica"
 )
 
 // Convergence judges the last round of the final phase's reads: after all faults are
@@ -28,7 +30,7 @@ const (
 func Convergence() harness.Checker { return index.NewChecker("convergence", convergence) }
 
 func convergence(ctx context.Context, x *index.Index) harness.Finding {
-	c := x.Collect(Divergent, MissingReplica)
+	c := x.Collect(Divergent, MissingReplica, StaleReplica)
 	copies, compared, unread, partial, moving, half := 0, 0, 0, 0, 0, 0
 	agreed := make(map[string]time.Duration)
 	for _, k := range x.Keys {
@@ -47,7 +49,7 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 			partial++
 		}
 		copies += len(read)
-		if len(read) > 1 {
+		if len(read) > 1 || x.Terms.ThroughNodes && len(read) == len(last) {
 			compared++
 		}
 		odd := firstDifferent(read)
@@ -60,11 +62,9 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 		case x.Terms.Uncompared && x.NodesFailed() && k.DifferByUnfinished(x, read):
 			half++
 		default:
-			kind := Divergent
-			if isEmpty(read[odd]) || isEmpty(read[0]) {
-				kind = MissingReplica
+			if kind := difference(k, x, read, odd); kind != "" {
+				c.Add(kind, len(read), func() harness.Anomaly { return tellDivergent(k, x, read) })
 			}
-			c.Add(kind, len(read), func() harness.Anomaly { return tellDivergent(k, x, read) })
 		}
 	}
 	var doubts []string
@@ -82,6 +82,10 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	figures := convergenceFigures(agreed, copies, len(x.Keys))
 	checked := fmt.Sprintf("%s of %s", story.Count(copies, "final copy", "final copies"),
 		story.Count(len(x.Keys), "key", "keys"))
+	if x.Terms.ThroughNodes && len(agreed) == len(x.Keys) {
+		checked += fmt.Sprintf(", which converged within %.1f s after the load",
+			settledAt(x).Seconds())
+	}
 	if half > 0 {
 		checked += fmt.Sprintf(
 			", %s with a write on some replicas alone that its coordinator may not have handed on",
@@ -90,6 +94,30 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	f := c.Finding(checked, doubts, figures)
 	return f
+}
+
+// difference returns the kind of anomaly of a key whose copy odd differs from the first, or "" if
+// [LostWrites] reports the key.
+func difference(k *index.Key, x *index.Index, read []index.CopyRead, odd int) string {
+	if !x.Terms.ThroughNodes {
+		if isEmpty(read[odd]) || isEmpty(read[0]) {
+			return MissingReplica
+		}
+		return Divergent
+	}
+	behind := make(map[harness.NodeID]bool)
+	for _, l := range findLosses(k, x, new(lossCounts)) {
+		if !l.partial(k) {
+			return ""
+		}
+		for _, r := range l.Absent {
+			behind[r.Node] = true
+		}
+	}
+	if len(behind) > 0 && len(behind) < len(read) {
+		return StaleReplica
+	}
+	return Divergent
 }
 
 // convergedAfter is how long a key's replicas may have differed: from the end of the last fault, or
@@ -107,6 +135,26 @@ func convergedAfter(k *index.Key, x *index.Index) time.Duration {
 	}
 	last := k.FinalReads()
 	return max(0, k.Times[last[len(last)-1].Done]-since)
+}
+
+// settledAt returns how long after the load the final reads first showed all keys as they ended.
+func settledAt(x *index.Index) time.Duration {
+	var loadEnd, at time.Duration
+	for _, op := range x.Lines {
+		if op.Process != harness.FinalProcess {
+			loadEnd = op.Time
+		}
+	}
+	same := func(a, b index.CopyRead) bool { return a.Answer != index.None && a.State == b.State }
+	for _, k := range x.Keys {
+		first := len(k.Rounds) - 1
+		for first > 0 && slices.EqualFunc(k.Rounds[first-1], k.FinalReads(), same) {
+			first--
+		}
+		round := k.Rounds[first]
+		at = max(at, k.Times[round[len(round)-1].Done])
+	}
+	return at - loadEnd
 }
 
 // convergenceFigures makes the figures of convergence: how long keys took, and which took longest.

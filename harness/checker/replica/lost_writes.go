@@ -32,6 +32,30 @@ type Loss struct {
 	Returned int              // of a delete: a write that it removed and that is back; or None
 }
 
+// partial reports whether some node still shows the write.
+func (l Loss) partial(k *index.Key) bool {
+	answered := 0
+	for _, r := range k.FinalReads() {
+		if r.Answer != index.None {
+			answered++
+		}
+	}
+	return len(l.Absent) < answered && l.Returned == index.None
+}
+
+// Unsettled returns the keys whose last final reads failed, differ, or lack an acknowledged write.
+func Unsettled(x *index.Index) (keys []string) {
+	for _, k := range x.Keys {
+		last := k.FinalReads()
+		failed := func(r index.CopyRead) bool { return r.Answer == index.None }
+		if slices.ContainsFunc(last, failed) || firstDifferent(last) != index.None ||
+			len(findLosses(k, x, new(lossCounts))) > 0 {
+			keys = append(keys, k.Name)
+		}
+	}
+	return keys
+}
+
 func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostWrite, Resurrected)
 	t := lossCounts{}
@@ -40,6 +64,9 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			break
 		}
 		losses := findLosses(k, x, &t)
+		if x.Terms.ThroughNodes {
+			losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.partial(k) })
+		}
 		if x.Unrest != "" && !k.Stuck() {
 			t.moving += len(losses)
 			continue

@@ -1,0 +1,233 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	// rereadPause is the shortest pause between two rounds of final reads.
+	rereadPause = 500 * time.Millisecond
+	// failuresMax is how many final reads in a row a node of a third-party store may fail before
+	// the rest of the round leaves it out. Each failure may take a whole timeout.
+	failuresMax = 3
+)
+
+// finalReads reads keys on their replicas, in rounds.
+type finalReads struct {
+	*run
+	reader harness.ReplicaReader
+	load   []harness.Op                // the history before the final reads, if the workload needs it
+	round  []harness.Op                // the lines of the current round
+	failed map[harness.NodeID][]string // in this round, since a node's last answer
+}
+
+// finalLimit is how long all final reads may take.
+func (r *run) finalLimit() time.Duration {
+	if r.o.ConvergeLimit == 0 {
+		return r.o.FinalLimit
+	}
+	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit
+}
+
+// replicas reads every key on every replica, and rereads keys until they have converged or the
+// deadline has passed. It returns a flaw if keys were still converging by then, and only errors of
+// the journal.
+func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.finalLimit())
+	defer cancel()
+	f := &finalReads{run: r, reader: reader}
+	if r.o.Workload.Unsettled != nil {
+		var err error
+		if f.load, err = r.readBack(); err != nil {
+			return nil, err
+		}
+	}
+	deadline := r.now() + r.o.EqualLimit
+	if r.o.ConvergeLimit > 0 {
+		deadline = r.loadEnd + r.o.ConvergeLimit
+	}
+	left, progressing, err := f.converge(ctx, deadline)
+	if err == nil && left == 0 && r.now() < deadline && f.mayRegress() {
+		r.board.note("all keys have converged; reading them again when --settle has passed")
+		if r.until(ctx, deadline, nil) {
+			left, progressing, err = f.converge(ctx, deadline)
+		}
+	}
+	if !progressing || r.o.ConvergeLimit == 0 {
+		return nil, err
+	}
+	what := fmt.Sprintf("keys were still converging after %v, with %d left: "+
+		"raise --settle to wait longer", (r.now() - r.loadEnd).Round(time.Second), left)
+	r.problem("%s", what)
+	return []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: what}}, err
+}
+
+// mayRegress reports whether keys that have converged may still change: an eventually consistent
+// store may deliver writes from the time of a fault late, and this one cannot say when it is done.
+func (f *finalReads) mayRegress() bool {
+	_, asked := f.o.Target.(harness.Quiescer)
+	return !asked && f.o.ConvergeLimit > 0 && f.o.Workload.Unsettled != nil &&
+		len(f.rec.Plan.Schedule) > 0
+}
+
+// converge reads all keys, and then those that have not converged, until none is left or the
+// deadline has passed. It returns how many are left, and whether that number still fell in the
+// last third of the wait.
+func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left int,
+	progressing bool, err error,
+) {
+	keys := slices.Sorted(maps.Keys(f.keys))
+	var first, progress time.Duration // when the first round ended, and the last that gained a key
+	for round := 1; ; round++ {
+		before := len(keys)
+		if keys, err = f.readRound(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
+			return len(keys), false, err
+		}
+		now := f.now()
+		if round == 1 { // it may have taken long
+			first = now
+			least := min(f.o.EqualLimit, cmp.Or(f.o.ConvergeLimit, f.o.EqualLimit)) / 2
+			deadline = max(deadline, now+least)
+		} else if len(keys) < before {
+			progress = now
+		}
+		if now >= deadline {
+			return len(keys), progress > now-(now-first)/3, nil
+		}
+		f.board.note(plural(len(keys), "key") + " not converged yet")
+		pause := rereadPause
+		if f.o.ConvergeLimit > 0 { // growing pauses keep the history of a long wait short
+			pause = min(max(pause, min((now-first)/4, f.o.ConvergeLimit/12)), deadline-now)
+		}
+		sleep(ctx, pause)
+	}
+}
+
+// readRound reads keys on all their replicas, and returns those that have not converged.
+func (f *finalReads) readRound(ctx context.Context, keys []string) (left []string, err error) {
+	f.round, f.failed = f.round[:0], make(map[harness.NodeID][]string)
+	for i, key := range keys {
+		if ctx.Err() != nil {
+			f.problem("%d keys were not read on their replicas within %v", len(keys)-i,
+				f.finalLimit())
+			return keys[i:], nil
+		}
+		same, err := f.readKey(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		if !same {
+			left = append(left, key)
+		}
+	}
+	if f.o.Workload.Unsettled != nil {
+		left = f.unsettled(ctx, keys)
+	}
+	if len(left) > failuresMax && f.o.ConvergeLimit > 0 {
+		// Keys that a node cannot read must not keep it from being asked for the others.
+		left = slices.Concat(left[failuresMax:], left[:failuresMax])
+	}
+	return left, nil
+}
+
+// unsettled returns those of the keys that the workload still waits for.
+func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
+	wanted := make(map[string]bool, len(keys))
+	for _, key := range keys {
+		wanted[key] = true
+	}
+	var h []harness.Op
+	for _, op := range f.load {
+		if op.Process >= 0 && wanted[op.Key] {
+			h = append(h, op)
+		}
+	}
+	clear(wanted)
+	if err := guarded(func() error {
+		for _, key := range f.o.Workload.Unsettled(ctx, append(h, f.round...)) {
+			wanted[key] = true
+		}
+		return nil
+	}); err != nil {
+		f.problem("workload %s: %v", f.o.Workload.Name, err)
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] })
+}
+
+// readKey reads a key on all its replicas and reports whether that is all: they are equal, or the
+// store has said so.
+func (f *finalReads) readKey(ctx context.Context, key string) (same bool, err error) {
+	var nodes []harness.NodeID
+	if err := guarded(func() (err error) {
+		attempt, cancel := context.WithTimeout(ctx, f.o.OpTimeout)
+		defer cancel()
+		nodes, err = f.reader.Replicas(attempt, f.o.Cluster, key)
+		if err == nil && len(nodes) == 0 {
+			err = errors.New("no node holds it")
+		}
+		return err
+	}); err != nil {
+		f.problem("replicas of key %q are not known: %v", key, err)
+		return true, nil // there is nothing to read again
+	}
+	same = true
+	var first string
+	for i, n := range nodes {
+		op, err := f.readReplica(ctx, n, key)
+		if err != nil {
+			return false, err
+		}
+		digest := op.CopyState()
+		if i == 0 {
+			first = digest
+		}
+		same = same && op.Kind == harness.OK && (digest == first || f.atRest)
+	}
+	return same, nil
+}
+
+func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key string) (harness.Op,
+	error,
+) {
+	op := harness.Op{
+		Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.ReplicaRead,
+		Key: key, Node: n, Phase: harness.Final,
+	}
+	if _, err := f.record(op); err != nil {
+		return op, err
+	}
+	if errs := f.failed[n]; len(errs) >= failuresMax && f.o.ConvergeLimit > 0 {
+		return f.record(harness.Complete(op, fmt.Errorf("not sent after %d failures: %s",
+			len(errs), errs[len(errs)-1])))
+	}
+	err := guarded(func() error {
+		attempt, cancel := context.WithTimeout(ctx, f.o.OpTimeout)
+		defer cancel()
+		got, err := f.reader.ReadReplica(attempt, f.o.Cluster, n, key)
+		op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
+		return err
+	})
+	if err == nil {
+		delete(f.failed, n)
+	} else {
+		f.failed[n] = append(f.failed[n], err.Error())
+	}
+	return f.record(harness.Complete(op, err))
+}
+
+// record appends a line to the journal and to the current round.
+func (f *finalReads) record(op harness.Op) (harness.Op, error) {
+	op, err := f.journal.Append(op)
+	if f.o.Workload.Unsettled != nil {
+		f.round = append(f.round, op)
+	}
+	return op, err
+}

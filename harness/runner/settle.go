@@ -1,0 +1,94 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// settle waits until the store is quiet, if the target can tell.
+func (r *run) settle(ctx context.Context) error {
+	r.board.enter(harness.Settle, r.o.SettleLimit, "load is over, everything is healed")
+	op := harness.Op{
+		Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp,
+		Phase: harness.Settle,
+	}
+	if _, asks := r.o.Target.(harness.Quiescer); asks && r.o.ConvergeLimit > 0 {
+		op.Action = harness.AskQuiescent
+	}
+	if _, err := r.journal.Append(op); err != nil {
+		return err
+	}
+	r.loadEnd = r.now()
+	op.Kind = harness.OK
+	r.scrub(ctx)
+	reason, told := r.quiet(ctx)
+	// A real network may deliver a write late, and a collection of tombstones goes on for ever.
+	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
+		r.rec.Plan.Store.TombstoneInterval == 0
+	if reason != "" && op.Action == harness.AskQuiescent {
+		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.o.SettleLimit)
+	}
+	if reason != "" {
+		op.Kind, op.Error = harness.Info, reason
+		if told {
+			op.Flaws = []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: reason}}
+		}
+		r.board.note("not quiet: " + reason)
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("settling was interrupted: %w", context.Cause(ctx))
+	}
+	_, err := r.journal.Append(op)
+	return err
+}
+
+// scrub has nodes that wrote bad records look for them. The final reads would be the first to meet
+// some, and a store cannot mend what it does not know of.
+func (r *run) scrub(ctx context.Context) {
+	s, able := r.o.Target.(harness.Scrubber)
+	for _, f := range r.rec.Plan.Schedule {
+		if !able || f.Disk == nil || f.Disk.BadRecords == 0 {
+			continue
+		}
+		for _, n := range f.Nodes {
+			if err := s.Scrub(ctx, r.o.Cluster, n); err != nil {
+				r.board.note("not scrubbed: " + err.Error())
+			}
+		}
+	}
+}
+
+// quietPoll is the pause between two questions. Each asks all nodes for all their counters.
+const quietPoll = 500 * time.Millisecond
+
+// quiet waits until the store is quiet. At the time limit it returns what is still going on, and
+// whether the store itself has told so, when it was asked last.
+func (r *run) quiet(ctx context.Context) (last string, told bool) {
+	q, ok := r.o.Target.(harness.Quiescer)
+	if !ok {
+		return "", false
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.o.SettleLimit)
+	defer cancel()
+	last = "it did not answer"
+	for {
+		// A command of a third-party store may be slow.
+		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.o.ConvergeLimit))
+		reason, err := q.Quiet(attempt, r.o.Cluster)
+		cancel()
+		switch {
+		case err == nil && reason == "":
+			return "", true
+		case err == nil:
+			last, told = reason, true
+		case ctx.Err() == nil:
+			last, told = err.Error(), false
+		}
+		if !sleep(ctx, quietPoll) {
+			return last, told
+		}
+	}
+}

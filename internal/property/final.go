@@ -1,0 +1,281 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/story"
+)
+
+// FinalState checks what the nodes show at the end of a run.
+type FinalState struct {
+	Type Type
+	// AnyWinner asks only for [NoLostKeys] instead of [NoLostWrites].
+	AnyWinner bool
+}
+
+// A state is the class of a key after one round of final reads.
+type state struct {
+	reads  []*operation // that succeeded
+	whole  bool         // every node answered
+	lost   []*operation // acknowledged writes that no node shows
+	behind []*operation // reads that lack an acknowledged write
+	differ bool
+}
+
+func (s state) converged() bool { return s.whole && len(s.lost) == 0 && !s.differ }
+
+// missing returns the acknowledged writes that a final read should reflect and does not. The last
+// of them stands for all where a read does not show single writes.
+func (f FinalState) missing(k *key, read *operation) []*operation {
+	if len(k.acked) == 0 {
+		return nil
+	}
+	last := k.acked[len(k.acked)-1:]
+	switch {
+	case f.AnyWinner && (len(read.shown) > 0 || read.number > 0):
+	case f.AnyWinner:
+		return last
+	case f.Type == Set || f.Type == List:
+		return absent(k.acked, read)
+	case f.Type == Counter && read.number < sum(k.acked),
+		f.Type == Register && k.predates(read, last[0]):
+		return last
+	}
+	return nil
+}
+
+func sum(adds []*operation) (n int) {
+	for _, w := range adds {
+		n += w.number
+	}
+	return n
+}
+
+// rounds splits the final reads of a key where a node is asked again.
+func (k *key) rounds() (all [][]*operation) {
+	for _, r := range k.finals {
+		again := func(o *operation) bool { return o.inv.Node == r.inv.Node }
+		if len(all) == 0 || slices.ContainsFunc(all[len(all)-1], again) {
+			all = append(all, nil)
+		}
+		all[len(all)-1] = append(all[len(all)-1], r)
+	}
+	return all
+}
+
+func (f FinalState) classify(k *key, round []*operation) (s state) {
+	lacking := make(map[*operation]int)
+	for _, r := range round {
+		if r.outcome != harness.OK {
+			continue
+		}
+		s.reads = append(s.reads, r)
+		s.differ = s.differ || !same(r, s.reads[0])
+		missing := f.missing(k, r)
+		if len(missing) > 0 {
+			s.behind = append(s.behind, r)
+		}
+		for _, w := range missing {
+			lacking[w]++
+		}
+	}
+	for _, w := range k.acked {
+		if n := lacking[w]; n > 0 && n == len(s.reads) {
+			s.lost = append(s.lost, w)
+		}
+	}
+	s.whole = len(round) > 0 && len(s.reads) == len(round)
+	return s
+}
+
+func same(a, b *operation) bool { return a.number == b.number && slices.Equal(a.shown, b.shown) }
+
+// last classifies a key by its last round of final reads.
+func (f FinalState) last(k *key) state {
+	rounds := k.rounds()
+	if len(rounds) == 0 {
+		return state{}
+	}
+	return f.classify(k, rounds[len(rounds)-1])
+}
+
+// Unsettled returns the keys that have not converged, see [harness.Workload].
+func (f FinalState) Unsettled(_ context.Context, h []harness.Op) (names []string) {
+	keys, _ := keysOf(f.Type, h) // waiting cures no malformed answer; the checkers report it
+	for _, k := range keys {
+		if !f.last(k).converged() {
+			names = append(names, k.name)
+		}
+	}
+	return names
+}
+
+// Lost checks [NoLostWrites] or [NoLostKeys]. A write is lost only if no node shows it.
+func (f FinalState) Lost() harness.Checker {
+	name := map[Type]string{Register: "lasting", Set: "set", List: "list-append", Counter: "tally"}
+	return newChecker(name[f.Type], f.Type, f.checkLost)
+}
+
+func (f FinalState) checkLost(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+	kind := map[Type]string{
+		Register: replica.LostWrite, Set: datatype.LostElement, List: datatype.LostElement,
+		Counter: datatype.LostCount,
+	}[f.Type]
+	found := finding.Collect(finding.Terms{}, kind)
+	written, acked, unread := 0, 0, 0
+	for _, k := range keys {
+		if len(k.acked) == 0 {
+			continue
+		}
+		written, acked = written+1, acked+len(k.acked)
+		s := f.last(k)
+		if len(s.reads) == 0 {
+			unread++
+		}
+		for _, w := range s.lost {
+			found.Add(kind, len(k.ops), func() harness.Anomaly {
+				return k.explainFinal(w, s, "no node shows it")
+			})
+		}
+	}
+	var doubts []string
+	if written == 0 {
+		doubts = append(doubts, "no write was acknowledged")
+	}
+	if unread > 0 {
+		doubts = append(doubts, story.Count(unread, "key", "keys")+" could not be read at the end")
+	}
+	all, writes := story.Count(written, "key", "keys"),
+		story.Count(acked, "acknowledged write", "acknowledged writes")
+	loss := "of " + writes + " were lost on all nodes"
+	switch {
+	case f.AnyWinner:
+		loss = "of " + all + " lost all their acknowledged writes on all nodes"
+	case f.Type == Register:
+		loss = "of " + all + " lost their last acknowledged write on all nodes"
+	case f.Type == Counter:
+		loss = "of " + all + " lost acknowledged adds on all nodes"
+	}
+	return conclude(found, writes+" of "+all, doubts, map[string]float64{
+		"keys": float64(written), "acknowledged": float64(acked), "lost": float64(found.Total()),
+	}, clause{kind, loss})
+}
+
+// Convergence checks [Convergence], for the keys that [FinalState.Lost] does not report. A key is
+// stale if some nodes show all its acknowledged writes and others do not, and divergent if nodes
+// differ in another way.
+func (f FinalState) Convergence() harness.Checker {
+	return newChecker("convergence", f.Type, f.checkConvergence)
+}
+
+func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness.Op,
+) harness.Finding {
+	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
+	stale := make(map[harness.NodeID]bool)
+	var took []time.Duration
+	compared, loadEnd := 0, endOfLoad(h)
+	for _, k := range keys {
+		s := f.last(k)
+		if s.whole {
+			compared++
+		}
+		switch {
+		case s.converged():
+			took = append(took, f.convergedAt(k)-loadEnd)
+		case len(s.lost) > 0 || !s.differ:
+		case len(s.behind) > 0 && len(s.behind) < len(s.reads):
+			nodes := nodesOf(s.behind)
+			for _, n := range nodes {
+				stale[n] = true
+			}
+			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
+				return k.explainFinal(f.missing(k, s.behind[0])[0], s,
+					"it is missing on "+story.Nodes(nodes))
+			})
+		default:
+			found.Add(replica.Divergent, len(k.ops), func() harness.Anomaly {
+				return k.explainFinal(nil, s, "")
+			})
+		}
+	}
+	var doubts []string
+	if compared == 0 {
+		doubts = append(doubts, "no key was read through every node at the end")
+	}
+	all := story.Count(len(keys), "key", "keys")
+	checked := all
+	if len(took) == len(keys) && len(took) > 0 {
+		checked += fmt.Sprintf(", which converged within %s after the load",
+			seconds(slices.Max(took)))
+	}
+	figures := map[string]float64{"keys": float64(len(keys))}
+	finding.Percentiles(figures, "agreed_within_seconds", took, time.Duration.Seconds)
+	return conclude(found, checked, doubts, figures,
+		clause{replica.StaleReplica, fmt.Sprintf("of %s stayed stale on %s", all,
+			story.Nodes(slices.Sorted(maps.Keys(stale))))},
+		clause{replica.Divergent, "of " + all + " diverged between nodes"})
+}
+
+// convergedAt returns since when all final reads have found a key converged.
+func (f FinalState) convergedAt(k *key) (at time.Duration) {
+	for _, round := range slices.Backward(k.rounds()) {
+		if !f.classify(k, round).converged() {
+			break
+		}
+		at = round[len(round)-1].end
+	}
+	return at
+}
+
+// endOfLoad returns when the last client operation ended and the last fault was healed.
+func endOfLoad(h []harness.Op) time.Duration {
+	for _, op := range slices.Backward(h) {
+		if op.Process != harness.FinalProcess {
+			return op.Time
+		}
+	}
+	return 0
+}
+
+func nodesOf(reads []*operation) (nodes []harness.NodeID) {
+	for _, r := range reads {
+		nodes = append(nodes, r.inv.Node)
+	}
+	return nodes
+}
+
+// explainFinal lists what each node shows of a key. If w is not nil, it begins with that write and
+// its fate.
+func (k *key) explainFinal(w *operation, s state, fate string) harness.Anomaly {
+	a := harness.Anomaly{Key: k.name, Ops: lines(s.reads...)}
+	switch {
+	case w == nil:
+		a.Story = []string{fmt.Sprintf("At the end the nodes disagree on key %s.", k.name)}
+	case k.typ == Counter:
+		a.Story = []string{fmt.Sprintf(
+			"The acknowledged adds to key %s sum to %d, but at the end %s.", k.name, sum(k.acked),
+			fate)}
+	default:
+		a.Element, a.Ops = w.value, append(a.Ops, lines(w)...)
+		a.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end %s.",
+			story.Subject(*w.inv), k.name, story.Time(w.end), fate)}
+	}
+	for left := slices.Clone(s.reads); len(left) > 0; {
+		first := left[0]
+		equal := slices.DeleteFunc(slices.Clone(left), func(r *operation) bool {
+			return !same(r, first)
+		})
+		left = slices.DeleteFunc(left, func(r *operation) bool { return same(r, first) })
+		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d at %s).", story.Nodes(nodesOf(equal)),
+			k.describe(first), first.inv.Index, story.Time(first.end)))
+	}
+	return a
+}

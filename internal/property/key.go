@@ -1,0 +1,226 @@
+package property
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history"
+)
+
+// A Type is the data type of all keys of a history.
+type Type int
+
+// Data types.
+const (
+	Register Type = iota // puts replace the value
+	Set                  // elements are added
+	List                 // elements are appended
+	Counter              // positive numbers are added
+)
+
+// An operation is an invocation with its outcome.
+type operation struct {
+	inv, done *harness.Op   // done is inv if the operation never completed
+	outcome   harness.Kind  // OK, Fail or Info
+	end       time.Duration // of an operation that succeeded; otherwise timeline.Forever
+
+	value  string   // write: the value or element; empty for a delete
+	shown  []string // read: the values or elements; sorted, except in a list
+	number int      // counter: the amount that was added, or the count that was read
+}
+
+func (o *operation) isWrite() bool { return o.inv.Changes() }
+
+// lines returns the indices of the operations' lines in the history.
+func lines(ops ...*operation) (indices []int) {
+	for _, o := range ops {
+		indices = append(indices, o.inv.Index, o.done.Index)
+	}
+	return indices
+}
+
+// A key holds the operations on one key, in the order of their invocations.
+type key struct {
+	name    string
+	typ     Type
+	ops     []*operation          // writes, and reads that succeeded
+	acked   []*operation          // writes that succeeded
+	byValue map[string]*operation // writes; of several deletes, the one that may have been last
+	finals  []*operation          // every attempt at a final read
+}
+
+// keysOf groups a history by key. It fails if an answer is not of the data type.
+func keysOf(t Type, h []harness.Op) ([]*key, error) {
+	keys := make(map[string]*key)
+	for _, p := range history.Pairs(h) {
+		o := &operation{
+			inv: &h[p.Invoke], done: &h[p.Invoke], outcome: harness.Info, end: timeline.Forever,
+		}
+		if o.inv.Process < 0 && o.inv.F != harness.ReplicaRead {
+			continue
+		}
+		if p.Completion >= 0 {
+			o.done, o.outcome = &h[p.Completion], h[p.Completion].Kind
+		}
+		if o.outcome == harness.OK {
+			o.end = o.done.Time
+		}
+		if err := o.decode(t); err != nil {
+			return nil, err
+		}
+		k := keys[o.inv.Key]
+		if k == nil {
+			k = &key{name: o.inv.Key, typ: t, byValue: make(map[string]*operation)}
+			keys[k.name] = k
+		}
+		k.add(o)
+	}
+	return slices.SortedFunc(maps.Values(keys), func(a, b *key) int {
+		return strings.Compare(a.name, b.name)
+	}), nil
+}
+
+func (k *key) add(o *operation) {
+	if o.inv.F == harness.ReplicaRead {
+		k.finals = append(k.finals, o)
+	}
+	if o.isWrite() || o.outcome == harness.OK {
+		k.ops = append(k.ops, o)
+	}
+	if !o.isWrite() {
+		return
+	}
+	if o.outcome == harness.OK {
+		k.acked = append(k.acked, o)
+	}
+	if other := k.byValue[o.value]; other == nil || other.outcome == harness.Fail ||
+		o.outcome != harness.Fail && o.end > other.end {
+		k.byValue[o.value] = o
+	}
+}
+
+// decode fills in what the operation wrote or read.
+func (o *operation) decode(t Type) (err error) {
+	if o.isWrite() {
+		if o.value = o.inv.Element; t == Register {
+			o.value = o.inv.Value
+		}
+		if t == Counter {
+			if o.number, err = strconv.Atoi(o.value); err != nil || o.number <= 0 {
+				return fmt.Errorf("op %d adds %q, which is not a positive integer", o.inv.Index,
+					o.value)
+			}
+		}
+		return nil
+	}
+	if o.outcome != harness.OK {
+		return nil
+	}
+	live := index.Live(o.done.Siblings)
+	for _, s := range live {
+		switch t {
+		case Register:
+			o.shown = append(o.shown, s.Value)
+		case Counter:
+			if o.number, err = strconv.Atoi(s.Value); err != nil || len(live) > 1 {
+				return fmt.Errorf("op %d shows %s, which is not an integer", o.done.Index,
+					story.Siblings(live))
+			}
+		default:
+			var v struct{ Items []string }
+			if json.Unmarshal([]byte(s.Value), &v) != nil || !strings.Contains(s.Value, `"items"`) {
+				return fmt.Errorf(`op %d shows %s, which is not a list such as {"items":["1","2"]}`,
+					o.done.Index, story.Value(s.Value))
+			}
+			o.shown = append(o.shown, v.Items...)
+		}
+	}
+	if t != List {
+		slices.Sort(o.shown)
+	}
+	if t == Set && len(live) > 1 { // siblings may share elements
+		o.shown = slices.Compact(o.shown)
+	}
+	return nil
+}
+
+// predates reports whether a read of a register shows only what w must have replaced: values whose
+// writes had ended before w began, or the initial state.
+func (k *key) predates(read, w *operation) bool {
+	if len(read.shown) == 0 {
+		deleted := k.byValue[""]
+		return deleted == nil || deleted.outcome == harness.Fail || deleted.end < w.inv.Time
+	}
+	return !slices.ContainsFunc(read.shown, func(value string) bool {
+		source := k.byValue[value]
+		return source == nil || source.end >= w.inv.Time // nil: a phantom, reported as such
+	})
+}
+
+// shownMax is how many elements of a read an explanation lists.
+const shownMax = 8
+
+// describe says what a read showed.
+func (k *key) describe(read *operation) string {
+	switch {
+	case k.typ == Counter:
+		return strconv.Itoa(read.number)
+	case len(read.shown) == 0:
+		return "nothing"
+	case len(read.shown) > shownMax:
+		return fmt.Sprintf("%d elements", len(read.shown))
+	}
+	values := make([]string, len(read.shown))
+	for i, v := range read.shown {
+		values[i] = story.Value(v)
+	}
+	if k.typ == Register && len(values) == 1 {
+		return values[0]
+	}
+	return "[" + strings.Join(values, ", ") + "]"
+}
+
+// newChecker returns a checker that looks at a history key by key.
+func newChecker(name string, t Type,
+	check func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding,
+) harness.Checker {
+	return finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
+		keys, err := keysOf(t, h)
+		if err != nil {
+			return finding.Unknown("%v", err)
+		}
+		return check(ctx, keys, h)
+	})
+}
+
+// A clause describes the anomalies of one kind: it follows their number.
+type clause struct{ kind, text string }
+
+// conclude returns the finding of a collector. If it is invalid, its summary has one clause for
+// each kind that was found.
+func conclude(c *finding.Collector, checked string, doubts []string, figures map[string]float64,
+	clauses ...clause,
+) harness.Finding {
+	f := c.Finding(checked, doubts, figures)
+	var parts []string
+	for _, cl := range clauses {
+		if n := c.Counts[cl.kind]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, cl.text))
+		}
+	}
+	if len(parts) > 0 {
+		f.Summary = strings.Join(parts, "; ")
+	}
+	return f
+}

@@ -1,0 +1,116 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+)
+
+// notLinearizable is register.NotLinearizable, whose package imports this one.
+const notLinearizable = "not-linearizable"
+
+// Linearizable checks [Linearizability] of sets, lists and counters. quick finds most violations
+// and explains them well. It runs after the checks of the final state, which tell lost writes from
+// stale nodes. What passes all of these is decided by a search for an order.
+func Linearizable(t Type, quick harness.Checker) harness.Checker {
+	final := FinalState{Type: t}
+	stages := []harness.Checker{final.Lost(), final.Convergence(), quick, Phantoms(t, false)}
+	if t != List { // for lists quick is exact
+		stages = append(stages, newChecker("", t, searchOrders))
+	}
+	return FirstViolation(stages...)
+}
+
+// FirstViolation runs checkers until one finds a violation. It has the name of the first, and its
+// finding if all are valid.
+func FirstViolation(stages ...harness.Checker) harness.Checker {
+	return finding.NewChecker(stages[0].Name(), func(ctx context.Context, h []harness.Op,
+	) (worst harness.Finding) {
+		for i, stage := range stages {
+			f := stage.Check(ctx, h)
+			if f.Verdict == harness.Invalid {
+				return f
+			}
+			if i == 0 || worst.Verdict == harness.Valid && f.Verdict != harness.Valid {
+				worst = f
+			}
+		}
+		return worst
+	})
+}
+
+// searchOrders asks Porcupine for a linearization of each key. Workloads keep keys small enough.
+func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Finding {
+	found := finding.Collect(finding.Terms{}, notLinearizable)
+	var doubts []string
+	for _, k := range keys {
+		var limit time.Duration // 0: none
+		if deadline, ok := ctx.Deadline(); ok {
+			limit = max(time.Until(deadline), time.Millisecond)
+		}
+		result := porcupine.CheckOperationsTimeout(k.model(), k.searchable(), limit)
+		if result == porcupine.Unknown {
+			doubts = append(doubts, "the search for an order ran out of time on key "+k.name)
+			break
+		}
+		if result == porcupine.Illegal {
+			found.Add(notLinearizable, len(k.ops), func() harness.Anomaly {
+				return harness.Anomaly{Key: k.name, Ops: lines(k.ops...), Story: []string{
+					fmt.Sprintf("No order of the %d operations on key %s explains all its reads.",
+						len(k.ops), k.name),
+				}}
+			})
+		}
+	}
+	all := story.Count(len(keys), "key", "keys")
+	return conclude(found, all, doubts, map[string]float64{},
+		clause{notLinearizable, "of " + all + " had reads that no order of the writes explains"})
+}
+
+// searchable returns the operations that took effect or may have. A write of unknown outcome never
+// returns, so it can be placed after all reads.
+func (k *key) searchable() (ops []porcupine.Operation) {
+	for _, o := range k.ops {
+		if o.outcome != harness.Fail {
+			ops = append(ops, porcupine.Operation{
+				Input: o, Call: int64(o.inv.Time), Return: int64(o.end),
+			})
+		}
+	}
+	return ops
+}
+
+// model returns the sequential specification of a counter or a set.
+func (k *key) model() porcupine.Model {
+	if k.typ == Counter {
+		return porcupine.Model{
+			Init: func() any { return 0 },
+			Step: func(state, input, _ any) (bool, any) {
+				o := input.(*operation)
+				if o.isWrite() {
+					return true, state.(int) + o.number
+				}
+				return state == o.number, state
+			},
+		}
+	}
+	return porcupine.Model{
+		Init:  func() any { return []string(nil) },
+		Equal: func(a, b any) bool { return slices.Equal(a.([]string), b.([]string)) },
+		Step: func(state, input, _ any) (bool, any) {
+			o, sorted := input.(*operation), state.([]string)
+			if o.isWrite() {
+				at, _ := slices.BinarySearch(sorted, o.value)
+				return true, slices.Insert(slices.Clip(sorted), at, o.value)
+			}
+			return slices.Equal(sorted, o.shown), state
+		},
+	}
+}

@@ -1,0 +1,212 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+)
+
+// Unrecovered is the anomaly of a node that never served again after all faults were healed.
+const Unrecovered = "unrecovered"
+
+// Liveness checks that the store was there to be tested. A store that serves nothing violates no
+// consistency model, so a run is unknown if
+//
+//   - the store rejected most reads or most writes while no fault was active,
+//   - a fault was injected while the store was already down, or
+//   - a key could not be read through every node at the end.
+//
+// It is invalid if a node never served again after the last fault was healed. A store may reject
+// any request during a fault and shortly after.
+func Liveness() harness.Checker { return liveness{finding.NewChecker("liveness", checkLiveness)} }
+
+type liveness struct{ harness.Checker }
+
+// Brief marks the checker as one that needs whole runs: no part of a history is a counterexample.
+func (l liveness) Brief(harness.Plan) harness.Checker { return l }
+
+// A class is reads or writes.
+type class struct {
+	name   string
+	writes bool
+	// least is the share of them that at least one node must serve while no fault is active. It is
+	// lower for writes, which may be served by one node at a time.
+	least float64
+}
+
+var classes = []class{{"read", false, 0.5}, {"write", true, 0.25}}
+
+const (
+	// sampleMin is the fewest requests from which a share is computed.
+	sampleMin = 10
+	// downMin is how long an outage must have lasted for the store to count as down.
+	downMin = time.Second
+)
+
+func checkLiveness(_ context.Context, h []harness.Op) harness.Finding {
+	requests, faults := requestsOf(h), faultsOf(h)
+	if len(requests) == 0 {
+		return finding.Unknown("no client did anything")
+	}
+	end := requests[len(requests)-1].to
+	free := faultFree(faults, end)
+	var doubts []string
+	var longest time.Duration
+	wasted := make(map[string]span) // by fault
+	for _, c := range classes {
+		down := outages(requests, c.writes)
+		if doubt := c.rejected(requests, down, free); doubt != "" && len(doubts) == 0 {
+			doubts = append(doubts, doubt)
+		}
+		for _, d := range down {
+			longest = max(longest, d.to-d.from)
+			for _, f := range faults {
+				if d.from <= f.from-downMin && d.to >= min(f.held, end) {
+					wasted[f.id] = d
+				}
+			}
+		}
+	}
+	doubts = append(doubts, wastedFaults(faults, wasted)...)
+	found := finding.Collect(finding.Terms{}, Unrecovered)
+	dead, unread := finalService(found, h, requests, faults, wasted)
+	f := found.Finding(fmt.Sprintf("that the store made progress; its longest outage took %s",
+		seconds(longest)), append(doubts, unread...),
+		map[string]float64{"longest_outage_seconds": longest.Seconds()})
+	if len(dead) > 0 {
+		f.Summary = fmt.Sprintf("%s never served again in the %s after all faults were healed "+
+			"(if the store needs longer, raise --settle, or --startup for restarts)",
+			story.Nodes(dead), seconds(h[len(h)-1].Time-lastHealed(faults)))
+	}
+	return f
+}
+
+// rejected says how the store failed to serve the class in fault-free time, if it did.
+func (c class) rejected(requests []request, down, free []span) string {
+	var total, lost time.Duration
+	for _, s := range free {
+		total += s.to - s.from
+		for _, d := range down {
+			lost += s.overlap(d)
+		}
+	}
+	asked, served := make(map[harness.NodeID]int), make(map[harness.NodeID]int)
+	all, ok, lastError := 0, 0, ""
+	for _, r := range requests {
+		within := func(s span) bool { return s.from <= r.from && r.to <= s.to }
+		if r.write != c.writes || !slices.ContainsFunc(free, within) {
+			continue
+		}
+		all++
+		if asked[r.node]++; r.served {
+			ok++
+			served[r.node]++
+		} else {
+			lastError = fmt.Sprintf(" (last error: %q)", r.err)
+		}
+	}
+	enough := all < sampleMin
+	for n := range asked {
+		enough = enough || float64(served[n]) >= c.least*float64(asked[n])
+	}
+	switch {
+	case !enough:
+		return fmt.Sprintf("only %d of %d %ss succeeded while no fault was active%s", ok, all,
+			c.name, lastError)
+	case lost > total/2: // requests that hang are few, but take long
+		return fmt.Sprintf("no %s succeeded for %s of the %s without a fault%s", c.name,
+			seconds(lost), seconds(total), lastError)
+	}
+	return ""
+}
+
+// wastedFaults reports faults that began and ended within an outage, and so tested nothing. Where
+// another fault was active the outage is legitimate, so these count only if they are the majority.
+func wastedFaults(faults []fault, wasted map[string]span) []string {
+	var ids []string
+	var first span
+	var activeUntil time.Duration
+	for _, f := range faults {
+		d, ok := wasted[f.id]
+		if ok && (activeUntil <= f.from || len(wasted) > len(faults)/2) {
+			if ids = append(ids, f.id); len(ids) == 1 {
+				first = d
+			}
+		}
+		activeUntil = max(activeUntil, f.to)
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf(
+		"%d of %s (%s) hit a store that was already down, from %s to %s, and tested nothing",
+		len(ids), story.Count(len(faults), "fault", "faults"), strings.Join(ids, ", "),
+		story.Time(first.from), story.Time(first.to))}
+}
+
+func lastHealed(faults []fault) (at time.Duration) {
+	for _, f := range faults {
+		at = max(at, f.to)
+	}
+	return at
+}
+
+// finalService looks at the final reads. It collects and returns the nodes that never recovered,
+// and returns doubts about other nodes that left keys unread.
+func finalService(found *finding.Collector, h []harness.Op, requests []request, faults []fault,
+	wasted map[string]span,
+) (dead []harness.NodeID, doubts []string) {
+	// The faults are to blame only if the store worked before them, and they are really gone.
+	blame := len(faults) > 0 && wasted[faults[0].id] == span{} &&
+		!slices.ContainsFunc(faults, func(f fault) bool { return !f.verified })
+	healed := lastHealed(faults)
+	served := make(map[harness.NodeID]bool)
+	for _, r := range requests {
+		served[r.node] = served[r.node] || r.served && r.from >= healed
+	}
+	unread := make(map[harness.NodeID]map[string]bool)
+	failure := make(map[harness.NodeID]harness.Op)
+	for _, op := range h {
+		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
+			continue
+		}
+		if unread[op.Node] == nil {
+			unread[op.Node] = make(map[string]bool)
+		}
+		if op.Kind == harness.OK {
+			served[op.Node] = true
+			delete(unread[op.Node], op.Key)
+		} else {
+			unread[op.Node][op.Key], failure[op.Node] = true, op
+		}
+	}
+	if len(unread) == 0 {
+		return nil, []string{"no key was read at the end"}
+	}
+	for _, n := range slices.Sorted(maps.Keys(unread)) {
+		op := failure[n]
+		switch {
+		case len(unread[n]) == 0:
+		case blame && !served[n]:
+			dead = append(dead, n)
+			found.Add(Unrecovered, 0, func() harness.Anomaly {
+				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{
+					fmt.Sprintf("The last fault was healed at %s, and %s has served no request since.",
+						story.Time(healed), n),
+					fmt.Sprintf("At %s it still failed with %q.", story.Time(op.Time), op.Error),
+				}}
+			})
+		default:
+			doubts = append(doubts, fmt.Sprintf("%s did not answer the final reads of %s (%q)", n,
+				story.Count(len(unread[n]), "key", "keys"), op.Error))
+		}
+	}
+	return dead, doubts
+}

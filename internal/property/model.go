@@ -1,0 +1,97 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// A Property is one guarantee of a consistency model. Its text appears in verdicts.
+type Property string
+
+// Properties.
+const (
+	// Linearizability: every operation takes effect at one instant between its call and its answer.
+	Linearizability Property = "linearizability"
+	// NoPhantoms: a read shows only what was written before it ended, and shows it once.
+	NoPhantoms Property = "no phantom values"
+	// NoLostWrites: an acknowledged write remains until a later write replaces it.
+	NoLostWrites Property = "no lost writes"
+	// NoLostKeys: a key with an acknowledged write ends up with one of its writes.
+	NoLostKeys Property = "no lost keys"
+	// Convergence: in the end all nodes show the same.
+	Convergence Property = "convergence"
+	// ReadYourWrites: a client's reads reflect its own acknowledged writes.
+	ReadYourWrites Property = "read-your-writes"
+	// MonotonicReads: a client's reads reflect what it has read before.
+	MonotonicReads Property = "monotonic reads"
+	// ExactSiblings: siblings are concurrent, and no more than there were concurrent writers.
+	ExactSiblings Property = "no false siblings"
+)
+
+// Of returns the properties of a consistency model, or nothing for an unknown one.
+func Of(model harness.Promise) []Property {
+	return map[harness.Promise][]Property{
+		harness.Linearizable: {Linearizability},
+		harness.SessionOrder: {
+			NoPhantoms, NoLostWrites, Convergence, ReadYourWrites, MonotonicReads,
+		},
+		harness.SiblingsKept:  {NoPhantoms, NoLostWrites, Convergence, ExactSiblings},
+		harness.EventuallyOne: {NoPhantoms, NoLostWrites, Convergence},
+		harness.LastWriteWins: {NoPhantoms, NoLostKeys, Convergence},
+	}[model]
+}
+
+// A Check is a checker with the properties that it verifies. Its findings name them.
+type Check struct {
+	harness.Checker
+	Properties []Property
+}
+
+// Verifies declares which properties a checker verifies.
+func Verifies(c harness.Checker, properties ...Property) Check { return Check{c, properties} }
+
+// Select returns the checks that belong to a model. It fails if they leave one of the model's
+// properties unchecked.
+func Select(model harness.Promise, offered []Check) ([]harness.Checker, error) {
+	wanted := Of(model)
+	missing := slices.Clone(wanted)
+	var selected []harness.Checker
+	for _, c := range offered {
+		beyond := func(p Property) bool { return !slices.Contains(wanted, p) }
+		if slices.ContainsFunc(c.Properties, beyond) {
+			continue
+		}
+		selected = append(selected, c)
+		missing = slices.DeleteFunc(missing, func(p Property) bool {
+			return slices.Contains(c.Properties, p)
+		})
+	}
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], model)
+	}
+	return selected, nil
+}
+
+// Check runs the checker.
+func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	f := c.Checker.Check(ctx, h)
+	for _, p := range c.Properties {
+		f.Properties = append(f.Properties, string(p))
+	}
+	if f.Verdict == harness.Invalid && !slices.Contains(c.Properties, Linearizability) {
+		return allowForDelay(f, h)
+	}
+	return f
+}
+
+// Alone returns the checker for the search for a small counterexample: with an index of its own,
+// and without regard to how long the run waited.
+func (c Check) Alone() harness.Checker {
+	if shared, ok := c.Checker.(interface{ Alone() harness.Checker }); ok {
+		return shared.Alone()
+	}
+	return c.Checker
+}

@@ -1,0 +1,112 @@
+package property
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history"
+)
+
+// A span is a stretch of time.
+type span struct{ from, to time.Duration }
+
+func (s span) overlap(o span) time.Duration { return max(0, min(s.to, o.to)-max(s.from, o.from)) }
+
+// A request is a completed operation of a client.
+type request struct {
+	span
+	node          harness.NodeID
+	write, served bool
+	err           string
+}
+
+// requestsOf returns the requests of a history in the order of their completions.
+func requestsOf(h []harness.Op) (all []request) {
+	pairs := slices.DeleteFunc(history.Pairs(h), func(p history.Pair) bool {
+		return p.Completion < 0 || h[p.Invoke].Process < 0 || h[p.Completion].GivenUp
+	})
+	slices.SortFunc(pairs, func(a, b history.Pair) int { return a.Completion - b.Completion })
+	for _, p := range pairs {
+		inv, done := &h[p.Invoke], &h[p.Completion]
+		mismatch := inv.F == harness.CAS && done.Kind == harness.Fail && done.Error == ""
+		all = append(all, request{
+			span{inv.Time, done.Time},
+			inv.Node, inv.Changes(), done.Kind == harness.OK || mismatch,
+			done.Error,
+		})
+	}
+	return all
+}
+
+// outages returns the spans in which the store served no write, or no read. A span counts only if
+// requests failed on every node: a store with one primary rejects writes on all other nodes.
+func outages(requests []request, writes bool) (all []span) {
+	nodes := make(map[harness.NodeID]bool)
+	for _, r := range requests {
+		nodes[r.node] = true
+	}
+	var lastServed time.Duration
+	from, failed := timeline.Forever, make(map[harness.NodeID]bool)
+	for i, r := range requests {
+		ends := r.served && r.write == writes
+		if !r.served {
+			from, failed[r.node] = min(from, max(r.from, lastServed)), true
+		}
+		if (ends || i == len(requests)-1) && len(failed) == len(nodes) {
+			all = append(all, span{from, r.to})
+		}
+		if ends {
+			lastServed, from = r.to, timeline.Forever
+			clear(failed)
+		}
+	}
+	return all
+}
+
+// A fault is the span from the start of an injection to the end of its healing.
+type fault struct {
+	span
+	id       string
+	verified bool
+	held     time.Duration // until healing began
+}
+
+// faultsOf returns the faults that were injected, in order.
+func faultsOf(h []harness.Op) (all []fault) {
+	healed := make(map[string]harness.Op)
+	for _, op := range h {
+		if op.Fault != nil && op.Action == timeline.Heal && op.Evidence != nil {
+			healed[op.Fault.ID] = op
+		}
+	}
+	for _, w := range timeline.Windows(h) {
+		f := fault{span: span{w.Begun, w.To}, id: w.Fault.ID, held: w.HeldTill}
+		if op, ok := healed[f.id]; ok {
+			f.to, f.verified = op.Time, op.Evidence.Proven()
+		}
+		all = append(all, f)
+	}
+	slices.SortStableFunc(all, func(a, b fault) int { return int(a.from - b.from) })
+	return all
+}
+
+// recovery is how long after a fault a store may still reject requests: a leader has to be elected,
+// and requests from the time of the fault have to time out.
+const recovery = 5 * time.Second
+
+// faultFree returns the parts of a load that neither a fault nor the recovery from one touches.
+func faultFree(faults []fault, end time.Duration) (free []span) {
+	var from time.Duration
+	for _, f := range faults {
+		if to := min(f.from, end); to > from {
+			free = append(free, span{from, to})
+		}
+		from = max(from, min(f.to, end)+recovery)
+	}
+	if end > from {
+		free = append(free, span{from, end})
+	}
+	return free
+}

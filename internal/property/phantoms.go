@@ -1,0 +1,117 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"sort"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+)
+
+// Phantoms checks [NoPhantoms] for every read, also the final ones. With doubles, a write of
+// unknown outcome may have been applied twice.
+func Phantoms(t Type, doubles bool) harness.Checker {
+	p := phantomCheck{
+		doubles: doubles, unwritten: datatype.PhantomElement, failed: datatype.PhantomElement,
+		future: datatype.FutureElement, twice: datatype.TwiceElement,
+	}
+	if t == Register {
+		p.unwritten, p.failed = causality.Phantom, causality.FailedVisible
+		p.future, p.twice = causality.Future, causality.DuplicateSibling
+	}
+	return newChecker("sanity", t, p.check)
+}
+
+type phantomCheck struct {
+	doubles                          bool
+	unwritten, failed, future, twice string // kinds of anomalies
+}
+
+func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+	found := finding.Collect(finding.Terms{}, p.unwritten, causality.FailedVisible, p.future,
+		p.twice, datatype.ImpossibleCount)
+	reads := 0
+	for _, k := range keys {
+		attempted := p.attempted(k)
+		for _, r := range k.ops {
+			if r.isWrite() {
+				continue
+			}
+			reads++
+			kind, value, why := p.inspect(k, r)
+			if most := attempted(r); r.number < 0 || r.number > most {
+				kind, value = datatype.ImpossibleCount, k.describe(r)
+				why = fmt.Sprintf("although the adds that may have taken effect sum to %d", most)
+			}
+			if kind == "" {
+				continue
+			}
+			found.Add(kind, len(r.shown), func() harness.Anomaly {
+				a := harness.Anomaly{Key: k.name, Element: value, Ops: lines(r), Story: []string{
+					fmt.Sprintf("%s of key %s showed %s at %s, %s.", story.Subject(*r.inv), k.name,
+						story.Value(value), story.Time(r.end), why),
+				}}
+				if w := k.byValue[value]; w != nil && k.typ != Counter {
+					a.Ops = append(a.Ops, lines(w)...)
+				}
+				return a
+			})
+		}
+	}
+	var doubts []string
+	if reads == 0 {
+		doubts = append(doubts, "no read succeeded")
+	}
+	all := story.Count(reads, "read", "reads")
+	of := "of " + all + " showed "
+	return conclude(found, all, doubts, map[string]float64{"answers": float64(reads)},
+		clause{p.unwritten, of + "something that was never written"},
+		clause{causality.FailedVisible, of + "a write that had failed"},
+		clause{p.future, of + "a write that had not begun"},
+		clause{p.twice, of + "a write twice"},
+		clause{datatype.ImpossibleCount, of + "a count that the adds cannot explain"})
+}
+
+// inspect returns the first value of a read that must not be there, if there is one.
+func (p phantomCheck) inspect(k *key, read *operation) (kind, value, why string) {
+	seen := make(map[string]bool, len(read.shown))
+	for _, v := range read.shown {
+		switch w := k.byValue[v]; {
+		case w == nil || w.inv.F == harness.Delete:
+			return p.unwritten, v, "which no client wrote"
+		case w.outcome == harness.Fail:
+			return p.failed, v, fmt.Sprintf("although %s had failed", story.Op(*w.inv))
+		case w.inv.Time > read.end:
+			return p.future, v, fmt.Sprintf("before %s began", story.Op(*w.inv))
+		case seen[v] && !p.mayRepeat(w):
+			return p.twice, v, "twice"
+		}
+		seen[v] = true
+	}
+	return "", "", ""
+}
+
+func (p phantomCheck) mayRepeat(w *operation) bool { return p.doubles && w.outcome == harness.Info }
+
+// attempted returns a function that gives the greatest count that a read of k may show.
+func (p phantomCheck) attempted(k *key) func(read *operation) int {
+	var adds []*operation
+	sums := []int{0}
+	for _, w := range k.ops {
+		if k.typ != Counter || !w.isWrite() || w.outcome == harness.Fail {
+			continue
+		}
+		sum := sums[len(adds)] + w.number
+		if p.mayRepeat(w) {
+			sum += w.number
+		}
+		adds, sums = append(adds, w), append(sums, sum)
+	}
+	return func(read *operation) int {
+		return sums[sort.Search(len(adds), func(i int) bool { return adds[i].inv.Time > read.end })]
+	}
+}

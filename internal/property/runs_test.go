@@ -1,0 +1,226 @@
+package property_test
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/target"
+	"cartwheel/nemesis"
+	"cartwheel/workloads/kv"
+)
+
+const s = time.Second
+
+// A scenario is a run of 30 s on virtual time, with a deadline of 30 s to converge. Its functions
+// get the time since the start.
+type scenario struct {
+	name      string
+	model     harness.Promise // default: each of eventual and siblings
+	pauses    []time.Duration // when a pause of 4 s begins
+	rejects   func(now time.Duration, n harness.NodeID, op harness.Op) bool
+	hangs     bool                                    // rejected requests time out
+	hides     func(now time.Duration, write int) bool // whether all nodes fail to show a write
+	quiescent time.Duration                           // from when the store says so; 0: it cannot
+
+	want  harness.Verdict
+	says  string // in a reason or a finding
+	finds string // a kind of anomaly
+}
+
+type quiescing struct {
+	harness.Target
+	harness.ReplicaReader
+	at time.Time
+}
+
+func (q quiescing) Quiet(context.Context, harness.Cluster) (string, error) {
+	if time.Now().Before(q.at) {
+		return "waiting to handoff", nil
+	}
+	return "", nil
+}
+
+func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
+	start := time.Now()
+	store, terms := storeFor("register", model)
+	if c.rejects != nil {
+		store.rejects = func(n harness.NodeID, op harness.Op) bool {
+			return op.Key != "ready" && c.rejects(time.Since(start), n, op)
+		}
+	}
+	if c.hides != nil {
+		store.hides = func(v version) bool { return c.hides(time.Since(start), v.number()) }
+	}
+	w, err := kv.New(store.workload, terms)
+	if err != nil {
+		t.Fatal(err)
+	}
+	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
+		func(_ context.Context, h target.Hello) (harness.Client, error) {
+			return directClient{store, h.Node, c.hangs}, nil
+		})}
+	o := runner.Options{
+		Seed: 7, Workload: w, Rate: 40, ConvergeLimit: 30 * s, Cluster: fake.New(3),
+		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+	}
+	if c.quiescent > 0 {
+		o.Target = quiescing{o.Target, o.Target.(harness.ReplicaReader), start.Add(c.quiescent)}
+	}
+	for i, at := range c.pauses {
+		o.Nemesis = new(nemesis.Pause)
+		o.Schedule = append(o.Schedule, harness.Fault{
+			ID: "f" + string(rune('1'+i)), Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
+			Start: at, Stop: at + 4*s,
+		})
+	}
+	res, err := runner.Run(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return res
+}
+
+func runScenarios(t *testing.T, all []scenario) {
+	for _, c := range all {
+		for _, model := range slices.Compact([]harness.Promise{
+			cmp.Or(c.model, harness.EventuallyOne), cmp.Or(c.model, harness.SiblingsKept),
+		}) {
+			t.Run(c.name+"/"+string(model), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					res := c.run(t, model)
+					said := strings.Join(res.Reasons, "\n")
+					for _, f := range res.Findings {
+						said += "\n" + f.Checker + ": " + f.Summary
+					}
+					if res.Verdict != c.want || !strings.Contains(said, c.says) ||
+						c.finds != "" && !slices.Equal(kindsOf(res), []string{c.finds}) {
+						t.Errorf("got %s with %v, want %s with %q and %q:\n%s", res.Verdict,
+							kindsOf(res), c.want, c.finds, c.says, said)
+					}
+				})
+			})
+		}
+	}
+}
+
+// down rejects all requests for a time.
+func down(from, to time.Duration) func(time.Duration, harness.NodeID, harness.Op) bool {
+	return func(now time.Duration, _ harness.NodeID, _ harness.Op) bool {
+		return from <= now && now < to
+	}
+}
+
+func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
+	three := []time.Duration{2 * s, 12 * s, 22 * s}
+	runScenarios(t, []scenario{
+		{name: "healthy", pauses: three, want: harness.Valid, says: "under 3 verified faults"},
+		{
+			name: "rejects during each fault and shortly after", pauses: three, want: harness.Valid,
+			rejects: func(now time.Duration, _ harness.NodeID, _ harness.Op) bool {
+				return now < 30*s && now%(10*s) >= 2*s && now%(10*s) < 9*s
+			},
+		},
+		{
+			name: "only a primary takes writes", want: harness.Valid,
+			rejects: func(_ time.Duration, n harness.NodeID, op harness.Op) bool {
+				return op.Changes() && n != "n1"
+			},
+		},
+		{
+			name: "down for most of a run without faults", rejects: down(3*s, 30*s),
+			want: harness.Unknown, says: "only 64 of 591 reads succeeded",
+		},
+		{
+			name: "hangs for most of a run without faults", rejects: down(3*s, 30*s), hangs: true,
+			want: harness.Unknown, says: "no read succeeded for 2",
+		},
+		{
+			name: "down for good without faults", rejects: down(20*s, time.Hour),
+			want: harness.Unknown, says: "n1 did not answer the final reads",
+		},
+		{
+			name: "rejects nine requests in ten", want: harness.Unknown,
+			rejects: func(now time.Duration, _ harness.NodeID, _ harness.Op) bool {
+				return now < 30*s && now%10 != 0
+			},
+			says: "only 70 of 591 reads succeeded while no fault was active",
+		},
+		{
+			name: "read-only from the first fault on", pauses: three, model: harness.Linearizable,
+			rejects: func(now time.Duration, _ harness.NodeID, op harness.Op) bool {
+				return now > 3*s && op.Changes()
+			},
+			want: harness.Unknown, says: "2 of 3 faults (f2, f3) hit a store that was already down",
+		},
+		{
+			name: "one fault hits a dead store", pauses: three, rejects: down(10*s, 17*s),
+			want: harness.Unknown, says: "1 of 3 faults (f2) hit a store that was already down",
+		},
+		{
+			name: "never recovers", pauses: three, rejects: down(23*s, time.Hour),
+			want: harness.Invalid, finds: "unrecovered", says: "fake: n1, n2, n3 never served again",
+		},
+		{
+			name: "one node never recovers", pauses: three, model: harness.Linearizable,
+			rejects: func(now time.Duration, n harness.NodeID, _ harness.Op) bool {
+				return n == "n1" && now > 23*s
+			},
+			want: harness.Invalid, finds: "unrecovered", says: "fake: n1 never served again",
+		},
+		{name: "recovers late", pauses: three, rejects: down(23*s, 50*s), want: harness.Valid},
+		{
+			name: "dead before the first fault", pauses: three, rejects: down(s/2, time.Hour),
+			want: harness.Unknown, says: "3 of 3 faults",
+		},
+	})
+}
+
+// late hides the last writes of the load on all nodes, as during a hinted handoff.
+func late(until time.Duration) func(time.Duration, int) bool {
+	return func(now time.Duration, write int) bool { return now >= 30*s && now < until && write > 300 }
+}
+
+func TestTheFinalReadsWaitForConvergence(t *testing.T) {
+	runScenarios(t, []scenario{
+		{name: "at once", want: harness.Valid, says: "converged within 0.1 s"},
+		{
+			name: "all nodes agree on an incomplete answer at first", hides: late(40 * s),
+			want: harness.Valid, says: "converged within 12.0 s",
+		},
+		{
+			name: "only the deadline ends the wait", hides: late(time.Hour), want: harness.Invalid,
+			finds: "lost-write", says: "only a timer ended the wait, after 30.0 s",
+		},
+		{
+			name: "quiescent too early", hides: late(50 * s), quiescent: 31 * s, want: harness.Valid,
+		},
+		{
+			name: "quiescent without the writes", hides: late(time.Hour), quiescent: 40 * s,
+			want: harness.Invalid, finds: "lost-write", says: "had reported that it was quiescent",
+		},
+		{
+			name: "not quiescent in time", hides: late(time.Hour), quiescent: time.Hour,
+			want: harness.Unknown, says: "waiting to handoff (after 30s: raise --settle",
+		},
+		{
+			name: "still converging at the deadline", want: harness.Unknown,
+			hides: func(now time.Duration, write int) bool {
+				return now >= 30*s && time.Duration(write) > (now-30*s)/(s/10)
+			},
+			says: "keys were still converging after 30s",
+		},
+		{
+			name: "loses writes after it has converged", pauses: []time.Duration{2 * s},
+			hides: func(now time.Duration, write int) bool { return now > 45*s && write > 300 },
+			want:  harness.Invalid, finds: "lost-write",
+		},
+	})
+}

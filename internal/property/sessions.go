@@ -1,0 +1,195 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+)
+
+// Sessions checks [ReadYourWrites] and [MonotonicReads] (Terry and others, "Session guarantees for
+// weakly consistent replicated data", 1994). A session is one process on one key.
+func Sessions(t Type) harness.Checker { return newChecker("steady", t, checkSessions) }
+
+// A session is what one client knows of a key.
+type session struct {
+	*key
+	writes []*operation // its own, acknowledged
+	last   *operation   // its last read that showed something
+
+	newest   *operation            // register: of the writes that it has read, the last to begin
+	newestBy *operation            // register: the read that showed newest
+	replaced map[string]*operation // register: values that it saw replaced, and by which read
+	seen     map[string]*operation // set, list: the first read that showed each element
+	floor    int                   // counter: its highest read, plus its own adds since
+}
+
+func checkSessions(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+	found := finding.Collect(finding.Terms{}, causality.OwnWriteUnread, causality.ReadWentBack)
+	reads, afterWrite, afterRead := 0, 0, 0
+	for _, k := range keys {
+		sessions := make(map[int]*session)
+		for _, o := range k.ops {
+			if o.inv.Process < 0 || o.outcome != harness.OK {
+				continue
+			}
+			s := sessions[o.inv.Process]
+			if s == nil {
+				s = &session{
+					key: k, replaced: map[string]*operation{}, seen: map[string]*operation{},
+				}
+				sessions[o.inv.Process] = s
+			}
+			if o.isWrite() {
+				s.writes, s.floor = append(s.writes, o), s.floor+o.number
+				continue
+			}
+			reads++
+			if len(s.writes) > 0 {
+				afterWrite++
+			}
+			if s.last != nil {
+				afterRead++
+			}
+			if earlier := s.contradicted(o); earlier != nil {
+				kind := causality.ReadWentBack
+				if earlier.isWrite() {
+					kind = causality.OwnWriteUnread
+				}
+				floor := s.floor
+				found.Add(kind, o.inv.Index-earlier.inv.Index, func() harness.Anomaly {
+					return k.explainSession(earlier, o, floor)
+				})
+			}
+			s.learn(o)
+		}
+	}
+	var doubts []string
+	if afterWrite == 0 {
+		doubts = append(doubts, "no client read a key after writing it")
+	}
+	if afterRead == 0 {
+		doubts = append(doubts, "no client read a key again after seeing a value")
+	}
+	all := story.Count(reads, "read", "reads")
+	return conclude(found,
+		fmt.Sprintf("%s, %d of them after the client's own write", all, afterWrite), doubts,
+		map[string]float64{"reads": float64(reads)},
+		clause{causality.OwnWriteUnread, "of " + all + " lacked the client's own acknowledged write"},
+		clause{causality.ReadWentBack, "of " + all + " lacked what the client had read before"})
+}
+
+// contradicted returns an earlier operation of the session that a read fails to reflect, or nil.
+func (s *session) contradicted(read *operation) *operation {
+	var own *operation
+	if len(s.writes) > 0 {
+		own = s.writes[len(s.writes)-1]
+	}
+	switch s.typ {
+	case Register:
+		switch {
+		case own != nil && s.predates(read, own):
+			return own
+		case s.newest != nil && s.predates(read, s.newest):
+			return s.newestBy
+		case len(read.shown) == 1: // concurrent writes may be in any order, but only in one
+			return s.replaced[read.shown[0]]
+		}
+	case Counter:
+		switch {
+		case read.number >= s.floor:
+		case s.last != nil && (own == nil || own.inv.Index < s.last.inv.Index):
+			return s.last
+		default:
+			return own
+		}
+	default:
+		if missing := absent(s.writes, read); len(missing) > 0 {
+			return missing[0]
+		}
+		shown := setOf(read.shown)
+		var first *operation
+		for element, by := range s.seen {
+			if !shown[element] && (first == nil || by.inv.Index < first.inv.Index) {
+				first = by
+			}
+		}
+		return first
+	}
+	return nil
+}
+
+// learn adds what a read showed to the session. Phantoms are left to their own checker.
+func (s *session) learn(read *operation) {
+	if len(read.shown) == 0 && read.number == 0 || read.number < s.floor {
+		return
+	}
+	for _, v := range read.shown {
+		w := s.byValue[v]
+		switch {
+		case w == nil:
+			return
+		case s.typ != Register && s.seen[v] == nil:
+			s.seen[v] = read
+		case s.typ == Register && (s.newest == nil || w.inv.Time > s.newest.inv.Time):
+			s.newest, s.newestBy = w, read
+		}
+	}
+	if s.typ == Register && s.last != nil {
+		for _, v := range s.last.shown {
+			// A write of unknown outcome may be delivered again later.
+			if !slices.Contains(read.shown, v) && s.byValue[v].outcome == harness.OK {
+				s.replaced[v] = read
+			}
+		}
+	}
+	s.last, s.floor = read, read.number
+}
+
+func (k *key) explainSession(earlier, read *operation, floor int) harness.Anomaly {
+	before := fmt.Sprintf("%s was acknowledged", story.Op(*earlier.inv))
+	if !earlier.isWrite() {
+		before = fmt.Sprintf("%s showed %s", story.Op(*earlier.inv), k.describe(earlier))
+	}
+	var fault string
+	switch {
+	case k.typ == Register:
+		fault = "which is older"
+	case k.typ == Counter:
+		fault = fmt.Sprintf("although the client's reads and adds sum to at least %d", floor)
+	case earlier.isWrite():
+		fault = "without " + story.Value(earlier.value)
+	default:
+		shown := setOf(read.shown)
+		i := slices.IndexFunc(earlier.shown, func(e string) bool { return !shown[e] })
+		fault = "without " + story.Value(earlier.shown[i])
+	}
+	return harness.Anomaly{
+		Key: k.name, Element: earlier.value, Ops: lines(earlier, read),
+		Story: []string{
+			fmt.Sprintf("Process %d on key %s: %s at %s.", read.inv.Process, k.name, before,
+				story.Time(earlier.end)),
+			fmt.Sprintf("Its later %s, called at %s, showed %s, %s.", story.Op(*read.inv),
+				story.Time(read.inv.Time), k.describe(read), fault),
+		},
+	}
+}
+
+// absent returns the writes whose elements a read lacks.
+func absent(writes []*operation, read *operation) []*operation {
+	shown := setOf(read.shown)
+	isShown := func(w *operation) bool { return shown[w.value] }
+	return slices.DeleteFunc(slices.Clone(writes), isShown)
+}
+
+func setOf(values []string) map[string]bool {
+	set := make(map[string]bool, len(values))
+	for _, v := range values {
+		set[v] = true
+	}
+	return set
+}
