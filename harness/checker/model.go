@@ -26,6 +26,7 @@ var functions = map[string][]string{
 	"2-atomic-register": {harness.Get, harness.Put, harness.Delete},
 	"set":               {harness.Get, harness.Add, harness.Put},
 	"counter":           {harness.Get, harness.Add},
+	"eventual-counter":  {harness.Get, harness.Add},
 	"list-append":       {harness.Get, harness.Append},
 	"mvr":               {harness.Get, harness.Put, harness.Delete},
 	"cart":              {harness.Get, harness.Put, harness.Delete},
@@ -47,6 +48,10 @@ func Models() []Model {
 		{
 			Name: "counter",
 			Doc:  "numbers are added and counts read; a count holds what was acknowledged before and nothing that was not attempted",
+		},
+		{
+			Name: "eventual-counter",
+			Doc:  "a counter that only has to converge: final reads show the sum of the adds",
 		},
 		{
 			Name: "list-append",
@@ -84,11 +89,18 @@ func judging(model string) []harness.Checker {
 	return ShareIndex(Under(claims, all...)...)
 }
 
-// ModelNamed finds a model. The error for an unknown name lists those there are.
+// maelstrom has the models of Maelstrom's workloads.
+var maelstrom = map[string]string{
+	"broadcast": "set", "g-set": "set", "lin-kv": "cas-register",
+	"g-counter": "eventual-counter", "pn-counter": "eventual-counter",
+}
+
+// ModelNamed finds a model by its name, or by that of one of Maelstrom's workloads. The error for
+// an unknown name lists the models.
 func ModelNamed(name string) (Model, error) {
 	var names []string
 	for _, m := range Models() {
-		if m.Name == name {
+		if m.Name == name || m.Name == maelstrom[name] {
 			return m, nil
 		}
 		names = append(names, m.Name)

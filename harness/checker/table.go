@@ -27,6 +27,7 @@ var table = []row{
 	{"set", "set", datatype.Set, "adds of unique elements, and gets"},
 	{"contents", "", contents, "adds and removes of unique elements, and gets"},
 	{"tally", "counter", datatype.StoreCounter, "adds of numbers, and gets"},
+	{"eventual-counter", "eventual-counter", eventualCounter, "adds of numbers, and final reads"},
 	{"list-append", "list-append", datatype.List, "appends of unique elements, and gets"},
 	{"staleness", "2-atomic-register", register.Staleness, "gets, and puts of unique values"},
 	{"elements", "cart", datatype.Elements, "adds to carts, and final reads"},
@@ -50,6 +51,8 @@ var table = []row{
 }
 
 func contents() harness.Checker { return datatype.Contents(true) }
+
+func eventualCounter() harness.Checker { return WithFinalReads(datatype.EventualCounter()) }
 
 func linearizable() harness.Checker { return register.Linearizable(register.Budget{}) }
 

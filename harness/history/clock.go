@@ -17,6 +17,9 @@ type Clock struct {
 	first      time.Duration // as the file has it
 	unit       time.Duration // of the file; 0: nanoseconds
 	notes      []string
+
+	latest, back time.Duration // the greatest time so far, and the greatest step back from it
+	backLine     int
 }
 
 // since1970 are the units of times since 1970, by the size of today's.
@@ -43,13 +46,20 @@ func (c *Clock) Set(op *harness.Op) {
 			}
 		}
 	}
-	t := op.Time - c.zero
-	if t > math.MaxInt64/2/c.unit {
-		t = math.MaxInt64 / 2 / c.unit
+	limit := math.MaxInt64 / 2 / c.unit
+	t := min(max(op.Time-c.zero, -limit), limit) * c.unit
+	if c.lines == 1 || t > c.latest {
+		c.latest = t
+	} else if c.latest-t > c.back {
+		c.back, c.backLine = c.latest-t, op.Line
 	}
-	c.last = max(t*c.unit, c.last+1)
+	c.last = max(t, c.last+1)
 	op.Time = c.last
 }
+
+// StepBack returns the most by which a line was earlier than one above it, and that line's number.
+// by is 0 if the times agree with the order of the lines.
+func (c *Clock) StepBack() (by time.Duration, line int) { return c.back, c.backLine }
 
 // Notes are sentences on what was noticed, once all lines were set.
 func (c *Clock) Notes() []string {
@@ -57,7 +67,7 @@ func (c *Clock) Notes() []string {
 	if n := time.Duration(c.lines); c.unit == 1 && c.zero == 0 && n >= 100 && took > n &&
 		took < 100*n {
 		return append(c.notes, fmt.Sprintf("%d lines within %v: times are taken for nanoseconds, "+
-			"and look like another unit; the verdict does not depend on them", c.lines, took))
+			"and look like another unit; the verdict does not depend on the unit", c.lines, took))
 	}
 	return c.notes
 }

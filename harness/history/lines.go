@@ -8,9 +8,19 @@ import (
 	"io"
 )
 
-// LineMax is the longest line in bytes. It keeps a file that is not a history from filling the
-// memory.
-const LineMax = 64 << 20
+// Limits of one operation, in every format. They keep a file that is not a history from filling
+// the memory.
+const (
+	LineMax  = 64 << 20 // bytes of a line, or of an operation that has no line of its own
+	DepthMax = 500      // brackets inside each other
+)
+
+// Errors for an operation beyond [LineMax] or [DepthMax].
+var (
+	ErrTooLong = fmt.Errorf("longer than %d MiB, the limit for one operation; see docs/HISTORY.md",
+		LineMax>>20)
+	ErrTooDeep = fmt.Errorf("brackets are nested more than %d deep", DepthMax)
+)
 
 // ByteOrderMark is a character that some editors write at the beginning of UTF-8 files. It is
 // skipped.
@@ -48,9 +58,7 @@ func (l *Lines) next() ([]byte, error) {
 			return part, err
 		}
 		if len(l.long)+len(part) > LineMax {
-			return nil, fmt.Errorf(
-				"longer than %d MiB: a history has one operation a line, see docs/HISTORY.md",
-				LineMax>>20)
+			return nil, ErrTooLong
 		}
 		l.long = append(l.long, part...)
 		if !errors.Is(err, bufio.ErrBufferFull) {

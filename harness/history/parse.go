@@ -36,6 +36,9 @@ var unset = harness.Op{
 func (w *words) parse(line []byte) (harness.Op, error) {
 	op := unset
 	if err := json.Unmarshal(line, &op, strict); err != nil {
+		if tooDeep(line) {
+			return harness.Op{}, ErrTooDeep
+		}
 		return harness.Op{}, readableJSON(err)
 	}
 	for _, f := range []struct {
@@ -56,6 +59,25 @@ func (w *words) parse(line []byte) (harness.Op, error) {
 	return op, nil
 }
 
+// tooDeep reports whether JSON text, which may be incomplete, is nested deeper than [DepthMax].
+func tooDeep(text []byte) bool {
+	depth, quoted := 0, false
+	for i := 0; i < len(text) && depth <= DepthMax; i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return depth > DepthMax
+}
+
 // ErrCut says that a text ends within an operation.
 var ErrCut = errors.New("not an operation: it ends too early")
 
@@ -64,18 +86,20 @@ func readableJSON(err error) error {
 	var wrong *json.SemanticError
 	var broken *jsontext.SyntacticError
 	switch {
+	case errors.Is(err, ErrTooLong):
+		return ErrTooLong
 	case errors.As(err, &wrong):
 		field := strings.ReplaceAll(strings.TrimPrefix(string(wrong.JSONPointer), "/"), "/", ".")
 		switch {
 		case field == "":
 			return errors.New("not an operation: want a JSON object")
 		case errors.Is(err, json.ErrUnknownName):
-			return fmt.Errorf("not an operation: there is no field %q; docs/HISTORY.md lists them",
+			return fmt.Errorf("not an operation: there is no field %.60q; docs/HISTORY.md lists them",
 				field)
 		case wrong.Err != nil && wrong.JSONKind == '"':
 			return fmt.Errorf("not an operation: field %q: %w", field, wrong.Err)
 		}
-		return fmt.Errorf("not an operation: field %q holds a %s, want %s", field,
+		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s", field,
 			strings.TrimSpace(wrong.JSONKind.String()+" "+string(wrong.JSONValue)),
 			wanted(wrong.GoType))
 	case errors.Is(err, jsontext.ErrDuplicateName) && errors.As(err, &broken):

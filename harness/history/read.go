@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"cartwheel/harness"
 )
 
@@ -46,7 +48,7 @@ func (r *Reader) Next() (harness.Op, error) {
 			r.ops++
 			op.Line = r.in.Number()
 			return op, nil
-		case err != nil && r.ops > 0:
+		case err != nil && r.ops > 0 && !jsontext.Value(text).IsValid():
 			r.notes = append(r.notes, fmt.Sprintf("line %d is cut short and was left out: %v",
 				r.in.Number(), perr))
 		default:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sort"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -14,12 +13,16 @@ import (
 )
 
 // Values yields the JSON objects of a text, each with its line: those of an array, or objects that
-// take several lines or share one. yield's error ends it.
+// take several lines or share one. yield's error ends it, and so does an object beyond
+// [LineMax] or [DepthMax].
 func Values(r io.Reader, yield func(line int, object jsontext.Value) error) error {
 	counted := &lineCounter{in: r}
 	in := jsontext.NewDecoder(counted)
 	for {
 		at := counted.line(in.InputOffset())
+		if in.StackDepth() > DepthMax {
+			return fmt.Errorf("line %d: %w", at, ErrTooDeep)
+		}
 		kind := in.PeekKind()
 		if kind == '[' || kind == ']' {
 			if _, err := in.ReadToken(); err != nil {
@@ -32,12 +35,20 @@ func Values(r io.Reader, yield func(line int, object jsontext.Value) error) erro
 			return nil
 		}
 		end := in.InputOffset()
-		if err != nil {
+		line := 0
+		if err == nil {
+			line = counted.line(end - int64(len(object)))
+		} else {
 			rest := in.UnreadBuffer()
-			begins := end + int64(len(rest)-len(bytes.TrimLeft(rest, " \t\r\n,")))
-			return fmt.Errorf("line %d: %w", counted.line(begins), readableJSON(err))
+			object = bytes.TrimLeft(rest, " \t\r\n,")
+			line, err = counted.line(end+int64(len(rest)-len(object))), readableJSON(err)
 		}
-		line := counted.line(end - int64(len(object)))
+		if tooDeep(object) {
+			err = ErrTooDeep
+		}
+		if err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
 		if err := yield(line, object); err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
@@ -74,25 +85,29 @@ func OnLines(head []byte) bool {
 		!bytes.HasPrefix(first, []byte("{")))
 }
 
-// A lineCounter notes where the lines of what it reads end.
+// A lineCounter counts the lines of what it reads. It refuses to read more than [LineMax] bytes
+// ahead of the last byte that it was asked about.
 type lineCounter struct {
-	in   io.Reader
-	read int64
-	ends []int64
+	in    io.Reader
+	at    int64  // that byte
+	lines int    // that ended before it
+	ahead []byte // what was read from there on
 }
 
 func (c *lineCounter) Read(p []byte) (int, error) {
-	n, err := c.in.Read(p)
-	for i, b := range p[:n] {
-		if b == '\n' {
-			c.ends = append(c.ends, c.read+int64(i))
-		}
+	room := LineMax - len(c.ahead)
+	if room <= 0 {
+		return 0, ErrTooLong
 	}
-	c.read += int64(n)
+	n, err := c.in.Read(p[:min(len(p), room)])
+	c.ahead = append(c.ahead, p[:n]...)
 	return n, err
 }
 
-// line returns the number of the line that a byte is on.
+// line returns the number of the line that a byte is on. Calls must not go back.
 func (c *lineCounter) line(at int64) int {
-	return 1 + sort.Search(len(c.ends), func(i int) bool { return c.ends[i] >= at })
+	passed := c.ahead[:at-c.at]
+	c.lines += bytes.Count(passed, []byte("\n"))
+	c.at, c.ahead = at, c.ahead[len(passed):]
+	return c.lines + 1
 }

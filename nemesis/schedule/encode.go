@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	jsonv1 "github.com/go-json-experiment/json/v1"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"cartwheel/harness"
 	"cartwheel/nemesis/grudge"
@@ -40,34 +43,76 @@ type line struct {
 	Groups [][]harness.NodeID `json:"groups"`
 }
 
-type moment time.Duration
+// faultMin is the shortest fault in a file. A shorter one cannot affect a store, and means that
+// the times were written in another unit.
+const faultMin = 10 * time.Millisecond
+
+// units says how to write a time.
+const units = `a number counts nanoseconds, so write two seconds as "2s" or 2000000000`
+
+// checkTimes refuses times that are incomplete or too close. Without any, [Validate] refuses the
+// fault.
+func (l line) checkTimes() error {
+	switch lasts := l.Stop.at - l.Start.at; {
+	case l.Start.set != l.Stop.set:
+		return fmt.Errorf("it needs both a start and a stop: %s", units)
+	case lasts > 0 && lasts < faultMin:
+		return fmt.Errorf("it lasts only %v, and the least is %v: %s", lasts, faultMin, units)
+	}
+	return nil
+}
+
+type moment struct {
+	at  time.Duration
+	set bool
+}
 
 // UnmarshalJSON reads nanoseconds or a Go duration.
-func (m *moment) UnmarshalJSON(data []byte) error {
-	if len(data) > 0 && data[0] != '"' {
-		return jsonv1.Unmarshal(data, (*time.Duration)(m))
-	}
-	var s string
-	if err := jsonv1.Unmarshal(data, &s); err != nil {
+func (m *moment) UnmarshalJSON(data []byte) (err error) {
+	var v any
+	if err := json.Unmarshal(data, &v); err != nil {
 		return err
 	}
-	d, err := time.ParseDuration(s)
-	*m = moment(d)
-	return err
+	m.set = true
+	switch v := v.(type) {
+	case string:
+		if m.at, err = time.ParseDuration(v); err != nil {
+			return fmt.Errorf("%w: %s", err, units)
+		}
+		return nil
+	case float64:
+		// Nobody means an instant within the first millisecond, other than 0.
+		if (v <= 0 || v >= float64(time.Millisecond)) && math.Abs(v) < 1<<53 {
+			m.at = time.Duration(v)
+			return nil
+		}
+	}
+	return fmt.Errorf("%.40s is not a plausible time: %s", data, units)
 }
 
 // Decode reads a schedule and sorts it by start. Errors in the text name its line, a
-// misspelt field is one of them. Call [Validate] before playing it.
+// misspelt field is one of them. It refuses times that look like another unit than
+// nanoseconds. Call [Validate] before playing it.
 func Decode(data []byte) ([]harness.Fault, error) {
-	data = bytes.TrimPrefix(data, []byte("\uFEFF")) // some editors begin a file with it
+	// Some editors begin a file with a byte order mark, and some write UTF-16.
+	data, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	if err != nil {
+		return nil, fmt.Errorf("schedule: %w", err)
+	}
 	var lines []line
 	if err := json.Unmarshal(data, &lines, typed); err != nil {
 		return nil, fmt.Errorf("schedule line %d: %w", lineOf(data, err), reason(err))
 	}
+	if lines == nil {
+		return nil, errors.New("schedule: want a list of faults, got null")
+	}
 	faults := make([]harness.Fault, len(lines))
 	for i, l := range lines {
 		faults[i] = l.Fault
-		faults[i].Start, faults[i].Stop = time.Duration(l.Start), time.Duration(l.Stop)
+		faults[i].Start, faults[i].Stop = l.Start.at, l.Stop.at
+		if err := l.checkTimes(); err != nil {
+			return nil, fmt.Errorf("schedule: %s: %w", nameOf(l.Fault, i), err)
+		}
 		if len(l.Groups) > 0 {
 			if len(l.Links) > 0 {
 				return nil, fmt.Errorf("schedule: fault %s has links and groups: which of them?",
@@ -84,7 +129,7 @@ func Decode(data []byte) ([]harness.Fault, error) {
 
 // typed are the rules for schedules: as encoding/json reads them, but a misspelt field is an error.
 var typed = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true),
-	jsonv1.ReportErrorsWithLegacySemantics(false))
+	jsontext.AllowDuplicateNames(false), jsonv1.ReportErrorsWithLegacySemantics(false))
 
 // lineOf finds the text line of a JSON error.
 func lineOf(data []byte, err error) int {
@@ -124,12 +169,8 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 	var errs []error
 	seen := make(map[string]bool)
 	for i, f := range faults {
-		name := "fault " + f.ID
-		if f.ID == "" {
-			name = fmt.Sprintf("fault number %d", i+1)
-		}
 		bad := func(format string, args ...any) {
-			errs = append(errs, fmt.Errorf("%s: %w", name, fmt.Errorf(format, args...)))
+			errs = append(errs, fmt.Errorf("%s: %w", nameOf(f, i), fmt.Errorf(format, args...)))
 		}
 		switch {
 		case f.ID == "":
@@ -144,7 +185,9 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 		if f.Start < 0 {
 			bad("it starts at %v, before the load", f.Start)
 		}
-		if f.Stop <= f.Start {
+		if f.Start == 0 && f.Stop == 0 {
+			bad("it has no start and no stop: %s", units)
+		} else if f.Stop <= f.Start {
 			bad("it stops at %v, not after its start at %v", f.Stop, f.Start)
 		}
 		if f.Stop > span {
@@ -160,6 +203,14 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 		does(f, bad)
 	}
 	return errors.Join(errs...)
+}
+
+// nameOf names the i-th fault in an error.
+func nameOf(f harness.Fault, i int) string {
+	if f.ID == "" {
+		return fmt.Sprintf("fault number %d", i+1)
+	}
+	return "fault " + f.ID
 }
 
 // does checks that what a fault does to those it strikes can be done at all.

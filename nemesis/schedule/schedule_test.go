@@ -179,6 +179,8 @@ func TestDecodeNamesTheLine(t *testing.T) {
 		},
 		{"more after the end", "[]\n[]", "after top-level value"},
 		{"an object", "{}", "line 1"},
+		{"null", "null", "want a list"},
+		{"a field twice", `[{"stop": "1s", "stop": "2s"}]`, "duplicate"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := Decode([]byte(tt.in)); err == nil || !strings.Contains(err.Error(),
@@ -186,6 +188,28 @@ func TestDecodeNamesTheLine(t *testing.T) {
 				t.Fatalf("got %v, want %q", err, tt.want)
 			}
 		})
+	}
+}
+
+func TestTimesInAnotherUnitAreRefused(t *testing.T) {
+	for _, times := range []string{
+		`"start": 1, "stop": 3`, `"start": 0, "stop": 3`, `"start": 1.5, "stop": 3.5`,
+		`"start": 1000, "stop": 3000`, `"start": 1000000, "stop": 3000000`,
+		`"start": 1, "stop": "3s"`, `"start": "1", "stop": "3"`, `"start": "1ns", "stop": "3ns"`,
+		`"start": null, "stop": "3s"`, `"start": "1s", "stop": null`, `"start": 0, "stop": 1e30`,
+		`"stop": "3s"`, `"start": "1s"`, `"name": "one"`,
+	} {
+		faults, err := Decode([]byte(`[{"id": "f1", "kind": "pause", "nodes": ["n1"], ` + times + `}]`))
+		if err == nil {
+			err = Validate(faults, five, time.Minute)
+		}
+		if err == nil || !strings.Contains(err.Error(), `nanoseconds, so write two seconds as "2s"`) {
+			t.Errorf("%s: got %v", times, err)
+		}
+	}
+	got, err := Decode([]byte(`[{"start": 0, "stop": 1e7}]`))
+	if err != nil || got[0].Stop != 10*time.Millisecond {
+		t.Errorf("the shortest fault: got %v, %v", got, err)
 	}
 }
 

@@ -33,6 +33,8 @@ format.
 
 Models:
 ` + modelHelp() + `
+Maelstrom's workloads broadcast, g-set, g-counter, pn-counter and lin-kv are accepted as models.
+
 Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict counts.`,
 		Example: `  cartwheel check results/latest
   cartwheel check --workload cart history.jsonl
@@ -93,6 +95,8 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"with --model: EDN values are [key value] pairs")
 	c.Flags().StringVar(&m.initial, "initial", "",
 		"with --model: the value that every register had before the history")
+	c.Flags().StringVar(&m.order, "order", orderAuto,
+		"with --model: what gives the order of events: lines, time, or auto (time for concatenated logs, otherwise lines)")
 	a.ci.flags(c.Flags())
 	return c
 }

@@ -99,7 +99,7 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "and says so", code: exitValid, args: []string{"--initial", "0"},
-			text: edns("1 invoke read nil", "1 ok read 0"),
+			text: edns("1 invoke read nil", "1 ok read 0") + one + read1,
 		},
 		{
 			name: "and is read later than a write", code: exitInvalid, args: []string{
@@ -157,7 +157,8 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 		{
 			name: "tagged pairs", code: exitValid, want: "judged by itself",
 			text: edns("0 invoke write #pair [7 1]", "0 ok write #pair [7 1]",
-				"1 invoke read #pair [8 nil]", "1 ok read #pair [8 nil]"),
+				"1 invoke read #pair [8 nil]", "1 ok read #pair [8 nil]",
+				"1 invoke read #pair [7 nil]", "1 ok read #pair [7 1]"),
 		},
 		{
 			name: "pairs are keys only if all values are", code: exitInvalid, model: "set",
@@ -188,7 +189,7 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 {"type":"ok","process":0,"value":[["r","x",[]]]}`,
 		},
 		{
-			name: "a counter that is only read", code: exitValid, model: "counter",
+			name: "a counter that is only read", code: exitUnknown, model: "counter",
 			text: edns("0 invoke read nil", "0 ok read 0"),
 		},
 		{
@@ -209,7 +210,9 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 			name: "a nemesis without a process in JSON", code: exitValid,
 			text: `{"process":null,"type":"info","f":"start"}
 {"process":1,"type":"invoke","f":"write","value":1}
-{"process":1,"type":"ok","f":"write","value":1}`,
+{"process":1,"type":"ok","f":"write","value":1}
+{"process":1,"type":"invoke","f":"read"}
+{"process":1,"type":"ok","f":"read","value":1}`,
 		},
 		{
 			name: "a set that shows a number", code: exitUnknown, model: "set",
@@ -246,13 +249,13 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 			text: "{:process 0, :type :invoke, :f :read, :process 1}",
 		},
 		{
-			name: "Jepsen's JSON that was cut short", code: exitValid, want: "line 3 is cut short",
+			name: "Jepsen's JSON that was cut short", code: exitUnknown, want: "line 3 is cut short",
 			text: `{"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"write","value":1}
 {"process":0,"type":"inv`,
 		},
 		{
-			name: "an array that was cut short", code: exitValid, want: "line 3 is cut short",
+			name: "an array that was cut short", code: exitUnknown, want: "line 3 is cut short",
 			text: `[{"index":0,"time":5,"process":0,"kind":"invoke","f":"write","value":"a"},
 {"index":1,"time":5,"process":0,"kind":"ok","f":"write","value":"a"},
 {"index":2,"time":5,`,
@@ -354,8 +357,8 @@ func TestNoOtherModelIsOfferedAnInitialValue(t *testing.T) {
 func TestOneBadFileDoesNotEndABatch(t *testing.T) {
 	dir := t.TempDir()
 	good := filepath.Join(dir, "good")
-	if err := os.WriteFile(good, []byte(edns("0 invoke write 1", "0 ok write 1")),
-		0o600); err != nil {
+	if err := os.WriteFile(good, []byte(edns("0 invoke write 1", "0 ok write 1",
+		"0 invoke read nil", "0 ok read 1")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer

@@ -30,6 +30,7 @@ type foreign struct {
 	json        bool
 	independent bool
 	initial     string // value of every register before the history; empty: none
+	order       string // one of the order constants; empty: orderAuto
 	budget      time.Duration
 	page        string // folder for a report
 	// size in bytes from which a history is read line by line; default longBytes
@@ -58,6 +59,9 @@ func (a *app) checkModel(ctx context.Context, o foreign, files []string) error {
 	if o.initial != "" && !isRegister(m) {
 		return fmt.Errorf("%w: --initial is for registers, and %s is none", errUsage, m.Name)
 	}
+	if !slices.Contains([]string{orderAuto, orderLines, orderTime}, o.order) {
+		return fmt.Errorf("%w: --order %q: want auto, lines or time", errUsage, o.order)
+	}
 	var verdicts []harness.Verdict
 	var errs []error
 	for _, name := range files {
@@ -84,14 +88,21 @@ func (o foreign) judge(ctx context.Context, m checker.Model, name string) (harne
 	if err == nil && len(h) == 0 {
 		err = errNoOperations
 	}
+	back := o.newReadBack(m)
 	if err == nil {
-		h, notes, err = o.prepare(m, h, notes)
+		h, notes, err = o.prepare(m, h, notes, back)
 	}
 	if err != nil {
 		return harness.Result{}, fmt.Errorf("%w: %s: %w", errUsage, name, err)
 	}
 	res := runner.JudgeModel(ctx, m.Name, m.Checkers(), m.Unique, h, o.budget)
+	back.apply(&res)
 	res.Reasons = append(res.Reasons, notes...)
+	if m.Name == "counter" && res.Verdict == harness.Invalid &&
+		res.Findings[0].Counts[checker.ImpossibleCount] == 0 {
+		res.Reasons = append(res.Reasons, "if reads may lag and the counter only has to converge, "+
+			"as in Maelstrom, check its final reads with --model eventual-counter")
+	}
 	if res.Verdict == harness.Invalid && o.initial == "" && isRegister(m) {
 		res.Reasons = append(res.Reasons, unwritten(h)...)
 	}
@@ -102,27 +113,44 @@ func (o foreign) judge(ctx context.Context, m checker.Model, name string) (harne
 	return res, err
 }
 
-// prepare gives each line a time of its own and the name of our functions, and refuses a function
-// that the model does not know: what is left would get a verdict that means nothing.
-func (o foreign) prepare(m checker.Model, h []harness.Op, notes []string) ([]harness.Op, []string,
-	error,
-) {
+// prepare puts the lines in order, gives them times that fit that order and the names of our
+// functions, and shows them to back. It refuses a function that the model does not know: what is
+// left would get a verdict that means nothing.
+func (o foreign) prepare(m checker.Model, h []harness.Op, notes []string, back *readBack,
+) ([]harness.Op, []string, error) {
+	sorted, err := o.arrange(h)
+	if err != nil {
+		return nil, nil, err
+	}
+	if sorted != "" {
+		notes = append(notes, sorted)
+	}
+	for i := range h {
+		if err := adapt(m, &h[i]); err != nil {
+			return nil, nil, err
+		}
+		back.add(h[i])
+	}
+	first := 0
 	if o.initial != "" {
-		h = slices.Concat(initially(h, o.initial), h)
+		puts := initially(h, o.initial)
+		h, first = slices.Concat(puts, h), len(puts)
 	}
 	var clock history.Clock
 	var processes history.Processes
 	for _, op := range h {
 		processes.Next = max(processes.Next, op.Process+1)
 	}
+	var before time.Duration
 	for i := range h {
-		if err := adapt(m, &h[i]); err != nil {
-			return nil, nil, err
+		tie := sorted != "" && i > first && h[i].Time == before
+		before = h[i].Time
+		if clock.Set(&h[i]); tie {
+			h[i].Time = h[i-1].Time // nobody knows which came first, so they are concurrent
 		}
-		clock.Set(&h[i])
 		processes.Set(&h[i])
 	}
-	return h, slices.Concat(notes, clock.Notes(), processes.Notes()), nil
+	return h, slices.Concat(notes, o.clockNotes(&clock), processes.Notes()), nil
 }
 
 // synonyms are words of others for what clients do.
@@ -131,16 +159,25 @@ var synonyms = map[string]string{
 	"write": harness.Put, "w": harness.Put, "set": harness.Put,
 	"compare-and-set": harness.CAS, "compare-and-swap": harness.CAS,
 	"remove": harness.Delete, "del": harness.Delete,
+	"broadcast": harness.Add,
 }
 
 func adapt(m checker.Model, op *harness.Op) error {
 	if f, ok := synonyms[op.F]; ok {
 		op.F = f
 	}
+	if (op.F == harness.Add || op.F == harness.Append) && op.Element == "" {
+		op.Element, op.Value = op.Value, ""
+	}
+	if !m.Unique && !isRegister(m) { // null is an empty set or list, or a count of 0
+		op.Siblings = slices.DeleteFunc(op.Siblings, func(s harness.Sibling) bool {
+			return s.Value == "" || s.Value == "null"
+		})
+	}
 	if op.Process < 0 || slices.Contains(m.Functions, op.F) {
 		return nil
 	}
-	return fmt.Errorf("line %d: the model %s has no %q, only %s", op.Line, m.Name, op.F,
+	return fmt.Errorf("line %d: the model %s has no %.60q, only %s", op.Line, m.Name, op.F,
 		strings.Join(m.Functions, ", "))
 }
 
@@ -195,7 +232,7 @@ func unwritten(h []harness.Op) []string {
 						"to Jepsen's tools these are two values", op.Index, s.Value, bare)}
 				}
 				return []string{fmt.Sprintf(
-					"operation %d read %q, which nothing wrote: if registers "+
+					"operation %d read %.200q, which nothing wrote: if registers "+
 						"began with it, say --initial %s", op.Index, s.Value, suite.Quoted(s.Value))}
 			}
 		}
@@ -216,7 +253,7 @@ const longBytes int64 = 256 << 20
 func (o foreign) stream(m checker.Model, name string) *checker.Stream {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() || info.Size() < cmp.Or(o.long, longBytes) ||
-		o.page != "" || o.independent || o.initial != "" {
+		o.page != "" || o.independent || o.initial != "" || o.order == orderTime {
 		return nil
 	}
 	head := make([]byte, edn.HeadBytes)
@@ -244,8 +281,9 @@ func (o foreign) judgeLong(ctx context.Context, m checker.Model, s *checker.Stre
 	var clock history.Clock
 	var processes history.Processes
 	var lines int
+	var back *readBack
 	res, err := runner.JudgeStream(ctx, m.Name, s, func() iter.Seq2[harness.Op, error] {
-		lines, clock = 0, history.Clock{}
+		lines, clock, back = 0, history.Clock{}, o.newReadBack(m)
 		processes = history.Processes{Next: 1 << 30} // nobody knows yet which numbers there are
 		return func(yield func(harness.Op, error) bool) {
 			f, err := os.Open(name)
@@ -258,11 +296,12 @@ func (o foreign) judgeLong(ctx context.Context, m checker.Model, s *checker.Stre
 			for {
 				op, err := in.Next()
 				if errors.Is(err, io.EOF) {
-					notes = slices.Concat(in.Notes(), clock.Notes(), processes.Notes())
+					notes = slices.Concat(in.Notes(), o.clockNotes(&clock), processes.Notes())
 					return
 				}
 				if err == nil {
 					err = adapt(m, &op)
+					back.add(op)
 					clock.Set(&op)
 					processes.Set(&op)
 				}
@@ -278,6 +317,7 @@ func (o foreign) judgeLong(ctx context.Context, m checker.Model, s *checker.Stre
 	if err != nil {
 		return res, fmt.Errorf("%w: %s: %w", errUsage, name, err)
 	}
+	back.apply(&res)
 	res.Reasons = append(res.Reasons, notes...)
 	return res, nil
 }

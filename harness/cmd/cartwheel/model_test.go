@@ -30,8 +30,9 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 {"index":1,"time":2,"process":0,"kind":"ok","f":"put","key":"x","value":"1"}
 {"index":2,"time":3,"process":1,"kind":"invoke","f":"get","key":"x"}
 `
-	good := put("good", write+
-		`{"index":3,"time":4,"process":1,"kind":"ok","f":"get","key":"x","siblings":[{"value":"1"}]}`+"\n")
+	const read = write +
+		`{"index":3,"time":4,"process":1,"kind":"ok","f":"get","key":"x","siblings":[{"value":"1"}]}` + "\n"
+	good := put("good", read)
 	stale := put("stale", write+`{"index":3,"time":4,"process":1,"kind":"ok","f":"get","key":"x"}`+
 		"\n")
 	cas := put("cas", "{:process 0, :type :invoke, :f :cas, :value [1 2]}\n{:process 0, :type :ok, :f :cas, :value [1 2]}\n")
@@ -79,7 +80,7 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 		},
 		{"from an editor that marks and ends lines its own way", []string{
 			"--model", "register",
-			put("dos", "\uFEFF"+strings.ReplaceAll(write, "\n", "\r\n")),
+			put("dos", "\uFEFF"+strings.ReplaceAll(read, "\n", "\r\n")),
 		}, exitValid, "VALID"},
 		{"EDN from there", []string{
 			"--model", "cas-register",
@@ -95,16 +96,16 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 			"cut short",
 			[]string{
 				"--model", "register",
-				put("cut", write+`{"index":3,"time":4,"proc`),
+				put("cut", read+`{"index":4,"time":5,"proc`),
 			},
 			exitValid,
-			"line 4 is cut short and was left out",
+			"line 5 is cut short and was left out",
 		},
 		{
 			"times that run backwards",
 			[]string{
 				"--model", "register",
-				put("back", strings.Replace(write, `"time":2`, `"time":0`, 1)),
+				put("back", strings.Replace(read, `"time":2`, `"time":0`, 1)),
 			},
 			exitValid,
 			"VALID",

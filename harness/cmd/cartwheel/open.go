@@ -37,11 +37,34 @@ func openHistory(name string) (text *bufio.Reader, shut func() error, err error)
 		}
 		shut = in.Close
 	}
-	text, err = readable(in)
+	if info, unknown := in.Stat(); unknown == nil && info.Size() > historyMax {
+		return nil, nil, errors.Join(errTooLarge, shut())
+	}
+	unpacked, err := readable(in)
 	if err != nil {
 		return nil, nil, errors.Join(err, shut())
 	}
-	return text, shut, nil
+	return bufio.NewReaderSize(&capped{unpacked, historyMax}, edn.HeadBytes), shut, nil
+}
+
+// historyMax is the size in bytes of the largest history that is held in memory, after unpacking.
+const historyMax int64 = 4 << 30
+
+var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key",
+	historyMax>>30)
+
+// capped fails once more than left bytes were read.
+type capped struct {
+	in   io.Reader
+	left int64
+}
+
+func (c *capped) Read(p []byte) (int, error) {
+	n, err := c.in.Read(p)
+	if c.left -= int64(n); c.left < 0 {
+		return 0, errTooLarge
+	}
+	return n, err
 }
 
 // historyIn returns the name of the file that holds the history: the file itself, or one in the

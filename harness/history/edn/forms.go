@@ -3,34 +3,39 @@ package edn
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
+	"math"
+
+	"cartwheel/harness/history"
 )
 
 // errOpen says that a text ends within a form.
 var errOpen = errors.New("it ends too early")
-
-// depthMax is how deep forms may stand in each other. The time to read one grows with its depth.
-const depthMax = 500
-
-var errDeep = fmt.Errorf("more than %d brackets stand in each other", depthMax)
 
 // forms splits text into forms, without understanding them: what Clojure prints is more than EDN,
 // and histories hold exceptions and objects in fields that nobody needs.
 type forms struct {
 	text []byte
 	at   int
+
+	discards int  // discarded forms inside each other
+	deep     bool // the text ended early, because it is nested too deep
 }
 
 // next returns the next form, with its tag if it has one. io.EOF comes after the last, and before a
 // closing bracket.
 func (s *forms) next() ([]byte, error) {
-	s.skip()
+	if s.skip(); s.deep {
+		return nil, history.ErrTooDeep
+	}
 	if s.at == len(s.text) || bytes.IndexByte([]byte(")]}"), s.text[s.at]) >= 0 {
 		return nil, io.EOF
 	}
 	start := s.at
 	err := s.form()
+	if s.deep {
+		err = history.ErrTooDeep
+	}
 	return s.text[start:s.at], err
 }
 
@@ -48,9 +53,13 @@ func (s *forms) skip() {
 			}
 		case bytes.HasPrefix(rest, []byte("#_")):
 			s.at += 2
+			if s.discards++; s.discards > history.DepthMax {
+				s.at, s.deep = len(s.text), true
+			}
 			if s.skip(); s.at < len(s.text) {
 				_ = s.form() // a text that ends here ends for whoever reads on
 			}
+			s.discards--
 		default:
 			return
 		}
@@ -67,9 +76,9 @@ func (s *forms) form() error {
 				return err
 			}
 		case bytes.IndexByte([]byte("([{"), c) >= 0:
-			if depth++; depth > depthMax {
-				s.at = len(s.text)
-				return errDeep
+			if depth++; depth > history.DepthMax {
+				s.at, s.deep = len(s.text), true
+				return history.ErrTooDeep
 			}
 			s.at++
 		case bytes.IndexByte([]byte(")]}"), c) >= 0:
@@ -121,7 +130,10 @@ func (s *forms) atom() (tagged bool) {
 
 // inside returns the forms of a list, vector, set or map, without its brackets and its tag; ok is
 // false for anything else.
-func inside(form []byte) (items [][]byte, ok bool) {
+func inside(form []byte) (items [][]byte, ok bool) { return atMost(math.MaxInt, form) }
+
+// atMost is inside, but gives up on a form with more than n items.
+func atMost(n int, form []byte) (items [][]byte, ok bool) {
 	form = bytes.TrimPrefix(untagged(form), []byte("#"))
 	if len(form) < 2 || bytes.IndexByte([]byte("([{"), form[0]) < 0 {
 		return nil, false
@@ -129,7 +141,7 @@ func inside(form []byte) (items [][]byte, ok bool) {
 	s := forms{text: form[1 : len(form)-1]}
 	for {
 		item, err := s.next()
-		if err != nil {
+		if err != nil || len(items) == n {
 			return items, errors.Is(err, io.EOF)
 		}
 		items = append(items, item)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"cartwheel/harness/history"
 )
 
 // drawForm makes a form as Clojure prints it, and the string that text makes of it.
@@ -123,11 +125,11 @@ func TestNestedValuesStaySmall(t *testing.T) {
 	nested := func(depth int) []byte {
 		return []byte(strings.Repeat("[", depth) + `"x"` + strings.Repeat("]", depth))
 	}
-	if s, err := text(nested(depthMax)); err != nil || len(s) > 4*depthMax {
-		t.Errorf("%d brackets became %d bytes, %v", depthMax, len(s), err)
+	if s, err := text(nested(history.DepthMax)); err != nil || len(s) > 4*history.DepthMax {
+		t.Errorf("%d brackets became %d bytes, %v", history.DepthMax, len(s), err)
 	}
 	all := slices.Concat([]byte("{:process 0, :type :invoke, :f :write, :value "), nested(1<<20))
-	if _, _, err := Read(bytes.NewReader(all), Options{}); !errors.Is(err, errDeep) {
+	if _, _, err := Read(bytes.NewReader(all), Options{}); !errors.Is(err, history.ErrTooDeep) {
 		t.Errorf("got %v", err)
 	}
 }

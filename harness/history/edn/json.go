@@ -48,7 +48,7 @@ func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err err
 			}
 		}
 		all = append(all, rec)
-		return nil
+		return rec.check()
 	})
 	notes, err = history.CutShort(err, len(all))
 	if err != nil {

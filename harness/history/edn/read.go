@@ -1,11 +1,11 @@
 package edn
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,50 +22,8 @@ type Options struct {
 	Independent bool
 }
 
-// printed is a line of Jepsen's history.txt, or of its log with the name of the logger before it:
-// process, type, function, value and perhaps an error (jepsen.print/op->str). There are tabs
-// between them, which some have made spaces of.
-var printed = regexp.MustCompile(
-	`^(?:.*?(?: -|\w:)\s+(?:jepsen\.\S+\s+)?)?(\d+|:[\w-]+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)(?:\s+(.*))?$`)
-
 // HeadBytes are enough of a file for [Is] and [IsJSON]: a log may begin with other lines.
 const HeadBytes = 64 << 10
-
-// isPrinted reports whether one of the first lines is such a line.
-func isPrinted(text []byte) bool {
-	for line := range bytes.Lines(text[:min(len(text), HeadBytes)]) {
-		line = bytes.TrimSpace(line)
-		if printed.Match(line) {
-			return true
-		}
-		if bytes.HasPrefix(line, []byte("{")) || bytes.HasPrefix(line, []byte("[")) {
-			return false
-		}
-	}
-	return false
-}
-
-// fromPrinted makes a map of each such line. What else a log holds becomes an empty line.
-func fromPrinted(text []byte) []byte {
-	var out bytes.Buffer
-	for line := range bytes.Lines(text) {
-		if m := printed.FindSubmatch(bytes.TrimSpace(line)); m != nil {
-			rest := forms{text: m[4]}
-			value, err := rest.next()
-			if err != nil {
-				value = []byte("nil")
-			}
-			reason := "nil"
-			if rest.skip(); rest.at < len(m[4]) {
-				reason = quoted(string(m[4][rest.at:]))
-			}
-			fmt.Fprintf(&out, "{:process %s :type %s :f %s :value %s :error %s}", m[1], m[2], m[3],
-				value, reason)
-		}
-		out.WriteByte('\n')
-	}
-	return out.Bytes()
-}
 
 // Is reports whether the beginning of a file looks like one of Jepsen's histories rather than JSON
 // lines.
@@ -80,27 +38,24 @@ func Is(head []byte) bool {
 			bytes.HasPrefix(bytes.TrimLeft(head[1:], " \t\r\n,"), []byte(":"))
 }
 
-// textMax is the longest history in bytes: all of it is held in memory.
-const textMax = 4 << 30
-
 // Read returns the client operations of a history. An error names the line. Operations of the
-// nemesis and an incomplete last one are left out; notes says so.
+// nemesis and an incomplete last one are left out; notes says so. Each operation is held to
+// [history.LineMax] and [history.DepthMax].
 //
 // Operations keep their :index if it grows from one to the next; else it is their place in the
 // file, counted from 0 as jepsen.history does. Their times are those of the file, if it has any.
 func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
-	text, err := io.ReadAll(io.LimitReader(r, textMax+1))
-	if err != nil {
+	in := bufio.NewReaderSize(r, HeadBytes)
+	head, err := in.Peek(HeadBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, nil, err
 	}
-	if len(text) > textMax {
-		return nil, nil, fmt.Errorf("longer than %d GiB", textMax>>30)
-	}
-	text = bytes.TrimPrefix(text, []byte(history.ByteOrderMark))
+	text, find := bytes.TrimPrefix(head, []byte(history.ByteOrderMark)), records
 	if isPrinted(text) {
-		text = fromPrinted(text)
+		find = printedRecords
 	}
-	all, notes, err := records(text)
+	_, _ = in.Discard(len(head) - len(text)) // it is buffered
+	all, notes, err := find(in)
 	if err != nil {
 		return nil, notes, err
 	}
@@ -109,9 +64,13 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 
 // convert makes operations of records.
 func convert(all []record, notes []string, o Options) ([]harness.Op, []string, error) {
-	p := parser{options: o, open: map[int]begun{}, names: map[string]int{}}
+	p := parser{
+		options: o, ops: make([]harness.Op, 0, len(all)), open: map[int]begun{},
+		names: map[string]int{},
+	}
 	for _, rec := range all {
 		f := functions[word(rec.f)]
+		p.grows = p.grows || f == harness.Add || f == harness.Append
 		p.written = p.written || f == harness.Put || f == harness.CAS
 		if n, err := strconv.Atoi(string(rec.process)); err == nil {
 			p.unnamed = max(p.unnamed, n+1)
@@ -157,83 +116,6 @@ func (p *parser) emptyIsNone() {
 	}
 }
 
-// A record is an operation's map. A field that is missing is nil.
-type record struct {
-	line int
-
-	process, kind, f, value, key, time, index, reason, absent []byte
-}
-
-// records finds the maps of a text. They may stand in a list or vector, several on a line or one
-// on several lines.
-func records(text []byte) (all []record, notes []string, err error) {
-	s := forms{text: text}
-	line, counted := 1, 0
-	for {
-		s.skip()
-		line += bytes.Count(text[counted:s.at], []byte("\n"))
-		counted = s.at
-		if s.at == len(text) {
-			return all, notes, nil
-		}
-		if bytes.IndexByte([]byte("([])"), text[s.at]) >= 0 {
-			s.at++ // what surrounds the operations
-			continue
-		}
-		form, err := s.next()
-		if errors.Is(err, errOpen) && len(all) > 0 {
-			notes = append(notes, fmt.Sprintf("line %d is cut short and was left out", line))
-			return all, notes, nil
-		}
-		if errors.Is(err, errDeep) {
-			return nil, notes, fmt.Errorf("line %d: %w", line, err)
-		}
-		fields, ok := inside(untagged(form))
-		if err != nil || !ok || len(fields)%2 != 0 || untagged(form)[0] != '{' {
-			return nil, notes, fmt.Errorf("line %d: not an operation: want a map, got %.40q", line,
-				form)
-		}
-		rec := record{line: line}
-		for field := range slices.Chunk(fields, 2) {
-			at := rec.field(string(field[0]))
-			switch {
-			case at == nil:
-				continue
-			case *at != nil:
-				return nil, notes, fmt.Errorf("line %d: not an operation: %s is set twice", line,
-					field[0])
-			}
-			*at = field[1]
-		}
-		all = append(all, rec)
-	}
-}
-
-// field returns where the value of a key belongs; nil for those that say nothing to a checker.
-func (r *record) field(key string) *[]byte {
-	switch key {
-	case ":process":
-		return &r.process
-	case ":type":
-		return &r.kind
-	case ":f":
-		return &r.f
-	case ":value":
-		return &r.value
-	case ":key":
-		return &r.key
-	case ":time":
-		return &r.time
-	case ":index":
-		return &r.index
-	case ":error":
-		return &r.reason
-	case ":absent":
-		return &r.absent
-	}
-	return nil
-}
-
 // independent reports whether all values are [key value] pairs. A read is invoked with the value
 // nil, so one that is invoked with [key nil] has such a pair. A transaction is a list of lists, so
 // one after a key is in such a pair.
@@ -241,17 +123,17 @@ func independent(all []record) (found bool) {
 	for _, r := range all {
 		kind, f := harness.Kind(word(r.kind)), functions[word(r.f)]
 		if word(r.f) == "txn" { // [key [[:r 1 nil]]]
-			pair, ok := inside(r.value)
+			pair, ok := atMost(2, r.value)
 			if !ok || len(pair) != 2 || pair[0][0] == '[' {
 				return false
 			}
 			found = true
 			continue
 		}
-		if f == "" || kind != harness.Invoke && kind != harness.OK {
+		if f == "" || kind != harness.Invoke && (kind != harness.OK || isNil(r.value)) {
 			continue
 		}
-		pair, ok := inside(r.value)
+		pair, ok := atMost(2, r.value)
 		if !ok || len(pair) != 2 {
 			return false
 		}
@@ -266,10 +148,14 @@ var functions = map[string]string{
 	"write": harness.Put, "w": harness.Put, "put": harness.Put,
 	"cas": harness.CAS, "compare-and-set": harness.CAS, "compare-and-swap": harness.CAS,
 	"add": harness.Add, "append": harness.Append,
+	"broadcast": harness.Add, // Maelstrom checks its broadcast workload as a set
 }
 
 // word returns the name in a keyword, or in a string, as JSON has it.
 func word(form []byte) string { return strings.Trim(string(form), `":`) }
+
+// isNil reports whether a field is nil or missing, which is the same in Clojure.
+func isNil(form []byte) bool { return len(form) == 0 || string(form) == "nil" }
 
 // begun is an invocation without a completion.
 type begun struct {
@@ -285,6 +171,7 @@ type parser struct {
 	names   map[string]int // numbers of processes that have names in the file
 	unnamed int            // numbers below are those of others
 	written bool           // clients write whole values, which may be sets
+	grows   bool           // clients add or append
 	skipped int
 	silent  int // reads that were answered with nil
 	clock   int64
@@ -306,7 +193,7 @@ func (p *parser) record(place int, r record) error {
 		if len(r.kind) == 0 {
 			return errors.New("type is missing: want :invoke, :ok, :fail or :info")
 		}
-		return fmt.Errorf("type %s is none of :invoke, :ok, :fail, :info", r.kind)
+		return fmt.Errorf("type %.60s is none of :invoke, :ok, :fail, :info", r.kind)
 	}
 	inv, completes := p.open[process]
 	if kind == harness.Info && !completes {
@@ -323,6 +210,9 @@ func (p *parser) record(place int, r record) error {
 	}
 	op := harness.Op{
 		Index: place, Line: r.line, Process: process, Kind: kind, Time: time.Duration(p.clock),
+	}
+	if kind == harness.Invoke && string(r.final) == "true" {
+		op.Phase = harness.Final
 	}
 	switch {
 	case kind == harness.Invoke:
@@ -350,19 +240,12 @@ func (p *parser) process(r record) (int, error) {
 	case name == "nemesis", !client && len(r.process) > 0:
 		return harness.NemesisProcess, nil
 	case name == "", name == "nil", !strings.ContainsAny(string(r.process[:1]), `:"`):
-		return 0, fmt.Errorf("process %s: want a number from 0 or a name", orNone(r.process))
+		return 0, fmt.Errorf("process %.60s: want a number from 0 or a name", r.process)
 	}
 	if _, ok := p.names[name]; !ok {
 		p.names[name] = p.unnamed + len(p.names)
 	}
 	return p.names[name], nil
-}
-
-func orNone(form []byte) string {
-	if len(form) == 0 {
-		return "is missing"
-	}
-	return string(form)
 }
 
 // number sets the indices to the file's own, if all operations have one.
@@ -385,9 +268,9 @@ func (p *parser) invocation(op *harness.Op, r record) error {
 	case harness.Put:
 		op.Value, err = p.text(value)
 	case harness.CAS:
-		pair, ok := inside(value)
+		pair, ok := atMost(2, value)
 		if !ok || len(pair) != 2 {
-			return fmt.Errorf(":%s wants [old new], got %s", f, value)
+			return fmt.Errorf(":%s wants [old new], got %.60s", f, value)
 		}
 		if op.Element, err = p.text(pair[0]); err == nil {
 			op.Value, err = p.text(pair[1])
@@ -395,7 +278,7 @@ func (p *parser) invocation(op *harness.Op, r record) error {
 	case harness.Add, harness.Append:
 		op.Element, err = element(value)
 	default:
-		return fmt.Errorf("function :%s is none of :read, :write, :cas, :add, :append", f)
+		return fmt.Errorf("function :%.60s is none of :read, :write, :cas, :add, :append", f)
 	}
 	return err
 }
@@ -410,29 +293,29 @@ func (p *parser) call(op *harness.Op, r record) (f string, value []byte, err err
 		}
 	}
 	if p.options.Independent {
-		pair, ok := inside(value)
+		pair, ok := atMost(2, value)
 		if !ok || len(pair) != 2 {
-			return "", nil, fmt.Errorf("independent keys want a value [key value], got %s", value)
+			return "", nil, fmt.Errorf("independent keys want a value [key value], got %.60s", value)
 		}
 		if op.Key, err = element(pair[0]); err != nil {
 			return "", nil, err
 		}
 		value = pair[1]
 	}
-	ops, ok := inside(value)
 	switch {
-	case f == "" && (!ok || value[0] != '['):
+	case f == "" && !bytes.HasPrefix(value, []byte("[")):
 		return "", nil, errors.New("function is missing")
 	case f != "" && f != "txn": // Elle's histories may leave :f out
 		return f, value, nil
 	}
 	var micro [][]byte
+	ops, ok := atMost(1, value)
 	if ok && len(ops) == 1 {
 		micro, ok = inside(ops[0])
 	}
 	if !ok || len(micro) != 3 {
 		return "", nil, fmt.Errorf(
-			"a transaction of one micro-operation [f key value] can be judged, got %s", value)
+			"a transaction of one micro-operation [f key value] can be judged, got %.60s", value)
 	}
 	key, err := element(micro[1])
 	if err != nil {
@@ -466,8 +349,13 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 	if r.f == nil {
 		r.f = b.f
 	}
-	if told := len(r.value) > 0 && string(r.value) != "nil"; op.Kind != harness.OK ||
-		!told && inv.F != harness.Get {
+	if op.Kind != harness.OK {
+		return nil
+	}
+	if isNil(r.value) {
+		if op.F == harness.Get {
+			p.nilAnswer(op, word(r.f), r)
+		}
 		return nil
 	}
 	said := *op
@@ -504,11 +392,19 @@ func (p *parser) answer(op *harness.Op, r record) error {
 		return err
 	case shown != "":
 		op.Siblings = []harness.Sibling{{Value: shown}}
-	case f != "r" && r.absent == nil:
-		// Knossos takes such a read for one that tells nothing. In Elle's transactions, whose reads
-		// are :r, the key has no value.
-		p.silent++
-		op.Kind, op.Error = harness.Fail, "the read does not say what it saw"
+	default:
+		p.nilAnswer(op, f, r)
 	}
 	return nil
+}
+
+// nilAnswer interprets a read that returned nil. It found nothing if the keys are sets, lists or
+// counters (Jepsen's set-full takes nil for the empty set), and in Elle's transactions, whose reads
+// are :r. For a register, Knossos takes it for a read that says nothing.
+func (p *parser) nilAnswer(op *harness.Op, f string, r record) {
+	if p.grows && !p.written || f == "r" || r.absent != nil {
+		return
+	}
+	p.silent++
+	op.Kind, op.Error = harness.Fail, "the read does not say what it saw"
 }

@@ -23,7 +23,7 @@ func text(value []byte) (string, error) {
 	}
 	all, ok := inside(value)
 	if !ok {
-		return "", fmt.Errorf("value %s: brackets do not match", value)
+		return "", fmt.Errorf("value %.60s: brackets do not match", value)
 	}
 	items := make([]string, len(all))
 	for i, item := range all {
@@ -75,7 +75,7 @@ func plain(form []byte) (string, error) {
 	}
 	all, ok := inside(value)
 	if !ok {
-		return "", fmt.Errorf("value %s: brackets do not match", form)
+		return "", fmt.Errorf("value %.60s: brackets do not match", form)
 	}
 	words := make([]string, 0, len(all))
 	for _, item := range all {

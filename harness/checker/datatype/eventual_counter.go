@@ -1,0 +1,178 @@
+package datatype
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+)
+
+// EventualCounter checks counters that only have to converge. The operations are those of
+// [StoreCounter], but only final reads count. Each must show the sum of the acknowledged adds and
+// of any subset of the adds with an unknown outcome, as in Maelstrom's pn-counter workload.
+//
+// Final reads are the gets in phase [harness.Final]. If a counter has none, they are the gets that
+// are the last operation of their process on it and began after its last add.
+func EventualCounter() harness.Checker {
+	return finding.NewChecker("eventual-counter", checkEventualCounters)
+}
+
+func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding {
+	keys, err := storeCounters(h)
+	if err != nil {
+		return finding.Unknown("%v", err)
+	}
+	found := finding.Collect(finding.Terms{}, ImpossibleCount, LostCount)
+	finals := finalGets(h)
+	adds, reads, unread, unsettled := 0, 0, 0, 0
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		if ctx.Err() != nil {
+			break
+		}
+		t := keys[key]
+		final := slices.DeleteFunc(t.reads, func(r storeCounterRead) bool {
+			return !finals[r.inv.Index]
+		})
+		adds, reads = adds+len(t.increments), reads+len(final)
+		if len(final) == 0 {
+			unread++
+			continue
+		}
+		unsettled += t.checkFinal(key, final, found)
+	}
+	var doubts []string
+	if unread > 0 || reads == 0 {
+		doubts = append(doubts, "every counter needs a successful read after its last add")
+	}
+	if unsettled > 0 {
+		doubts = append(doubts, fmt.Sprintf("in %s the count was wrong, and right in a later read "+
+			"by another process; mark the final reads with :final? true or \"phase\":\"final\"",
+			story.Count(unsettled, "last read of a process", "last reads of processes")))
+	}
+	return found.Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
+		story.Count(reads, "final read", "final reads"), story.Count(len(keys), "key", "keys")),
+		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
+}
+
+// finalGets returns the indices of the invocations of final reads. If a node was read several
+// times in the final phase, its last read counts.
+func finalGets(h []harness.Op) map[int]bool {
+	type reader struct {
+		key     string
+		node    harness.NodeID
+		process int
+	}
+	marked, added := map[string]bool{}, map[string]bool{}
+	for _, op := range h {
+		if op.Process >= 0 && op.F == harness.Get && op.Phase == harness.Final {
+			marked[op.Key] = true
+		}
+	}
+	finals, seen := map[int]bool{}, map[reader]bool{}
+	for _, op := range slices.Backward(h) {
+		added[op.Key] = added[op.Key] || op.F == harness.Add
+		if op.Kind != harness.Invoke || op.F != harness.Get {
+			continue
+		}
+		r := reader{key: op.Key, process: op.Process}
+		if marked[op.Key] {
+			r.node = op.Node
+			finals[op.Index] = op.Phase == harness.Final && (op.Node == "" || !seen[r])
+		} else {
+			finals[op.Index] = !added[op.Key] && !seen[r]
+		}
+		seen[r] = true
+	}
+	return finals
+}
+
+// checkFinal checks final reads, which are in the order of their calls. It returns how many were
+// wrong but perhaps only early: nobody marked them as final, and a later read was right.
+func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
+	found *finding.Collector,
+) (unsettled int) {
+	possible := possibleSums(t.increments, final[0].inv.Time)
+	all, lastRight := newTimedSums(t.increments), time.Duration(-1)
+	for _, r := range slices.Backward(final) {
+		b := all.bounds(r.inv.Time, r.done.Time)
+		within := b.low <= r.count && r.count <= b.high
+		kind := ImpossibleCount
+		switch {
+		case within && possible.has(r.count):
+			lastRight = max(lastRight, r.inv.Time)
+			continue
+		case within, r.count < b.least, r.count > b.most:
+		case r.inv.Phase != harness.Final && r.done.Time < lastRight:
+			unsettled++
+			continue
+		default:
+			kind = LostCount
+		}
+		found.Add(kind, r.inv.Index, func() harness.Anomaly {
+			a := t.tell(key, r, b)
+			if within {
+				a.Story = append(a.Story,
+					"No choice among the adds of unknown outcome gives this count.")
+			}
+			return a
+		})
+	}
+	return unsettled
+}
+
+// spans is a set of whole numbers, as sorted ranges that do not touch.
+type spans []span
+
+type span struct{ low, high int }
+
+// spansMax limits the ranges of possible sums, whose number can double with each add. Beyond it
+// every count between the least and the greatest sum is accepted.
+const spansMax = 1 << 12
+
+// possibleSums returns the counts that a read may show from an instant on.
+func possibleSums(increments []increment, from time.Duration) spans {
+	sum := 0
+	var optional []int
+	for _, i := range increments {
+		if i.acked < from {
+			sum += i.by
+		} else if !i.failed {
+			optional = append(optional, i.by)
+		}
+	}
+	s := spans{{sum, sum}}
+	for _, by := range optional {
+		if s = s.orPlus(by); len(s) > spansMax {
+			s = spans{{s[0].low, s[len(s)-1].high}}
+		}
+	}
+	return s
+}
+
+// orPlus returns the union of s and of s with by added to each number.
+func (s spans) orPlus(by int) spans {
+	both := slices.Clone(s)
+	for _, r := range s {
+		both = append(both, span{r.low + by, r.high + by})
+	}
+	slices.SortFunc(both, func(a, b span) int { return cmp.Compare(a.low, b.low) })
+	out := both[:1]
+	for _, r := range both[1:] {
+		if last := &out[len(out)-1]; r.low <= last.high+1 {
+			last.high = max(last.high, r.high)
+		} else {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func (s spans) has(n int) bool {
+	return slices.ContainsFunc(s, func(r span) bool { return r.low <= n && n <= r.high })
+}

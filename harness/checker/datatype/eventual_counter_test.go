@@ -1,0 +1,29 @@
+package datatype
+
+import (
+	"maps"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"cartwheel/harness/checker/timeline"
+)
+
+func TestPossibleSumsAreThoseOfAllSubsets(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		increments := []increment{{by: 7}, {by: 100, acked: timeline.Forever, failed: true}}
+		want := map[int]bool{7: true}
+		for _, by := range rapid.SliceOfN(rapid.IntRange(-20, 20), 0, 6).Draw(t, "unknown") {
+			increments = append(increments, increment{by: by, acked: timeline.Forever})
+			for sum := range maps.Clone(want) {
+				want[sum+by] = true
+			}
+		}
+		got := possibleSums(increments, 1)
+		for n := -130; n <= 130; n++ {
+			if got.has(n) != want[n] {
+				t.Fatalf("%d is in %v: %t", n, got, !want[n])
+			}
+		}
+	})
+}

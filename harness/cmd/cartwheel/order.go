@@ -1,0 +1,88 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/history"
+)
+
+// Values of --order: what says in which order the events of a history happened.
+const (
+	orderAuto  = "auto" // the lines, unless they are the logs of several clients in a row
+	orderLines = "lines"
+	orderTime  = "time"
+)
+
+// arrange sorts a history by time if --order asks for that, and then returns a note.
+func (o foreign) arrange(h []harness.Op) (note string, err error) {
+	var clock history.Clock
+	for _, op := range h {
+		clock.Set(&op)
+	}
+	by, line := clock.StepBack()
+	if by == 0 || o.order == orderLines {
+		return "", nil
+	}
+	back := slices.IndexFunc(h, stepsBack())
+	switch {
+	case o.order == orderTime && back >= 0:
+		return "", fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
+			"cannot be used", h[back].Line, h[back].Process)
+	case o.order != orderTime && (back >= 0 || !concatenated(h)):
+		return "", nil
+	}
+	slices.SortStableFunc(h, func(a, b harness.Op) int { return cmp.Compare(a.Time, b.Time) })
+	for i := range h {
+		h[i].Index = i
+	}
+	return fmt.Sprintf("warning: time steps back by %v in line %d, as in logs that were "+
+		"concatenated. Operations were sorted by time and renumbered, which is right only if all "+
+		"clients used one clock; --order lines keeps the order of the file", by, line), nil
+}
+
+// stepsBack returns a function that is given each line in turn, and reports whether it is earlier
+// than the last one of its client.
+func stepsBack() func(harness.Op) bool {
+	last := map[int]time.Duration{}
+	return func(op harness.Op) bool {
+		before, ok := last[op.Process]
+		last[op.Process] = op.Time
+		return ok && op.Process >= 0 && op.Time < before
+	}
+}
+
+// concatenated reports whether time steps back at a line where all clients so far have ended.
+func concatenated(h []harness.Op) bool {
+	ends := map[int]int{}
+	for i, op := range h {
+		ends[op.Process] = i
+	}
+	end := -1 // the last line of the clients so far
+	var latest time.Duration
+	for i, op := range h {
+		if op.Process < 0 {
+			continue
+		}
+		if end >= 0 && end < i && op.Time < latest {
+			return true
+		}
+		end, latest = max(end, ends[op.Process]), max(latest, op.Time)
+	}
+	return false
+}
+
+// clockNotes returns the notes of a clock that has seen all lines. They warn if the times
+// contradict the order of the lines, unless the user chose that order.
+func (o foreign) clockNotes(c *history.Clock) []string {
+	by, line := c.StepBack()
+	if by == 0 || o.order == orderLines {
+		return c.Notes()
+	}
+	return append(c.Notes(), fmt.Sprintf("warning: time steps back by %v in line %d. The verdict "+
+		"takes the order of the lines for the order of events; if the file joins several logs, "+
+		"give each client its own process number and use --order time", by, line))
+}

@@ -1,0 +1,66 @@
+package edn
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+
+	"cartwheel/harness"
+	"cartwheel/harness/history"
+)
+
+// printed begins a line of Jepsen's history.txt, or of its log with the name of the logger before
+// it: process, type and function. The value and perhaps an error follow (jepsen.print/op->str).
+// There are tabs between them, which some have made spaces of.
+var printed = regexp.MustCompile(
+	`^(?:.*?(?: -|\w:)\s+(?:jepsen\.\S+\s+)?)?(\d+|:[\w-]+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)`)
+
+// isPrinted reports whether one of the first lines is such a line.
+func isPrinted(text []byte) bool {
+	for line := range bytes.Lines(text[:min(len(text), HeadBytes)]) {
+		line = bytes.TrimSpace(line)
+		if printed.Match(line) {
+			return true
+		}
+		if bytes.HasPrefix(line, []byte("{")) || bytes.HasPrefix(line, []byte("[")) {
+			return false
+		}
+	}
+	return false
+}
+
+// printedRecords makes a record of each such line, and skips what else a log holds.
+func printedRecords(r io.Reader) (all []record, notes []string, err error) {
+	in := history.NewLines(r)
+	for last := false; !last; {
+		line, err := in.Next()
+		if last = errors.Is(err, io.EOF); err != nil && !last {
+			return nil, nil, fmt.Errorf("line %d: %w", in.Number(), err)
+		}
+		line = bytes.Clone(bytes.TrimSpace(line))
+		m := printed.FindSubmatch(line[:min(len(line), HeadBytes)])
+		if m == nil {
+			continue
+		}
+		rec := record{line: in.Number(), process: m[1], kind: m[2], f: m[3]}
+		rest := forms{text: line[len(m[0]):]}
+		switch rec.value, err = rest.next(); {
+		case err == nil:
+		case errors.Is(err, history.ErrTooDeep):
+			return nil, nil, fmt.Errorf("line %d: %w", rec.line, err)
+		case last && len(all) > 0:
+			return all, cutShort(rec.line), nil
+		case errors.Is(err, errOpen) && harness.Kind(word(rec.kind)) == harness.OK:
+			return nil, nil, fmt.Errorf("line %d: a bracket or a quote is not closed", rec.line)
+		default:
+			rec.value = []byte("nil")
+		}
+		if rest.skip(); rest.at < len(rest.text) {
+			rec.reason = []byte(quoted(string(rest.text[rest.at:])))
+		}
+		all = append(all, rec)
+	}
+	return all, nil, nil
+}
