@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"log/slog"
@@ -25,7 +24,11 @@ import (
 // outlives them.
 const damageFile = "damage"
 
-const damageFormat = 1
+// Formats of the notes, their first byte.
+const (
+	damageFormatFirst = 1 // without alone and aside, so nothing that was set aside is deleted
+	damageFormat      = 2
+)
 
 // damageNotes say what is wrong with the files of the engines.
 //
@@ -44,7 +47,10 @@ type damageNotes struct {
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
 	lost   [ring.PartitionsMax]bool
-	alone  bool // no other node owns one of those that were lost
+	alone  bool // no other node could restore one of the partitions that were lost
+	// Directories that were set aside and may be deleted when no partition is lost any more. Any
+	// other one may be the only copy of its records, and stays.
+	aside []string
 }
 
 // openDamage reads the notes. If they are damaged themselves, everything counts as lost.
@@ -134,7 +140,8 @@ func (d *damageNotes) save(ctx context.Context) error {
 	return keep(d.fs, d.dir, damageFile, d.encode())
 }
 
-// encode returns the format, a bit for each partition, the names of the tables and a checksum.
+// encode returns the format, a bit for each partition, a byte for alone, the directories in aside,
+// a zero byte, the names of the tables and a checksum.
 func (d *damageNotes) encode() []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -145,22 +152,36 @@ func (d *damageNotes) encode() []byte {
 			b[1+p/8] |= 1 << (p % 8)
 		}
 	}
+	alone := byte(0)
+	if d.alone {
+		alone = 1
+	}
+	b = append(b, alone)
+	b = append(b, strings.Join(d.aside, "\n")+"\x00"...)
 	b = append(b, strings.Join(slices.Sorted(maps.Keys(d.tables)), "\n")...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 func (d *damageNotes) decode(b []byte) error {
 	head := 1 + len(d.lost)/8
-	if len(b) < head+4 || b[0] != damageFormat ||
+	if len(b) < head+4 || b[0] != damageFormat && b[0] != damageFormatFirst ||
 		crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
 		return fmt.Errorf("notes of damage, %d bytes: %w", len(b), store.ErrCorrupt)
+	}
+	tables := string(b[head : len(b)-4])
+	if b[0] == damageFormat {
+		aside, rest, ok := strings.Cut(tables[min(1, len(tables)):], "\x00")
+		if !ok {
+			return fmt.Errorf("notes of damage without their lists: %w", store.ErrCorrupt)
+		}
+		d.alone, d.aside, tables = tables[0] != 0, strings.Fields(aside), rest
 	}
 	for p := range d.lost {
 		if b[1+p/8]&(1<<(p%8)) != 0 {
 			d.lose(ring.Partition(p))
 		}
 	}
-	for _, t := range strings.Fields(string(b[head : len(b)-4])) {
+	for _, t := range strings.Fields(tables) {
 		d.note(t)
 	}
 	return nil
@@ -205,56 +226,3 @@ func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
 	return r.damage.save(ctx)
 }
 
-// Recovered notes that everything that the other owners of a partition have was merged here. After
-// the last partition it deletes what was set aside, unless the node was the only owner of one:
-// alone is set then, and nobody else has what was damaged.
-func (r *Replica) Recovered(ctx context.Context, p ring.Partition, alone bool) error {
-	if !r.gate.enter() {
-		return closedError()
-	}
-	defer r.gate.leave()
-	if !r.damage.has(p) {
-		return nil
-	}
-	r.damage.recover(p, alone)
-	if err := r.damage.save(ctx); err != nil {
-		r.damage.lose(p)
-		return fmt.Errorf("partition %d is recovered: %w", p, err)
-	}
-	if len(r.Lost()) > 0 {
-		return nil
-	}
-	if r.damage.isAlone() {
-		r.log.Error("no other node has the records that were damaged: whatever was set aside stays")
-		return nil
-	}
-	r.log.Info("all partitions that other owners had to restore are whole again")
-	return r.discardAside()
-}
-
-func (d *damageNotes) isAlone() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.alone
-}
-
-func (d *damageNotes) recover(p ring.Partition, alone bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.alone = d.alone || alone
-	if d.lost[p] {
-		d.lost[p] = false
-		d.count.Add(-1)
-	}
-}
-
-// discardAside deletes databases that were set aside.
-func (r *Replica) discardAside() error {
-	names, err := r.opts.FS.List(r.opts.Dir)
-	for _, name := range names {
-		if strings.Contains(name, asideMark) {
-			err = errors.Join(err, r.opts.FS.RemoveAll(path.Join(r.opts.Dir, name)))
-		}
-	}
-	return err
-}

@@ -209,6 +209,7 @@ func (r *Replica) setDatabaseAside(name string, damage error) error {
 			damage))
 	}
 	r.damage.mended(r.damage.of(name))
+	r.damage.putAside(path.Base(aside))
 	r.log.Error("set aside a damaged database, other owners restore its records", "database", name,
 		"to", aside, "err", damage)
 	return r.damage.save(context.Background())

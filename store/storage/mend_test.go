@@ -185,7 +185,8 @@ func TestWhatWasSetAsideStaysIfNobodyElseHasIt(t *testing.T) {
 	}{
 		{true, []string{"data.damaged", "hints.damaged"}},
 		{true, []string{"data.damaged", "data.damaged.2", "hints.damaged", "hints.damaged.2"}},
-		{false, nil},
+		// the owners that it has now never had the records of the earlier ones
+		{false, []string{"data.damaged", "data.damaged.2", "hints.damaged", "hints.damaged.2"}},
 	} {
 		r := d.open(t)
 		mustPut(t, r, "a", "", 1, nil)

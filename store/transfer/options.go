@@ -43,7 +43,7 @@ type Recoverer interface {
 	// Lost returns the partitions of which records may be missing because files were damaged.
 	Lost() []ring.Partition
 	// Recovered notes that everything that the other owners of a partition have was merged here.
-	// alone is set if there is no other owner, so that nothing could be restored.
+	// alone is set if no other node had its records, so that nothing could be restored.
 	Recovered(ctx context.Context, p ring.Partition, alone bool) error
 }
 

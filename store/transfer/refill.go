@@ -31,8 +31,7 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 	var errs []error
 	for i, p := range lost {
 		var err error
-		sources, owned := t.sources(h, p)
-		for _, from := range sources {
+		for _, from := range t.sources(h, p) {
 			t.show(Work{
 				Kind: "refill", Version: h.Newest().Number, Done: i, All: len(lost),
 				Partition: p, Peer: from,
@@ -46,7 +45,8 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 			return context.Cause(ctx)
 		}
 		if err == nil {
-			err = local.Recovered(ctx, p, owned && len(sources) == 0)
+			// If the node is still empty in the end, the other owners have lost their data, too.
+			err = local.Recovered(ctx, p, t.soleOwner(h, p) || i == len(lost)-1 && t.empty())
 		}
 		errs = append(errs, err)
 	}
@@ -67,11 +67,9 @@ func (t *Transfers) Copy(ctx context.Context, p ring.Partition, from store.NodeI
 
 // sources returns the other owners of a partition in all live versions. If this node is not an
 // owner, it needs nothing from them.
-func (t *Transfers) sources(h transition.History, p ring.Partition) (out []store.NodeID,
-	owned bool,
-) {
+func (t *Transfers) sources(h transition.History, p ring.Partition) (out []store.NodeID) {
 	if int(p) >= h.Newest().Layout.Partitions() || !h.Owns(t.opts.Self, p) {
-		return nil, false
+		return nil
 	}
 	for _, v := range h.Live() {
 		for _, o := range v.Layout.Owners(p) {
@@ -80,5 +78,18 @@ func (t *Transfers) sources(h transition.History, p ring.Partition) (out []store
 			}
 		}
 	}
-	return out, true
+	return out
+}
+
+// soleOwner reports whether no other node has had the records of a partition. Owners that a pending
+// change adds do not count: they copy from this node.
+func (t *Transfers) soleOwner(h transition.History, p ring.Partition) bool {
+	v := h.Oldest()
+	return int(p) < v.Layout.Partitions() && v.Layout.Owns(t.opts.Self, p) &&
+		len(t.owners(h, v, p)) == 0
+}
+
+// empty reports whether this node has no records.
+func (t *Transfers) empty() bool {
+	return len(t.opts.Local.Trees(func(ring.Partition) bool { return true })) == 0
 }
