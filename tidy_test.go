@@ -38,6 +38,7 @@ var layers = map[string][]string{
 	"store/quorum":          {"store"},
 	"store/merkle":          {"store"},
 	"store/clock":           {},
+	"store/internal/skew":   {"store", "store/clock"},
 	"store/detector":        {"store"},
 	"store/worker":          {},
 	"store/build":           {},

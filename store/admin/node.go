@@ -30,6 +30,10 @@ type Status struct {
 	// settled, all replicas of every key are equal.
 	Settled  bool
 	Counters map[string]uint64 // since the start, by metric name
+
+	// ClockOffset is how far Wall is ahead of the median of the members' clocks, if ClockKnown.
+	ClockOffset time.Duration
+	ClockKnown  bool
 }
 
 // PeerStatus is a node's view of another node.
@@ -39,6 +43,10 @@ type PeerStatus struct {
 	// a comparison of all shared keys since the start has found no difference
 	Compared bool
 	CleanAge time.Duration // time since the start of the last such comparison, if Compared
+
+	// ClockOffset is how far the peer's clock is ahead of this node's, if ClockKnown.
+	ClockOffset time.Duration
+	ClockKnown  bool
 }
 
 // A Drain is the progress of draining a node.

@@ -46,9 +46,32 @@ func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit i
 	if err := c.mayCoordinate(h); err != nil {
 		return store.KeyPage{}, err
 	}
+	began := c.opts.Now()
+	page, err := c.listOnce(ctx, h, prefix, after, limit, limit)
+	// A page is short if deleted and expired keys have taken its room. Pass them in growing steps,
+	// for a limited time. If a step fails, the client meets the error with its next page.
+	for step := limit; page.Next > after && len(page.Keys) < limit &&
+		c.opts.Now()-began < c.opts.ReplicaTimeout/4; {
+		after, step = page.Next, min(listGrowth*step, store.PageKeysMax)
+		rest, err := c.listOnce(ctx, h, prefix, after, step, limit-len(page.Keys))
+		if err != nil {
+			break
+		}
+		page = store.KeyPage{Keys: append(page.Keys, rest.Keys...), Next: rest.Next}
+	}
+	return page, err
+}
+
+// listGrowth is the factor between two steps of a listing.
+const listGrowth = 32
+
+// listOnce asks all owners for about step records, and returns up to limit keys that have a value.
+func (c *Coordinator) listOnce(ctx context.Context, h transition.History, prefix, after store.Key,
+	step, limit int,
+) (store.KeyPage, error) {
 	l := newListing(h.Read().Layout, c.replicas(h))
 	c.askAll(ctx, h.Stamp(), &l, storage.KeyRange{
-		Prefix: prefix, After: after, Limit: l.share(limit),
+		Prefix: prefix, After: after, Limit: l.share(step),
 	})
 	if err := errors.Join(ctx.Err(), c.complete(&l, prefix, h)); err != nil {
 		return store.KeyPage{}, err

@@ -35,7 +35,10 @@ func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inWorld(t, 0, func(t *testing.T, w *world) {
-				w.keys = func(position int, _ storage.KeyRange) (storage.KeyPage, error) {
+				w.keys = func(position int, want storage.KeyRange) (storage.KeyPage, error) {
+					if want.After != "" {
+						return storage.KeyPage{}, errors.New("no further answer")
+					}
 					return pageOf(t, c.said[position])
 				}
 				page, err := w.c.List(context.Background(), "", "", 4)
@@ -50,6 +53,32 @@ func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAShortPagePassesDeletedKeysInFewSteps(t *testing.T) {
+	inWorld(t, 0, func(t *testing.T, w *world) {
+		const deleted = 3000
+		var limits []int
+		w.keys = func(position int, want storage.KeyRange) (page storage.KeyPage, err error) {
+			if position == 0 {
+				limits = append(limits, want.Limit)
+			}
+			for i := 0; i < deleted+2 && !page.More; i++ {
+				if key := store.Key(fmt.Sprintf("%04d", i)); key > want.After {
+					v := version.Version{Dot: version.Dot{Counter: 1}, Tombstone: i < deleted}
+					page.States = append(page.States,
+						storage.State{Key: key, Set: version.Set{}.Put(nil, v)})
+					page.More = len(page.States) == want.Limit
+				}
+			}
+			return page, nil
+		}
+		page, err := w.c.List(t.Context(), "", "", 1)
+		got := fmt.Sprintf("%v, after %s, asked for %v", page.Keys, page.Next, limits)
+		if want := "[3000], after 3000, asked for [1 32 1000 1000 1000]"; err != nil || got != want {
+			t.Errorf("got %s, %v, want %s", got, err, want)
+		}
+	})
 }
 
 func pageOf(t *testing.T, said string) (page storage.KeyPage, err error) {

@@ -158,7 +158,16 @@ func (e emitter) status(st transport.Status) {
 		st.WriteAge.Seconds())
 	e.gauge("settled", "1 if nothing waits here and all peers had equal data after the last change.", truth(st.Settled))
 	e.gauge("fault", "1 if the node takes no more writes.", truth(st.Fault != ""))
+	if st.ClockKnown {
+		e.gauge("clock_offset_seconds",
+			"How far this node's clock is ahead of the median of the members' clocks.",
+			st.ClockOffset.Seconds())
+	}
 	for _, p := range st.Peers {
+		if p.ClockKnown {
+			e.gauge("peer_clock_offset_seconds", "How far the peer's clock is ahead of this node's.",
+				p.ClockOffset.Seconds(), "peer", string(p.Node))
+		}
 		e.gauge("peer_up", "1 if the peer answers, as far as this node knows.", truth(p.Up), "peer",
 			string(p.Node))
 		if p.Compared {

@@ -50,7 +50,7 @@ type Config struct {
 	Dir   string                      // directory of the data; required
 	FS    vfs.FS                      // default the operating system's
 	Disk  func(storage.KV) storage.KV // wraps each database; default none
-	Clock clock.Clock                 // timestamps of versions; default clock.System
+	Clock clock.Clock                 // timestamps and expiry; default clock.System
 	Now   func() time.Duration        // monotonic time since any fixed moment; required
 	Rand  store.Rand                  // its seed must be unique to this process; required
 	// Peers returns the connection to a node, always the same for one address, or nil if there is

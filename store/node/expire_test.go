@@ -3,11 +3,14 @@ package node_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/clock"
+	"cartwheel/store/node"
 )
 
 // A put with a time to live replaces what its context covers, for good. When its time is over it
@@ -83,4 +86,65 @@ func TestExpiredValuesAreCollected(t *testing.T) {
 			t.Error("another value is gone, too")
 		}
 	})
+}
+
+// skewing returns a configuration that collects, in which the clock of n1 is wrong.
+func skewing(offset time.Duration) func(*node.Config) {
+	return func(c *node.Config) {
+		if collecting(c); c.ID == "n1" {
+			wrong := &clock.Skewed{Base: clock.System}
+			wrong.Set(offset)
+			c.Clock = wrong
+		}
+	}
+}
+
+var offsets = []time.Duration{0, 24 * time.Hour, -24 * time.Hour}
+
+// A heartbeat writes without a context, and each value has expired before the next one.
+func TestExpiredValuesMakeRoom(t *testing.T) {
+	for _, offset := range offsets {
+		inClusterWith(t, five[:3], skewing(offset), func(t *testing.T, c *cluster) {
+			time.Sleep(time.Second)
+			c.put("n2", "beat", "stays", store.WriteOptions{TTL: time.Hour})
+			for range 2 * store.SiblingsMax {
+				c.put("n1", "beat", "alive", store.WriteOptions{TTL: 10 * time.Millisecond})
+				time.Sleep(20 * time.Millisecond)
+			}
+			got, err := c.client("n2").Get(t.Context(), "beat", store.ReadOptions{R: 3})
+			shown := values(got.Siblings)
+			if err != nil || len(shown) >= store.SiblingsWarn || !slices.Contains(shown, "stays") ||
+				slices.Contains(shown, "alive") {
+				t.Errorf("with an offset of %v: %q, %v", offset, shown, err)
+			}
+		})
+	}
+}
+
+func TestOneWrongClockIsShownAndDestroysNothing(t *testing.T) {
+	for _, offset := range offsets[1:] {
+		inClusterWith(t, five[:3], skewing(offset), func(t *testing.T, c *cluster) {
+			time.Sleep(time.Second)
+			const keys = 13
+			for i := range keys {
+				c.put(five[i%3], store.Key(fmt.Sprint(i)), "v", store.WriteOptions{TTL: time.Hour})
+			}
+			time.Sleep(2 * time.Minute) // many rounds of collection
+			for _, id := range five[:3] {
+				page, err := c.client(id).List(t.Context(), "", "", 0)
+				if err != nil || len(page.Keys) != keys {
+					t.Errorf("with an offset of %v, %s lists %q, %v", offset, id, page.Keys, err)
+				}
+				own, first := time.Duration(0), offset // its first peer is n1
+				if id == "n1" {
+					own, first = offset, -offset
+				}
+				st, err := c.admin(id).Status(t.Context())
+				if err != nil || !st.ClockKnown || st.ClockOffset.Round(time.Second) != own ||
+					!st.Peers[0].ClockKnown || st.Peers[0].ClockOffset.Round(time.Second) != first {
+					t.Errorf("%s shows an offset of %v, peers %+v, %v", id, st.ClockOffset, st.Peers, err)
+				}
+			}
+		})
+	}
 }

@@ -24,7 +24,7 @@ func (n *Node) openDisk() (err error) {
 	}
 	replica, err := storage.Open(storage.Options{
 		FS: c.FS, Dir: c.Dir, Self: c.ID, Rand: c.Rand, Clock: c.Clock, Logger: c.Logger,
-		Wrap:              c.Disk,
+		Wrap: c.Disk, Expiry: n.clocks,
 		MemtableSizeBytes: c.MemtableSizeBytes, CacheSizeBytes: c.CacheSizeBytes,
 		GroupCommit: c.GroupCommit, ShareSyncs: c.ShareSyncs,
 		Pause: c.Pause, HintSizeBytesMax: c.HintSizeBytesMax,

@@ -37,7 +37,7 @@ func (i inspector) Copy(ctx context.Context, key store.Key) (transport.Copy, err
 	if err != nil {
 		return transport.Copy{}, err
 	}
-	now := set.At(i.n.config.Clock.Now().UnixNano())
+	now := set.At(i.n.clocks.Now().UnixNano())
 	siblings := now.Siblings()
 	if i.n.config.Buckets.Of(key).LastWriteWins {
 		siblings = now.LastWritten() // the same as in a read
@@ -125,12 +125,14 @@ func (i inspector) Status(context.Context) (transport.Status, error) {
 		st.RingDigest = h.Newest().Layout.Digest()
 	}
 	st.Damage = n.disk.Damage()
+	st.ClockOffset, st.ClockKnown = n.clocks.Offset()
 	st.Settled = h.Settled() && st.Hints == 0 && st.InFlight == 0 && st.Fault == "" && st.Damage == ""
 	for _, m := range h.Members() {
 		if m.ID == n.config.ID {
 			continue
 		}
 		p := transport.PeerStatus{Node: m.ID, Up: n.detector.Up(m.ID)}
+		p.ClockOffset, p.ClockKnown = n.clocks.PeerOffset(m.ID)
 		if n.repair != nil {
 			if began, ok := n.repair.LastClean(m.ID); ok {
 				p.Compared, p.CleanAge = true, now-began

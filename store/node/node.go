@@ -17,6 +17,7 @@ import (
 	"cartwheel/store/detector"
 	"cartwheel/store/gossip"
 	"cartwheel/store/hint"
+	"cartwheel/store/internal/skew"
 	"cartwheel/store/placement"
 	"cartwheel/store/reap"
 	"cartwheel/store/repair"
@@ -36,6 +37,7 @@ type Node struct {
 	admission   *admission.Gate // nil: background work is not limited
 	disk        *disk
 	detector    *detector.Detector
+	clocks      *skew.Watcher
 	peers       *transport.Peers
 	silence     transport.Silence
 	coordinator *coordinator.Coordinator
@@ -61,6 +63,9 @@ func Open(c Config) (*Node, error) {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
 	n := &Node{config: c, log: c.Logger, began: c.Now(), closed: make(chan struct{})}
+	n.clocks = skew.New(skew.Options{
+		Self: c.ID, Clock: c.Clock, Now: c.Now, Rand: c.Rand, Logger: c.Logger,
+	})
 	if err := n.start(); err != nil {
 		return nil, fmt.Errorf("open node %s: %w", c.ID, errors.Join(err, n.Close()))
 	}
@@ -103,13 +108,14 @@ func (n *Node) start() error {
 		Behind:  n.behind,
 		Timeout: c.ReplicaTimeout, ForwardTimeout: c.ForwardTimeout,
 	})
+	n.clocks.Start(n.peers.Clock)
 	if n.coordinator, err = coordinator.New(coordinator.Options{
 		Self: c.ID, Placement: n.placement, Replicas: c.N, Local: own, Peers: n.peers,
 		Detector: n.detector, R: c.R, W: c.W, Buckets: c.Buckets,
 		Durability: c.Durability, ObjectBuffer: c.ObjectBuffer,
 		ReplicaTimeout: c.ReplicaTimeout, FallbackAfter: c.FallbackAfter,
 		HedgeAfter: c.ReplicaTimeout / 40, StragglerWait: c.StragglerWait,
-		InFlight: c.InFlight, Now: c.Now, Clock: c.Clock, Logger: c.Logger,
+		InFlight: c.InFlight, Now: c.Now, Clock: n.clocks, Logger: c.Logger,
 		Keys: func(ctx context.Context, at transition.Stamp, of store.NodeID,
 			want storage.KeyRange,
 		) (storage.KeyPage, error) {
@@ -154,8 +160,9 @@ func (n *Node) start() error {
 	if n.reaper, err = reap.Start(reap.Options{
 		Self: c.ID, Placement: n.placement, Keeper: n.members.keeper, Local: n.disk, Peers: n.peers,
 		Rand:     c.Rand,
-		Interval: c.TombstoneInterval, Grace: c.TombstoneGrace, Clock: c.Clock,
-		Page: c.BatchKeys, Admit: n.admission.Of(admission.Reap), Logger: c.Logger,
+		Interval: c.TombstoneInterval, Grace: c.TombstoneGrace,
+		Clock: cautiousClock{c.Clock, n.clocks},
+		Page:  c.BatchKeys, Admit: n.admission.Of(admission.Reap), Logger: c.Logger,
 	}); err != nil {
 		return err
 	}
@@ -163,7 +170,7 @@ func (n *Node) start() error {
 		Self: c.ID, Placement: n.placement, Coordinator: n.coordinator, Local: own,
 		Inspector: inspector{n},
 		Gossip:    n.gossip, Membership: operator{n}, Reaper: n.reaper, Behind: n.behind,
-		Arrived:  n.admission.Arrived,
+		Arrived: n.admission.Arrived, Wall: c.Clock.Now,
 		Protocol: c.Protocol, Now: c.Now, Logger: c.Logger, Process: c.Process,
 	})
 	return nil
@@ -188,6 +195,7 @@ func (n *Node) follow(h transition.History) {
 	ids := memberIDs(h)
 	n.detector.Watch(ids)
 	n.handoff.Watch(ids)
+	n.watchClocks(h)
 	n.config.OnMembers(h.Members())
 }
 
@@ -247,6 +255,7 @@ func (n *Node) Close() error {
 	if n.handoff != nil {
 		errs = append(errs, n.handoff.Close())
 	}
+	n.clocks.Close()
 	if n.detector != nil {
 		errs = append(errs, n.detector.Close())
 	}

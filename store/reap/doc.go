@@ -7,9 +7,9 @@
 //
 // The first owner of a partition collects in these steps. Each of them may be interrupted:
 //
-//  1. Confirm. Every owner has the same record on disk, with only tombstones. For a vector entry:
-//     every owner has it on disk with the same counter and without a version of its actor, and is
-//     not itself the actor.
+//  1. Confirm. Every owner has the same record on disk, with only tombstones and values that have
+//     expired by that owner's clock, too. For a vector entry: every owner has it on disk with the
+//     same counter and without a version of its actor, and is not itself the actor.
 //  2. Sweep. Append a version of the layout with the same owners (see [transition.History.Sweep]).
 //     When it has settled, every member has finished its earlier writes, and replicas refuse
 //     messages of such writes that arrive late.

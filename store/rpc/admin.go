@@ -23,14 +23,23 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 		WallNanos: st.Wall.UnixNano(),
 		Version:   st.Version.Number, VersionId: st.Version.ID, LiveVersions: uint32(st.Live),
 		Draining: st.Draining, Damage: st.Damage,
+		ClockOffsetNanos: nanosIf(st.ClockKnown, st.ClockOffset),
 	}
 	for _, p := range st.Peers {
 		reply.Peers = append(reply.Peers, &storepb.PeerStatus{
 			Node: string(p.Node), Up: p.Up, Compared: p.Compared,
-			CleanAgeNanos: int64(p.CleanAge),
+			CleanAgeNanos: int64(p.CleanAge), ClockOffsetNanos: nanosIf(p.ClockKnown, p.ClockOffset),
 		})
 	}
 	return reply
+}
+
+// nanosIf returns the value of an optional field.
+func nanosIf(known bool, d time.Duration) *int64 {
+	if !known {
+		return nil
+	}
+	return (*int64)(&d)
 }
 
 // StatusOf converts a reply of Status.
@@ -45,11 +54,15 @@ func StatusOf(r *storepb.StatusReply) admin.Status {
 			r.GetWallNanos()),
 		Version: transition.Stamp{Number: r.GetVersion(), ID: r.GetVersionId()},
 		Live:    int(r.GetLiveVersions()), Draining: r.GetDraining(), Damage: r.GetDamage(),
+		ClockOffset: time.Duration(r.GetClockOffsetNanos()),
+		ClockKnown:  r != nil && r.ClockOffsetNanos != nil,
 	}
 	for _, p := range r.GetPeers() {
 		st.Peers = append(st.Peers, admin.PeerStatus{
 			Node: store.NodeID(p.GetNode()), Up: p.GetUp(), Compared: p.GetCompared(),
-			CleanAge: time.Duration(p.GetCleanAgeNanos()),
+			CleanAge:    time.Duration(p.GetCleanAgeNanos()),
+			ClockOffset: time.Duration(p.GetClockOffsetNanos()),
+			ClockKnown:  p != nil && p.ClockOffsetNanos != nil,
 		})
 	}
 	return st

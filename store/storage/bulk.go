@@ -79,6 +79,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 		}
 		at := dataKey(p, s.Key)
 		b.Set(at, rec.encode(at))
+		b.index(p, s.Key, rec)
 		begin, err := r.beginAnew(&b, p, s.Key)
 		if err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
@@ -134,6 +135,7 @@ func (r *Replica) dropAll(p ring.Partition, known []merkle.Leaf) (dropped int, e
 			continue
 		}
 		b.Delete(dataKey(p, l.Key))
+		b.Delete(listKey(p, l.Key))
 		leaves = append(leaves, newLeaf{key: l.Key})
 	}
 	return len(leaves), r.writeWithLeaves(&b, p, leaves)

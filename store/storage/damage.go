@@ -225,4 +225,3 @@ func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
 	r.damage.lose(p)
 	return r.damage.save(ctx)
 }
-

@@ -10,7 +10,7 @@ import (
 )
 
 // Keys in the two databases. Partitions and lengths are big endian. Each part except the last has
-// its length before it, so keys and names may contain any bytes.
+// its length before it, or is escaped, so keys and names may contain any bytes.
 //
 //	data   m/identity                               node number, incarnation, lease
 //	       m/clean                                  the last shutdown was clean
@@ -18,9 +18,10 @@ import (
 //	       m/history                                what the node knows of the cluster's layouts
 //	       m/restored                               the data come from a backup and were not opened since
 //	       m/owner                                  name of the node that has used this directory
-//	       m/leaves                                 format of the leaves
+//	       m/leaves                                 format of the leaves and the list index
 //	       m/tree/<part:2>                          hash tree, kept by a clean shutdown
 //	       d/<part:2><key>                          record
+//	       k/<key>00<part:2>                        entry of the record in the list index
 //	       q/<part:2><key>                          note of a damaged record that is not restored yet
 //	       x/<part:2><key>                          bytes of a damaged record that was let go
 //	       t/<part:2><segment:2><key>               leaf of the record in the hash tree
@@ -39,6 +40,7 @@ var (
 	treePrefix  = []byte("m/tree/")
 	dataPrefix  = []byte("d/")
 	leafPrefix  = []byte("t/")
+	listPrefix  = []byte("k/")
 	hintPrefix  = []byte("h/")
 
 	quarantinePrefix = []byte("q/")

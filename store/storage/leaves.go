@@ -14,8 +14,9 @@ import (
 // leafFormat is the format of stored leaves. Format 1 had no checksum.
 const leafFormat = 2
 
-// leavesMark is stored once all records have leaves.
-var leavesMark = []byte{merkle.Format, leafFormat}
+// leavesMark is stored once all records have leaves and entries in the list index. A release
+// without the index writes another mark, so the index is never used after such a release has run.
+var leavesMark = []byte{merkle.Format, leafFormat, listFormat}
 
 // leafSizeBytes is the size of a format, a sum and a checksum.
 const leafSizeBytes = 1 + len(merkle.Sum{}) + 4

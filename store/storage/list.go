@@ -31,38 +31,46 @@ type KeyPage struct {
 }
 
 // Keys lists the first keys of a range for which this node has a record of its own. Tombstones are
-// records, too. Keys are stored by partition, so a page reads some records of each.
+// records, too. It reads the list index, and no values.
 func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 	if want.Limit < 1 {
 		return KeyPage{}, fmt.Errorf("list %d keys: %w", want.Limit, store.ErrInvalid)
 	}
-	page, places, err := r.firstKeys(ctx, want)
+	page, places, err := r.scanIndex(ctx, want)
 	if err != nil {
 		return KeyPage{}, fmt.Errorf("list keys of %d partitions: %w", len(want.Partitions), err)
 	}
-	// Neighbours on disk come together: a block of the engine is then read once.
-	slices.SortFunc(places, func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.p, b.p), cmp.Compare(a.key, b.key))
-	})
-	for _, at := range places {
-		// Get waits for writes under way, so that nothing is shown that is not on disk.
-		set, err := r.Get(ctx, at.p, at.key)
+	for i, at := range places {
+		page.States[i].Set, err = r.listed(ctx, at, page.States[i].Set)
 		switch {
 		case errors.Is(err, store.ErrCorrupt):
 			page.Unreadable = append(page.Unreadable, at.p)
 		case err != nil:
 			return KeyPage{}, fmt.Errorf("list keys: %w", err)
 		}
-		page.States = append(page.States, State{Key: at.key, Set: withoutValues(set)})
 	}
-	slices.SortFunc(page.States, func(a, b State) int { return cmp.Compare(a.Key, b.Key) })
 	slices.Sort(page.Unreadable)
 	page.Unreadable = slices.Compact(page.Unreadable)
 	return page, nil
 }
 
-// firstKeys finds the keys of a page, in order.
-func (r *Replica) firstKeys(ctx context.Context, want KeyRange) (page KeyPage, found []place,
+// listed returns the state to list for a key, given its entry. It waits for a write under way, so
+// that nothing is shown that is not on disk. Without a usable entry it reads the record.
+func (r *Replica) listed(ctx context.Context, at place, entry version.Set) (version.Set, error) {
+	if entry.IsZero() || r.quarantine.has(at.p, at.key) {
+		set, err := r.Record(ctx, at.p, at.key)
+		return withoutValues(set), err
+	}
+	leave, err := r.enter(ctx, at.p, at.key, "")
+	if err != nil {
+		return version.Set{}, err
+	}
+	leave()
+	return entry, nil
+}
+
+// scanIndex reads the entries of a page, and where their records are. A damaged entry is zero.
+func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, places []place,
 	err error,
 ) {
 	if !r.gate.enter() {
@@ -72,46 +80,35 @@ func (r *Replica) firstKeys(ctx context.Context, want KeyRange) (page KeyPage, f
 	if err := r.fenced.Load(); err != nil {
 		return page, nil, fmt.Errorf("%w: %w", ErrStopped, *err)
 	}
+	wanted := make(map[ring.Partition]bool, len(want.Partitions))
 	for _, p := range want.Partitions {
-		if err := ctx.Err(); err != nil {
-			return page, nil, context.Cause(ctx)
-		}
-		if r.damage.has(p) {
+		if wanted[p] = !r.damage.has(p); !wanted[p] {
 			page.Unreadable = append(page.Unreadable, p)
-			continue
 		}
-		lo, hi := dataKey(p, want.Prefix), prefixEnd(dataKey(p, want.Prefix))
-		if want.After >= want.Prefix && want.After != "" {
-			lo = append(dataKey(p, want.After), 0)
+	}
+	lo, hi := listBound(want.Prefix), prefixEnd(listBound(want.Prefix))
+	if want.After >= want.Prefix && want.After != "" {
+		lo = listAfter(want.After)
+	}
+	if bytes.Compare(lo, hi) >= 0 || len(page.Unreadable) == len(want.Partitions) {
+		return page, nil, nil
+	}
+	var bad error
+	err = r.data.Scan(lo, hi, func(key, entry []byte) bool {
+		var at place
+		if at, bad = parseListKey(key); bad != nil || !wanted[at.p] {
+			return bad == nil && ctx.Err() == nil
 		}
-		if bytes.Compare(lo, hi) >= 0 {
-			break // After is behind all keys with the prefix
+		if page.More = len(places) == want.Limit; page.More {
+			return false
 		}
-		before := len(found)
-		err := r.data.Scan(lo, hi, func(at, _ []byte) bool {
-			key := store.Key(at[len(dataPrefix)+partSizeBytes:])
-			if page.More && key > found[before-1].key {
-				return false // the page has enough keys that come first
-			}
-			found = append(found, place{p, key})
-			return len(found)-before <= want.Limit
-		})
+		set, err := version.DecodeSet(entry)
 		if err != nil {
-			return page, nil, err
+			set = version.Set{}
 		}
-		slices.SortFunc(found, func(a, b place) int { return cmp.Compare(a.key, b.key) })
-		if len(found) > want.Limit {
-			page.More, found = true, found[:want.Limit]
-		}
-	}
-	return page, found, nil
-}
-
-// withoutValues returns a set that merges as s does.
-func withoutValues(s version.Set) version.Set {
-	s.Versions = slices.Clone(s.Versions)
-	for i := range s.Versions {
-		s.Versions[i].Value = nil
-	}
-	return s
+		places = append(places, at)
+		page.States = append(page.States, State{Key: at.key, Set: withoutValues(set)})
+		return true
+	})
+	return page, places, cmp.Or(err, bad, context.Cause(ctx))
 }

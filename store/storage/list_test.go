@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"pgregory.net/rapid"
 
 	"cartwheel/store"
+	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/version"
 )
@@ -72,6 +75,9 @@ func TestAPartitionWithADamagedRecordIsUnreadable(t *testing.T) {
 		mustPut(t, r, key, "", i+1, nil)
 	}
 	damage(t, r.data, dataKey(part("bb"), "bb"))
+	if _, err := r.Get(t.Context(), part("bb"), "bb"); !errors.Is(err, store.ErrCorrupt) {
+		t.Fatalf("a read finds the damage: %v", err)
+	}
 	want := KeyRange{Partitions: []ring.Partition{part("a"), part("bb"), part("ccc")}, Limit: 9}
 	for when, open := range map[string]func(){
 		"at first": func() {}, "after a restart": func() { closeReplica(t, r); r = d.open(t) },
@@ -94,6 +100,119 @@ func TestAPartitionWithADamagedRecordIsUnreadable(t *testing.T) {
 		t.Errorf("on a disk that was rolled back: %v", err)
 	}
 	closeReplica(t, r)
+}
+
+var fourPartitions = []ring.Partition{0, 1, 2, 3}
+
+// A countingKV counts the bytes that are read.
+type countingKV struct {
+	KV
+	read *int
+}
+
+func (c countingKV) Get(key []byte) ([]byte, bool, error) {
+	value, ok, err := c.KV.Get(key)
+	*c.read += len(value)
+	return value, ok, err
+}
+
+func (c countingKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	return c.KV.Scan(lo, hi, func(key, value []byte) bool {
+		*c.read += len(value)
+		return fn(key, value)
+	})
+}
+
+func TestAListingReadsNoValues(t *testing.T) {
+	d, read := newDisk("a"), 0
+	d.wrap = func(kv KV) KV { return countingKV{kv, &read} }
+	r := open(t, d)
+	for _, key := range []store.Key{"a", "bb", "ccc"} {
+		if _, err := r.Put(t.Context(), part(key), key, "",
+			Write{Value: make([]byte, 1<<20)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	read = 0
+	page, err := r.Keys(t.Context(), KeyRange{Partitions: fourPartitions, Limit: 2})
+	if err != nil || len(page.States) != 2 || !page.More || read > 500 {
+		t.Errorf("read %d bytes for %+v, %v", read, page, err)
+	}
+}
+
+// Keys have any bytes, and are put, merged and dropped. Sometimes the index has to be built, as
+// after an earlier release, or an entry is damaged.
+func TestAListingAgreesWithTheRecords(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		ctx, d := t.Context(), newDisk("a")
+		r := d.open(t)
+		defer func() { closeReplica(t, r) }()
+		draw := func(least int) store.Key {
+			return store.Key(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 'a', 0xff}), least, 3).
+				Draw(t, "key"))
+		}
+		sets := map[store.Key]version.Set{}
+		for i := range 20 {
+			var err error
+			switch key, do := draw(1), rapid.IntRange(0, 19).Draw(t, "do"); {
+			case do < 8:
+				sets[key] = mustPut(t, r, key, "", i+1, nil)
+			case do < 12:
+				dot := version.Dot{Actor: version.Actor{Node: 9, Epoch: uint64(i + 1)}, Counter: 1}
+				sets[key] = sets[key].Put(nil, version.Version{Dot: dot, Tombstone: true})
+				_, err = r.MergeAll(ctx, part(key), []State{{Key: key, Set: sets[key]}})
+			case do < 17:
+				leaf := merkle.Leaf{Key: key, Sum: merkle.Sum(sets[key].Fingerprint(key))}
+				_, err = r.DropAll(ctx, part(key), []merkle.Leaf{leaf})
+				delete(sets, key)
+			case do < 19 && !sets[key].IsZero():
+				var b Batch
+				b.Set(listKey(part(key), key), []byte("damaged"))
+				err = r.data.Apply(&b, true)
+			case do == 19:
+				var b Batch
+				b.Set(leavesKey, []byte{merkle.Format, leafFormat})
+				b.Delete(listKey(part(key), key))
+				b.Set(listKey(0, "gone"), nil)
+				err = r.data.Apply(&b, true)
+				closeReplica(t, r)
+				r = d.open(t)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		asked := KeyRange{Partitions: fourPartitions[:3], Prefix: draw(0), After: draw(0), Limit: 99}
+		asked.Prefix = asked.Prefix[:len(asked.Prefix)/2]
+		want := slices.DeleteFunc(slices.Sorted(maps.Keys(sets)), func(key store.Key) bool {
+			return part(key) == 3 || key <= asked.After ||
+				key[:min(len(key), len(asked.Prefix))] != asked.Prefix
+		})
+		page, err := r.Keys(ctx, asked)
+		if err != nil || !slices.Equal(keysIn(page.States), want) {
+			t.Fatalf("listed %q, %v, want %q", keysIn(page.States), err, want)
+		}
+		for _, s := range page.States {
+			if !s.Set.Equal(withoutValues(sets[s.Key])) {
+				t.Fatalf("%q: listed %v, stored %v", s.Key, s.Set, sets[s.Key])
+			}
+		}
+	})
+}
+
+func TestACheckCorrectsTheListIndex(t *testing.T) {
+	r := open(t, newDisk("a"))
+	mustPut(t, r, "a", "", 1, nil)
+	var b Batch
+	b.Delete(listKey(part("a"), "a"))
+	if err := r.data.Apply(&b, true); err != nil {
+		t.Fatal(err)
+	}
+	_, checked := r.CheckTrees(t.Context())
+	page, err := r.Keys(t.Context(), KeyRange{Partitions: fourPartitions, Limit: 9})
+	if err = errors.Join(checked, err); err != nil || len(page.States) != 1 {
+		t.Errorf("listed %+v, %v", page, err)
+	}
 }
 
 // A page costs what it shows, however many keys there are.

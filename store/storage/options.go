@@ -24,6 +24,8 @@ type Options struct {
 	Logger *slog.Logger // default discards
 	Wrap   func(KV) KV  // wraps each of the two databases; default none
 
+	Expiry ClusterClock // decides when values expire; default Clock
+
 	// MemtableSizeBytes and CacheSizeBytes apply to each of the two databases, see
 	// [PebbleOptions]. The data also has a cache of recent writes, with a quarter of
 	// CacheSizeBytes in addition.
@@ -62,6 +64,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Clock == nil {
 		o.Clock = clock.System
+	}
+	if o.Expiry == nil {
+		o.Expiry = loneClock{o.Clock}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

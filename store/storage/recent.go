@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"hash/crc32"
 	"math"
 	"sync"
@@ -100,7 +101,9 @@ func (r *recentKV) end(b *Batch, written bool) {
 	for _, c := range b.ops {
 		l := r.laneOf(c.key)
 		v := recent{value: c.value, deleted: c.deleted}
-		if written && !l.crossed && v.sizeBytes(len(c.key)) <= r.sizeBytesMax/recentEntriesMin {
+		// The list index is read by scans, which do not use the cache.
+		if written && !l.crossed && !bytes.HasPrefix(c.key, listPrefix) &&
+			v.sizeBytes(len(c.key)) <= r.sizeBytesMax/recentEntriesMin {
 			r.remember(c.key, v)
 		} else {
 			r.values.Remove(string(c.key))

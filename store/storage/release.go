@@ -45,6 +45,7 @@ func (r *Replica) release(ctx context.Context, p ring.Partition, key store.Key) 
 	switch since, err := r.readOwn(p, key); {
 	case errors.Is(err, store.ErrCorrupt):
 		b.Delete(dataKey(p, key))
+		b.Delete(listKey(p, key))
 	case err != nil:
 		return err
 	case since.ownBytes > 0:

@@ -119,6 +119,7 @@ func (r *Replica) prune(p ring.Partition, known []Retired) (pruned int, err erro
 		rec.pruned = rec.pruned.Join(entries)
 		at := dataKey(p, k.Key)
 		b.Set(at, rec.encode(at))
+		b.index(p, k.Key, rec)
 		leaves = append(leaves, newLeaf{key: k.Key, sum: sumOf(k.Key, rec)})
 		pruned += len(entries)
 	}

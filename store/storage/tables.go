@@ -70,6 +70,13 @@ func (r *Replica) remove(kv *pebbleKV, s span) error {
 	}
 	facts.Delete(cleanKey)  // the trees that were kept are outdated
 	facts.Delete(leavesKey) // leaves and records no longer match
+	// The mark also goes first. After a crash in between, nothing else would show that entries of
+	// the list index are missing.
+	var mark Batch
+	mark.Delete(leavesKey)
+	if err := kv.Apply(&mark, true); err != nil {
+		return err
+	}
 	if err := kv.db.Excise(context.Background(), pebble.KeyRange{
 		Start: s.from,
 		End:   s.to,

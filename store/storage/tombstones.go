@@ -73,7 +73,8 @@ func (r *Replica) eachRecord(ctx context.Context, p ring.Partition, after store.
 func (r *Replica) HintsHeld() int { return r.ledger.hints() }
 
 // Confirm reports for each leaf whether the node's own record still has it. The records are on
-// disk, so a power failure does not change the answer. The keys must ascend.
+// disk, so a power failure does not change the answer. It confirms no record with a value that has
+// yet to expire, whatever the caller's clock says. The keys must ascend.
 func (r *Replica) Confirm(ctx context.Context, p ring.Partition,
 	leaves []merkle.Leaf,
 ) (equal []bool, err error) {
@@ -88,11 +89,11 @@ func (r *Replica) Confirm(ctx context.Context, p ring.Partition,
 	defer leave()
 	equal = make([]bool, len(leaves))
 	for i, l := range leaves {
-		sum, damaged, err := r.recordSum(p, l.Key)
+		rec, sum, damaged, err := r.summedRecord(p, l.Key)
 		if err != nil {
 			return nil, fmt.Errorf("confirm %q: %w", l.Key, err)
 		}
-		equal[i] = !damaged && sum == l.Sum && !sum.IsZero()
+		equal[i] = !damaged && sum == l.Sum && !sum.IsZero() && !r.mayLive(rec.set)
 	}
 	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
 		return nil, fmt.Errorf("confirm %d keys of partition %d: %w", len(leaves), p, err)

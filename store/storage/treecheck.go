@@ -78,7 +78,7 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 	return check, nil
 }
 
-// checkLeaf compares the leaf of a record with the record.
+// checkLeaf compares the leaf of a record, and its entry in the list index, with the record.
 func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key,
 	check *TreeCheck,
 ) error {
@@ -87,8 +87,11 @@ func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key
 		return err
 	}
 	defer unlock()
-	want, damaged, err := r.recordSum(p, key)
+	rec, want, damaged, err := r.summedRecord(p, key)
 	if err != nil {
+		return err
+	}
+	if err := r.checkListEntry(p, key, rec); err != nil {
 		return err
 	}
 	got, err := r.leaf(p, key)
@@ -148,12 +151,20 @@ func (r *Replica) checkSums(ctx context.Context, p ring.Partition, check *TreeCh
 func (r *Replica) recordSum(p ring.Partition, key store.Key) (sum merkle.Sum, damaged bool,
 	err error,
 ) {
+	_, sum, damaged, err = r.summedRecord(p, key)
+	return sum, damaged, err
+}
+
+// summedRecord is recordSum that also returns the record, or the zero one if it is damaged.
+func (r *Replica) summedRecord(p ring.Partition, key store.Key) (rec record, sum merkle.Sum,
+	damaged bool, err error,
+) {
 	c, err := r.readOwn(p, key)
 	switch {
 	case r.quarantine.has(p, key), errors.Is(err, store.ErrCorrupt):
-		return r.damagedSum(p, key), true, nil
+		return record{}, r.damagedSum(p, key), true, nil
 	case err != nil:
-		return merkle.Sum{}, false, err
+		return record{}, merkle.Sum{}, false, err
 	}
-	return sumOf(key, c.own), false, nil
+	return c.own, sumOf(key, c.own), false, nil
 }

@@ -20,7 +20,7 @@ func (r *Replica) loadTrees(clean bool) error {
 		return fmt.Errorf("load hash trees: %w", err)
 	}
 	if !ok || !bytes.Equal(format, leavesMark) {
-		r.log.Info("building hash trees from records")
+		r.log.Info("building hash trees and the list index from records")
 		if err := r.buildLeaves(); err != nil {
 			return fmt.Errorf("build hash trees: %w", err)
 		}
@@ -86,17 +86,20 @@ func (r *Replica) sumLeaves() error {
 	})
 }
 
-// buildLeaves replaces the leaves of all records. It writes the mark that they exist last, so
-// after a crash it starts again.
+// buildLeaves replaces the leaves of all records, and the list index. It writes the mark that they
+// exist last, so after a crash it starts again.
 func (r *Replica) buildLeaves() error {
-	if err := r.eachKey(leafPrefix, func(page [][]byte) error {
-		var b Batch
-		for _, at := range page {
-			b.Delete(at)
+	for _, prefix := range [][]byte{leafPrefix, listPrefix} {
+		if err := r.eachKey(prefix, func(page [][]byte) error {
+			var b Batch
+			b.Delete(leavesKey)
+			for _, at := range page {
+				b.Delete(at)
+			}
+			return r.write(r.data, &b)
+		}); err != nil {
+			return err
 		}
-		return r.write(r.data, &b)
-	}); err != nil {
-		return err
 	}
 	if err := r.eachKey(dataPrefix, func(page [][]byte) error {
 		var b Batch
@@ -105,11 +108,12 @@ func (r *Replica) buildLeaves() error {
 			if err != nil {
 				return fmt.Errorf("data key %x: %w", at, store.ErrCorrupt)
 			}
-			sum, _, err := r.recordSum(p, key)
+			rec, sum, _, err := r.summedRecord(p, key)
 			if err != nil {
 				return err
 			}
 			b.Set(leafKey(p, key), encodeLeaf(leafKey(p, key), sum))
+			b.index(p, key, rec)
 		}
 		return r.write(r.data, &b)
 	}); err != nil {

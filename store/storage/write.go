@@ -36,10 +36,10 @@ type Write struct {
 // disk by then, unless w.Buffered is set.
 //
 // A retry whose WriteID the node already has is not written again. A put that supersedes nothing
-// fails with store.ErrSiblings if the key has store.SiblingsMax versions, and with
-// store.ErrTooLarge if their values reach store.ObjectSizeBytesMax. A hint fails with
-// store.ErrOverloaded if there is no room. The error is a *WriteError if the put may have been
-// stored nevertheless.
+// fails with store.ErrSiblings if the key has store.SiblingsMax versions that have not expired, and
+// with store.ErrTooLarge if its values reach store.ObjectSizeBytesMax. A put to a crowded key
+// removes the expired versions. A hint fails with store.ErrOverloaded if there is no room. The
+// error is a *WriteError if the put may have been stored nevertheless.
 func (r *Replica) Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
 	w Write,
 ) (version.Set, error) {
@@ -82,10 +82,15 @@ func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hint
 	if w.LastWriteWins {
 		w.Past = w.Past.Join(before.Vector)
 	}
-	if err := checkRoom(before, w); err != nil {
+	rec, size := held.of(hintFor)
+	if crowded(before, w) {
+		// The dots stay in the vector, so other copies drop these versions when they merge.
+		rec.set = withoutExpired(rec.set, r.opts.Expiry.Passed())
+		before = version.Merge(before, rec.set)
+	}
+	if err := checkRoom(r.counted(before, w), w); err != nil {
 		return version.Set{}, err
 	}
-	rec, size := held.of(hintFor)
 	if err := r.witness(ctx, key, rec, w.Past); err != nil {
 		return version.Set{}, err
 	}
@@ -99,7 +104,7 @@ func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hint
 		Stamp: stampAfter(before, r.opts.Clock.Now().UnixNano()),
 	}
 	if w.TTL > 0 {
-		v.Expires = r.opts.Clock.Now().Add(w.TTL).UnixNano()
+		v.Expires = r.opts.Expiry.Now().Add(w.TTL).UnixNano()
 	}
 	if !w.Tombstone {
 		v.Value = append([]byte{}, w.Value...) // never nil, because nil is for tombstones
@@ -257,6 +262,7 @@ func (r *Replica) save(p ring.Partition, key store.Key, hintFor store.NodeID, re
 ) error {
 	if hintFor == "" {
 		at := dataKey(p, key)
+		b.index(p, key, rec)
 		b.Set(at, rec.encode(at))
 		begun, err := r.beginAnew(&b, p, key)
 		if err != nil {

@@ -463,8 +463,10 @@ type StatusReply struct {
 	LiveVersions  uint32                 `protobuf:"varint,16,opt,name=live_versions,json=liveVersions,proto3" json:"live_versions,omitempty"`                                              // 1: no change of the layout is pending
 	Draining      bool                   `protobuf:"varint,17,opt,name=draining,proto3" json:"draining,omitempty"`                                                                          // it coordinates no new requests
 	Damage        string                 `protobuf:"bytes,18,opt,name=damage,proto3" json:"damage,omitempty"`                                                                               // which of its files are damaged, and what is being restored; empty: none
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// how far its clock is ahead of the median of the members' clocks, if that is known
+	ClockOffsetNanos *int64 `protobuf:"varint,19,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
@@ -623,14 +625,22 @@ func (x *StatusReply) GetDamage() string {
 	return ""
 }
 
+func (x *StatusReply) GetClockOffsetNanos() int64 {
+	if x != nil && x.ClockOffsetNanos != nil {
+		return *x.ClockOffsetNanos
+	}
+	return 0
+}
+
 type PeerStatus struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Up            bool                   `protobuf:"varint,2,opt,name=up,proto3" json:"up,omitempty"`
-	Compared      bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`                                  // a comparison of all shared keys has found no difference since start
-	CleanAgeNanos int64                  `protobuf:"varint,4,opt,name=clean_age_nanos,json=cleanAgeNanos,proto3" json:"clean_age_nanos,omitempty"` // since the last such comparison began, if compared
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Node             string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Up               bool                   `protobuf:"varint,2,opt,name=up,proto3" json:"up,omitempty"`
+	Compared         bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`                                                 // a comparison of all shared keys has found no difference since start
+	CleanAgeNanos    int64                  `protobuf:"varint,4,opt,name=clean_age_nanos,json=cleanAgeNanos,proto3" json:"clean_age_nanos,omitempty"`                // since the last such comparison began, if compared
+	ClockOffsetNanos *int64                 `protobuf:"varint,5,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"` // how far its clock is ahead of this node's, if that is known
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PeerStatus) Reset() {
@@ -687,6 +697,13 @@ func (x *PeerStatus) GetCompared() bool {
 func (x *PeerStatus) GetCleanAgeNanos() int64 {
 	if x != nil {
 		return x.CleanAgeNanos
+	}
+	return 0
+}
+
+func (x *PeerStatus) GetClockOffsetNanos() int64 {
+	if x != nil && x.ClockOffsetNanos != nil {
+		return *x.ClockOffsetNanos
 	}
 	return 0
 }
@@ -2512,7 +2529,7 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\n" +
 	"tombstones\x18\x06 \x01(\x04R\n" +
 	"tombstones\"\x0f\n" +
-	"\rStatusRequest\"\xa2\x05\n" +
+	"\rStatusRequest\"\xec\x05\n" +
 	"\vStatusReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1f\n" +
@@ -2536,16 +2553,20 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"version_id\x18\x0f \x01(\x06R\tversionId\x12#\n" +
 	"\rlive_versions\x18\x10 \x01(\rR\fliveVersions\x12\x1a\n" +
 	"\bdraining\x18\x11 \x01(\bR\bdraining\x12\x16\n" +
-	"\x06damage\x18\x12 \x01(\tR\x06damage\x1a;\n" +
+	"\x06damage\x18\x12 \x01(\tR\x06damage\x121\n" +
+	"\x12clock_offset_nanos\x18\x13 \x01(\x03H\x00R\x10clockOffsetNanos\x88\x01\x01\x1a;\n" +
 	"\rCountersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"t\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\x15\n" +
+	"\x13_clock_offset_nanos\"\xbe\x01\n" +
 	"\n" +
 	"PeerStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x0e\n" +
 	"\x02up\x18\x02 \x01(\bR\x02up\x12\x1a\n" +
 	"\bcompared\x18\x03 \x01(\bR\bcompared\x12&\n" +
-	"\x0fclean_age_nanos\x18\x04 \x01(\x03R\rcleanAgeNanos\"j\n" +
+	"\x0fclean_age_nanos\x18\x04 \x01(\x03R\rcleanAgeNanos\x121\n" +
+	"\x12clock_offset_nanos\x18\x05 \x01(\x03H\x00R\x10clockOffsetNanos\x88\x01\x01B\x15\n" +
+	"\x13_clock_offset_nanos\"j\n" +
 	"\x04Role\x122\n" +
 	"\x06member\x18\x01 \x01(\v2\x1a.cartwheel.store.v1.MemberR\x06member\x12\x12\n" +
 	"\x04zone\x18\x02 \x01(\tR\x04zone\x12\x1a\n" +
@@ -2805,6 +2826,8 @@ func file_store_storepb_admin_proto_init() {
 		return
 	}
 	file_store_storepb_kv_proto_init()
+	file_store_storepb_admin_proto_msgTypes[7].OneofWrappers = []any{}
+	file_store_storepb_admin_proto_msgTypes[8].OneofWrappers = []any{}
 	file_store_storepb_admin_proto_msgTypes[12].OneofWrappers = []any{}
 	file_store_storepb_admin_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}

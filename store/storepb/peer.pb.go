@@ -821,6 +821,7 @@ func (x *TreeLeavesReply) GetMore() bool {
 type PingRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	Clock         bool                   `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"` // the caller asks for the time, and does not probe
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -862,11 +863,19 @@ func (x *PingRequest) GetFrom() string {
 	return ""
 }
 
+func (x *PingRequest) GetClock() bool {
+	if x != nil {
+		return x.Clock
+	}
+	return false
+}
+
 type PingReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Cluster       uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // that the node belongs to; 0: it has not joined one
-	Process       uint64                 `protobuf:"fixed64,3,opt,name=process,proto3" json:"process,omitempty"` // random for each start; tells two processes of one name apart; 0: unknown
+	Cluster       uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"`                           // that the node belongs to; 0: it has not joined one
+	Process       uint64                 `protobuf:"fixed64,3,opt,name=process,proto3" json:"process,omitempty"`                           // random for each start; tells two processes of one name apart; 0: unknown
+	WallNanos     *int64                 `protobuf:"varint,4,opt,name=wall_nanos,json=wallNanos,proto3,oneof" json:"wall_nanos,omitempty"` // its clock, since 1970, if asked for; earlier releases leave it out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -918,6 +927,13 @@ func (x *PingReply) GetCluster() uint64 {
 func (x *PingReply) GetProcess() uint64 {
 	if x != nil {
 		return x.Process
+	}
+	return 0
+}
+
+func (x *PingReply) GetWallNanos() int64 {
+	if x != nil && x.WallNanos != nil {
+		return *x.WallNanos
 	}
 	return 0
 }
@@ -1874,13 +1890,17 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x1a*\n" +
 	"\x04Leaf\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\fR\x03sum\"!\n" +
+	"\x03sum\x18\x02 \x01(\fR\x03sum\"7\n" +
 	"\vPingRequest\x12\x12\n" +
-	"\x04from\x18\x01 \x01(\tR\x04from\"O\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\x12\x14\n" +
+	"\x05clock\x18\x02 \x01(\bR\x05clock\"\x82\x01\n" +
 	"\tPingReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\x06R\acluster\x12\x18\n" +
-	"\aprocess\x18\x03 \x01(\x06R\aprocess\"q\n" +
+	"\aprocess\x18\x03 \x01(\x06R\aprocess\x12\"\n" +
+	"\n" +
+	"wall_nanos\x18\x04 \x01(\x03H\x00R\twallNanos\x88\x01\x01B\r\n" +
+	"\v_wall_nanos\"q\n" +
 	"\fFetchRequest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\fR\x04keys\x12/\n" +
@@ -2079,6 +2099,7 @@ func file_store_storepb_peer_proto_init() {
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_Delete)(nil),
 	}
+	file_store_storepb_peer_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

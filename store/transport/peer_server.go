@@ -147,14 +147,19 @@ func (p peerServer) ReplicaMerge(ctx context.Context,
 }
 
 // Ping fails if the node accepts no more writes, so that others use a stand-in.
-func (p peerServer) Ping(ctx context.Context, _ *storepb.PingRequest) (*storepb.PingReply, error) {
+func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
 	return replicate(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
 		if disk, ok := p.s.Local.(interface{ Healthy() error }); ok && disk.Healthy() != nil {
 			return nil, disk.Healthy()
 		}
-		return &storepb.PingReply{
+		reply := &storepb.PingReply{
 			Id: string(p.s.Self), Cluster: p.s.Placement.Now().Cluster(), Process: p.s.Process,
-		}, nil
+		}
+		if r.GetClock() && p.s.Wall != nil {
+			wall := p.s.Wall().UnixNano()
+			reply.WallNanos = &wall
+		}
+		return reply, nil
 	})
 }
 

@@ -240,20 +240,40 @@ func unfit(err error) bool {
 // The caller reports the result to the detector. Ping is not a method of Peers, because a detector
 // needs it before there is a Peers.
 func Ping(ctx context.Context, dial Dialer, placement Placement, self, to store.NodeID) error {
-	conn := dial(to)
-	if conn == nil {
-		return fmt.Errorf("ping %s: %w", to, store.ErrDown)
+	_, err := ping(ctx, dial(to), placement, to, &storepb.PingRequest{From: string(self)})
+	return err
+}
+
+// Clock returns the wall time of a node that is believed to be up, or the zero time if its release
+// does not report it. The detector does not learn of the result.
+func (p *Peers) Clock(ctx context.Context, of store.NodeID) (time.Time, error) {
+	if !p.opts.Detector.Up(of) {
+		return time.Time{}, fmt.Errorf("%s: %w", of, store.ErrDown)
 	}
-	reply, err := storepb.NewPeerClient(conn).Ping(ctx, &storepb.PingRequest{From: string(self)})
+	reply, err := ping(ctx, p.opts.Dial(of), p.opts.Placement, of,
+		&storepb.PingRequest{From: string(p.opts.Self), Clock: true})
+	if err != nil || reply.WallNanos == nil {
+		return time.Time{}, err
+	}
+	return time.Unix(0, reply.GetWallNanos()), nil
+}
+
+func ping(ctx context.Context, conn grpc.ClientConnInterface, placement Placement, to store.NodeID,
+	r *storepb.PingRequest,
+) (*storepb.PingReply, error) {
+	if conn == nil {
+		return nil, fmt.Errorf("ping %s: %w", to, store.ErrDown)
+	}
+	reply, err := storepb.NewPeerClient(conn).Ping(ctx, r)
 	ours, theirs := placement.Now().Cluster(), reply.GetCluster()
 	switch {
 	case err != nil:
-		return fmt.Errorf("ping %s: %w", to, rpc.Decode(err))
+		return nil, fmt.Errorf("ping %s: %w", to, rpc.Decode(err))
 	case reply.GetId() != string(to):
-		return fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(),
+		return nil, fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(),
 			store.ErrInvalid)
 	case ours != 0 && theirs != 0 && ours != theirs: // 0: it has not joined yet
-		return fmt.Errorf("ping %s: it is of another cluster, begun with other members, partitions or replicas: %w", to, store.ErrInvalid)
+		return nil, fmt.Errorf("ping %s: it is of another cluster, begun with other members, partitions or replicas: %w", to, store.ErrInvalid)
 	}
-	return nil
+	return reply, nil
 }

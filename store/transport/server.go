@@ -54,8 +54,10 @@ type Inspector interface {
 
 // Services are the parts of a node that a server needs. All fields down to Reaper are required.
 type Services struct {
-	Self        store.NodeID
-	Process     uint64 // random for each start, sent in replies to Ping; 0: unknown
+	Self    store.NodeID
+	Process uint64 // random for each start, sent in replies to Ping; 0: unknown
+	// the wall clock, which other nodes compare with theirs; default none: it is not reported
+	Wall        func() time.Time
 	Placement   Joiner
 	Coordinator Coordinator
 	Local       Local

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -13,8 +14,13 @@ import (
 )
 
 // Episodes reports the answers that the model of a [harness.Episode] has found wrong. While a fault
-// sets a clock wrong, it leaves out the episodes that go by time.
+// sets a clock wrong, and while nodes may remember that clock, it leaves out the episodes that go by
+// time.
 func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
+
+// clockMemory is how long a node of the reference store may go by what the clocks of its peers
+// showed, with a margin for its timers (docs/OPERATIONS.md#clocks).
+const clockMemory = 12 * time.Second
 
 func episodes(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
@@ -31,7 +37,7 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 			continue
 		}
 		if op.Action == harness.OfTime && slices.ContainsFunc(skews, func(w timeline.Window) bool {
-			return w.Begun <= op.Time && begun[op.Process].Time <= w.To
+			return w.Begun <= op.Time && begun[op.Process].Time-clockMemory <= w.To
 		}) {
 			continue
 		}

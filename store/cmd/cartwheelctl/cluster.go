@@ -196,7 +196,7 @@ func statusCommand(g *globals) *cobra.Command {
 			}
 			list, rows := []statusJSON{}, [][]string{{
 				"MEMBER", "ADDRESS", "STATE", "UPTIME",
-				"LIFE", "HINTS", "IN FLIGHT", "BELIEVES DOWN", "RING",
+				"LIFE", "HINTS", "IN FLIGHT", "BELIEVES DOWN", "RING", "CLOCK OFFSET",
 			}}
 			for _, a := range answers {
 				if a.err != nil {
@@ -213,7 +213,7 @@ func statusCommand(g *globals) *cobra.Command {
 					string(s.Node), a.member.Address, stateText(s),
 					s.Uptime.Round(time.Second).String(), fmt.Sprint(s.Incarnation),
 					fmt.Sprint(s.Hints), fmt.Sprint(s.InFlight), orDash(join(down(s))),
-					ringDigest(s.RingDigest)[:8],
+					ringDigest(s.RingDigest)[:8], offsetText(s),
 				})
 			}
 			if g.json {
@@ -233,6 +233,18 @@ func down(s client.Status) (out []store.NodeID) {
 		}
 	}
 	return out
+}
+
+// offsetText says how far a member's clock is ahead of the others', to a tenth of a second.
+func offsetText(s client.Status) string {
+	switch offset := s.ClockOffset.Round(100 * time.Millisecond); {
+	case !s.ClockKnown:
+		return "-"
+	case offset > 0:
+		return "+" + offset.String()
+	default:
+		return offset.String()
+	}
 }
 
 func stateText(s client.Status) string {

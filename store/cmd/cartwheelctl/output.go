@@ -117,12 +117,16 @@ type (
 		InFlight      uint64            `json:"in_flight"`
 		Peers         []peerJSON        `json:"peers"`
 		Counters      map[string]uint64 `json:"counters"`
+
+		ClockOffsetNanos *time.Duration `json:"clock_offset_nanos,omitempty"` // ahead of the median
 	}
 	peerJSON struct {
 		Node          store.NodeID `json:"node"`
 		Up            bool         `json:"up"`
 		Compared      bool         `json:"compared"`
 		CleanAgeNanos int64        `json:"clean_age_nanos"`
+
+		ClockOffsetNanos *time.Duration `json:"clock_offset_nanos,omitempty"` // ahead of the member
 	}
 )
 
@@ -135,8 +139,15 @@ func statusOf(member store.NodeID, s client.Status) statusJSON {
 		WriteAgeNanos: int64(s.WriteAge),
 		Hints:         s.Hints, InFlight: s.InFlight, Peers: []peerJSON{}, Counters: s.Counters,
 	}
+	if s.ClockKnown {
+		out.ClockOffsetNanos = &s.ClockOffset
+	}
 	for _, p := range s.Peers {
-		out.Peers = append(out.Peers, peerJSON{p.Node, p.Up, p.Compared, int64(p.CleanAge)})
+		peer := peerJSON{Node: p.Node, Up: p.Up, Compared: p.Compared, CleanAgeNanos: int64(p.CleanAge)}
+		if p.ClockKnown {
+			peer.ClockOffsetNanos = &p.ClockOffset
+		}
+		out.Peers = append(out.Peers, peer)
 	}
 	return out
 }

@@ -17,7 +17,8 @@ import (
 // prompt is less than the time after which a node looks for another one than it has asked.
 const prompt = 200 * time.Millisecond
 
-// A link is what a life has experienced of a peer. Gossip does not count, as for the detector.
+// A link is what a life has experienced of a peer. Gossip and questions for the time do not
+// count, as for the detector.
 type link struct {
 	open     []*call
 	used     time.Duration // when a call began or ended last

@@ -109,9 +109,10 @@ func (l *life) dial(to store.Member) grpc.ClientConnInterface {
 
 func (c conn) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
 ) (err error) {
+	ping, _ := asks.(*storepb.PingRequest)
 	if q, is := asks.(*storepb.GossipRequest); is {
 		defer c.life.gossips(c.to, q)()
-	} else {
+	} else if !ping.GetClock() {
 		ended := c.life.calls(ctx, c.to, asks)
 		defer func() { ended(answer, err) }()
 	}

@@ -1,0 +1,94 @@
+package skew
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/store"
+	"cartwheel/store/clock"
+)
+
+func TestAMajorityDecidesTheTime(t *testing.T) {
+	const unknown = -1
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	for _, c := range []struct {
+		name                   string
+		majority               int
+		own                    int64
+		peers                  []int64
+		agreed, passed, median int64
+	}{
+		{"alone", 1, 50, nil, 50, 50, 50},
+		{"within the tolerance", 2, 50, []int64{49, 49}, 50, 49, 49},
+		{"own is ahead", 2, 90, []int64{50, 51}, 51, 51, 51},
+		{"own is behind", 2, 10, []int64{50, 51}, 50, 50, 50},
+		{"a peer is ahead", 2, 50, []int64{50, 90}, 50, 50, 50},
+		{"a peer is behind", 2, 50, []int64{10, 50}, 50, 50, 50},
+		{"one against one", 2, 90, []int64{50}, 90, 50, 50},
+		{"two of five are ahead", 3, 90, []int64{50, 50, 50, 90}, 50, 50, 50},
+		{"two of five are known", 3, 90, []int64{90}, 90, unknown, 90},
+	} {
+		v := votes{majority: c.majority}
+		for _, p := range c.peers {
+			v.peers = append(v.peers, at(p))
+		}
+		passed, ok := v.passed(at(c.own))
+		if !ok {
+			passed = at(unknown)
+		}
+		got := [3]int64{v.agreed(at(c.own)).Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
+		if want := [3]int64{c.agreed, c.passed, c.median}; got != want {
+			t.Errorf("%s: agreed, passed and median are %v, want %v", c.name, got, want)
+		}
+	}
+}
+
+func TestAJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		var silent atomic.Bool
+		own, began := &clock.Skewed{Base: clock.System}, time.Now()
+		w := New(Options{
+			Self: "a", Clock: own, Now: func() time.Duration { return time.Since(began) },
+			Rand: func(...uint64) uint64 { return 0 }, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		})
+		w.Watch([]store.NodeID{"a", "b", "c", "d", "old"})
+		w.Start(func(_ context.Context, id store.NodeID) (time.Time, error) {
+			switch {
+			case silent.Load():
+				return time.Time{}, errors.New("no answer")
+			case id == "old":
+				return time.Time{}, nil
+			}
+			return time.Now(), nil
+		})
+		if got := w.Passed(); got.Unix() != 0 {
+			t.Errorf("before any answer %v has passed", got)
+		}
+		time.Sleep(time.Second)
+		own.Set(time.Hour)
+		if offset, _ := w.Offset(); offset != time.Hour || !w.Now().Equal(time.Now()) ||
+			!w.Passed().Equal(time.Now()) {
+			t.Errorf("offset %v, now %v, passed %v at %v", offset, w.Now(), w.Passed(), time.Now())
+		}
+		if _, known := w.PeerOffset("old"); known {
+			t.Error("it knows the clock of a peer that does not report it")
+		}
+		time.Sleep(10 * time.Second)
+		silent.Store(true)
+		time.Sleep(2 * forgetAfter)
+		w.Close()
+		if _, known := w.Offset(); known || w.Passed().Unix() != 0 {
+			t.Errorf("without answers %v has passed", w.Passed())
+		}
+		if got := strings.Count(log.String(), "peer_ahead_by=-1h0m0s"); got != 3 {
+			t.Errorf("%d warnings, want one for each peer:\n%s", got, &log)
+		}
+	})
+}

@@ -1,0 +1,52 @@
+package skew
+
+import (
+	"slices"
+	"time"
+)
+
+// votes are the peers' clocks. Each is the wall time that it showed when the monotonic clock was
+// zero, and so are the arguments and results of the methods.
+type votes struct {
+	majority int         // of the members, this node included; 0: the members are not known yet
+	peers    []time.Time // those that are known, ascending
+}
+
+// agreed returns own, unless a majority is ahead of it, or behind it, by more than the tolerance.
+// Then it returns the nearest clock of that majority.
+func (v votes) agreed(own time.Time) time.Time {
+	if v.majority == 0 || len(v.peers) < v.majority {
+		return own
+	}
+	if ahead := v.peers[len(v.peers)-v.majority]; ahead.Sub(own) > Tolerance {
+		return ahead
+	}
+	if behind := v.peers[v.majority-1]; own.Sub(behind) > Tolerance {
+		return behind
+	}
+	return own
+}
+
+// passed returns the latest time that a majority has reached, or false if too few clocks are known.
+func (v votes) passed(own time.Time) (time.Time, bool) {
+	if v.majority == 0 || len(v.peers)+1 < v.majority {
+		return time.Time{}, false
+	}
+	all := v.with(own)
+	return all[len(all)-v.majority], true
+}
+
+// median returns the median of all known clocks. Of two, it returns the one farther from own.
+func (v votes) median(own time.Time) time.Time {
+	all := v.with(own)
+	low, high := all[(len(all)-1)/2], all[len(all)/2]
+	if own.Sub(low) > high.Sub(own) {
+		return low
+	}
+	return high
+}
+
+func (v votes) with(own time.Time) []time.Time {
+	at, _ := slices.BinarySearchFunc(v.peers, own, time.Time.Compare)
+	return slices.Insert(slices.Clip(v.peers), at, own)
+}

@@ -1,0 +1,233 @@
+package skew
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/store"
+	"cartwheel/store/clock"
+)
+
+// Tolerance is how far two clocks may differ and still agree. An answer that takes longer is not
+// used, so a slow link never makes a clock look wrong.
+const Tolerance = time.Second
+
+const (
+	tick = 250 * time.Millisecond // a peer that has not answered yet is asked this often
+	// between questions to a peer whose clock agrees, and to one whose clock does not
+	interval, intervalSkewed = 5 * time.Second, time.Second
+	forgetAfter              = 10 * time.Second // an older answer does not count
+)
+
+// Options of a [Watcher]. All are required.
+type Options struct {
+	Self   store.NodeID
+	Clock  clock.Clock          // the node's own wall clock
+	Now    func() time.Duration // monotonic
+	Rand   store.Rand           // randomizes the times of questions
+	Logger *slog.Logger
+}
+
+// An Ask returns the wall time of a peer, or the zero time if its release does not report it.
+type Ask func(context.Context, store.NodeID) (time.Time, error)
+
+// A Watcher knows the clocks of a node's peers.
+type Watcher struct {
+	opts   Options
+	log    *slog.Logger
+	votes  atomic.Pointer[votes]
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+
+	mu    sync.Mutex // guards peers; never held during a wait
+	peers []*peer    // in the order of Watch
+}
+
+type peer struct {
+	id       store.NodeID
+	answered bool
+	at       time.Duration // when the last answer arrived
+	rtt      time.Duration // how long it took
+	// what its clock showed at least when the monotonic clock was zero; zero: unknown
+	origin time.Time
+	skewed bool // the log says that its clock disagrees
+}
+
+// New returns a Watcher that knows no members yet.
+func New(o Options) *Watcher {
+	w := &Watcher{opts: o, log: o.Logger.With("component", "skew"), cancel: func() {}}
+	w.votes.Store(&votes{})
+	return w
+}
+
+// Start asks the peers until Close. Call it once.
+func (w *Watcher) Start(ask Ask) {
+	ctx, cancel := context.WithCancel(context.Background())
+	w.cancel = cancel
+	w.wg.Go(func() {
+		for n := uint64(0); ; n++ {
+			wait := time.NewTimer(w.opts.Rand.Jitter(tick, "skew: pause", n))
+			select {
+			case <-ctx.Done():
+				wait.Stop()
+				return
+			case <-wait.C:
+			}
+			w.round(ctx, ask)
+		}
+	})
+}
+
+// Close cancels the questions under way and waits for them.
+func (w *Watcher) Close() {
+	w.cancel()
+	w.wg.Wait()
+}
+
+// Watch replaces the members. It does not block.
+func (w *Watcher) Watch(members []store.NodeID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	known := map[store.NodeID]*peer{}
+	for _, p := range w.peers {
+		known[p.id] = p
+	}
+	w.peers = nil
+	for _, id := range members {
+		switch {
+		case id == w.opts.Self:
+		case known[id] != nil:
+			w.peers = append(w.peers, known[id])
+		default:
+			w.peers = append(w.peers, &peer{id: id})
+		}
+	}
+	w.count()
+}
+
+// count publishes the votes. The caller must hold the lock.
+func (w *Watcher) count() {
+	v := votes{majority: (len(w.peers)+1)/2 + 1}
+	for _, p := range w.peers {
+		if !p.origin.IsZero() {
+			v.peers = append(v.peers, p.origin)
+		}
+	}
+	slices.SortFunc(v.peers, time.Time.Compare)
+	w.votes.Store(&v)
+}
+
+// own reads both clocks. origin is what the wall clock would have shown when now was zero.
+func (w *Watcher) own() (origin time.Time, now time.Duration) {
+	// Round drops the monotonic reading, with which package time would hide a jump.
+	wall := w.opts.Clock.Now().Round(0)
+	now = w.opts.Now()
+	return wall.Add(-now), now
+}
+
+// offset estimates how far the peer's clock is ahead of one with that origin.
+func (p *peer) offset(own time.Time) time.Duration { return p.origin.Add(p.rtt / 2).Sub(own) }
+
+// round asks the peers that are due, at the same time.
+func (w *Watcher) round(ctx context.Context, ask Ask) {
+	ctx, cancel := context.WithTimeout(ctx, Tolerance)
+	defer cancel()
+	var asked sync.WaitGroup
+	for _, p := range w.due() {
+		asked.Go(func() {
+			began := w.opts.Now()
+			if wall, err := ask(ctx, p.id); err == nil {
+				w.note(p, wall, began)
+			}
+		})
+	}
+	asked.Wait()
+}
+
+// due forgets old answers, and returns the peers to ask now.
+func (w *Watcher) due() (due []*peer) {
+	own, now := w.own()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.peers {
+		if !p.origin.IsZero() && now-p.at > forgetAfter {
+			p.origin = time.Time{}
+			w.count()
+		}
+		every := interval
+		if !p.origin.IsZero() && p.offset(own).Abs() > Tolerance {
+			every = intervalSkewed
+		}
+		if !p.answered || now-p.at >= every {
+			due = append(due, p)
+		}
+	}
+	return due
+}
+
+// note takes the answer to a question, and logs when the clocks begin or cease to disagree.
+func (w *Watcher) note(p *peer, wall time.Time, began time.Duration) {
+	own, now := w.own()
+	if now-began > Tolerance {
+		return
+	}
+	w.mu.Lock()
+	was, offset := p.skewed, time.Duration(0)
+	p.answered, p.at, p.rtt, p.origin = true, now, now-began, time.Time{}
+	if !wall.IsZero() {
+		p.origin = wall.Add(-now)
+		offset = p.offset(own)
+	}
+	is := offset.Abs() > Tolerance
+	p.skewed = is
+	w.count()
+	w.mu.Unlock()
+	switch ahead := offset.Round(time.Millisecond).String(); {
+	case is && !was:
+		w.log.Warn("found a clock offset: check the clocks of this node and the peer", "peer", p.id,
+			"peer_ahead_by", ahead)
+	case was && !is:
+		w.log.Info("the clock offset to a peer ended", "peer", p.id, "peer_ahead_by", ahead)
+	}
+}
+
+// Now returns the node's own time or, if a majority of the members disagree with it, theirs.
+func (w *Watcher) Now() time.Time {
+	own, now := w.own()
+	return w.votes.Load().agreed(own).Add(now)
+}
+
+// Passed returns the latest time that the clocks of a majority of the members have reached. If too
+// few of them are known, it returns the start of 1970.
+func (w *Watcher) Passed() time.Time {
+	own, now := w.own()
+	if origin, ok := w.votes.Load().passed(own); ok {
+		return origin.Add(now)
+	}
+	return time.Unix(0, 0)
+}
+
+// Offset returns how far the node's clock is ahead of the median of all clocks that it knows. It
+// returns false if there are peers, and none of their clocks is known.
+func (w *Watcher) Offset() (time.Duration, bool) {
+	own, _ := w.own()
+	v := w.votes.Load()
+	return own.Sub(v.median(own)), len(v.peers) > 0 || v.majority == 1
+}
+
+// PeerOffset returns how far a peer's clock is ahead of the node's, or false if that is not known.
+func (w *Watcher) PeerOffset(id store.NodeID) (time.Duration, bool) {
+	own, _ := w.own()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.peers {
+		if p.id == id && !p.origin.IsZero() {
+			return p.offset(own), true
+		}
+	}
+	return 0, false
+}

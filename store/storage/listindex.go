@@ -1,0 +1,89 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"cartwheel/store"
+	"cartwheel/store/ring"
+	"cartwheel/store/version"
+)
+
+// The list index has an entry for each of the node's own records, written in the same batch: its
+// version set without the values. Entries are ordered by key over all partitions, so a page of a
+// listing is one short scan that reads no record.
+
+// listFormat is the format of the index. It is stored once, in leavesMark.
+const listFormat = 1
+
+// listBound returns the common prefix of the entries of all keys that begin with key. Zero bytes
+// are escaped, so that the partition behind a key does not change the order.
+func listBound(key store.Key) []byte {
+	b := append(make([]byte, 0, len(listPrefix)+len(key)+2+partSizeBytes), listPrefix...)
+	for i := range len(key) {
+		if b = append(b, key[i]); key[i] == 0 {
+			b = append(b, 0xff)
+		}
+	}
+	return b
+}
+
+func listKey(p ring.Partition, key store.Key) []byte {
+	return binary.BigEndian.AppendUint16(append(listBound(key), 0, 0), uint16(p))
+}
+
+// listAfter returns a database key behind the entries of key, and before those of all later keys.
+func listAfter(key store.Key) []byte { return append(listBound(key), 0, 1) }
+
+// parseListKey is the inverse of listKey.
+func parseListKey(at []byte) (place, error) {
+	escaped, part, _ := bytes.Cut(bytes.TrimPrefix(at, listPrefix), []byte{0, 0})
+	if len(escaped) == 0 || len(part) != partSizeBytes {
+		return place{}, fmt.Errorf("key %x of the list index: %w", at, store.ErrCorrupt)
+	}
+	return place{
+		ring.Partition(binary.BigEndian.Uint16(part)),
+		store.Key(bytes.ReplaceAll(escaped, []byte{0, 0xff}, []byte{0})),
+	}, nil
+}
+
+// listEntry returns the entry of a record. That of a damaged record, which is zero, is empty.
+func listEntry(rec record) []byte {
+	if rec.set.IsZero() {
+		return nil
+	}
+	return withoutValues(rec.set).Encode()
+}
+
+// withoutValues returns a set that merges as s does.
+func withoutValues(s version.Set) version.Set {
+	s.Versions = slices.Clone(s.Versions)
+	for i := range s.Versions {
+		s.Versions[i].Value = nil
+	}
+	return s
+}
+
+// index adds the entry of a record to the batch that writes the record.
+func (b *Batch) index(p ring.Partition, key store.Key, rec record) {
+	b.Set(listKey(p, key), listEntry(rec))
+}
+
+// checkListEntry corrects the entry of a record. The caller must have locked the key.
+func (r *Replica) checkListEntry(p ring.Partition, key store.Key, rec record) error {
+	got, _, err := r.data.Get(listKey(p, key))
+	if err != nil && !errors.Is(err, store.ErrCorrupt) {
+		return err
+	}
+	if rec.set.IsZero() || bytes.Equal(got, listEntry(rec)) {
+		return nil
+	}
+	r.log.Error("corrected an entry of the list index that did not match its record", "partition", p,
+		"key", string(key), "err", err)
+	var b Batch
+	b.index(p, key, rec)
+	return r.write(r.data, &b)
+}
