@@ -132,7 +132,7 @@ type StoreOptions struct {
 	R int `json:"r,omitempty"`
 	W int `json:"w,omitempty"`
 	// Grown lets a simulated cluster of five nodes begin as one node with one copy of each key. The
-	// others join it before the load.
+	// others join it under a load of its own, before the workload begins.
 	Grown bool `json:"grown,omitempty"`
 	// Upgrading lets half of the simulated processes speak the next version of the protocol, too.
 	Upgrading bool `json:"upgrading,omitempty"`

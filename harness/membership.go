@@ -72,6 +72,15 @@ type Weigher interface {
 	Weigh(ctx context.Context, c Cluster, n NodeID, zone string, capacity int) error
 }
 
+// A Mover is a [MemberChanger] that can also give a member another address.
+type Mover interface {
+	// Move gives a member's machine a second address, and asks the store to use that one. It may be
+	// repeated.
+	Move(ctx context.Context, c Cluster, n NodeID) error
+	// FinishMove takes the old address away. It fails while a member may still use it.
+	FinishMove(ctx context.Context, c Cluster, n NodeID) error
+}
+
 // Rivals is a [Weigher] whose operators can get in each other's way.
 type Rivals interface {
 	// WeighTwice commits two different capacities for a member, at two nodes at once.

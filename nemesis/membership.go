@@ -35,6 +35,7 @@ const MembershipKind = "membership"
 //   - weigh: a member gets a zone of its own and twice the capacity, so it owns far more.
 //   - abort: the same, and the operator aborts the change at once.
 //   - rivals: two operators commit different capacities at two nodes at the same moment.
+//   - move: a member gets another address for good. The heal takes the old one away.
 //   - rewind: a member gets back the disk that it had when the fault began, runs for a while,
 //     and is replaced. It should keep to itself what it brings back.
 //
@@ -75,6 +76,7 @@ var memberships = Kind{
 		asked("simulated only: a member comes back with an old disk", oneOf(4).fault(rewind, nil)),
 		asked("a change is aborted", oneOf(4).fault(abort, nil)),
 		asked("two operators commit at once", oneOf(4).fault(rivals, nil)),
+		asked("simulated only: a member gets another address", oneOf(4).fault(move, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Membership{Names: names, Timing: t}
@@ -117,6 +119,11 @@ func (m *Membership) Check(c harness.Cluster) error {
 		(slices.Contains(m.Names, abort) || slices.Contains(m.Names, rivals)) {
 		err = errors.Join(err, fmt.Errorf("nemesis %s: the target has no %s and no %s",
 			MembershipKind, abort, rivals))
+	}
+	if _, moves := m.store.(harness.Mover); slices.Contains(m.Names, move) &&
+		(!moves || !harness.Simulated(c.World())) {
+		err = errors.Join(err, fmt.Errorf("nemesis %s: only simulated members can %s",
+			MembershipKind, move))
 	}
 	if m.store == nil {
 		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members cannot change",
@@ -235,6 +242,9 @@ func (ch change) make(ctx context.Context) error {
 	case zombie:
 		return ch.reviveReplaced(ctx)
 	case weigh:
+		if f.Name == move {
+			return ch.move(ctx, harness.Mover.Move)
+		}
 		return ch.makeHeavy(ctx)
 	}
 	return ch.ask(ctx, func() error {
@@ -348,6 +358,9 @@ func (ch change) undo(ctx context.Context) error {
 	case rebuild:
 		return ch.finishRebuild(ctx)
 	case weigh:
+		if f.Name == move {
+			return ch.move(ctx, harness.Mover.FinishMove)
+		}
 		if err := ch.weigh(ctx, "", 1); err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ const (
 	abort   = "abort"
 	rivals  = "rivals"
 	evict   = "evict"
+	move    = "move"
 	rebuild = "rebuild"
 	rewind  = "rewind"
 	weigh   = "weigh"
@@ -30,7 +31,7 @@ const (
 // operation is what a change of members does, whenever it is made: join, leave, replace, evict,
 // rebuild, rewind, weigh or zombie.
 func operation(f harness.Fault) string {
-	if f.Name == abort || f.Name == rivals {
+	if f.Name == abort || f.Name == rivals || f.Name == move {
 		return weigh
 	}
 	for _, when := range []string{Tour + "-", late, amid} {

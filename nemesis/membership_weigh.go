@@ -32,3 +32,14 @@ func (ch change) weigh(ctx context.Context, zone string, capacity int) error {
 		return w.Weigh(ctx, ch.cluster, ch.fault.Nodes[0], zone, capacity)
 	})
 }
+
+// move takes a step of changing the address of the fault's member.
+func (ch change) move(ctx context.Context,
+	step func(harness.Mover, context.Context, harness.Cluster, harness.NodeID) error,
+) error {
+	m, able := ch.store.(harness.Mover)
+	if !able {
+		return errNoMembership
+	}
+	return ch.ask(ctx, func() error { return step(m, ctx, ch.cluster, ch.fault.Nodes[0]) })
+}

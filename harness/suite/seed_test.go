@@ -31,6 +31,7 @@ func TestAMutationChangesOneAspect(t *testing.T) {
 func TestTheStoreBearsAnythingFromClientsAndOperators(t *testing.T) {
 	for _, faults := range []string{
 		"operator=rotate,kill", "operator=misuse+backup", "membership=rivals", "membership=abort",
+		"membership=move",
 	} {
 		res, err := Run(t.Context(), Knobs{
 			Cluster: "sim-grpc", Workload: "anything", Nemesis: faults, Seed: 1, Rate: 10,

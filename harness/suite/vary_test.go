@@ -208,7 +208,7 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestAClusterGrowsFromOneNodeBeforeTheLoad(t *testing.T) {
+func TestAClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 	seed := uint64(0)
 	for !vary(seed, harness.StoreOptions{}).Grown {
 		seed++

@@ -103,6 +103,7 @@ type Config struct {
 	ShareSyncs                        bool                // see [storage.PebbleOptions]
 	GroupCommit                       time.Duration       // see [storage.PebbleOptions]; default 0
 	Pause                             func(time.Duration) // see [storage.PebbleOptions]
+	Yield                             func(place int)     // see [storage.Options]
 
 	// Protocol has the versions of the protocol between nodes that this node speaks; default
 	// transport.Current.

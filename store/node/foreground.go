@@ -26,7 +26,7 @@ func (n *Node) openDisk() (err error) {
 		FS: c.FS, Dir: c.Dir, Self: c.ID, Rand: c.Rand, Clock: c.Clock, Logger: c.Logger,
 		Wrap: c.Disk, Expiry: n.clocks,
 		MemtableSizeBytes: c.MemtableSizeBytes, CacheSizeBytes: c.CacheSizeBytes,
-		GroupCommit: c.GroupCommit, ShareSyncs: c.ShareSyncs,
+		GroupCommit: c.GroupCommit, ShareSyncs: c.ShareSyncs, Yield: c.Yield,
 		Pause: c.Pause, HintSizeBytesMax: c.HintSizeBytesMax,
 		FlushAfter: c.FlushAfter, PageKeys: c.BatchKeys,
 		Admit: n.admission.Of(admission.Rebuild), OnStall: n.admission.Stalled,

@@ -28,7 +28,8 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 	for _, p := range st.Peers {
 		reply.Peers = append(reply.Peers, &storepb.PeerStatus{
 			Node: string(p.Node), Up: p.Up, Compared: p.Compared,
-			CleanAgeNanos: int64(p.CleanAge), ClockOffsetNanos: nanosIf(p.ClockKnown, p.ClockOffset),
+			CleanAgeNanos:    int64(p.CleanAge),
+			ClockOffsetNanos: nanosIf(p.ClockKnown, p.ClockOffset),
 		})
 	}
 	return reply

@@ -34,8 +34,8 @@ func crowded(s version.Set, w Write) bool {
 		valueBytes(s)+len(w.Value) >= store.ObjectSizeBytesWarn
 }
 
-// counted returns the versions that count towards the limit of siblings. Expired ones do not, unless
-// the key can hold no more of them.
+// counted returns the versions that count towards the limit of siblings. Expired ones do not,
+// unless the key can hold no more of them.
 func (r *Replica) counted(s version.Set, w Write) version.Set {
 	if n := len(s.Versions); n < store.SiblingsMax || n >= versionsMax ||
 		valueBytes(s)+len(w.Value) > store.ObjectSizeBytesMax {

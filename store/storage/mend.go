@@ -75,11 +75,11 @@ func (r *Replica) start() error {
 		}
 		r.engines[name] = kv
 		if name == "hints" {
-			r.hints = r.opts.Wrap(kv)
+			r.hints = r.wrap(kv)
 			continue
 		}
 		r.recent = newRecentKV(kv, cmp.Or(r.opts.CacheSizeBytes, CacheSizeBytesDefault)/4)
-		r.data = r.opts.Wrap(cachedEngine{r.recent, kv})
+		r.data = r.wrap(cachedEngine{r.recent, kv})
 	}
 	_, clean, err := r.data.Get(cleanKey) // openIdentity deletes it
 	if err != nil {
@@ -96,6 +96,15 @@ func (r *Replica) start() error {
 		return err
 	}
 	return r.countHints()
+}
+
+// wrap returns a database as the replica uses it. Syncs are shared above Options.Wrap, so that
+// writers also join while a simulated disk takes its time.
+func (r *Replica) wrap(kv KV) KV {
+	if kv = r.opts.Wrap(kv); r.opts.ShareSyncs {
+		return shareSyncs(kv, r.opts.Yield)
+	}
+	return kv
 }
 
 func (r *Replica) closeEngines() error {
@@ -154,7 +163,7 @@ func (r *Replica) engineOptions(name string) PebbleOptions {
 		},
 		OnDamage:          func(table string) { r.damagedTable(path.Join(name, table)) },
 		MemtableSizeBytes: r.opts.MemtableSizeBytes, CacheSizeBytes: r.opts.CacheSizeBytes,
-		GroupCommit: r.opts.GroupCommit, ShareSyncs: r.opts.ShareSyncs, Pause: r.opts.Pause,
+		GroupCommit: r.opts.GroupCommit, Pause: r.opts.Pause,
 	}
 }
 

@@ -34,6 +34,11 @@ type Options struct {
 	GroupCommit                       time.Duration       // see [PebbleOptions]
 	Pause                             func(time.Duration) // see [PebbleOptions]
 
+	// Yield lets other goroutines run. Each writer that shares a sync calls it with its place in
+	// the group: the first (0) before it commits, the others when they wake. A simulation uses it
+	// to put them in an order. Default: runtime.Gosched for the first.
+	Yield func(place int)
+
 	// limit for all stored hints; larger hints are refused; default 1 GiB
 	HintSizeBytesMax uint64
 	// limit for the hints of one owner; default half of HintSizeBytesMax

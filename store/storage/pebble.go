@@ -56,8 +56,7 @@ type PebbleOptions struct {
 	// GroupCommit is the shortest time between two syncs of the log. Writes in between share a
 	// sync. 0 to GroupCommitMax; default 0.
 	GroupCommit time.Duration
-	// ShareSyncs lets writers that come at the same time share a sync, without a wait. Who shares
-	// depends on the scheduler, so a simulation with it does not repeat.
+	// ShareSyncs lets writers that come at the same time share a sync, without a wait.
 	ShareSyncs bool
 	// Pause sleeps. If it is set, the engine pauses while it writes tables, so that requests are
 	// served sooner; default: no pauses.
@@ -129,6 +128,9 @@ func OpenPebble(o PebbleOptions) (KV, error) {
 	kv, err := openPebble(o)
 	if err != nil {
 		return nil, err
+	}
+	if o.ShareSyncs {
+		return shareSyncs(kv, nil), nil
 	}
 	return kv, nil
 }
@@ -204,9 +206,6 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(err, k.unlock()))
 	}
 	k.db = db
-	if o.ShareSyncs {
-		k.groups = newGrouper(func(b *Batch) error { return k.commit(b, true) })
-	}
 	k.pacer.db.Store(db)
 	return k, nil
 }
@@ -255,7 +254,6 @@ type pebbleKV struct {
 
 	damaged atomic.Bool // a table is
 	pacer   pacer
-	groups  *grouper // nil unless syncs are shared
 
 	onStall func(begins bool)
 	// flushes so far, and how many there were when level 0 was last found to have room
@@ -290,13 +288,6 @@ func corrupt(err error) error {
 }
 
 func (k *pebbleKV) Apply(b *Batch, sync bool) error {
-	if sync && k.groups != nil {
-		return k.groups.apply(b)
-	}
-	return k.commit(b, sync)
-}
-
-func (k *pebbleKV) commit(b *Batch, sync bool) error {
 	k.disk.waiting.Add(1) // must come before the check for the error, see haltFS.Create
 	defer k.disk.waiting.Add(-1)
 	k.awaitRoom()
@@ -331,7 +322,7 @@ func (k *pebbleKV) commit(b *Batch, sync bool) error {
 }
 
 func (k *pebbleKV) Flush() error {
-	k.disk.waiting.Add(1) // as in commit
+	k.disk.waiting.Add(1) // as in Apply
 	defer k.disk.waiting.Add(-1)
 	err := k.failed()
 	if err == nil {

@@ -14,8 +14,8 @@ import (
 )
 
 // Episodes reports the answers that the model of a [harness.Episode] has found wrong. While a fault
-// sets a clock wrong, and while nodes may remember that clock, it leaves out the episodes that go by
-// time.
+// sets a clock wrong, and while nodes may remember that clock, it leaves out the episodes that
+// go by time.
 func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
 
 // clockMemory is how long a node of the reference store may go by what the clocks of its peers

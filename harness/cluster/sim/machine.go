@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +36,7 @@ type machine struct {
 	log     *logBook
 	starts  uint64
 	image   *vfs.MemFS // of the disk as it was; nil: none was kept
+	moves   moves      // guarded by the cluster's mu
 
 	renewing atomic.Bool // the process starts again by itself, so it is not dead
 
@@ -119,17 +119,21 @@ func (v *machine) seams(l *life) (Seams, error) {
 		m := store.Member{ID: store.NodeID(id), Address: v.cluster.Address(id)}
 		switch {
 		case !v.spare && v.wiped == 0:
-			s.Members = append(s.Members, m)
+			s.Members = append(s.Members, m) // as the cluster began, whoever has moved since
 		case id != v.id:
+			m.Address = v.cluster.newestAddress(id)
 			s.Seeds = append(s.Seeds, m)
 		}
 	}
+	if s.Members == nil {
+		s.Address = v.cluster.newestAddress(v.id)
+	}
 	s.Peers = func(to store.Member) grpc.ClientConnInterface {
-		id, port, _ := strings.Cut(to.Address, ":")
-		if port != fmt.Sprint(Port) {
+		id, ok := v.cluster.resolve(to.Address)
+		if !ok {
 			return nil
 		}
-		conn, err := l.plug.peer(harness.NodeID(id))
+		conn, err := l.plug.peer(id)
 		if err != nil {
 			s.Logger.Warn("no connection to a node", "peer", id, "err", err)
 			return nil

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"cartwheel/store/node"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storage"
@@ -8,10 +10,11 @@ import (
 )
 
 // Store returns an [Open] that makes nodes of the reference store. Configure, if any,
-// sets what the world does not decide: N, R, W, intervals and limits.
+// sets what the world does not decide: N, R, W, intervals and limits. Syncs are shared, as in the
+// daemon.
 func Store(configure func(*node.Config)) Open {
 	return func(s Seams) (Process, error) {
-		c := node.Config{Rand: s.Rand}
+		c := node.Config{Rand: s.Rand, ShareSyncs: true, Yield: yield}
 		if configure != nil {
 			configure(&c)
 		}
@@ -33,6 +36,10 @@ func Store(configure func(*node.Config)) Open {
 		return n, nil
 	}
 }
+
+// yield gives each writer that a shared sync wakes an instant of its own. The Go scheduler would
+// otherwise decide which of them acts first.
+func yield(place int) { time.Sleep(time.Duration(place+1) * time.Nanosecond) }
 
 // NewStore makes a cluster of the reference store's nodes with its connections' limits.
 func NewStore(o Options, configure func(*node.Config)) (*Cluster, error) {

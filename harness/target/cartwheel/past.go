@@ -2,13 +2,10 @@ package cartwheel
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/store"
 	"cartwheel/store/client"
 )
 
@@ -29,49 +26,6 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 	return nil
 }
 
-// earlyValues are what the first node of a cluster that grows stores alone, by key.
-func earlyValues() map[string][]string {
-	values := map[string][]string{}
-	for i := range 20 {
-		values[fmt.Sprint("early-", i)] = []string{fmt.Sprint("v", i)}
-	}
-	return values
-}
-
-func (t *Target) writeAlone(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
-	kv, closer, err := t.ownClient(c, n)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, closer()) }()
-	values := earlyValues()
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		_, err := kv.Put(ctx, store.Key(key), []byte(values[key][0]), nil, store.WriteOptions{})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// grow makes a node a member. It returns nil when the change is over on it and on those before it.
-func (t *Target) grow(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	if err := t.Join(ctx, c, n); err != nil {
-		return err
-	}
-	members := c.Nodes()[:slices.Index(c.Nodes(), n)+1]
-	for _, m := range members {
-		v, err := t.View(ctx, c, m)
-		if err != nil {
-			return err
-		}
-		if !v.Settled || !slices.Equal(v.Members, members) {
-			return fmt.Errorf("%s has not finished the join of %s", m, n)
-		}
-	}
-	return nil
-}
-
 // checkPast wants on a node at rest what was written of its keys before the run.
 func (t *Target) checkPast(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
 	var values map[string][]string
@@ -81,7 +35,7 @@ func (t *Target) checkPast(ctx context.Context, c harness.Cluster, n harness.Nod
 			return err
 		}
 	case t.settings.Grown:
-		values = earlyValues()
+		values = t.early.values()
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		held, err := readReplica(ctx, c, n, key)

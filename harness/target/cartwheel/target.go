@@ -52,6 +52,7 @@ type Target struct {
 	together bool          // clients send requests for several keys in one call
 	settings harness.StoreOptions
 	monitor  func() []harness.Flaw // nil: there is none
+	early    earlyKeys             // of a cluster that grows; only Prepare changes them
 
 	mu      sync.Mutex // guards the fields below
 	left    map[store.NodeID]bool

@@ -143,7 +143,7 @@ func statusOf(member store.NodeID, s client.Status) statusJSON {
 		out.ClockOffsetNanos = &s.ClockOffset
 	}
 	for _, p := range s.Peers {
-		peer := peerJSON{Node: p.Node, Up: p.Up, Compared: p.Compared, CleanAgeNanos: int64(p.CleanAge)}
+		peer := peerJSON{p.Node, p.Up, p.Compared, int64(p.CleanAge), nil}
 		if p.ClockKnown {
 			peer.ClockOffsetNanos = &p.ClockOffset
 		}

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -48,7 +49,8 @@ func (l *life) collected(tomb *held) {
 		return
 	}
 	for _, v := range tomb.Set.Versions {
-		if age := l.wall.Sub(time.Unix(0, max(v.Stamp, v.Expires))); age < l.config.TombstoneGrace {
+		gone := time.Unix(0, cmp.Or(v.Expires, v.Stamp)) // a wrong clock may have set a later stamp
+		if age := l.wall.Sub(gone); age < l.config.TombstoneGrace {
 			l.flaw(harness.LostCopy, "it deleted %v %v too early", tomb,
 				(l.config.TombstoneGrace - age).Round(time.Millisecond))
 		}

@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"cartwheel/harness"
+)
+
+// nowhere is the name of no machine. Calls to an address that nobody has go there.
+const nowhere harness.NodeID = "nowhere"
+
+// moves count the changes of a machine's address. Each gives it the next port.
+type moves struct{ begun, finished int }
+
+// AddAddress gives a machine a second address at which nodes reach it, unless it has two already.
+// It returns the newer one.
+func (c *Cluster) AddAddress(n harness.NodeID) string {
+	c.mu.Lock()
+	if v := c.nodes[n]; v != nil {
+		v.moves.begun = v.moves.finished + 1
+	}
+	c.mu.Unlock()
+	return c.newestAddress(n)
+}
+
+// DropAddress takes the older of two addresses from a machine.
+func (c *Cluster) DropAddress(n harness.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if v := c.nodes[n]; v != nil {
+		v.moves.finished = v.moves.begun
+	}
+}
+
+func (c *Cluster) movesOf(n harness.NodeID) moves {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if v := c.nodes[n]; v != nil {
+		return v.moves
+	}
+	return moves{}
+}
+
+func (c *Cluster) newestAddress(n harness.NodeID) string {
+	return fmt.Sprintf("%s:%d", n, Port+c.movesOf(n).begun)
+}
+
+// resolve returns the machine at an address, or false if no machine has ever had that port.
+func (c *Cluster) resolve(address string) (harness.NodeID, bool) {
+	host, digits, _ := strings.Cut(address, ":")
+	port, _ := strconv.Atoi(digits) // 0 is no machine's
+	m := c.movesOf(harness.NodeID(host))
+	if port < Port+m.finished {
+		return nowhere, port >= Port
+	}
+	return harness.NodeID(host), port <= Port+m.begun
+}

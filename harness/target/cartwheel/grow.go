@@ -1,0 +1,111 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// A cluster may begin as one node with one copy of each key, and grow to five. The workloads'
+// quorums do not fit it until then, so it has a load of its own: a client that reads and overwrites
+// some keys through the members in turn, while each join is under way.
+
+const (
+	earlyKeyCount = 20
+	// Keys after these are written only by the first node alone, so only transfers can copy them.
+	earlyKeysBusy = 10
+	updatesAtOnce = 5 // between two checks of whether a join is over
+)
+
+// earlyKeys are what was written while the cluster grew.
+type earlyKeys struct {
+	last    [earlyKeyCount]string // acknowledged value; empty: none, or unknown after an error
+	updates int
+}
+
+func earlyKey(i int) string { return fmt.Sprint("early-", i) }
+
+// values returns the known values by key.
+func (e *earlyKeys) values() map[string][]string {
+	values := map[string][]string{}
+	for i, v := range e.last {
+		if v != "" {
+			values[earlyKey(i)] = []string{v}
+		}
+	}
+	return values
+}
+
+// update reads a key through a node, which must show the last acknowledged write, and replaces it.
+func (t *Target) update(ctx context.Context, c harness.Cluster, n harness.NodeID,
+	i int,
+) (err error) {
+	conn, closer, err := dial(c, admins, n)
+	if err != nil {
+		return err
+	}
+	e, key := &t.early, store.Key(earlyKey(i))
+	e.updates++
+	// Clients with one source of names would name their writes alike, which makes them retries.
+	kv := client.New(conn, client.Options{Rand: t.rand(admins - e.updates)})
+	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
+	read, err := kv.Get(ctx, key, store.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	var got []string
+	for _, s := range client.Live(read.Siblings) {
+		got = append(got, string(s.Value))
+	}
+	t.expect(n, e.last[i] == "" || slices.Equal(got, []string{e.last[i]}),
+		"while the cluster grew it showed %q of key %q, and %q was acknowledged", got, key, e.last[i])
+	value := fmt.Sprint("v", e.updates)
+	known := e.last[i] != "" || e.updates <= earlyKeyCount // a failed put may still appear
+	e.last[i] = ""
+	_, err = kv.Put(ctx, key, []byte(value), read.Context, store.WriteOptions{})
+	if err == nil && known {
+		e.last[i] = value
+	}
+	return err
+}
+
+func (t *Target) writeAlone(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	for t.early.updates < earlyKeyCount {
+		if err := t.update(ctx, c, n, t.early.updates); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// grow makes a node a member under load. It returns nil when the change is over on it and on those
+// before it.
+func (t *Target) grow(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	if err := t.Join(ctx, c, n); err != nil {
+		return err
+	}
+	members := c.Nodes()[:slices.Index(c.Nodes(), n)+1]
+	for range updatesAtOnce {
+		at := t.early.updates
+		// The key changes at another pace than the node, so that each key meets each node.
+		via, key := members[at%(len(members)-1)], (at+at/earlyKeysBusy)%earlyKeysBusy
+		if err := t.update(ctx, c, via, key); err != nil {
+			return err
+		}
+	}
+	for _, m := range members {
+		v, err := t.View(ctx, c, m)
+		if err != nil {
+			return err
+		}
+		if !v.Settled || !slices.Equal(v.Members, members) {
+			return fmt.Errorf("%s has not finished the join of %s", m, n)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package cartwheel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"cartwheel/harness"
+	"cartwheel/store/client"
+)
+
+var _ harness.Mover = (*Target)(nil)
+
+// An addresser is a cluster whose machines can change their addresses.
+type addresser interface {
+	AddAddress(n harness.NodeID) string
+	DropAddress(n harness.NodeID)
+}
+
+// Move gives a member's machine a second address, and makes it the member's.
+func (t *Target) Move(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	_, err := t.move(ctx, c, n)
+	return err
+}
+
+// FinishMove takes the old address away once all members have acknowledged the new one. If the
+// change was lost, it asks for it again.
+func (t *Target) FinishMove(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	switch settled, err := t.move(ctx, c, n); {
+	case err != nil:
+		return err
+	case !settled:
+		return fmt.Errorf("not all members know the new address of %s", n)
+	}
+	c.(addresser).DropAddress(n) // move has checked that it is one
+	return nil
+}
+
+// move asks for the change unless it was made, and reports whether it has settled.
+func (t *Target) move(ctx context.Context, c harness.Cluster, n harness.NodeID) (settled bool,
+	err error,
+) {
+	machines, able := c.(addresser)
+	if !able {
+		return false, harness.NotDone(errors.New("the cluster's machines keep their addresses"))
+	}
+	address := machines.AddAddress(n)
+	err = t.change(ctx, c, func(m client.Members) ([]client.Wish, error) {
+		id, is := memberOn(m, n)
+		if !is {
+			return nil, harness.NotDone(fmt.Errorf("%s is no member", n))
+		}
+		for _, s := range m.Nodes {
+			if s.ID == id && s.Address == address {
+				settled = len(m.Live) == 1
+				return nil, nil
+			}
+		}
+		return []client.Wish{{Kind: client.WishSet, Node: id, Address: address}}, nil
+	})
+	return settled, err
+}
