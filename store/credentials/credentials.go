@@ -102,17 +102,32 @@ func (s *Source) now() material {
 // has signed. If optional is set, clients without a certificate may connect, too, and the services
 // decide what they may do (see transport.Guard).
 func (s *Source) Server(optional bool) credentials.TransportCredentials {
+	return &fresh{log: s.log, config: func() *tls.Config { return s.server(optional) }}
+}
+
+// ServerConfig is like Server, for a server that does not speak gRPC.
+func (s *Source) ServerConfig(optional bool) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			config := s.server(optional)
+			config.SessionTicketsDisabled = true // or a replaced certificate could be used again
+			return config, nil
+		},
+	}
+}
+
+// server returns the configuration for one handshake.
+func (s *Source) server(optional bool) *tls.Config {
 	auth := tls.RequireAndVerifyClientCert
 	if optional {
 		auth = tls.VerifyClientCertIfGiven
 	}
-	return &fresh{log: s.log, config: func() *tls.Config {
-		m := s.now()
-		return &tls.Config{
-			MinVersion: tls.VersionTLS13, Certificates: m.own,
-			ClientCAs: m.authorities, ClientAuth: auth,
-		}
-	}}
+	m := s.now()
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: m.own,
+		ClientCAs: m.authorities, ClientAuth: auth,
+	}
 }
 
 // Client returns the credentials of a client. The server's certificate must match the host that

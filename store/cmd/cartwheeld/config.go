@@ -28,50 +28,52 @@ const envPrefix = "CARTWHEELD_"
 
 // settings are the values of all flags.
 type settings struct {
-	config         string // name of a file
-	id             string
-	listen         string
-	advertise      string
-	members        []string
-	join           []string
-	bucketFlags    []string
-	buckets        store.Buckets
-	data           string
-	storage        string
-	partitions     int
-	replicas       int
-	readQuorum     int
-	writeQuorum    int
-	replicaTimeout time.Duration
-	repairInterval time.Duration
-	tombstoneEvery time.Duration
-	checkInterval  time.Duration
-	tombstoneGrace time.Duration
-	restore        string
-	durabilityName string
-	durability     store.Durability
-	objectBuffer   bool
-	flushAfter     time.Duration
-	groupCommit    time.Duration
-	clockSkew      string
-	cacheSize      int
-	memtableSize   int
-	hintSize       uint64
-	hintRate       int
-	batchKeys      int
-	logLevel       string
-	httpListen     string
-	debugListen    string
-	adminListen    string
-	adminToken     string // name of a file
-	requestsMax    int
-	connectionsMax int
-	transferRate   int
-	admission      string
-	target         time.Duration // parsed from admission; negative: off
-	tls            tlsSettings
-	shares         bool     // the node chooses how many processors the process uses
-	ignored        []string // environment variables that resemble no flag
+	config          string // name of a file
+	id              string
+	listen          string
+	advertise       string
+	members         []string
+	join            []string
+	bucketFlags     []string
+	buckets         store.Buckets
+	data            string
+	storage         string
+	partitions      int
+	replicas        int
+	readQuorum      int
+	writeQuorum     int
+	replicaTimeout  time.Duration
+	repairInterval  time.Duration
+	tombstoneEvery  time.Duration
+	checkInterval   time.Duration
+	tombstoneGrace  time.Duration
+	restore         string
+	durabilityName  string
+	durability      store.Durability
+	objectBuffer    bool
+	flushAfter      time.Duration
+	groupCommit     time.Duration
+	clockSkew       string
+	cacheSize       int
+	memtableSize    int
+	hintSize        uint64
+	hintRate        int
+	batchKeys       int
+	logLevel        string
+	httpListen      string
+	httpPlaintext   bool
+	debugListen     string
+	adminListen     string
+	adminToken      string // name of a file
+	requestsMax     int
+	connectionsMax  int
+	transferRate    int
+	admission       string
+	target          time.Duration // parsed from admission; negative: off
+	tls             tlsSettings
+	sideConnections int      // limit for --admin-listen and for --debug-listen
+	shares          bool     // the node chooses how many processors the process uses
+	ignored         []string // environment variables that resemble no flag
 }
 
 func (s *settings) register(f *pflag.FlagSet) {
@@ -128,7 +130,7 @@ func (s *settings) register(f *pflag.FlagSet) {
 	f.IntVar(&s.requestsMax, "requests-max", 1024,
 		"client requests that the node coordinates at the same time; further ones are refused")
 	f.IntVar(&s.connectionsMax, "connections-max", 4096,
-		"open connections of clients and other nodes; further ones are closed at once")
+		"open connections of clients and other nodes, to --listen and --http-listen together; further ones are closed at once")
 	f.DurationVar(&s.checkInterval, "check-interval", 7*24*time.Hour,
 		"time between checks of all records, which find damaged data before it is needed")
 	f.DurationVar(&s.tombstoneEvery, "tombstone-interval", 10*time.Minute,
@@ -142,7 +144,9 @@ func (s *settings) register(f *pflag.FlagSet) {
 	f.StringVar(&s.admission, "admission", "50ms",
 		"highest 99th percentile of the latency of client reads and writes on this node's disk.\nAbove it, hints, transfers, anti-entropy and checks slow down; off: never")
 	f.StringVar(&s.httpListen, "http-listen", "",
-		"host:port on which clients are served by HTTP with JSON, without TLS; default: nowhere")
+		"host:port on which clients are served by HTTP, or by HTTPS with --tls-cert; default: nowhere")
+	f.BoolVar(&s.httpPlaintext, "http-plaintext", false,
+		"serve --http-listen without TLS and client certificates despite --tls-cert, for a proxy on this machine;\nneeds a loopback address")
 	f.StringVar(&s.debugListen, "debug-listen", "",
 		"host:port for /metrics (Prometheus), /healthz and /debug/pprof/, open to anybody and without encryption:\nuse an address that only operators reach, such as 127.0.0.1:9090; empty: off")
 	f.StringVar(&s.adminListen, "admin-listen", "",
@@ -380,6 +384,7 @@ func (s *settings) log(l *slog.Logger) {
 		s.flushAfter, "group_commit", s.groupCommit, "clock_skew", s.clockSkew, "requests_max",
 		s.requestsMax, "connections_max", s.connectionsMax, "transfer_rate", s.transferRate,
 		"admission", s.admission, "debug_listen", s.debugListen, "http_listen", s.httpListen,
+		"http_plaintext", s.httpPlaintext,
 		"admin_listen", s.adminListen, "admin_token_file", s.adminToken, "log_level", s.logLevel,
 		"tls_cert", s.tls.files.Cert, "tls_key", s.tls.files.Key, "tls_ca", s.tls.files.CA,
 		"tls_client_cert_optional", s.tls.optional,

@@ -63,6 +63,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 
 // serveOn serves a node until ctx ends. If files are damaged it starts the node again.
 func serveOn(ctx context.Context, s settings, log *slog.Logger) error {
+	s.fitConnections(filesMax(), log)
 	for {
 		err := serve(ctx, s, log)
 		if !errors.Is(err, errDamaged) || ctx.Err() != nil {
@@ -160,11 +161,11 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		}))
 	shown.Show(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines},
 		doors.servers...)
-	endDebug, err := serveDebug(s.debugListen, shown.Handler(), n, log)
+	endDebug, err := serveDebug(s, shown.Handler(), n, log)
 	if err != nil {
 		return errors.Join(err, doors.close(), n.Close())
 	}
-	endJSON, err := serveJSON(s.httpListen, n, shown.Interceptor(), log)
+	endAPI, err := serveAPI(s, n, secure, shown.Interceptor(), &doors.open, log)
 	if err != nil {
 		return errors.Join(err, endDebug(), doors.close(), n.Close())
 	}
@@ -180,7 +181,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	watches.Wait()
 	alive.Shutdown() // health checks fail from now on
 	var web errgroup.Group
-	web.Go(endJSON) // at the same time, since both may take long
+	web.Go(endAPI) // at the same time, since both may take long
 	doors.stop()
 	// in this order, because a closed node has no metrics
 	err = errors.Join(err, web.Wait(), endDebug(), n.Close())

@@ -75,9 +75,9 @@ func start(t *testing.T, vars map[string]string, args ...string) (stop func() er
 }
 
 // ready asks until the daemon serves, at most half a minute long.
-func ready(t *testing.T, address string) {
+func ready(t *testing.T, address string, options ...grpc.DialOption) {
 	t.Helper()
-	conn, err := rpc.Dial(address)
+	conn, err := rpc.Dial(address, options...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,27 +2,29 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/store/node"
 )
 
+// debugBodyBytesMax limits the addresses that /debug/pprof/symbol looks up.
+const debugBodyBytesMax = 1 << 20
+
 // serveDebug serves metrics, profiles and health over HTTP until end is called. Without an address
 // it serves nothing.
-func serveDebug(address string, metrics http.Handler, n *node.Node,
+func serveDebug(s settings, metrics http.Handler, n *node.Node,
 	log *slog.Logger,
 ) (end func() error, err error) {
-	if address == "" {
+	if s.debugListen == "" {
 		return func() error { return nil }, nil
 	}
-	listener, err := net.Listen("tcp", address)
+	listener, err := net.Listen("tcp", s.debugListen)
 	if err != nil {
 		return nil, fmt.Errorf("--debug-listen: %w", err)
 	}
@@ -35,34 +37,9 @@ func serveDebug(address string, metrics http.Handler, n *node.Node,
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	log.Info("serving metrics and profiles", "address", listener.Addr().String())
-	return serveHTTP(listener, mux, 0, log), nil // scrapes are repeated anyway
-}
-
-// serveHTTP serves until end is called, which gives running requests some time to end.
-func serveHTTP(listener net.Listener, handler http.Handler, patience time.Duration,
-	log *slog.Logger,
-) (end func() error) {
-	server := &http.Server{
-		Handler: handler, ReadHeaderTimeout: 10 * time.Second,
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-	}
-	var running sync.WaitGroup
-	var failed error
-	running.Go(func() {
-		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			failed = fmt.Errorf("serve %s: %w", listener.Addr(), err)
-		}
-	})
-	return func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		defer cancel()
-		err := server.Shutdown(ctx)
-		if errors.Is(err, context.DeadlineExceeded) {
-			err = server.Close()
-		}
-		running.Wait()
-		return errors.Join(err, failed)
-	}
+	listener = limit(listener, new(atomic.Int64), s.sideConnections, log)
+	// No time for requests to end: scrapes are repeated anyway.
+	return serveHTTP(listener, nil, http.MaxBytesHandler(mux, debugBodyBytesMax), 0, log), nil
 }
 
 // healthz answers 200 if the node accepts requests and writes, otherwise 503 with the reason.

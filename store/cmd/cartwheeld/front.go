@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +28,7 @@ type front struct {
 	listeners []net.Listener
 	servers   []*grpc.Server
 	calls     *callstream.Server // for the first server
+	open      atomic.Int64       // connections that count toward --connections-max
 	running   sync.WaitGroup
 }
 
@@ -45,8 +47,10 @@ func listen(s settings, log *slog.Logger) (*front, error) {
 			}
 			return nil, errors.Join(err, f.close())
 		}
-		if i == 0 { // the operators' port has no limit
-			l = limit(l, s.connectionsMax, log)
+		if i == 0 {
+			l = limit(l, &f.open, s.connectionsMax, log)
+		} else {
+			l = limit(l, new(atomic.Int64), s.sideConnections, log)
 		}
 		f.listeners = append(f.listeners, l)
 	}

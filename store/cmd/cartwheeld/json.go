@@ -2,104 +2,190 @@ package main
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"log/slog"
-	"net"
+	"maps"
+	"mime"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
 
-	"connectrpc.com/connect"
-	"connectrpc.com/vanguard"
-	"connectrpc.com/vanguard/vanguardgrpc"
-	"google.golang.org/genproto/googleapis/api/annotations"
-	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-
-	"cartwheel/store/node"
-	"cartwheel/store/rpc"
-	"cartwheel/store/storepb"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// jsonBytesMax limits a message as JSON, which has bytes in base64: four characters for three.
-const jsonBytesMax = rpc.MessageSizeBytesMax / 3 * 4
-
-// forClients are the services that are served as JSON.
-var forClients = []*grpc.ServiceDesc{&storepb.KV_ServiceDesc, &storepb.Keys_ServiceDesc}
-
-// clientsOnly registers the services for clients, and no other.
-type clientsOnly struct{ to grpc.ServiceRegistrar }
-
-func (c clientsOnly) RegisterService(d *grpc.ServiceDesc, service any) {
-	if slices.ContainsFunc(forClients, func(c *grpc.ServiceDesc) bool {
-		return c.ServiceName == d.ServiceName
-	}) {
-		c.to.RegisterService(d, service)
+// jsonRoute serves a method as a POST whose body and reply are its messages in JSON.
+func jsonRoute[Request, Reply any](call method[Request, Reply]) route {
+	return func(w http.ResponseWriter, r *http.Request, body []byte) error {
+		if r.Method != http.MethodPost {
+			return allowOnly(w, http.MethodPost)
+		}
+		request := new(Request)
+		if err := readMessage(r, body, any(request).(proto.Message)); err != nil {
+			return err
+		}
+		ctx := r.Context()
+		if seconds := r.Header.Get("X-Server-Timeout"); seconds != "" {
+			timeout, err := time.ParseDuration(seconds + "s")
+			if err != nil || timeout < 0 {
+				return refuse(http.StatusBadRequest, "X-Server-Timeout %.40q: want seconds", seconds)
+			}
+			var cancel func()
+			ctx, cancel = context.WithTimeout(ctx, timeout)
+			defer cancel()
+		}
+		reply, err := call(ctx, request)
+		if err != nil {
+			return err
+		}
+		return sendJSON(w, http.StatusOK, any(reply).(proto.Message))
 	}
 }
 
-// strictJSON refuses what a message does not have: without a misspelled context a put would replace
-// nothing.
-type strictJSON struct{ *vanguard.JSONCodec }
-
-func newStrictJSON(types vanguard.TypeResolver) vanguard.Codec {
-	codec := vanguard.NewJSONCodec(types)
-	codec.UnmarshalOptions.DiscardUnknown = false
-	codec.MarshalOptions.EmitUnpopulated = false
-	return strictJSON{codec}
+// readMessage fills m from the body, and then from parameters such as options.w=3.
+func readMessage(r *http.Request, body []byte, m proto.Message) error {
+	// The charset makes no difference: all names and values of requests are ASCII.
+	if given := r.Header.Get("Content-Type"); given != "" {
+		if media, _, _ := mime.ParseMediaType(given); media != "application/json" {
+			return refuse(http.StatusUnsupportedMediaType,
+				"Content-Type %.80q: want application/json, as curl --json sets it", given)
+		}
+	}
+	query, err := parameters(r)
+	if err != nil {
+		return err
+	}
+	if len(body) > 0 {
+		if err := (strictJSON{}).Unmarshal(body, m); err != nil {
+			return refuse(http.StatusBadRequest, "%v", err)
+		}
+	} else if len(query) == 0 {
+		return refuse(http.StatusBadRequest, "the body is empty: want a JSON object, at least {}")
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if err := setField(m, name, query.Get(name)); err != nil {
+			return refuse(http.StatusBadRequest,
+				"parameter %.40q: want a field of the message, such as options.n=3: %v", name, err)
+		}
+	}
+	return nil
 }
 
-// MarshalAppend writes a line without spaces. The library varies them.
-func (s strictJSON) MarshalAppend(to []byte, m proto.Message) ([]byte, error) {
-	text, err := s.JSONCodec.MarshalAppend(nil, m)
+// parameters returns the query of a request, in which no name occurs twice.
+func parameters(r *http.Request) (url.Values, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "the query: %v", err)
+	}
+	for name, values := range query {
+		if len(values) > 1 {
+			return nil, refuse(http.StatusBadRequest, "parameter %.40q is given twice", name)
+		}
+	}
+	return query, nil
+}
+
+// setField sets the field of m that a path such as options.w names.
+func setField(m proto.Message, path, text string) error {
+	names := strings.SplitN(path, ".", 2) // no request is nested deeper
+	set := func(value any) error {
+		for _, name := range slices.Backward(names) {
+			value = map[string]any{name: value}
+		}
+		object, err := json.Marshal(value)
+		if err != nil {
+			return err
+		}
+		part := m.ProtoReflect().New().Interface()
+		if err := (strictJSON{}).Unmarshal(object, part); err != nil {
+			return err
+		}
+		proto.Merge(m, part)
+		return nil
+	}
+	err := set(text)
+	if err != nil && set(json.Number(text)) == nil { // the number of an enum has no quotes
+		return nil
+	}
+	return err
+}
+
+// strictJSON is the JSON mapping of Protocol Buffers, without what it would misread. It refuses
+// unknown fields, because with a misspelled context a put would replace nothing.
+type strictJSON struct{ name string }
+
+// Name implements connect.Codec.
+func (s strictJSON) Name() string { return s.name }
+
+// Marshal returns a line without spaces. The library varies them.
+func (strictJSON) Marshal(m any) ([]byte, error) {
+	text, err := protojson.Marshal(m.(proto.Message))
 	if err != nil {
 		return nil, err
 	}
-	line := bytes.NewBuffer(to)
-	if err := json.Compact(line, text); err != nil {
+	var line bytes.Buffer
+	if err := json.Compact(&line, text); err != nil {
 		return nil, err
 	}
 	line.WriteByte('\n')
 	return line.Bytes(), nil
 }
 
-func (s strictJSON) Unmarshal(text []byte, m proto.Message) error {
-	if err := s.JSONCodec.Unmarshal(text, m); err != nil {
-		return connect.NewError(connect.CodeInvalidArgument, err)
+// Unmarshal reads a message. A byte order mark is skipped.
+func (strictJSON) Unmarshal(text []byte, to any) error {
+	text, m := bytes.TrimPrefix(text, []byte("\ufeff")), to.(proto.Message)
+	if bytes.IndexByte(text, 0) >= 0 {
+		return errors.New("the body is not in UTF-8")
+	}
+	if err := protojson.Unmarshal(text, m); err != nil {
+		if strings.Contains(err.Error(), "for bytes field") {
+			return fmt.Errorf("%.200s: want base64", err)
+		}
+		return fmt.Errorf("%.200s", err) // it may quote the whole body
+	}
+	var object map[string]any // small, since it has only the fields of m
+	if err := json.Unmarshal(text, &object); err != nil {
+		return err
+	}
+	return checkBytes(object, m.ProtoReflect().Descriptor().Fields())
+}
+
+// checkBytes refuses base64 that protojson reads with a loss. It ignores the spare bits of the last
+// character, so that the keys "order1" and "order2" would be the same.
+func checkBytes(object map[string]any, fields protoreflect.FieldDescriptors) error {
+	for name, value := range object {
+		field := cmp.Or(fields.ByJSONName(name), fields.ByTextName(name))
+		if field == nil {
+			continue
+		}
+		if inner, ok := value.(map[string]any); ok && field.Message() != nil {
+			if err := checkBytes(inner, field.Message().Fields()); err != nil {
+				return err
+			}
+		}
+		if text, ok := value.(string); ok && field.Kind() == protoreflect.BytesKind {
+			// Decoders skip line breaks too. Only in a value are they likely to be wrapped lines.
+			if _, err := decodeBase64(text); err != nil ||
+				name != "value" && strings.ContainsAny(text, "\r\n") {
+				return fmt.Errorf("%s: %.40q is not canonical base64: encode it, or use %sKEY", name,
+					text, keysPath)
+			}
+		}
 	}
 	return nil
 }
 
-// serveJSON serves clients that speak HTTP with JSON, until end is called. A method of gRPC, such
-// as Get, is a POST to /v1/get. Without an address it serves nothing.
-func serveJSON(address string, n *node.Node, intercept grpc.UnaryServerInterceptor,
-	log *slog.Logger,
-) (end func() error, err error) {
-	if address == "" {
-		return func() error { return nil }, nil
-	}
-	server := grpc.NewServer(append(rpc.ServerOptions(), grpc.ChainUnaryInterceptor(intercept))...)
-	n.RegisterServing(clientsOnly{server})
-	var paths []*annotations.HttpRule
-	for _, service := range forClients {
-		for _, m := range service.Methods {
-			paths = append(paths, &annotations.HttpRule{
-				Selector: service.ServiceName + "." + m.MethodName, Body: "*",
-				Pattern: &annotations.HttpRule_Post{Post: "/v1/" + strings.ToLower(m.MethodName)},
-			})
-		}
-	}
-	handler, err := vanguardgrpc.NewTranscoder(server, vanguard.WithRules(paths...),
-		vanguard.WithCodec(newStrictJSON),
-		vanguard.WithDefaultServiceOptions(vanguard.WithMaxMessageBufferBytes(jsonBytesMax)))
-	if err != nil {
-		return nil, fmt.Errorf("translate JSON: %w", err)
-	}
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("--http-listen: %w", err)
-	}
-	log.Info("serving HTTP with JSON", "address", listener.Addr().String())
-	return serveHTTP(listener, http.MaxBytesHandler(handler, jsonBytesMax), graceful, log), nil
+var toURLAlphabet = strings.NewReplacer("+", "-", "/", "_")
+
+// decodeBase64 accepts both alphabets, with or without padding. Spare bits must be zero.
+func decodeBase64(text string) ([]byte, error) {
+	text = toURLAlphabet.Replace(strings.TrimRight(text, "=\r\n"))
+	return base64.RawURLEncoding.Strict().DecodeString(text)
 }

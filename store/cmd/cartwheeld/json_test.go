@@ -1,15 +1,18 @@
 package main
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"cartwheel/store"
 	"cartwheel/store/client"
+	"cartwheel/store/storepb"
 )
 
 // post sends JSON to a node and returns its answer.
@@ -85,4 +88,79 @@ func TestClientsMaySpeakJSON(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestJSONIsReadAsClientsSendIt(t *testing.T) {
+	_, web := startWeb(t)
+	api := "http://" + web + "/v1/"
+	const get, milk = `{"key": "YQ=="}`, `"value":"bWlsaw=="`
+	ask(t, "POST", api+"put?options.w=1&options.mode=2&options.durability=DURABILITY_ALL",
+		`{"key": "YQ", "value": "bWlsaw"}`).want(t, 200, "context")
+	for _, media := range []string{
+		"application/json;charset=UTF-8", `Application/JSON; charset="ISO-8859-1"`, "",
+	} {
+		ask(t, "POST", api+"get", get, "Content-Type", media).want(t, 200, milk)
+	}
+	ask(t, "POST", api+"get", "\ufeff"+get+"\r\n", "X-Server-Timeout", "30.5").want(t, 200, milk)
+	ask(t, "POST", api+"get", zipped(t, get), "Content-Encoding", "gzip").want(t, 200, milk)
+	ask(t, "POST", api+"get?key=YQ==", "").want(t, 200, milk)
+	ask(t, "POST", api+"ring", "{}").want(t, 200, `"id":"n1"`)
+	// the largest value, from a library that escapes slashes
+	ask(t, "POST", api+"put", `{"key": "Yg==", "value": "`+
+		strings.Repeat(`\/`, store.ValueSizeBytesMax/3*4)+`\/w=="}`).want(t, 200, "context")
+
+	for _, c := range []struct {
+		path, body string
+		status     int
+		says       string
+	}{
+		{"put", `{"key": "order1", "value": "b25l"}`, 400, `key: \"order1\" is not canonical base64`},
+		{"get", `{"key": "order2=="}`, 400, "not canonical"},
+		{"get", `{"key": "YWJj\n"}`, 400, "not canonical"},
+		{"get", `{"key": "cart:1"}`, 400, "base64"},
+		{"get?key=order2", `{}`, 400, "not canonical"},
+		{"get", `{"key": "YQ==", "options": {"floor": "YR"}}`, 400, "floor: "},
+		{"put", `{"key": "YQ==", "value": "hello1"}`, 400, "value: "},
+		{"put", `{"key": "YQ==", "write_id": "YR"}`, 400, "write_id: "},
+		{"list", `{"prefix": "order1"}`, 400, "prefix: "},
+		{"list", ``, 400, "empty"},
+		{"list", `null`, 400, "unexpected"},
+		{"get", "{\x00}\x00", 400, "UTF-8"},
+		{"get", strings.Repeat("[", 1e6), 400, "unexpected"},
+		{"put?ttl=1s", get, 400, `parameter \"ttl\"`},
+		{"put?options.w=many", get, 400, "options.w"},
+		{"put?options.w=4", get, 400, "INVALID"},
+		{"put", `{"key": "YQ==", "options": {"mode": 9}}`, 400, "INVALID"},
+		{"put", `{"key": "YQ==", "options": {"timeoutNanos": -1}}`, 400, "INVALID"},
+		{"delete", get, 400, "context"},
+		{"put", `{"key": "YQ==", "value": "` + strings.Repeat("A", 2<<20) + `"}`, 413, "TOO_LARGE"},
+	} {
+		ask(t, "POST", api+c.path, c.body, "Cartwheel-Request", "r7").want(t, c.status, c.says).
+			want(t, c.status, `"definite":"true","request":"r7"`)
+	}
+	ask(t, "POST", api+"get", get, "Content-Type", "text/plain").want(t, 415, "application/json")
+	ask(t, "GET", api+"get", "").want(t, 405, "want POST")
+	ask(t, "POST", api+"get", get).want(t, 200, `"versions":[{`+milk+`}]`)
+}
+
+// Whatever is accepted as a key is an encoding of that key, so no two keys collide.
+func FuzzKeysInJSON(f *testing.F) {
+	for _, seed := range []string{"YQ==", "YQ", "YR", "order1", "-_-_", "+/+/", "YWJj\n", "YQ="} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var r storepb.GetRequest
+		if setField(&r, "key", text) != nil {
+			return
+		}
+		var encodings []string
+		for _, e := range []*base64.Encoding{
+			base64.StdEncoding, base64.RawStdEncoding, base64.URLEncoding, base64.RawURLEncoding,
+		} {
+			encodings = append(encodings, e.EncodeToString(r.GetKey()))
+		}
+		if !slices.Contains(encodings, text) {
+			t.Errorf("%q is read as the key that is written %q", text, encodings[0])
+		}
+	})
 }

@@ -2,9 +2,11 @@ package main
 
 import (
 	"log/slog"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"cartwheel/store/machine"
@@ -16,13 +18,46 @@ type limited struct {
 	net.Listener
 	most int64
 	log  *slog.Logger
-	open atomic.Int64
-	told atomic.Int64 // time of the last log line about this, in seconds
+	open *atomic.Int64
+	rate oncePerSecond // of log lines
 }
 
-// limit returns a listener that allows at most that many open connections.
-func limit(l net.Listener, most int, log *slog.Logger) net.Listener {
-	return &limited{Listener: l, most: int64(most), log: log}
+// limit returns a listener that accepts connections while fewer than most are open. Listeners may
+// share the count.
+func limit(l net.Listener, open *atomic.Int64, most int, log *slog.Logger) net.Listener {
+	return &limited{Listener: l, open: open, most: int64(most), log: log}
+}
+
+// sideConnectionsMax limits the port for operators and that for metrics. Each has its own count,
+// so that they answer when clients have used up --connections-max.
+const sideConnectionsMax = 256
+
+// fitConnections lowers the limits of connections to fit the number of files that the process may
+// open. Pebble fails without free descriptors, so connections get little more than half of them.
+func (s *settings) fitConnections(files uint64, log *slog.Logger) {
+	s.sideConnections = int(min(sideConnectionsMax, files/16))
+	if uint64(s.connectionsMax) > files/2 {
+		s.connectionsMax = int(files / 2)
+		log.Warn("lowered --connections-max to half of the limit of open files",
+			"connections_max", s.connectionsMax, "ulimit_n", files)
+	}
+}
+
+// filesMax returns how many files the process may open.
+func filesMax() uint64 {
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
+		return math.MaxUint64
+	}
+	return files.Cur
+}
+
+// A oncePerSecond limits how often something is logged.
+type oncePerSecond struct{ last atomic.Int64 }
+
+func (o *oncePerSecond) allow() bool {
+	now := time.Now().Unix()
+	return o.last.Swap(now) != now
 }
 
 func (l *limited) Accept() (net.Conn, error) {
@@ -43,9 +78,9 @@ func (l *limited) Accept() (net.Conn, error) {
 // refuse closes a connection. It logs this at most once a second.
 func (l *limited) refuse(conn net.Conn) {
 	err := conn.Close()
-	if now := time.Now().Unix(); l.told.Swap(now) != now {
+	if l.rate.allow() {
 		l.log.Warn("refused a connection: there are too many", "from", conn.RemoteAddr().String(),
-			"connections_max", l.most, "err", err)
+			"to", l.Addr().String(), "connections_max", l.most, "err", err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -15,7 +16,7 @@ func TestAConnectionTooManyIsClosedAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer inner.Close()
-	l := limit(inner, 2, slog.New(slog.DiscardHandler))
+	l := limit(inner, new(atomic.Int64), 2, slog.New(slog.DiscardHandler))
 	accepted := make(chan net.Conn, 8)
 	go func() {
 		for {

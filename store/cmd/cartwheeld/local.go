@@ -54,7 +54,7 @@ func localCommand(stdout, stderr io.Writer) *cobra.Command {
 		"directory of the data, created if missing; each port has its own in there")
 	cmd.Flags().IntVar(&port, "port", 7071, "port of the first node; the others have the next two")
 	cmd.Flags().StringVar(&web, "http-listen", "",
-		"host:port on which the first node serves clients by HTTP with JSON; default: nowhere")
+		"host:port on which the first node serves clients by HTTP; default: nowhere")
 	return cmd
 }
 

@@ -51,9 +51,9 @@ func (s *settings) checkPlace() (errs []error) {
 		}
 		errs = append(errs, checkAddress("--members", strings.TrimSpace(address), true))
 	}
-	if s.httpListen != "" && s.tls.enabled() && !onLoopback(s.httpListen) {
+	if s.httpPlaintext && s.tls.enabled() && !onLoopback(s.httpListen) {
 		errs = append(errs, fmt.Errorf(
-			"--http-listen %s has no TLS, and the other ports do: let it listen on 127.0.0.1, behind a proxy with TLS",
+			"with --http-plaintext, --http-listen %q has no TLS, and the other ports do: let it listen on 127.0.0.1, behind a proxy with TLS",
 			s.httpListen))
 	}
 	if s.adminListen != "" && s.adminListen == s.listen {

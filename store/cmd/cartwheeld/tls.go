@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -50,11 +51,12 @@ func (s *tlsSettings) check() (errs []error) {
 	return errs
 }
 
-// A security has the gRPC options for TLS and authorization.
+// A security has the options for TLS and authorization.
 type security struct {
 	server    []grpc.ServerOption
 	intercept []grpc.UnaryServerInterceptor // run for each call that is served
 	dial      []grpc.DialOption             // for connections to other nodes
+	http      *tls.Config                   // for --http-listen; nil: no TLS
 }
 
 // secure returns the options for TLS and, if there is a token file, for the operators' token.
@@ -84,6 +86,7 @@ func (s *tlsSettings) open(log *slog.Logger) (security, error) {
 	return security{
 		server:    []grpc.ServerOption{grpc.Creds(source.Server(s.optional))},
 		intercept: []grpc.UnaryServerInterceptor{s.guard.Interceptor()},
+		http:      source.ServerConfig(s.optional),
 		dial: []grpc.DialOption{
 			grpc.WithTransportCredentials(machine.Dialed(source.Client())),
 		},

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/store"
+	"cartwheel/store/rpc"
+)
+
+const (
+	// messageBytesMax limits a message. The largest value fits in base64, also if the client's
+	// library escapes every slash.
+	messageBytesMax = 4 * store.ValueSizeBytesMax
+	// bodiesBytesMax limits the bodies of all requests under way. Further ones are refused.
+	bodiesBytesMax = 128 << 20
+	// discardTimeout is how long the rest of a refused body is read and dropped.
+	discardTimeout = 5 * time.Second
+)
+
+// readBody returns the body of a request, decompressed, if it has at most most bytes. They count
+// toward total until release is called, which is needed after an error too.
+func readBody(r *http.Request, most int64, total *atomic.Int64,
+) (body []byte, release func(), err error) {
+	from := &countedReader{Reader: r.Body, total: total}
+	release = func() { total.Add(-from.read) }
+	tooLarge := func() error {
+		return rpc.Encode(fmt.Errorf("the body has more than %d bytes: %w", most, store.ErrTooLarge),
+			"")
+	}
+	if r.ContentLength > most {
+		return nil, release, tooLarge()
+	}
+	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
+	case "", "identity":
+	case "gzip":
+		from.Reader, err = gzip.NewReader(r.Body)
+	default:
+		return nil, release, refuse(http.StatusUnsupportedMediaType,
+			"Content-Encoding %.40q: want gzip or none", encoding)
+	}
+	if err == nil {
+		body, err = io.ReadAll(io.LimitReader(from, most+1))
+	}
+	switch {
+	case int64(len(body)) > most:
+		err = tooLarge()
+	case errors.Is(err, store.ErrOverloaded):
+		err = rpc.Encode(err, "")
+	case os.IsTimeout(err):
+		err = refuse(http.StatusRequestTimeout, "the request took more than %v", readTimeout)
+	case err != nil:
+		err = refuse(http.StatusBadRequest, "read the body: %v", err)
+	}
+	return body, release, err
+}
+
+// A countedReader adds what it reads to a total, and fails when that exceeds bodiesBytesMax.
+type countedReader struct {
+	io.Reader
+	read  int64
+	total *atomic.Int64
+}
+
+func (c *countedReader) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	c.read += int64(n)
+	if c.total.Add(int64(n)) > bodiesBytesMax && n > 0 {
+		return n, fmt.Errorf("the requests under way have more than %d bytes: %w", bodiesBytesMax,
+			store.ErrOverloaded)
+	}
+	return n, err
+}
+
+// refuseBody answers at once, and then drops what the client still sends. Many clients read only
+// after they have sent everything, and would see a broken connection instead of the answer.
+func refuseBody(w http.ResponseWriter, r *http.Request, err error) {
+	control := http.NewResponseController(w)
+	w.Header().Set("Connection", "close")
+	duplex := control.EnableFullDuplex()
+	sendError(w, r, err)
+	if duplex == nil && control.Flush() == nil &&
+		control.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
+		_, _ = io.Copy(io.Discard, r.Body) // the connection is closed in any case
+	}
+}
