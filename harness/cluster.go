@@ -2,6 +2,7 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"time"
@@ -24,6 +25,9 @@ type Cluster interface {
 	// Stop removes everything that Start made. It may be called again.
 	Stop(ctx context.Context) error
 }
+
+// ErrEnded is the error of a node that should serve, but whose process has exited for good.
+var ErrEnded = errors.New("the store ended")
 
 // A Link is one direction of the network between two nodes. A cut link loses the packets that From
 // sends to To.

@@ -16,16 +16,20 @@ import (
 // PacketKind is the kind of a [Packet]'s faults.
 const PacketKind = "packet"
 
-// A Packet makes links bad without cutting them. A flaky fault strikes one pair of nodes, and all
-// others the links of one node, of a minority, or of all nodes. The zero value makes those that the
-// cluster can make and that need not be asked for.
+// A Packet makes links bad without cutting them. A flaky fault strikes one pair of nodes, or all
+// links of one node where a pair may never talk. The others strike the links of one node, of a
+// minority, or of all nodes. The zero value makes those that the cluster can make and that need not
+// be asked for.
 type Packet struct {
 	Names  []string        // of packets.Faults
 	Timing schedule.Timing // its rhythm
 
 	ability // of the checked cluster
 	lock    lock
+	idle    bool // some pairs of nodes may never talk to each other
 }
+
+const flaky = "flaky"
 
 var packets = Kind{
 	Name: PacketKind,
@@ -53,7 +57,7 @@ var packets = Kind{
 			func(r *rand.Rand) harness.Shape {
 				return harness.Shape{Rate: 4_000 + r.Int64N(28_000)}
 			})),
-		described("two nodes hardly hear each other", shaping("flaky", onePair,
+		described("two nodes hardly hear each other", shaping(flaky, onePair,
 			func(r *rand.Rand) harness.Shape { return harness.Shape{Loss: upTo(r, 0.5, 0.7)} })),
 		asked("every third packet is lost", shaping("nth", someLinks,
 			func(*rand.Rand) harness.Shape { return harness.Shape{Nth: 3} })),
@@ -86,6 +90,12 @@ func (p *Packet) Name() string { return packets.title(p.Names) }
 
 func (p *Packet) kinds() []string { return []string{PacketKind} }
 
+// Meet asks the store whether all of its nodes talk to each other.
+func (p *Packet) Meet(t harness.Target) {
+	g, ok := t.(harness.Gossiper)
+	p.idle = ok && !g.Gossips()
+}
+
 // Check wants a cluster of two nodes that can make links bad, and known names that it can
 // make, or without names that it can make at least one. It notes which.
 func (p *Packet) Check(c harness.Cluster) (err error) {
@@ -98,7 +108,13 @@ func (p *Packet) Check(c harness.Cluster) (err error) {
 
 // Plan draws faults, one at a time.
 func (p *Packet) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	return packets.draw(r, nodes, span, p.Timing, p.either(p.Names))
+	plan := packets.draw(r, nodes, span, p.Timing, p.either(p.Names))
+	for i, f := range plan {
+		if p.idle && f.Name == flaky {
+			plan[i].Links = linksOf(nodes, f.Links[0].From)
+		}
+	}
+	return plan
 }
 
 // someLinks draws the links of one node, of a minority, or all.
@@ -111,6 +127,11 @@ func someLinks(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
 	case 1:
 		bad = order[:max(1, (len(order)-1)/2)]
 	}
+	return linksOf(nodes, bad...)
+}
+
+// linksOf returns the links from and to some of the nodes.
+func linksOf(nodes []harness.NodeID, bad ...harness.NodeID) []harness.Link {
 	return slices.DeleteFunc(grudge.All(nodes), func(l harness.Link) bool {
 		return !slices.Contains(bad, l.From) && !slices.Contains(bad, l.To)
 	})

@@ -20,19 +20,30 @@ const pendingEvery = 100 * time.Millisecond
 // fault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once if
 // the load ends. After the end of the load it does not begin. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [standMost], because a shorter fault
-// would prove nothing.
+// would prove nothing. See [restarts] for how kills delay later faults.
 func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.
 	own := time.Duration(i)
-	if !r.until(ctx, f.Start+own, over) {
+	delay, restart := r.restarts.before(f), r.restarts.of(f)
+	if restart != nil {
+		defer func() {
+			restart.delay = max(delay, r.now()-f.Stop)
+			close(restart.done)
+			r.board.extend(r.o.Time + restart.delay)
+		}()
+	}
+	if !r.until(ctx, f.Start+delay+own, over) {
 		return
 	}
+	r.restarts.active.Add(1)
+	undone := sync.OnceFunc(func() { r.restarts.active.Add(-1) })
+	defer undone()
 	r.pending.Add(1)
 	proven := sync.OnceFunc(func() { r.pending.Add(-1) })
 	defer proven()
 	var evidence harness.Evidence
-	if err := r.resolve(ctx, &f, over); err != nil {
+	if err := r.resolve(ctx, &f, f.Stop+delay, over); err != nil {
 		evidence.Missed = errors.Is(err, errNobody)
 		r.act(f, Inject, &evidence, func() error { return err })
 		return
@@ -47,7 +58,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		})
 	})
 	r.board.struck(f)
-	stop := f.Stop
+	stop := f.Stop + delay
 	if evidence.Injected > 0 {
 		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, standMost))
 	}
@@ -57,12 +68,17 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	proven()
 	r.act(f, Heal, &evidence, func() error {
 		// An interrupted run heals, too. Healing may have to wait until other faults are over.
-		limit := r.o.FaultLimit + max(0, r.o.Time-r.now())
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+		limit := r.o.FaultLimit + max(0, r.o.Time+delay-r.now())
+		healing, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
-		return guarded(func() error {
-			return r.o.Nemesis.Heal(ctx, r.o.Cluster, f, &evidence, r.now)
+		err := guarded(func() error {
+			return r.o.Nemesis.Heal(healing, r.o.Cluster, f, &evidence, r.now)
 		})
+		undone()
+		if err == nil && restart != nil {
+			r.awaitNodes(ctx, f, &evidence)
+		}
+		return err
 	})
 	r.board.healed(f)
 }
@@ -73,8 +89,10 @@ const lookEvery = 100 * time.Millisecond
 var errNobody = errors.New("no node")
 
 // resolve finds the nodes of a fault that names a role. It waits until a node has the role, but at
-// most until the fault's planned end.
-func (r *run) resolve(ctx context.Context, f *harness.Fault, over <-chan struct{}) error {
+// most until the fault's end.
+func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
+	over <-chan struct{},
+) error {
 	if f.Role == nil || len(f.Nodes) > 0 {
 		return nil
 	}
@@ -96,7 +114,7 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, over <-chan struct{
 			f.Nodes, f.Role = nodes, &role
 			return nil
 		}
-		if now := r.now(); now+lookEvery >= f.Stop || !r.until(ctx, now+lookEvery, over) {
+		if now := r.now(); now+lookEvery >= end || !r.until(ctx, now+lookEvery, over) {
 			return errors.Join(fmt.Errorf("find the nodes to strike: %w was %s in time", errNobody,
 				role.Name), err)
 		}

@@ -101,13 +101,18 @@ func (s *scheduler) serve(ctx context.Context) error {
 }
 
 // end returns when the load is over. The load may be extended until all faults that have begun are
-// proven; then end returns when to ask again.
+// proven, and by the time that restarts take; then end returns when to ask again.
 func (s *scheduler) end() time.Duration {
 	now := s.now()
-	if now < s.o.Time || s.pending.Load() == 0 {
-		return s.o.Time
+	delay, final := s.restarts.delay()
+	planned := s.o.Time + delay
+	switch {
+	case !final:
+		return max(planned, now+pendingEvery)
+	case now < planned || s.pending.Load() == 0:
+		return planned
 	}
-	return min(now+pendingEvery, s.o.Time+s.o.Overtime)
+	return min(now+pendingEvery, planned+s.o.Overtime)
 }
 
 // draw asks the generator for one operation, and starts it or waits.

@@ -118,6 +118,9 @@ func (b *board) enter(p harness.Phase, limit time.Duration, note string) {
 	})
 }
 
+// extend raises the limit of the current phase.
+func (b *board) extend(limit time.Duration) { b.change(func() { b.limit = max(b.limit, limit) }) }
+
 func (b *board) completed(k harness.Kind) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

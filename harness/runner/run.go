@@ -81,6 +81,7 @@ func Play(ctx context.Context, o Options) (*Recording, error) {
 		nodes: o.Cluster.Nodes(),
 		keys:  make(map[string]bool),
 	}
+	r.restarts.expect(r.rec.Plan)
 	r.begin()
 	if r.rec.Started.IsZero() {
 		r.rec.Started = *r.epoch.Load()
@@ -133,7 +134,8 @@ type run struct {
 
 	loadEnd time.Duration // when all operations had ended and all faults were healed
 
-	pending atomic.Int32 // faults that have begun, but have not been in force for long enough
+	pending  atomic.Int32 // faults that have begun, but have not been in force for long enough
+	restarts restarts
 
 	journal *history.Writer // all lines of the history
 	memory  *bytes.Buffer   // the journal's contents, if there is no folder
@@ -246,15 +248,18 @@ func (r *run) insist(ctx context.Context,
 	step func(context.Context, harness.Cluster, harness.NodeID) error,
 ) error {
 	for _, n := range r.nodes {
-		for {
+		for last := error(nil); ; {
 			attempt, cancel := context.WithTimeout(ctx, r.o.ReadyLimit)
 			err := step(attempt, r.o.Cluster, n)
 			cancel()
 			if err == nil {
 				break
 			}
+			if last == nil || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
+				last = err // an attempt that was cut short explains nothing
+			}
 			if !sleep(ctx, 50*time.Millisecond) {
-				return fmt.Errorf("wait for %s to serve: %w", n, err)
+				return fmt.Errorf("wait for %s to serve: %w", n, last)
 			}
 		}
 	}

@@ -102,7 +102,8 @@ func (r *run) silence(p harness.Phase) time.Duration {
 	case Starting:
 		return 2 * r.o.StartLimit // to start, and to serve
 	case harness.Load: // at its end, faults are healed and clients are waited for
-		return max(r.o.OpTimeout+r.o.Grace+r.o.FaultLimit+r.o.StopLimit, r.between())
+		return max(r.o.OpTimeout+r.o.Grace+r.o.FaultLimit+r.o.StopLimit, r.between()) +
+			time.Duration(min(1, len(r.restarts.all)))*r.o.StartLimit
 	case harness.Settle:
 		return r.o.SettleLimit
 	}
@@ -121,6 +122,8 @@ func (r *run) between() time.Duration {
 // most returns how long the whole run may take, according to its limits.
 func (r *run) most() time.Duration {
 	o := r.o
+	// A restart may wait for other faults to be healed, and then for its nodes.
+	o.Time += time.Duration(len(r.restarts.all)) * (o.Time + o.FaultLimit + o.StartLimit)
 	audits := time.Duration(len(r.nodes)) * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
 		o.SettleLimit + r.finalLimit() + o.EqualLimit + audits + 3*o.StopLimit

@@ -295,7 +295,8 @@ func (k Knobs) Arguments() []string {
 	add("--ready", k.Ready, k.Ready != "")
 	add("--quiescent", k.Quiescent, k.Quiescent != "")
 	there := k.Attach != "" || k.NodesAt != ""
-	add("--nodes", strconv.Itoa(k.Nodes), k.Nodes != 0 && k.Nodes != own.Nodes && !there)
+	add("--nodes", strconv.Itoa(k.Nodes),
+		k.Nodes != 0 && (k.Nodes != own.Nodes || !k.ownStore()) && !there)
 	add("--concurrency", strconv.Itoa(k.Concurrency), k.Concurrency != 2*k.Nodes)
 	add("--rate", strconv.FormatFloat(k.Rate, 'g', -1, 64), k.Rate != 0)
 	add("--read-quorum", strconv.Itoa(k.R), k.R != 0)

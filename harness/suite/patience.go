@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -23,6 +24,9 @@ const (
 	// for clients that die or talk nonsense, maybe since the store is not up
 	forgiven = 10 * time.Second
 
+	// for a missing table or bucket, which somebody may be creating right now
+	unprepared = 10 * time.Second
+
 	lastLines = 20      // of a node's log that an error repeats
 	lastBytes = 4 << 10 // at most
 )
@@ -32,9 +36,13 @@ const (
 type patience struct {
 	note   func(format string, args ...any)
 	giveUp func()
+	// commands that nodes which run already need once
+	prepare []string
 
-	next   time.Time // when to tell
-	broken time.Time // since when clients have done nothing but break the protocol
+	missing time.Time // since when nodes have said that what prepare creates is missing
+	next    time.Time // when to tell
+	broken  time.Time // since when clients have done nothing but break the protocol
+	gaveUp  bool
 }
 
 func (p *patience) waiting(e *target.NotReady) {
@@ -49,12 +57,39 @@ func (p *patience) waiting(e *target.NotReady) {
 	case p.broken.IsZero():
 		p.broken = now
 	}
-	if errors.Is(e, docker.ErrEnded) || !p.broken.IsZero() && now.Sub(p.broken) > forgiven {
+	switch {
+	case len(p.prepare) == 0 || !missingSchema.MatchString(e.Error()):
+		p.missing = time.Time{}
+	case p.missing.IsZero():
+		p.missing = now
+	}
+	if errors.Is(e, docker.ErrEnded) || errors.Is(e, docker.ErrOnce) ||
+		!p.broken.IsZero() && now.Sub(p.broken) > forgiven ||
+		!p.missing.IsZero() && now.Sub(p.missing) > unprepared {
+		p.gaveUp = true
 		p.giveUp()
 	} else if now.After(p.next) {
 		p.next = now.Add(again)
 		p.note("%s does not serve yet: %v", e.Node, e)
 	}
+}
+
+// missingSchema matches what stores answer if a keyspace, table, bucket or the like does not exist.
+var missingSchema = regexp.MustCompile(`(?i)unconfigured table|ResourceNotFound|NoSuchBucket|` +
+	`(unknown|no such) (keyspace|table|bucket|database|key:)|class \S+: .*\b404\b|` +
+	`(keyspace|table|relation|bucket|database|stream|collection)\b.*` +
+	`(does ?n.t exist|not found)`)
+
+// advice says what to do about a node that did not serve within the startup limit.
+func (p *patience) advice(startup time.Duration) (text string) {
+	if !p.gaveUp {
+		text = fmt.Sprintf("\nIf the store needs more than %v to start, raise --startup.", startup)
+	}
+	if len(p.prepare) > 0 && (!p.gaveUp || !p.missing.IsZero()) {
+		text += "\nNodes that are already running must be prepared. Run this once, on one of them:\n  " +
+			strings.ReplaceAll(strings.Join(p.prepare, "\n"), "\n", "\n  ")
+	}
+	return text
 }
 
 // lastWords says what a node had printed in the end, by the log that the run in that folder has

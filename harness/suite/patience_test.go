@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
@@ -58,6 +59,43 @@ func TestPatienceEndsWhereWaitingIsOfNoUse(t *testing.T) {
 						c.told)
 				}
 			})
+		})
+	}
+}
+
+func TestASlowStoreIsAwaitedAndAnUnpreparedOneIsNot(t *testing.T) {
+	const prepare, startup = "\n  make tables", "more than 5m0s to start, raise --startup"
+	for _, c := range []struct {
+		says         string
+		until, takes time.Duration // until when the node says so; when the run ends or begins
+		want         string
+	}{
+		{"connection refused", 4 * time.Minute, 4 * time.Minute, ""},
+		{"connection refused", time.Hour, 5 * time.Minute, startup},
+		{"keyspace cartwheel does not exist", 5 * time.Second, 5 * time.Second, ""},
+		{"keyspace cartwheel does not exist", time.Hour, 10 * time.Second, prepare},
+		{"status 404: Unknown bucket type: siblings", time.Hour, 10 * time.Second, prepare},
+		{"look for the class Cartwheel: status 404: ", time.Hour, 10 * time.Second, prepare},
+		{`relation "cells" does not exist`, time.Hour, 10 * time.Second, prepare},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m, began := made(), time.Now()
+			works := m.Store.Protocol
+			m.Store.Prepare = []string{"make tables"}
+			m.Store.Protocol = target.Clients(harness.Abilities{Can: harness.Functions()},
+				func(ctx context.Context, h target.Hello) (harness.Client, error) {
+					if time.Since(began) < c.until {
+						return nil, errors.New(c.says)
+					}
+					return works.Open(ctx, h)
+				})
+			_, err := Run(t.Context(), Knobs{
+				Store: m.Store, There: m.There, Nemesis: "none", Time: time.Second / 2,
+			}, Hooks{})
+			if took := time.Since(began).Truncate(time.Second); took != c.takes ||
+				(err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("%s: after %v: %v", c.says, took, err)
+			}
 		})
 	}
 }

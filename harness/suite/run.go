@@ -102,6 +102,9 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 	if err := errors.Join(werr, lerr, nerr, verr, rerr, perr); err != nil {
 		return assembly{}, err
 	}
+	if err := s.hasRoles(k.Nemesis, replay, len(nodes)); err != nil {
+		return assembly{}, err
+	}
 	workload = k.apply(workload)
 	workload.Terms.Where, workload.Terms.Pace = k.where(), pace
 	log := new(clientLog)

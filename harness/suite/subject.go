@@ -25,9 +25,10 @@ import (
 
 // A subject is what a run is about: a store, and the nodes where they are there already.
 type subject struct {
-	store target.Store
-	run   target.Run
-	there harness.Cluster // nodes that run without our doing; nil: the run starts its own
+	store   target.Store
+	run     target.Run
+	there   harness.Cluster // nodes that run without our doing; nil: the run starts its own
+	started bool            // there has since been set to nodes that the run starts
 }
 
 // ownStore reports whether the knobs leave everything about the store as it is by default.
@@ -234,18 +235,29 @@ func (s *subject) workload(ctx context.Context, k Knobs) (harness.Workload, erro
 func inPlace(ctx context.Context, s subject, k Knobs, h Hooks, o runner.Options) (harness.Result,
 	error,
 ) {
-	ctx, giveUp := context.WithCancel(ctx)
+	if err := possibleOn(s.there, o.Schedule); err != nil {
+		return failed(err)
+	}
+	waiting, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	s.run.Waiting = (&patience{note: h.note, giveUp: giveUp}).waiting
+	p := &patience{note: h.note, giveUp: giveUp}
+	if !s.started {
+		p.prepare = s.store.Prepare
+	}
+	s.run.Waiting = p.waiting
 	o.Cluster, o.Target = s.there, s.target(k)
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
 	if k.attachesToPods() {
 		o.FaultLimit = podsFaultLimit
 	}
-	res, err := runner.Run(ctx, o)
-	if e := (*target.NotReady)(nil); errors.As(err, &e) && res.Dir != "" &&
-		!errors.Is(err, docker.ErrEnded) {
-		err = fmt.Errorf("%w; %s", err, lastWords(res.Dir, e.Node))
+	res, err := runner.Run(waiting, o)
+	if e := (*target.NotReady)(nil); errors.As(err, &e) && !errors.Is(err, docker.ErrEnded) {
+		if res.Dir != "" {
+			err = fmt.Errorf("%w; %s", err, lastWords(res.Dir, e.Node))
+		}
+		if ctx.Err() == nil {
+			err = fmt.Errorf("%w%s", err, p.advice(o.StartLimit))
+		}
 	}
 	return res, err
 }

@@ -124,6 +124,7 @@ func inDocker(ctx context.Context, s subject, k Knobs, h Hooks, o runner.Options
 	if s.there, err = docker.Pods(pods); err != nil {
 		return failed(err)
 	}
+	s.started = true
 	return inPlace(ctx, s, k, h, o)
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -21,8 +22,7 @@ func (s Store) Target(r Run) harness.Target {
 		return s.Connect(r)
 	}
 	t := &clients{
-		store: s, run: r, busy: semaphore.NewWeighted(1),
-		open: make(map[harness.NodeID]harness.Client), at: make(map[harness.NodeID]string),
+		store: s, run: r, readers: make(map[harness.NodeID]*reader),
 		spares: make(map[harness.NodeID]*spares),
 	}
 	d, _ := s.Protocol.(dialect)
@@ -50,13 +50,35 @@ type clients struct {
 	store Store
 	run   Run
 
-	busy *semaphore.Weighted // held while the harness's own clients are used; guards open and at
-	open map[harness.NodeID]harness.Client
-	at   map[harness.NodeID]string // addresses of the nodes to which open is connected
+	mu      sync.Mutex // guards the fields below; never held while waiting
+	readers map[harness.NodeID]*reader
+	spares  map[harness.NodeID]*spares
+	moved   []*spares // for addresses that nodes had before
+}
 
-	mu     sync.Mutex // guards the fields below; never held while waiting
-	spares map[harness.NodeID]*spares
-	moved  []*spares // for addresses that nodes had before
+// A reader is the harness's own client of one node.
+type reader struct {
+	busy   *semaphore.Weighted // held while the client is used; guards it and its address
+	client harness.Client      // nil: not connected
+	at     string
+	served atomic.Bool // the node has been ready
+}
+
+func (t *clients) reader(n harness.NodeID) *reader {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.readers[n] == nil {
+		t.readers[n] = &reader{busy: semaphore.NewWeighted(1)}
+	}
+	return t.readers[n]
+}
+
+// close closes the client. The caller holds busy.
+func (r *reader) close() (err error) {
+	if r.client != nil {
+		err, r.client = r.client.Close(), nil
+	}
+	return err
 }
 
 var _ harness.ReplicaReader = (*clients)(nil)
@@ -150,11 +172,13 @@ func (t *clients) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID
 			err = fmt.Errorf("at %s: %w", c.Address(n), err)
 		}
 	}
+	served := &t.reader(n).served
 	if err == nil {
+		served.Store(true)
 		return nil
 	}
 	not := &NotReady{n, err}
-	if t.run.Waiting != nil {
+	if t.run.Waiting != nil && !served.Load() {
 		t.run.Waiting(not)
 	}
 	return not
@@ -209,29 +233,23 @@ func (t *clients) ask(
 	n harness.NodeID,
 	key string,
 ) (harness.Reading, error) {
-	if err := t.busy.Acquire(ctx, 1); err != nil {
+	own := t.reader(n)
+	if err := own.busy.Acquire(ctx, 1); err != nil {
 		return harness.Reading{}, err
 	}
-	defer t.busy.Release(1)
-	client, at := t.open[n], c.Address(n)
-	if client != nil && t.at[n] != at { // the node has a new address
-		delete(t.open, n)
-		if err := client.Close(); err != nil {
+	defer own.busy.Release(1)
+	if at := c.Address(n); own.client == nil || own.at != at { // the node may have a new address
+		err := own.close()
+		if err == nil {
+			own.client, err = t.Open(ctx, c, n)
+		}
+		if own.at = at; err != nil {
 			return harness.Reading{}, err
 		}
-		client = nil
 	}
-	if client == nil {
-		var err error
-		if client, err = t.Open(ctx, c, n); err != nil {
-			return harness.Reading{}, err
-		}
-		t.open[n], t.at[n] = client, at
-	}
-	r, err := client.Get(ctx, key, harness.ReadOptions{})
+	r, err := own.client.Get(ctx, key, harness.ReadOptions{})
 	if err != nil { // many clients do not work any more after an error
-		delete(t.open, n)
-		err = errors.Join(err, client.Close())
+		err = errors.Join(err, own.close())
 		t.breathe(ctx)
 	}
 	return r, err
@@ -253,12 +271,14 @@ func (t *clients) breathe(ctx context.Context) {
 
 // Close closes the harness's own clients. The target can still be used.
 func (t *clients) Close() error {
-	_ = t.busy.Acquire(context.Background(), 1) // never fails without a deadline
-	defer t.busy.Release(1)
+	t.mu.Lock()
+	readers := slices.Collect(maps.Values(t.readers))
+	t.mu.Unlock()
 	var errs []error
-	for n, client := range t.open {
-		errs = append(errs, client.Close())
-		delete(t.open, n)
+	for _, own := range readers {
+		_ = own.busy.Acquire(context.Background(), 1) // never fails without a deadline
+		errs = append(errs, own.close())
+		own.busy.Release(1)
 	}
 	t.mu.Lock()
 	left := slices.AppendSeq(t.moved, maps.Values(t.spares))

@@ -88,6 +88,9 @@ type led struct {
 
 var _ harness.RoleFinder = (*led)(nil)
 
+// Roles lists the roles that Find knows.
+func (t *led) Roles() []string { return []string{harness.Coordinator} }
+
 // Find returns the leader, because it coordinates every write. Right after a failover there may be
 // two.
 func (t *led) Find(

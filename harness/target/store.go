@@ -116,7 +116,7 @@ type Run struct {
 	Stderr io.Writer
 	Shell  Shell // runs the store's Ready and Quiescent commands; nil: they are not run
 
-	// Waiting is called each time a node turns out not to be ready, never concurrently; optional.
+	// Waiting is called each time a node that has never served turns out not to be ready; optional.
 	Waiting func(*NotReady)
 }
 

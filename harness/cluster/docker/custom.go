@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/docker/docker/api/types/container"
 
@@ -29,7 +28,7 @@ type Custom struct {
 	// Ready is a command in a node's container that ends with 0 once the store serves.
 	Ready func(n harness.NodeID, members map[harness.NodeID]string) []string
 	// Once are commands that run in the first node's container when all are ready, one after the
-	// other.
+	// other. One that exits with an error is tried again for a while, see [ErrOnce].
 	Once []func(n harness.NodeID, members map[harness.NodeID]string) []string
 }
 
@@ -40,20 +39,23 @@ func Pods(o Options) (harness.Cluster, error) {
 	if err != nil || o.Custom == nil {
 		return c, err
 	}
-	return &customized{powers: c, cluster: c}, nil
+	made := &customized{powers: c, cluster: c}
+	made.once = setup{
+		steps: len(o.Custom.Once), run: made.runOnce, listening: made.listening,
+		busy: make(chan struct{}, 1),
+	}
+	return made, nil
 }
 
 // customized runs a store of others.
 type customized struct {
 	powers
 	cluster *Cluster
-
-	mu     sync.Mutex // guards joined, never a wait
-	joined bool       // Once has been done
+	once    setup
 }
 
 // ErrEnded is the error of a node that is to serve and has ended. Nobody starts it again.
-var ErrEnded = errors.New("the store ended")
+var ErrEnded = harness.ErrEnded
 
 // Ready asks the store. The first time that all nodes are ready it does what is to be done once:
 // before that, none may be able to serve a client.
@@ -61,20 +63,17 @@ func (c *customized) Ready(ctx context.Context, n harness.NodeID) error {
 	if err := c.serves(ctx, n); err != nil {
 		return err
 	}
-	c.mu.Lock()
-	joins := !c.joined
-	c.joined = true
-	c.mu.Unlock()
-	if !joins {
+	return c.once.advance(ctx, func() error {
+		for _, other := range c.cluster.nodes {
+			if other == n {
+				continue
+			}
+			if err := c.serves(ctx, other); err != nil {
+				return err
+			}
+		}
 		return nil
-	}
-	err := c.join(ctx)
-	if err != nil {
-		c.mu.Lock()
-		c.joined = false // it is tried again, from the first
-		c.mu.Unlock()
-	}
-	return err
+	})
 }
 
 // serves asks a node's container.
@@ -90,33 +89,34 @@ func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
 	if len(command) == 0 {
 		return nil
 	}
-	if _, err := execute(ctx, r.cli, p.store(), "", command...); err != nil {
-		return fmt.Errorf("%s is not ready: %w", n, err)
+	output, status, err := c.Exec(ctx, n, command)
+	if err == nil && status != 0 {
+		err = &execError{Command: command[0], Status: status, Stderr: output}
 	}
-	return nil
+	return wrap(err, "%s is not ready", n)
 }
 
-// join does what is to be done once.
-func (c *customized) join(ctx context.Context) error {
-	if len(c.cluster.opts.Custom.Once) == 0 {
-		return nil
-	}
-	for _, n := range c.cluster.nodes {
-		if err := c.serves(ctx, n); err != nil {
-			return err
-		}
-	}
-	one := c.cluster.nodes[0]
-	r, p, err := c.cluster.pod(one)
+// runOnce runs a command of Once in the first node's container.
+func (c *customized) runOnce(ctx context.Context, step int) (string, int, error) {
+	r, err := c.cluster.started()
 	if err != nil {
-		return err
+		return "", 0, err
 	}
-	for _, command := range c.cluster.opts.Custom.Once {
-		if _, err := execute(ctx, r.cli, p.store(), "", command(one, r.plan.reached())...); err != nil {
-			return fmt.Errorf("once, on %s: %w", one, err)
+	first := c.cluster.nodes[0]
+	return c.Exec(ctx, first, c.cluster.opts.Custom.Once[step](first, r.plan.reached()))
+}
+
+// listening reports whether all nodes have opened the port for clients. The kernel's tables have
+// ports in hexadecimal, and the state 0A for a socket that listens.
+func (c *customized) listening(ctx context.Context) bool {
+	socket := fmt.Sprintf(":%04X [0-9A-F:]+ 0A ", c.cluster.opts.Port)
+	return each(c.cluster.nodes, func(n harness.NodeID) error {
+		_, p, err := c.cluster.pod(n)
+		if err == nil {
+			_, err = p.shell.run(ctx, "", "grep", "-qsE", socket, "/proc/net/tcp", "/proc/net/tcp6")
 		}
-	}
-	return nil
+		return err
+	}) == nil
 }
 
 // Exec runs a command in a node's container, and returns its output and its exit status.

@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/internal/plaintext"
 	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
 )
 
 // An attachment holds the values of --attach and --port.
@@ -33,20 +33,19 @@ func (a *app) examineAttached(ctx context.Context, at attachment) error {
 		line("nodes reach it", "at %s", cluster.Inside(c.Node))
 		line("clients reach it", "at %s", c.Clients)
 	}
-	fmt.Fprintf(&b, "\n%-8s %-16s", "all", "faults")
-	kinds := slices.DeleteFunc(nemesis.Kinds(), func(k nemesis.Kind) bool {
-		return !k.Able(cluster)
-	})
 	var able []string
-	for _, k := range kinds {
-		if cluster.Refuses(k.Name) == nil {
+	refused := make(map[string]error)
+	for _, k := range nemesis.Kinds() {
+		// This is the check that "test" does, for a store that has only clients.
+		if refused[k.Name] = k.New(nil, schedule.Timing{}).Check(cluster); refused[k.Name] == nil {
 			able = append(able, k.Name)
 		}
 	}
-	fmt.Fprintf(&b, " %s\n", strings.Join(able, ", "))
-	for _, k := range kinds {
-		if why := cluster.Refuses(k.Name); why != nil {
-			line("no "+k.Name, "%s", indent(why.Error()))
+	fmt.Fprintf(&b, "\n%-8s %-16s %s\n", "all", "faults", strings.Join(able, ", "))
+	for _, k := range nemesis.Kinds() {
+		if why := refused[k.Name]; why != nil {
+			first, _, _ := strings.Cut(why.Error(), "\n")
+			line("no "+k.Name, "%s", strings.TrimPrefix(first, "nemesis "+k.Name+": "))
 		}
 	}
 	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()))

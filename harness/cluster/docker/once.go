@@ -1,0 +1,104 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// ErrOnce marks a command of [Custom.Once] that has failed and is not tried again.
+var ErrOnce = errors.New("a once command failed")
+
+const (
+	// onceRetries is how long a failing command is tried again after all nodes have opened their
+	// port. A store that listens may still have to elect a leader.
+	onceRetries = time.Minute
+	oncePause   = time.Second // between two attempts
+	onceOutput  = 4 << 10     // bytes at the end of its output that an error repeats
+)
+
+// Exit statuses with which shells and the engine report a command that could not be run.
+const (
+	notExecutable = 126
+	notFound      = 127
+)
+
+// A setup runs the commands of [Custom.Once] in order. A command that runs or has succeeded is
+// never started again, even if callers stop waiting for it.
+type setup struct {
+	steps int
+	// run runs a command to its end
+	run func(ctx context.Context, step int) (output string, status int, err error)
+	// listening reports whether all nodes have opened the port for clients
+	listening func(ctx context.Context) bool
+
+	busy    chan struct{} // holds a token while the fields below are used
+	next    int           // the first command that has not succeeded
+	attempt chan error    // receives the result of the command that runs; nil: none does
+	failed  error         // of the last attempt
+	failing time.Time     // since when it has failed although the nodes listen
+}
+
+// advance runs the commands that are left, up to the first failure. Before each, ready must
+// succeed.
+func (s *setup) advance(ctx context.Context, ready func() error) error {
+	if err := lock(ctx, s.busy); err != nil {
+		return err
+	}
+	defer unlock(s.busy)
+	for ; s.next < s.steps; s.next++ {
+		if s.attempt == nil {
+			if errors.Is(s.failed, ErrOnce) || s.failed != nil && pause(ctx, oncePause) != nil {
+				return s.failed
+			}
+			if err := ready(); err != nil {
+				return err
+			}
+			attempt, step := make(chan error, 1), s.next
+			s.attempt = attempt
+			// It ends with the container at the latest.
+			go func() { attempt <- s.try(context.WithoutCancel(ctx), step) }()
+		}
+		select {
+		case s.failed = <-s.attempt:
+			s.attempt = nil
+		case <-ctx.Done():
+			if s.failed != nil {
+				return s.failed
+			}
+			return fmt.Errorf("once[%d] still runs", s.next)
+		}
+		switch {
+		case s.failed == nil:
+			s.failing = time.Time{}
+			continue
+		case s.failing.IsZero():
+			if s.listening(ctx) {
+				s.failing = time.Now()
+			}
+		case time.Since(s.failing) >= onceRetries:
+			s.failed = fmt.Errorf("%w for %v: %w", ErrOnce, onceRetries, s.failed)
+		}
+		return s.failed
+	}
+	return nil
+}
+
+// try runs a command once. The error is [ErrOnce] if another attempt is useless or unsafe.
+func (s *setup) try(ctx context.Context, step int) error {
+	output, status, err := s.run(ctx, step)
+	if err != nil { // it may still run
+		return fmt.Errorf("%w: once[%d]: %w", ErrOnce, step, err)
+	}
+	if status == 0 {
+		return nil
+	}
+	output = strings.ToValidUTF8(output[max(0, len(output)-onceOutput):], "")
+	err = fmt.Errorf("once[%d]: exit status %d: %s", step, status, strings.TrimSpace(output))
+	if status == notExecutable || status == notFound {
+		return fmt.Errorf("%w: %w", ErrOnce, err)
+	}
+	return err
+}

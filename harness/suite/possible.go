@@ -1,0 +1,86 @@
+package suite
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/target"
+	"cartwheel/nemesis"
+)
+
+// hasRoles refuses faults, named or in a schedule, that choose their nodes by a role which the
+// store does not have, or which leaves nothing to cut.
+func (s subject) hasRoles(list string, schedule []harness.Fault, nodes int) error {
+	all := []string{
+		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
+	}
+	type use struct{ kind, role string }
+	var uses []use
+	for kind, names := range asked(list) {
+		for _, name := range names {
+			if slices.Contains(all, name) && schedule == nil {
+				uses = append(uses, use{kind, name})
+			}
+		}
+	}
+	for _, f := range schedule {
+		if f.Role != nil && len(f.Nodes) == 0 {
+			uses = append(uses, use{f.Kind, f.Role.Name})
+		}
+	}
+	if len(uses) == 0 {
+		return nil
+	}
+	known := all
+	switch t := s.store.Target(target.Run{}).(type) {
+	case interface{ Roles() []string }:
+		known = t.Roles()
+	case harness.RoleFinder:
+	default:
+		known = nil
+	}
+	for _, u := range uses {
+		var why string
+		switch {
+		case known == nil:
+			why = fmt.Sprintf("the clients of %s cannot find out which node has a role; "+
+				"name a node instead, as in n1", s.store.Name)
+		case !slices.Contains(known, u.role):
+			why = fmt.Sprintf("%s has no such role, only %s", s.store.Name, strings.Join(known, ", "))
+		case u.kind == nemesis.PartitionKind &&
+			(nodes == 1 || u.role == harness.PreferenceList && nodes <= s.store.Copies):
+			why = "every node has this role, so there is nothing to cut"
+		default:
+			continue
+		}
+		return fmt.Errorf("%w: nemesis %s=%s: %s", ErrKnobs, u.kind, u.role, why)
+	}
+	return nil
+}
+
+// possibleOn refuses the faults of a schedule that need more than the cluster can do. The nemesis
+// checks only their kinds.
+func possibleOn(c harness.Cluster, schedule []harness.Fault) error {
+	for _, f := range schedule {
+		var needs, can []string
+		if shaper, ok := c.(harness.Shaper); ok && f.Shape != nil {
+			needs, can = f.Shape.Does(), shaper.Shapes()
+		}
+		if disks, ok := c.(harness.DiskFaulter); ok && f.Disk != nil {
+			needs, can = f.Disk.Does(), disks.DiskFaults()
+		}
+		if _, ok := c.(nemesis.Evictor); !ok && f.Kind == nemesis.KillKind &&
+			(f.Name == "delete" || f.Name == "drain") {
+			needs = []string{"pods of Kubernetes"}
+		}
+		for _, what := range needs {
+			if !slices.Contains(can, what) {
+				return fmt.Errorf("%w: fault %s (%s %s): a %s cluster lacks %s", ErrKnobs, f.ID,
+					f.Kind, f.Name, c.World(), what)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package suite
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
+)
+
+func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
+	file := func(f harness.Fault) string {
+		f.ID, f.Start, f.Stop = "f1", time.Second, 5*time.Second
+		text, err := schedule.Encode([]harness.Fault{f})
+		path := filepath.Join(t.TempDir(), "schedule.json")
+		if err != nil || os.WriteFile(path, text, 0o600) != nil {
+			t.Fatal("the schedule was not written", err)
+		}
+		return path
+	}
+	leader := file(harness.Fault{Kind: "pause", Role: &harness.Role{Name: harness.Coordinator}})
+	for _, c := range []struct {
+		k    Knobs
+		want string // empty: accepted
+	}{
+		{Knobs{Target: "riak", Nemesis: "kill=coordinator"}, "cannot find out which node"},
+		{Knobs{Target: "riak", Nemesis: "kill,pause=one+replicas"}, "pause=replicas: the clients"},
+		{Knobs{Target: "riak", Schedule: leader}, "pause=coordinator: the clients"},
+		{Knobs{Target: "etcd", Nemesis: "partition=hint-holder"}, "only coordinator"},
+		{Knobs{Target: "etcd", Nemesis: "partition=coordinator", Nodes: 1}, "nothing to cut"},
+		{Knobs{Nemesis: "partition=preference-list", Nodes: 3}, "nothing to cut"},
+		{Knobs{Target: "etcd", Nemesis: "kill=coordinator", Quiescent: "true"}, ""},
+		{Knobs{Target: "etcd", Schedule: leader}, ""},
+		{Knobs{Nemesis: "partition=preference-list,kill=hint-holder"}, ""},
+	} {
+		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !tells(err, c.want) {
+			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
+		}
+	}
+	for want, f := range map[string]harness.Fault{
+		"lacks pods of Kubernetes": {Kind: "kill", Name: "drain", Nodes: []harness.NodeID{"n1"}},
+		"lacks " + harness.ShapeCorrupt: {
+			Kind: "packet", Shape: &harness.Shape{Corrupt: 0.5},
+			Links: []harness.Link{{From: "n1", To: "n2"}},
+		},
+	} {
+		m := made()
+		k := Knobs{Store: m.Store, There: m.There, Nemesis: "none", Schedule: file(f)}
+		if _, err := Run(t.Context(), k, Hooks{}); !tells(err, want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+// Two followers may never talk to each other, but each talks to the leader, whichever that is.
+func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
+	n, nodes := &nemesis.Packet{Names: []string{"flaky"}}, fake.New(5).Nodes()
+	n.Meet(subject{store: *made().Store}.target(Knobs{}))
+	plan := n.Plan(rand.New(rand.NewPCG(1, 2)), nodes, time.Minute)
+	for _, f := range plan {
+		for _, leader := range nodes {
+			if len(f.Links) != 8 ||
+				!slices.ContainsFunc(f.Links, func(l harness.Link) bool { return l.From == leader }) {
+				t.Errorf("%s is the leader: %v", leader, f.Links)
+			}
+		}
+	}
+	if len(plan) == 0 {
+		t.Error("no faults")
+	}
+}
