@@ -148,6 +148,9 @@ func (r *run) act(f harness.Fault, action string, evidence *harness.Evidence, do
 	if err != nil && len(evidence.Problems) == problems {
 		evidence.Problems = append(evidence.Problems, fmt.Sprintf("%s: %v", action, err))
 	}
+	for i := problems; i < len(evidence.Problems) && r.o.Mask != nil; i++ {
+		evidence.Problems[i] = r.o.Mask(evidence.Problems[i])
+	}
 	seen := *evidence
 	op.Kind, op.Evidence = harness.OK, &seen
 	if len(evidence.Problems) > 0 {

@@ -83,6 +83,8 @@ type Options struct {
 	Progress func(Progress)
 	// Report writes the report for people into the run's folder; optional.
 	Report func(dir string, res harness.Result, h []harness.Op) error
+	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
+	Mask   func(text string) string
 	Logger *slog.Logger // default: no log
 }
 

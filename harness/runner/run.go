@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/harness/internal/secret"
 )
 
 // Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in
@@ -93,7 +94,7 @@ func Play(ctx context.Context, o Options) (*Recording, error) {
 		o.Planned(r.rec.Plan, r.rec.Dir)
 	}
 	r.board.start(o.Progress)
-	r.rec.Trouble = r.watched(ctx)
+	r.rec.Trouble = secret.Error(r.watched(ctx), o.Mask)
 	r.rec.Epoch = *r.epoch.Load()
 	r.board.stop()
 	r.rec.History, err = r.readBack()

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/harness/internal/secret"
 )
 
 // clientsLog is where a run keeps what client programs print to standard error.
@@ -16,6 +17,8 @@ const clientsLog = "logs/clients.log"
 type clientLog struct {
 	mu   sync.Mutex // guards path; a write to a file is short
 	path string
+
+	secrets secret.Set
 }
 
 // in notes where the run's folder is, before others are told.
@@ -45,9 +48,9 @@ func (l *clientLog) Write(p []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	n, err := f.Write(p)
+	_, err = f.WriteString(l.secrets.Mask(string(p)))
 	if cerr := f.Close(); err == nil {
 		err = cerr
 	}
-	return n, err
+	return len(p), err
 }

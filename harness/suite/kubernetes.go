@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/target"
 	"cartwheel/nemesis/schedule"
 )
@@ -76,7 +77,17 @@ func send(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
 }
 
 // order checks what can be checked outside of the cluster.
-func (k Knobs) order(ctx context.Context) (Order, error) {
+func (k Knobs) order(ctx context.Context) (_ Order, err error) {
+	secrets, err := k.secrets()
+	if err == nil {
+		_, err = k.concealed(secrets, nil) // the pod has no variables, and conceals them again
+	}
+	if err != nil {
+		return Order{}, err
+	}
+	defer func() { err = secret.Error(err, secrets.Mask) }()
+	k = k.revealed(secrets)
+	k.Settings = secrets.Reveal(k.Settings)
 	o := Order{Knobs: k, Files: []string{k.Schedule}}
 	refuse := func(why string) (Order, error) { return o, fmt.Errorf("%w: %s", ErrKnobs, why) }
 	switch {

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/wire"
+	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
@@ -68,10 +69,17 @@ type assembly struct {
 	options runner.Options
 }
 
-// assemble decides all but the cluster.
-func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
-	s, err := k.subject(ctx, h.Logger)
+// assemble decides all but the cluster. In its knobs, references stand for secrets.
+func assemble(ctx context.Context, k Knobs, h Hooks) (_ assembly, err error) {
+	secrets, err := k.secrets()
 	if err != nil {
+		return assembly{}, err
+	}
+	defer func() { err = secret.Error(err, secrets.Mask) }()
+	s, err := k.revealed(secrets).subject(ctx, h.Logger)
+	s.secrets = secrets
+	k, cerr := k.concealed(secrets, s.store.Settings)
+	if err := errors.Join(err, cerr); err != nil {
 		return assembly{}, err
 	}
 	timeChosen := k.Time != 0
@@ -107,12 +115,15 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 	}
 	workload = k.apply(workload)
 	workload.Terms.Where, workload.Terms.Pace = k.where(), pace
-	log := new(clientLog)
+	log := &clientLog{secrets: secrets}
 	s.run = target.Run{
 		Store: workload.Store, Workload: workload.Name, Terms: workload.Terms,
-		Stderr: log,
+		Stderr: log, Mask: secrets.Mask,
 	}
 	s.run.Clients = (k.Concurrency + len(nodes) - 1) / len(nodes)
+	if s.store.Copies == 0 {
+		workload.Terms.Settings = s.storedSettings(k, workload.Terms.Settings)
+	}
 	o := runner.Options{
 		Suite: k.Suite, Seed: k.Seed, Workload: workload, Nemesis: faults, Schedule: replay,
 		Concurrency: k.Concurrency, Time: k.Time, Rate: k.Rate, Mutant: k.Mutant,
@@ -122,6 +133,7 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (assembly, error) {
 		Planned: log.in(h.Planned), Progress: h.Progress, Report: writeReport, Logger: h.Logger,
 		Journal:    h.Journal,
 		StartLimit: pace.Startup, OpTimeout: pace.Timeout, ConvergeLimit: pace.Settle,
+		Mask: secrets.Mask,
 	}
 	if s.store.Copies == 0 {
 		o.EqualLimit, o.ReadyLimit, o.Report = othersEqual, pace.Startup, s.writeReport
@@ -141,9 +153,10 @@ func (s subject) writeReport(dir string, res harness.Result, h []harness.Op) (er
 		if name != "" {
 			name = Quoted(name)
 		}
+		s.store.Settings = published(s.store.Settings)
 		err = report.WriteStore(dir, s.store, name, res.Plan.Terms)
 	}
-	return errors.Join(err, writeReport(dir, res, h))
+	return errors.Join(err, maskLogs(dir, s.secrets), writeReport(dir, res, h))
 }
 
 // othersEqual is how long the nodes of other stores may take to agree: a leader that was deposed

@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/workloads/kv"
@@ -29,6 +30,7 @@ type subject struct {
 	run     target.Run
 	there   harness.Cluster // nodes that run without our doing; nil: the run starts its own
 	started bool            // there has since been set to nodes that the run starts
+	secrets secret.Set
 }
 
 // ownStore reports whether the knobs leave everything about the store as it is by default.
@@ -136,6 +138,7 @@ func (s subject) terms(ctx context.Context, k Knobs) (harness.Terms, error) {
 	}
 	for _, setting := range listed(k.Settings) {
 		name, value, ok := strings.Cut(setting, "=")
+		value = s.secrets.Reveal(value)
 		i := slices.IndexFunc(s.store.Settings, func(o target.Setting) bool {
 			return o.Name == name
 		})

@@ -134,7 +134,7 @@ func (k Knobs) ofOthers(p harness.Plan) (Knobs, error) {
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
 		value := p.Terms.Settings[name]
 		usual := func(s target.Setting) bool { return s.Name == name && s.Values[0] == value }
-		if slices.ContainsFunc(store.Settings, usual) {
+		if slices.ContainsFunc(published(store.Settings), usual) {
 			continue
 		}
 		set = append(set, name+"="+value)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"cartwheel/harness"
+	"cartwheel/harness/internal/secret"
 )
 
 // Target returns the target that connects to the store's nodes in one run.
@@ -103,9 +104,9 @@ func (t *clients) Open(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	}
 	client, err := open(ctx)
 	if err != nil {
-		return nil, err
+		return nil, secret.Error(err, t.run.Mask)
 	}
-	return prefixed{client, t.run.Terms.Prefix}, nil
+	return prefixed{client, t.run.Terms.Prefix, t.run.Mask}, nil
 }
 
 // spare returns the waiting clients of a node. If the address has changed, it starts new ones.
@@ -177,7 +178,7 @@ func (t *clients) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID
 		served.Store(true)
 		return nil
 	}
-	not := &NotReady{n, err}
+	not := &NotReady{n, secret.Error(err, t.run.Mask)}
 	if t.run.Waiting != nil && !served.Load() {
 		t.run.Waiting(not)
 	}
@@ -290,16 +291,24 @@ func (t *clients) Close() error {
 	return errors.Join(errs...)
 }
 
-// prefixed adds a prefix to all keys, so that runs on the same store do not share keys.
+// prefixed adds a prefix to all keys, so that runs on the same store do not share keys. It also
+// masks secrets in errors, which the history keeps.
 type prefixed struct {
 	harness.Client
 	prefix string
+	mask   func(string) string
 }
+
+func (p prefixed) masked(r harness.Reading, err error) (harness.Reading, error) {
+	return r, secret.Error(err, p.mask)
+}
+
+func (p prefixed) Close() error { return secret.Error(p.Client.Close(), p.mask) }
 
 func (p prefixed) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading,
 	error,
 ) {
-	return p.Client.Get(ctx, p.prefix+key, o)
+	return p.masked(p.Client.Get(ctx, p.prefix+key, o))
 }
 
 func (p prefixed) Put(
@@ -308,7 +317,7 @@ func (p prefixed) Put(
 	token []byte,
 	o harness.WriteOptions,
 ) (harness.Reading, error) {
-	return p.Client.Put(ctx, p.prefix+key, value, token, o)
+	return p.masked(p.Client.Put(ctx, p.prefix+key, value, token, o))
 }
 
 func (p prefixed) Delete(
@@ -317,7 +326,7 @@ func (p prefixed) Delete(
 	token []byte,
 	o harness.WriteOptions,
 ) (harness.Reading, error) {
-	return p.Client.Delete(ctx, p.prefix+key, token, o)
+	return p.masked(p.Client.Delete(ctx, p.prefix+key, token, o))
 }
 
 func (p prefixed) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
@@ -326,5 +335,5 @@ func (p prefixed) Do(ctx context.Context, op harness.Op) (harness.Reading, error
 		return harness.Reading{}, harness.NotDone(fmt.Errorf("the client does no %s", op.F))
 	}
 	op.Key = p.prefix + op.Key
-	return more.Do(ctx, op)
+	return p.masked(more.Do(ctx, op))
 }

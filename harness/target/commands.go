@@ -81,6 +81,9 @@ func (t *clients) check(ctx context.Context, c harness.Cluster, n harness.NodeID
 		members[m] = address(m)
 	}
 	output, status, err := t.run.Shell.Exec(ctx, n, command(words, t.run.Terms.Settings)(n, members))
+	if t.run.Mask != nil {
+		output = t.run.Mask(output)
+	}
 	if output = strings.Join(strings.Fields(output), " "); len(output) > outputMax {
 		output = strings.ToValidUTF8(output[:outputMax], "") + " ..."
 	}

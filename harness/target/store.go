@@ -114,7 +114,9 @@ type Run struct {
 	Clients  int           // how many clients use a node at the same time, if known
 	// receives what client programs print to standard error; nil: dropped
 	Stderr io.Writer
-	Shell  Shell // runs the store's Ready and Quiescent commands; nil: they are not run
+	// Mask removes secrets from the errors of clients and the output of commands; optional.
+	Mask  func(text string) string
+	Shell Shell // runs the store's Ready and Quiescent commands; nil: they are not run
 
 	// Waiting is called each time a node that has never served turns out not to be ready; optional.
 	Waiting func(*NotReady)

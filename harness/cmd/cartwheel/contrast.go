@@ -17,6 +17,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
@@ -40,15 +41,15 @@ func (c contrast) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sides := [2]report.Side{{Name: c.ways[0]}, {Name: c.ways[1]}}
+	sides := [2]report.Side{{Name: c.name(0)}, {Name: c.name(1)}}
 	for round := range c.rounds {
 		for turn := range sides {
 			i := (round + turn) % len(sides)
-			c.tell("round %d of %d: %s", round+1, c.rounds, c.ways[i])
+			c.tell("round %d of %d: %s", round+1, c.rounds, c.name(i))
 			res, err := c.run(ctx, append(args[i], "--seed",
 				strconv.FormatUint(c.seed+uint64(round), 10), "--results", c.dir))
 			if err != nil {
-				return fmt.Errorf("%s: %w", c.ways[i], err)
+				return fmt.Errorf("%s: %w", c.name(i), err)
 			}
 			sides[i].Runs = append(sides[i].Runs, res)
 			c.tell("  %s: %s", res.Word(), filepath.Join(res.Dir, report.IndexFile))
@@ -57,12 +58,20 @@ func (c contrast) play(ctx context.Context) error {
 	return report.Contrast(c.out, sides[0], sides[1])
 }
 
+// name returns a way without the secrets in its flags.
+func (c contrast) name(i int) string {
+	secrets := secret.Set{}
+	words, _ := bridge.Split(c.ways[i]) // arguments reports the error
+	secrets.Command("flag", append(words, c.ways[i]))
+	return secrets.Mask(c.ways[i])
+}
+
 // prepare returns the arguments of "test" for both ways. It checks both before it builds anything.
 func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 	var revisions [2]string
 	for i, way := range c.ways {
 		if args[i], revisions[i], err = c.arguments(way); err != nil {
-			return args, fmt.Errorf("%q: %w", way, err)
+			return args, fmt.Errorf("%q: %w", c.name(i), err)
 		}
 	}
 	for i, revision := range revisions {
@@ -72,7 +81,7 @@ func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 		c.tell("building the store of %s", revision)
 		image, err := revisionImage(ctx, revision)
 		if err != nil {
-			return args, fmt.Errorf("%q: %w", c.ways[i], err)
+			return args, fmt.Errorf("%q: %w", c.name(i), err)
 		}
 		args[i] = append(args[i], "--image", image)
 	}

@@ -1,0 +1,121 @@
+package secret
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// Words are separated by "|". In what is wanted, "#" stands for a reference.
+var commands = map[string]string{
+	"c|--password|a b&c|--port|1":                      "c|--password|#|--port|1",
+	"c|--db-password=a b|-token=t0k":                   "c|--db-password=#|-token=#",
+	"env|PGPASSWORD=a&b|AWS_SECRET_ACCESS_KEY=k|c":     "env|PGPASSWORD=#|AWS_SECRET_ACCESS_KEY=#|c",
+	"c|postgres://me:p@s/s@db:5432/x":                  "c|postgres://me:#@db:5432/x",
+	"c|redis://:one@a:1,redis://:two@b:1":              "c|redis://:#@a:1,redis://:#@b:1",
+	"c|https://t0k@host/?x=1&api_key=abc&y=2":          "c|https://#@host/?x=1&api_key=#&y=2",
+	"c|root:pw1@tcp(db:3306)/x":                        "c|root:#@tcp(db:3306)/x",
+	"c|password=abc host=db":                           "c|password=# host=db",
+	"c|Server=db;Pwd=abc;Uid=me":                       "c|Server=db;Pwd=#;Uid=me",
+	`c|{"user": "me", "password": "a b"}`:              `c|{"user": "me", "password": "#"}`,
+	"sh|-c|c --token 'a b' && redis-cli -h x -a pw up": "sh|-c|c --token '#' && redis-cli -h x -a # up",
+	"curl|-u|me:abc|-H|Authorization: Bearer xyz":      "curl|-u|me:#|-H|Authorization: Bearer #",
+	"curl|-H|X-Api-Key: xyz":                           "curl|-H|X-Api-Key: #",
+	"cqlsh|-u|me|-p|abc":                               "cqlsh|-u|me|-p|#",
+
+	"c|--keyspace|ks|--keys=9|--monkey|m|-p|7000|-a|x": "",
+	"c|--password-file|/run/pw|--no-auth|--verbose":    "",
+	"c|postgres://me@db:5432/x|http://db:80/a":         "",
+	"docker|run|-u|1000:1000|img:1@sha256:0a1b":        "",
+	`sh|-c|c --password "$PW" --auth={{.Settings.a}}`:  "",
+}
+
+func TestSecretsOfCommandsAreReplaced(t *testing.T) {
+	for line, want := range commands {
+		if want == "" {
+			want = line
+		}
+		words := Set{}.Command("client", strings.Split(line, "|"))
+		if got := reference.ReplaceAllString(strings.Join(words, "|"), "#"); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestSecretsOfSettingsAreReplaced(t *testing.T) {
+	s := Set{}
+	for _, c := range [][3]string{
+		{"password", "a b", "${CARTWHEEL_SECRET_PASSWORD}"},
+		{"api-key", "a b", "${CARTWHEEL_SECRET_PASSWORD}"},
+		{"Password", "other", "${CARTWHEEL_SECRET_PASSWORD_2}"},
+		{"authToken", "t", "${CARTWHEEL_SECRET_AUTHTOKEN}"},
+		{"url", "nats://me:pw@a", "nats://me:${CARTWHEEL_SECRET_URL_PASSWORD}@a"},
+		{"keyspace", "shop", "shop"},
+		{"num_tokens", "16", "16"},
+		{"auth", "false", "false"},
+	} {
+		if got := s.Setting(c[0], c[1]); got != c[2] {
+			t.Errorf("%s: got %s, want %s", c[0], got, c[2])
+		}
+	}
+}
+
+func TestFreeTextIsMasked(t *testing.T) {
+	s := Set{"A": `p"w d`, "B": "s%40fe", "C": "s%40fe-too", "D": "1"}
+	err := Error(fmt.Errorf(`1: p"w d, %q, p%%22w+d, s@fe, s%%40fe-too: %w`, `p"w d`, io.EOF), s.Mask)
+	if want := `1: ***, "***", ***, ***, ***: EOF`; err.Error() != want || !errors.Is(err, io.EOF) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// comesBack checks that the environment restores a command.
+func comesBack(words []string) error {
+	if text := strings.Join(words, ""); strings.Contains(text, between) ||
+		strings.Contains(text, Prefix) {
+		return nil
+	}
+	first, again := Set{}, Set{}
+	stored := first.Command("client", words)
+	if err := again.Load(func(name string) (string, bool) {
+		value, ok := first[name]
+		return value, ok
+	}, stored...); err != nil {
+		return err
+	}
+	got := slices.Clone(stored)
+	for i := range got {
+		got[i] = again.Reveal(got[i])
+	}
+	if !slices.Equal(got, words) {
+		return fmt.Errorf("%q was stored as %q, and came back as %q", words, stored, got)
+	}
+	return nil
+}
+
+func TestCommandsComeBack(t *testing.T) {
+	parts := rapid.SampledFrom([]string{
+		"--password", "token", "=", " ", "|", "'", `"`, "abc", "://", ":", "@", "&", "$", "{", "}", "-u",
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		line := strings.Join(rapid.SliceOfN(parts, 1, 30).Draw(t, "parts"), "")
+		if err := comesBack(strings.Split(line, "|")); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+func FuzzCommandsComeBack(f *testing.F) {
+	for line := range commands {
+		f.Add(line)
+	}
+	f.Fuzz(func(t *testing.T, line string) {
+		if err := comesBack(strings.Split(line, "|")); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
