@@ -80,7 +80,8 @@ func (t *clients) check(ctx context.Context, c harness.Cluster, n harness.NodeID
 	for _, m := range c.Nodes() {
 		members[m] = address(m)
 	}
-	output, status, err := t.run.Shell.Exec(ctx, n, command(words, t.run.Terms.Settings)(n, members))
+	words = placeOf(n, members, t.run.Terms.Settings).filled(words...)
+	output, status, err := t.run.Shell.Exec(ctx, n, words)
 	if t.run.Mask != nil {
 		output = t.run.Mask(output)
 	}

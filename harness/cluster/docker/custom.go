@@ -76,6 +76,12 @@ func (c *customized) Ready(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
+// Stop removes everything that Start made.
+func (c *customized) Stop(ctx context.Context) error {
+	c.once.close()
+	return c.powers.Stop(ctx)
+}
+
 // serves asks a node's container.
 func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.cluster.pod(n)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,6 +36,9 @@ type setup struct {
 	// listening reports whether all nodes have opened the port for clients
 	listening func(ctx context.Context) bool
 
+	running sync.WaitGroup
+	abort   atomic.Pointer[context.CancelFunc] // of the last attempt
+
 	busy    chan struct{} // holds a token while the fields below are used
 	next    int           // the first command that has not succeeded
 	attempt chan error    // receives the result of the command that runs; nil: none does
@@ -58,8 +63,12 @@ func (s *setup) advance(ctx context.Context, ready func() error) error {
 			}
 			attempt, step := make(chan error, 1), s.next
 			s.attempt = attempt
-			// It ends with the container at the latest.
-			go func() { attempt <- s.try(context.WithoutCancel(ctx), step) }()
+			own, abort := context.WithCancel(context.WithoutCancel(ctx))
+			s.abort.Store(&abort)
+			s.running.Go(func() {
+				defer abort()
+				attempt <- s.try(own, step)
+			})
 		}
 		select {
 		case s.failed = <-s.attempt:
@@ -84,6 +93,14 @@ func (s *setup) advance(ctx context.Context, ready func() error) error {
 		return s.failed
 	}
 	return nil
+}
+
+// close stops waiting for a command that still runs.
+func (s *setup) close() {
+	if abort := s.abort.Load(); abort != nil {
+		(*abort)()
+	}
+	s.running.Wait()
 }
 
 // try runs a command once. The error is [ErrOnce] if another attempt is useless or unsafe.
