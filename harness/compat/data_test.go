@@ -22,6 +22,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/client"
+	"cartwheel/store/clock"
 	"cartwheel/store/node"
 	"cartwheel/store/ring"
 	"cartwheel/store/storage"
@@ -32,10 +33,10 @@ type values struct {
 	Partitions                int
 	Members                   map[string]string // addresses, as the disks know them
 	Plain, Revived, Sets      map[string][]string
-	Deleted                   []string
+	Deleted, Expired          []string
 	Carts                     map[string]map[string]int
 	Counters                  map[string]int64
-	Registers, Late           map[string]string
+	Registers, Late, Expiring map[string]string
 	Backup, Archive, Archived string
 	Partition                 ring.Partition
 }
@@ -48,11 +49,13 @@ type cluster struct {
 	ends  map[string]*bufconn.Listener
 	admin map[string]*client.Admin // of the nodes that run
 	c     *client.Client
+	clock clock.Clock // of the nodes that start next
 }
 
 func newCluster(t *testing.T, v values) *cluster {
 	c := &cluster{
 		t:     t,
+		clock: clock.System,
 		links: map[string]*grpc.ClientConn{},
 		ends:  map[string]*bufconn.Listener{},
 		admin: map[string]*client.Admin{},
@@ -84,8 +87,8 @@ func (c *cluster) start(v values, id, dir string) {
 	n, err := node.Open(node.Config{
 		ID: store.NodeID(id), Members: members(v), Partitions: v.Partitions, N: 2, Dir: dir,
 		Now: func() time.Duration { return time.Since(began) }, Rand: draws(dir),
-		RepairInterval: -1,
-		HintInterval:   50 * time.Millisecond, ProbeInterval: 50 * time.Millisecond,
+		Clock: c.clock, RepairInterval: -1,
+		HintInterval: 50 * time.Millisecond, ProbeInterval: 50 * time.Millisecond,
 		ReplicaTimeout: 5 * time.Second, FallbackAfter: 500 * time.Millisecond,
 		Peers:  func(m store.Member) node.Connection { return c.links[m.Address] },
 		Logger: slog.New(slog.NewTextHandler(c.t.Output(), &shown)),
@@ -151,6 +154,9 @@ func TestDataIsReadWhole(t *testing.T) {
 		}
 		t.Run("data", func(t *testing.T) { testData(t, v, dir) })
 		t.Run("backup", func(t *testing.T) { testBackup(t, v, restored) })
+		if len(v.Expiring) > 0 {
+			t.Run("expiry", func(t *testing.T) { testExpiry(t, v, unpack(t, path)) })
+		}
 	})
 }
 
@@ -189,6 +195,22 @@ func testData(t *testing.T, v values, dir string) {
 	c.audit()
 	c.write(v)
 	c.audit()
+}
+
+// decadesLater is a clock by which all expiring values have expired.
+type decadesLater struct{}
+
+func (decadesLater) Now() time.Time { return time.Now().AddDate(51, 0, 0) }
+
+// testExpiry checks that values have kept their time to live, and that others have none.
+func testExpiry(t *testing.T, v values, dir string) {
+	c := newCluster(t, v)
+	c.clock = decadesLater{}
+	for id := range v.Members {
+		c.start(v, id, filepath.Join(dir, id))
+	}
+	v.Expired, v.Expiring = slices.AppendSeq(v.Expired, maps.Keys(v.Expiring)), nil
+	c.read(v)
 }
 
 // testBackup begins nodes from a backup, and adds a partition that was archived later.
@@ -230,8 +252,11 @@ func (c *cluster) read(v values) {
 			c.shows(key, want...)
 		}
 	}
-	for _, key := range v.Deleted {
+	for _, key := range slices.Concat(v.Deleted, v.Expired) {
 		c.shows(key)
+	}
+	for key, want := range v.Expiring {
+		c.shows(key, want)
 	}
 	for key, want := range v.Carts {
 		got, err := c.c.Cart(store.Key(key)).Items(ctx)

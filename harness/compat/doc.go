@@ -2,8 +2,8 @@
 // docs/COMPATIBILITY.md says what that is, and how something is retired.
 //
 // Each folder of testdata that is named after a commit is a release, in the words of its own
-// programs: its Go packages, commands and flags, services and metrics, and what it has stored.
-// testdata/record/record.sh makes such a folder:
+// programs: its Go packages, commands and flags, services and metrics, what it has stored, and a
+// target file with a client that it has run. testdata/record/record.sh makes such a folder:
 //
 //	harness/compat/testdata/record/record.sh COMMIT
 //

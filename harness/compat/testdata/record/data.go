@@ -20,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"time"
@@ -42,6 +43,8 @@ type values struct {
 	Sets       map[string][]string       `json:"sets"`
 	Counters   map[string]int64          `json:"counters"`
 	Registers  map[string]string         `json:"registers"`
+	Expiring   map[string]string         `json:"expiring"` // for 50 years
+	Expired    []string                  `json:"expired"`
 	Late       map[string]string         `json:"late"`     // written while n3 was down
 	Backup     string                    `json:"backup"`   // name; has nothing of Late
 	Archive    string                    `json:"archive"`  // name; has the partition of Archived
@@ -219,6 +222,22 @@ func write(ctx context.Context, c *client.Client, v *values) error {
 		do(register.Set(ctx, []byte("first")))
 		do(register.Set(ctx, []byte("last")))
 		v.Registers[fmt.Sprint("register:", i)] = "last"
+	}
+	var o store.WriteOptions
+	if ttl := reflect.ValueOf(&o).Elem().FieldByName("TTL"); ttl.IsValid() { // not in every release
+		v.Expiring = map[string]string{}
+		for i := range 10 {
+			key := fmt.Sprint("expiring:", i)
+			ttl.SetInt(int64(50 * 365 * 24 * time.Hour))
+			_, err := c.Put(ctx, store.Key(key), []byte("still there"), nil, o)
+			do(err)
+			v.Expiring[key] = "still there"
+			key = fmt.Sprint("expired:", i)
+			ttl.SetInt(int64(time.Millisecond))
+			_, err = c.Put(ctx, store.Key(key), []byte("gone"), nil, o)
+			do(err)
+			v.Expired = append(v.Expired, key)
+		}
 	}
 	return first(errs)
 }

@@ -1,8 +1,9 @@
 #!/bin/sh
 # Adds a release to what the tests of harness/compat compare with:
 #
-#	harness/compat/testdata/record/record.sh COMMIT
+#	harness/compat/testdata/record/record.sh COMMIT [disks]
 #
+# With "disks" it also records disks on which hunts begin. That changes what their seeds draw.
 # It builds the release from its commit, so it needs the git history, and takes some minutes. The tests need neither.
 set -eu
 commit=$(git rev-parse --short=7 "$1")
@@ -26,7 +27,14 @@ go run "$here/api.go" "$work/source" "$release/api.gz"
 (cd "$work/source" && go run "$here/services.go" "$release/services.binpb")
 (cd "$work/source" && go run "$here/data.go" "$work/programs/cartwheeld" "$work/data")
 pack "$work/data" "$release/data.tar.gz"
-(cd "$work/source" && go run "$here/disks.go" "$here/../../../target/cartwheel/releases/$commit.zip")
+if [ "${2-}" = disks ]; then
+	(cd "$work/source" && go run "$here/disks.go" "$here/../../../target/cartwheel/releases/$commit.zip")
+fi
+if [ -e "$work/source/docs/CLIENTS.md" ]; then # the first release has no target files and clients
+	cp -r "$here/target" "$work/target"
+	(cd "$work/target" && "$work/programs/cartwheel" $(cat arguments.txt) --target ./store.yaml)
+	pack "$here/target" "$release/target.tar.gz"
+fi
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
 go test ./harness/compat -count=1 -run 'Commands|Make|Metrics' -record "$commit=$work/programs"
