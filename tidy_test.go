@@ -104,10 +104,10 @@ var layers = map[string][]string{
 	"harness/generator":         {"harness"},
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
-	"harness/internal/secret":   {},
+	"internal/secret":           {},
 	"harness/runner": {
 		"harness", "harness/counterexample", "harness/history",
-		"harness/generator", "harness/internal/secret",
+		"harness/generator", "internal/secret",
 	},
 	"harness/checker":          {"harness", "harness/checker/..."},
 	"harness/checker/story":    {"harness"},
@@ -171,7 +171,7 @@ var layers = map[string][]string{
 	},
 	"harness/target": {
 		"harness", "harness/bridge", "harness/cluster/...",
-		"harness/target/...", "internal/yamlfile", "harness/internal/secret",
+		"harness/target/...", "internal/yamlfile", "internal/secret",
 	},
 	"harness/target/cartwheel/model": {"harness", "store/..."},
 

@@ -14,7 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/harness/internal/secret"
+	"cartwheel/internal/secret"
 )
 
 // Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in

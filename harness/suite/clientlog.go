@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/harness/internal/secret"
+	"cartwheel/internal/secret"
 )
 
 // clientsLog is where a run keeps what client programs print to standard error.

@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/target"
+	"cartwheel/internal/secret"
 	"cartwheel/nemesis/schedule"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/wire"
-	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/secret"
 	"cartwheel/workloads/kv"
 )
 

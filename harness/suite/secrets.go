@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/target"
+	"cartwheel/internal/secret"
 )
 
 // secrets returns the secrets to which the settings and commands refer, from the environment.

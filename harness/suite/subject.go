@@ -18,9 +18,9 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/fixed"
-	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/secret"
 	"cartwheel/workloads/kv"
 )
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"cartwheel/harness"
-	"cartwheel/harness/internal/secret"
+	"cartwheel/internal/secret"
 )
 
 // Target returns the target that connects to the store's nodes in one run.

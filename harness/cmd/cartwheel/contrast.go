@@ -17,11 +17,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/internal/secret"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/secret"
 )
 
 // A contrast plays two ways to run a store by turns. A way is the store's name and flags of "test".
