@@ -28,6 +28,7 @@ var layers = map[string][]string{
 	".": {"harness", "harness/cluster/fixed", "harness/report", "harness/suite", "harness/target"},
 
 	"internal/plaintext": {},
+	"internal/secret":    {},
 	"internal/yamlfile":  {},
 
 	"store":                 {},
@@ -104,7 +105,6 @@ var layers = map[string][]string{
 	"harness/generator":         {"harness"},
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
-	"internal/secret":           {},
 	"harness/runner": {
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/secret",
@@ -210,8 +210,11 @@ var layers = map[string][]string{
 		"harness", "harness/shrink", "harness/runner",
 		"harness/cluster/sim", "harness/target",
 	},
-	"harness/suite":         {"harness/...", "nemesis/...", "workloads/..."},
-	"harness/cmd/cartwheel": {"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual"},
+	"harness/suite": {"harness/...", "nemesis/...", "workloads/...", "internal/secret"},
+	"harness/cmd/cartwheel": {
+		"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual",
+		"internal/secret",
+	},
 
 	"harness/compat":    {},
 	"harness/guide":     {},
