@@ -20,7 +20,7 @@ const pendingEvery = 100 * time.Millisecond
 // fault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once if
 // the load ends. After the end of the load it does not begin. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [standMost], because a shorter fault
-// would prove nothing. See [restarts] for how kills delay later faults.
+// would prove nothing. See [restarts] for how recovery delays later faults.
 func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.
@@ -75,12 +75,15 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 			return r.o.Nemesis.Heal(healing, r.o.Cluster, f, &evidence, r.now)
 		})
 		undone()
-		if err == nil && restart != nil {
+		if err == nil && restart != nil && f.Kind == killKind {
 			r.awaitNodes(ctx, f, &evidence)
 		}
 		return err
 	})
 	r.board.healed(f)
+	if restart != nil {
+		r.awaitClients(ctx, over)
+	}
 }
 
 // lookEvery is how often the target is asked for the nodes of a role while no node has it.

@@ -253,6 +253,7 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 		th.process += len(s.threads)
 	}
 	s.board.completed(op.Kind)
+	s.restarts.observe(op)
 	s.update(op)
 }
 

@@ -15,34 +15,70 @@ import (
 // killKind is the kind of the faults that are healed by a restart.
 const killKind = "kill"
 
-// restarts stretch a schedule by the time that nodes take to serve again after a kill. A fault that
-// is planned after a kill's heal waits for that kill's nodes, and then for the planned gap. Faults
+// restarts stretch a schedule by the time that a store takes to serve again after a fault. A fault
+// that is planned after another one's heal waits for that, and then for the planned gap. Faults
 // that have begun are healed on time, because a node may need the others in order to serve.
 type restarts struct {
 	all     []*restart   // not changed during the load
 	active  atomic.Int32 // faults that have begun and have not been undone
 	overdue sync.Map     // nodes that have not served since they missed the startup limit
+
+	read, wrote atomic.Int64 // when a client last did so successfully
+	missed      atomic.Int64 // when the store last failed to recover in time
 }
 
-// A restart is the heal of one kill.
+// A restart is the recovery from one fault.
 type restart struct {
 	id      string
 	planned time.Duration
-	done    chan struct{} // closed when the kill is over
+	done    chan struct{} // closed when the store serves again, or is not waited for
 	delay   time.Duration // how much later than planned that was; read it after done
 }
 
-// expect notes the kills of a plan. The nodes of our own store serve at once in a simulation.
-// Elsewhere its plans rely on overlaps of kills with other faults, so only kills alone are delayed.
-func (s *restarts) expect(p harness.Plan) {
+// expect notes the faults that a run waits for: all of them if the store has a time to converge.
+// Otherwise a plan relies on how its faults overlap, so only a plan of kills alone is stretched,
+// and only where restarts take real time.
+func (s *restarts) expect(p harness.Plan, all bool) {
 	other := func(f harness.Fault) bool { return f.Kind != killKind }
-	if p.Terms.Promise == "" &&
-		(harness.Simulated(p.World) || slices.ContainsFunc(p.Schedule, other)) {
+	if !all && (harness.Simulated(p.World) || slices.ContainsFunc(p.Schedule, other)) {
 		return
 	}
 	for _, f := range p.Schedule {
-		if f.Kind == killKind {
-			s.all = append(s.all, &restart{id: f.ID, planned: f.Stop, done: make(chan struct{})})
+		s.all = append(s.all, &restart{id: f.ID, planned: f.Stop, done: make(chan struct{})})
+	}
+}
+
+// observe notes a client's completed operation.
+func (s *restarts) observe(op harness.Op) {
+	switch {
+	case op.Kind != harness.OK:
+	case op.Changes():
+		s.wrote.Store(int64(op.Time))
+	default:
+		s.read.Store(int64(op.Time))
+	}
+}
+
+// awaitClients waits after the last active fault until clients have read and written again, so that
+// the next fault does not hit a store that is still down. It waits at most ConvergeLimit, and not
+// at all for a store that has not recovered since it missed that limit.
+func (r *run) awaitClients(ctx context.Context, over <-chan struct{}) {
+	s, healed := &r.restarts, r.now()
+	servedSince := func(t int64) bool { // a workload may have no reads or no writes
+		return !slices.ContainsFunc([]int64{s.read.Load(), s.wrote.Load()}, func(last int64) bool {
+			return last > 0 && last < t
+		})
+	}
+	if !servedSince(s.missed.Load()) {
+		return
+	}
+	for s.active.Load() == 0 && !servedSince(int64(healed)) {
+		if r.now() >= healed+r.o.ConvergeLimit {
+			s.missed.Store(int64(r.now()))
+			return
+		}
+		if !r.until(ctx, r.now()+pendingEvery, over) {
+			return
 		}
 	}
 }

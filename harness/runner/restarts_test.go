@@ -72,7 +72,7 @@ func restarted(t *testing.T, n harness.Nemesis, schedule []harness.Fault,
 	c := &sluggish{Cluster: d.cluster, takes: takes, up: make(map[harness.NodeID]time.Time)}
 	o := &d.options
 	o.Cluster, o.Target = c, struct{ harness.Target }{onSluggish{d.store, c}}
-	o.Nemesis, o.Schedule, o.Workload.Terms.Promise = n, schedule, harness.SiblingsKept
+	o.Nemesis, o.Schedule, o.ConvergeLimit = n, schedule, time.Nanosecond
 	o.Time, o.Rate, o.StartLimit, o.StallAfter = 20*time.Second, 1, time.Minute, time.Minute
 	res, h, err := d.run(t)
 	if err != nil || h[len(h)-1].F != runner.EndOp || len(res.Faults) != len(res.Plan.Schedule) {

@@ -123,7 +123,8 @@ func (r *run) between() time.Duration {
 func (r *run) most() time.Duration {
 	o := r.o
 	// A restart may wait for other faults to be healed, and then for its nodes.
-	o.Time += time.Duration(len(r.restarts.all)) * (o.Time + o.FaultLimit + o.StartLimit)
+	o.Time += time.Duration(len(r.restarts.all)) *
+		(o.Time + o.FaultLimit + o.StartLimit + o.ConvergeLimit)
 	audits := time.Duration(len(r.nodes)) * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
 		o.SettleLimit + r.finalLimit() + o.EqualLimit + audits + 3*o.StopLimit

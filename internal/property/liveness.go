@@ -25,12 +25,18 @@ const Unrecovered = "unrecovered"
 //
 // It is invalid if a node never served again after the last fault was healed. A store may reject
 // any request during a fault and shortly after.
-func Liveness() harness.Checker { return liveness{finding.NewChecker("liveness", checkLiveness)} }
+func Liveness() harness.Checker { return liveness{} }
 
-type liveness struct{ harness.Checker }
+type liveness struct{ pace harness.Pace }
 
-// Brief marks the checker as one that needs whole runs: no part of a history is a counterexample.
-func (l liveness) Brief(harness.Plan) harness.Checker { return l }
+func (liveness) Name() string { return "liveness" }
+
+// Brief tells the checker how slow the store may be.
+func (liveness) Brief(p harness.Plan) harness.Checker { return liveness{p.Terms.Pace} }
+
+func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	return finding.NewChecker(l.Name(), l.check).Check(ctx, h)
+}
 
 // A class is reads or writes.
 type class struct {
@@ -50,13 +56,13 @@ const (
 	downMin = time.Second
 )
 
-func checkLiveness(_ context.Context, h []harness.Op) harness.Finding {
+func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	requests, faults := requestsOf(h), faultsOf(h)
 	if len(requests) == 0 {
 		return finding.Unknown("no client did anything")
 	}
 	end := requests[len(requests)-1].to
-	free := faultFree(faults, end)
+	free := faultFree(faults, recoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
 	wasted := make(map[string]span) // by fault

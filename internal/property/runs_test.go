@@ -123,10 +123,12 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 	runScenarios(t, []scenario{
 		{name: "healthy", pauses: three, want: harness.Valid, says: "under 3 verified faults"},
 		{
-			name: "rejects during each fault and shortly after", pauses: three, want: harness.Valid,
-			rejects: func(now time.Duration, _ harness.NodeID, _ harness.Op) bool {
-				return now < 30*s && now%(10*s) >= 2*s && now%(10*s) < 9*s
-			},
+			name: "rejects during a fault and shortly after", pauses: three, want: harness.Valid,
+			rejects: down(2*s, 10*s),
+		},
+		{
+			name: "the next fault waits for the store", pauses: []time.Duration{2 * s, 7 * s},
+			rejects: down(2*s, 12*s), want: harness.Valid,
 		},
 		{
 			name: "only a primary takes writes", want: harness.Valid,
@@ -175,7 +177,11 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 			},
 			want: harness.Invalid, finds: "unrecovered", says: "fake: n1 never served again",
 		},
-		{name: "recovers late", pauses: three, rejects: down(23*s, 50*s), want: harness.Valid},
+		{name: "recovers late", pauses: three, rejects: down(23*s, 33*s), want: harness.Valid},
+		{
+			name: "recovers only for the final reads", pauses: three, rejects: down(3*s, 70*s),
+			want: harness.Unknown, says: "2 of 3 faults (f2, f3) hit a store that was already down",
+		},
 		{
 			name: "dead before the first fault", pauses: three, rejects: down(s/2, time.Hour),
 			want: harness.Unknown, says: "3 of 3 faults",
