@@ -210,7 +210,9 @@ var layers = map[string][]string{
 		"harness", "harness/shrink", "harness/runner",
 		"harness/cluster/sim", "harness/target",
 	},
-	"harness/suite": {"harness/...", "nemesis/...", "workloads/...", "internal/secret"},
+	"harness/suite": {
+		"harness/...", "nemesis/...", "workloads/...", "internal/secret", "internal/workload/...",
+	},
 	"harness/cmd/cartwheel": {
 		"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual",
 		"internal/secret",
@@ -237,6 +239,9 @@ var layers = map[string][]string{
 	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "store/build"},
 
 	"internal/property": {"harness", "harness/checker/...", "harness/history"},
+	"internal/workload": {"harness", "harness/checker/availability", "internal/property"},
+
+	"internal/workload/reference": {"harness", "harness/checker", "workloads/..."},
 
 	"nemesis":          {"harness", "nemesis/grudge", "nemesis/schedule"},
 	"nemesis/grudge":   {"harness"},
@@ -245,15 +250,15 @@ var layers = map[string][]string{
 	"docker": {},
 
 	"workloads/anything": {"harness", "harness/generator", "harness/checker"},
-	"workloads/cart":     {"harness", "harness/generator", "harness/checker"},
-	"workloads/counter":  {"harness", "harness/generator", "harness/checker"},
+	"workloads/cart":     {"harness", "harness/generator", "harness/checker", "internal/workload"},
+	"workloads/counter":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/kv": {
-		"harness", "harness/generator", "harness/checker/...", "workloads/cart",
-		"workloads/counter", "internal/property",
+		"harness", "harness/generator", "harness/checker/...", "workloads/...",
+		"internal/property", "internal/workload",
 	},
-	"workloads/library":  {"harness", "harness/generator", "harness/checker"},
-	"workloads/register": {"harness", "harness/generator", "harness/checker"},
-	"workloads/session":  {"harness", "harness/generator", "harness/checker"},
+	"workloads/library":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
+	"workloads/register": {"harness", "harness/generator", "harness/checker", "internal/workload"},
+	"workloads/session":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/spec": {
 		"harness", "harness/report", "harness/runner", "harness/suite", "workloads/spec/mark",
 		"harness/cluster/k8s/play", // with the build tag k8s

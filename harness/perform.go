@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Perform does one operation and returns its completion. Most workloads use it as their Invoke.
+// Perform does one operation and returns its completion.
 // Every [Client] does gets, puts and deletes; other functions need a [Doer]. An operation that the
 // client cannot do is a Fail, because nothing was sent. Its own options come before r and w.
 func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions) Op {
@@ -39,6 +39,12 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 		op.Blamed = b.Blames(err)
 	}
 	return Complete(op, err)
+}
+
+// Perform is [Perform] with the workload's options. The method value w.Perform keeps the options
+// that w has at that moment, so assign it to Invoke again after changing them.
+func (w Workload) Perform(ctx context.Context, c Client, op Op) Op {
+	return Perform(ctx, c, op, w.Read, w.Write)
 }
 
 // A Blamer is a [Client] that can tell why a request failed: Blames reports whether an error says

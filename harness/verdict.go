@@ -258,7 +258,7 @@ type Workload struct {
 	// steps that were removed. Optional: without it a run cannot be shrunk.
 	Replay func(Setup, []Step) Generator
 	// Invoke does one operation and returns its completion. It is called concurrently for
-	// different processes. ctx ends at the operation's deadline.
+	// different processes. ctx ends at the operation's deadline. Usually it is [Workload.Perform].
 	Invoke   func(ctx context.Context, c Client, op Op) Op
 	Checkers []Checker
 	// IfCollected replace the Checkers if another workload of the run has nodes collect tombstones.
@@ -270,6 +270,9 @@ type Workload struct {
 	// the replicas disagree.
 	Unsettled func(ctx context.Context, h []Op) (keys []string)
 	Terms     Terms // for stores of others
+	// Control marks a workload that asks for more than the store guarantees. It tests the
+	// checkers, which must find it invalid.
+	Control bool
 }
 
 // A Setup is what a workload's generator may depend on.

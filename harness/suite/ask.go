@@ -2,7 +2,6 @@ package suite
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -39,10 +38,7 @@ func (a ask) of(w harness.Workload) harness.Workload {
 	if a.quorum != "" {
 		w.Read.Strict, w.Write.Strict = a.quorum == "strict", a.quorum == "strict"
 	}
-	read, write := w.Read, w.Write
-	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-		return harness.Perform(ctx, c, op, read, write)
-	}
+	w.Invoke = w.Perform
 	return w
 }
 

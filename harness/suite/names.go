@@ -7,15 +7,9 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
+	"cartwheel/internal/workload/reference"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
-	"cartwheel/workloads/anything"
-	"cartwheel/workloads/cart"
-	"cartwheel/workloads/counter"
-	"cartwheel/workloads/library"
-	"cartwheel/workloads/register"
-	"cartwheel/workloads/session"
 	"cartwheel/workloads/together"
 )
 
@@ -25,44 +19,11 @@ type entry[T any] struct {
 	make func() T
 }
 
-func workloads() []entry[harness.Workload] {
-	return []entry[harness.Workload]{
-		{"cart", cart.Workload},
-		{"set", cart.Set},
-		{"set-lww", cart.LastSet},
-		{"set-lww-locked", cart.LockedSet},
-		{"cart-hints", cart.HintsAlone},
-		{"cart-late-hints", cart.LateHints},
-		{"cart-routed", cart.Routed},
-		{"cart-together", cart.Together},
-		{"cart-checked", cart.Checked},
-		{"cart-full", cart.LittleRoom},
-		{"cart-deleted", cart.Deleted},
-		{"cart-deleted-full", cart.DeletedUnhinted},
-		{"cart-deleted-late", cart.DeletedLate},
-		{"cart-lww", cart.LastWriteWins},
-		{"cart-lww-held", cart.LastWriteHeld},
-		{"counter", counter.Workload},
-		{"counter-lww", counter.LastWriteWins},
-		{"register", register.Workload},
-		{"register-owners", register.Owners},
-		{"register-one", register.One},
-		{"register-mended", register.Mended},
-		{"register-lww", register.LastWrite},
-		{"register-weak", register.Weak},
-		{"session", session.Workload},
-		{"session-library", session.Library},
-		{"session-mixed", session.Mixed},
-		{"session-repeated", session.Repeated},
-		{"session-spared", session.Spared},
-		{"session-weak", session.Weak},
-		{"mended", session.Mended},
-		{"library", library.Workload},
-		{"listed", library.Listed},
-		{"expiring", library.Expiring},
-		{anything.Name, anything.Workload},
-		{anything.EpisodesName, anything.Episodes},
+func workloads() (all []entry[harness.Workload]) {
+	for _, w := range reference.Workloads() {
+		all = append(all, entry[harness.Workload]{w.Name, func() harness.Workload { return w }})
 	}
+	return all
 }
 
 // A Question is what a workload answers.
@@ -104,18 +65,11 @@ func Workloads() []string { return names(workloads()) }
 // Nemeses lists the kinds that Knobs.Nemesis is made of; AllNemeses stands for all of them.
 func Nemeses() []string { return names(nemeses(schedule.Timing{})) }
 
-// broken are the self-tests: what they ask of the store it does not promise, and they must be found
-// invalid.
-var broken = []string{
-	"cart-lww", "set-lww", "set-lww-locked", "counter-lww", "register-weak",
-	"session-weak",
-}
-
 // Sound lists the workloads that a correct store passes.
 func Sound() []string {
-	return slices.DeleteFunc(Workloads(), func(name string) bool {
-		return slices.Contains(broken, name)
-	})
+	return names(slices.DeleteFunc(workloads(), func(e entry[harness.Workload]) bool {
+		return e.make().Control
+	}))
 }
 
 // Workload finds a workload by its name, or several that play at the same time: "cart+register".
@@ -127,7 +81,7 @@ func Workload(name string) (harness.Workload, error) {
 	var parts []harness.Workload
 	for one := range strings.SplitSeq(name, together.Separator) {
 		w, err := workload(one)
-		if err == nil && isBroken(one) {
+		if err == nil && w.Control {
 			err = fmt.Errorf("%w: workload %s must be found invalid, so it runs alone", ErrKnobs, one)
 		}
 		if err != nil {
@@ -145,14 +99,8 @@ func Workload(name string) (harness.Workload, error) {
 func workload(name string) (harness.Workload, error) {
 	base, words, asks := strings.Cut(name, askSeparator)
 	w, err := find("workload", base, workloads())
-	if err != nil {
+	if err != nil || !asks {
 		return w, err
-	}
-	if w.Checkers = judged(w.Checkers); w.IfCollected != nil {
-		w.IfCollected = judged(w.IfCollected)
-	}
-	if !asks {
-		return w, nil
 	}
 	a, err := parseAsk(words)
 	if err != nil {
@@ -168,23 +116,8 @@ func workload(name string) (harness.Workload, error) {
 // isBroken reports whether a workload must be found invalid.
 func isBroken(name string) bool {
 	base, _, _ := strings.Cut(name, askSeparator)
-	return slices.Contains(broken, base)
-}
-
-// judged adds to a workload's checkers what all runs have.
-func judged(own []harness.Checker) []harness.Checker {
-	all := append(slices.Clone(own), checker.Progress())
-	for i, c := range all {
-		if slices.Contains(ofAnswers, c.Name()) {
-			all[i] = checker.Outliving(c)
-		}
-	}
-	return all
-}
-
-// ofAnswers are the checkers that compare answers with what was acknowledged before.
-var ofAnswers = []string{
-	"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones",
+	w, err := workload(base)
+	return err == nil && w.Control
 }
 
 // Gaps lists what Knobs.Gaps may be, the default first.

@@ -132,9 +132,7 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 	w.Store, w.Terms.Pace = p.Store, p.Terms.Pace
 	if w.Read != p.Read || w.Write != p.Write {
 		w.Read, w.Write = p.Read, p.Write
-		w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			return harness.Perform(ctx, c, op, p.Read, p.Write)
-		}
+		w.Invoke = w.Perform
 	}
 	if _, err := Nemesis(p.Nemesis); err != nil {
 		return nil, err

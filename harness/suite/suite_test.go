@@ -24,7 +24,9 @@ func TestEveryNameLeadsToItself(t *testing.T) {
 			t.Errorf("workload %q: lacks a generator, an invoke or checkers", name)
 		}
 	}
-	for _, name := range broken {
+	for _, name := range []string{
+		"cart-lww", "set-lww", "set-lww-locked", "counter-lww", "register-weak", "session-weak",
+	} {
 		if !slices.Contains(Workloads(), name) || slices.Contains(Sound(), name) {
 			t.Errorf("%q is no workload, or sound", name)
 		}

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -64,7 +63,7 @@ func TestGoldenWorkloads(t *testing.T) {
 			t.Errorf("%s calls itself %q: %q", name, w.Name, w.Doc)
 		}
 		title := "`" + name + "`"
-		if slices.Contains(broken, name) {
+		if w.Control {
 			title += " **broken**"
 		}
 		var events []string

@@ -2,7 +2,6 @@ package anything
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strconv"
 
@@ -28,9 +27,7 @@ func Episodes() harness.Workload {
 		Replay: func(s harness.Setup, steps []harness.Step) harness.Generator {
 			return generator.Replay(steps, s.Time, series(0))
 		},
-		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
-		},
+		Invoke: harness.Workload{}.Perform,
 		Checkers: append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
 			checker.Surviving(checker.Episodes())),
 		Events: []harness.Event{{Name: "an episode ran to its end", Count: func(h []harness.Op) (n int) {

@@ -1,7 +1,6 @@
 package anything
 
 import (
-	"context"
 	"strings"
 
 	"cartwheel/harness"
@@ -18,10 +17,8 @@ func Workload() harness.Workload {
 		Doc:       "any request with any options, on hot, cold and odd keys; the seed draws the mix",
 		Generator: Generator,
 		Replay:    Replay,
-		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
-		},
-		Checkers: checkers(false), IfCollected: checkers(true),
+		Invoke:    harness.Workload{}.Perform,
+		Checkers:  checkers(false), IfCollected: checkers(true),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
 )
 
 const (
@@ -27,47 +26,12 @@ const (
 	collectEvery = 2 * time.Second
 )
 
-// Deleted returns the cart on a store that collects tombstones as soon as possible. Clients delete
-// whole carts, leave them alone for a while, and then fill them again or never use them again.
-// Deleted items must not come back, and new ones must not be lost.
-func Deleted() harness.Workload {
-	w := deleting("cart-deleted",
-		"carts deleted as a whole and written anew while tombstones are collected: what was deleted stays so")
-	w.Generator = func(s harness.Setup) harness.Generator {
-		return shopping(s, shop{rests: true, keeps: time.Duration(keepAfter * float64(s.Time))})
+// deleting returns a generator that deletes whole carts until a part of the load has passed, or
+// until its end if that part is 0.
+func deleting(until float64) func(harness.Setup) harness.Generator {
+	return func(s harness.Setup) harness.Generator {
+		return shopping(s, shop{rests: true, keeps: time.Duration(until * float64(s.Time))})
 	}
-	w.Events = append(w.Events, checker.SiblingsMerged(), checker.WrittenAfterCollection())
-	return w
-}
-
-// DeletedUnhinted returns the same on a store that stores no hints. An owner that was away learns
-// of a delete only by anti-entropy. So nodes must ask this owner before they drop the tombstone.
-func DeletedUnhinted() harness.Workload {
-	w := deleting("cart-deleted-full",
-		"the same without room for hints: tombstones must wait for owners that were away")
-	w.Store.HintBytes = 1
-	w.Events = []harness.Event{checker.TombstoneCollected()}
-	return w
-}
-
-// DeletedLate returns the same on a store that delivers hints slowly. Many hints are older than a
-// delete that all owners already know from anti-entropy. So nodes must ask all members for such
-// hints before they drop the tombstone.
-func DeletedLate() harness.Workload {
-	w := deleting("cart-deleted-late",
-		"the same with slow hints: tombstones must wait for those that are older")
-	w.Store.HintRate = lateRate
-	return w
-}
-
-func deleting(name, doc string) harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = name, doc
-	w.Store.TombstoneInterval = collectEvery
-	w.Generator = func(s harness.Setup) harness.Generator { return shopping(s, shop{rests: true}) }
-	w.Checkers = w.IfCollected
-	w.Events = []harness.Event{checker.Hinted(), checker.TombstoneCollected()}
-	return w
 }
 
 // checksOut reports whether the next write is a check-out.

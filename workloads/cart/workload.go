@@ -2,32 +2,152 @@ package cart
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/internal/workload"
 )
 
-// Workload returns the cart workload. Its quorums are sloppy with R = W = 2, so that both sides of
-// a partition can fill a cart. It is judged by all promises that hold then.
-func Workload() harness.Workload {
-	read, write := harness.ReadOptions{R: 2}, harness.WriteOptions{W: 2}
-	return harness.Workload{
-		Name:      "cart",
-		Doc:       "carts filled by read, merge and write; an acknowledged add is never lost",
-		Read:      read,
-		Write:     write,
-		Generator: Generator,
-		Replay:    Replay,
-		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			return harness.Perform(ctx, c, op, read, write)
-		},
+const (
+	// lateRate is in bytes a second, less than one cart. Delivery begins with a sixteenth of it.
+	lateRate = 4 << 10
+	// littleRoomBytes is enough for hints of about five carts, or two for one owner. A partition
+	// causes more.
+	littleRoomBytes = 4 << 10
+)
+
+// Presets returns the cart and its variants. The cart's quorums are sloppy with R = W = 2, so that
+// both sides of a partition can fill a cart. All guarantees that hold then are checked.
+func Presets() []harness.Workload {
+	cart := harness.Workload{
+		Read:        harness.ReadOptions{R: 2},
+		Write:       harness.WriteOptions{W: 2},
+		Generator:   Generator,
+		Replay:      Replay,
 		Checkers:    checkers(checker.Claims{Mode: checker.Sloppy}),
 		IfCollected: checkers(checker.Claims{Mode: checker.Sloppy, Collects: true}),
 		Events:      events(),
 	}
+	uncompared := checkers(checker.Claims{Mode: checker.Sloppy, Uncompared: true})
+	hinted, collected := checker.Hinted(), checker.TombstoneCollected()
+	return workload.Presets(cart, []harness.Workload{
+		{
+			Name: "cart",
+			Doc:  "carts filled by read, merge and write; an acknowledged add is never lost",
+		},
+		// The experiment of 2013 with Dynamo-like stores under partitions. No event is required:
+		// package anomaly checks the numbers.
+		{
+			Name:      "set",
+			Doc:       "one set that everybody adds to, R = W = 1: an acknowledged add is never lost",
+			Read:      harness.ReadOptions{R: 1},
+			Write:     harness.WriteOptions{W: 1},
+			Generator: setGenerator("", false),
+			Events:    []harness.Event{},
+		},
+		{
+			Name:      "set-lww",
+			Doc:       "one set where the last write wins: must be found to lose acknowledged adds",
+			Control:   true,
+			Generator: setGenerator("lww/", false),
+			Events:    []harness.Event{},
+		},
+		{
+			Name:      "set-lww-locked",
+			Doc:       "the set where the last write wins, under a perfect lock: a partition must be found to lose adds",
+			Control:   true,
+			Generator: setGenerator("lww/", true),
+			Events:    []harness.Event{},
+		},
+		{
+			Name:     "cart-hints",
+			Doc:      "the cart without anti-entropy: hints must bring every write to its owners",
+			Store:    harness.StoreOptions{NoAntiEntropy: true},
+			Checkers: uncompared,
+		},
+		// A fallback node may acknowledge a write alone, so its hint may be the only copy. Many
+		// hints still wait when members change, and their targets may then no longer own the keys.
+		// Carts are small, so that few are used long enough for reads to repair them.
+		{
+			Name:      "cart-late-hints",
+			Doc:       "the cart without anti-entropy, R = W = 1, and with slow hints: a change of members must lose none",
+			Read:      harness.ReadOptions{R: 1},
+			Write:     harness.WriteOptions{W: 1},
+			Store:     harness.StoreOptions{NoAntiEntropy: true, HintRate: lateRate},
+			Generator: smallGenerator,
+			Checkers:  uncompared,
+		},
+		// Routing in the client should save a hop (section 6.4 of the paper).
+		{
+			Name:  "cart-routed",
+			Doc:   "the cart whose clients route: some time after a change of members no put is forwarded",
+			Store: harness.StoreOptions{Routed: true},
+		},
+		{
+			Name:  "cart-together",
+			Doc:   "the cart whose clients ask for several keys in one call: each has its own outcome",
+			Store: harness.StoreOptions{Together: true},
+		},
+		// Nodes must find and repair damage on a disk even if nobody reads the data.
+		{
+			Name:  "cart-checked",
+			Doc:   "the cart on nodes that look for damage all the time: it must not end the search",
+			Store: harness.StoreOptions{CheckInterval: 3 * time.Second},
+		},
+		{
+			Name:   "cart-full",
+			Doc:    "the cart with room for few hints: what is refused must not count",
+			Store:  harness.StoreOptions{HintBytes: littleRoomBytes},
+			Events: []harness.Event{hinted},
+		},
+		// Clients delete whole carts, leave them alone for a while, and then fill them again or
+		// never use them again. Deleted items must not come back, and new ones must not be lost.
+		{
+			Name:      "cart-deleted",
+			Doc:       "carts deleted as a whole and written anew while tombstones are collected: what was deleted stays so",
+			Store:     harness.StoreOptions{TombstoneInterval: collectEvery},
+			Generator: deleting(keepAfter),
+			Checkers:  cart.IfCollected,
+			Events: []harness.Event{
+				hinted, collected, checker.SiblingsMerged(), checker.WrittenAfterCollection(),
+			},
+		},
+		// An owner that was away learns of a delete only by anti-entropy.
+		{
+			Name:      "cart-deleted-full",
+			Doc:       "the same without room for hints: tombstones must wait for owners that were away",
+			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintBytes: 1},
+			Generator: deleting(0),
+			Checkers:  cart.IfCollected,
+			Events:    []harness.Event{collected},
+		},
+		// Many hints are older than a delete that all owners already know from anti-entropy.
+		{
+			Name:      "cart-deleted-late",
+			Doc:       "the same with slow hints: tombstones must wait for those that are older",
+			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintRate: lateRate},
+			Generator: deleting(0),
+			Checkers:  cart.IfCollected,
+			Events:    []harness.Event{hinted, collected},
+		},
+		{
+			Name:      "cart-lww",
+			Doc:       "the cart where the last write wins: must be found to lose acknowledged adds",
+			Control:   true,
+			Generator: inBucket("lww/"),
+			Events:    []harness.Event{hinted},
+		},
+		{
+			Name:        "cart-lww-held",
+			Doc:         "the cart where the last write wins, held to what is promised then: replicas agree on a winner",
+			Generator:   inBucket("lww/"),
+			Checkers:    lastWriteCheckers(false),
+			IfCollected: lastWriteCheckers(true),
+			Events:      []harness.Event{hinted},
+		},
+	})
 }
 
 // checkers returns all checkers that apply to carts.
@@ -40,155 +160,12 @@ func checkers(c checker.Claims) []harness.Checker {
 	)...)
 }
 
-// LastWriteWins returns the cart on keys for which the store keeps only the last write. Concurrent
-// adds are lost, and the checkers must find this.
-func LastWriteWins() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "cart-lww",
-		"the cart where the last write wins: must be found to lose acknowledged adds"
-	w.Generator = inBucket("lww/")
-	w.Events = []harness.Event{checker.Hinted()}
-	return w
-}
-
-// LastWriteHeld returns the same, but judges only what such a store promises: all replicas agree
-// on one value, and a client wrote it.
-func LastWriteHeld() harness.Workload {
-	w := LastWriteWins()
-	w.Name, w.Doc = "cart-lww-held",
-		"the cart where the last write wins, held to what is promised then: replicas agree on a winner"
-	held := func(collects bool) []harness.Checker {
-		claims := checker.Claims{Mode: checker.LWW, Collects: collects}
-		return checker.ShareIndex(checker.Under(claims,
-			checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
-			checker.Availability(),
-		)...)
-	}
-	w.Checkers, w.IfCollected = held(false), held(true)
-	return w
-}
-
-// HintsAlone returns the cart on a store without anti-entropy. An owner that has missed a write
-// gets it only from a hint, or when somebody reads the cart.
-func HintsAlone() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "cart-hints",
-		"the cart without anti-entropy: hints must bring every write to its owners"
-	w.Store.NoAntiEntropy = true
-	w.Checkers = checkers(checker.Claims{Mode: checker.Sloppy, Uncompared: true})
-	return w
-}
-
-// LateHints returns the cart with R = W = 1 on a store without anti-entropy that delivers hints
-// slowly. A stand-in may acknowledge a write alone, so its hint may be the only copy. Many hints
-// still wait when members change, and their targets may then own the keys no more. Carts are
-// small, so that few are used long enough for reads to repair them.
-func LateHints() harness.Workload {
-	w := HintsAlone()
-	w.Name, w.Doc = "cart-late-hints",
-		"the cart without anti-entropy, R = W = 1, and with slow hints: a change of members must lose none"
-	w.Store.HintRate = lateRate
-	w.Generator = smallGenerator
-	w.Read, w.Write = harness.ReadOptions{R: 1}, harness.WriteOptions{W: 1}
-	read, write := w.Read, w.Write
-	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-		return harness.Perform(ctx, c, op, read, write)
-	}
-	return w
-}
-
-// Routed returns the cart with clients that send requests directly to the nodes of a cart's
-// preference list. They must learn of a change of members. Otherwise their requests need an
-// additional hop, which such routing should avoid (section 6.4 of the paper).
-func Routed() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "cart-routed",
-		"the cart whose clients route: some time after a change of members no put is forwarded"
-	w.Store.Routed = true
-	return w
-}
-
-// Together returns the cart with clients that send requests for several keys in one call. Each
-// request must get its own outcome.
-func Together() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "cart-together",
-		"the cart whose clients ask for several keys in one call: each has its own outcome"
-	w.Store.Together = true
-	return w
-}
-
-// Checked returns the cart on a store whose nodes check all records every few seconds instead of
-// once a week. They must find and repair damage on a disk even if nobody reads the data.
-func Checked() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "cart-checked",
-		"the cart on nodes that look for damage all the time: it must not end the search"
-	w.Store.CheckInterval = 3 * time.Second
-	return w
-}
-
-// lateRate is in bytes a second, less than one cart. Delivery begins with a sixteenth of it.
-const lateRate = 4 << 10
-
-// LittleRoom returns the cart on a store with room for only a few hints. The store refuses further
-// ones, and must not count them towards a quorum.
-func LittleRoom() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "cart-full", "the cart with room for few hints: what is refused must not count"
-	w.Store.HintBytes = littleRoomBytes
-	w.Events = []harness.Event{checker.Hinted()}
-	return w
-}
-
-// littleRoomBytes is enough for hints of about five carts, or two for one owner. A partition
-// causes more.
-const littleRoomBytes = 4 << 10
-
-// Set returns the experiment of 2013 with Dynamo-like stores under partitions. All clients add to
-// one set by read, merge and write, with R = W = 1. With siblings no acknowledged item may be
-// lost.
-func Set() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "set",
-		"one set that everybody adds to, R = W = 1: an acknowledged add is never lost"
-	w.Read, w.Write = harness.ReadOptions{R: 1}, harness.WriteOptions{W: 1}
-	read, write := w.Read, w.Write
-	w.Generator = setGenerator("", false)
-	w.Events = nil // nothing is required: package anomaly checks the numbers
-	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-		return harness.Perform(ctx, c, op, read, write)
-	}
-	return w
-}
-
-// LastSet returns the same where the last write wins, with R = W = 2. Concurrent adds are lost,
-// and the checkers must find this.
-func LastSet() harness.Workload {
-	return lastSet("set-lww",
-		"one set where the last write wins: must be found to lose acknowledged adds", false, false)
-}
-
-// LockedSet returns the same with a perfect lock, so that there are no concurrent adds. A
-// partition still loses the items that were added on one side.
-func LockedSet() harness.Workload {
-	return lastSet("set-lww-locked",
-		"the set where the last write wins, under a perfect lock: a partition must be found to lose adds", true, false)
-}
-
-func lastSet(name, doc string, locked, strict bool) harness.Workload {
-	w := Set()
-	w.Name, w.Doc = name, doc
-	w.Read, w.Write = harness.ReadOptions{R: 2, Strict: strict}, harness.WriteOptions{
-		W:      2,
-		Strict: strict,
-	}
-	read, write := w.Read, w.Write
-	w.Generator = setGenerator("lww/", locked)
-	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-		return harness.Perform(ctx, c, op, read, write)
-	}
-	return w
+// lastWriteCheckers check only that all replicas agree on one value, and that a client wrote it.
+func lastWriteCheckers(collects bool) []harness.Checker {
+	return checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.LWW, Collects: collects},
+		checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
+		checker.Availability(),
+	)...)
 }
 
 // events returns what must happen in a run, or it proves little.

@@ -1,26 +1,19 @@
 package counter
 
 import (
-	"context"
-
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/internal/workload"
 )
 
-// Workload returns the counter workload. Its quorums are sloppy with R = W = 2, so that both sides
-// of a partition can count. It is judged by all promises that hold then.
-func Workload() harness.Workload {
-	read, write := harness.ReadOptions{R: 2}, harness.WriteOptions{W: 2}
-	return harness.Workload{
-		Name:      "counter",
-		Doc:       "counters kept on siblings by read, merge and write; an acknowledged increment is counted in the end",
-		Read:      read,
-		Write:     write,
+// Presets returns the counter and its variant. Quorums are sloppy with R = W = 2, so that both
+// sides of a partition can count. All guarantees that hold then are checked.
+func Presets() []harness.Workload {
+	counter := harness.Workload{
+		Read:      harness.ReadOptions{R: 2},
+		Write:     harness.WriteOptions{W: 2},
 		Generator: Generator,
 		Replay:    Replay,
-		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			return harness.Perform(ctx, c, op, read, write)
-		},
 		Checkers: checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
 			checker.Counter(), checker.LostWrites(), checker.Convergence(), checker.Copies(),
 			checker.Sanity(),
@@ -29,15 +22,23 @@ func Workload() harness.Workload {
 		)...),
 		Events: []harness.Event{checker.Hinted(), checker.SiblingsMerged(), checker.CutOff()},
 	}
+	return workload.Presets(counter, []harness.Workload{
+		{
+			Name: "counter",
+			Doc:  "counters kept on siblings by read, merge and write; an acknowledged increment is counted in the end",
+		},
+		{
+			Name:      "counter-lww",
+			Doc:       "the counter where the last write wins: must be found to lose acknowledged increments",
+			Control:   true,
+			Generator: inBucket("lww/"),
+			Events:    []harness.Event{checker.Hinted()},
+		},
+	})
 }
 
-// LastWriteWins returns the counter on keys for which the store keeps only the last write.
-// Concurrent increments are lost, and the checkers must find this.
-func LastWriteWins() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "counter-lww",
-		"the counter where the last write wins: must be found to lose acknowledged increments"
-	w.Generator = inBucket("lww/")
-	w.Events = []harness.Event{checker.Hinted()}
-	return w
-}
+// Workload returns "counter" of [Presets].
+func Workload() harness.Workload { return workload.Named(Presets(), "counter") }
+
+// LastWriteWins returns "counter-lww" of [Presets].
+func LastWriteWins() harness.Workload { return workload.Named(Presets(), "counter-lww") }

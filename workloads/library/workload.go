@@ -1,52 +1,47 @@
 package library
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/internal/workload"
 )
 
-// Workload returns the workload. Half of the keys are in the bucket "owners", whose requests ask
-// the owners themselves: every read there shows all that was acknowledged before. For the others
-// this is so when the cluster is quiet again.
-func Workload() harness.Workload {
-	return harness.Workload{
-		Name:      "library",
-		Doc:       "carts, sets, counters and registers of the client library; what was acknowledged stays, and replicas agree",
-		Generator: Generator,
-		Replay:    Replay,
-		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
+// listedPartitions are few, because a listing asks for each, and a run lists a lot.
+const listedPartitions = 16
+
+// Presets returns the workloads of the client library.
+func Presets() []harness.Workload {
+	return workload.Presets(harness.Workload{Replay: Replay}, []harness.Workload{
+		// Half of the keys are in the bucket "owners", whose requests ask the owners themselves:
+		// every read there shows all that was acknowledged before. For the others this is so when
+		// the cluster is quiescent again.
+		{
+			Name:      "library",
+			Doc:       "carts, sets, counters and registers of the client library; what was acknowledged stays, and replicas agree",
+			Generator: Generator,
+			Checkers:  checkers(),
 		},
-		Checkers: checkers(),
-	}
-}
-
-// Listed returns a workload that lists keys by prefix while they are written and deleted. Requests
-// ask the owners, so each listing shows what was acknowledged before it, or fails.
-func Listed() harness.Workload {
-	w := Workload()
-	w.Name, w.Doc = "listed",
-		"keys are written, deleted and listed by prefix: a listing has all that were acknowledged, or fails"
-	w.Store.Partitions = 16 // a listing asks for each, and a run lists a lot
-	w.Generator, w.Checkers = only(listed), judging(checker.Contents(true))
-	return w
-}
-
-// Expiring returns the same for keys that live for five seconds, on a store that collects them soon
-// after.
-func Expiring() harness.Workload {
-	w := Listed()
-	w.Name, w.Doc = "expiring",
-		"the same with keys that live for 5 s: none is gone before that, or there after it"
-	w.Store.TombstoneInterval = 2 * time.Second
-	w.Generator = only(expiring)
-	w.Checkers = judging(checker.ExpiringContents(5 * time.Second))
-	return w
+		{
+			Name:      "listed",
+			Doc:       "keys are written, deleted and listed by prefix: a listing has all that were acknowledged, or fails",
+			Store:     harness.StoreOptions{Partitions: listedPartitions},
+			Generator: only(listed),
+			Checkers:  judging(checker.Contents(true)),
+		},
+		{
+			Name: "expiring",
+			Doc:  "the same with keys that live for 5 s: none is gone before that, or there after it",
+			Store: harness.StoreOptions{
+				Partitions: listedPartitions, TombstoneInterval: 2 * time.Second,
+			},
+			Generator: only(expiring),
+			Checkers:  judging(checker.ExpiringContents(5 * time.Second)),
+		},
+	})
 }
 
 // judging returns the checkers of listed keys.
@@ -72,3 +67,12 @@ func checkers() []harness.Checker {
 	add("register-owners", true, checker.WithFinalReads(checker.Register()), registers)
 	return all
 }
+
+// Workload returns "library" of [Presets].
+func Workload() harness.Workload { return workload.Named(Presets(), "library") }
+
+// Listed returns "listed" of [Presets].
+func Listed() harness.Workload { return workload.Named(Presets(), "listed") }
+
+// Expiring returns "expiring" of [Presets].
+func Expiring() harness.Workload { return workload.Named(Presets(), "expiring") }

@@ -45,9 +45,7 @@ func (t trial) play(ctx context.Context, seed uint64) (out []sample, err error) 
 		return nil, err
 	}
 	w.Read, w.Write, w.Checkers, w.Events = t.read, t.write, nil, nil
-	w.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-		return harness.Perform(ctx, c, op, t.read, t.write)
-	}
+	w.Invoke = w.Perform
 	target := cartwheel.Seeded(sim.Names(seed))
 	if t.routed {
 		target = target.Routed()

@@ -1,0 +1,2 @@
+// Package reference lists the workloads of the reference store.
+package reference

@@ -1,0 +1,24 @@
+package register
+
+import (
+	"cartwheel/harness"
+	"cartwheel/internal/workload"
+)
+
+// Workload returns "register" of [Presets].
+func Workload() harness.Workload { return workload.Named(Presets(), "register") }
+
+// Owners returns "register-owners" of [Presets].
+func Owners() harness.Workload { return workload.Named(Presets(), "register-owners") }
+
+// One returns "register-one" of [Presets].
+func One() harness.Workload { return workload.Named(Presets(), "register-one") }
+
+// Mended returns "register-mended" of [Presets].
+func Mended() harness.Workload { return workload.Named(Presets(), "register-mended") }
+
+// LastWrite returns "register-lww" of [Presets].
+func LastWrite() harness.Workload { return workload.Named(Presets(), "register-lww") }
+
+// Weak returns "register-weak" of [Presets].
+func Weak() harness.Workload { return workload.Named(Presets(), "register-weak") }

@@ -1,0 +1,27 @@
+package session
+
+import (
+	"cartwheel/harness"
+	"cartwheel/internal/workload"
+)
+
+// Workload returns "session" of [Presets].
+func Workload() harness.Workload { return workload.Named(Presets(), "session") }
+
+// Library returns "session-library" of [Presets].
+func Library() harness.Workload { return workload.Named(Presets(), "session-library") }
+
+// Mixed returns "session-mixed" of [Presets].
+func Mixed() harness.Workload { return workload.Named(Presets(), "session-mixed") }
+
+// Repeated returns "session-repeated" of [Presets].
+func Repeated() harness.Workload { return workload.Named(Presets(), "session-repeated") }
+
+// Spared returns "session-spared" of [Presets].
+func Spared() harness.Workload { return workload.Named(Presets(), "session-spared") }
+
+// Weak returns "session-weak" of [Presets].
+func Weak() harness.Workload { return workload.Named(Presets(), "session-weak") }
+
+// Mended returns "mended" of [Presets].
+func Mended() harness.Workload { return workload.Named(Presets(), "mended") }
