@@ -30,6 +30,9 @@ var layers = map[string][]string{
 	"internal/plaintext": {},
 	"internal/secret":    {},
 	"internal/yamlfile":  {},
+	"internal/campaign":  {},
+	"internal/junit":     {"harness"},
+	"internal/progress":  {"harness", "harness/runner", "harness/screen"},
 
 	"store":                 {},
 	"store/version":         {"store"},
@@ -106,6 +109,7 @@ var layers = map[string][]string{
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
 	"harness/runner": {
+		"harness/checker/story", "internal/junit",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/secret",
 	},
@@ -165,7 +169,7 @@ var layers = map[string][]string{
 	"harness/cluster/sim/bubble": {},
 	"harness/cluster/sim/wire":   {"harness", "harness/cluster/sim/fate"},
 	"harness/cluster/sim/disk":   {"harness", "harness/cluster/sim/fate", "store/storage"},
-	"harness/cluster/sim/seeds":  {},
+	"harness/cluster/sim/seeds":  {"internal/campaign"},
 	"harness/cluster/sim/monitor": {
 		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
 	},
@@ -188,24 +192,27 @@ var layers = map[string][]string{
 	"harness/target/cql":          {"harness"},
 	"harness/target/columntest":   {"harness"},
 	"harness/target/dynamotest":   {"harness"},
-	"harness/mutation":            {"harness", "harness/suite"},
-	"harness/mutation/mechanical": {},
+	"harness/mutation":            {"harness", "harness/checker/story", "internal/campaign"},
+	"harness/mutation/mechanical": {"internal/campaign"},
 	"harness/lab/ancestor":        {"store", "store/version"},
 	"harness/lab/strategy":        {"store", "store/ring"},
 	"harness/lab/bench":           {"store", "store/client", "store/rpc"},
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report": {
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/target", "harness/trace",
-		"harness/hunt", "harness/checker/story",
+		"harness/hunt", "harness/checker/story", "internal/junit",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
 		"harness/runner", "harness/suite", "harness/target/cartwheel", "store/ring",
 		"harness/lab/strategy", "harness/lab/ancestor",
 	},
-	"harness/hunt":   {"harness", "harness/cluster/sim/seeds", "harness/shrink"},
+	"harness/hunt": {
+		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/campaign",
+		"harness/shrink",
+	},
 	"harness/screen": {},
-	"harness/shrink": {"harness"},
+	"harness/shrink": {"harness", "harness/checker/story"},
 	"harness/shrink/trial": {
 		"harness", "harness/shrink", "harness/runner",
 		"harness/cluster/sim", "harness/target",
@@ -215,7 +222,7 @@ var layers = map[string][]string{
 	},
 	"harness/cmd/cartwheel": {
 		"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual",
-		"internal/secret",
+		"internal/secret", "internal/campaign", "internal/progress",
 	},
 
 	"harness/compat":    {},
@@ -261,11 +268,12 @@ var layers = map[string][]string{
 	"workloads/session":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/spec": {
 		"harness", "harness/report", "harness/runner", "harness/suite", "workloads/spec/mark",
+		"internal/progress",
 		"harness/cluster/k8s/play", // with the build tag k8s
 	},
 	"workloads/spec/mark":    {},
 	"workloads/spec/prepare": {"harness/cluster/docker"},
-	"workloads/spec/tell":    {"harness/runner", "harness/screen", "workloads/spec/mark"},
+	"workloads/spec/tell":    {"harness/runner", "harness/screen", "internal/progress", "workloads/spec/mark"},
 	"workloads/together":     {"harness", "harness/generator", "harness/checker"},
 	"workloads/tombstone":    {},
 }
@@ -301,11 +309,11 @@ type ban struct {
 var bans = []ban{
 	{"time.Now", []string{
 		"store/clock", "store/cmd", "harness/lab/bench", "harness", "workloads",
-		"nemesis",
+		"nemesis", "internal/campaign",
 	}, "take a clock.Clock, or a monotonic func() time.Duration"},
 	{"time.Since", []string{
 		"store/clock", "store/cmd", "harness/lab/bench", "harness", "workloads",
-		"nemesis",
+		"nemesis", "internal/campaign",
 	}, "take a monotonic func() time.Duration"},
 	{"context.TODO", nil, "pass the caller's context"},
 	{"slog.Default", nil, "take a *slog.Logger in Options"},

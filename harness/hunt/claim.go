@@ -6,16 +6,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"cartwheel/internal/campaign"
 )
 
-// ErrClaimed means that another process plays a part.
-var ErrClaimed = errors.New("another process plays this part")
+// ErrClaimed means that another process runs a part.
+var ErrClaimed = campaign.ErrLocked
 
-const (
-	filePattern   = "part-*.json" // matches the files of parts
-	scratchSuffix = ".tmp"
-)
+// filePattern matches the files of parts.
+const filePattern = "part-*.json"
 
 func fileOf(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("part-%d.json", number))
@@ -33,32 +32,21 @@ func load(file string) (Part, error) {
 type Claim struct {
 	Scratch string // a folder for temporary files, which Close removes
 
-	file string
-	lock *os.File
+	checkpoint *campaign.Checkpoint
 }
 
 // NewClaim claims a part in a folder, which may be new. It does not wait: see [ErrClaimed].
 func NewClaim(dir string, number int) (*Claim, error) {
-	c := &Claim{file: fileOf(dir, number)}
-	c.Scratch = c.file + scratchSuffix
-	err := os.MkdirAll(c.Scratch, 0o755)
-	if err == nil {
-		c.lock, err = os.Open(c.Scratch)
-	}
+	c, err := campaign.Lock(fileOf(dir, number))
 	if err != nil {
-		return nil, fmt.Errorf("claim a part: %w", err)
+		return nil, err
 	}
-	// Some shared disks have no locks. Two processes then do the same work, which counts once.
-	err = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, errors.Join(fmt.Errorf("%s: %w", c.file, ErrClaimed), c.lock.Close())
-	}
-	return c, nil
+	return &Claim{c.Scratch, c}, nil
 }
 
 // Resume returns what was saved of a part, or else the part as it is given.
 func (c *Claim) Resume(fresh Part) (Part, error) {
-	saved, err := load(c.file)
+	saved, err := load(c.checkpoint.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fresh, nil
 	}
@@ -69,26 +57,13 @@ func (c *Claim) Resume(fresh Part) (Part, error) {
 		err = fmt.Errorf("%w: it holds part %d", ErrOther, saved.Number)
 	}
 	if err != nil {
-		return fresh, fmt.Errorf("%s: %w", c.file, err)
+		return fresh, fmt.Errorf("%s: %w", c.checkpoint.File, err)
 	}
 	return saved, nil
 }
 
 // Save replaces the part's file in one step, so that a kill leaves the old one or the new one.
-func (c *Claim) Save(p Part) error {
-	f, err := os.CreateTemp(c.Scratch, "new-")
-	if err == nil {
-		_, err = f.Write(p.Encode())
-		err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close())
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), c.file)
-	}
-	if err != nil {
-		return fmt.Errorf("save part %d: %w", p.Number, err)
-	}
-	return nil
-}
+func (c *Claim) Save(p Part) error { return c.checkpoint.Save(p) }
 
 // Close gives the claim up.
-func (c *Claim) Close() error { return errors.Join(os.RemoveAll(c.Scratch), c.lock.Close()) }
+func (c *Claim) Close() error { return c.checkpoint.Close() }

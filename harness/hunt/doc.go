@@ -1,4 +1,4 @@
-// Package hunt counts what many seeds find, also if they are played on many machines.
+// Package hunt counts what many seeds find, also if they run on many machines.
 //
 // A [Plan] splits its seeds into consecutive ranges. Whoever knows the plan and a number can [Play]
 // that [Part], and talks to nobody. A part keeps no list of seeds, only a [Tally] and a [Group] for
@@ -6,5 +6,5 @@
 // where to go on. [Merge] adds up the parts in a folder, and names those that do not fit.
 //
 // The package does not know what a seed does, and schedules nothing. Its values are not safe for
-// concurrent use. A [Claim] keeps two processes from playing the same part in the same folder.
+// concurrent use. A [Claim] keeps two processes from running the same part in the same folder.
 package hunt

@@ -6,13 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+
+	"cartwheel/internal/campaign"
 )
 
 // roundsMax is how often parts are sent away. Schedulers replace workers that die, but do not know
 // of results that are lost afterwards.
 const roundsMax = 3
 
-// Elsewhere has parts played on other machines, and passes each to keep, encoded, one at a time. It
+// Elsewhere has parts run on other machines, and passes each to keep, encoded, one at a time. It
 // may lose some. It ends with the first error of keep.
 type Elsewhere func(ctx context.Context, numbers []int, keep func([]byte) error) error
 
@@ -27,13 +29,13 @@ func PartsFor(seeds int) int {
 func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any),
 ) error {
 	g := gathering{dir: dir, hunt: Part{Plan: plan}, done: map[int]bool{}, say: say}
-	g.lines = newPace()
+	g.lines = campaign.NewBackoff()
 	for range roundsMax {
 		open, err := g.open()
 		if err != nil || len(open) == 0 {
 			return err
 		}
-		say("  %d of %d parts are to be played", len(open), plan.Parts)
+		say("  %d of %d parts are left to run", len(open), plan.Parts)
 		if err := play(ctx, open, g.keep); err != nil {
 			return err
 		}
@@ -46,7 +48,7 @@ type gathering struct {
 	hunt  Part // the plan, and the build of the first part that was seen
 	done  map[int]bool
 	say   func(string, ...any)
-	lines *pace
+	lines *campaign.Backoff
 }
 
 // open lists the parts that are not done.
@@ -62,7 +64,7 @@ func (g *gathering) open() (numbers []int, err error) {
 			g.done[n] = true
 			continue
 		case errors.Is(err, ErrDamaged):
-			g.say("  %s: %v; playing it again", file, err)
+			g.say("  %s: %v; running it again", file, err)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
@@ -92,7 +94,7 @@ func (g *gathering) keep(data []byte) error {
 	if err := errors.Join(claim.Save(p), claim.Close()); err != nil {
 		return err
 	}
-	if g.done[p.Number] = true; g.lines.due() || len(g.done) == 1 {
+	if g.done[p.Number] = true; g.lines.Due() || len(g.done) == 1 {
 		g.say("  %d of %d parts are in %s", len(g.done), p.Plan.Parts, g.dir)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/campaign"
 )
 
 // ErrNoParts means that a folder has no part that can be read.
@@ -88,7 +89,7 @@ func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && strings.HasSuffix(name, scratchSuffix) {
+		if d.IsDir() && strings.HasSuffix(name, campaign.ScratchSuffix) {
 			return fs.SkipDir // its files come and go
 		}
 		if ok, _ := filepath.Match(filePattern, d.Name()); !ok || d.IsDir() {

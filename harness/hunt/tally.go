@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
@@ -102,7 +103,7 @@ func raise(counts *map[string]int, key string, by int) {
 
 // Word tells a verdict on all seeds, and how many of them failed.
 func (t Tally) Word(v harness.Verdict) (verdict, failures string) {
-	failures = fmt.Sprintf("%d failures", t.Failures-t.Meant)
+	failures = story.Count(t.Failures-t.Meant, "failure", "failures")
 	if t.Meant > 0 {
 		failures += fmt.Sprintf(", %d found", t.Meant)
 	}

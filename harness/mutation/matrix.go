@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 )
 
 // A Matrix has the results of all mutants and of the correct store, the control.
@@ -189,8 +190,9 @@ func (x Matrix) WriteText(w io.Writer) error {
 		return fmt.Errorf("write matrix: %w", err)
 	}
 	x.explain(&b)
-	fmt.Fprintf(&b, "control: %d runs, %d valid, %d unknown, %d invalid\n", len(x.Control),
-		x.controls(harness.Valid), x.controls(harness.Unknown), x.FalseAlarms())
+	fmt.Fprintf(&b, "control: %s, %d valid, %d unknown, %d invalid\n",
+		story.Count(len(x.Control), "run", "runs"), x.controls(harness.Valid),
+		x.controls(harness.Unknown), x.FalseAlarms())
 	fmt.Fprintf(&b, "figure mutants_killed_ratio %.4g 1\n", x.KilledRatio())
 	fmt.Fprintf(&b, "figure control_false_alarms %d 1\n", x.FalseAlarms())
 	if _, err := io.WriteString(w, b.String()); err != nil {

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"cartwheel/harness"
+	"cartwheel/internal/campaign"
 )
 
 // Control is the Trial.Mutant of runs with the correct store.
@@ -40,7 +38,7 @@ type Options struct {
 	Control int
 	// results of an earlier hunt with the same source; its trials are not repeated
 	Before Matrix
-	// ^Try does one trial. An error means that there was no verdict. After an error that wraps
+	// Try does one trial. An error means that there was no verdict. After an error that wraps
 	// [ErrBuild], the mutant is not tried again. With several Workers, Try is called concurrently.
 	// Required.
 	Try func(ctx context.Context, t Trial) (harness.Result, error)
@@ -66,125 +64,85 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 			return Matrix{}, err
 		}
 	}
-	h := &hunt{Options: o, progress: progress}
+	var x Matrix
 	for _, m := range o.Mutants {
-		h.x.Mutants = append(h.x.Mutants, o.Before.row(m))
+		x.Mutants = append(x.Mutants, o.Before.row(m))
 	}
-	err := h.inParallel(ctx, len(o.Mutants), func(ctx context.Context, i int) error {
-		return h.plant(ctx, i, overlays[i])
-	})
-	if err != nil {
-		return h.x, err
-	}
-	trials := h.controls()
-	return h.x, h.inParallel(ctx, len(trials), func(ctx context.Context, i int) error {
-		return h.leaveAlone(ctx, trials[i])
-	})
-}
-
-// A hunt is the state of [Run].
-type hunt struct {
-	Options
-	progress Progress
-	mu       sync.Mutex
-	x        Matrix // guarded by mu
-}
-
-func (h *hunt) inParallel(ctx context.Context, n int, do func(context.Context, int) error) error {
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(h.Workers)
-	for i := range n {
-		g.Go(func() error {
-			if err := gctx.Err(); err != nil {
-				return err
-			}
-			return do(gctx, i)
-		})
-	}
-	return g.Wait()
-}
-
-// plant tests a mutant until it is killed. Only this call changes its row.
-func (h *hunt) plant(ctx context.Context, i int, overlay string) error {
-	m := h.Mutants[i]
-	for {
-		h.mu.Lock()
-		row := &h.x.Mutants[i]
-		n := len(row.Attempts)
-		killed := row.Killed
-		h.mu.Unlock()
-		if killed {
-			return h.elsewhere(ctx, i, overlay)
+	tally := func(r tested) bool {
+		r.add(&x)
+		if progress != nil {
+			progress(x, r.trial, r.attempt)
 		}
-		if n >= h.Runs {
+		return true
+	}
+	before := slices.Clone(x.Mutants) // workers must not read the tally
+	mutants := campaign.Series(o.Workers,
+		func(ctx context.Context, i int, report func(tested)) error {
+			return o.testMutant(ctx, before[i], overlays[i], func(t Trial, a Attempt, row Row) {
+				report(tested{t, a, func(x *Matrix) { x.Mutants[i] = row }})
+			})
+		})
+	err := campaign.Campaign[int, tested]{
+		Tests: campaign.Range(0, len(before)), Pool: mutants, Tally: tally,
+	}.Run(ctx)
+	if err == nil {
+		err = campaign.Campaign[Trial, tested]{
+			Tests: slices.Values(o.controls(&x)), Pool: campaign.Workers(o.Workers, o.testControl),
+			Tally: tally,
+		}.Run(ctx)
+	}
+	return x, err
+}
+
+// A tested is a trial that has ended.
+type tested struct {
+	trial   Trial
+	attempt Attempt
+	add     func(*Matrix) // enters it
+}
+
+// testMutant tests a mutant until it is killed. Then it uses the same seeds with the faults that
+// must not show the bug. It reports each trial with the new row.
+func (o Options) testMutant(ctx context.Context, row Row, overlay string,
+	report func(Trial, Attempt, Row),
+) error {
+	m := row.Mutant
+	for broken := false; !broken; {
+		t := Trial{m.ID, overlay, m.Workload, m.Nemesis, o.Seed + uint64(len(row.Attempts))}
+		switch {
+		case !row.Killed && len(row.Attempts) < o.Runs:
+		case row.Killed && m.Unseen != "" && len(row.Unseen) < len(row.Attempts):
+			t.Nemesis, t.Seed = m.Unseen, row.Attempts[len(row.Unseen)].Seed
+		default:
 			return nil
 		}
-		t := Trial{m.ID, overlay, m.Workload, m.Nemesis, h.Seed + uint64(n)}
-		a, broken := h.attempt(ctx, t)
-		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("mutant %s: %w", m.ID, err)
+		var a Attempt
+		if a, broken = o.attempt(ctx, t); ctx.Err() != nil {
+			return ctx.Err()
 		}
-		a.Killed = a.Error == "" && kills(a.Findings, m)
-		h.note(t, a, func() {
-			row := &h.x.Mutants[i]
-			row.Attempts, row.Killed = append(row.Attempts, a), a.Killed
-		})
-		if broken {
-			return nil
-		}
-	}
-}
-
-// elsewhere tests a killed mutant with the faults that must not show the bug. It uses the same
-// seeds.
-func (h *hunt) elsewhere(ctx context.Context, i int, overlay string) error {
-	m := h.Mutants[i]
-	if m.Unseen == "" {
-		return nil
-	}
-	h.mu.Lock()
-	row := h.x.Mutants[i]
-	h.mu.Unlock()
-	for _, found := range row.Attempts[len(row.Unseen):] {
-		t := Trial{m.ID, overlay, m.Workload, m.Unseen, found.Seed}
-		a, _ := h.attempt(ctx, t)
-		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("mutant %s: %w", m.ID, err)
-		}
-		h.note(t, a, func() {
-			row := &h.x.Mutants[i]
+		if row.Killed {
 			row.Unseen = append(row.Unseen, a)
-		})
+		} else {
+			a.Killed = a.Error == "" && kills(a.Findings, m)
+			row.Attempts, row.Killed = append(row.Attempts, a), a.Killed
+		}
+		report(t, a, row)
 	}
 	return nil
 }
 
-// leaveAlone tests the correct store.
-func (h *hunt) leaveAlone(ctx context.Context, t Trial) error {
-	a, _ := h.attempt(ctx, t)
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("control: %w", err)
-	}
-	h.note(t, a, func() {
-		h.x.Control = append(h.x.Control, ControlRun{t.Workload, t.Nemesis, a})
-		slices.SortFunc(h.x.Control, ControlRun.compare)
-	})
-	return nil
-}
-
-// note stores a result and calls Progress.
-func (h *hunt) note(t Trial, a Attempt, enter func()) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	enter()
-	if h.progress != nil {
-		h.progress(h.x, t, a)
-	}
+// testControl tests the correct store.
+func (o Options) testControl(ctx context.Context, t Trial) (tested, error) {
+	a, _ := o.attempt(ctx, t)
+	return tested{t, a, func(x *Matrix) {
+		x.Control = append(x.Control, ControlRun{t.Workload, t.Nemesis, a})
+		slices.SortFunc(x.Control, ControlRun.compare)
+	}}, ctx.Err()
 }
 
 // controls returns the runs for the correct store: each run of a mutant once, and more if
-// Options.Control asks for more. It takes over results of an earlier hunt.
-func (h *hunt) controls() []Trial {
+// Options.Control asks for more. It copies those of an earlier campaign into x instead.
+func (o Options) controls(x *Matrix) []Trial {
 	var trials []Trial
 	known := map[Trial]bool{}
 	add := func(t Trial) {
@@ -192,24 +150,24 @@ func (h *hunt) controls() []Trial {
 			return
 		}
 		known[t] = true
-		for _, c := range h.Before.Control {
+		for _, c := range o.Before.Control {
 			if c.Workload == t.Workload && c.Nemesis == t.Nemesis && c.Attempt.Seed == t.Seed &&
 				c.Attempt.Error == "" {
-				h.x.Control = append(h.x.Control, c)
+				x.Control = append(x.Control, c)
 				return
 			}
 		}
 		trials = append(trials, t)
 	}
-	for _, row := range h.x.Mutants {
+	for _, row := range x.Mutants {
 		for _, a := range row.Attempts {
 			add(Trial{Control, "", row.Mutant.Workload, row.Mutant.Nemesis, a.Seed})
 		}
 	}
-	for n := uint64(0); len(known) > 0 && len(known) < h.Control; n++ {
-		for _, row := range h.x.Mutants {
-			if len(known) < h.Control {
-				add(Trial{Control, "", row.Mutant.Workload, row.Mutant.Nemesis, h.Seed + n})
+	for n := uint64(0); len(known) > 0 && len(known) < o.Control; n++ {
+		for _, row := range x.Mutants {
+			if len(known) < o.Control {
+				add(Trial{Control, "", row.Mutant.Workload, row.Mutant.Nemesis, o.Seed + n})
 			}
 		}
 	}

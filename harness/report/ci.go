@@ -8,10 +8,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/jstemmer/go-junit-report/v2/junit"
-
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
+	"cartwheel/internal/junit"
 	"cartwheel/internal/plaintext"
 )
 
@@ -19,80 +18,37 @@ import (
 // invalid is a failure, and unknown an error. The test "run" is an error if the run does not prove
 // enough.
 func JUnit(w io.Writer, results []harness.Result) error {
-	var all junit.Testsuites
+	var suites []*junit.Suite
 	for _, res := range results {
-		suite := junit.Testsuite{ID: len(all.Suites), Name: title(res)}
-		if res.Plan.Repeat != "" { // not in the name, by which CI systems know a test in all runs
-			suite.AddProperty("repeat", plaintext.Line(res.Plan.Repeat))
-		}
-		if !res.Started.IsZero() {
-			suite.SetTimestamp(res.Started)
-		}
-		var end float64
-		for _, p := range res.Phases {
-			end = max(end, p.End.Seconds())
-		}
-		suite.Time = fmt.Sprintf("%.3f", end)
-		explained := false
-		for _, f := range res.Findings {
-			explained = explained || f.Verdict != harness.Valid
-			suite.AddTestcase(testcase(suite.Name, f.Checker, class(res, f.Verdict), f.Summary,
-				findingText(res, f)))
-		}
+		s := junit.ForRun(title(res), res)
 		verdict := class(res, res.Verdict)
-		if explained {
-			verdict = string(harness.Valid) // the checkers have said it
+		for _, f := range res.Findings {
+			s.Add(f.Checker, class(res, f.Verdict), f.Summary, findingText(res, f))
+			if f.Verdict != harness.Valid {
+				verdict = string(harness.Valid) // the checker's test has failed already
+			}
 		}
-		suite.AddTestcase(testcase(suite.Name, "run", verdict, strings.Join(res.Reasons, "; "), ""))
-		all.AddSuite(suite)
+		s.Add("run", verdict, strings.Join(res.Reasons, "; "), "")
+		suites = append(suites, s)
 	}
-	return writeJUnit(w, all)
+	return junit.WriteAll(w, suites...)
 }
 
 // HuntJUnit is [JUnit] for many seeds. Each group of failures is a test, and so are "all seeds".
 func HuntJUnit(w io.Writer, r hunt.Result) error {
-	p, suite := huntPage{r}, junit.Testsuite{Name: huntTitle}
-	suite.Time = fmt.Sprintf("%.3f", r.Took.Seconds())
+	p, s := huntPage{r}, junit.New(huntTitle, r.Took)
 	for _, g := range r.Groups {
 		class := p.ClassOf(g)
 		if r.Verdict == harness.Valid { // unknown seeds were allowed
 			class = string(harness.Valid)
 		}
-		suite.AddTestcase(testcase(suite.Name, g.Kind.String(), class, p.Since(g), g.Says))
+		s.Add(g.Kind.String(), class, p.Since(g), g.Says)
 	}
-	suite.AddTestcase(testcase(suite.Name, "all seeds", p.Class(), p.Headline(), HuntText(r)))
-	var all junit.Testsuites
-	all.AddSuite(suite)
-	return writeJUnit(w, all)
+	s.Add("all seeds", p.Class(), p.Headline(), HuntText(r))
+	return junit.WriteAll(w, s)
 }
 
 const huntTitle = "simulated seeds"
-
-func writeJUnit(w io.Writer, all junit.Testsuites) error {
-	if _, err := io.WriteString(w, `<?xml version="1.0" encoding="UTF-8"?>`+"\n"); err != nil {
-		return fmt.Errorf("write JUnit: %w", err)
-	}
-	if err := all.WriteXML(w); err != nil {
-		return fmt.Errorf("write JUnit: %w", err)
-	}
-	return nil
-}
-
-// testcase turns the class of a verdict into what CI systems know.
-func testcase(suite, name, class, message, more string) junit.Testcase {
-	c := junit.Testcase{Classname: suite, Name: plaintext.Line(name)}
-	message, more = plaintext.Line(message), plaintext.Lines(more)
-	why := &junit.Result{Message: message, Type: class, Data: more}
-	switch class {
-	case string(harness.Invalid):
-		c.Failure = why
-	case string(harness.Unknown):
-		c.Error = why
-	default:
-		c.SystemOut = &junit.Output{Data: message}
-	}
-	return c
-}
 
 func findingText(res harness.Result, f harness.Finding) string {
 	var b bytes.Buffer

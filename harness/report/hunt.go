@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/hunt"
 )
@@ -72,8 +73,8 @@ func (huntPage) ClassOf(g hunt.Group) string {
 
 func (p huntPage) Headline() string {
 	_, failures := p.Tally.Word(p.Verdict)
-	return fmt.Sprintf("%d of %d seeds tried: %d valid, %d unknown, %s", p.Tally.Seeds,
-		p.Plan.Seeds, p.Tally.Valid, p.Tally.Unknown, failures)
+	return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s", p.Tally.Seeds,
+		story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
 }
 
 func (p huntPage) Often(g hunt.Group) string {

@@ -60,12 +60,9 @@ func span(start, stop time.Duration) string {
 	return fmt.Sprintf("%.2f – %.2f s", start.Seconds(), stop.Seconds())
 }
 
-// count shows a number with its noun in the right form.
+// count is [story.Count] with grouped digits.
 func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return thousands(n) + " " + many
+	return strings.Replace(story.Count(n, one, many), fmt.Sprint(n), thousands(n), 1)
 }
 
 // thousands groups digits by threes with thin spaces.

@@ -223,13 +223,6 @@ func eventsOf(p harness.Plan, events []harness.Event,
 	return records, missing, doubts
 }
 
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %ss", n, one)
-}
-
 // troubled adds to a result why its run did not finish normally. Such a run is never valid. The
 // reason becomes the headline, unless a promise was broken.
 func troubled(res harness.Result, why string) harness.Result {

@@ -131,7 +131,7 @@ func (b *board) struck(f harness.Fault) {
 	b.change(func() {
 		b.active = append(b.active, f)
 		slices.SortFunc(b.active, func(x, y harness.Fault) int { return cmp.Compare(x.ID, y.ID) })
-		b.say(f.ID + " struck: " + f.Kind + " " + f.Name)
+		b.say(f.ID + " injected: " + f.Kind + " " + f.Name)
 	})
 }
 

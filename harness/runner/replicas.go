@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 )
 
 const (
@@ -102,7 +103,7 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 		if now >= deadline {
 			return len(keys), progress > now-(now-first)/3, nil
 		}
-		f.board.note(plural(len(keys), "key") + " not converged yet")
+		f.board.note(story.Count(len(keys), "key", "keys") + " not converged yet")
 		pause := rereadPause
 		if f.o.ConvergeLimit > 0 { // growing pauses keep the history of a long wait short
 			pause = min(max(pause, min((now-first)/4, f.o.ConvergeLimit/12)), deadline-now)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 )
 
 // decide returns the verdict and its reasons. The first reason is the headline. Any doubt makes a
@@ -43,16 +44,16 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		// A problem with the run is often why a checker is unsure, so it comes first.
 		return verdict, slices.Concat(broken, doubts, unsure)
 	}
-	why := plural(len(res.Findings), "checker") + " found nothing wrong"
+	why := story.Count(len(res.Findings), "checker", "checkers") + " found nothing wrong"
 	if model != "" {
 		why = store + " satisfied " + model
 	}
 	if len(checked) > 0 {
 		why += " (" + strings.Join(checked, ", ") + ")"
 	}
-	why += " in " + plural(res.Stats.OK, "successful operation")
+	why += " in " + story.Count(res.Stats.OK, "successful operation", "successful operations")
 	if n := len(res.Plan.Schedule); n > 0 {
-		why += " under " + plural(n, "verified fault")
+		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
 	return verdict, []string{why}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 )
 
 // A Case is a run, described as data.
@@ -35,19 +36,14 @@ func (c Case) Size() Size {
 // String describes the size. If the case has no operations, only faults are part of it.
 func (s Size) String() string {
 	if s.Steps == 0 {
-		return fmt.Sprintf("%s on %s in %v",
-			count(s.Faults, "fault"), count(s.Nodes, "node"), s.Time.Round(time.Millisecond))
+		return fmt.Sprintf("%s on %s in %v", story.Count(s.Faults, "fault", "faults"),
+			story.Count(s.Nodes, "node", "nodes"), s.Time.Round(time.Millisecond))
 	}
 	return fmt.Sprintf("%s by %s on %s, %s, %s, %v",
-		count(s.Steps, "operation"), count(s.Threads, "client"), count(s.Keys, "key"),
-		count(s.Faults, "fault"), count(s.Nodes, "node"), s.Time.Round(time.Millisecond))
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
+		story.Count(s.Steps, "operation", "operations"),
+		story.Count(s.Threads, "client", "clients"), story.Count(s.Keys, "key", "keys"),
+		story.Count(s.Faults, "fault", "faults"), story.Count(s.Nodes, "node", "nodes"),
+		s.Time.Round(time.Millisecond))
 }
 
 // id returns a string that is equal for equal cases.

@@ -40,7 +40,7 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 			" cannot be simulated, and there is no Docker Engine or none is wanted")
 	}
 	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
-	run := story{ginkgo.GinkgoWriter, k.Suite, k.Time}
+	run := story{ginkgo.GinkgoWriter, k.Suite}
 	for line := range strings.Lines(strings.TrimSpace(warning)) {
 		run.say("%s", strings.TrimSpace(line))
 	}
@@ -106,7 +106,7 @@ func playOnce(ctx context.Context, k suite.Knobs, run story) harness.Result {
 				len(p.Schedule))
 			told(report.Plan(ginkgo.GinkgoWriter, p))
 		},
-		Progress: run.teller(),
+		Progress: run.follow(),
 	})
 	ginkgo.AddReportEntry("verdict", res.Word(), ginkgo.ReportEntryVisibilityNever)
 	if res.Plan.Control {

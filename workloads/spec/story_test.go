@@ -14,19 +14,22 @@ func TestAStoryNamesWhomAFaultHits(t *testing.T) {
 		{From: "n1", To: "n2"}, {From: "n2", To: "n1"},
 	}}
 	var told strings.Builder
-	tell := story{&told, "cart", 30 * time.Second}.teller()
+	tell := story{&told, "cart"}.follow()
 	load := func(at time.Duration, note string, active ...harness.Fault) {
-		tell(runner.Progress{Phase: harness.Load, Elapsed: at, OK: 7, Note: note, Active: active})
+		tell(runner.Progress{
+			Phase: harness.Load, Elapsed: at, Remaining: 30*time.Second - at, OK: 7, Note: note,
+			Active: active,
+		})
 	}
 	load(0, "load began")
-	load(time.Second, "f1 struck: partition isolate", cut)
+	load(time.Second, "f1 injected: partition isolate", cut)
 	load(time.Second, "", cut)
 	load(1500*time.Millisecond, "", cut) // too soon
 	load(2*time.Second, "f1 healed: partition isolate")
 	want := strings.Join([]string{
-		"| load began", "| f1 strikes: partition isolate, n1 ⇹ n2",
+		"| load began", "| f1 injected: partition isolate, n1 ⇹ n2",
 		"~ load 1s of 30s, 0 operations/s, 7 ok, 0 failed, 0 unknown; partition isolate, n1 ⇹ n2",
-		"| f1 healed",
+		"| f1 healed: partition isolate",
 	}, "\n")
 	if got := strings.ReplaceAll(strings.TrimSpace(told.String()), "cart               ",
 		""); got != want {

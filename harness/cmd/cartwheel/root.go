@@ -16,7 +16,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/play"
 	"cartwheel/harness/runner"
-	below "cartwheel/harness/screen"
+	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/plaintext"
 	"cartwheel/store/build"
@@ -50,7 +50,7 @@ var errUsage = errors.New("wrong usage")
 func run(ctx context.Context, args []string, lookup func(string) (string, bool), out,
 	stderr io.Writer,
 ) int {
-	a := &app{lookup: lookup, out: below.Plain(out, lookup), err: below.Plain(stderr, lookup)}
+	a := &app{lookup: lookup, out: screen.Plain(out, lookup), err: screen.Plain(stderr, lookup)}
 	root := a.root()
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))

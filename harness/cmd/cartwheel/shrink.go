@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/progress"
 )
 
 // liveBudget is the default time for a search on real machines, where each try takes a whole run.
@@ -87,7 +88,7 @@ func (a *app) shrink(ctx context.Context, s suite.Shrinking) error {
 	last := time.Now()
 	s.Note = func(text string) { a.say("  %s", text) }
 	s.Progress = func(p shrink.Progress) {
-		if p.Size == size && time.Since(last) < lineEvery {
+		if p.Size == size && time.Since(last) < progress.LineEvery {
 			return
 		}
 		size, last = p.Size, time.Now()

@@ -263,7 +263,7 @@ func (a *app) search(ctx context.Context, s search) error {
 			if text := hunt.Remark(o); text != "" {
 				a.tell("seed %d %s\n  repeat with: %s", o.Seed, text, s.repeat(o.Seed))
 			}
-			if time.Since(last) > lineEvery {
+			if time.Since(last) > 5*time.Second {
 				last = time.Now()
 				_, failures := t.Word(harness.Unknown)
 				a.say("  %d of %d seeds, %.0f a minute, %s", t.Seeds, s.seeds,

@@ -18,7 +18,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
+	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/progress"
 	"cartwheel/workloads/kv"
 )
 
@@ -289,20 +292,23 @@ func (a *app) test(c *cobra.Command, k suite.Knobs, verbose bool) error {
 	if _, err := fmt.Fprintf(a.out, "SEED %d\n", k.Seed); err != nil {
 		return fmt.Errorf("print the seed: %w", err)
 	}
-	s := newScreen(a.err)
+	d := progress.NewDisplay(screen.New(a.err), time.Now)
+	note := func(text string) { fmt.Fprintln(d, plaintext.Indent("  "+text, "    ")) }
 	defer context.AfterFunc(c.Context(), func() {
-		s.note("interrupted: healing faults, stopping the cluster and writing the report; press Ctrl-C again to quit at once")
+		note("interrupted: healing faults, stopping the cluster and writing the report; press Ctrl-C again to quit at once")
 	})()
 	var printed error
 	res, err := suite.Run(c.Context(), k, suite.Hooks{
 		Planned: func(p harness.Plan, dir string) {
-			printed = s.above(func() error { return a.plan(p, dir) })
+			printed = d.Above(func() error { return a.plan(p, dir) })
 		},
-		Progress: s.progress,
-		Note:     s.note,
-		Logger:   logger(s, verbose),
+		Progress: progress.Follow(report.Fault, note, func(line string, block ...string) {
+			d.Status("", line, block...)
+		}),
+		Note:   note,
+		Logger: logger(d, verbose),
 	})
-	s.close()
+	d.Close()
 	a.verdict = res.Verdict
 	if err != nil && len(res.Plan.Nodes) == 0 {
 		return err // there was no run

@@ -8,10 +8,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"cartwheel/internal/campaign"
 )
 
 // Options say how to hunt. All but Tests are required.
@@ -70,53 +69,47 @@ func Hunt(ctx context.Context, o Options) (t Tally, err error) {
 	}
 	r := rand.New(rand.NewPCG(o.Seed, 0))
 	r.Shuffle(len(reached), func(i, j int) { reached[i], reached[j] = reached[j], reached[i] })
-	var telling sync.Mutex
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(o.Workers)
-	for _, s := range reached[:min(o.Bugs, len(reached))] {
-		work.Go(func() (err error) {
-			h := Hunted{Site: s}
-			if h.ByHunt, h.Effect, err = o.find(ctx, s, search); err != nil {
-				return err
+	err = campaign.Campaign[Site, Hunted]{
+		Tests: slices.Values(reached[:min(o.Bugs, len(reached))]),
+		Pool: campaign.Workers(o.Workers, func(ctx context.Context, s Site) (h Hunted, err error) {
+			h.Site = s
+			if h.ByHunt, h.Effect, err = o.find(ctx, s, search); err == nil {
+				h.ByTests, _, err = o.find(ctx, s, tests)
 			}
-			if h.ByTests, _, err = o.find(ctx, s, tests); err != nil {
-				return err
-			}
-			telling.Lock()
-			defer telling.Unlock()
+			return h, err
+		}),
+		Tally: func(h Hunted) bool {
 			t.add(h)
 			o.Tell(h)
-			return nil
-		})
-	}
-	err = work.Wait()
+			return true
+		},
+	}.Run(ctx)
 	return t, err
 }
 
 // survey runs the trials without a bug. It returns the tests with the fastest first.
 func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) {
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(o.Workers)
-	work.Go(func() error {
-		for spent := time.Duration(0); spent < o.Time; {
-			t := o.Search(len(search))
-			if err := t.survey(ctx); err != nil {
-				return err
-			}
-			search, spent = append(search, t), spent+max(t.clean.cost, time.Millisecond)
+	for spent := time.Duration(0); spent < o.Time; {
+		t := o.Search(len(search))
+		if err := t.survey(ctx); err != nil {
+			return nil, nil, err
 		}
-		return nil
-	})
-	tests = slices.Clone(o.Tests)
-	for i := range tests {
-		work.Go(func() error {
-			if err := tests[i].survey(ctx); !errors.Is(err, errFalseAlarm) {
-				return err
-			}
-			return nil // it needs more of a checkout than the copy has, and reaches nothing
-		})
+		search, spent = append(search, t), spent+max(t.clean.cost, time.Millisecond)
 	}
-	err = work.Wait()
+	err = campaign.Campaign[Trial, Trial]{
+		Tests: slices.Values(o.Tests),
+		Pool: campaign.Workers(o.Workers, func(ctx context.Context, t Trial) (Trial, error) {
+			err := t.survey(ctx)
+			if errors.Is(err, errFalseAlarm) {
+				err = nil // it needs more of a checkout than the copy has, and reaches nothing
+			}
+			return t, err
+		}),
+		Tally: func(t Trial) bool {
+			tests = append(tests, t)
+			return true
+		},
+	}.Run(ctx)
 	slices.SortFunc(tests, func(a, b Trial) int { return cmp.Compare(a.clean.took, b.clean.took) })
 	return search, tests, err
 }

@@ -13,13 +13,12 @@ import (
 	"time"
 
 	"cartwheel/harness/screen"
+	"cartwheel/internal/progress"
 	"cartwheel/workloads/spec/mark"
 )
 
-const (
-	lineEvery = 5 * time.Second // between lines of progress of a run in a log
-	quietMax  = 10 * time.Second
-)
+// quietMax is the longest time without output.
+const quietMax = 10 * time.Second
 
 // An event is a line of "go test -json"; see "go doc test2json" and "go help buildjson".
 type event struct{ Action, Package, Test, Output string }
@@ -35,15 +34,13 @@ var (
 
 // A teller shows the output of suites.
 type teller struct {
-	screen *screen.Screen
-	now    func() time.Time
+	display *progress.Display
+	now     func() time.Time
 
-	last  time.Time            // when a line was shown
-	since time.Time            // when what happens now began
-	doing string               // what happens now
-	shown map[string]time.Time // when a run's progress was
-	live  map[string]string    // progress of the runs under way
-	seen  map[string]bool      // warnings, which each run has
+	last  time.Time       // when a line was shown
+	since time.Time       // when what happens now began
+	doing string          // what happens now
+	seen  map[string]bool // warnings, which each run has
 
 	begun   map[string]string   // lines that have no end yet, by package
 	kept    map[string][]string // output that matters if its test fails
@@ -56,9 +53,8 @@ type teller struct {
 
 func newTeller(s *screen.Screen, now func() time.Time) *teller {
 	return &teller{
-		screen: s, now: now, last: now(), since: now(), doing: "building the tests",
-		head:  rowOf(mark.Head),
-		shown: make(map[string]time.Time), live: make(map[string]string),
+		display: progress.NewDisplay(s, now), now: now, last: now(), since: now(),
+		doing: "building the tests", head: rowOf(mark.Head),
 		seen: make(map[string]bool), begun: make(map[string]string),
 		kept: make(map[string][]string), blamed: make(map[string]bool),
 	}
@@ -111,7 +107,7 @@ func (t *teller) wait() {
 
 func (t *teller) print(line string) {
 	t.last = t.now()
-	t.screen.Print(line + "\n")
+	fmt.Fprintln(t.display, line)
 }
 
 // line takes a line of "go test -json". Others are shown as they are.
@@ -146,7 +142,9 @@ func (t *teller) line(text string) {
 func (t *teller) output(e event, line string) {
 	switch m := told.FindStringSubmatch(line); {
 	case m != nil && m[2] == mark.Progress:
-		t.progress(m[1], m[3])
+		if text := fmt.Sprintf("%-18s  %s", m[1], m[3]); t.display.Status(m[1], text, text) {
+			t.last = t.now()
+		}
 	case m != nil:
 		t.event(m[1], m[3])
 	case summed.MatchString(line):
@@ -178,8 +176,7 @@ func (t *teller) event(run, text string) {
 	}
 	if verdict.MatchString(text) {
 		t.doing = "waiting for the next run"
-		delete(t.live, run)
-		t.draw()
+		t.display.Status(run, "")
 	}
 	t.print(fmt.Sprintf("%-18s  %s", run, text))
 }
@@ -187,32 +184,9 @@ func (t *teller) event(run, text string) {
 // verdict finds the last event of a run.
 var verdict = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|FOUND, AS IT MUST BE): `)
 
-func (t *teller) progress(run, text string) {
-	if t.screen.Width != nil {
-		t.last, t.live[run] = t.now(), text
-		t.draw()
-		return
-	}
-	if t.now().Sub(t.shown[run]) >= lineEvery {
-		t.shown[run] = t.now()
-		t.print(fmt.Sprintf("%-18s  %s", run, text))
-	}
-}
-
-// draw shows a line for each run under way.
-func (t *teller) draw() {
-	lines := make([]string, 0, len(t.live))
-	for run, text := range t.live {
-		lines = append(lines, fmt.Sprintf("%-18s  %s", run, text))
-	}
-	slices.Sort(lines)
-	t.screen.Draw(lines)
-}
-
 // end shows the table, why specs failed, and last the suites' own summaries.
 func (t *teller) end() {
-	t.live = nil
-	t.screen.Draw(nil)
+	t.display.Close()
 	if len(t.rows) > 0 {
 		t.print("\n" + table(t.head, t.rows))
 		pointLatest(t.rows)

@@ -1,14 +1,16 @@
 package seeds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
 	"os/exec"
 	"runtime"
-	"sync"
 	"time"
+
+	"cartwheel/internal/campaign"
 )
 
 // Options say which seeds to run, and how. Command and Seeds are required.
@@ -114,69 +116,58 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	if err := o.validate(); err != nil {
 		return Summary{}, fmt.Errorf("run seeds: %w", err)
 	}
-	next, stop := iter.Pull(o.Seeds)
-	defer stop()
-	p := &pool{opts: o, next: next, sum: Summary{Ends: map[End]int{}}}
-	begin := time.Now()
-	var work sync.WaitGroup
-	for range o.Workers {
-		work.Go(func() { p.serve(ctx) })
+	p := &pool{opts: o, idle: make(chan *worker, o.Workers)}
+	sum, begin := Summary{Ends: map[End]int{}}, time.Now()
+	err := campaign.Workers(o.Workers, p.run)(ctx, o.tasks, func(out Outcome) bool {
+		sum.Seeds++
+		sum.Ends[out.End]++
+		if out.Again != nil || out.Differs {
+			sum.Rechecks++
+		}
+		return o.Done(out)
+	})
+	close(p.idle)
+	for w := range p.idle {
+		w.close()
 	}
-	work.Wait()
-	p.sum.Took = time.Since(begin)
-	if err := errors.Join(p.err, context.Cause(ctx)); err != nil {
-		return p.sum, fmt.Errorf("run seeds: %w", err)
+	sum.Took = time.Since(begin)
+	if err != nil {
+		return sum, fmt.Errorf("run seeds: %w", err)
 	}
-	return p.sum, nil
+	return sum, nil
 }
 
-// A pool deals seeds out to workers.
+// A task is a seed, and whether it runs twice.
+type task struct {
+	seed  uint64
+	twice bool
+}
+
+func (o Options) tasks(yield func(task) bool) {
+	n := 0
+	for seed := range o.Seeds {
+		if n++; !yield(task{seed, o.Recheck > 0 && n%o.Recheck == 0}) {
+			return
+		}
+	}
+}
+
+// A pool keeps worker processes from one seed to the next.
 type pool struct {
 	opts Options
-
-	mu     sync.Mutex
-	next   func() (uint64, bool)
-	dealt  int
-	closed bool // no more seeds
-	sum    Summary
-	err    error // workers cannot be run
+	idle chan *worker // has room for all; nil stands for one that was lost
 }
 
-// deal returns the next seed and whether it is to run twice.
-func (p *pool) deal() (seed uint64, twice, ok bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return 0, false, false
-	}
-	if seed, ok = p.next(); !ok {
-		p.closed = true
-		return 0, false, false
-	}
-	p.dealt++
-	return seed, p.opts.Recheck > 0 && p.dealt%p.opts.Recheck == 0, true
-}
-
-// serve runs seeds in one worker process after another until there are none.
-func (p *pool) serve(ctx context.Context) {
+// run runs a task in an idle process, or in a new one.
+func (p *pool) run(ctx context.Context, t task) (Outcome, error) {
 	var w *worker
-	defer func() { w.close() }()
-	for ctx.Err() == nil {
-		seed, twice, ok := p.deal()
-		if !ok {
-			return
-		}
-		var out Outcome
-		var err error
-		if w, out, err = p.outcome(ctx, w, seed, twice); err != nil {
-			p.fail(err)
-			return
-		}
-		if ctx.Err() != nil {
-			return // it was cut short, which says nothing of the seed
-		}
-		p.done(out)
+	select {
+	case w = <-p.idle:
+	default:
 	}
+	w, out, err := p.outcome(ctx, w, t.seed, t.twice)
+	p.idle <- w
+	return out, cmp.Or(err, context.Cause(ctx)) // a run that was cut short says nothing
 }
 
 // outcome runs one seed, or twice. It returns the worker to go on with, nil if it is lost.
@@ -198,9 +189,6 @@ func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) 
 	if !twice {
 		return w, out, nil
 	}
-	p.mu.Lock()
-	p.sum.Rechecks++
-	p.mu.Unlock()
 	w, second, end, err := p.attempt(ctx, w, Job{Seed: seed, Procs: p.opts.Procs}, &out)
 	switch {
 	case err != nil:
@@ -278,21 +266,4 @@ func (p *pool) once(ctx context.Context, w *worker, j Job, out *Outcome) (*worke
 		w.kill()
 		return nil, nil, Crashed, nil
 	}
-}
-
-func (p *pool) done(out Outcome) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.sum.Seeds++
-	p.sum.Ends[out.End]++
-	if !p.opts.Done(out) {
-		p.closed = true
-	}
-}
-
-func (p *pool) fail(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closed = true
-	p.err = errors.Join(p.err, err)
 }

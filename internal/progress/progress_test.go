@@ -1,15 +1,16 @@
-package main
+package progress
 
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
-	below "cartwheel/harness/screen"
+	"cartwheel/harness/screen"
 )
 
 func snapshot() runner.Progress {
@@ -24,34 +25,36 @@ func snapshot() runner.Progress {
 	}
 }
 
-// A log gets a line every five seconds, a line when the phase changes, and every note once.
+// follow connects a display to snapshots, as a command does.
+func follow(d *Display) func(runner.Progress) {
+	describe := func(f harness.Fault) string { return fmt.Sprint(f.Kind, " ", f.Name, " ", f.Nodes) }
+	return Follow(describe, func(note string) { fmt.Fprintln(d, note) },
+		func(line string, block ...string) { d.Status("", line, block...) })
+}
+
+// A log gets a line every five seconds, and every note once.
 func TestLogGetsALineNowAndThen(t *testing.T) {
 	var buf bytes.Buffer
-	clock := time.Unix(0, 0)
-	s := &screen{below: below.New(&buf), now: func() time.Time { return clock }}
+	p := snapshot()
+	show := follow(NewDisplay(screen.New(&buf), func() time.Time {
+		return time.Unix(0, 0).Add(p.Elapsed)
+	}))
 	for range 20 {
-		clock = clock.Add(500 * time.Millisecond)
-		s.progress(snapshot())
+		show(p)
+		p.Elapsed, p.Remaining = p.Elapsed+time.Second/2, p.Remaining-time.Second/2
 	}
-	noted := snapshot()
-	noted.Note = "f1 healed: partition halves"
-	s.progress(noted)
-	s.progress(noted)
-	settled := snapshot()
-	settled.Phase, settled.Active = harness.Settle, nil
-	s.progress(settled)
-	want := []string{
-		"load 10s, at most 20s to go: 100 (114/s), 90.0% ok, 8 fail, 2 info; in force: f1 partition halves n1 n2; f2 pause one n4",
-		"load 10s, at most 20s to go: 100 (114/s), 90.0% ok, 8 fail, 2 info; in force: f1 partition halves n1 n2; f2 pause one n4",
-		"  f1 healed: partition halves",
-		"settle 10s, at most 20s to go: 100 (114/s), 90.0% ok, 8 fail, 2 info",
-	}
-	if got := strings.Split(strings.TrimRight(buf.String(), "\n"), "\n"); strings.Join(got,
-		"\n") != strings.Join(want, "\n") {
-		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-	if strings.Contains(buf.String(), "\x1b") {
-		t.Error("escape sequences without a terminal")
+	p.Note = "f2 injected: pause one"
+	show(p)
+	show(p)
+	p.Phase, p.Active, p.Note, p.SoFar = harness.Settle, nil, "", "key \x1b[2J"
+	show(p)
+	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
+load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
+f2 injected: pause one [n4]
+settle 20s of at most 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u001b[2J
+`
+	if buf.String() != want {
+		t.Errorf("got:\n%s\nwant:\n%s", &buf, want)
 	}
 }
 
@@ -84,27 +87,23 @@ func playOn(t *testing.T, text string) []string {
 
 func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	var buf bytes.Buffer
-	s := &screen{
-		now:   time.Now,
-		below: &below.Screen{W: &buf, Width: func() int { return 60 }},
-	}
-	s.note("building the store's image")
+	s := NewDisplay(&screen.Screen{W: &buf, Width: func() int { return 60 }}, time.Now)
+	show := follow(s)
 	for range 3 {
-		s.progress(snapshot())
+		show(snapshot())
 	}
 	noted := snapshot()
-	noted.Note = "f1 struck: partition halves"
-	s.progress(noted)
+	noted.Note = "f1 injected: partition halves"
+	show(noted)
 	if n, err := s.Write([]byte("level=WARN msg=slow\n")); n == 0 || err != nil {
 		t.Fatalf("got %d, %v", n, err)
 	}
-	if err := s.above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
+	if err := s.Above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	rows := playOn(t, buf.String())
 	want := []string{
-		"  building the store's image", "  f1 struck: partition halves",
-		"level=WARN msg=slow", "the plan",
+		"f1 injected: partition halves [n1 n2]", "level=WARN msg=slow", "the plan",
 	}
 	if len(rows) != len(want)+3 || strings.Join(rows[:len(want)], "\n") != strings.Join(want,
 		"\n") {
@@ -116,20 +115,20 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 		}
 	}
 	if block := rows[len(want):]; !strings.Contains(block[0], "██████████░") ||
-		!strings.Contains(block[1], "90.0% ok") || !strings.Contains(block[2], "f1 partition") {
+		!strings.Contains(block[1], "90 ok") || !strings.Contains(block[2], "partition halves") {
 		t.Errorf("got block %q", block)
 	}
-	s.close()
-	s.progress(snapshot())
+	s.Close()
+	s.Status("", "late", "late")
 	if rows := playOn(t, buf.String()); len(rows) != len(want) {
 		t.Errorf("got %q after close, want the notes alone", rows)
 	}
 }
 
 func TestAboveReturnsTheError(t *testing.T) {
-	s := newScreen(new(bytes.Buffer))
+	s := NewDisplay(screen.New(new(bytes.Buffer)), time.Now)
 	want := errors.New("no")
-	if got := s.above(func() error { return want }); !errors.Is(got, want) {
+	if got := s.Above(func() error { return want }); !errors.Is(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

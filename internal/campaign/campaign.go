@@ -1,0 +1,76 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+)
+
+// saveEvery is how much work a kill loses, besides the tests that are running.
+const saveEvery = 2 * time.Second
+
+// A Campaign runs tests of type T and tallies their results of type R. Its functions other than
+// Pool are never called concurrently.
+type Campaign[T, R any] struct {
+	Tests iter.Seq[T] // read as workers become free, so a test may depend on earlier results
+	Pool  Pool[T, R]
+	// Tally counts a result. After it returns false no test starts, but running tests still count.
+	Tally func(R) (more bool)
+	// Save stores the tally: before the first test, every few seconds, and at the end. Optional.
+	Save func() error
+	// Progress prints the tally, as often as a [Backoff] is due. Optional.
+	Progress func()
+}
+
+// Run returns when all tests have ended. An error means that ctx is done, that a test could not be
+// run, or that the tally could not be saved. A test that fails is a result, not an error.
+func (c Campaign[T, R]) Run(ctx context.Context) error {
+	if c.Save == nil {
+		c.Save = func() error { return nil }
+	}
+	if err := c.Save(); err != nil { // better now than after the work
+		return err
+	}
+	var unsaved error
+	var saved time.Time
+	lines := NewBackoff()
+	err := c.Pool(ctx, c.Tests, func(r R) bool {
+		more := c.Tally(r)
+		if unsaved == nil && time.Since(saved) >= saveEvery {
+			unsaved, saved = c.Save(), time.Now()
+		}
+		if c.Progress != nil && lines.Due() {
+			c.Progress()
+		}
+		return more && unsaved == nil
+	})
+	return errors.Join(err, unsaved, c.Save())
+}
+
+// Range yields count numbers, counted up from first.
+func Range[N int | uint64](first N, count int) iter.Seq[N] {
+	return func(yield func(N) bool) {
+		for i := range count {
+			if !yield(first + N(i)) {
+				return
+			}
+		}
+	}
+}
+
+// A Backoff keeps the log of a long campaign short. Lines of progress are five seconds apart at
+// first, and ten minutes at most.
+type Backoff struct{ begin, last time.Time }
+
+// NewBackoff returns a Backoff that starts now.
+func NewBackoff() *Backoff { return &Backoff{time.Now(), time.Now()} }
+
+// Due reports whether it is time for the next line.
+func (b *Backoff) Due() bool {
+	if time.Since(b.last) < min(5*time.Second+b.last.Sub(b.begin)/4, 10*time.Minute) {
+		return false
+	}
+	b.last = time.Now()
+	return true
+}

@@ -1,0 +1,111 @@
+package campaign
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"syscall"
+)
+
+// Reasons why a checkpoint cannot be used.
+var (
+	ErrDamaged = errors.New("truncated or damaged")
+	ErrOther   = errors.New("of another hunt")
+	ErrLocked  = errors.New("in use by another process")
+)
+
+// ScratchSuffix turns the name of a checkpoint into that of its folder for temporary files.
+const ScratchSuffix = ".tmp"
+
+// format is the version of the encoding.
+const format = 1
+
+// An envelope protects a tally on its way through logs and shared disks.
+type envelope struct {
+	Format int             `json:"cartwheel_hunt"`
+	Sum    uint32          `json:"crc32"`
+	Tally  json.RawMessage `json:"part"`
+}
+
+// Encode returns a tally as one line of JSON with a checksum.
+func Encode(tally any) ([]byte, error) {
+	data, err := json.Marshal(tally)
+	if err != nil {
+		return nil, err
+	}
+	data, err = json.Marshal(envelope{format, crc32.ChecksumIEEE(data), data})
+	return append(data, '\n'), err
+}
+
+// Decode is the reverse of [Encode]. An error is [ErrDamaged] or [ErrOther].
+func Decode(data []byte, tally any) error {
+	var e envelope
+	switch err := json.Unmarshal(data, &e); {
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	case e.Format != format:
+		return fmt.Errorf("%w: its format is %d, not %d", ErrOther, e.Format, format)
+	case e.Sum != crc32.ChecksumIEEE(e.Tally):
+		return fmt.Errorf("%w: the checksum is wrong", ErrDamaged)
+	}
+	if err := json.Unmarshal(e.Tally, tally); err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return nil
+}
+
+// A Checkpoint is the file in which a campaign saves its tally, locked by this process.
+type Checkpoint struct {
+	File    string
+	Scratch string // a folder for temporary files, which Close removes
+
+	lock *os.File
+}
+
+// Lock locks a checkpoint, whose file and folder need not exist. It does not wait: see [ErrLocked].
+func Lock(file string) (*Checkpoint, error) {
+	c := &Checkpoint{File: file, Scratch: file + ScratchSuffix}
+	err := os.MkdirAll(c.Scratch, 0o755)
+	if err == nil {
+		c.lock, err = os.Open(c.Scratch)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("lock %s: %w", file, err)
+	}
+	// Some shared disks have no locks. Two processes then do the same work, which counts once.
+	err = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, errors.Join(fmt.Errorf("%s: %w", file, ErrLocked), c.lock.Close())
+	}
+	return c, nil
+}
+
+// Save replaces the file atomically, so that a kill leaves the old tally or the new one.
+func (c *Checkpoint) Save(tally any) error {
+	data, err := Encode(tally)
+	if err != nil {
+		return fmt.Errorf("save %s: %w", c.File, err)
+	}
+	return c.WriteFile(c.File, data)
+}
+
+// WriteFile atomically replaces a file in the checkpoint's folder.
+func (c *Checkpoint) WriteFile(file string, data []byte) error {
+	f, err := os.CreateTemp(c.Scratch, "new-")
+	if err == nil {
+		_, err = f.Write(data)
+		err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close())
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), file)
+	}
+	if err != nil {
+		return fmt.Errorf("save %s: %w", file, err)
+	}
+	return nil
+}
+
+// Close releases the lock.
+func (c *Checkpoint) Close() error { return errors.Join(os.RemoveAll(c.Scratch), c.lock.Close()) }

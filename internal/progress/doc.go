@@ -1,0 +1,3 @@
+// Package progress shows runs while they happen, for the command and for test suites. [Follow]
+// turns the runner's snapshots into text, and a [Display] puts text on a terminal or into a log.
+package progress

@@ -1,0 +1,71 @@
+package progress
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+)
+
+// Follow returns a callback for the snapshots of one run. It passes each new note to event, and the
+// state of the run to status: as one line for a log, and as a block for a terminal. There is a line
+// once a second, by the clock of the run; after a note there is only a block. describe names a
+// fault and its targets.
+func Follow(describe func(harness.Fault) string, event func(string),
+	status func(line string, block ...string),
+) func(runner.Progress) {
+	var phase harness.Phase
+	var next time.Duration
+	var noted string
+	return func(p runner.Progress) {
+		if p.Phase != phase {
+			phase, next = p.Phase, time.Second
+		}
+		note := p.Note
+		var faults []string
+		for _, f := range p.Active {
+			faults = append(faults, describe(f))
+			if start, ok := strings.CutSuffix(note, f.Kind+" "+f.Name); ok &&
+				strings.HasPrefix(note, f.ID+" ") {
+				note = start + describe(f)
+			}
+		}
+		line, block := format(p, faults)
+		switch {
+		case note != "" && note != noted:
+			noted = note
+			event(note)
+			status("", block...)
+		case note == "" && p.Elapsed >= next:
+			next = p.Elapsed.Truncate(time.Second) + time.Second
+			status(line, block...)
+		}
+	}
+}
+
+func format(p runner.Progress, faults []string) (line string, block []string) {
+	const cells = 30
+	total, of := p.Elapsed+p.Remaining, "of at most"
+	if p.Phase == harness.Load {
+		of = "of"
+	}
+	full := min(cells, int(cells*p.Elapsed/max(total, 1)))
+	bar := strings.Repeat("█", full) + strings.Repeat("░", cells-full)
+	clock := fmt.Sprintf("%v %s %v", p.Elapsed.Round(time.Second), of, total.Round(time.Second))
+	ops := fmt.Sprintf("%.0f operations/s, %d ok, %d failed, %d unknown", p.OpsPerSecond, p.OK,
+		p.Fail, p.Info)
+	line = fmt.Sprintf("%s %s, %s", p.Phase, clock, ops)
+	block = []string{fmt.Sprintf(" %-7s %s %s", p.Phase, bar, clock), " ops     " + ops}
+	active := "none"
+	if len(faults) > 0 {
+		active = strings.Join(faults, "; ")
+		line += "; " + active
+	}
+	block = append(block, " faults  "+active)
+	if p.SoFar != "" {
+		line, block = line+"; "+p.SoFar, append(block, " checks  "+p.SoFar)
+	}
+	return line, block
+}
