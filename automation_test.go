@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v4"
 )
 
 // The first major versions of actions that run on Node.js 24, as their release notes say. GitHub's
@@ -74,7 +74,7 @@ func TestActionIsSound(t *testing.T) {
 			}
 		}
 	}
-	if err := yaml.UnmarshalWithOptions(text, &action, yaml.Strict()); err != nil {
+	if err := yaml.Load(text, &action, yaml.WithKnownFields()); err != nil {
 		t.Fatal(err)
 	}
 	used := map[string]bool{}

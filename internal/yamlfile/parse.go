@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -107,17 +108,24 @@ func syntaxError(err error, text string) error {
 		what += fmt.Sprintf(" (%s that begins in line %d)", e.ContextMsg, at)
 	}
 	lines := strings.Split(text, "\n")
-	line := lines[min(max(e.Mark.Line, 1), len(lines))-1]
-	switch indented := strings.TrimLeft(line, " "); {
-	case strings.HasPrefix(indented, "\t"):
+	at := min(max(e.Mark.Line, 1), len(lines))
+	// The parser may notice a no-break space only in a later line.
+	odd := slices.IndexFunc(lines[:at], oddSpace.MatchString)
+	switch line := strings.TrimLeft(lines[at-1], " "); {
+	case strings.HasPrefix(line, "\t"):
 		what += ": indent with spaces, not tabs"
-	case strings.HasPrefix(indented, "\u00a0"):
-		what += ": indent with spaces, not no-break spaces"
+	case strings.HasPrefix(line, "```"):
+		what += ": remove the ``` of Markdown"
+	case odd >= 0:
+		what += fmt.Sprintf(": line %d has a no-break or other special space", odd+1)
 	case strings.Contains(line, "{{"):
 		what += ": " + quoteTemplates
 	}
-	return errorAt(max(e.Mark.Line, 1), "%s", what)
+	return errorAt(at, "%s", what)
 }
+
+// oddSpace matches a space that YAML takes for a letter, in the indentation or after a name.
+var oddSpace = regexp.MustCompile(`^[ -]*(?:[\w-]+:)?[^\P{Zs} ]`)
 
 const quoteTemplates = "put a value that has {{ }} in quotes"
 

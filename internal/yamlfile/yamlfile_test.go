@@ -92,6 +92,8 @@ func TestMistakesAreRefusedWithTheirLine(t *testing.T) {
 		"text: !include a":             `line 1: unknown tag "!include"`,
 		"text: ! test -f a":            `line 1: unknown tag "!"`,
 		"text: *a":                     "line 1: unknown anchor",
+		"```yaml\ntext: a":             "remove the ```",
+		"text:\u00a0a\nnumber: 1":      "line 1 has a no-break",
 		"<<: a":                        "line 1: << merges",
 		"list: &a [*a]":                "line 1: exceeded max depth of 32",
 		"map:\n\ta: b":                 "indent with spaces, not tabs",
