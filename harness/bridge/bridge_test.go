@@ -374,6 +374,20 @@ func (w *strictWriter) Write(b []byte) (int, error) {
 	return w.text.Write(b)
 }
 
+func TestStandardErrorCannotControlTheTerminal(t *testing.T) {
+	var w strictWriter
+	o := shell(greet + `printf 'a\033[2J\rb ##[error]\n' >&2; cat >/dev/null`)
+	o.Stderr = &w
+	c, err := o.Open(t.Context(), hello)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = c.Close()
+	if got := w.text.String(); !strings.Contains(got, `a\u001b[2J\rb #\u0023[error]`) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestStandardErrorIsPassedOnWithinBounds(t *testing.T) {
 	var w strictWriter
 	var clients sync.WaitGroup

@@ -45,6 +45,10 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 	if err := os.Truncate(huge, 1<<30); err != nil {
 		t.Fatal(err)
 	}
+	tooLarge := put("too-large", "{:process 0")
+	if err := os.Truncate(tooLarge, historyMax+1); err != nil {
+		t.Fatal(err)
+	}
 	page := filepath.Join(dir, "new", "page")
 	for _, c := range []struct {
 		name string
@@ -147,6 +151,7 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 			exitUsage,
 			"no such file",
 		},
+		{"too large", []string{"--model", "set", tooLarge}, exitUsage, "larger than 4 GiB"},
 		{"a folder", []string{"--model", "register", dir}, exitUsage, "history.jsonl"},
 		{
 			"nothing in it",

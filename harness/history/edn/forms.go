@@ -22,13 +22,27 @@ type forms struct {
 	deep     bool // the text ended early, because it is nested too deep
 }
 
+// Classes of the bytes that end a name or a number. All others have class 0.
+const (
+	space = iota + 1
+	opening
+	closing
+	other
+)
+
+var class = [256]byte{
+	' ': space, '\t': space, '\r': space, '\n': space, ',': space, '\f': space, '\v': space,
+	'(': opening, '[': opening, '{': opening, ')': closing, ']': closing, '}': closing,
+	';': other, '"': other,
+}
+
 // next returns the next form, with its tag if it has one. io.EOF comes after the last, and before a
 // closing bracket.
 func (s *forms) next() ([]byte, error) {
 	if s.skip(); s.deep {
 		return nil, history.ErrTooDeep
 	}
-	if s.at == len(s.text) || bytes.IndexByte([]byte(")]}"), s.text[s.at]) >= 0 {
+	if s.at == len(s.text) || class[s.text[s.at]] == closing {
 		return nil, io.EOF
 	}
 	start := s.at
@@ -43,7 +57,7 @@ func (s *forms) next() ([]byte, error) {
 func (s *forms) skip() {
 	for s.at < len(s.text) {
 		switch rest := s.text[s.at:]; {
-		case bytes.IndexByte([]byte(" \t\r\n,\f\v"), rest[0]) >= 0:
+		case class[rest[0]] == space:
 			s.at++
 		case rest[0] == ';':
 			if n := bytes.IndexByte(rest, '\n'); n >= 0 {
@@ -75,13 +89,13 @@ func (s *forms) form() error {
 			if err := s.quoted(); err != nil {
 				return err
 			}
-		case bytes.IndexByte([]byte("([{"), c) >= 0:
+		case class[c] == opening:
 			if depth++; depth > history.DepthMax {
 				s.at, s.deep = len(s.text), true
 				return history.ErrTooDeep
 			}
 			s.at++
-		case bytes.IndexByte([]byte(")]}"), c) >= 0:
+		case class[c] == closing:
 			depth--
 			s.at++
 		default:
@@ -121,7 +135,7 @@ func (s *forms) atom() (tagged bool) {
 	if s.text[s.at] == '\\' { // the character may be a bracket
 		s.at = min(s.at+2, len(s.text))
 	}
-	for s.at < len(s.text) && bytes.IndexByte([]byte(" \t\r\n,\f\v;\"()[]{}"), s.text[s.at]) < 0 {
+	for s.at < len(s.text) && class[s.text[s.at]] == 0 {
 		s.at++
 	}
 	word := s.text[start:s.at]
@@ -135,7 +149,7 @@ func inside(form []byte) (items [][]byte, ok bool) { return atMost(math.MaxInt, 
 // atMost is inside, but gives up on a form with more than n items.
 func atMost(n int, form []byte) (items [][]byte, ok bool) {
 	form = bytes.TrimPrefix(untagged(form), []byte("#"))
-	if len(form) < 2 || bytes.IndexByte([]byte("([{"), form[0]) < 0 {
+	if len(form) < 2 || class[form[0]] != opening {
 		return nil, false
 	}
 	s := forms{text: form[1 : len(form)-1]}

@@ -95,10 +95,10 @@ func records(r io.Reader) (all []record, notes []string, err error) {
 	}
 }
 
-// readMore returns a new buffer with text and what follows it. It at least doubles the text, so
+// readMore returns a new buffer with text and what follows it. It grows by a large factor, so
 // that a long form is scanned only a few times.
 func readMore(r io.Reader, text []byte) (more []byte, ended bool, err error) {
-	size := min(max(chunkBytes, 2*len(text)), history.LineMax+1)
+	size := min(max(chunkBytes, 9*len(text)), history.LineMax+1)
 	b := bytes.NewBuffer(append(make([]byte, 0, size+bytes.MinRead), text...))
 	_, err = b.ReadFrom(io.LimitReader(r, int64(size-len(text))))
 	return b.Bytes(), b.Len() < size, err

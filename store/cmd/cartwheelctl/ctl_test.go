@@ -123,6 +123,33 @@ func TestSeveralKeysAreReadAtATime(t *testing.T) {
 	}
 }
 
+func TestStoredTextStaysText(t *testing.T) {
+	const text = "a\x1b[2J\u009b\u202e\nforged\t##[error]"
+	at := cluster(t)
+	for _, args := range [][]string{
+		{"put", text, text},
+		{"sets", "add", "s", text},
+		{"sets", "show", "s"},
+		{"siblings", text},
+		{"siblings", text, "--json"},
+		{"get", text, "other"},
+		{"replicas", text},
+		{"list"},
+	} {
+		out, said, err := ctl(t, append(args, at...)...)
+		if err != nil && !errors.Is(err, errNoValue) {
+			t.Fatal(err)
+		}
+		if all := out + said; strings.ContainsAny(all, "\x1b\u009b\u202e") ||
+			strings.Contains(all, "\nforged") || strings.Contains(all, "##[") {
+			t.Errorf("%q printed %q", args, all)
+		}
+	}
+	if out, _, err := ctl(t, append([]string{"get", text}, at...)...); out != text+"\n" {
+		t.Errorf("a script got %q, %v", out, err)
+	}
+}
+
 func TestKeysAreListedByPrefix(t *testing.T) {
 	at := cluster(t)
 	for _, key := range []string{"user:3", "user:1", "user:2", "cart:1", "user:\x1b[2J"} {
