@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/target"
+	"cartwheel/internal/plaintext"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/together"
@@ -341,6 +342,9 @@ func Quoted(s string) string {
 	}
 	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
 		return s
+	}
+	if s != plaintext.Line(s) { // output escapes it; in this form bash and zsh undo that
+		return "$'" + plaintext.Line(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) + "'"
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"cartwheel/harness/suite"
 )
 
 // staleRead is a history in which first is read after second has replaced it.
@@ -64,6 +66,12 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 	if all := strings.Join(states, "\n"); strings.Contains(all, `\u003c`) ||
 		!strings.Contains(all, `\u0026lt;img`) {
 		t.Errorf("states in porcupine.html:\n%s", all)
+	}
+}
+
+func TestAPrintedCommandKeepsItsArguments(t *testing.T) {
+	if got, want := suite.Quoted("it's\x1b\n\\"), `$'it\'s\u001b\n\\'`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
