@@ -129,7 +129,7 @@ func TestExitCodes(t *testing.T) {
 		}
 		return name
 	}
-	valid := write("valid.jsonl", strings.Join(strings.SplitAfter(stale, "\n")[:2], ""))
+	valid := write("valid.jsonl", strings.TrimSuffix(stale, "}\n")+`,"siblings":[{"value":"1"}]}`)
 	twice := write("twice.jsonl", stale+stale)
 	for _, c := range []struct {
 		args string
