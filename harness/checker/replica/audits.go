@@ -40,7 +40,7 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
 		}
 		for _, flaw := range op.Flaws {
-			if flaw.Kind == harness.DamagedRecord && len(bad) > 1 && slices.Contains(bad, op.Node) {
+			if mayBeBeyondRepair(flaw, op.Node, bad) {
 				doubts = append(doubts,
 					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well",
 						op.Node, flaw.What))
@@ -73,6 +73,12 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 	}
 	return c.Finding(story.Count(nodes, "node", "nodes"), doubts,
 		map[string]float64{"audited": float64(nodes)})
+}
+
+// mayBeBeyondRepair reports whether a node's flaw is a damaged record whose other copies may be
+// damaged, too. bad are the nodes whose bytes faults have damaged.
+func mayBeBeyondRepair(f harness.Flaw, n harness.NodeID, bad []harness.NodeID) bool {
+	return f.Kind == harness.DamagedRecord && len(bad) > 1 && slices.Contains(bad, n)
 }
 
 // damagers lists the nodes whose bytes a fault has damaged, each once.

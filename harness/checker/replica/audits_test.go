@@ -108,6 +108,18 @@ func TestAuditsReportWhatNodesFoundInThemselves(t *testing.T) {
 				(f.Counts[c.audits[len(c.audits)-1].Flaws[0].Kind] != 1 || len(f.Anomalies) != 1) {
 				t.Errorf("got %v, %+v", f.Counts, f.Anomalies)
 			}
+			// Only records that may be beyond repair excuse a store that does not finish.
+			want := harness.Invalid
+			if c.name == "a record of two bad disks" {
+				want = harness.Unknown
+			}
+			h = append(h, harness.Op{
+				Index: len(h), Process: harness.FinalProcess, Phase: harness.Settle,
+				Kind: harness.Fail, Flaws: []harness.Flaw{{Kind: harness.Unfinished, Count: 1}},
+			})
+			if f := Progress().Check(t.Context(), h); f.Verdict != want {
+				t.Errorf("progress is %s, want %s: %s", f.Verdict, want, f.Summary)
+			}
 		})
 	}
 }

@@ -3,16 +3,19 @@ package replica
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
 )
 
 // Progress judges whether the store has finished what it had to do after the last fault: deliver
 // hints, make replicas equal, complete a change of members, collect tombstones. The run waits for
-// this until a time limit. If the store could not even be asked, the run is unknown.
+// this until a time limit. If the store could not even be asked, the run is unknown. So it is if
+// faults may have damaged several copies of a record, which then never become equal.
 func Progress() harness.Checker { return finding.NewChecker("progress", progress) }
 
 func progress(_ context.Context, h []harness.Op) harness.Finding {
@@ -26,7 +29,10 @@ func progress(_ context.Context, h []harness.Op) harness.Finding {
 			begun = op
 			continue
 		}
-		waited++
+		if waited++; len(op.Flaws) > 0 && damageRemains(h) {
+			return finding.Unknown(
+				"the store had not finished, but faults may have damaged several copies of a record")
+		}
 		for _, flaw := range op.Flaws {
 			c.Add(flaw.Kind, 0, func() harness.Anomaly {
 				return harness.Anomaly{
@@ -42,4 +48,14 @@ func progress(_ context.Context, h []harness.Op) harness.Finding {
 		return finding.Unknown("the run did not wait for the store")
 	}
 	return c.Finding(story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
+}
+
+// damageRemains reports whether an audit has found a record that may be beyond repair.
+func damageRemains(h []harness.Op) bool {
+	bad := damagers(timeline.Windows(h))
+	return slices.ContainsFunc(h, func(op harness.Op) bool {
+		return slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {
+			return mayBeBeyondRepair(f, op.Node, bad)
+		})
+	})
 }
