@@ -11,27 +11,49 @@ inputs:
   service:
     description: the service whose containers are the nodes, if others are no nodes
     default: ""
+  setup:
+    description: services that run once and must have succeeded before the test, separated by spaces
+    default: ""
   artifact:
     description: name under which the report is kept
     default: cartwheel
 runs:
   using: composite
   steps:
-    - uses: actions/setup-go@v7
-      with:
-        go-version-file: ${{ github.action_path }}/go.mod
-        cache: false # it looks for go.sum in the caller's repository
     - name: install cartwheel
       shell: bash
       run: |
-        make -C "$GITHUB_ACTION_PATH" install PREFIX="$RUNNER_TEMP/cartwheel"
+        # in a container, so that the job keeps its own Go toolchain
+        version=$(sed -n 's/^go \([0-9]*\.[0-9]*\).*/\1/p' "$GITHUB_ACTION_PATH/go.mod")
+        mkdir -p "$RUNNER_TEMP/cartwheel"
+        docker run --rm --user "$(id -u):$(id -g)" --env HOME=/tmp --workdir /src \
+          --volume "$GITHUB_ACTION_PATH:/src" --volume "$RUNNER_TEMP/cartwheel:/out" \
+          "golang:$version" make install PREFIX=/out
         echo "$RUNNER_TEMP/cartwheel/bin" >>"$GITHUB_PATH"
     - name: start the nodes
       shell: bash
       env:
         COMPOSE_FILE: ${{ inputs.compose-file }}
         COMPOSE_PROJECT_NAME: cartwheel-test
-      run: docker compose up --detach --wait
+        SETUP: ${{ inputs.setup }}
+      run: |
+        # --wait would fail on a container that ends with status 0 (docker/compose#10596).
+        # The test itself waits until nodes without a health check serve.
+        docker compose up --detach
+        read -ra setup <<<"$SETUP"
+        for service in "${setup[@]}"; do
+          docker compose ps --all --quiet "$service" | xargs docker wait >/dev/null
+        done
+        ours() {
+          docker ps --all --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" \
+            --format '{{.Names}}: {{.Status}}' "$@"
+        }
+        while [ -n "$(ours --filter status=running --filter health=starting)" ]; do sleep 1; done
+        if ours | grep -E ': Exited \([1-9]|\(unhealthy\)'; then
+          docker compose logs --tail 20
+          exit 1
+        fi
+        docker compose rm --force # containers that have ended are not nodes
     - name: test the store
       shell: bash
       env:

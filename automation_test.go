@@ -82,6 +82,9 @@ func TestActionIsSound(t *testing.T) {
 		if step.Uses != "" {
 			checkUses(t, "action.yml", step.Uses)
 		}
+		if strings.HasPrefix(step.Uses, "actions/setup-") {
+			t.Errorf("%s changes the toolchain of the caller's job", step.Uses)
+		}
 		if (step.Run == "") != (step.Shell == "") || (step.Run == "") != (step.Uses != "") {
 			t.Errorf("step %q: want either an action, or commands and their shell", step.Name)
 		}
@@ -111,6 +114,39 @@ func TestActionIsSound(t *testing.T) {
 }
 
 func TestActionExpandsNothingInItsArguments(t *testing.T) {
+	out, code := runStep(t, "test the store", "cartwheel", `printf '[%s]' "$@"; exit 2`, "SERVICE=db",
+		"GITHUB_STEP_SUMMARY=page.md", `ARGUMENTS=--client './my client.py $(id)' --time 2m`)
+	want := "[test][--attach][cartwheel-test/db][--results][results][--junit][results/junit.xml]" +
+		"[--summary][page.md][--client][./my client.py $(id)][--time][2m]"
+	if out != want || code != 2 {
+		t.Errorf("got %s and exit code %d, want %s and 2", out, code, want)
+	}
+}
+
+func TestActionWaitsForSetupAndFailsOnlyOnErrors(t *testing.T) {
+	// The status texts are those of State.String in the Docker Engine.
+	const docker = `case "$*" in
+*--wait*) exit 1 ;;
+"compose ps --all --quiet tables") echo c7 ;;
+"wait c7") echo "waited" >&2 ;;
+*health=starting) ;;
+ps*) printf 'db-1: Up 3 seconds\nother-1: %s\n' "$STATUS" ;;
+esac`
+	for status, want := range map[string]int{
+		"Exited (0) 1 second ago": 0, "Up 9 seconds (healthy)": 0,
+		"Exited (137) 1 second ago": 1, "Up 9 seconds (unhealthy)": 1,
+	} {
+		out, code := runStep(t, "start the nodes", "docker", docker, "SETUP=tables", "STATUS="+status)
+		if code != want || !strings.HasPrefix(out, "waited\n") ||
+			strings.Contains(out, "other-1") != (want != 0) {
+			t.Errorf("%s: got exit code %d, want %d:\n%s", status, code, want, out)
+		}
+	}
+}
+
+// runStep runs a step of the action as GitHub does, with a script in place of one program.
+func runStep(t *testing.T, name, program, script string, env ...string) (output string, code int) {
+	t.Helper()
 	text, err := os.ReadFile("action.yml")
 	if err != nil {
 		t.Fatal(err)
@@ -121,27 +157,21 @@ func TestActionExpandsNothingInItsArguments(t *testing.T) {
 	if err := yaml.Unmarshal(text, &action); err != nil {
 		t.Fatal(err)
 	}
-	stub := filepath.Join(t.TempDir(), "cartwheel")
-	if err := os.WriteFile(stub, []byte("#!/bin/sh\nprintf '[%s]' \"$@\"\nexit 2\n"),
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script),
 		0o755); err != nil {
 		t.Fatal(err)
 	}
 	for _, step := range action.Runs.Steps {
-		if step.Name != "test the store" {
-			continue
+		if step.Name == name {
+			c := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", step.Run)
+			c.Env = append(append(c.Environ(), env...), "PATH="+dir+":"+os.Getenv("PATH"))
+			out, _ := c.CombinedOutput()
+			return string(out), c.ProcessState.ExitCode()
 		}
-		c := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", step.Run)
-		c.Env = append(c.Environ(), "PATH="+filepath.Dir(stub)+":"+os.Getenv("PATH"), "SERVICE=db",
-			"GITHUB_STEP_SUMMARY=page.md", `ARGUMENTS=--client './my client.py $(id)' --time 2m`)
-		out, _ := c.CombinedOutput()
-		want := "[test][--attach][cartwheel-test/db][--results][results][--junit][results/junit.xml]" +
-			"[--summary][page.md][--client][./my client.py $(id)][--time][2m]"
-		if string(out) != want || c.ProcessState.ExitCode() != 2 {
-			t.Errorf("got %s and exit code %d, want %s and 2", out, c.ProcessState.ExitCode(), want)
-		}
-		return
 	}
-	t.Error("the action tests no store")
+	t.Fatalf("the action has no step %q", name)
+	return "", 0
 }
 
 // checkUses reports an action that GitHub's runners cannot run.
