@@ -63,7 +63,7 @@ func (g *guests) adoptAll(ctx context.Context, p *plan) (map[harness.NodeID]*pod
 	}
 	_, backend, err := p.each(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
 		made := pods[self.node]
-		backend, err := made.install(ctx, g.rulesOf(r, self.node), "ipv4")
+		backend, err := made.install(ctx, g.rulesOf(r, self.node))
 		if err == nil {
 			err = p.startCapture(ctx, self, made)
 		}

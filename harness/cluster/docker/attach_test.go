@@ -356,3 +356,36 @@ func probed(t *testing.T, a *Attached, links ...harness.Link) map[harness.Link]b
 	}
 	return got
 }
+
+// Containers have link-local addresses on a network without IPv6, if their owner enables it.
+func TestAttachedNodesCannotMeetByIPv6(t *testing.T) {
+	l := newLandlord(t)
+	if _, err := os.Stat("/proc/net/if_inet6"); err != nil {
+		t.Skip("this kernel has no IPv6")
+	}
+	a := l.started(l.runs(2, func(_ int, r *recipe) {
+		r.host.Sysctls = map[string]string{"net.ipv6.conf.all.disable_ipv6": "0"}
+	})...)
+	in := func(n harness.NodeID, script string) string {
+		_, p, err := a.guests.pod(n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out, err := p.shell.run(t.Context(), "", "bash", "-c", script)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	for i, n := range a.Nodes() {
+		in(n, fmt.Sprintf("ip address add fe80::%d/64 dev eth0 nodad", i+1))
+	}
+	// Nobody listens there, so a connection that gets through is refused at once.
+	got := in("n1", `timeout 2 bash -c ': </dev/tcp/fe80::2%eth0/9' 2>&1; echo "status $?"`)
+	if got != "status 124\n" {
+		t.Errorf("got %q, want a timeout", got)
+	}
+	if got := in("n1", "ip -6 neighbour show fe80::2"); !strings.Contains(got, "lladdr") {
+		t.Errorf("neighbor discovery failed: %q", got)
+	}
+}

@@ -11,8 +11,8 @@
 // Everything goes through the Engine API and ports published on the loopback address:
 // nothing on the machine itself is touched, and an engine in a virtual machine serves
 // as well. Cuts are rules in a chain of our own, rewritten as a whole by one atomic
-// iptables-restore a node. The pods' network is IPv4; IPv6 between them is refused from
-// the start, so that no cut can be walked around.
+// iptables-restore a node. The pods' network is IPv4, and link-local IPv6 is blocked
+// from the start, so that no traffic can bypass a partition.
 //
 // Every object carries labels that name its run, and each run holds a locked file that
 // the kernel releases when its process dies, however it dies: so [Clean] can tell what

@@ -51,9 +51,13 @@ func RemoveRulesScript() string { return "set -- remove\n" + rulesScript }
 
 // NewNetwork installs rules at all sites. They stay until [RemoveRulesScript] runs there.
 func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
-	k, err := tryRules(ctx, func(stdin string, command ...string) (string, error) {
+	execute := func(stdin string, command ...string) (string, error) {
 		return o.Sites[0].Shell.shell.run(ctx, stdin, command...)
-	}, "ipv4")
+	}
+	k, err := tryRules(execute, func() error {
+		_, err := execute("", "/shaper", "probe")
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("try the packet filter: %w", err)
 	}
@@ -79,7 +83,7 @@ func (w *Network) podAt(s Site) *pod {
 
 // install gives a node its rules, which go on from the saved counts.
 func (w *Network) install(ctx context.Context, r *running, n harness.NodeID, counts string) error {
-	backend, err := r.pod(n).install(ctx, counts+"\n"+w.cluster.rulesOf(r, n), "ipv4")
+	backend, err := r.pod(n).install(ctx, counts+"\n"+w.cluster.rulesOf(r, n))
 	if err == nil && backend != r.backend {
 		err = fmt.Errorf("its packet filter is %s, that of the others is %s", backend, r.backend)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"os/exec"
 	"strings"
@@ -69,7 +70,7 @@ func Examine(ctx context.Context, root string) Report {
 	r.storeImage(ctx, cli, root)
 	there, ref := r.hostImage(ctx, cli)
 	if there {
-		r.kernel(ctx, cli, ref)
+		r.kernel(ctx, cli, ref, root)
 	} else {
 		r.add("packet filter", Lacking, "not tried: there is no host image yet",
 			"the first run makes it and tries")
@@ -146,7 +147,8 @@ func (r *Report) hostImage(ctx context.Context, cli *client.Client) (bool, strin
 		r.add(name, Fine, "not built yet; "+debianBase+" is present", "")
 		return false, ""
 	}
-	if _, err := cli.DistributionInspect(ctx, debianBase, ""); err == nil {
+	login, _ := registryAuth(debianBase) // the image is public
+	if _, err := cli.DistributionInspect(ctx, debianBase, login); err == nil {
 		r.add(name, Fine, "not built yet; "+debianBase+" can be pulled", "")
 		return false, ""
 	}
@@ -163,8 +165,8 @@ func (r *Report) hostImage(ctx context.Context, cli *client.Client) (bool, strin
 }
 
 // kernel tries packet filter and traffic shaping where faults will happen.
-func (r *Report) kernel(ctx context.Context, cli *client.Client, ref string) {
-	k, err := tryKernel(ctx, cli, ref)
+func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root string) {
+	k, err := tryKernel(ctx, cli, ref, root, nil)
 	if err != nil {
 		r.add("packet filter", Broken, err.Error(),
 			"use an engine whose kernel has nf_tables or ip_tables with the comment match")
@@ -182,6 +184,9 @@ func (r *Report) kernel(ctx context.Context, cli *client.Client, ref string) {
 	if k.lossy && k.queue {
 		r.add("packet shaping", Fine, shapes, "")
 		return
+	}
+	if k.unqueued != nil {
+		shapes += fmt.Sprintf(" (%v)", k.unqueued)
 	}
 	r.add("packet shaping", Lacking, "the kernel can make only: "+shapes,
 		"use a kernel with xt_statistic and nfnetlink_queue, or the simulated cluster for the others")
@@ -225,16 +230,24 @@ func (p *plan) startIdle(ctx context.Context) (id string, err error) {
 	return id, p.run(ctx, id)
 }
 
-// tryKernel runs a cluster of nothing but one host container's worth of rules and a tracer of it.
-func tryKernel(ctx context.Context, cli *client.Client, ref string) (k kernel, err error) {
+// tryKernel tries the rules, a shaper and a tracer on a single host container. The log may be nil.
+func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *slog.Logger,
+) (k kernel, err error) {
 	err = scratch(ctx, cli, ref, "doctor", func(p *plan) error {
 		id, err := p.startIdle(ctx)
 		if err != nil {
 			return err
 		}
-		k, err = tryRules(ctx, func(stdin string, command ...string) (string, error) {
+		var image string
+		k, err = tryRules(func(stdin string, command ...string) (string, error) {
 			return execute(ctx, cli, id, stdin, command...)
+		}, func() (err error) {
+			if image, err = shaperImage(ctx, cli, root, log); err != nil {
+				return err
+			}
+			return p.probeQueue(ctx, image, id)
 		})
+		k.shaper = image
 		if err == nil {
 			k.traces, k.untraced = tryTracer(ctx, p, id)
 		}

@@ -180,7 +180,7 @@ func (g *guests) rejoin(
 			return err
 		}
 	}
-	if _, err := p.install(ctx, counts+"\n"+g.rulesOf(r, n), "ipv4"); err != nil {
+	if _, err := p.install(ctx, counts+"\n"+g.rulesOf(r, n)); err != nil {
 		return err
 	}
 	if p.shaper != nil { // it has stayed in the old network

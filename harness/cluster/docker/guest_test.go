@@ -206,6 +206,23 @@ func TestRulesOfSeveralAddressesAreCountedTogether(t *testing.T) {
 	}
 }
 
+func TestDockerDesktopIsReachedOnlyWhereClientsComeFromTheGateway(t *testing.T) {
+	for _, c := range []struct {
+		desktop         bool
+		published, want string // empty: by a relay
+	}{
+		{false, "0.0.0.0:7000", "127.0.0.1:7000"},
+		{true, "0.0.0.0:7000", ""},
+		{true, "127.0.0.1:7000", "127.0.0.1:7000"},
+	} {
+		g := guest{ports: map[int][]netip.AddrPort{80: {netip.MustParseAddrPort(c.published)}}}
+		here := locals{own: netip.Addr.IsLoopback, desktop: c.desktop}
+		if got := here.place(g, nil, 80).clients; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
 func TestFiltersNameNodes(t *testing.T) {
 	names := map[string][]string{"n1": {"10.0.0.1"}, "n10": {"10.0.0.9", "10.1.0.9"}}
 	got := addressed("(host n1 or src host n10) and not port 10", names)

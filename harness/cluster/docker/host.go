@@ -113,6 +113,7 @@ func obtain(ctx context.Context, cli *client.Client, ref string) error {
 	if there, err := hasImage(ctx, cli, ref); there || err != nil {
 		return err
 	}
+	login, noLogin := registryAuth(ref) // a public image needs none, so this error can wait
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
 	var silent atomic.Bool
@@ -121,12 +122,15 @@ func obtain(ctx context.Context, cli *client.Client, ref string) error {
 		cancel()
 	})
 	defer give.Stop()
-	progress, err := cli.ImagePull(ctx, ref, image.PullOptions{})
+	progress, err := cli.ImagePull(ctx, ref, image.PullOptions{RegistryAuth: login})
 	if err == nil {
 		err = errors.Join(follow(progress, func() { give.Stop() }), progress.Close())
 	}
 	if err != nil && silent.Load() {
 		err = fmt.Errorf("no registry answered within %s: %w", registryTimeout, err)
+	}
+	if err != nil {
+		err = errors.Join(err, noLogin)
 	}
 	return wrap(err, "pull %s", ref)
 }

@@ -220,8 +220,9 @@ func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 			t.Errorf("%s: got %v, %v; want n1->n2 closed alone", loss.name, got, err)
 		}
 		saved, err := p.shell.run(ctx, "", "bash", "-c",
-			`[ ! -s /proc/net/if_inet6 ] || "$0" -t filter`, "ip6tables-"+r.backend+"-save")
-		if err != nil || saved != "" && strings.Count(saved, jumpMark) != 1 {
+			`if [ -e /proc/net/if_inet6 ]; then "$0" -t filter; else echo none; fi`,
+			"ip6tables-"+r.backend+"-save")
+		if err != nil || saved != "none\n" && strings.Count(saved, jumpMark) != 1 {
 			t.Errorf("%s: rules of IPv6: %v\n%s", loss.name, err, saved)
 		}
 		saved, err = p.shell.run(ctx, "", "iptables-"+r.backend+"-save", "-t", "filter")

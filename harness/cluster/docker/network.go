@@ -70,7 +70,8 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 		}
 		s := free[attempt]
 		options := network.CreateOptions{
-			Driver: "bridge",
+			Driver:     "bridge",
+			EnableIPv6: new(false), // whatever the engine's default-network-opts say
 			IPAM: &network.IPAM{
 				Driver: "default",
 				Config: []network.IPAMConfig{{

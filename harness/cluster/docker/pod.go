@@ -196,14 +196,8 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 }
 
 // install gives the pod its chains, with rules in them, and returns the packet filter that works.
-// How is as rules.sh has it.
-func (p *pod) install(ctx context.Context, rules string, how ...string) (backend string,
-	err error,
-) {
-	out, err := p.shell.run(ctx, rules, append([]string{
-		"bash", "-c", rulesScript, "rules.sh",
-		"install",
-	}, how...)...)
+func (p *pod) install(ctx context.Context, rules string) (backend string, err error) {
+	out, err := p.shell.run(ctx, rules, "bash", "-c", rulesScript, "rules.sh", "install")
 	return strings.TrimSpace(out), err
 }
 

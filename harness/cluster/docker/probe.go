@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/docker/shaper"
 )
 
 // Rounds of sending and looking until every datagram has been seen. On a bridge the first
@@ -149,12 +148,15 @@ type kernel struct {
 	queue   bool   // it can hand packets to a shaper
 	traces  bool   // it lets one process fail the calls of another
 
-	untraced error // why it does not
+	unqueued error // why no shaper could bind the queue
+	untraced error // why it does not trace
+	shaper   string // the image of the shaper, if that was tried
 }
 
-// tryRules finds out by the very rules that faults need. Install is as rules.sh has it.
-func tryRules(ctx context.Context, execute func(stdin string, command ...string) (string,
-	error), install ...string,
+// tryRules finds out by the very rules that faults need. A rule may name a queue that the kernel
+// lets nobody read, so bindQueue has a shaper try that.
+func tryRules(execute func(stdin string, command ...string) (string, error),
+	bindQueue func() error,
 ) (k kernel, err error) {
 	try := func(d disturbed, how ...string) (string, error) {
 		text := render([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
@@ -167,7 +169,7 @@ func tryRules(ctx context.Context, execute func(stdin string, command ...string)
 		}
 		return err == nil, err
 	}
-	out, err := try(disturbed{cuts: []string{"f1"}}, append([]string{"install"}, install...)...)
+	out, err := try(disturbed{cuts: []string{"f1"}}, "install")
 	if err != nil {
 		return k, err
 	}
@@ -183,8 +185,7 @@ func tryRules(ctx context.Context, execute func(stdin string, command ...string)
 		!k.queue {
 		return k, err
 	}
-	// A rule may name a queue of which the kernel lets nobody take anything. To list its link types
-	// tcpdump binds the queue, as a shaper would (pcap-netfilter-linux.c of libpcap).
-	k.queue, err = able(execute("", "tcpdump", "-i", fmt.Sprintf("nfqueue:%d", shaper.Queue), "-L"))
-	return k, err
+	k.unqueued = bindQueue()
+	k.queue = k.unqueued == nil
+	return k, nil
 }

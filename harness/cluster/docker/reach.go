@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
@@ -14,6 +15,10 @@ import (
 type locals struct {
 	own     func(netip.Addr) bool   // an address of this machine
 	bridges map[string]netip.Prefix // by network: this machine's address on its bridge
+	// desktop says that the engine is Docker Desktop. It forwards a port that is published on all
+	// addresses from an address that cannot be known (docker/desktop-feedback#255), so no rule
+	// could match the clients. Ports on the loopback address arrive from the gateway.
+	desktop bool
 }
 
 // localsOf looks at this machine's interfaces. A network's bridge is known by its name, which has
@@ -21,6 +26,11 @@ type locals struct {
 // engine runs in a virtual machine.
 func localsOf(ctx context.Context, cli *client.Client) (locals, error) {
 	l := locals{bridges: map[string]netip.Prefix{}}
+	info, err := cli.Info(ctx)
+	if err != nil {
+		return l, err
+	}
+	l.desktop = strings.Contains(info.OperatingSystem, "Docker Desktop")
 	networks, err := cli.NetworkList(ctx, network.ListOptions{})
 	if err != nil {
 		return l, err
@@ -73,6 +83,9 @@ func within(n network.Summary, a netip.Addr) bool {
 func (l locals) published(g guest, port int) (string, bool) {
 	for _, at := range g.ports[port] {
 		host := at.Addr()
+		if l.desktop && !host.IsLoopback() {
+			continue
+		}
 		if host.IsUnspecified() {
 			host = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		}
@@ -100,6 +113,9 @@ func (l locals) how(g guest, port int) string {
 	}
 	if at, is := l.direct(g, port); is {
 		return at + ", its own address: this machine is on its network"
+	}
+	if l.desktop && len(g.ports[port]) > 0 {
+		return "by a relay of ours: Docker Desktop hides the source of connections to its published port"
 	}
 	return "by a relay of ours: its port is not published, and this machine is not on its network"
 }

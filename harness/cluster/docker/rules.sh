@@ -1,5 +1,5 @@
 # Installs or rewrites a pod's packet filter rules. Runs in a host container.
-#   rules.sh install [ipv4] finds the backend that works, hooks the chain in, prints the backend; ipv4: leaves IPv6 alone
+#   rules.sh install        finds the backend that works, hooks the chain in, prints the backend
 #   rules.sh apply BACKEND  rewrites the chains
 #   rules.sh save BACKEND   prints rules and counters
 #   rules.sh remove         takes the chains away, whichever backend has them
@@ -8,7 +8,7 @@
 # elsewhere, if what "save" has printed there comes in before them.
 set -euo pipefail
 
-hook() { # backend [ipv4]: chains of our own, first in INPUT and OUTPUT, each once. IPv6 between pods is refused.
+hook() { # backend: chains of our own, first in INPUT and OUTPUT, each once
 	local saved jumps=()
 	saved=$("iptables-$1-save" -t filter 2>/dev/null) || saved=
 	[[ $saved == *"-j CARTWHEEL-IN"* ]] || jumps+=('-I INPUT 1 -m comment --comment cartwheel/jump -j CARTWHEEL-IN')
@@ -17,17 +17,22 @@ hook() { # backend [ipv4]: chains of our own, first in INPUT and OUTPUT, each on
 		printf '%s\n' '*filter' ':CARTWHEEL-IN - [0:0]' ':CARTWHEEL-OUT - [0:0]' "${jumps[@]}" COMMIT |
 			"iptables-$1-restore" -w 5 -n || return
 	fi
-	if [ "${2:-}" != ipv4 ] && [ -s /proc/net/if_inet6 ]; then
-		saved=$("ip6tables-$1-save" -t filter 2>/dev/null) || saved=
-		[[ $saved == *"-j CARTWHEEL-IN"* ]] || "ip6tables-$1-restore" -w 5 -n <<-'END' || return
+	[ -e /proc/net/if_inet6 ] || return 0 # files of /proc have no size
+	# A kernel without a filter for IPv6 will do, as long as only the loopback has such an address.
+	hook6 "$1" || ! grep -qv ' lo$' /proc/net/if_inet6
+}
+
+# Faults are made for IPv4, so nodes must not meet by their link-local IPv6 addresses. Our networks
+# have no others, and networks that do are refused for such faults. Neighbor discovery stays.
+hook6() { # backend
+	[[ $("ip6tables-$1-save" -t filter 2>/dev/null) == *"-j CARTWHEEL-IN"* ]] ||
+		"ip6tables-$1-restore" -w 5 -n <<-'END'
 			*filter
 			:CARTWHEEL-IN - [0:0]
-			-A CARTWHEEL-IN -i lo -j RETURN
-			-A CARTWHEEL-IN -j DROP
+			-A CARTWHEEL-IN -s fe80::/10 ! -i lo ! -p ipv6-icmp -j DROP
 			-I INPUT 1 -m comment --comment cartwheel/jump -j CARTWHEEL-IN
 			COMMIT
 		END
-	fi
 }
 
 apply() { # backend. Words are cut out of the lines, which takes bash less time than to match them.
@@ -77,7 +82,7 @@ remove() { # backend. Rules of others, and their counters, stay.
 case $1 in
 install)
 	for backend in nft legacy; do
-		if hook "$backend" "${2:-}"; then
+		if hook "$backend"; then
 			apply "$backend"
 			echo "$backend"
 			exit 0

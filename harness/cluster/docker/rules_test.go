@@ -274,11 +274,16 @@ func TestNamesFitIntoRules(t *testing.T) {
 // Some kernels and rootless engines have no file about queues below /proc, and hand out packets.
 func TestAQueueIsThereIfItCanBeBound(t *testing.T) {
 	for _, binds := range []bool{true, false} {
-		k, err := tryRules(t.Context(), func(_ string, command ...string) (string, error) {
-			if command[0] == "test" || command[0] == "tcpdump" && !binds {
+		k, err := tryRules(func(_ string, command ...string) (string, error) {
+			if command[0] != "bash" { // AppArmor may confine tools by their path, tcpdump for one
 				return "", &execError{Command: command[0], Status: 1}
 			}
 			return "nft\n", nil
+		}, func() error {
+			if !binds {
+				return errors.New("operation not permitted")
+			}
+			return nil
 		})
 		if err != nil || k.queue != binds || k.backend != "nft" {
 			t.Errorf("a queue can be bound: %t; got %+v, %v", binds, k, err)

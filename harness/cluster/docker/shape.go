@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/container"
@@ -83,37 +84,31 @@ func (c *Cluster) examine() {
 	c.look.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
 		defer cancel()
-		k, image, err := c.lookAtKernel(ctx)
-		if err != nil {
+		k, err := c.lookAtKernel(ctx)
+		if err = errors.Join(err, k.unqueued); err != nil {
 			c.opts.Logger.Warn("packets cannot be shaped, or disks not disturbed, in every way",
 				"err", err)
 		}
-		c.canShape, c.shaperImage, c.canDisturb = k.shapes(), image, k.diskFaults()
+		c.canShape, c.shaperImage, c.canDisturb = k.shapes(), k.shaper, k.diskFaults()
 	})
 }
 
-func (c *Cluster) lookAtKernel(ctx context.Context) (k kernel, image string, err error) {
+func (c *Cluster) lookAtKernel(ctx context.Context) (k kernel, err error) {
 	cli, err := connect(ctx)
 	if err != nil {
-		return k, "", err
+		return k, err
 	}
 	defer func() { _ = cli.Close() }()
 	host := c.opts.HostImage
 	if host == "" {
 		if host, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
-			return k, "", err
+			return k, err
 		}
 	}
-	if k, err = tryKernel(ctx, cli, host); err != nil {
-		return kernel{}, "", err
+	if k, err = tryKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
+		return kernel{}, err
 	}
-	if !k.queue {
-		return k, "", nil
-	}
-	if image, err = shaperImage(ctx, cli, c.opts.Root, c.opts.Logger); err != nil {
-		k.queue = false
-	}
-	return k, image, err
+	return k, nil
 }
 
 // Shape makes the links bad, in the receiving pods. The first time that a pod needs a
@@ -275,15 +270,42 @@ func (c *Cluster) newShaper(ctx context.Context, r *running, n harness.NodeID) (
 func (p *plan) startShaper(ctx context.Context, n harness.NodeID, image, host string) (id string,
 	err error,
 ) {
-	return p.startAside(ctx, n, "shaper", recipe{
-		config: &container.Config{Image: image, User: "0:0"},
+	return p.startAside(ctx, n, "shaper", shaperRecipe(image, host, "serve"))
+}
+
+// probeQueue returns nil if a shaper can bind the packet queue in the network of a host container.
+// The probe's container is removed with the run.
+func (p *plan) probeQueue(ctx context.Context, image, host string) error {
+	id, err := p.create(ctx, peer{node: "n1"}, "shaper", shaperRecipe(image, host, "probe"))
+	if err == nil {
+		err = p.run(ctx, id)
+	}
+	if err != nil {
+		return err
+	}
+	ended, broken := p.cli.ContainerWait(ctx, id, container.WaitConditionNotRunning)
+	select {
+	case err := <-broken:
+		return err
+	case end := <-ended:
+		if end.StatusCode == 0 {
+			return nil
+		}
+	}
+	said, err := logsOf(ctx, p.cli, id)
+	return errors.Join(errors.New(strings.TrimSpace(said)), err)
+}
+
+func shaperRecipe(image, host, command string) recipe {
+	return recipe{
+		config: &container.Config{Image: image, User: "0:0", Cmd: []string{command}},
 		host: &container.HostConfig{
 			NetworkMode:    container.NetworkMode("container:" + host),
 			ReadonlyRootfs: true,
 			CapDrop:        []string{"ALL"}, CapAdd: []string{"NET_ADMIN", "NET_RAW"},
 			SecurityOpt: []string{"no-new-privileges"},
 		},
-	})
+	}
 }
 
 // startAside adds a container to a pod. If that fails nothing stays behind, so that it can

@@ -2,6 +2,7 @@
 // meant to be used by hand.
 //
 //	shaper serve     disturbs packets until it gets SIGTERM
+//	shaper probe     exits with 0 if it could serve here
 //	shaper control   sends requests from standard input to the server, prints its replies
 package main
 
@@ -33,13 +34,17 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 	switch {
 	case len(args) == 1 && args[0] == "serve":
 		return shaper.Serve(ctx, slog.New(slog.NewTextHandler(out, nil)))
+	case len(args) == 1 && args[0] == "probe":
+		ended, cancel := context.WithCancel(ctx)
+		cancel() // Serve sets everything up, and stops
+		return shaper.Serve(ended, slog.New(slog.DiscardHandler))
 	case len(args) == 1 && args[0] == "control":
 		return control(ctx, in, out)
 	case len(args) == 1 && args[0] == "--version":
 		_, err := fmt.Fprintln(out, "shaper", build.Version())
 		return err
 	}
-	return fmt.Errorf("usage: shaper serve|control")
+	return fmt.Errorf("usage: shaper serve|probe|control")
 }
 
 // control sends requests to the server until standard input ends. Each request and each reply is a
