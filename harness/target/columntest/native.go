@@ -71,6 +71,9 @@ func (c *connection) serve(conn net.Conn) {
 		if _, err := io.ReadFull(conn, request.rest); err != nil {
 			return
 		}
+		if c.store.starting(c.node) {
+			return // the connection was to the process before
+		}
 		if !c.store.o.Send(harness.Clients, c.node) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package columntest_test
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,6 +20,13 @@ import (
 // store's own file. The test's bubble fails if a client leaves a connection or a goroutine behind.
 func standIn(t *testing.T, name string, o columntest.Options) target.Store {
 	t.Helper()
+	store, _ := withServer(t, name, o)
+	return store
+}
+
+// withServer is [standIn], and also returns the fake server.
+func withServer(t *testing.T, name string, o columntest.Options) (target.Store, *columntest.Store) {
+	t.Helper()
 	store, err := target.Named(name)
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +43,7 @@ func standIn(t *testing.T, name string, o columntest.Options) target.Store {
 	if store.Protocol = target.CQL(there.Dial); name == "alternator" {
 		store.Protocol = target.Alternator(there)
 	}
-	return store
+	return store, there
 }
 
 // play plays a whole run on virtual time. Now and then a write is stored and times out.
@@ -75,7 +83,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"cassandra", "set", "updates=rewrite", "", ""},
 		{"cassandra", "counter", "", "", ""},
 		{"cassandra", "counter", "level=quorum", "eventual", ""},
-		{"cassandra", "counter", rewrites, "eventual", checker.CountBehind},
+		{"cassandra", "counter", rewrites, "eventual", checker.LostCount},
 		{"cassandra", "register", "level=one", "eventual", ""},
 		{"cassandra", "register", "level=one", "", checker.NotLinearizable},
 		{"scylladb", "cas-register", "", "", ""},
@@ -108,5 +116,39 @@ func TestRunsUnderPartitions(t *testing.T) {
 					t.Errorf("the run was too easy: %d faults, %+v", len(res.Faults), res.Stats)
 				}
 			})
+	}
+}
+
+// slowNodes tells the fake server of restarts.
+type slowNodes struct {
+	*fake.Cluster
+	server *columntest.Store
+}
+
+func (c slowNodes) Restart(ctx context.Context, n harness.NodeID) error {
+	c.server.Restart(n)
+	return c.Cluster.Restart(ctx, n)
+}
+
+// A real Cassandra opened its port 40 to 90 s after a start, and needed up to 30 s for its hints.
+func TestACorrectCassandraThatIsSlow(t *testing.T) {
+	for _, k := range []suite.Knobs{
+		{Workload: "register", Nemesis: "kill=rolling"},
+		{Workload: "set", Nemesis: "partition=isolate", Settings: "level=one", Promises: "eventual"},
+	} {
+		t.Run(k.Nemesis, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := fake.New(3)
+				store, server := withServer(t, "cassandra", columntest.Options{
+					Send: cluster.Send, Startup: 90 * time.Second, Handoff: 30 * time.Second,
+				})
+				k.Store, k.There, k.Seed, k.Rate = &store, slowNodes{cluster, server}, 5, 10
+				res, err := suite.Run(t.Context(), k, suite.Hooks{})
+				if err != nil || res.Verdict != harness.Valid || len(res.Faults) == 0 {
+					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons,
+						err)
+				}
+			})
+		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"cartwheel/harness"
@@ -19,6 +20,10 @@ type Options struct {
 	// Send reports whether a packet gets from one node to another, and from and to
 	// [harness.Clients]. Default: all do
 	Send func(from, to harness.NodeID) bool
+	// Startup is how long a node refuses connections, after [New] and [Store.Restart].
+	Startup time.Duration
+	// Handoff is how long a coordinator keeps a hint for a replica that it can reach again.
+	Handoff time.Duration
 	// Schema is a text with the CREATE TABLE statements of the tables for CQL.
 	Schema string
 	// Scylla makes lightweight transactions return the old values even if they were applied.
@@ -57,8 +62,10 @@ type Store struct {
 	tables  map[string]table
 	serving sync.WaitGroup
 
-	mu     sync.Mutex          // guards writes; never held while waiting
+	mu     sync.Mutex          // guards the fields below; never held while waiting
 	writes map[string][]*write // by table and key, in the order of their timestamps
+	begun  map[harness.NodeID]time.Time // when each node was last started
+	apart  map[harness.Link]time.Time // when a node last failed to reach another
 }
 
 // A row has the values of its columns. A null one is missing.
@@ -79,18 +86,42 @@ func New(o Options) *Store {
 	if o.Stored == nil {
 		o.Stored = func() error { return nil }
 	}
-	return &Store{o: o, tables: tablesOf(o.Schema), writes: make(map[string][]*write)}
+	s := &Store{
+		o: o, tables: tablesOf(o.Schema), writes: make(map[string][]*write),
+		begun: make(map[harness.NodeID]time.Time), apart: make(map[harness.Link]time.Time),
+	}
+	for _, n := range o.Nodes {
+		s.Restart(n)
+	}
+	return s
+}
+
+// Restart makes a node start again, which takes [Options.Startup]. It keeps its data.
+func (s *Store) Restart(n harness.NodeID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.begun[n] = time.Now()
+}
+
+// starting reports whether a node's process runs without serving yet.
+func (s *Store) starting(n harness.NodeID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.begun[n]) < s.o.Startup
 }
 
 // Close waits until clients have closed all their connections.
 func (s *Store) Close() { s.serving.Wait() }
 
-// node returns the node that the first part of an address names.
+// node returns the node that the first part of an address names, if it listens.
 func (s *Store) node(address string) (harness.NodeID, error) {
 	host, _, err := net.SplitHostPort(address)
 	name, _, _ := strings.Cut(host, ".")
 	if err != nil || !slices.Contains(s.o.Nodes, harness.NodeID(name)) {
 		return "", fmt.Errorf("there is no node at %q", address)
+	}
+	if s.starting(harness.NodeID(name)) {
+		return "", &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	return harness.NodeID(name), nil
 }
@@ -101,11 +132,24 @@ func (s *Store) quorum() int { return len(s.o.Nodes)/2 + 1 }
 func (s *Store) reached(by harness.NodeID) []harness.NodeID {
 	all := []harness.NodeID{by}
 	for _, n := range s.o.Nodes {
-		if n != by && s.o.Send(by, n) && s.o.Send(n, by) {
+		switch {
+		case n == by:
+		case s.o.Send(by, n) && s.o.Send(n, by) && !s.starting(n) && !s.starting(by):
 			all = append(all, n)
+		default:
+			s.mu.Lock()
+			s.apart[harness.Link{From: by, To: n}] = time.Now()
+			s.mu.Unlock()
 		}
 	}
 	return all
+}
+
+// hinted lists those of the reached nodes that have got a node's hints. The caller holds mu.
+func (s *Store) hinted(by harness.NodeID, reached []harness.NodeID) []harness.NodeID {
+	return slices.DeleteFunc(slices.Clone(reached), func(n harness.NodeID) bool {
+		return time.Since(s.apart[harness.Link{From: by, To: n}]) < s.o.Handoff
+	})
 }
 
 // errRefused says that a condition did not hold.
@@ -120,6 +164,7 @@ func (s *Store) access(by harness.NodeID, key string, replicas int, condition fu
 	defer cancel()
 	<-travel.Done()
 	reach := make(map[harness.NodeID][]harness.NodeID)
+	hinted := make(map[harness.NodeID][]harness.NodeID)
 	for _, n := range s.o.Nodes {
 		reach[n] = s.reached(n)
 	}
@@ -128,8 +173,11 @@ func (s *Store) access(by harness.NodeID, key string, replicas int, condition fu
 	}
 	s.mu.Lock()
 	old, asked := row{}, reach[by][:replicas]
+	for n := range reach {
+		hinted[n] = s.hinted(n, reach[n])
+	}
 	for _, w := range s.writes[key] {
-		w.spread(reach[w.by])
+		w.spread(hinted[w.by])
 		if slices.ContainsFunc(asked, func(n harness.NodeID) bool { return w.at[n] }) {
 			w.change(old)
 		}

@@ -40,7 +40,7 @@ func (s *Store) Riak(n harness.NodeID) http.Handler {
 	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) {
 		say(w, http.StatusOK, "text/html", "OK")
 	})
-	return mux
+	return s.starting(n, mux)
 }
 
 func say(w http.ResponseWriter, status int, kind, text string) {

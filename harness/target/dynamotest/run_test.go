@@ -75,20 +75,18 @@ func found(res harness.Result) (kinds []string) {
 
 func TestRunsUnderPartitions(t *testing.T) {
 	for i, c := range []struct{ store, workload, settings, mistake, finds string }{
-		{"riak", "register", "notice=2s,settle=30s", "", ""},
-		{"riak", "register", "notice=2s,settle=30s,type=default", "", checker.LostWrite},
+		{"riak", "register", "", "", ""},
+		{"riak", "register", "type=default", "", checker.LostWrite},
 		{"garage", "cart", "", "", ""},
 		// the rest only in the long tests
-		{"riak", "cart", "notice=2s,settle=30s", "", ""},
-		{"riak", "set", "notice=2s,settle=30s", "", ""},
-		{"riak", "counter", "notice=2s,settle=30s", "", ""},
-		{"riak", "register", "notice=2s,settle=30s,quorum=strict", "", ""},
-		{"riak", "cart", "notice=2s,settle=30s,type=default", "", checker.LostElement},
-		// replicas are compared before stand-ins have handed over what they have
-		{"riak", "register", "notice=2s,settle=0s", "", checker.LostWrite},
-		{"riak", "register", "notice=2s", dynamotest.WideContext, checker.LostWrite},
-		{"riak", "register", "notice=2s", dynamotest.ShortContext, checker.FalseSibling},
-		{"riak", "register", "notice=2s", dynamotest.Replaces, checker.LostWrite},
+		{"riak", "cart", "", "", ""},
+		{"riak", "set", "", "", ""},
+		{"riak", "counter", "", "", ""},
+		{"riak", "register", "quorum=strict", "", ""},
+		{"riak", "cart", "type=default", "", checker.LostElement},
+		{"riak", "register", "", dynamotest.WideContext, checker.LostWrite},
+		{"riak", "register", "", dynamotest.ShortContext, checker.FalseSibling},
+		{"riak", "register", "", dynamotest.Replaces, checker.LostWrite},
 		{"garage", "register", "", "", ""},
 		{"garage", "set", "", "", ""},
 		{"garage", "counter", "", "", ""},
@@ -102,6 +100,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 				res := play(t, c.store, suite.Knobs{
 					Workload: c.workload, Settings: c.settings, Nemesis: "partition=isolate",
 					Seed: 5, Time: 30 * time.Second,
+					Pace: target.Pace{Notice: 3 * time.Second, Settle: 30 * time.Second},
 				}, c.mistake)
 				t.Logf("%s: %v", res.Verdict, res.Reasons)
 				for _, f := range res.Findings {

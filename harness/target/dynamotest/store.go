@@ -41,6 +41,7 @@ type Options struct {
 	Send    func(from, to harness.NodeID) bool
 	Notice  time.Duration // how long nodes wait for one that is cut off, until others stand in
 	Handoff time.Duration // how long after a cut stand-ins hand over what they have
+	Startup time.Duration // how long a node takes to serve, after [New] and [Store.Restart]
 	Mistake string        // default: none
 	Secret  string        // of the key with which requests to K2V are signed
 }
@@ -54,6 +55,7 @@ type Store struct {
 	counts map[string]uint64 // writes so far, by actor
 	links  map[harness.Link]*link
 	late   []late
+	begun  map[harness.NodeID]time.Time // when each node was last started
 }
 
 // A place is where a node keeps keys of their owner: itself, or one for which it stands in.
@@ -77,10 +79,22 @@ func New(o Options) *Store {
 	if o.Send == nil {
 		o.Send = func(harness.NodeID, harness.NodeID) bool { return true }
 	}
-	return &Store{
+	s := &Store{
 		o: o, places: make(map[place]map[string]object), counts: make(map[string]uint64),
-		links: make(map[harness.Link]*link),
+		links: make(map[harness.Link]*link), begun: make(map[harness.NodeID]time.Time),
 	}
+	for _, n := range o.Nodes {
+		s.Restart(n)
+	}
+	return s
+}
+
+// Waiting returns how many partitions fallback nodes have yet to hand off.
+func (s *Store) Waiting() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.catchUp()
+	return len(s.standIns())
 }
 
 // Keys lists the keys of a bucket that have a value.
@@ -112,7 +126,7 @@ func (s *Store) link(a, b harness.NodeID) link {
 		s.links[harness.Link{From: a, To: b}] = l
 	}
 	there, back := s.o.Send(a, b), s.o.Send(b, a)
-	if open := there && back; open != l.open {
+	if open := there && back && s.phase(a) == serving && s.phase(b) == serving; open != l.open {
 		l.open, l.since = open, time.Now()
 	}
 	return *l

@@ -2,11 +2,13 @@ package dynamotest
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"cartwheel/harness"
@@ -32,6 +34,9 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	n := harness.NodeID(name)
 	if !slices.Contains(t.store.o.Nodes, n) {
 		return nil, fmt.Errorf("there is no node %q", n)
+	}
+	if t.store.phaseNow(n) == refusing {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	if hooks := httptrace.ContextClientTrace(r.Context()); hooks != nil && hooks.GotConn != nil {
 		hooks.GotConn(httptrace.GotConnInfo{})
