@@ -3,6 +3,7 @@ package suite
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"cartwheel/harness/target"
@@ -63,15 +64,21 @@ func overrides(stored, usual target.Pace) target.Pace {
 // faultMore is how much longer a run must be than the store takes to notice a fault.
 const faultMore = 15 * time.Second
 
+// noticeShort is the length of the shortest fault by default. A store that is faster notices all.
+const noticeShort = 3 * time.Second
+
 // loadTime returns the length of a load with faults that the store notices. If the user has chosen
-// none and the default is too short for one such fault, there is room for two.
+// none and the default is too short for one such fault, there is room for two. A time that is
+// too short is refused if the user has also chosen the notice time, and else raised.
 func loadTime(k Knobs, chosen bool, store string, notice time.Duration) (time.Duration, error) {
 	least := notice + faultMore
 	switch {
-	case notice == 0 || k.Time >= least || k.Schedule != "" || k.Nemesis == "none":
+	case notice < noticeShort || k.Time >= least || k.Schedule != "" || k.Nemesis == "none":
 		return k.Time, nil
 	case !chosen:
 		return 2 * least, nil
+	case !k.byFile() && k.Pace.Notice == 0 && !strings.Contains(k.Settings, "notice="):
+		return least, nil
 	}
 	return k.Time, fmt.Errorf("%w: time %v: %s notices a fault after up to %v, so a run takes %v "+
 		"at least: raise or omit --time, or lower --notice", ErrKnobs, k.Time, store, notice, least)
@@ -80,7 +87,7 @@ func loadTime(k Knobs, chosen bool, store string, notice time.Duration) (time.Du
 // rhythm is that of a run's faults. Each goes on for some seconds after the store has noticed it.
 func rhythm(gaps string, p target.Pace) schedule.Timing {
 	t := schedule.Timing{Gaps: gaps}
-	if p.Notice > 0 {
+	if p.Notice >= noticeShort {
 		t.FaultMin, t.FaultMax = p.Notice+3*time.Second, p.Notice+6*time.Second
 	}
 	return t

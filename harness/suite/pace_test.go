@@ -71,6 +71,28 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 	}
 }
 
+func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
+	const s = time.Second
+	for store, want := range map[string]struct{ load, fault time.Duration }{
+		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
+	} {
+		noted := false
+		a, err := assemble(t.Context(), Knobs{Target: store, NodesAt: threeNodes, Time: 12 * s},
+			Hooks{Note: func(string) { noted = true }})
+		if err != nil {
+			t.Fatalf("%s: %v", store, err)
+		}
+		fault := rhythm("", a.options.Workload.Terms.Pace).FaultMin
+		if a.options.Time != want.load || fault != want.fault || noted != (want.load != 12*s) {
+			t.Errorf("%s: got faults of %v in %v, noted: %t", store, fault, a.options.Time, noted)
+		}
+	}
+	attached, err := Knobs{Target: "riak", Attach: "mine"}.store()
+	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
+		t.Errorf("an attached Riak has notice=%s, %v", got, err)
+	}
+}
+
 func TestCommandsOfFlagsRunHereForNodesWithoutContainers(t *testing.T) {
 	k := Knobs{Target: storeFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
 	a, err := assemble(t.Context(), k, Hooks{})

@@ -101,7 +101,12 @@ func assemble(ctx context.Context, k Knobs, h Hooks) (_ assembly, err error) {
 	}
 	pace, perr := paceOf(s.store, workload.Terms.Settings, k.Pace)
 	if perr == nil {
-		k.Time, perr = loadTime(k, timeChosen, s.store.Name, pace.Notice)
+		asked := k.Time
+		if k.Time, perr = loadTime(k, timeChosen, s.store.Name, pace.Notice); timeChosen &&
+			k.Time != asked {
+			h.note("the load takes %v, not %v: %s detects a fault after up to %v (--notice)",
+				k.Time, asked, s.store.Name, pace.Notice)
+		}
 	}
 	faults, nerr := paced(k.Nemesis, rhythm(k.Gaps, pace))
 	if rerr != nil {

@@ -97,6 +97,9 @@ func (k Knobs) store() (target.Store, error) {
 			return s, err
 		}
 	}
+	if k.Attach != "" {
+		s = s.Attached()
+	}
 	if k.Client != "" {
 		words, err := bridge.Split(k.Client)
 		if err != nil {

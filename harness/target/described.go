@@ -21,7 +21,9 @@ const paceMax = time.Hour
 func (f *file) settings() []Setting {
 	var all []Setting
 	for _, name := range slices.Sorted(maps.Keys(f.Settings)) {
-		all = append(all, Setting{Name: name, Values: f.Settings[name], Doc: f.Meanings[name]})
+		all = append(all, Setting{
+			Name: name, Values: f.Settings[name], Doc: f.Meanings[name], Attached: f.Attached[name],
+		})
 	}
 	return all
 }
@@ -42,7 +44,8 @@ func (f *file) store(dir, version string) (Store, error) {
 	s := Store{
 		Name: f.Name, Doc: f.About, Promise: harness.Promise(f.Promises),
 		Nodes: f.Nodes, Least: max(1, f.Least), Port: f.Port, Settings: f.settings(),
-		Untried: f.Untried, Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent,
+		Tried: f.Tried, Untried: f.Untried,
+		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent,
 	}
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
 		s.Weaker = append(s.Weaker, Weaker{setting, harness.Promise(f.Weaker[setting])})

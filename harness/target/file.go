@@ -38,9 +38,11 @@ type file struct {
 
 	Settings map[string][]string `yaml:"settings"`
 	Meanings map[string]string   `yaml:"meanings"`
+	Attached map[string]string   `yaml:"attached"`
 	Weaker   map[string]string   `yaml:"weaker"`
 
 	Prepare   []string `yaml:"prepare"`
+	Tried     string   `yaml:"tried"`
 	Untried   bool     `yaml:"untried"`
 	Published []struct {
 		What   string `yaml:"what"`

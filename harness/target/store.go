@@ -30,6 +30,8 @@ type Store struct {
 	Ready, Quiescent []string
 	// Prepare lists commands that nodes need which the harness has not started.
 	Prepare []string
+	// Tried names the real servers and versions that have been run, and what has not.
+	Tried string
 	// Untried says that nobody has tried the clients against a real server yet.
 	Untried   bool
 	Weaker    []Weaker
@@ -62,6 +64,23 @@ type Setting struct {
 	Name   string
 	Values []string // the default first; with [AnyValue] at the end others are allowed, too
 	Doc    string
+	// Attached is the default for nodes that a run attaches to; empty: the first of Values.
+	Attached string
+}
+
+// Attached returns the store with the defaults for nodes that a run attaches to. Those usually have
+// the store's stock configuration, and not that of its file.
+func (s Store) Attached() Store {
+	s.Settings = slices.Clone(s.Settings)
+	for i, o := range s.Settings {
+		if o.Attached != "" {
+			others := slices.DeleteFunc(slices.Clone(o.Values), func(v string) bool {
+				return v == o.Attached
+			})
+			s.Settings[i].Values = append([]string{o.Attached}, others...)
+		}
+	}
+	return s
 }
 
 // A Pace says how long a store may take for what runs have to wait for.

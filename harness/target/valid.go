@@ -53,6 +53,10 @@ func (f *file) problems() (all problems) {
 	for name := range f.Meanings {
 		all.need(f.Settings[name] != nil, "meanings", "there is no setting %q", name)
 	}
+	for name, value := range f.Attached {
+		all.need(Setting{Values: f.Settings[name]}.Allows(value), "attached."+name,
+			"%q is no value of a setting %q", value, name)
+	}
 	for setting, promise := range f.Weaker {
 		name, _, ok := strings.Cut(setting, "=")
 		all.need(ok && f.Settings[name] != nil, "weaker", "%q: write NAME=VALUE of a setting", setting)

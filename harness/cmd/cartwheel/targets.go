@@ -101,8 +101,8 @@ func listStores(b *strings.Builder) error {
 	for _, s := range all {
 		fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
 		fmt.Fprintf(b, "  promises  %s\n", promised(s.Promise))
-		if s.Untried {
-			b.WriteString("  tried     " + untried + "\n")
+		if text := tried(s); text != "" {
+			fmt.Fprintf(b, "  tried     %s\n", text)
 		}
 		fmt.Fprintf(b, "  runs in   %s\n", strings.Join(places(s), ", "))
 		for _, o := range s.Settings {
@@ -115,13 +115,19 @@ func listStores(b *strings.Builder) error {
 	return nil
 }
 
-const untried = "not yet tried against a real server"
+// tried says which servers have been run.
+func tried(s target.Store) string {
+	if s.Untried {
+		return strings.TrimSuffix("not yet tried against a real server: "+s.Tried, ": ")
+	}
+	return s.Tried
+}
 
 // tellStore writes the page of a store, which has this name on the command line.
 func tellStore(b *strings.Builder, s target.Store, name string) {
 	fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
-	if s.Untried {
-		b.WriteString(untried + "\n")
+	if text := tried(s); text != "" {
+		fmt.Fprintf(b, "\nTried\n  %s\n", text)
 	}
 	fmt.Fprintf(b, "\nPromises\n  %s\n", promised(s.Promise))
 	for _, w := range s.Weaker {
@@ -137,6 +143,9 @@ func tellStore(b *strings.Builder, s target.Store, name string) {
 		fmt.Fprintf(b, "  %s\n", values(o))
 		if o.Doc != "" {
 			fmt.Fprintf(b, "    %s\n", o.Doc)
+		}
+		if o.Attached != "" {
+			fmt.Fprintf(b, "    with --attach the default is %s\n", o.Attached)
 		}
 	}
 	if len(s.Published) > 0 {

@@ -2,6 +2,7 @@ name: alternator
 about: ScyllaDB with Alternator, its implementation of DynamoDB's API
 promises: linearizable
 untried: true
+tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3
 command:
   - --seeds={{.First}}
@@ -11,6 +12,7 @@ command:
   - --smp=1
   - --memory=1G
   - --overprovisioned=1
+  - --reactor-backend=epoll # three nodes would exhaust fs.aio-max-nr (scylladb/scylladb#16806)
   - --alternator-address=0.0.0.0
   - --alternator-port=8000
   - --alternator-write-isolation={{.Settings.isolation}}
@@ -29,15 +31,18 @@ least: 3
 port: 8000
 data: /var/lib/scylla
 protocol: alternator
+startup: 10m
+timeout: 6s # a read waits 5 s for replicas (read_request_timeout_in_ms)
+notice: 22s # failure_detector_timeout_in_ms is 20 s (db/config.cc), plus the time between echoes
 settle: "{{.Settings.settle}}"
 settings:
   isolation: [always, only_rmw_uses_lwt, unsafe_rmw]
   reads: [consistent, eventual]
-  settle: [30s, ...]
+  settle: [2m, ...]
 meanings:
   isolation: which writes are lightweight transactions; nodes that run already keep their own choice
   reads: a quorum of replicas answers "consistent" reads, and one replica the others
-  settle: how long after the last fault replicas are compared; hints must have arrived by then
+  settle: the deadline for replicas to converge after the last fault
 weaker:
   isolation=only_rmw_uses_lwt: eventual
   isolation=unsafe_rmw: lww

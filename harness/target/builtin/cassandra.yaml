@@ -1,15 +1,20 @@
 name: cassandra
 about: Apache Cassandra, a wide-column store after the Dynamo paper, over CQL
 promises: linearizable
-untried: true
+tried: only the client, with 4.0-beta4 built from source; not the recipe, nor the official image cassandra:5.0
 image: cassandra:5.0
-command: # a node refuses to join while another one does
+command:
   - bash
   - -c
   - |
-    {{with .Previous}}
-    until [ -e /tmp/begun ] || (: </dev/tcp/{{.}}/9042) 2>/dev/null; do sleep 1; done
-    {{end}}
+    if [ -e /tmp/begun ]; then
+      # A node that reaches no peer at its start exits, unless it is a seed (Gossiper.doShadowRound).
+      export CASSANDRA_SEEDS={{list "ADDRESS"}}
+    {{- with .Previous}}
+    else # a node refuses to join while another one does
+      until (: </dev/tcp/{{.}}/9042) 2>/dev/null; do sleep 1; done
+    {{- end}}
+    fi
     touch /tmp/begun
     exec docker-entrypoint.sh cassandra -f
 environment:
@@ -27,31 +32,25 @@ prepare:
       CREATE TABLE IF NOT EXISTS cartwheel.cells
         (k text PRIMARY KEY, v text, s set<text>, l list<text>, unused text);
       CREATE TABLE IF NOT EXISTS cartwheel.counts (k text PRIMARY KEY, n counter);"
-files:
-  /etc/tables.sh: *tables
 ready: [bash, -c, ": </dev/tcp/127.0.0.1/9042"]
-once: # it takes longer than the harness waits for an answer, so attempts must not overlap
-  - - sh
-    - -c
-    - |
-      if mkdir /tmp/making 2>/dev/null; then
-        sh /etc/tables.sh >/tmp/said 2>&1 && touch /tmp/made || rmdir /tmp/making
-      fi
-      cat /tmp/said >&2
-      test -e /tmp/made
+once:
+  - [sh, -c, *tables]
 least: 3
 port: 9042
 data: /var/lib/cassandra
 protocol: cql
+startup: 10m # nodes join one after the other, in 40 to 90 s each
+timeout: 6s # a read waits 5 s for replicas (read_request_timeout)
+notice: 25s # 18.4 mean heartbeat intervals of a little over 1 s (FailureDetector.java, phi 8)
 settle: "{{.Settings.settle}}"
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]
-  settle: [30s, ...]
+  settle: [2m, ...]
 meanings:
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
-  settle: how long after the last fault replicas are compared; hints must have arrived by then
+  settle: the deadline for replicas to converge after the last fault; hints are flushed and sent every 10 s
 weaker:
   level=all: eventual
   level=local_quorum: eventual

@@ -1,6 +1,7 @@
 name: etcd
 about: a key-value store on the Raft consensus algorithm
 promises: linearizable
+tried: 3.4.23 of Debian 12
 packages: [etcd-server]
 module: go.etcd.io/etcd/server/v3 # for versions that Debian lacks, from 3.5 on
 command:
@@ -16,6 +17,7 @@ command:
 port: 2379
 data: /data
 protocol: etcd
+notice: 2s # an election begins after one to two times --election-timeout, 1 s by default
 settings:
   reads: [linearizable, serializable]
 meanings:

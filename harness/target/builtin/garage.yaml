@@ -2,20 +2,21 @@ name: garage
 about: K2V of Garage, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
 untried: true
+tried: only the client, with a fake server; not the official image dxflrs/garage:v2.0.0
 prepare:
   - garage key import --yes GKca27eee1ca27eee1ca27eee1 ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1
   - garage bucket create cartwheel
   - garage bucket allow --read --write --key GKca27eee1ca27eee1ca27eee1 cartwheel
 port: 3904
 protocol: k2v
-notice: 13s
+notice: 90s # five pings 15 s apart must fail, the last after 10 s (src/net/peering.rs)
 settle: "{{.Settings.settle}}"
 settings:
   region: [garage, ...]
-  settle: [30s, ...]
+  settle: [12m, ...]
 meanings:
   region: s3_region in the configuration of Garage
-  settle: how long after the last fault replicas are compared
+  settle: the deadline for replicas to converge after the last fault; anti-entropy runs every 10 minutes
 published:
   - what: a put that has failed may be stored all the same, and a put may be stored twice
     by: specification of K2V

@@ -1,6 +1,7 @@
 name: nats
 about: key-value buckets of NATS JetStream, on the Raft consensus algorithm
 promises: linearizable
+tried: 2.9.10 of Debian 12
 packages: [nats-server]
 module: github.com/nats-io/nats-server/v2 # for versions that Debian lacks
 program: nats-server
@@ -37,6 +38,7 @@ prepare:
 port: 4222
 data: /data
 protocol: nats
+notice: 10s # elections begin after 4 to 9 s, and a leader steps down after 10 s (server/raft.go)
 settings:
   reads: [leader, direct]
 meanings:

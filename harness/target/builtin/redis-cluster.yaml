@@ -1,6 +1,7 @@
 name: redis-cluster
 about: Redis Cluster, whose primaries share the keys and have a replica each
 promises: eventual
+tried: 7.0.15 of Debian 12
 packages: [redis-server, redis-sentinel] # as for Redis, so that both share an image
 nodes: 6
 command: >-
@@ -18,7 +19,13 @@ once: # the first half of the nodes become primaries
 port: 6379
 data: /data
 protocol: redis-cluster
-notice: 3s
+notice: "{{.Settings.notice}}"
+settings:
+  notice: [3s, ...]
+attached:
+  notice: 23s
+meanings:
+  notice: the failure detection time; 1.5 times cluster-node-timeout, which runs set to 2 s in place of 15 s
 published:
   - what: acknowledged writes may be lost, most of all those of a primary that a partition cuts off
     by: specification of Redis Cluster

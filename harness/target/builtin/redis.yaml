@@ -1,6 +1,7 @@
 name: redis
 about: Redis with one primary, replicas, and Sentinel, which promotes one of them
 promises: eventual
+tried: 7.0.15 of Debian 12
 packages: [redis-server, redis-sentinel]
 command:
   - sh
@@ -28,6 +29,13 @@ ready:
     redis-cli -p 26379 sentinel ckquorum m | grep -q ^OK &&
     redis-cli info replication | grep -qE 'master_link_status:up|connected_slaves:{{.Others}}'
 protocol: redis
+notice: "{{.Settings.notice}}"
+settings:
+  notice: [2s, ...]
+attached:
+  notice: 31s
+meanings:
+  notice: the failure detection time; a ping interval more than down-after-milliseconds, which runs set to 1 s in place of 30 s
 published:
   - what: 56 % of acknowledged writes were lost when a partition cut the primary off
     by: Kyle Kingsbury, 2013

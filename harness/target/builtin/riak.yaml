@@ -1,56 +1,92 @@
 name: riak
 about: Riak KV, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
-untried: true
+tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source; not the official image basho/riak-kv
 image: basho/riak-kv
 nodes: 5
 command:
   - bash
   - -c
   - |
-    riak start && riak-admin wait-for-service riak_kv
-    if [ ! -e /tmp/member ]; then
-      {{if eq .Number 1}}
-      riak-admin bucket-type create siblings '{"props":{"allow_mult":true}}'
-      until riak-admin bucket-type activate siblings; do sleep 1; done
-      until [ "$(riak-admin member-status | grep -c ^joining)" = {{.Others}} ]; do sleep 1; done
-      riak-admin cluster plan && riak-admin cluster commit
-      {{else}}
-      until riak-admin cluster join riak@{{.First}}; do sleep 1; done
-      {{end}}
-      until [ "$(riak-admin member-status | grep -c ^valid)" = $(({{.Others}} + 1)) ] &&
-        ! riak-admin transfers | grep -q waiting; do sleep 1; done
-      touch /tmp/member
-    fi
-    exec tail -F /var/log/riak/console.log
+    trap 'riak stop; exit' TERM # process 1 ignores signals that it does not handle
+    # A lock survives SIGKILL, and looks valid if its process number is in use again
+    # (bitcask_lockops.erl). Riak would then answer 404 for the keys of that partition.
+    rm -f /var/lib/riak/bitcask/*/*.lock
+    riak start || exit
+    tail -F --pid "$(pgrep -o beam)" /var/log/riak/console.log &
+    {{if ne .Number 1}}
+    until riak-admin member-status | grep -qwF riak@{{.First}}; do
+      riak-admin cluster join riak@{{.First}}
+      sleep 1
+    done
+    {{end}}
+    wait
 files:
   /etc/riak/riak.conf: |
     nodename = riak@{{.Address}}
     distributed_cookie = riak
     listener.http.internal = 0.0.0.0:8098
     listener.protobuf.internal = 0.0.0.0:8087
-    ring_size = 16
+    # The default. With 16 partitions, five nodes have two copies of some keys on one node.
+    ring_size = 64
+    transfer_limit = 16
     erlang.distribution.net_ticktime = 10
     vnode_management_timer = 1s
+  # riak.conf has no keys for these. The first two are 60 s by default (riak_core.app.src), and
+  # hinted handoff waits for both.
+  /etc/riak/advanced.config: |
+    [{riak_core, [
+      {vnode_inactivity_timeout, 1000},
+      {gossip_interval, 2000},
+      {forced_ownership_handoff, 64},
+      {vnode_parallel_start, 16}
+    ]}].
+once: # riak-admin can fail with exit status 0, so each step is repeated until its effect shows
+  - - bash
+    - -c
+    - |
+      exec >/proc/1/fd/1 2>&1 # into the node's log
+      members() { riak-admin member-status | grep -cE "^($1) "; }
+      until [ "$(members 'valid|joining')" = {{.Nodes}} ]; do sleep 1; done
+      until [ "$(members valid)" = {{.Nodes}} ]; do
+        riak-admin cluster plan && riak-admin cluster commit
+        sleep 1
+      done
+      until riak-admin bucket-type status siblings | grep -q 'is active'; do
+        riak-admin bucket-type create siblings '{"props":{"allow_mult":true}}'
+        riak-admin bucket-type activate siblings
+        sleep 1
+      done
+      until riak-admin ring-status | grep -q 'No pending changes' &&
+        riak-admin transfers | grep -q 'No transfers active'; do sleep 1; done
 prepare:
   - riak-admin bucket-type create siblings '{"props":{"allow_mult":true}}'
   - riak-admin bucket-type activate siblings
 port: 8098
 data: /var/lib/riak
-ready: [test, -e, /tmp/member]
+quiescent: # packages of Riak 3 spell it "riak admin"
+  - sh
+  - -c
+  - |
+    transfers=$(riak-admin transfers 2>/dev/null || riak admin transfers)
+    echo "$transfers" | grep -E 'waiting to handoff|does not have|currently down' && exit 1
+    echo "$transfers" | grep -q 'No transfers active'
 protocol: riak
-notice: "{{.Settings.notice}}"
+startup: 10m
+notice: "{{.Settings.notice}}" # up to 1.25 times net_ticktime (Erlang's manual, kernel)
 settle: "{{.Settings.settle}}"
 settings:
   type: [siblings, default, ...]
   quorum: [sloppy, strict]
-  notice: [13s, 75s, ...]
-  settle: [90s, 15s, ...]
+  notice: [13s, ...]
+  settle: [10m, ...]
+attached:
+  notice: 75s
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
   quorum: with "strict" only a key's own nodes count, and not those that stand in for them (pr, pw)
-  notice: how long nodes take to notice a cut, which lasts longer; 75s with Riak's usual net_ticktime
-  settle: how long after the last fault replicas are compared; 15s is enough with the timers of containers that a run starts
+  notice: the failure detection time; 1.25 times net_ticktime, which runs set to 10 s in place of 60 s
+  settle: the deadline for replicas to converge after the last fault; handoff takes about 4 minutes with Riak's default timers
 weaker:
   type=default: lww
 published:

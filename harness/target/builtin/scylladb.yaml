@@ -2,6 +2,7 @@ name: scylladb
 about: ScyllaDB, a wide-column store after Cassandra, over CQL
 promises: linearizable
 untried: true
+tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3
 command:
   - --seeds={{.First}}
@@ -11,41 +12,41 @@ command:
   - --smp=1
   - --memory=1G
   - --overprovisioned=1
-# With tablets this version has neither counters nor lightweight transactions.
+  - --reactor-backend=epoll # three nodes would exhaust fs.aio-max-nr (scylladb/scylladb#16806)
+# With tablets this version has neither counters nor lightweight transactions. Versions before 6.0
+# have no tablets, and reject the option.
 prepare:
   - &tables |-
+    keyspace="CREATE KEYSPACE IF NOT EXISTS cartwheel
+      WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 3}"
+    said=$(cqlsh --request-timeout 60 -e "$keyspace AND tablets = {'enabled': false};" 2>&1)
+    case $said in
+    *"Unknown property"*) cqlsh --request-timeout 60 -e "$keyspace;" ;;
+    *) echo "$said" ;;
+    esac
     cqlsh --request-timeout 60 -e "
-      CREATE KEYSPACE IF NOT EXISTS cartwheel
-        WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 3}
-        AND tablets = {'enabled': false};
       CREATE TABLE IF NOT EXISTS cartwheel.cells
         (k text PRIMARY KEY, v text, s set<text>, l list<text>, unused text);
       CREATE TABLE IF NOT EXISTS cartwheel.counts (k text PRIMARY KEY, n counter);"
-files:
-  /etc/tables.sh: *tables
 ready: [bash, -c, ": </dev/tcp/127.0.0.1/9042"]
-once: # it takes longer than the harness waits for an answer, so attempts must not overlap
-  - - sh
-    - -c
-    - |
-      if mkdir /tmp/making 2>/dev/null; then
-        sh /etc/tables.sh >/tmp/said 2>&1 && touch /tmp/made || rmdir /tmp/making
-      fi
-      cat /tmp/said >&2
-      test -e /tmp/made
+once:
+  - [sh, -c, *tables]
 least: 3
 port: 9042
 data: /var/lib/scylla
 protocol: cql
+startup: 10m
+timeout: 6s # a read waits 5 s for replicas (read_request_timeout_in_ms)
+notice: 22s # failure_detector_timeout_in_ms is 20 s (db/config.cc), plus the time between echoes
 settle: "{{.Settings.settle}}"
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]
-  settle: [30s, ...]
+  settle: [2m, ...]
 meanings:
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
-  settle: how long after the last fault replicas are compared; hints must have arrived by then
+  settle: the deadline for replicas to converge after the last fault
 weaker:
   level=all: eventual
   level=local_quorum: eventual

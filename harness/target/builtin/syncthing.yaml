@@ -1,6 +1,7 @@
 name: syncthing
 about: Syncthing, which keeps a folder equal on all devices, and both files where changes conflict
 promises: siblings
+tried: 1.19.2 of Debian 12
 packages: [syncthing, python3]
 command: [python3, /etc/node.py]
 files:
@@ -153,7 +154,10 @@ files:
 port: 8080
 data: /data
 protocol: k2v
-settle: 10s
+# Syncthing drops a silent connection after 5 minutes (ReceiveTimeout in lib/protocol), but no other
+# device takes over. Faults need not wait for that.
+notice: 0s
+settle: 1m
 settings:
   files: [write, key]
 meanings:

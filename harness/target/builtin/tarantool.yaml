@@ -1,6 +1,7 @@
 name: tarantool
 about: Tarantool with asynchronous replication between nodes that all take writes
 promises: eventual
+tried: 2.6.0 of Debian 12
 packages: [tarantool]
 command: [tarantool, /etc/node.lua]
 files:
@@ -24,6 +25,7 @@ files:
 port: 3301
 data: /data
 protocol: tarantool
+notice: 4s # a replica disconnects after 4 times replication_timeout (Tarantool's manual)
 published:
   - what: changes through several nodes are safe only if they commute; others leave nodes different
     by: Tarantool's documentation

@@ -1,6 +1,7 @@
 name: weaviate
 about: a vector database whose objects are replicated without a leader
 promises: eventual
+tried: 1.35.2, built from its Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
 packages: [curl]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
@@ -39,6 +40,7 @@ least: 3
 port: 8080
 data: /data
 protocol: weaviate
+notice: 8s # a few probes 1 s apart, then 4 s of suspicion (DefaultLANConfig of memberlist)
 settings:
   level: [quorum, one, all]
 meanings:

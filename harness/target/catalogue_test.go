@@ -1,0 +1,143 @@
+package target
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+)
+
+var rewrite = flag.Bool("rewrite", false, "update the tables of built-in stores in the docs")
+
+// TestGoldenBuiltinStores compares the tables in the docs with the files; -rewrite updates them.
+func TestGoldenBuiltinStores(t *testing.T) {
+	all, err := Builtin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	tried := "| `--target` | has been run with |\n| --- | --- |\n"
+	times := "| `--target` | `notice` | with `--attach` | `settle` |\n| --- | --- | --- | --- |\n"
+	for _, s := range all[1:] {
+		if s.Tried == "" || s.Pace == nil {
+			t.Fatalf("%s does not say what has been run, or how fast it is", s.Name)
+		}
+		own, err := s.Pace(Defaults(s.Settings))
+		if err != nil {
+			t.Fatal(err)
+		}
+		attached, err := s.Pace(Defaults(s.Attached().Settings))
+		if err != nil {
+			t.Fatal(err)
+		}
+		tried += fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
+		times += fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.Name, seconds(own.Notice),
+			seconds(attached.Notice), seconds(own.Settle))
+	}
+	checkTable(t, "../../README.md", tried)
+	checkTable(t, "../../docs/YOUR-STORE.md", times)
+}
+
+func seconds(d time.Duration) string {
+	if d == 0 {
+		return "default"
+	}
+	return fmt.Sprintf("%.0f s", d.Seconds())
+}
+
+// checkTable finds a table in a page by its first line, and compares the rest.
+func checkTable(t *testing.T, page, want string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	head, _, _ := strings.Cut(want, "\n")
+	before, rest, found := strings.Cut(string(text), head)
+	rows, after, _ := strings.Cut(rest, "\n\n")
+	switch {
+	case found && *rewrite:
+		if err := os.WriteFile(page, []byte(before+want+"\n"+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case head+rows+"\n" != want:
+		t.Errorf("%s: want this table, which \"make golden\" writes:\n%s", page, want)
+	}
+}
+
+// runWith runs a command that finds a script in place of one program.
+func runWith(t *testing.T, program, script string, command ...string) (string, error) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script),
+		0o755); err != nil {
+		t.Fatal(err)
+	}
+	c := exec.CommandContext(t.Context(), command[0], command[1:]...)
+	c.Env = append(c.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+	out, err := c.CombinedOutput()
+	return string(out), err
+}
+
+func builtinStore(t *testing.T, name string) Store {
+	t.Helper()
+	s, err := Named(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// The texts are those of riak_core_console.erl. The exit status is 0 for all of them.
+func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
+	for text, want := range map[string]bool{
+		"No transfers active":                                       true,
+		"riak@a waiting to handoff 3 partitions":                    false,
+		"riak@a does not have 2 primary partitions running":         false,
+		"Nodes [riak@a] are currently down.\nNo transfers active":   false,
+		"Transfers failed, see log for details\nActive Transfers:": false,
+	} {
+		out, err := runWith(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent...)
+		if (err == nil) != want {
+			t.Errorf("%q: got %q, %v", text, out, err)
+		}
+	}
+}
+
+func TestScyllaDBGetsAKeyspaceWithoutTablets(t *testing.T) {
+	const tablets = `case $4 in *tablets*) echo "%s" >&2; exit 2; esac; echo "$4"`
+	for answer, plain := range map[string]bool{
+		"SyntaxException: Unknown property 'tablets'": true, "OperationTimedOut": false,
+	} {
+		out, _ := runWith(t, "cqlsh", fmt.Sprintf(tablets, answer), "sh", "-c",
+			builtinStore(t, "scylladb").Prepare[0])
+		if strings.Contains(out, "CREATE KEYSPACE") != plain {
+			t.Errorf("after %q: got %s", answer, out)
+		}
+	}
+}
+
+// No test can start these stores, so at least their scripts must be well-formed on every node.
+func TestScriptsOfOfficialImagesParse(t *testing.T) {
+	members := map[harness.NodeID]string{"n1": "192.0.2.1:1", "n2": "192.0.2.2:1"}
+	for _, name := range []string{"alternator", "cassandra", "riak", "scylladb"} {
+		s := builtinStore(t, name)
+		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: Defaults(s.Settings)}})
+		for _, words := range [][]string{
+			o.Command("n1", members), o.Command("n2", members), o.Custom.Once[0]("n1", members),
+		} {
+			if words[1] != "-c" {
+				continue
+			}
+			out, err := exec.CommandContext(t.Context(), words[0], "-n", "-c", words[2]).CombinedOutput()
+			if err != nil {
+				t.Errorf("%s: %v: %s\n%s", name, err, out, words[2])
+			}
+		}
+	}
+}
