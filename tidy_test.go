@@ -222,7 +222,7 @@ var layers = map[string][]string{
 	},
 	"harness/cmd/cartwheel": {
 		"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual",
-		"internal/secret", "internal/campaign", "internal/progress",
+		"internal/...",
 	},
 
 	"harness/compat":    {},
@@ -245,6 +245,16 @@ var layers = map[string][]string{
 	"harness/cluster/docker/shaper": {"harness"},
 	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "store/build"},
 
+	"internal/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
+	"internal/search": {
+		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
+		"harness/shrink", "harness/suite", "internal/campaign", "internal/program", "store/build",
+	},
+	"internal/mutants": {
+		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",
+		"harness/mutation/...", "harness/suite", "internal/campaign", "internal/program",
+		"internal/search",
+	},
 	"internal/property": {"harness", "harness/checker/...", "harness/history"},
 	"internal/workload": {"harness", "harness/checker/availability", "internal/property"},
 
@@ -309,11 +319,11 @@ type ban struct {
 var bans = []ban{
 	{"time.Now", []string{
 		"store/clock", "store/cmd", "harness/lab/bench", "harness", "workloads",
-		"nemesis", "internal/campaign",
+		"nemesis", "internal/campaign", "internal/search",
 	}, "take a clock.Clock, or a monotonic func() time.Duration"},
 	{"time.Since", []string{
 		"store/clock", "store/cmd", "harness/lab/bench", "harness", "workloads",
-		"nemesis", "internal/campaign",
+		"nemesis", "internal/campaign", "internal/search",
 	}, "take a monotonic func() time.Duration"},
 	{"context.TODO", nil, "pass the caller's context"},
 	{"slog.Default", nil, "take a *slog.Logger in Options"},

@@ -7,35 +7,35 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
 	"cartwheel/harness/lab/anomaly"
 	"cartwheel/harness/mutation"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/campaign"
+	"cartwheel/internal/program"
 	"cartwheel/nemesis/schedule"
 )
 
 // A lab runs the experiments.
 type lab struct {
-	gate  // builds the program and runs it
-	runs  int
-	plans []anomaly.Scenario
-
-	mu       sync.Mutex
-	outcomes [][]played // by scenario; guarded by mu
+	app      *app
+	plans    []anomaly.Scenario
+	runs     int
+	seed     uint64
+	time     time.Duration
+	results  string
+	outcomes [][]observed // by scenario
 }
 
 func (a *app) anomalyCommand() *cobra.Command {
-	l := &lab{gate: gate{app: a, cluster: "sim"}}
+	l := &lab{app: a}
 	var results string
 	c := &cobra.Command{
 		Use:   "anomaly [KA-ID...]",
@@ -65,13 +65,18 @@ planted in the store.`,
 				return fmt.Errorf("%w: --runs %d: must be positive", errUsage, l.runs)
 			}
 			l.results = dated(results, "anomalies")
-			return l.play(c.Context())
+			if err := suite.Check(suite.Knobs{Cluster: "sim", Time: l.time}); err != nil {
+				return err
+			}
+			return program.WithCheckout(c.Context(), func(checkout *program.Checkout) error {
+				return l.runAll(c.Context(), checkout)
+			})
 		},
 	}
 	f := c.Flags()
 	f.IntVar(&l.runs, "runs", 3, "number of runs of each experiment, each with another seed")
 	f.Uint64Var(&l.seed, "seed", 1, "seed of the first run")
-	f.DurationVar(&l.budget.time, "time", time.Minute, "length of each load")
+	f.DurationVar(&l.time, "time", time.Minute, "length of each load")
 	f.StringVar(&results, "results", "results", "folder for results")
 	return c
 }
@@ -85,28 +90,29 @@ func known(all []anomaly.Scenario) []string {
 	return slices.Compact(ids)
 }
 
-func (l *lab) play(ctx context.Context) (err error) {
-	if err := l.open(ctx, "anomalies"); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, l.close()) }()
-	l.outcomes = make([][]played, len(l.plans))
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(runtime.GOMAXPROCS(0))
-	for i := range l.plans {
-		for n := range l.runs {
-			g.Go(func() error { return l.run(gctx, i, l.seed+uint64(n)) })
+// runAll runs each scenario with each seed, and prints the table.
+func (l *lab) runAll(ctx context.Context, checkout *program.Checkout) (err error) {
+	overlays := make([]string, len(l.plans))
+	for i, s := range l.plans {
+		if overlays[i], err = checkout.Overlay(program.Bug{Mutant: s.Mutant}); err != nil {
+			return err
 		}
 	}
-	err = g.Wait()
-	l.app.verdict = harness.Valid
-	for _, outcomes := range l.outcomes {
-		for _, o := range outcomes {
+	l.outcomes, l.app.verdict = make([][]observed, len(l.plans)), harness.Valid
+	err = campaign.Campaign[int, observed]{
+		Tests: campaign.Range(0, len(l.plans)*l.runs),
+		Pool: campaign.Workers(0, func(ctx context.Context, n int) (observed, error) {
+			return l.run(ctx, checkout, n/l.runs, overlays[n/l.runs], l.seed+uint64(n%l.runs))
+		}),
+		Tally: func(o observed) bool {
+			l.outcomes[o.scenario] = append(l.outcomes[o.scenario], o)
+			l.app.say("%-6s seed %d: %s", l.plans[o.scenario].ID, o.Seed, saidOf(o.Outcome))
 			if len(o.Misses) > 0 {
 				l.app.verdict = harness.Invalid
 			}
-		}
-	}
+			return true
+		},
+	}.Run(ctx)
 	if err != nil {
 		l.app.verdict = harness.Unknown
 	}
@@ -114,45 +120,37 @@ func (l *lab) play(ctx context.Context) (err error) {
 }
 
 // run runs one scenario with one seed.
-func (l *lab) run(ctx context.Context, i int, seed uint64) error {
+func (l *lab) run(ctx context.Context, checkout *program.Checkout, i int, overlay string,
+	seed uint64,
+) (o observed, err error) {
 	s := l.plans[i]
 	k := suite.Knobs{
-		Suite: s.ID, Workload: s.Workload, Nemesis: s.Nemesis, Cluster: l.cluster, Seed: seed,
-		Time: l.budget.time, R: s.R, W: s.W, Quorum: s.Quorum,
+		Suite: s.ID, Workload: s.Workload, Nemesis: s.Nemesis, Cluster: "sim", Seed: seed,
+		Time: l.time, R: s.R, W: s.W, Quorum: s.Quorum,
 		Durability: s.Durability, FlushAfter: s.FlushAfter, NoAntiEntropy: s.NoAntiEntropy,
-		HintBytes: s.HintBytes,
-		Results:   filepath.Join(l.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed)),
+		HintBytes: s.HintBytes, Overlay: overlay,
+		Results: filepath.Join(l.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed)),
 	}
 	if err := os.MkdirAll(k.Results, 0o755); err != nil {
-		return fmt.Errorf("results: %w", err)
+		return o, fmt.Errorf("results: %w", err)
 	}
-	var err error
 	if k.Schedule, err = l.schedule(s, k.Results); err != nil {
-		return err
+		return o, err
 	}
-	if k.Overlay, err = l.overlay(s.Mutant); err != nil {
-		return err
-	}
-	res, err := l.elsewhere(ctx, k)
+	res, err := checkout.Simulate(ctx, k)
 	if err != nil {
-		return fmt.Errorf("%s, seed %d: %w", s.ID, seed, err)
+		return o, fmt.Errorf("%s, seed %d: %w", s.ID, seed, err)
 	}
-	o := played{s.Judge(res), mutation.FoundBy(res.Findings)}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.outcomes[i] = append(l.outcomes[i], o)
-	slices.SortFunc(l.outcomes[i], func(a, b played) int { return cmp.Compare(a.Seed, b.Seed) })
-	l.app.say("%-6s seed %d: %s", s.ID, seed, saidOf(o.Outcome))
-	if len(o.Misses) == 0 {
-		return os.RemoveAll(k.Results) // the folder of a run can have tens of megabytes
+	if o = (observed{s.Judge(res), i, mutation.FoundBy(res.Findings)}); len(o.Misses) == 0 {
+		err = os.RemoveAll(k.Results) // the folder of a run can have tens of megabytes
 	}
-	return nil
+	return o, err
 }
 
 // schedule writes the scenario's own faults to a file and returns its name, or "" if the nemesis
 // draws them.
 func (l *lab) schedule(s anomaly.Scenario, dir string) (string, error) {
-	faults := s.Schedule(suite.Nodes(5), l.budget.time)
+	faults := s.Schedule(suite.Nodes(5), l.time)
 	if faults == nil {
 		return "", nil
 	}
@@ -164,16 +162,6 @@ func (l *lab) schedule(s anomaly.Scenario, dir string) (string, error) {
 	return name, os.WriteFile(name, text, 0o644)
 }
 
-// overlay returns the overlay with the planted bug that a scenario needs, or "".
-func (l *lab) overlay(id string) (string, error) {
-	if id == "" {
-		return "", nil
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return planting{mutant: id}.file(l.root, l.dir)
-}
-
 func saidOf(o anomaly.Outcome) string {
 	if len(o.Misses) == 0 {
 		return "as published"
@@ -181,10 +169,11 @@ func saidOf(o anomaly.Outcome) string {
 	return strings.Join(o.Misses, "; ")
 }
 
-// A played is the result of one run, and which checkers found anomalies.
-type played struct {
+// An observed is the result of one run, and which checkers found anomalies.
+type observed struct {
 	anomaly.Outcome
-	foundBy string
+	scenario int
+	foundBy  string
 }
 
 // print prints the numbers of each run beside the published ones. If clients add no elements, it
@@ -194,6 +183,9 @@ func (l *lab) print() error {
 		if len(l.outcomes[i]) == 0 {
 			continue
 		}
+		slices.SortFunc(l.outcomes[i], func(a, b observed) int {
+			return cmp.Compare(a.Seed, b.Seed)
+		})
 		with := ""
 		if s.Mutant != "" {
 			with = ", bug " + s.Mutant + " planted"
@@ -202,7 +194,7 @@ func (l *lab) print() error {
 			with)
 		l.app.tell("  published: %s", s.Published)
 		w := tabwriter.NewWriter(l.app.out, 0, 0, 2, ' ', 0)
-		counted := slices.ContainsFunc(l.outcomes[i], func(o played) bool {
+		counted := slices.ContainsFunc(l.outcomes[i], func(o observed) bool {
 			return o.Figures != anomaly.Figures{}
 		})
 		if counted {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/program"
 )
 
 // A node that panics or waits for a mutex for ever takes its worker process with it. The
@@ -16,7 +18,7 @@ func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a binary")
 	}
-	root, err := moduleRoot(t.Context())
+	root, err := program.Root(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

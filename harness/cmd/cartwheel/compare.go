@@ -22,8 +22,8 @@ func (a *app) compareCommand() *cobra.Command {
 verdicts, anomalies by kind, acknowledged operations outside and inside faults, and latencies. The
 list of all runs, results/index.html, shows the same.
 
-With two stores: runs both by turns, with the same seeds, and prints how often each verdict and each
-kind of anomaly appeared, with 95 % confidence intervals, what was acknowledged, and the median, lowest
+With two stores: alternates between them, with the same seeds, and prints how often each verdict and
+each kind of anomaly appeared, with 95 % confidence intervals, what was acknowledged, and the median, lowest
 and highest latencies. Flags after a store's name are for that store; all others are for both. Each is
 a flag of "cartwheel test". A version may follow a store's name after a colon. For the store
 cartwheel that is a commit, tag or branch of the checkout.`,
@@ -50,7 +50,7 @@ cartwheel that is a commit, tag or branch of the checkout.`,
 				app: a, ways: [2]string(args), common: given(c.Flags()), seed: k.Seed,
 				rounds: rounds,
 				dir:    dated(k.Results, "compare"),
-			}.play(c.Context())
+			}.run(c.Context())
 		},
 	}
 	knobFlags(c.Flags(), &k)

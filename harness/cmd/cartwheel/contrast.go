@@ -1,30 +1,27 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/report"
-	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/campaign"
+	"cartwheel/internal/program"
 	"cartwheel/internal/secret"
 )
 
-// A contrast plays two ways to run a store by turns. A way is the store's name and flags of "test".
+// A contrast alternates two ways to run a store. A way is the store's name and flags of "test".
 type contrast struct {
 	*app
 	ways   [2]string
@@ -34,26 +31,54 @@ type contrast struct {
 	dir    string // gets a folder for each run
 }
 
-// play prints what came of each way. Both have the same seeds, and take turns to begin: what else
-// the machine does strikes both alike.
-func (c contrast) play(ctx context.Context) error {
+// A turn is one run of a comparison.
+type turn struct {
+	round, way int
+	harness.Result
+}
+
+// turns alternates the way that begins a round, so that other load on the machine affects both
+// alike.
+func (c contrast) turns(yield func(turn) bool) {
+	for i := range 2 * c.rounds {
+		if !yield(turn{round: i / 2, way: (i/2 + i) % 2}) {
+			return
+		}
+	}
+}
+
+// run runs both ways with the same seeds, and prints their results side by side.
+func (c contrast) run(ctx context.Context) error {
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program: %w", err)
+	}
 	args, err := c.prepare(ctx)
 	if err != nil {
 		return err
 	}
 	sides := [2]report.Side{{Name: c.name(0)}, {Name: c.name(1)}}
-	for round := range c.rounds {
-		for turn := range sides {
-			i := (round + turn) % len(sides)
-			c.tell("round %d of %d: %s", round+1, c.rounds, c.name(i))
-			res, err := c.run(ctx, append(args[i], "--seed",
-				strconv.FormatUint(c.seed+uint64(round), 10), "--results", c.dir))
-			if err != nil {
-				return fmt.Errorf("%s: %w", c.name(i), err)
+	err = campaign.Campaign[turn, turn]{
+		Tests: c.turns,
+		Pool: campaign.Workers(1, func(ctx context.Context, t turn) (_ turn, err error) {
+			c.tell("round %d of %d: %s", t.round+1, c.rounds, c.name(t.way))
+			child := exec.CommandContext(ctx, self,
+				append(args[t.way], "--seed", fmt.Sprint(c.seed+uint64(t.round)))...)
+			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
+			child.WaitDelay = program.StopTime
+			if t.Result, err = program.Test(ctx, child, c.dir); err != nil {
+				err = fmt.Errorf("%s: %w", c.name(t.way), err)
 			}
-			sides[i].Runs = append(sides[i].Runs, res)
-			c.tell("  %s: %s", res.Word(), filepath.Join(res.Dir, report.IndexFile))
-		}
+			return t, err
+		}),
+		Tally: func(t turn) bool {
+			sides[t.way].Runs = append(sides[t.way].Runs, t.Result)
+			c.tell("  %s: %s", t.Word(), filepath.Join(t.Dir, report.IndexFile))
+			return true
+		},
+	}.Run(ctx)
+	if err != nil {
+		return err
 	}
 	return report.Contrast(c.out, sides[0], sides[1])
 }
@@ -139,32 +164,4 @@ func given(f *pflag.FlagSet) (args []string) {
 		}
 	})
 	return args
-}
-
-// run does a run in a process of its own. Its verdict is in its folder; only what keeps it from
-// running is an error.
-func (c contrast) run(ctx context.Context, args []string) (res harness.Result, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return res, fmt.Errorf("find this program: %w", err)
-	}
-	child := exec.CommandContext(ctx, self, args...)
-	child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
-	child.WaitDelay = 2 * time.Minute
-	said, err := child.CombinedOutput()
-	var code *exec.ExitError
-	switch {
-	case ctx.Err() != nil:
-		return res, context.Cause(ctx)
-	case errors.As(err, &code) && slices.Contains([]int{exitInvalid, exitUnknown}, code.ExitCode()):
-	case errors.As(err, &code) && code.ExitCode() == exitUsage:
-		return res, fmt.Errorf("%w: %s", errUsage, bytes.TrimSpace(said))
-	case err != nil:
-		return res, fmt.Errorf("%w:\n%s", err, bytes.TrimSpace(said))
-	}
-	dir, err := filepath.EvalSymlinks(filepath.Join(c.dir, "latest"))
-	if err != nil {
-		return res, fmt.Errorf("find the run: %w", err)
-	}
-	return runner.Stored(dir)
 }

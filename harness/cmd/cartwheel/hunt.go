@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -10,18 +13,18 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search"
 )
 
-// hunting is a search whose results are kept in parts.
+// hunting is a hunt, and where it runs.
 type hunting struct {
-	search
-	part, parts     int
-	split           bool // this process plays one part, and somebody else merges
-	shrink          int
-	results, folder string
+	search.Hunt
+	split bool // this process runs one part, and another one merges
 
 	on    string // "k8s", or empty for this machine
 	kube  kube.Options
@@ -29,28 +32,21 @@ type hunting struct {
 	podOf string // the parts of the Job in which this process runs
 }
 
-func (h hunting) plan() hunt.Plan {
-	return hunt.Plan{
-		First: h.first, Seeds: h.seeds, Parts: h.parts, Shrink: h.shrink, Flags: h.seedArgs(),
-		Least: h.rules().Least,
-	}
-}
-
 func (a *app) huntCommand() *cobra.Command {
 	var h hunting
-	s := &h.search
-	var coverage, tests bool
-	var corpus string
+	s := &h.Search
+	var coverage bool
+	var cover search.Coverage
 	c := &cobra.Command{
 		Use:   "hunt",
 		Short: "Search for bugs with all workloads and faults, and show which code no run reaches",
-		Long: `Plays seeds as "cartwheel sim" does, with all workloads and all faults. It goes on after
-a failure, groups the failures, and writes one page. If it is cut short, the same command goes on
-where it was.
+		Long: `A randomized search: runs seeds as "cartwheel sim" does, with all workloads and all faults.
+It continues after a failure, groups the failures, and writes one page. If it is interrupted, the
+same command resumes it.
 
-With --part and --parts it plays one share of the seeds, for a CI matrix or a job array. It then
+With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
-With --on k8s the parts are played as a Job in the current context. See docs/HUNTS.md.
+With --on k8s the parts run as a Job in the current context. See docs/HUNTS.md.
 
 With --coverage it builds the store of this checkout with counters, and prints which share of each
 package the runs execute. Every third seed is then a mutation of one that reached something new. It
@@ -66,39 +62,41 @@ leaves these files in a new folder of the results:
   cartwheel hunt --coverage`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := errors.Join(s.checkSearch(c.Flags()), h.settle(c.Flags())); err != nil {
+			if err := errors.Join(a.prepareSearch(c.Flags(), s), h.settle(c.Flags())); err != nil {
 				return err
 			}
-			if coverage {
-				return errors.Join(a.cover(c.Context(), *s, h.results, corpus, tests), a.publish())
-			}
 			switch {
+			case coverage:
+				cover.Dir = dated(h.Results, "hunt")
+				r, err := s.Cover(c.Context(), cover)
+				return errors.Join(err, a.publishSeeds(r))
 			case h.podOf != "":
 				return a.huntInPod(c.Context(), h)
 			case h.on != "":
 				return a.huntOnKubernetes(c.Context(), h)
 			}
-			return a.withWorkers(c.Context(), s, func() error { return a.huntHere(c.Context(), h) })
+			return s.WithBuild(c.Context(), func() error { return a.huntHere(c.Context(), h) })
 		},
 	}
 	f := c.Flags()
-	a.searchFlags(c, s)
-	s.workloads, s.knobs.Nemesis, s.knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
+	searchFlags(c, s)
+	a.ci.flags(f)
+	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
 	}
 	f.BoolVar(&coverage, "coverage", false, "show which statements of the store the runs execute")
-	f.BoolVar(&tests, "unit-tests", false, "with --coverage: compare with the store's unit tests")
-	f.StringVar(&corpus, "corpus", "", "with --coverage: begin with the seeds of this corpus.txt")
-	f.StringVar(&h.results, "results", "results", "folder for results")
+	f.BoolVar(&cover.UnitTests, "unit-tests", false, "with --coverage: compare with the store's unit tests")
+	f.StringVar(&cover.Corpus, "corpus", "", "with --coverage: begin with the seeds of this corpus.txt")
+	f.StringVar(&h.Results, "results", "results", "folder for results")
 	f.Lookup("keep-going").Usage = "with --coverage: continue after a failure, as other hunts do"
-	f.IntVar(&h.part, "part", 0, "play only this part, counted from 0")
-	f.IntVar(&h.parts, "parts", 0,
+	f.IntVar(&h.Part, "part", 0, "run only this part, counted from 0")
+	f.IntVar(&h.Parts, "parts", 0,
 		"number of parts into which the seeds are split (default on k8s: by the seeds)")
-	f.IntVar(&h.shrink, "shrink", 3, "how many failures of each group a part shrinks")
-	f.StringVar(&h.folder, "folder", "",
+	f.IntVar(&h.Shrink, "shrink", 3, "how many failures of each group a part shrinks")
+	f.StringVar(&h.Folder, "folder", "",
 		"folder for parts and page (default: in the results, named after flags and build)")
-	f.StringVar(&h.on, "on", "", `"k8s" plays the parts on Kubernetes (default: this machine)`)
+	f.StringVar(&h.on, "on", "", `"k8s" runs the parts on Kubernetes (default: this machine)`)
 	f.IntVar(&h.pods, "pods", 10,
 		"with --on k8s: most pods at the same time; each has one worker, or --workers")
 	h.kube.Flags(f)
@@ -125,9 +123,9 @@ func (h *hunting) settle(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.on)
 	case h.on != "" && (h.split || h.pods < 1):
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
-	case h.bug.wanted() && (coverage || h.on != ""):
-		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.bug.flags())
-	case h.on != "" && h.knobs.Schedule != "":
+	case h.Bug.Wanted() && (coverage || h.on != ""):
+		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.Bug)
+	case h.on != "" && h.Knobs.Schedule != "":
 		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
 	case h.split && (f.Changed("junit") || f.Changed("summary")):
 		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"",
@@ -138,9 +136,37 @@ func (h *hunting) settle(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: give both --part and --parts", errUsage)
 	case f.Changed("parts"):
 	case h.on != "":
-		h.parts = hunt.PartsFor(h.seeds)
+		h.Parts = hunt.PartsFor(h.Seeds)
 	default:
-		h.parts = 1
+		h.Parts = 1
 	}
 	return nil
+}
+
+// huntHere runs one part on this machine. If that is the whole hunt, it gives the verdict, too.
+func (a *app) huntHere(ctx context.Context, h hunting) error {
+	p, err := h.RunPart(ctx)
+	if err := a.huntEnded(ctx, err); err != nil {
+		return err
+	}
+	if !h.split {
+		return a.merge(h.Folder, h.UnknownOK)
+	}
+	a.tell("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s", p.Number, h.Parts,
+		story.Count(p.Tally.Seeds, "seed", "seeds"), p.Tally.Failures,
+		cmp.Or(called(os.Args[0]), "cartwheel"), suite.Quoted(h.Folder))
+	return nil
+}
+
+// huntEnded says what to do about an error. It returns nil if there are results to show.
+func (a *app) huntEnded(ctx context.Context, err error) error {
+	switch {
+	case errors.Is(err, hunt.ErrOther), errors.Is(err, hunt.ErrClaimed):
+		return fmt.Errorf("%w: %w; choose another --folder", errUsage, err)
+	case err != nil && ctx.Err() != nil:
+		a.verdict = harness.Unknown
+		a.say("%v\ninterrupted: the same command resumes from here", err)
+		return nil
+	}
+	return err
 }

@@ -18,7 +18,7 @@ func (a *app) mergeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "merge FOLDER",
 		Short: "Add up the parts of a hunt to one verdict and one page",
-		Long: `Reads all files part-*.json in the folder and below it, also while they are played,
+		Long: `Reads all files part-*.json in the folder and below it, also while they are running,
 and writes hunt.html. It names parts that are missing, unfinished, doubled, damaged, or of other
 flags or another build. With any of these the hunt is not valid.`,
 		Example: `  cartwheel hunt merge parts`,
@@ -42,11 +42,11 @@ func (a *app) merge(folder string, unknownOK bool) error {
 	if err != nil {
 		return err
 	}
-	a.verdict, a.ci.seeds = r.Verdict, &r
+	a.verdict = r.Verdict
 	a.tell("%s", report.HuntText(r))
 	if err := report.WriteHunt(folder, r); err != nil {
 		return err
 	}
 	a.tell("report: %s", filepath.Join(folder, report.HuntFile))
-	return a.publish()
+	return a.publishSeeds(&r)
 }

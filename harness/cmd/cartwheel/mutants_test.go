@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -64,31 +63,5 @@ func TestMutantsAreChosenByID(t *testing.T) {
 				t.Errorf("exit code %d, want %d and %q\n%s", code, exitUsage, c.want, said.String())
 			}
 		})
-	}
-}
-
-func TestTheOnlyVerdictOfAFolderIsRead(t *testing.T) {
-	dir := t.TempDir()
-	put := func(run, text string) {
-		t.Helper()
-		if err := os.MkdirAll(filepath.Join(dir, run), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, run, "verdict.json"), []byte(text),
-			0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := verdictIn(dir); err == nil {
-		t.Error("no run, but a verdict")
-	}
-	put("stamp-cart-1", `{"verdict":"invalid"}`)
-	if res, err := verdictIn(dir); err != nil || res.Verdict != "invalid" ||
-		res.Dir != filepath.Join(dir, "stamp-cart-1") {
-		t.Errorf("got %+v, %v", res, err)
-	}
-	put("stamp-cart-2", `{"verdict":"valid"}`)
-	if _, err := verdictIn(dir); err == nil {
-		t.Error("two runs, but one verdict")
 	}
 }

@@ -17,7 +17,6 @@ import (
 type publishing struct {
 	junit, summary string
 	results        []harness.Result
-	seeds          *hunt.Result // instead of results
 }
 
 func (p *publishing) flags(f *pflag.FlagSet) {
@@ -43,17 +42,23 @@ func (a *app) tellResult(res harness.Result) error {
 	return report.Text(a.out, res)
 }
 
+// publishSeeds sets the verdict of a search and writes the files, unless it did not start.
+func (a *app) publishSeeds(r *hunt.Result) error {
+	if r == nil {
+		return nil
+	}
+	a.verdict = r.Verdict
+	return errors.Join(toFile(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
+		toFile(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
+}
+
 // publish writes the files. If there was no run it writes none.
 func (a *app) publish() error {
-	switch p := a.ci; {
-	case p.seeds != nil:
-		return errors.Join(toFile(p.junit, os.O_TRUNC, report.HuntJUnit, *p.seeds),
-			toFile(p.summary, os.O_APPEND, report.HuntSummary, *p.seeds))
-	case len(p.results) > 0:
-		return errors.Join(toFile(p.junit, os.O_TRUNC, report.JUnit, p.results),
-			toFile(p.summary, os.O_APPEND, report.Summary, p.results))
+	if len(a.ci.results) == 0 {
+		return nil
 	}
-	return nil
+	return errors.Join(toFile(a.ci.junit, os.O_TRUNC, report.JUnit, a.ci.results),
+		toFile(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
 }
 
 // toFile writes a file, unless it has no name.

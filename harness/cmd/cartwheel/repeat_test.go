@@ -41,17 +41,20 @@ func TestARunIsRepeatedAndItsRateTold(t *testing.T) {
 func TestRunsOfWhichNothingIsKnownDoNotCount(t *testing.T) {
 	var b strings.Builder
 	a := &app{out: &b}
-	r := repetition{of: 4}
-	for _, v := range []harness.Verdict{
-		harness.Valid, harness.Unknown, harness.Invalid,
-		harness.Valid,
-	} {
-		r.add(v, nil)
-	}
-	a.verdict = harness.Worst(r.verdicts...)
-	r.tell(a)
+	a.printRate([]harness.Verdict{harness.Valid, harness.Unknown, harness.Invalid, harness.Valid}, 4)
 	if want := "figure repro_rate 0.3333 1"; !strings.Contains(b.String(), want) ||
 		!strings.Contains(b.String(), "1 unknown") {
 		t.Errorf("got %q, want %q", b.String(), want)
+	}
+}
+
+func TestRepeatsThatEndEarlyAreNotValid(t *testing.T) {
+	for ran, want := range map[harness.Verdict]harness.Verdict{
+		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
+	} {
+		a := &app{out: new(strings.Builder)}
+		if a.printRate([]harness.Verdict{ran}, 2); a.verdict != want {
+			t.Errorf("after 1 %s run of 2: got %s, want %s", ran, a.verdict, want)
+		}
 	}
 }

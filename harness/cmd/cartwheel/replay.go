@@ -16,6 +16,8 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/program"
+	"cartwheel/internal/search"
 )
 
 // errDiffers means that a simulated run gave another history than before.
@@ -23,8 +25,8 @@ var errDiffers = errors.New("the replay differs")
 
 func (a *app) replayCommand() *cobra.Command {
 	var r suite.Replaying
-	var s search
-	var p planting
+	var s search.Settings
+	var p program.Bug
 	var verbose bool
 	var ofSeed []string
 	c := &cobra.Command{
@@ -57,35 +59,35 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 			if isSeed && (r.Cluster != "" && !suite.Simulated(r.Cluster) || r.Image != "") {
 				return fmt.Errorf("%w: a seed runs only on the simulated cluster", errUsage)
 			}
-			if store := otherStore(args[0]); p.wanted() && !isSeed && store != "" {
-				return p.misplaced(store)
+			if store := otherStore(args[0]); p.Wanted() && !isSeed && store != "" {
+				return misplaced(p, store)
 			}
-			if p.wanted() && (isSeed || simulated(args[0], r.Cluster)) {
+			if p.Wanted() && (isSeed || simulated(args[0], r.Cluster)) {
 				again := []string{
 					"replay", "--results", r.Results, "--cluster", r.Cluster,
 					"--verbose=" + strconv.FormatBool(verbose),
 				}
 				if isSeed {
-					again = append(again, s.seedArgs()...)
+					again = append(again, seedArgs(s)...)
 				}
-				return a.planted(c.Context(), p, append(again, "--", args[0])...)
+				return a.withBug(c.Context(), p, append(again, "--", args[0])...)
 			}
 			if isSeed {
 				return a.replaySeed(c.Context(), s, seed, r)
 			}
-			r.Path, r.Overlay, r.Program = args[0], p.overlay, called(os.Args[0])
+			r.Path, r.Overlay, r.Program = args[0], p.Overlay, called(os.Args[0])
 			return a.replay(c.Context(), r)
 		},
 	}
 	f := c.Flags()
 	a.k8s.Flags(f)
-	ofSeed = s.seedFlags(f)
+	ofSeed = seedFlags(f, &s)
 	f.StringVar(&r.Cluster, "cluster", "", "where to repeat it: "+strings.Join(suite.Clusters(),
 		", ")+" (default: where it ran before)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")
 	f.StringVar(&r.Image, "image", "",
 		"container image of the store (default: built here, with the store of cartwheel)")
-	p.choose(f)
+	bugFlags(f, &p)
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	return c
 }
@@ -139,13 +141,14 @@ func (a *app) replay(ctx context.Context, r suite.Replaying) error {
 
 // replaySeed runs a seed twice, the second time with another GOMAXPROCS, and compares the
 // histories.
-func (a *app) replaySeed(ctx context.Context, s search, seed uint64, r suite.Replaying) error {
-	if err := s.check(); err != nil {
+func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r suite.Replaying,
+) error {
+	if err := s.Check(0); err != nil {
 		return err
 	}
 	play := func(results string, procs int) (harness.Result, []byte, error) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
-		k, h := s.knobsOf(seed), r.Hooks
+		k, h := s.Test(seed), r.Hooks
 		var got bytes.Buffer
 		k.Results, h.Journal = results, &got
 		res, err := suite.Run(ctx, k, h)
@@ -164,7 +167,7 @@ func (a *app) replaySeed(ctx context.Context, s search, seed uint64, r suite.Rep
 		a.verdict = res.Verdict
 		return err
 	}
-	if !suite.Exact(s.knobsOf(seed).Cluster) {
+	if !suite.Exact(s.Test(seed).Cluster) {
 		a.tell("not compared: with --ties things happen at once, and their order is not repeated")
 		a.verdict = res.Verdict
 		return nil

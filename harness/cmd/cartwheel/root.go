@@ -19,17 +19,18 @@ import (
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/plaintext"
+	"cartwheel/internal/program"
 	"cartwheel/store/build"
 	"cartwheel/store/manual"
 )
 
 // Exit codes of every command.
 const (
-	exitValid   = 0
-	exitInvalid = 1
-	exitUnknown = 2
-	exitUsage   = 254
-	exitFailed  = 255
+	exitValid   = program.ExitValid
+	exitInvalid = program.ExitInvalid
+	exitUnknown = program.ExitUnknown
+	exitUsage   = program.ExitUsage
+	exitFailed  = program.ExitFailed
 )
 
 // An app is what all commands share. Results go to out, progress and errors to err.
@@ -43,7 +44,7 @@ type app struct {
 }
 
 // errUsage marks wrong arguments.
-var errUsage = errors.New("wrong usage")
+var errUsage = program.ErrUsage
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so
 // even if the harness failed, too: a bug that was found matters more.
@@ -166,6 +167,11 @@ func (a *app) environment(flags *pflag.FlagSet) error {
 // say prints progress to standard error. It ignores errors: a closed terminal must not end a run.
 func (a *app) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(plaintext.Writer(a.err), format+"\n", args...)
+}
+
+// tell prints a result to standard output.
+func (a *app) tell(format string, args ...any) {
+	_, _ = fmt.Fprintf(plaintext.Writer(a.out), format+"\n", args...)
 }
 
 // logger returns the harness's logger, which writes to w.

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/program"
 	"cartwheel/internal/progress"
 )
 
@@ -32,7 +33,7 @@ func otherStore(dir string) string {
 
 func (a *app) shrinkCommand() *cobra.Command {
 	var s suite.Shrinking
-	var p planting
+	var p program.Bug
 	c := &cobra.Command{
 		Use:   "shrink FOLDER",
 		Short: "Make a failing run as small as possible",
@@ -56,17 +57,17 @@ nothing to shrink, 255 the harness itself failed.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Path, s.Program = args[0], called(os.Args[0])
 			if store := otherStore(s.Path); store != "" {
-				if p.wanted() {
-					return p.misplaced(store)
+				if p.Wanted() {
+					return misplaced(p, store)
 				}
 				if !c.Flags().Changed("budget") {
 					s.Budget = liveBudget
 				}
 			}
-			if p.wanted() {
-				return a.planted(c.Context(), p, "shrink", "--budget", s.Budget.String(),
+			if p.Wanted() {
+				return a.withBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
 					"--anomaly", s.Anomaly,
-					"--results", s.Results, "--planted", p.flags(), "--", s.Path)
+					"--results", s.Results, "--planted", p.String(), "--", s.Path)
 			}
 			return a.shrink(c.Context(), s)
 		},
@@ -77,7 +78,7 @@ nothing to shrink, 255 the harness itself failed.`,
 	f.StringVar(&s.Anomaly, "anomaly", "",
 		"kind of anomaly to look for (default: the first one in the report)")
 	f.StringVar(&s.Results, "results", "results", "folder for results")
-	p.choose(f)
+	bugFlags(f, &p)
 	f.StringVar(&s.Flags, "planted", "", "flags that built this command")
 	_ = f.MarkHidden("planted") // harmless to fail: the flag exists
 	return c

@@ -2,9 +2,9 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,26 +12,26 @@ import (
 
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search"
 )
 
 // searchFlags adds the flags of a search. With them it understands every flag of "cartwheel test",
 // or says why a simulation has no use for it.
-func (a *app) searchFlags(c *cobra.Command, s *search) {
+func searchFlags(c *cobra.Command, s *search.Search) {
 	f := c.Flags()
-	f.IntVar(&s.seeds, "seeds", 100, "number of seeds")
-	f.Uint64Var(&s.first, "first", 0, "first seed; the next ones are counted up from it")
-	s.seedFlags(f)
-	f.IntVar(&s.workers, "workers", 0, "number of worker processes (default: one for each core)")
-	f.DurationVar(&s.limit, "limit", time.Minute,
+	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
+	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
+	seedFlags(f, &s.Settings)
+	f.IntVar(&s.Workers, "workers", 0, "number of worker processes (default: one for each core)")
+	f.DurationVar(&s.Limit, "limit", time.Minute,
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
-	f.BoolVar(&s.keepGoing, "keep-going", false, "continue after a failure")
-	f.BoolVar(&s.unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
-	f.BoolVar(&s.verbose, "verbose", false, "print the command of every seed")
-	f.StringVar(&s.cluster, "cluster", sim.World,
+	f.BoolVar(&s.KeepGoing, "keep-going", false, "continue after a failure")
+	f.BoolVar(&s.UnknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
+	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every seed")
+	f.String("cluster", sim.World,
 		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
 	f.Lookup("cluster").Annotations = map[string][]string{typedOnly: nil}
-	s.bug.choose(f)
-	a.ci.flags(f)
+	bugFlags(f, &s.Bug)
 	f.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
 		return quorumFlags(f, cmp.Or(map[string]string{"seed": "first", "count": "seeds"}[name], name))
 	})
@@ -50,38 +50,63 @@ func notSimulated(flag string) error {
 		flag)
 }
 
-// A seed of up to so many operations, and seconds of all nodes, ends well within the default limit.
-const limitOps, limitNodeSeconds = 1000, 300
-
-// limitFor returns how long a seed of a run may take, if one of the usual size may take usual.
-func limitFor(k suite.Knobs, usual time.Duration) time.Duration {
-	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
-	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
-}
-
-func (s *search) checkSearch(f *pflag.FlagSet) error {
+// prepareSearch validates the flags of a search, and sets what depends on them.
+func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	if !f.Changed("limit") {
-		s.limit = limitFor(s.knobs, s.limit)
+		s.Limit = search.LimitFor(s.Knobs, s.Limit)
 	}
-	if s.seeds < 1 || s.workers < 0 || s.limit <= 0 {
+	if s.Seeds < 1 || s.Workers < 0 || s.Limit <= 0 {
 		return fmt.Errorf(
 			"%w: --seeds %d, --workers %d, --limit %v: want seeds and a limit above 0, and no negative workers",
-			errUsage, s.seeds, s.workers, s.limit)
+			errUsage, s.Seeds, s.Workers, s.Limit)
 	}
-	if !suite.Simulated(s.cluster) {
-		return fmt.Errorf("%w: %w", errUsage, notSimulated("--cluster "+s.cluster))
+	cluster := f.Lookup("cluster").Value.String()
+	if !suite.Simulated(cluster) {
+		return fmt.Errorf("%w: %w", errUsage, notSimulated("--cluster "+cluster))
 	}
-	s.grpc, s.ties = s.grpc || s.cluster == sim.WorldGRPC, s.ties || s.cluster == sim.WorldTies
-	return s.check()
+	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
+	s.Flags, s.Say, s.Print = seedArgs(s.Settings), a.say, a.tell
+	return s.Check(s.First)
 }
 
-// withWorkers gives the workers a program with the bug, if one is to be planted, until do returns.
-func (a *app) withWorkers(ctx context.Context, s *search, do func() error) error {
-	if !s.bug.wanted() {
-		return do()
-	}
-	return a.withBug(ctx, s.bug, func(binary string) error {
-		s.program = binary
-		return do()
+// seedFlags adds the flags that decide what a seed does. All commands that take a seed have them,
+// so that the same flags give the same run. It returns their names.
+func seedFlags(f *pflag.FlagSet, s *search.Settings) []string {
+	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
+	f.SetNormalizeFunc(quorumFlags)
+	own.StringSliceVar(&s.Workloads, "workload", []string{"cart", "register"},
+		"what clients do; seeds alternate among them: "+strings.Join(suite.Workloads(),
+			", ")+", several at once and with other quorums as in cart.r1.w3+register, or \"all\" that a correct store passes")
+	own.StringVar(&s.Knobs.Nemesis, "nemesis", "partition,pause",
+		"faults: "+strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
+	own.DurationVar(&s.Knobs.Time, "time", 20*time.Second, "length of the load, in virtual time")
+	own.Float64Var(&s.Knobs.Rate, "rate", 15, "operations a second of all clients together")
+	own.IntVar(&s.Knobs.Nodes, "nodes", 5, "number of nodes")
+	own.IntVar(&s.Knobs.Concurrency, "concurrency", 0,
+		"number of clients that work at the same time (default: twice the nodes)")
+	storeFlags(own, &s.Knobs, true)
+	own.BoolVar(&s.GRPC, "grpc", false,
+		"use real gRPC over simulated sockets: slower, but it tests the store's network code, too")
+	own.BoolVar(&s.Ties, "ties", false,
+		"let many messages arrive at the same instant, to find races; cannot be repeated exactly; see make test-ties")
+	var names []string
+	own.VisitAll(func(g *pflag.Flag) { names = append(names, g.Name) })
+	f.AddFlagSet(own)
+	return names
+}
+
+// seedArgs returns the arguments that seedFlags would parse to the same values.
+func seedArgs(s search.Settings) (args []string) {
+	var same search.Settings
+	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
+	seedFlags(own, &same)
+	same = s
+	own.VisitAll(func(g *pflag.Flag) {
+		value := g.Value.String()
+		if list, ok := g.Value.(pflag.SliceValue); ok {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		args = append(args, "--"+g.Name+"="+value)
 	})
+	return args
 }

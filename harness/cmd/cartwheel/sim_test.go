@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search"
 )
 
 // beCartwheel makes this test binary the program: a search starts itself as its workers.
@@ -144,7 +145,7 @@ func TestTheLimitOfASeedGrowsWithItsRun(t *testing.T) {
 		{suite.Knobs{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
 		{suite.Knobs{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
 	} {
-		if got := limitFor(c.knobs, time.Minute); got != c.want {
+		if got := search.LimitFor(c.knobs, time.Minute); got != c.want {
 			t.Errorf("%v at %v a second: %v, want %v", c.knobs.Time, c.knobs.Rate, got, c.want)
 		}
 	}

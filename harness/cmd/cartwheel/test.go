@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/plaintext"
+	"cartwheel/internal/program"
 	"cartwheel/internal/progress"
 	"cartwheel/workloads/kv"
 )
@@ -29,7 +30,7 @@ func (a *app) testCommand() *cobra.Command {
 	var k suite.Knobs
 	var verbose, grpc bool
 	var count int
-	var p planting
+	var mutant string
 	c := &cobra.Command{
 		Use:   "test",
 		Short: "Test a store: run clients and faults, then give a verdict",
@@ -76,15 +77,15 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 				k.Cluster, _ = suite.Tier(grpc, false)
 			}
 			switch {
-			case count > 1 && p.mutant != "":
+			case count > 1 && mutant != "":
 				return fmt.Errorf("%w: --count and --mutant: \"cartwheel mutants\" repeats hunts",
 					errUsage)
 			case count > 1:
 				return a.repeat(c, k, count, verbose)
-			case p.mutant != "":
-				return a.testPlanted(c, k, p.mutant, verbose)
+			case mutant != "":
+				return a.testPlanted(c, k, mutant, verbose)
 			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
-				return a.testSimulated(c.Context(), k, planting{overlay: k.Overlay}, verbose)
+				return a.testSimulated(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
 			}
 			return a.test(c, k, verbose)
 		},
@@ -93,8 +94,7 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 	knobFlags(f, &k)
 	targetFlags(f, &k)
 	paceFlags(f, &k)
-	f.StringVar(&p.mutant, "mutant", "",
-		"plant this bug in the store, such as M48; docs/DETECTION.md lists them")
+	f.StringVar(&mutant, "mutant", "", mutantUsage)
 	builtFlags(f, &k)
 	f.IntVar(&count, "count", 1,
 		"repeat the run this often, and print how often it fails, with a 95 % confidence interval")
@@ -239,35 +239,26 @@ func quorumFlags(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 
 // testPlanted runs a test with a bug in the store. In containers the bug is in the store's image.
 // In a simulation the store is part of this program, which is therefore built again.
-func (a *app) testPlanted(c *cobra.Command, k suite.Knobs, mutant string,
-	verbose bool,
-) (err error) {
-	p := planting{mutant: mutant}
+func (a *app) testPlanted(c *cobra.Command, k suite.Knobs, mutant string, verbose bool) error {
+	p := program.Bug{Mutant: mutant}
 	if k.Overlay != "" || k.Image != "" {
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
 	}
 	if suite.Simulated(k.Cluster) {
 		return a.testSimulated(c.Context(), k, p, verbose)
 	}
-	root, err := moduleRoot(c.Context())
-	if err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp("", "cartwheel-planted-")
-	if err != nil {
-		return fmt.Errorf("plant a bug: %w", err)
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if k.Overlay, err = p.file(root, dir); err != nil {
-		return err
-	}
-	k.Mutant = mutant
-	return a.test(c, k, verbose)
+	return program.WithCheckout(c.Context(), func(checkout *program.Checkout) (err error) {
+		if k.Overlay, err = checkout.Overlay(p); err != nil {
+			return err
+		}
+		k.Mutant = mutant
+		return a.test(c, k, verbose)
+	})
 }
 
 // testSimulated has a build with a bug do a simulated run.
-func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p planting, verbose bool) error {
-	return a.planted(ctx, p, slices.Concat(k.Arguments(), p.built(), a.ci.arguments(),
+func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p program.Bug, verbose bool) error {
+	return a.withBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 

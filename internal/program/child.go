@@ -1,0 +1,101 @@
+package program
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+)
+
+// Exit codes of the command.
+const (
+	ExitValid   = 0
+	ExitInvalid = 1
+	ExitUnknown = 2
+	ExitUsage   = 254
+	ExitFailed  = 255
+)
+
+// ErrUsage marks wrong arguments.
+var ErrUsage = errors.New("wrong usage")
+
+// StopTime is how long an interrupted child may take to clean up and write its results.
+const StopTime = 2 * time.Minute
+
+// Command returns a child whose arguments are all its settings: it gets no CARTWHEEL_ variables.
+func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
+	child := exec.CommandContext(ctx, binary, args...)
+	child.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "CARTWHEEL_")
+	})
+	return child
+}
+
+// Delegate runs a command in another build, and returns the verdict that its exit code stands for.
+func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ...string,
+) (harness.Verdict, error) {
+	child := Command(ctx, binary, args...)
+	child.Stdout, child.Stderr = out, stderr
+	// An interrupt from a terminal reaches the child directly. A second one would end it at once,
+	// so it gets none from here.
+	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, StopTime
+	verdict, err := verdictOf(child.Run())
+	if err != nil {
+		return "", fmt.Errorf("cartwheel %s: %w", args[0], err)
+	}
+	return verdict, nil
+}
+
+// Test runs a child that is a "cartwheel test", and reads the result that it adds to a folder. The
+// child's output is shown only in an error.
+func Test(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
+	before := verdictFiles(results)
+	child.Args = append(child.Args, "--results", results)
+	output, err := child.CombinedOutput()
+	if ctx.Err() != nil {
+		return harness.Result{}, context.Cause(ctx)
+	}
+	added := slices.DeleteFunc(verdictFiles(results), func(file string) bool {
+		return slices.Contains(before, file)
+	})
+	if _, err = verdictOf(err); err == nil && len(added) != 1 { // a panic exits with 2, too
+		err = fmt.Errorf("%d new verdicts in %s, want one", len(added), results)
+	}
+	if err != nil {
+		return harness.Result{}, fmt.Errorf("%w:\n%s", err, bytes.TrimSpace(output))
+	}
+	return runner.Stored(filepath.Join(results, filepath.Dir(added[0])))
+}
+
+func verdictFiles(results string) []string {
+	files, _ := fs.Glob(os.DirFS(results), "*-*/verdict.json") // only a bad pattern is an error
+	return files
+}
+
+// verdictOf interprets the error with which a child has ended.
+func verdictOf(err error) (harness.Verdict, error) {
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		return harness.Valid, nil
+	case !errors.As(err, &exit):
+	case exit.ExitCode() == ExitInvalid:
+		return harness.Invalid, nil
+	case exit.ExitCode() == ExitUnknown:
+		return harness.Unknown, nil
+	case exit.ExitCode() == ExitUsage:
+		return "", ErrUsage
+	}
+	return "", err
+}

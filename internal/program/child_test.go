@@ -1,0 +1,30 @@
+package program
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+func TestOnlyTheVerdictThatAChildAddsIsRead(t *testing.T) {
+	results := filepath.Join(t.TempDir(), "[new]")
+	t.Setenv("CARTWHEEL_TIME", "1s")
+	test := func(script string) (harness.Result, error) { // the script gets "--results" as $0
+		return Test(t.Context(), Command(t.Context(), "sh", "-c", script), results)
+	}
+	res, err := test(`test -z "$CARTWHEEL_TIME" && mkdir -p "$1/cart-1" &&
+		echo '{"verdict":"invalid"}' >"$1/cart-1/verdict.json"; exit 1`)
+	if err != nil || res.Verdict != harness.Invalid || res.Dir != filepath.Join(results, "cart-1") {
+		t.Errorf("got %+v, %v", res, err)
+	}
+	if res, err := test(`echo panic: boom; exit 2`); err == nil ||
+		!strings.Contains(err.Error(), "panic: boom") {
+		t.Errorf("a crash: got %+v, %v", res, err)
+	}
+	if _, err := test(`exit 254`); !errors.Is(err, ErrUsage) {
+		t.Errorf("wrong usage: got %v", err)
+	}
+}

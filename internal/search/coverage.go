@@ -1,0 +1,83 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/reach"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/program"
+)
+
+// Coverage has the options of [Search.Cover].
+type Coverage struct {
+	Dir       string // for the results
+	Corpus    string // a file of seeds to begin with; optional
+	UnitTests bool   // also list what only the store's unit tests reach
+}
+
+// Cover searches with workers that count the store's statements, and mutates the seeds that reach
+// new ones. The result is nil if the search did not start.
+func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err error) {
+	var corpus reach.Corpus
+	if o.Corpus != "" {
+		f, err := os.Open(o.Corpus)
+		if err == nil {
+			err = errors.Join(corpus.Read(f), f.Close())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: --corpus %q: %w", program.ErrUsage, o.Corpus, err)
+		}
+	}
+	err = program.WithCheckout(ctx, func(c *program.Checkout) (err error) {
+		s.Say("building this command with counters in the store")
+		s.Counters = c.Dir
+		if s.Program, err = c.Build(ctx, reach.BuildFlags(program.Package)...); err != nil {
+			return err
+		}
+		var reached reach.Map
+		var unread error
+		r, err = s.run(ctx, corpus.Seeds(s.First, s.Seeds, suite.Mutate), func(o seeds.Outcome) {
+			if unread != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // saved nothing
+				return
+			}
+			profiles, err := reach.Take(ctx, s.Counters, o.Seed)
+			if reached.Add(o.Seed, s.repeat(o.Seed), profiles) {
+				corpus.Keep(o.Seed)
+			}
+			unread = err
+		})
+		if err := reached.Write(o.Dir); err != nil {
+			return err
+		}
+		s.Print("\n%s\nwhat no run reached: grep never %s", reached.Table(),
+			filepath.Join(o.Dir, "lines.txt"))
+		if err = errors.Join(err, unread); err != nil || !o.UnitTests {
+			return err
+		}
+		return s.compareUnitTests(ctx, c, &reached, filepath.Join(o.Dir, "rest.txt"))
+	})
+	return r, err
+}
+
+// compareUnitTests lists in a file the statements that only unit tests reach.
+func (s Search) compareUnitTests(ctx context.Context, c *program.Checkout, reached *reach.Map,
+	file string,
+) error {
+	s.Say("running the store's unit tests with counters")
+	profiles, err := reach.UnitTests(ctx, c.Root, c.Dir)
+	if err != nil {
+		return err
+	}
+	summary, list, err := reached.Rest(c.Root, profiles)
+	if err != nil {
+		return err
+	}
+	s.Print("\n%s\nall of it: %s", summary, file)
+	return os.WriteFile(file, list, 0o644)
+}

@@ -1,0 +1,73 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+
+	"cartwheel/harness/cluster/sim/seeds"
+)
+
+// secondProcs is GOMAXPROCS for the second run of a seed. It differs from the first on purpose:
+// the result must not depend on it.
+const secondProcs = 4
+
+// WithBuild gives the workers a build with the bug, if there is one, until do returns.
+func (s *Search) WithBuild(ctx context.Context, do func() error) error {
+	if !s.Bug.Wanted() {
+		return do()
+	}
+	return s.Bug.Build(ctx, s.Say, func(binary string) error {
+		s.Program = binary
+		return do()
+	})
+}
+
+// pool runs seeds in worker processes.
+func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool,
+) error {
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program: %w", err)
+	}
+	o := seeds.Options{Seeds: of, Workers: s.Workers, Limit: s.Limit, Procs: secondProcs}
+	if s.Ties || s.ShrinkIn != "" {
+		o.Recheck = -1 // a second run would differ, or has no sum to compare
+	}
+	o.Command = func() *exec.Cmd {
+		cmd := exec.Command(cmp.Or(s.Program, self), slices.Concat(
+			[]string{"sim", "--worker", "--counters=" + s.Counters, "--shrink-in=" + s.ShrinkIn},
+			s.Flags, s.Bug.BuiltFlags())...)
+		cmd.Args[0] = self
+		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
+		if s.Counters != "" {                            // or it warns, before the text of a crash
+			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.Counters)
+		}
+		return cmd
+	}
+	o.Done = func(o seeds.Outcome) bool {
+		if s.Verbose && s.ShrinkIn == "" {
+			s.Say("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond),
+				s.repeat(o.Seed))
+		}
+		return done(o)
+	}
+	_, err = seeds.Run(ctx, o)
+	return err
+}
+
+// WorkerEnv returns settings for the Go runtime of workers. A simulation runs one event after the
+// other, so one process for each core is faster than many threads. The heap is small, so garbage
+// collection is rare, unless a heavy load makes it large. With --ties, code must run in parallel to
+// show data races. A race then ends the worker, and is reported as a crash.
+func (s Settings) WorkerEnv() []string {
+	if s.Ties {
+		return []string{"GOMAXPROCS=4", "GOGC=400", "GORACE=halt_on_error=1"}
+	}
+	return []string{"GOMAXPROCS=1", "GOGC=400", "GOMEMLIMIT=4GiB"}
+}

@@ -1,0 +1,93 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/hunt"
+	"cartwheel/internal/campaign"
+)
+
+// Run runs the seeds, prints each failure at once, and prints a summary. After an error the result
+// is that of the seeds so far.
+func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
+	return s.run(ctx, hunt.From(s.First, s.Seeds), func(seeds.Outcome) {})
+}
+
+func (s Search) run(ctx context.Context, order iter.Seq[uint64], observe func(seeds.Outcome),
+) (*hunt.Result, error) {
+	s.Announce(s.First, s.Seeds)
+	var all hunt.Part
+	t, twice := &all.Tally, 0
+	begin, cpu := time.Now(), childrenCPU()
+	err := campaign.Campaign[uint64, seeds.Outcome]{
+		Tests: order, Pool: s.pool,
+		Tally: func(o seeds.Outcome) bool {
+			all.Add(o, s.repeat)
+			observe(o)
+			if o.Again != nil || o.Differs {
+				twice++
+			}
+			if text := hunt.Remark(o); text != "" {
+				s.Print("seed %d %s\n  repeat with: %s", o.Seed, text, s.repeat(o.Seed))
+			}
+			return t.Failures == 0 || s.KeepGoing
+		},
+		Progress: func() {
+			_, failures := t.Word(harness.Unknown)
+			s.Say("  %d of %s, %.0f a minute, %s", t.Seeds, seedCount(s.Seeds),
+				float64(t.Seeds)/time.Since(begin).Minutes(), failures)
+		},
+	}.Run(ctx)
+	r := &hunt.Result{
+		Plan: hunt.Plan{Seeds: s.Seeds}, Verdict: t.Verdict(s.rules(), err == nil), Tally: *t,
+		Groups: all.Groups, Took: time.Since(begin),
+	}
+	if never := t.Never(s.rules()); len(never) > 0 {
+		r.Problems = []string{"it never happened in any seed, so the search proves little: " +
+			strings.Join(never, "; ")}
+	}
+	s.summarize(r, twice, childrenCPU()-cpu)
+	if t.Diverged > 0 {
+		err = errors.Join(err, fmt.Errorf("%s did not repeat", seedCount(t.Diverged)))
+	}
+	return r, err
+}
+
+func (s Search) summarize(r *hunt.Result, twice int, cpu time.Duration) {
+	t := r.Tally
+	word, failures := t.Word(r.Verdict)
+	s.Print("%s: %s: %d valid, %d unknown, %s; %d ran twice", word, seedCount(t.Seeds), t.Valid,
+		t.Unknown, failures, twice)
+	for _, e := range slices.Sorted(maps.Keys(t.Missing)) {
+		s.Print("  required event: it happened in %s and was missing in %d of the valid ones: %s",
+			seedCount(t.Seen[e]), t.Missing[e], e)
+	}
+	for _, problem := range r.Problems {
+		s.Print("  %s", problem)
+	}
+	lo, hi := seeds.Interval(t.Failures, t.Seeds-t.Unknown)
+	took := max(r.Took, time.Millisecond)
+	s.Print("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
+	s.Print("figure sim_seeds_per_minute %.0f 1/min", float64(t.Seeds)/took.Minutes())
+	s.Print("figure sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/took.Seconds())
+	s.Print("figure sim_cpu_per_seed %.1f ms", cpu.Seconds()*1e3/float64(max(t.Seeds+twice, 1)))
+}
+
+// childrenCPU returns the CPU time of all child processes that have ended.
+func childrenCPU() time.Duration {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_CHILDREN, &u); err != nil {
+		return 0
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}

@@ -1,0 +1,130 @@
+package search
+
+import (
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/program"
+)
+
+// Settings decide which test a seed stands for.
+type Settings struct {
+	Knobs     suite.Knobs
+	GRPC      bool     // with real gRPC
+	Ties      bool     // with messages that arrive at the same instant
+	Workloads []string // a seed uses the workload with the index seed mod len
+}
+
+// A Search runs many seeds on the simulated cluster.
+type Search struct {
+	Settings
+	Flags     []string // the settings as arguments, for workers
+	First     uint64
+	Seeds     int
+	Workers   int
+	Limit     time.Duration // real time for one seed
+	Bug       program.Bug
+	Program   string // the workers' build, if it is not this one
+	Verbose   bool
+	KeepGoing bool
+	UnknownOK bool // unknown seeds do not make the verdict unknown
+
+	Counters string // workers save their coverage in this folder
+	ShrinkIn string // workers shrink their seeds, and keep their files in this folder
+
+	Say, Print func(format string, args ...any) // a line of progress, and a line of results
+}
+
+// Check validates the tests of as many seeds as there are workloads.
+func (s Settings) Check(first uint64) error {
+	if len(s.Workloads) == 0 {
+		return fmt.Errorf("%w: no workload", program.ErrUsage)
+	}
+	if _, err := suite.Tier(s.GRPC, s.Ties); err != nil {
+		return err
+	}
+	for seed := range hunt.From(first, len(s.Workloads)) {
+		if err := suite.Check(s.Test(seed)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// grpcEvery: where settings vary, one in this many seeds uses real gRPC. Such a run takes twice the
+// time.
+const grpcEvery = 8
+
+// Test returns the test of a seed.
+func (s Settings) Test(seed uint64) suite.Knobs {
+	k := s.Knobs
+	k.Cluster, _ = suite.Tier(s.GRPC, s.Ties) // Check has refused errors already
+	k.Seed, k.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
+	if k.Workload == "all" {
+		k.Workload = suite.Crowd(seed)
+	}
+	if k.Vary && k.Nemesis == suite.AllNemeses {
+		if k.Nemesis = suite.Swarm(seed, k.Workload); k.Nodes > 0 {
+			k.Nemesis = suite.Fitting(k.Nemesis, k.Nodes)
+		}
+	}
+	if k.Vary && k.Cluster == sim.World && seed%grpcEvery == grpcEvery-1 {
+		k.Cluster = sim.WorldGRPC
+	}
+	return k
+}
+
+// A seed of up to so many operations, and seconds of all nodes, ends well within the default limit.
+const limitOps, limitNodeSeconds = 1000, 300
+
+// LimitFor returns how long a seed of a test may take, if one of the usual size may take usual.
+func LimitFor(k suite.Knobs, usual time.Duration) time.Duration {
+	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
+	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
+}
+
+// repeat returns the command line that repeats a seed. With --ties it repeats the load and the
+// faults, but not the order of events.
+func (s Search) repeat(seed uint64) string {
+	k := s.Test(seed)
+	k.Mutant, k.Overlay = s.Bug.Mutant, s.Bug.Overlay
+	if s.Ties && raceDetector() {
+		return strings.Replace(k.Command(), "bin/cartwheel", "bin/cartwheel-race", 1)
+	}
+	return k.Command()
+}
+
+// eachOfAll is for searches of all workloads, in which few seeds have the same.
+const eachOfAll = 5
+
+func (s Search) rules() hunt.Rules {
+	r := hunt.Rules{UnknownOK: s.UnknownOK}
+	if slices.Contains(s.Workloads, "all") {
+		r.Least = eachOfAll
+	}
+	return r
+}
+
+// Announce says which seeds are about to run.
+func (s Search) Announce(first uint64, count int) {
+	if s.Ties && !raceDetector() {
+		s.Say("this build has no race detector, which sees most of what --ties can show: use make test-ties")
+	}
+	s.Say("%s from %d, %s under %s, %v each", seedCount(count), first,
+		strings.Join(s.Workloads, " and "), s.Knobs.Nemesis, s.Knobs.Time)
+}
+
+func seedCount(n int) string { return story.Count(n, "seed", "seeds") }
+
+// raceDetector reports whether this program was built with the race detector.
+func raceDetector() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+}

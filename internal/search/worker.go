@@ -1,0 +1,108 @@
+package search
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"hash"
+	"hash/fnv"
+	"io"
+	"os"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/cluster/sim/wire"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/reach"
+	"cartwheel/harness/shrink"
+	"cartwheel/harness/suite"
+)
+
+// Work makes this process a worker: it runs or shrinks the seeds that it reads.
+func (s Search) Work(ctx context.Context, in io.Reader, out io.Writer) error {
+	do := s.runSeed
+	if s.ShrinkIn != "" {
+		do = s.shrinkSeed
+	}
+	return seeds.Work(in, out, func(j seeds.Job) seeds.Report { return do(ctx, j) })
+}
+
+// runSeed reports the verdict of a seed, and a hash of its history and packets.
+func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
+	sum, lines := fnv.New64a(), lineCounter{hash: fnv.New64a()}
+	res, err := suite.Run(ctx, s.Test(j.Seed), suite.Hooks{
+		Journal: &lines,
+		Packets: func(t wire.Tally) {
+			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Packets)) // a hash never fails
+			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Sum))
+		},
+	})
+	if s.Counters != "" {
+		err = errors.Join(err, reach.Save(s.Counters, j.Seed))
+	}
+	_, _ = sum.Write(lines.hash.Sum(nil))
+	r := seeds.Report{Sum: sum.Sum64(), Failed: res.Verdict == harness.Invalid || err != nil}
+	if err != nil {
+		r.Error = err.Error()
+	}
+	r.Data, err = json.Marshal(hunt.FindingOf(res, lines.n))
+	if err != nil {
+		r.Error = errors.Join(errors.New(r.Error), err).Error()
+	}
+	return r
+}
+
+// A lineCounter counts and hashes the lines of a history.
+type lineCounter struct {
+	n    int
+	hash hash.Hash
+}
+
+func (l *lineCounter) Write(p []byte) (int, error) {
+	l.n += bytes.Count(p, []byte("\n"))
+	return l.hash.Write(p)
+}
+
+const (
+	// shrinkTries ends the search for a smaller run. With a time instead, the shape would depend
+	// on the speed of the machine.
+	shrinkTries = 150
+	// shrinkLimit is how many times --limit such a search may take before it counts as hung.
+	shrinkLimit = 20
+)
+
+// shrinkSeed finds the smallest run of a failing seed.
+func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
+	small, err := s.smallest(ctx, j.Seed)
+	if err == nil {
+		r.Data, err = json.Marshal(hunt.SmallestOf(small.Outcome))
+	}
+	if err != nil {
+		r.Failed, r.Error = true, err.Error()
+	}
+	return r
+}
+
+func (s Search) smallest(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
+	k := s.Test(seed)
+	if k.Results, err = os.MkdirTemp(s.ShrinkIn, "seed-"); err != nil {
+		return small, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(k.Results)) }()
+	res, err := suite.Run(ctx, k, suite.Hooks{})
+	if err != nil {
+		return small, err
+	}
+	ctx, enough := context.WithCancel(ctx)
+	defer enough()
+	return suite.Shrink(ctx, suite.Shrinking{
+		Path: res.Dir, Results: k.Results, Budget: shrinkLimit * s.Limit,
+		Progress: func(p shrink.Progress) {
+			if p.Tries >= shrinkTries {
+				enough()
+			}
+		},
+	})
+}
