@@ -35,7 +35,7 @@ func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func
 		if err != nil || len(open) == 0 {
 			return err
 		}
-		say("  %d of %d parts are left to run", len(open), plan.Parts)
+		say("  parts left to run: %d of %d", len(open), plan.Parts)
 		if err := play(ctx, open, g.keep); err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ func (g *gathering) keep(data []byte) error {
 		return err
 	}
 	if g.done[p.Number] = true; g.lines.Due() || len(g.done) == 1 {
-		g.say("  %d of %d parts are in %s", len(g.done), p.Plan.Parts, g.dir)
+		g.say("  parts in %s: %d of %d", g.dir, len(g.done), p.Plan.Parts)
 	}
 	return nil
 }

@@ -99,7 +99,8 @@ func (s Side) appears(kind string) string {
 		}
 	}
 	lo, hi := seeds.Interval(n, len(s.Runs))
-	return fmt.Sprintf("in %d of %d runs (%.0f to %.0f %%)", n, len(s.Runs), 100*lo, 100*hi)
+	return fmt.Sprintf("in %d of %s (%.0f to %.0f %%)", n, count(len(s.Runs), "run", "runs"),
+		100*lo, 100*hi)
 }
 
 // middle is the median of the runs' latencies, with the lowest and the highest.

@@ -84,7 +84,7 @@ func TestAHuntOutlivesItsCommandAndAPod(t *testing.T) {
 	if err := os.Truncate(filepath.Join(dir, "part-1.json"), 99); err != nil {
 		t.Fatal(err)
 	}
-	if got := finish("1 of 3 parts are to be played", args...); got != want {
+	if got := finish("parts left to run: 1 of 3", args...); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	if left := kubectl("get jobs,pods -o=name"); left != "" {
