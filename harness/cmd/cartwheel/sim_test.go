@@ -82,6 +82,7 @@ func TestASearchForNothingIsAUsageError(t *testing.T) {
 func TestASearchKnowsEveryFlagOfARun(t *testing.T) {
 	ofNodes := []string{
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "set", "target",
+		"notice", "quiescent", "ready", "settle", "startup", "timeout",
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		for _, command := range []string{"sim", "hunt"} {
