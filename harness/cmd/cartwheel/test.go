@@ -284,7 +284,7 @@ func (a *app) test(c *cobra.Command, k suite.Knobs, verbose bool) error {
 		return fmt.Errorf("print the seed: %w", err)
 	}
 	d := progress.NewDisplay(screen.New(a.err), time.Now)
-	note := func(text string) { fmt.Fprintln(d, plaintext.Indent("  "+text, "    ")) }
+	note := func(text string) { fmt.Fprintln(d, plaintext.Indent("  "+text, "  | ")) }
 	defer context.AfterFunc(c.Context(), func() {
 		note("interrupted: healing faults, stopping the cluster and writing the report; press Ctrl-C again to quit at once")
 	})()

@@ -95,8 +95,10 @@ func TestAVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 		{"the lines are trusted on request", "register --order lines", staleByTime, 2, hollow},
 		{"clocks that differ", "register", interleaved, 0, "warning: time steps back by 4s"},
 		{"the times are trusted on request", "register --order time", interleaved, 1, "sorted"},
-		{"a clock that was set", "register --order time", jsonLines("5 0 invoke get", "1 0 ok get"),
-			254, "line 2: the time of process 0 steps back"},
+		{
+			"a clock that was set", "register --order time", jsonLines("5 0 invoke get", "1 0 ok get"),
+			254, "line 2: the time of process 0 steps back",
+		},
 
 		{"broadcast", "set", did("broadcast", "3") + read("[3]"), 0, ""},
 		{"a lost broadcast", "broadcast", did("broadcast", "3") + read("[]"), 1, "lost-element"},
