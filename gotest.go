@@ -13,9 +13,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fixed"
-	"cartwheel/harness/report"
-	"cartwheel/harness/suite"
-	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/report"
+	"cartwheel/internal/thirdparty"
 )
 
 // The types that a client uses.
@@ -92,19 +92,22 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	if len(able.Can) == 0 {
 		able.Can = []string{harness.Get, harness.Put}
 	}
-	return suite.Run(ctx, suite.Knobs{
-		Store: &target.Store{
-			Name: cmp.Or(r.Name, "the store"), Promise: r.Promises, Least: 1,
-			Protocol: target.Clients(able, func(ctx context.Context, h target.Hello) (Client,
-				error,
-			) {
-				return r.Open(ctx, string(h.Node), h.Address)
-			}),
+	open := func(ctx context.Context, h thirdparty.Hello) (Client, error) {
+		return r.Open(ctx, string(h.Node), h.Address)
+	}
+	run, err := engine.Prepare(ctx, engine.Test{
+		Model: r.Promises, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, engine.NoNemesis),
+		Seed: r.Seed, Rate: r.Rate, Time: cmp.Or(r.Time, 10*time.Second),
+	}, engine.Env{
+		Store: thirdparty.Store{
+			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open, nil),
 		},
-		There: r.Cluster, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, "none"), Seed: r.Seed,
-		Rate: r.Rate,
-		Time: cmp.Or(r.Time, 10*time.Second), Results: cmp.Or(r.Results, "results"),
-	}, suite.Hooks{})
+		Running: r.Cluster, Results: cmp.Or(r.Results, "results"),
+	})
+	if err != nil {
+		return engine.Failed(err)
+	}
+	return run.On(ctx, r.Cluster, nil)
 }
 
 // TB is the part of *testing.T that [Test] uses.
@@ -121,7 +124,7 @@ func Test(t TB, r Run) Result {
 	t.Helper()
 	res, err := r.Do(t.Context())
 	if err != nil {
-		t.Errorf("the run did not go its whole way: %v", err)
+		t.Errorf("the run did not finish: %v", err)
 	}
 	if len(res.Plan.Nodes) == 0 {
 		return res // there was no run

@@ -99,7 +99,7 @@ func TestTheExampleModuleTestsItsStore(t *testing.T) {
 	}
 	for _, command := range [][]string{
 		{"go", "mod", "edit", "-replace=cartwheel=" + root},
-		{"go", "get", "-t", "./..."},
+		{"go", "mod", "tidy"},
 		{"go", "test", "-count=1", "-v", "./..."},
 	} {
 		c := exec.CommandContext(t.Context(), command[0], command[1:]...)

@@ -25,7 +25,9 @@ import (
 // of ours that it may import. "x/..." stands for x and all below it. A package that is
 // not here fails: place it before you write it.
 var layers = map[string][]string{
-	".": {"harness", "harness/cluster/fixed", "harness/report", "harness/suite", "harness/target"},
+	".": {
+		"harness", "harness/cluster/fixed", "internal/engine", "internal/report", "internal/thirdparty",
+	},
 
 	"internal/plaintext": {},
 	"internal/secret":    {},
@@ -175,7 +177,7 @@ var layers = map[string][]string{
 	},
 	"harness/target": {
 		"harness", "harness/bridge", "harness/cluster/...",
-		"harness/target/...", "internal/yamlfile", "internal/secret",
+		"harness/target/...", "internal/yamlfile", "internal/engine", "internal/thirdparty",
 	},
 	"harness/target/cartwheel/model": {"harness", "store/..."},
 
@@ -198,8 +200,9 @@ var layers = map[string][]string{
 	"harness/lab/strategy":        {"store", "store/ring"},
 	"harness/lab/bench":           {"store", "store/client", "store/rpc"},
 	"harness/lab/anomaly":         {"harness"},
-	"harness/report": {
-		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/target", "harness/trace",
+	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
+	"internal/report": {
+		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/junit",
 	},
 	"harness/lab/paper": {
@@ -218,7 +221,8 @@ var layers = map[string][]string{
 		"harness/cluster/sim", "harness/target",
 	},
 	"harness/suite": {
-		"harness/...", "nemesis/...", "workloads/...", "internal/secret", "internal/workload/...",
+		"harness/...", "nemesis/...", "workloads/kv", "internal/secret", "internal/engine",
+		"internal/reference", "internal/thirdparty",
 	},
 	"harness/cmd/cartwheel": {
 		"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual",
@@ -235,7 +239,7 @@ var layers = map[string][]string{
 		"harness", "harness/cluster/docker", "harness/cluster/k8s/...", "harness/suite", "nemesis",
 	},
 	"harness/cluster/k8s/remote": {
-		"harness", "harness/cluster/docker", "harness/report", "harness/runner", "harness/suite",
+		"harness", "harness/cluster/docker", "internal/report", "harness/runner", "harness/suite",
 		"harness/target/cartwheel", "nemesis",
 	},
 	"harness/cluster/k8s/hold": {},
@@ -258,7 +262,17 @@ var layers = map[string][]string{
 	"internal/property": {"harness", "harness/checker/...", "harness/history"},
 	"internal/workload": {"harness", "harness/checker/availability", "internal/property"},
 
-	"internal/workload/reference": {"harness", "harness/checker", "workloads/..."},
+	"internal/engine": {
+		"harness", "harness/bridge", "harness/runner", "nemesis/...", "internal/report",
+		"internal/secret",
+	},
+	"internal/thirdparty": {
+		"harness", "harness/bridge", "workloads/kv", "internal/engine", "internal/secret",
+	},
+	"internal/reference": {
+		"harness", "harness/checker", "harness/target/cartwheel", "nemesis", "workloads/...",
+		"internal/engine",
+	},
 
 	"nemesis":          {"harness", "nemesis/grudge", "nemesis/schedule"},
 	"nemesis/grudge":   {"harness"},
@@ -319,11 +333,11 @@ type ban struct {
 var bans = []ban{
 	{"time.Now", []string{
 		"store/clock", "store/cmd", "harness/lab/bench", "harness", "workloads",
-		"nemesis", "internal/campaign", "internal/search",
+		"nemesis", "internal",
 	}, "take a clock.Clock, or a monotonic func() time.Duration"},
 	{"time.Since", []string{
 		"store/clock", "store/cmd", "harness/lab/bench", "harness", "workloads",
-		"nemesis", "internal/campaign", "internal/search",
+		"nemesis", "internal",
 	}, "take a monotonic func() time.Duration"},
 	{"context.TODO", nil, "pass the caller's context"},
 	{"slog.Default", nil, "take a *slog.Logger in Options"},
@@ -394,6 +408,28 @@ func TestTreeKeepsTheHouseRules(t *testing.T) {
 	for p := range layers {
 		if !packages[p] {
 			t.Errorf("%s: in the layer table but not in the tree", p)
+		}
+	}
+}
+
+// A module that imports package cartwheel gets the runner, the faults, the checkers and the report,
+// and no store with them.
+func TestTheCoreLinksNoStore(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", "-test", ".").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	deps := strings.Fields(string(out))
+	for _, core := range []string{"harness/runner", "nemesis", "harness/checker", "internal/report"} {
+		if !slices.Contains(deps, "cartwheel/"+core) {
+			t.Errorf("%s is not covered by this test", core)
+		}
+	}
+	stores := regexp.MustCompile(`^cartwheel/(store|harness/(target|suite)|internal/reference)\b|` +
+		`pebble|k8s\.io|docker|grpc|gocql|redigo|nats-io|tarantool|aws`)
+	for _, p := range deps {
+		if stores.MatchString(p) {
+			t.Errorf("package cartwheel depends on %s", p)
 		}
 	}
 }

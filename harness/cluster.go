@@ -29,6 +29,9 @@ type Cluster interface {
 // ErrEnded is the error of a node that should serve, but whose process has exited for good.
 var ErrEnded = errors.New("the store ended")
 
+// ErrSetup marks a setup command of a store that has failed and is not tried again.
+var ErrSetup = errors.New("a once command failed")
+
 // A Link is one direction of the network between two nodes. A cut link loses the packets that From
 // sends to To.
 type Link struct {

@@ -32,13 +32,13 @@ func TestARunLinksThePageOfItsStore(t *testing.T) {
 		there           bool
 	}{
 		{with, IndexFile, `<a href="store.html">About etcd</a>`, true},
-		{without, IndexFile, storeFile, false},
-		{with, storeFile, "etcd 3.5.1", true},
-		{with, storeFile, "--set reads=serializable</code></td><td>eventual", true},
-		{with, storeFile, "<b>serializable</b>", true},
-		{with, storeFile, `href="https://jepsen.io/analyses/etcd-3.4.3">Kyle Kingsbury`, true},
-		{with, storeFile, "cartwheel test --target etcd:3.5 --set reads=serializable", true},
-		{with, storeFile, "<script>", false},
+		{without, IndexFile, "store.html", false},
+		{with, "store.html", "etcd 3.5.1", true},
+		{with, "store.html", "--set reads=serializable</code></td><td>eventual", true},
+		{with, "store.html", "<b>serializable</b>", true},
+		{with, "store.html", `href="https://jepsen.io/analyses/etcd-3.4.3">Kyle Kingsbury`, true},
+		{with, "store.html", "cartwheel test --target etcd:3.5 --set reads=serializable", true},
+		{with, "store.html", "<script>", false},
 	} {
 		page, err := os.ReadFile(filepath.Join(c.dir, c.file))
 		if err != nil || strings.Contains(string(page), c.text) != c.there {

@@ -52,7 +52,7 @@ type Options struct {
 	// whichever is longest
 	SettleLimit time.Duration
 	FinalLimit  time.Duration // for reading all replicas; with the same default
-	// for replicas that differ at the end to become equal; default 10s
+	// for replicas that differ at the end to become equal; default 10s, with ConvergeLimit 30s
 	EqualLimit time.Duration
 	// for a third-party store to become quiescent and converge, from the end of the load; if set,
 	// it replaces SettleLimit
@@ -130,7 +130,9 @@ func (o Options) withDefaults() Options {
 	o.Time = cmp.Or(o.Time, 30*time.Second)
 	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endForOp), float64(endMost)))
 	end := max(time.Minute, time.Duration(nodes)*endForNode, forLoad)
-	o.SettleLimit = cmp.Or(o.ConvergeLimit, o.SettleLimit)
+	if o.ConvergeLimit > 0 { // a deposed leader first has to copy the new one
+		o.SettleLimit, o.EqualLimit = o.ConvergeLimit, cmp.Or(o.EqualLimit, 30*time.Second)
+	}
 	for _, d := range []struct {
 		field *time.Duration
 		value time.Duration

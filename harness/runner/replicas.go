@@ -25,7 +25,8 @@ const (
 type finalReads struct {
 	*run
 	reader harness.ReplicaReader
-	load   []harness.Op                // the history before the final reads, if the workload needs it
+	// the history before the final reads, if the workload needs it
+	load   []harness.Op
 	round  []harness.Op                // the lines of the current round
 	failed map[harness.NodeID][]string // in this round, since a node's last answer
 }

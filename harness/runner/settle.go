@@ -25,9 +25,10 @@ func (r *run) settle(ctx context.Context) error {
 	op.Kind = harness.OK
 	r.scrub(ctx)
 	reason, told := r.quiet(ctx)
-	// A real network may deliver a write late, and a collection of tombstones goes on for ever.
+	// A real network may deliver a write late, and some stores change replicas even when quiescent.
+	busy, ok := r.o.Target.(interface{ NeverRests() bool })
 	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
-		r.rec.Plan.Store.TombstoneInterval == 0
+		!(ok && busy.NeverRests())
 	if reason != "" && op.Action == harness.AskQuiescent {
 		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.o.SettleLimit)
 	}

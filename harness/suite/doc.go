@@ -1,7 +1,7 @@
-// Package suite assembles a run from names and numbers: it alone knows which workloads,
-// nemeses and clusters there are.
+// Package suite resolves the names of a test: built-in stores, target files, client programs, and
+// the clusters on which they run.
 //
-// The command line and the Ginkgo suites both fill in [Knobs] and call [Run]. A run is
-// then the same wherever it was started, and [Knobs.Command] is the command line that
-// does it again. The tables of names are ordinary functions; nothing registers itself.
+// The command line and the Ginkgo suites fill in [Knobs] and call [Run]. The knobs become one
+// serialisable test, which the run's folder keeps for [Replay] and [Shrink]; [Knobs.Command] is the
+// command line for it. Nothing registers itself.
 package suite

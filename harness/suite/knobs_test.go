@@ -16,11 +16,14 @@ func TestKnobsCanBeCompared(t *testing.T) {
 
 func TestKnobsThatMeanNothingToTheStoreAreRefused(t *testing.T) {
 	for want, k := range map[string]Knobs{
-		"what cartwheel promises its workloads know": {Promises: "linearizable"},
-		"it is for containers that run already":      {Port: 70},
-		"--hint-rate, --quorum: etcd knows no such knob, only reads=linearizable|serializable": {
+		"--promises is for third-party stores":  {Promises: "linearizable"},
+		"it is for containers that run already": {Port: 70},
+		"--hint-rate, --quorum: etcd has no such setting, only reads=linearizable|serializable": {
 			Target: "etcd", Quorum: "strict", HintRate: 5,
 		},
+		`cartwheel has no setting "speed"`:        {Settings: "speed=9"},
+		"batch keys some: want a value such as 0": {Settings: "batch-keys=some"},
+		"bucket n=x: ":                       {Settings: "bucket=n=x"},
 		"etcd cannot be simulated":           {Target: "etcd", Cluster: "sim"},
 		`etcd has no setting "writes"`:       {Target: "etcd", Settings: "writes=all"},
 		`"some" is none of linearizable`:     {Target: "etcd", Settings: "reads=some"},

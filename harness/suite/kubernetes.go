@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,8 +13,8 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/secret"
-	"cartwheel/nemesis/schedule"
 )
 
 // WorldKubernetes names the cluster whose nodes are pods of Kubernetes.
@@ -45,84 +44,93 @@ func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
 
 // RunInPod is [Run] on the nodes that [Kubernetes] has provided for the knobs.
 func RunInPod(ctx context.Context, k Knobs, pods harness.Cluster, h Hooks) (harness.Result, error) {
-	k.pods = pods
-	return Run(ctx, k, h)
+	j := k.job()
+	j.pods = pods
+	return j.run(ctx, h)
 }
 
 var errNoKubernetes = errors.New(
 	"only \"cartwheel test\", \"replay\" and suites with the build tag k8s play on Kubernetes")
 
-func (k Knobs) attachesToPods() bool { return strings.HasPrefix(k.Attach, WorldKubernetes+":") }
+func (j job) attachesToPods() bool {
+	return len(j.Attach) > 0 && strings.HasPrefix(j.Attach[0], WorldKubernetes+":")
+}
 
 // onKubernetes reports whether the run has yet to be sent there.
-func (k Knobs) onKubernetes() bool {
-	return k.pods == nil && (k.Cluster == WorldKubernetes || k.attachesToPods())
+func (j job) onKubernetes() bool {
+	return j.pods == nil && (j.Cluster == WorldKubernetes || j.attachesToPods())
 }
 
 // send hands a run to the context's [Kubernetes].
-func send(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
-	o, err := k.order(ctx)
+func (j job) send(ctx context.Context, h Hooks) (harness.Result, error) {
+	o, err := j.order(ctx)
 	if err != nil {
-		return failed(err)
+		return engine.Failed(err)
 	}
 	play, ok := ctx.Value(kubernetesKey{}).(Kubernetes)
 	if !ok {
-		return failed(fmt.Errorf("%w: %w", ErrKnobs, errNoKubernetes))
+		return engine.Failed(engine.Invalidf("%w", errNoKubernetes))
 	}
 	res, err := play(ctx, o, h)
 	if err != nil && res.Verdict == "" {
-		return failed(err)
+		return engine.Failed(err)
 	}
 	return res, err
 }
 
 // order checks what can be checked outside of the cluster.
-func (k Knobs) order(ctx context.Context) (_ Order, err error) {
-	secrets, err := k.secrets()
+func (j job) order(ctx context.Context) (_ Order, err error) {
+	secrets, err := j.secrets()
 	if err == nil {
-		_, err = k.concealed(secrets, nil) // the pod has no variables, and conceals them again
+		_, err = j.concealed(secrets, nil) // the pod has no variables, and conceals them again
 	}
 	if err != nil {
 		return Order{}, err
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
-	k = k.revealed(secrets)
-	k.Settings = secrets.Reveal(k.Settings)
-	o := Order{Knobs: k, Files: []string{k.Schedule}}
-	refuse := func(why string) (Order, error) { return o, fmt.Errorf("%w: %s", ErrKnobs, why) }
+	j = j.revealed(secrets)
+	j.Settings = listed(secrets.Reveal(strings.Join(j.Settings, ",")))
+	o := Order{Knobs: j.knobs(), Files: []string{j.Schedule}}
+	refuse := func(why string) (Order, error) { return o, engine.Invalidf("%s", why) }
 	switch {
-	case k.Capture != "" || k.Image != "" || k.Keep:
+	case j.Capture != "" || j.Image != "" || j.keep:
 		return refuse("--capture, --image and --keep are not for Kubernetes")
-	case k.ownStore():
-		a, err := assemble(ctx, k, Hooks{})
+	case j.startsReference():
+		p, err := j.prepare(ctx, Hooks{})
 		if err == nil {
-			o.Store = a.subject.store.Pods.Options(a.subject.run)
-			o.Store.Nodes = a.knobs.Nodes
+			o.Store = p.store.Pods.Options(p.Session)
+			o.Store.Nodes = p.Test.Nodes
 		}
 		return o, err
-	case !k.attachesToPods() || k.Store != nil || k.There != nil:
+	case !j.attachesToPods() || j.Store != nil || j.There != nil:
 		return refuse("--cluster k8s starts only cartwheel's own store: " +
 			"deploy another one, and use --attach k8s:NAMESPACE/statefulset/NAME")
-	case k.Overlay != "" || k.NodesAt != "" || Simulated(k.Cluster):
+	case j.Overlay != "" || j.NodesAt != "" || Simulated(j.Cluster):
 		return refuse("pods that run already take no --mutant, --overlay, --nodes-at or --cluster")
 	}
-	store, err := k.store()
+	store, err := j.describe()
 	if err != nil {
 		return refuse(err.Error())
 	}
-	o.Store.Port = cmp.Or(k.Port, store.Port)
+	if _, err := j.implement(store, nil); err != nil {
+		return o, err
+	}
+	if j.Ready+j.Quiescent != "" {
+		return refuse("--ready and --quiescent are not for Kubernetes")
+	}
+	o.Store.Port = cmp.Or(j.Port, store.Port)
 	// An absolute path in a client's command is one of the image, such as an interpreter's.
-	words, _ := bridge.Split(k.Client) // k.store has reported errors
+	words, _ := bridge.Split(j.Client) // j.describe has reported errors
 	words = slices.DeleteFunc(words, filepath.IsAbs)
-	if file, _ := target.Split(k.Target); k.byFile() {
+	if file, _ := target.Split(j.Target); j.byFile() {
 		words = append(words, file)
 	}
 	for _, word := range words {
 		if !filepath.IsAbs(word) {
-			word = filepath.Join(k.Dir, word)
+			word = filepath.Join(j.Dir, word)
 		}
 		o.Files = append(o.Files, word)
 	}
-	_, err = paced(k.withDefaults().Nemesis, schedule.Timing{})
+	_, err = Nemesis(j.WithDefaults(engine.Info{}).Nemesis)
 	return o, err
 }

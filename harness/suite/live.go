@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/shrink/trial"
+	"cartwheel/internal/engine"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 // last run that shows the anomaly and removes those of others.
 type live struct {
 	s             Shrinking
-	knobs         Knobs
+	job           job
 	checker, kind string
 	patience      int            // runs of a case at most
 	runs          int            // so far
@@ -37,23 +38,24 @@ type live struct {
 }
 
 // live makes a run of another store smaller by its faults and its time.
-func (s Shrinking) live(ctx context.Context, p harness.Plan, out Shrunk) (Shrunk, error) {
-	k, err := knobsOf(p, s.Made)
+func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) (Shrunk, error) {
+	p := stored.Plan
+	k, err := load(stored.Dir, p, s.Made)
 	if err != nil {
 		return out, err
 	}
-	k.Program = s.Program
-	k.Suite, k.Results = strings.TrimSuffix(p.Suite, shrunkSuffix)+shrunkSuffix, s.Results
+	k.program = s.Program
+	k.Name, k.results = strings.TrimSuffix(p.Suite, shrunkSuffix)+shrunkSuffix, s.Results
 	c := shrink.Case{ // one client, since the search is to take none away
 		Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: p.Time, Schedule: p.Schedule,
 	}
 	out.From = c.Size()
 	if len(c.Schedule) == 0 && s.Budget > 0 {
-		return out, fmt.Errorf("%w: the run had no faults: there is nothing to take away", ErrKnobs)
+		return out, engine.Invalidf("the run had no faults: there is nothing to take away")
 	}
 	s.note("%s reports %s: %s; %s is not simulated, so each try is a run",
 		out.Checker, out.Kind, out.From, p.Target)
-	l := &live{s: s, knobs: k, checker: out.Checker, kind: out.Kind, patience: playsMax}
+	l := &live{s: s, job: k, checker: out.Checker, kind: out.Kind, patience: playsMax}
 	defer l.link()()
 	out.Outcome, err = l.search(ctx, c)
 	out.Outcome.Tries, out.Result, out.Chances = l.runs, l.shown, l.patience
@@ -132,22 +134,21 @@ func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
 func (l *live) play(ctx context.Context, c shrink.Case) (harness.Result, error) {
 	l.runs++
 	l.s.note("run %d: %s", l.runs, c.Size())
-	k, h := l.knobs, Hooks{}
+	k, h := l.job, Hooks{}
 	if k.Time = c.Time; l.runs == 1 { // what happens before a run is told once
 		h.Note = l.s.Note
 	}
-	a, err := assemble(ctx, k, h)
+	if k.faults = append([]harness.Fault{}, c.Schedule...); len(k.faults) == 0 {
+		k.Nemesis = engine.NoNemesis
+	}
+	p, err := k.prepare(ctx, h)
 	if err != nil {
-		return failed(err)
+		return engine.Failed(err)
 	}
-	a.options.Schedule = c.Schedule
-	if a.options.Repeat != "" {
-		a.options.RepeatIn = l.s.repeat
+	if p.Options.Repeat != "" {
+		p.Options.RepeatIn = l.s.repeat
 	}
-	if len(c.Schedule) == 0 {
-		a.options.Schedule, a.options.Nemesis = []harness.Fault{}, nil
-	}
-	return a.play(ctx, a.subject, a.knobs, h, a.options)
+	return p.execute(ctx)
 }
 
 // link returns what lets "latest" point at the run that is kept, or where it does now.

@@ -177,65 +177,20 @@ func TestARunThatIsNotShownAgainLeavesNothing(t *testing.T) {
 	})
 }
 
-// stored is the plan that a run of the knobs stores, but for its schedule.
-func stored(t *testing.T, k Knobs) harness.Plan {
-	t.Helper()
-	a, err := assemble(t.Context(), k, Hooks{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	o, w := a.options, a.options.Workload
-	return harness.Plan{
-		Suite: o.Suite, Workload: w.Name, Nemesis: a.knobs.Nemesis, World: "elsewhere",
-		Target: a.subject.store.Name, Seed: o.Seed, Nodes: a.subject.nodes(a.knobs),
-		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
-		Read: w.Read, Write: w.Write, Store: w.Store, Terms: w.Terms, Repeat: o.Repeat,
-	}
-}
-
-func TestKnobsOfAnotherStoreComeBack(t *testing.T) {
-	const weak = "reads=serializable"
-	for name, k := range map[string]Knobs{
-		"as it is":    {Target: "etcd", Seed: 7},
-		"set":         {Target: "etcd", Settings: weak, Workload: "set", Rate: 3},
-		"any value":   {Target: "riak", Settings: "settle=40s,type=mine"},
-		"its word":    {Target: "redis", Promises: "lww", Concurrency: 3, Time: time.Minute},
-		"ours, there": {Target: "cartwheel", R: 1, W: 2, Quorum: "strict"},
-	} {
-		k.NodesAt, k.Nemesis = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3", "none"
-		p := stored(t, k)
-		got, err := knobsOf(p, Made{})
-		if err != nil || got.Command() != p.Repeat {
-			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.Command(), p.Repeat)
-		}
-	}
-	there := Knobs{Target: "etcd", Attach: "project/kv,more", Port: 2379}
-	terms := harness.Terms{Promise: harness.Linearizable, Where: there.where()}
-	got, err := knobsOf(harness.Plan{Terms: terms}, Made{})
-	if err != nil || !reflect.DeepEqual(got.where(), there.where()) {
-		t.Errorf("attached: got %+v, %v", got, err)
-	}
-	terms.Where = harness.Where{} // as an earlier release stored it
-	got, err = knobsOf(harness.Plan{Target: "etcd", Repeat: "bin/cartwheel", Terms: terms}, Made{})
-	if err != nil || got.Target != "etcd" {
-		t.Errorf("of an earlier release: got %+v, %v", got, err)
-	}
-}
-
 // Faults last longer than a store needs to notice them.
 func TestARunIsAsSlowAsItsStore(t *testing.T) {
 	k := Knobs{
 		Target: "riak", NodesAt: "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3",
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
 	}
-	a, err := assemble(t.Context(), k, Hooks{})
+	a, err := k.job().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a.options.ConvergeLimit != 10*time.Second {
-		t.Errorf("it may take %v to settle", a.options.ConvergeLimit)
+	if a.Options.ConvergeLimit != 10*time.Second {
+		t.Errorf("it may take %v to settle", a.Options.ConvergeLimit)
 	}
-	faults := a.options.Nemesis.Plan(rand.New(rand.NewPCG(1, 2)), fake.New(3).Nodes(),
+	faults := a.Options.Nemesis.Plan(rand.New(rand.NewPCG(1, 2)), fake.New(3).Nodes(),
 		k.Time)
 	for _, f := range faults {
 		if f.Stop-f.Start < time.Minute {
@@ -246,8 +201,8 @@ func TestARunIsAsSlowAsItsStore(t *testing.T) {
 		t.Errorf("got %d faults", len(faults))
 	}
 	for settings, says := range map[string]string{
-		"notice=3m": "a run takes 3m15s at least", "settle=soon": `settle: "soon": a time`,
-		"type=": `setting type: ""`,
+		"settle=soon": `settle: "soon": a time`,
+		"type=":       `setting type: ""`,
 	} {
 		k.Settings = settings
 		if err := Check(k); !tells(err, says) {
@@ -275,23 +230,85 @@ read none
 	first, second := t.TempDir(), t.TempDir()
 	write(first)
 	t.Chdir(first)
-	p := stored(t, Knobs{
+	p, dir := stored(t, Knobs{
 		Target: "./store.yaml", Client: "./client.sh", NodesAt: "n1=127.0.0.1:1", Nemesis: "none",
 	})
 	t.Chdir(second)
-	got, err := knobsOf(p, Made{})
+	got, err := load(dir, p, Made{})
 	want := "cd " + first + " && " + p.Repeat
-	if err := errors.Join(err, Check(got)); err != nil || got.Command() != want {
-		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, got.Command(), want)
+	if err := errors.Join(err, Check(got.knobs())); err != nil || got.command() != want {
+		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, got.command(), want)
 	}
 	if err := os.RemoveAll(first); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := knobsOf(p, Made{}); !tells(err, "store.yaml") || !tells(err, first) {
+	if _, err := load(dir, p, Made{}); !tells(err, "store.yaml") || !tells(err, first) {
 		t.Errorf("gone: %v", err)
 	}
 	write(second)
-	if got, err := knobsOf(p, Made{}); err != nil || got.Command() != p.Repeat {
-		t.Errorf("moved here: %v, %s", err, got.Command())
+	if got, err := load(dir, p, Made{}); err != nil || got.command() != p.Repeat {
+		t.Errorf("moved here: %v, %s", err, got.command())
+	}
+}
+
+// stored returns the plan of a run of the knobs, but for its schedule, and a folder with its test.
+func stored(t *testing.T, k Knobs) (p harness.Plan, dir string) {
+	t.Helper()
+	a, err := k.job().prepare(t.Context(), Hooks{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, w := a.Options, a.Options.Workload
+	p = harness.Plan{
+		Suite: o.Suite, Workload: w.Name, Nemesis: a.Test.Nemesis, World: a.Test.Cluster,
+		Target: a.store.Name, Seed: o.Seed, Nodes: Nodes(a.Test.Nodes),
+		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
+		Read: w.Read, Write: w.Write, Store: w.Store, Terms: w.Terms, Repeat: o.Repeat,
+	}
+	dir = t.TempDir()
+	o.Planned(p, dir)
+	return p, dir
+}
+
+func TestAStoredTestComesBack(t *testing.T) {
+	const weak = "reads=serializable"
+	for name, k := range map[string]Knobs{
+		"as it is":    {Target: "etcd", Seed: 7},
+		"set":         {Target: "etcd", Settings: weak, Workload: "set", Rate: 3},
+		"any value":   {Target: "riak", Settings: "settle=40s,type=mine"},
+		"its word":    {Target: "redis", Promises: "lww", Concurrency: 3, Time: time.Minute},
+		"ours, there": {Target: "cartwheel", R: 1, W: 2, Quorum: "strict", Settings: "hedged=true"},
+	} {
+		k.NodesAt, k.Nemesis = threeNodes, "none"
+		p, dir := stored(t, k)
+		got, err := load(dir, p, Made{})
+		if err != nil || got.command() != p.Repeat {
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.command(), p.Repeat)
+		}
+		if got, err = load(t.TempDir(), p, Made{}); err != nil { // as earlier releases stored it
+			t.Fatal(err)
+		}
+		again, _ := stored(t, got.knobs())
+		again.Repeat, again.Terms.Prefix = p.Repeat, p.Terms.Prefix
+		if !reflect.DeepEqual(again, p) {
+			t.Errorf("%s, from its plan:\ngot  %+v\nwant %+v", name, again, p)
+		}
+	}
+	where := harness.Where{Target: "etcd", Attach: []string{"project/kv", "more"}, Port: 2379}
+	terms := harness.Terms{Promise: harness.Linearizable, Where: where}
+	got, err := load(t.TempDir(), harness.Plan{Terms: terms}, Made{})
+	if err != nil || !reflect.DeepEqual(got.Where, where) {
+		t.Errorf("attached: got %+v, %v", got, err)
+	}
+	terms.Where = harness.Where{}
+	got, err = load(t.TempDir(), harness.Plan{Target: "etcd", Repeat: "x", Terms: terms}, Made{})
+	if err != nil || got.Target != "etcd" {
+		t.Errorf("without its place: got %+v, %v", got, err)
+	}
+}
+
+func TestTheCommandNamesANumberOfNodesThatIsNotTheStores(t *testing.T) {
+	if p, _ := stored(t, Knobs{Target: "etcd", Nodes: 5}); !strings.Contains(p.Repeat, "--nodes 5") {
+		t.Error(p.Repeat)
 	}
 }

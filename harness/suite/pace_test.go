@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 )
 
@@ -34,38 +35,41 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 	}{
 		"defaults": {
 			Knobs{Target: storeFile(t, "")},
-			target.Pace{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s}, 30 * s,
+			target.Pace{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s},
+			30 * s,
 		},
 		"file": {
 			Knobs{Target: file, Settings: "wait=8s"},
-			target.Pace{Startup: 420 * s, Timeout: 8 * s, Notice: 40 * s, Settle: 30 * s}, 110 * s,
+			target.Pace{Startup: 420 * s, Timeout: 8 * s, Notice: 40 * s, Settle: 30 * s},
+			110 * s,
 		},
 		"flags": {
 			Knobs{
 				Target: file, Ready: "true", Quiescent: "test -e 'a b'",
 				Pace: target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
 			},
-			target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s}, 30 * s,
+			target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
+			30 * s,
 		},
 		"our own store": {Knobs{Target: target.OwnName}, target.Pace{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
-		a, err := assemble(t.Context(), c.k, Hooks{})
+		a, err := c.k.job().prepare(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if o := a.options; o.Workload.Terms.Pace != c.pace || o.Time != c.time ||
+		if o := a.Options; o.Workload.Terms.Pace != c.pace || o.Time != c.time ||
 			o.StartLimit != c.pace.Startup || o.OpTimeout != c.pace.Timeout ||
 			o.ConvergeLimit != c.pace.Settle {
 			t.Errorf("%s: got %+v", name, o)
 		}
-		p := stored(t, c.k)
-		if got, err := knobsOf(p, Made{}); err != nil || got.Command() != p.Repeat ||
+		p, dir := stored(t, c.k)
+		if got, err := load(dir, p, Made{}); err != nil || got.command() != p.Repeat ||
 			got.Pace != c.k.Pace {
-			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.Command(), p.Repeat)
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.command(), p.Repeat)
 		}
 	}
-	short := Knobs{Target: file, NodesAt: threeNodes, Time: 30 * s}
+	short := Knobs{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
 	if err := Check(short); !tells(err, "a run takes 55s at least") {
 		t.Errorf("a run that is too short: %v", err)
 	}
@@ -77,17 +81,18 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
 	} {
 		noted := false
-		a, err := assemble(t.Context(), Knobs{Target: store, NodesAt: threeNodes, Time: 12 * s},
+		a, err := Knobs{Target: store, NodesAt: threeNodes, Time: 12 * s}.job().prepare(t.Context(),
 			Hooks{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
 		}
-		fault := rhythm("", a.options.Workload.Terms.Pace).FaultMin
-		if a.options.Time != want.load || fault != want.fault || noted != (want.load != 12*s) {
-			t.Errorf("%s: got faults of %v in %v, noted: %t", store, fault, a.options.Time, noted)
+		o := a.Options
+		f := o.Nemesis.Plan(runner.Stream(1, "schedule"), Nodes(3), o.Time)[0]
+		if o.Time != want.load || f.Stop-f.Start < want.fault || noted != (want.load != 12*s) {
+			t.Errorf("%s: got a fault of %v in %v, noted: %t", store, f.Stop-f.Start, o.Time, noted)
 		}
 	}
-	attached, err := Knobs{Target: "riak", Attach: "mine"}.store()
+	attached, err := Knobs{Target: "riak", Attach: "mine"}.job().describe()
 	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
 		t.Errorf("an attached Riak has notice=%s, %v", got, err)
 	}
@@ -95,18 +100,22 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 
 func TestCommandsOfFlagsRunHereForNodesWithoutContainers(t *testing.T) {
 	k := Knobs{Target: storeFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
-	a, err := assemble(t.Context(), k, Hooks{})
+	a, err := k.job().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, ok := a.subject.target(k).(harness.Quiescer); ok {
+	connect := func() harness.Target {
+		a.Session.Shell = a.job.shell(a.Env.Running)
+		return a.Env.Store.Connect(a.Session)
+	}
+	if _, ok := connect().(harness.Quiescer); ok {
 		t.Error("a command for containers runs on this machine")
 	}
 	k.Quiescent = `sh -c "echo busy; test {{.Number}} != 2"`
-	if a, err = assemble(t.Context(), k, Hooks{}); err != nil {
+	if a, err = k.job().prepare(t.Context(), Hooks{}); err != nil {
 		t.Fatal(err)
 	}
-	reason, err := a.subject.target(k).(harness.Quiescer).Quiet(t.Context(), a.subject.there)
+	reason, err := connect().(harness.Quiescer).Quiet(t.Context(), a.Env.Running)
 	if reason != "n2: busy" || err != nil {
 		t.Errorf("got %q, %v", reason, err)
 	}

@@ -2,27 +2,20 @@ package suite
 
 import (
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/target"
 	"cartwheel/nemesis"
-	"cartwheel/nemesis/schedule"
 )
 
 func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 	file := func(f harness.Fault) string {
 		f.ID, f.Start, f.Stop = "f1", time.Second, 5*time.Second
-		text, err := schedule.Encode([]harness.Fault{f})
-		path := filepath.Join(t.TempDir(), "schedule.json")
-		if err != nil || os.WriteFile(path, text, 0o600) != nil {
-			t.Fatal("the schedule was not written", err)
-		}
-		return path
+		return scheduleFile(t, []harness.Fault{f})
 	}
 	leader := file(harness.Fault{Kind: "pause", Role: &harness.Role{Name: harness.Coordinator}})
 	for _, c := range []struct {
@@ -61,7 +54,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 // Two followers may never talk to each other, but each talks to the leader, whichever that is.
 func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
 	n, nodes := &nemesis.Packet{Names: []string{"flaky"}}, fake.New(5).Nodes()
-	n.Meet(subject{store: *made().Store}.target(Knobs{}))
+	n.Meet(made().Store.Target(target.Run{}))
 	plan := n.Plan(rand.New(rand.NewPCG(1, 2)), nodes, time.Minute)
 	for _, f := range plan {
 		for _, leader := range nodes {

@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/shrink/trial"
+	"cartwheel/internal/engine"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -50,18 +50,18 @@ func (r Replayed) Exact() bool { return r.Inexact == "" && r.Difference == "" }
 // historyName is the journal in a run's folder.
 const historyName = "history.jsonl"
 
-// Replay plays a stored run again: same knobs, seed and faults, the latter as they are
+// Replay plays a stored run again: same test, seed and faults, the latter as they are
 // in its schedule.json now, edited or not. In the simulation the history must be the same
 // byte for byte, unless the schedule was edited or the stored run was cut short. An error
 // means that it could not be played, and is ErrKnobs if there is nothing to play.
 func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	dir, err := filepath.EvalSymlinks(r.Path) // the new run may move what it points at
 	if err != nil {
-		return Replayed{}, fmt.Errorf("%w: %w", ErrKnobs, err)
+		return Replayed{}, engine.Invalidf("%w", err)
 	}
 	stored, err := runner.Stored(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Replayed{}, fmt.Errorf("%w: %s is no run's folder: %w", ErrKnobs, r.Path, err)
+		return Replayed{}, engine.Invalidf("%s is no run's folder: %w", r.Path, err)
 	}
 	if err != nil {
 		return Replayed{}, err
@@ -69,7 +69,7 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	out := Replayed{Stored: stored.Plan, Verdict: stored.Verdict}
 	want, err := os.ReadFile(filepath.Join(dir, historyName))
 	if err != nil {
-		return out, fmt.Errorf("%w: %w", ErrKnobs, err)
+		return out, engine.Invalidf("%w", err)
 	}
 	play, inexact, err := r.player(dir, stored.Plan)
 	if err != nil {
@@ -113,9 +113,7 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	}
 	if shrunk {
 		if cluster != "sim" {
-			return nil, "", fmt.Errorf(
-				"%w: a shrunk run is of the simulated cluster: its clients act at set instants",
-				ErrKnobs)
+			return nil, "", engine.Invalidf("a shrunk run is of the simulated cluster: its clients act at set instants")
 		}
 		w, err := Workload(p.Workload)
 		if err != nil {
@@ -130,11 +128,11 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 			return playCase(ctx, t, c, results)
 		}, "", nil
 	}
-	k, err := knobsOf(p, r.Made)
+	k, err := load(dir, p, r.Made)
 	if err != nil {
 		return nil, "", err
 	}
-	k.Program = r.Program
+	k.program = r.Program
 	k.Cluster, k.Image, k.Overlay = cmp.Or(r.Cluster, k.Cluster), r.Image, r.Overlay
 	edited, err := r.faults(dir, p, &k)
 	if err != nil {
@@ -156,91 +154,40 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	}
 	return func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error) {
 		k := k
-		k.Results = results
+		k.results = results
 		var got bytes.Buffer
 		h.Journal = &got
-		res, err := Run(ctx, k, h)
+		res, err := k.run(ctx, h)
 		return res, got.Bytes(), err
 	}, inexact, nil
 }
 
 // faults sets the schedule to replay and reports whether it is another than was played.
-func (r Replaying) faults(dir string, p harness.Plan, k *Knobs) (edited bool, err error) {
+func (r Replaying) faults(dir string, p harness.Plan, k *job) (edited bool, err error) {
 	path := filepath.Join(dir, "schedule.json")
 	if k.Dir != "" { // the command that does it again begins there
 		if path, err = filepath.Abs(path); err != nil {
-			return false, fmt.Errorf("%w: %w", ErrKnobs, err)
+			return false, engine.Invalidf("%w", err)
 		}
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return false, fmt.Errorf("%w: %w", ErrKnobs, err)
+		return false, engine.Invalidf("%w", err)
 	}
 	faults, err := schedule.Decode(data)
 	if err != nil {
-		return false, fmt.Errorf("%w: %s: %w", ErrKnobs, path, err)
+		return false, engine.Invalidf("%s: %w", path, err)
 	}
 	k.Schedule = path
 	now, err := schedule.Encode(faults)
 	if err != nil {
-		return false, fmt.Errorf("%w: %s: %w", ErrKnobs, path, err)
+		return false, engine.Invalidf("%s: %w", path, err)
 	}
 	then, err := schedule.Encode(p.Schedule)
 	if err != nil {
-		return false, fmt.Errorf("%w: stored plan: %w", ErrKnobs, err)
+		return false, engine.Invalidf("stored plan: %w", err)
 	}
 	return !bytes.Equal(now, then), nil
-}
-
-// knobsOf finds the knobs that make a plan.
-func knobsOf(p harness.Plan, m Made) (Knobs, error) {
-	k, err := Knobs{
-		Suite: p.Suite, Workload: p.Workload, Nemesis: p.Nemesis, Seed: p.Seed, Time: p.Time,
-		Nodes: len(p.Nodes), Concurrency: p.Concurrency, Rate: p.Rate,
-		Control: p.Control,
-	}.at(p, m)
-	if err != nil {
-		return k, err
-	}
-	if slices.Contains(Clusters(), p.World) { // others are of nodes that ran already
-		k.Cluster = p.World
-	}
-	if p.Terms.Promise != "" {
-		return k.ofOthers(p)
-	}
-	k.R, k.W, k.Repair, k.Durability = p.Read.R, p.Write.W, p.Read.Repair, p.Write.Durability
-	k.Quorum = "sloppy"
-	if p.Write.Strict {
-		k.Quorum = "strict"
-	}
-	w, err := Workload(p.Workload)
-	if err != nil {
-		return k, err
-	}
-	if w.Read == p.Read && w.Write == p.Write {
-		k.R, k.W, k.Repair, k.Quorum, k.Durability = 0, 0, "", "", ""
-	}
-	k.NoAntiEntropy = p.Store.NoAntiEntropy && !w.Store.NoAntiEntropy
-	if varied := k; k.apply(w).Store != p.Store {
-		varied.Vary = true
-		if varied.apply(w).Store == p.Store {
-			return varied, nil
-		}
-	}
-	if w.Store.FlushAfter != p.Store.FlushAfter {
-		k.FlushAfter = p.Store.FlushAfter
-	}
-	if w.Store.HintBytes != p.Store.HintBytes {
-		k.HintBytes = p.Store.HintBytes
-	}
-	if w.Store.HintRate != p.Store.HintRate {
-		k.HintRate = p.Store.HintRate
-	}
-	if got := k.apply(w); got.Read != p.Read || got.Write != p.Write || got.Store != p.Store {
-		return k, fmt.Errorf("%w: no knobs make reads %+v and writes %+v of a store %+v", ErrKnobs,
-			p.Read, p.Write, p.Store)
-	}
-	return k, nil
 }
 
 // complete reports whether a history ends as one does that went its whole way.
@@ -279,7 +226,7 @@ func playCase(ctx context.Context, t *trial.Trial, c shrink.Case,
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(root)) }()
 	}
-	if res, err = t.Record(ctx, c, root, writeReport, Shrinking{}.repeat); err != nil {
+	if res, err = t.Record(ctx, c, root, engine.WriteReport, Shrinking{}.repeat); err != nil {
 		return res, nil, err
 	}
 	if got, err = os.ReadFile(filepath.Join(res.Dir, historyName)); err != nil {

@@ -1,26 +1,23 @@
 package suite
 
 import (
-	"bufio"
-	"errors"
-	"fmt"
-	"io"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/secret"
 )
 
 // secrets returns the secrets to which the settings and commands refer, from the environment.
-func (k Knobs) secrets() (secret.Set, error) {
+func (j job) secrets() (secret.Set, error) {
 	set := secret.Set{}
-	if err := set.Load(os.LookupEnv, k.Settings, k.Client, k.Ready, k.Quiescent); err != nil {
-		return set, fmt.Errorf("%w: %w", ErrKnobs, err)
+	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent)
+	if err != nil {
+		return set, engine.Invalidf("%w", err)
 	}
 	return set, nil
 }
@@ -43,9 +40,9 @@ func rewritten(line string, change func(words []string) []string) string {
 	return strings.Join(changed, " ")
 }
 
-// revealed returns the knobs with secrets in place of the references in their commands.
-func (k Knobs) revealed(set secret.Set) Knobs {
-	for _, line := range []*string{&k.Client, &k.Ready, &k.Quiescent} {
+// revealed returns the job with secrets in place of the references in its commands.
+func (j job) revealed(set secret.Set) job {
+	for _, line := range []*string{&j.Client, &j.Ready, &j.Quiescent} {
 		*line = rewritten(*line, func(words []string) []string {
 			for i, word := range words {
 				words[i] = set.Reveal(word)
@@ -53,30 +50,33 @@ func (k Knobs) revealed(set secret.Set) Knobs {
 			return words
 		})
 	}
-	return k
+	return j
 }
 
-// concealed moves the secrets of the knobs into the set, and leaves references in their place.
-func (k Knobs) concealed(set secret.Set, known []target.Setting) (Knobs, error) {
-	settings, afterSecret := listed(k.Settings), false
+// concealed moves the secrets of the job into the set, and leaves references in their place.
+func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
+	if j.ofReference() { // it has none, and "pw" is a quorum
+		return j, nil
+	}
+	settings, afterSecret := slices.Clone(j.Settings), false
 	for i, setting := range settings {
 		name, value, ok := strings.Cut(setting, "=")
 		if !ok && afterSecret {
-			return k, fmt.Errorf("%w: commas separate settings: put a secret that has one into a "+
-				"variable, and write --set 'NAME=${%sNAME}'", ErrKnobs, secret.Prefix)
+			return j, engine.Invalidf("commas separate settings: put a secret that has one into a "+
+				"variable, and write --set 'NAME=${%sNAME}'", secret.Prefix)
 		}
 		if ok && !isChoice(known, name) {
 			settings[i] = name + "=" + set.Setting(name, value)
 		}
 		afterSecret = settings[i] != setting
 	}
-	k.Settings = strings.Join(settings, ",")
+	j.Settings = settings
 	conceal := func(label, line string) string {
 		return rewritten(line, func(words []string) []string { return set.Command(label, words) })
 	}
-	k.Client, k.Ready = conceal("client", k.Client), conceal("ready", k.Ready)
-	k.Quiescent = conceal("quiescent", k.Quiescent)
-	return k, nil
+	j.Client, j.Ready = conceal("client", j.Client), conceal("ready", j.Ready)
+	j.Quiescent = conceal("quiescent", j.Quiescent)
+	return j, nil
 }
 
 // isChoice reports whether a setting chooses among fixed values, which are no secrets.
@@ -102,61 +102,16 @@ func published(known []target.Setting) []target.Setting {
 
 // storedSettings returns the settings of a run as its plan has them. Secrets among the defaults are
 // added to the set, but need no variable: the store's file has them.
-func (s subject) storedSettings(k Knobs, real map[string]string) map[string]string {
-	stored := target.Defaults(published(s.store.Settings))
+func (p prepared) storedSettings(real map[string]string) map[string]string {
+	stored := target.Defaults(published(p.store.Settings))
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
-		if stored[name] != real[name] && !isChoice(s.store.Settings, name) {
-			s.secrets.Setting(name, real[name])
+		if stored[name] != real[name] && !isChoice(p.store.Settings, name) {
+			p.Env.Secrets.Setting(name, real[name])
 		}
 	}
-	for _, setting := range listed(k.Settings) {
+	for _, setting := range p.Test.Settings {
 		name, value, _ := strings.Cut(setting, "=")
 		stored[name] = value
 	}
 	return stored
-}
-
-// maskLogs masks the secrets in the logs of a run's folder.
-func maskLogs(dir string, set secret.Set) error {
-	if len(set) == 0 {
-		return nil
-	}
-	logs := filepath.Join(dir, filepath.Dir(clientsLog))
-	files, err := os.ReadDir(logs)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	for _, f := range files {
-		err = errors.Join(err, maskFile(filepath.Join(logs, f.Name()), set))
-	}
-	return err
-}
-
-func maskFile(path string, set secret.Set) error {
-	from, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = from.Close() }() // it was only read
-	to, err := os.Create(path + ".new")
-	if err != nil {
-		return err
-	}
-	r, w := bufio.NewReader(from), bufio.NewWriter(to)
-	for err == nil {
-		var lines []byte
-		for err == nil && len(lines) < 64<<10 {
-			var line []byte
-			line, err = r.ReadBytes('\n')
-			lines = append(lines, line...)
-		}
-		_, _ = w.WriteString(set.Mask(string(lines))) // Flush returns the error
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	if err := errors.Join(err, w.Flush(), to.Close()); err != nil {
-		return err
-	}
-	return os.Rename(to.Name(), path)
 }

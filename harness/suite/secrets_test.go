@@ -75,9 +75,9 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 	t.Setenv("CARTWHEEL_SECRET_PASSWORD", "s3cret-set, 'and' more")
 	t.Setenv("CARTWHEEL_SECRET_CLIENT_PASSWORD", "s3cret-url")
 	t.Setenv("CARTWHEEL_SECRET_TOKEN", "s3cret-flag 'too'")
-	again, err := knobsOf(res.Plan, Made{})
-	if err != nil || stored(t, again).Repeat != res.Plan.Repeat { // which starts the client
-		t.Errorf("%v\ngot  %s\nwant %s", err, again.Command(), res.Plan.Repeat)
+	again, err := load(res.Dir, res.Plan, Made{})
+	if p, _ := stored(t, again.knobs()); err != nil || p.Repeat != res.Plan.Repeat {
+		t.Errorf("%v\ngot  %s\nwant %s", err, p.Repeat, res.Plan.Repeat)
 	}
 
 	for _, bad := range []Knobs{
@@ -89,18 +89,5 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 		if err := Check(bad); err == nil || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("got %v", err)
 		}
-	}
-}
-
-func TestSecretsAreMaskedInTheLogsOfNodes(t *testing.T) {
-	dir := t.TempDir()
-	log, filler := filepath.Join(dir, "logs", "n1.log"), strings.Repeat("line\n", 20_000)
-	if os.Mkdir(filepath.Dir(log), 0o700) != nil ||
-		os.WriteFile(log, []byte("a s3cret\n"+filler+"s3cret"), 0o600) != nil {
-		t.Fatal("the log was not written")
-	}
-	err := maskLogs(dir, map[string]string{"A": "s3cret"})
-	if got, _ := os.ReadFile(log); err != nil || string(got) != "a ***\n"+filler+"***" {
-		t.Errorf("got %d bytes, %v", len(got), err)
 	}
 }

@@ -10,25 +10,34 @@ import (
 	"cartwheel/harness/target"
 )
 
-// target returns the target of a run on s.there, with the commands that can run for its nodes. For
-// nodes without containers, the commands of flags run on this machine. Those of a file do not,
-// because they were written for a container.
-func (s subject) target(k Knobs) harness.Target {
-	if shell, ok := s.there.(target.Shell); ok {
-		s.run.Shell = shell
-		if k.Ready == "" && k.Store == nil && !k.byFile() && s.store.Pods != nil {
-			s.store.Ready = nil // that of a built-in store relies on how a run starts its nodes
-		}
-		return s.store.Target(s.run)
+// on executes a prepared job on a cluster. Commands for nodes without containers run on this
+// machine.
+func (p prepared) on(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result,
+	error,
+) {
+	p.Session.Shell = p.job.shell(c)
+	return p.On(ctx, c, prepare)
+}
+
+func (j job) shell(c harness.Cluster) target.Shell {
+	if shell, ok := c.(target.Shell); ok {
+		return shell
 	}
-	s.run.Shell = localShell{k.Dir}
-	if k.Ready == "" {
-		s.store.Ready = nil
+	return localShell{j.Dir}
+}
+
+// runnable returns the store without those commands that cannot run in a shell. The commands of a
+// file were written for a container, and the ready command of a built-in store relies on how a run
+// starts its nodes.
+func (j job) runnable(s target.Store, shell target.Shell) target.Store {
+	_, local := shell.(localShell)
+	if j.Ready == "" && (local || j.Store == nil && !j.byFile() && s.Pods != nil) {
+		s.Ready = nil
 	}
-	if k.Quiescent == "" {
-		s.store.Quiescent = nil
+	if j.Quiescent == "" && local {
+		s.Quiescent = nil
 	}
-	return s.store.Target(s.run)
+	return s
 }
 
 // A localShell runs commands on this machine, in a folder.

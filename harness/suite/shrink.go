@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/shrink/trial"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 )
 
 // seedsMax is how many seeds of the simulation are tried for a run of another world,
@@ -57,14 +58,14 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 		return out, err
 	}
 	if stored.Plan.Terms.Promise != "" {
-		return s.live(ctx, stored.Plan, out)
+		return s.live(ctx, stored, out)
 	}
 	c, ok, err := trial.Load(stored.Dir)
 	if err == nil && !ok {
 		c, err = trial.From(stored.Plan, h)
 	}
 	if err != nil {
-		return out, fmt.Errorf("%w: %w", ErrKnobs, err)
+		return out, engine.Invalidf("%w", err)
 	}
 	out.From = c.Size()
 	t, err := trialOf(stored.Plan, s.Store, out.Checker, out.Kind)
@@ -77,7 +78,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	}
 	// What was found by an interrupted search is worth its folder, too.
 	out.Result, err = t.Record(context.WithoutCancel(ctx), out.Outcome.Case, s.Results,
-		writeReport, s.repeat)
+		engine.WriteReport, s.repeat)
 	if err == nil && !trial.Shows(out.Result, out.Checker, out.Kind) {
 		err = fmt.Errorf("play the shrunk case once more: %w: the simulation does not repeat itself", shrink.ErrNotShown)
 	}
@@ -114,10 +115,10 @@ func reported(res harness.Result, kind string) (checker, found string, err error
 		}
 	}
 	if len(kinds) > 0 {
-		return "", "", fmt.Errorf("%w: the run has no anomaly %q, only %s", ErrKnobs, kind,
+		return "", "", engine.Invalidf("the run has no anomaly %q, only %s", kind,
 			strings.Join(kinds, ", "))
 	}
-	return "", "", fmt.Errorf("%w: the run has no anomaly to keep: it is %s", ErrKnobs, res.Verdict)
+	return "", "", engine.Invalidf("the run has no anomaly to keep: it is %s", res.Verdict)
 }
 
 // trialOf makes a trial of a run's workload, nemesis and consistency knobs. No store is ours.
@@ -148,7 +149,7 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 		Control: p.Control,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrKnobs, err)
+		return nil, engine.Invalidf("%w", err)
 	}
 	return t, nil
 }

@@ -3,6 +3,7 @@ package suite
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -135,8 +137,11 @@ func TestCommandDoesTheRunAgain(t *testing.T) {
 // refused.
 func TestAScheduleBringsItsNemeses(t *testing.T) {
 	of := func(kinds ...string) (faults []harness.Fault) {
-		for _, kind := range kinds {
-			faults = append(faults, harness.Fault{ID: "f1", Kind: kind})
+		for i, kind := range kinds {
+			faults = append(faults, harness.Fault{
+				ID: fmt.Sprint("f", i+1), Kind: kind, Nodes: Nodes(1),
+				Start: time.Duration(2*i+1) * time.Second, Stop: time.Duration(2*i+2) * time.Second,
+			})
 		}
 		return faults
 	}
@@ -148,17 +153,21 @@ func TestAScheduleBringsItsNemeses(t *testing.T) {
 		{"partition", nil, "partition"},
 		{"partition", of("partition", "kill", "kill"), "partition,kill"},
 		{"partition=halves, kill=one", of("kill", "pause"), "partition=halves, kill=one,pause"},
-		{"none", of("disk", "clock"), "disk,clock"},
-		{"all", of("disk"), "all"},
+		{"none", of("pause", "kill"), "pause,kill"},
+		{"all", of("kill"), "all"},
 	} {
-		if got, err := (Knobs{Nemesis: c.named}).playing(c.faults); err != nil || got != c.want {
+		a, err := Knobs{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.job().prepare(
+			t.Context(), Hooks{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := a.Test.Nemesis; got != c.want {
 			t.Errorf("%s with %d faults: got %q, %v; want %q", c.named, len(c.faults), got, err,
 				c.want)
 		}
 	}
-	if _, err := (Knobs{Nemesis: "all", Schedule: "my.json"}).playing(of("kil")); !errors.Is(err,
-		ErrKnobs) || !strings.Contains(err.Error(),
-		`my.json: fault f1: there is no kind "kil", only partition`) {
+	err := Check(Knobs{Nemesis: "all", Schedule: scheduleFile(t, of("kil"))})
+	if !tells(err, `schedule.json: fault f1: there is no kind "kil", only partition`) {
 		t.Errorf("got %v for a misspelt kind", err)
 	}
 }
@@ -190,10 +199,10 @@ func TestQuorumKnobsReachTheClient(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		turned := Knobs{
-			R: 1, W: 3, Quorum: "sloppy", Repair: "none", NoAntiEntropy: true,
+		turned := options(t, Knobs{
+			Workload: name, R: 1, W: 3, Quorum: "sloppy", Repair: "none", NoAntiEntropy: true,
 			HintBytes: 7, HintRate: 5,
-		}.apply(w)
+		}).Workload
 		want := w.Store // and nothing else of it changes
 		want.NoAntiEntropy, want.HintBytes, want.HintRate = true, 7, 5
 		if turned.Store != want {
@@ -227,7 +236,7 @@ func TestNodesWithBadDisksKeepLittleInMemory(t *testing.T) {
 		{"docker", "partition,kill", false},
 		{"sim", "disk", false},
 	} {
-		w := Knobs{Cluster: tt.cluster, Nemesis: tt.nemesis}.apply(harness.Workload{})
+		w := options(t, Knobs{Cluster: tt.cluster, Nemesis: tt.nemesis}).Workload
 		if got := w.Store.CacheBytes > 0 && w.Store.MemtableBytes > 0; got != tt.little {
 			t.Errorf("%s under %s: the store is set up as %+v", tt.cluster, tt.nemesis, w.Store)
 		}
@@ -236,34 +245,39 @@ func TestNodesWithBadDisksKeepLittleInMemory(t *testing.T) {
 
 func TestScheduleIsReplayed(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
-	read := func(path string) ([]byte, error) { return os.ReadFile(path) }
-	file := filepath.Join(t.TempDir(), "schedule.json")
 	faults := []harness.Fault{{
 		ID: "f1", Kind: "pause", Name: "one", Start: time.Second,
 		Stop: 2 * time.Second, Nodes: nodes[3:4],
 	}}
 	for _, want := range [][]harness.Fault{faults, {}} {
-		data, err := schedule.Encode(want)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, data, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		got, err := Knobs{Schedule: file, Time: 10 * time.Second}.faults(read, nodes)
-		if err != nil || got == nil || len(got) != len(want) {
-			t.Errorf("got %v, %v, want %v: replayed, not planned anew", got, err, want)
+		got := options(t, Knobs{Schedule: scheduleFile(t, want)}).Schedule
+		if got == nil || len(got) != len(want) {
+			t.Errorf("got %v, want %v: replayed, not planned again", got, want)
 		}
 	}
-	if err := os.WriteFile(file,
-		[]byte(`[{"id":"f1","kind":"pause","name":"one","start":"1s","stop":"2s","nodes":["n9"]}]`),
-		0o644); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := (Knobs{Schedule: file, Time: 10 * time.Second}).faults(read,
-		nodes); !errors.Is(err, ErrKnobs) {
+	faults[0].Nodes = []harness.NodeID{"n9"}
+	if err := Check(Knobs{Schedule: scheduleFile(t, faults)}); !errors.Is(err, ErrKnobs) {
 		t.Errorf("got %v for a node that is not there, want ErrKnobs", err)
 	}
+}
+
+func scheduleFile(t *testing.T, faults []harness.Fault) string {
+	t.Helper()
+	data, err := schedule.Encode(faults)
+	path := filepath.Join(t.TempDir(), "schedule.json")
+	if err := errors.Join(err, os.WriteFile(path, data, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func options(t *testing.T, k Knobs) runner.Options {
+	t.Helper()
+	p, err := k.job().prepare(t.Context(), Hooks{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.Options
 }
 
 // Wrong bits in records are found by the records' checksums: a replica's read fails, and none says

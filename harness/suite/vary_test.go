@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -12,44 +11,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 )
-
-// TestSeedsVaryEverySetting draws many settings: all that vary sets differ from the default
-// sometimes, and none always.
-func TestSeedsVaryEverySetting(t *testing.T) {
-	const seeds = 200
-	set := map[string]int{}
-	for seed := range uint64(seeds) {
-		o := vary(seed, harness.StoreOptions{})
-		if again := vary(seed, harness.StoreOptions{}); again != o {
-			t.Fatalf("seed %d: %+v, then %+v", seed, o, again)
-		}
-		v := reflect.ValueOf(o)
-		for i := range v.NumField() {
-			if !v.Field(i).IsZero() {
-				set[v.Type().Field(i).Name]++
-			}
-		}
-	}
-	for _, name := range []string{
-		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
-		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
-		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading", "Release",
-		"RequestsMax", "R", "W", "Grown",
-	} {
-		least := seeds / 8
-		if name == "Grown" { // it is drawn only where the disks of a release are not
-			least = seeds / 12
-		}
-		if n := set[name]; n < least || n > seeds*3/4 {
-			t.Errorf("%s is set in %d of %d seeds", name, n, seeds)
-		}
-		delete(set, name)
-	}
-	if len(set) > 0 {
-		t.Errorf("these change what the store promises: %v", set)
-	}
-}
 
 // TestSeedsMeetEveryKindOfFault: a search of many seeds has each kind, and runs without it.
 func TestSeedsMeetEveryKindOfFault(t *testing.T) {
@@ -72,47 +35,13 @@ func TestSeedsMeetEveryKindOfFault(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		for kind := range asked(list) {
+		for kind := range engine.Listed(list) {
 			seen[kind]++
 		}
 	}
 	for _, kind := range Nemeses()[1:] {
 		if n := seen[kind]; n < seeds/4 || n > seeds*3/4 {
 			t.Errorf("%s strikes in %d of %d seeds", kind, n, seeds)
-		}
-	}
-}
-
-// TestAStoredRunIsVariedAgain: a stored plan leads back to the knobs.
-func TestAStoredRunIsVariedAgain(t *testing.T) {
-	for seed := range uint64(20) {
-		k := Knobs{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true}.withDefaults()
-		w, err := Workload(k.Workload)
-		if err != nil {
-			t.Fatal(err)
-		}
-		w = k.apply(w)
-		again, err := knobsOf(harness.Plan{
-			Workload: k.Workload, World: k.Cluster, Seed: seed, Nodes: Nodes(k.Nodes),
-			Read: w.Read, Write: w.Write, Store: w.Store, Time: k.Time,
-			Concurrency: k.Concurrency,
-		}, Made{})
-		if err != nil || again.apply(w).Store != w.Store || !again.Vary {
-			t.Errorf("seed %d: %v: %s", seed, err, again.Command())
-		}
-	}
-}
-
-func TestVaryLeavesAloneWhatIsSet(t *testing.T) {
-	want := harness.StoreOptions{
-		MemtableBytes: 1 << 20, CacheBytes: 1 << 20, CheckInterval: 1, HintBytes: 1, HintRate: 1,
-		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1, BatchKeys: 1, Admission: 1,
-		TombstoneGrace: 1, Bucket: "n=1", Durability: "all", TransferRate: 1, Upgrading: true,
-		RequestsMax: 1, R: 1, W: 1, Grown: true,
-	}
-	for seed := range uint64(20) {
-		if got := vary(seed, want); got != want {
-			t.Fatalf("seed %d: %+v", seed, got)
 		}
 	}
 }
@@ -131,7 +60,7 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 			if len(parts) == 1 {
 				alone[p]++
 			} else {
-				base, _, _ := strings.Cut(p, askSeparator)
+				base, _, _ := strings.Cut(p, ".")
 				among[base]++
 			}
 		}
@@ -183,14 +112,6 @@ func TestRecordsThatANodeSpoilsAreMendedInTheEnd(t *testing.T) {
 	}
 }
 
-func TestVaryLimitsNoHintsThatNothingMakesUpFor(t *testing.T) {
-	for seed := range uint64(50) {
-		if o := vary(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
-			t.Fatalf("seed %d: %+v", seed, o)
-		}
-	}
-}
-
 func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 	for list, want := range map[string]string{
 		"partition,membership=leave,kill=one": "partition,kill=one",
@@ -209,13 +130,10 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 }
 
 func TestAClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
-	seed := uint64(0)
-	for !vary(seed, harness.StoreOptions{}).Grown {
-		seed++
-	}
+	const seed = 7
 	res, err := Run(t.Context(), Knobs{
 		Workload: "cart", Nemesis: "none", Cluster: "sim", Seed: seed, Time: 2 * time.Second,
-		Vary: true, Results: t.TempDir(),
+		Settings: "grown=true", Results: t.TempDir(),
 	}, Hooks{})
 	if err != nil || res.Verdict != harness.Valid && !res.Thin {
 		t.Fatalf("seed %d: %s: %v, %v", seed, res.Verdict, res.Reasons, err)
@@ -228,13 +146,17 @@ func TestAClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 	}
 }
 
-func TestDrawnRatesKeepUpWithTheLoad(t *testing.T) {
-	drawn := harness.StoreOptions{HintRate: 100, TransferRate: 200}
-	if got := keepUp(drawn, harness.StoreOptions{}, 450); got != drawn {
-		t.Errorf("in a usual run: %+v", got)
-	}
-	got := keepUp(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
-	if want := (harness.StoreOptions{HintRate: 100, TransferRate: 3000}); got != want {
-		t.Errorf("in a heavy run: %+v, want %+v", got, want)
+// Runs of earlier releases have only their plan, in which a seed has drawn any of the settings.
+func TestAStoredPlanGivesTheSameSettingsAgain(t *testing.T) {
+	for seed := range uint64(40) {
+		p, _ := stored(t, Knobs{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})
+		j, err := load(t.TempDir(), p, Made{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if again, _ := stored(t, j.knobs()); again.Store != p.Store || again.Write != p.Write ||
+			again.Read != p.Read {
+			t.Errorf("seed %d: %s\ngot  %+v\nwant %+v", seed, j.command(), again, p)
+		}
 	}
 }

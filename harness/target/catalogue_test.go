@@ -96,10 +96,10 @@ func builtinStore(t *testing.T, name string) Store {
 // The texts are those of riak_core_console.erl. The exit status is 0 for all of them.
 func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 	for text, want := range map[string]bool{
-		"No transfers active":                                       true,
-		"riak@a waiting to handoff 3 partitions":                    false,
-		"riak@a does not have 2 primary partitions running":         false,
-		"Nodes [riak@a] are currently down.\nNo transfers active":   false,
+		"No transfers active":                                      true,
+		"riak@a waiting to handoff 3 partitions":                   false,
+		"riak@a does not have 2 primary partitions running":        false,
+		"Nodes [riak@a] are currently down.\nNo transfers active":  false,
 		"Transfers failed, see log for details\nActive Transfers:": false,
 	} {
 		out, err := runWith(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent...)

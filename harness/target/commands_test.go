@@ -23,7 +23,7 @@ func (s script) Exec(_ context.Context, _ harness.NodeID, command []string) (str
 func TestTheStoreSaysWhenItIsReadyAndQuiescent(t *testing.T) {
 	c := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "b:1"})
 	for name, protocol := range map[string]Protocol{
-		"leaderless": (&memory{}).store().Protocol, "with a leader": protocols()["etcd"],
+		"leaderless": protocols()["riak"], "with a leader": protocols()["etcd"],
 	} {
 		s := Store{Protocol: protocol}
 		if _, ok := s.Target(Run{Shell: script{}}).(harness.Quiescer); ok {

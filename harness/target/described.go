@@ -28,17 +28,6 @@ func (f *file) settings() []Setting {
 	return all
 }
 
-// Defaults returns the default value of each setting.
-func Defaults(all []Setting) map[string]string {
-	out := make(map[string]string, len(all))
-	for _, s := range all {
-		if len(s.Values) > 0 {
-			out[s.Name] = s.Values[0]
-		}
-	}
-	return out
-}
-
 // store returns the store that a valid file describes, in a version; empty: that of the file.
 func (f *file) store(dir, version string) (Store, error) {
 	s := Store{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"cartwheel/harness/bridge"
 	"cartwheel/internal/yamlfile"
 )
 
@@ -60,7 +61,7 @@ type words []string
 
 // UnmarshalText reads the string form.
 func (w *words) UnmarshalText(line []byte) (err error) {
-	*w, err = split(string(line))
+	*w, err = bridge.Split(string(line))
 	return err
 }
 

@@ -2,7 +2,6 @@ package target
 
 import (
 	"context"
-	"io"
 	"slices"
 
 	"cartwheel/harness"
@@ -59,15 +58,6 @@ func (s Store) Trial(name, args string) string {
 	return command
 }
 
-// A Setting is an option of a store or of its clients.
-type Setting struct {
-	Name   string
-	Values []string // the default first; with [AnyValue] at the end others are allowed, too
-	Doc    string
-	// Attached is the default for nodes that a run attaches to; empty: the first of Values.
-	Attached string
-}
-
 // Attached returns the store with the defaults for nodes that a run attaches to. Those usually have
 // the store's stock configuration, and not that of its file.
 func (s Store) Attached() Store {
@@ -101,15 +91,6 @@ type Publication struct {
 	Test   string // arguments of "cartwheel test" that show it
 }
 
-// AnyValue as the last value of a setting allows every other one.
-const AnyValue = "..."
-
-// Allows reports whether the setting can have a value.
-func (s Setting) Allows(value string) bool {
-	return value != AnyValue && value != "" &&
-		(slices.Contains(s.Values, value) || slices.Contains(s.Values, AnyValue))
-}
-
 // Pods say how nodes run in containers.
 type Pods struct {
 	// Image returns the image of the store, and builds it if necessary.
@@ -124,37 +105,3 @@ type Pods struct {
 // Use both for one run only.
 type Simulate func(tier sim.Options, o harness.StoreOptions) (fresh func() (*sim.Cluster, error),
 	t harness.Target)
-
-// A Run tells a store about a run.
-type Run struct {
-	Store    harness.StoreOptions
-	Workload string        // its name
-	Terms    harness.Terms // promise, settings and prefix of keys
-	Clients  int           // how many clients use a node at the same time, if known
-	// receives what client programs print to standard error; nil: dropped
-	Stderr io.Writer
-	// Mask removes secrets from the errors of clients and the output of commands; optional.
-	Mask  func(text string) string
-	Shell Shell // runs the store's Ready and Quiescent commands; nil: they are not run
-
-	// Waiting is called each time a node that has never served turns out not to be ready; optional.
-	Waiting func(*NotReady)
-}
-
-// A Protocol is how clients talk to a store.
-type Protocol interface { // Able returns what clients can do. It works without a node.
-	// Able says what clients can do. No node need be there.
-	Able(ctx context.Context, h Hello) (harness.Abilities, error)
-	// Open connects a client to one node.
-	Open(ctx context.Context, h Hello) (harness.Client, error)
-}
-
-// A Hello is what a client must know before its first operation.
-type Hello struct {
-	Node     harness.NodeID
-	Address  string                    // host:port
-	Nodes    map[harness.NodeID]string // the addresses of all nodes
-	Workload string                    // the kind of data: "register", "set", "counter", ...
-	Settings map[string]string
-	Stderr   io.Writer // see [Run]
-}

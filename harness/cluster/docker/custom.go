@@ -28,7 +28,7 @@ type Custom struct {
 	// Ready is a command in a node's container that ends with 0 once the store serves.
 	Ready func(n harness.NodeID, members map[harness.NodeID]string) []string
 	// Once are commands that run in the first node's container when all are ready, one after the
-	// other. One that exits with an error is tried again for a while, see [ErrOnce].
+	// other. One that exits with an error is tried again for a while, see [harness.ErrSetup].
 	Once []func(n harness.NodeID, members map[harness.NodeID]string) []string
 }
 

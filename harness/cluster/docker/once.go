@@ -8,10 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-)
 
-// ErrOnce marks a command of [Custom.Once] that has failed and is not tried again.
-var ErrOnce = errors.New("a once command failed")
+	"cartwheel/harness"
+)
 
 const (
 	// onceRetries is how long a failing command is tried again after all nodes have opened their
@@ -55,7 +54,8 @@ func (s *setup) advance(ctx context.Context, ready func() error) error {
 	defer unlock(s.busy)
 	for ; s.next < s.steps; s.next++ {
 		if s.attempt == nil {
-			if errors.Is(s.failed, ErrOnce) || s.failed != nil && pause(ctx, oncePause) != nil {
+			if errors.Is(s.failed, harness.ErrSetup) || s.failed != nil && pause(ctx,
+				oncePause) != nil {
 				return s.failed
 			}
 			if err := ready(); err != nil {
@@ -88,7 +88,7 @@ func (s *setup) advance(ctx context.Context, ready func() error) error {
 				s.failing = time.Now()
 			}
 		case time.Since(s.failing) >= onceRetries:
-			s.failed = fmt.Errorf("%w for %v: %w", ErrOnce, onceRetries, s.failed)
+			s.failed = fmt.Errorf("%w for %v: %w", harness.ErrSetup, onceRetries, s.failed)
 		}
 		return s.failed
 	}
@@ -103,11 +103,11 @@ func (s *setup) close() {
 	s.running.Wait()
 }
 
-// try runs a command once. The error is [ErrOnce] if another attempt is useless or unsafe.
+// try runs a command once. The error is [harness.ErrSetup] if another attempt is useless or unsafe.
 func (s *setup) try(ctx context.Context, step int) error {
 	output, status, err := s.run(ctx, step)
 	if err != nil { // it may still run
-		return fmt.Errorf("%w: once[%d]: %w", ErrOnce, step, err)
+		return fmt.Errorf("%w: once[%d]: %w", harness.ErrSetup, step, err)
 	}
 	if status == 0 {
 		return nil
@@ -115,7 +115,7 @@ func (s *setup) try(ctx context.Context, step int) error {
 	output = strings.ToValidUTF8(output[max(0, len(output)-onceOutput):], "")
 	err = fmt.Errorf("once[%d]: exit status %d: %s", step, status, strings.TrimSpace(output))
 	if status == notExecutable || status == notFound {
-		return fmt.Errorf("%w: %w", ErrOnce, err)
+		return fmt.Errorf("%w: %w", harness.ErrSetup, err)
 	}
 	return err
 }

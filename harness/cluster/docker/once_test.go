@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartwheel/harness"
 )
 
 func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
@@ -49,7 +51,7 @@ func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
 					cancel()
 				}
 				if !slices.Equal(runs, c.runs) || (err == nil) != (c.err == "") ||
-					err != nil && (!errors.Is(err, ErrOnce) || !strings.Contains(err.Error(), c.err)) {
+					err != nil && (!errors.Is(err, harness.ErrSetup) || !strings.Contains(err.Error(), c.err)) {
 					t.Errorf("ran %v times, want %v: %v", runs, c.runs, err)
 				}
 			})

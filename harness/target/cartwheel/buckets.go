@@ -9,7 +9,6 @@ import (
 	"cartwheel/harness/target/cartwheel/model"
 	"cartwheel/store"
 	storenode "cartwheel/store/node"
-	"cartwheel/store/transport"
 )
 
 // LastWriteWins is the prefix of keys for which the store keeps only the last of concurrent
@@ -50,33 +49,6 @@ func settings(o harness.StoreOptions) model.Cluster {
 		panic(err) // the texts are the harness's own
 	}
 	return c
-}
-
-// Configure sets up simulated nodes as [Command] does for those in containers.
-func Configure(o harness.StoreOptions) func(*storenode.Config) {
-	known := settings(o)
-	return func(c *storenode.Config) {
-		c.Buckets, c.Durability, c.R, c.W = known.Buckets, known.Durability, o.R, o.W
-		c.TransferRateBytes, c.InFlight = o.TransferRate, o.RequestsMax
-		if o.Upgrading && c.Rand != nil { // a monitor asks without a process
-			c.Protocol = transport.Current
-			c.Protocol.Max += int(c.Rand.Named("harness: release") % 2)
-		}
-		c.HintSizeBytesMax, c.HintRateBytes = o.HintBytes, o.HintRate
-		c.CacheSizeBytes, c.MemtableSizeBytes = o.CacheBytes, o.MemtableBytes
-		c.CheckInterval, c.TombstoneInterval = o.CheckInterval, o.TombstoneInterval
-		c.Partitions, c.BatchKeys = o.Partitions, o.BatchKeys
-		if o.Release != "" {
-			c.Partitions = releasedPartitions
-		}
-		c.TombstoneGrace, c.AdmissionTarget = o.TombstoneGrace, o.Admission
-		if o.NoAntiEntropy {
-			c.RepairInterval = -1
-		}
-		if o.FlushAfter > 0 {
-			c.ObjectBuffer, c.FlushAfter = true, o.FlushAfter
-		}
-	}
 }
 
 // Alone sets up a simulated node that begins a cluster by itself, with one copy of each key.

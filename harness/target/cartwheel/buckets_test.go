@@ -1,6 +1,7 @@
 package cartwheel
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -57,6 +58,20 @@ func TestBothWorldsSetTheStoreUpAlike(t *testing.T) {
 	} {
 		if !strings.Contains(words, want) {
 			t.Errorf("in a container: %q lacks %q", words, want)
+		}
+	}
+}
+
+// A new field of the options fails here until it has its row.
+func TestEveryOptionIsASetting(t *testing.T) {
+	var o harness.StoreOptions
+	fields := reflect.ValueOf(&o).Elem()
+	for i := range fields.NumField() {
+		pointer := fields.Field(i).Addr().Interface()
+		if !slices.ContainsFunc(table(&o, new(storenode.Config)), func(s setting) bool {
+			return s.field == pointer
+		}) {
+			t.Errorf("%s has no row", fields.Type().Field(i).Name)
 		}
 	}
 }

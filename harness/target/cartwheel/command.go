@@ -3,7 +3,6 @@ package cartwheel
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"cartwheel/harness"
@@ -56,59 +55,8 @@ func Join(o harness.StoreOptions) func(n harness.NodeID, address string, seeds [
 
 // common returns the arguments that all nodes have.
 func common(o harness.StoreOptions) []string {
-	words := []string{"--listen", fmt.Sprintf(":%d", Port), "--admin-listen", fmt.Sprintf(":%d",
-		AdminPort), "--data", Data}
-	for _, b := range buckets(o) {
-		words = append(words, "--bucket", b)
-	}
-	words = append(words, "--tombstone-interval", o.TombstoneInterval.String(), "--tombstone-grace",
-		o.TombstoneGrace.String())
-	if o.BatchKeys > 0 {
-		words = append(words, "--batch-keys", strconv.Itoa(o.BatchKeys))
-	}
-	if o.Admission > 0 {
-		words = append(words, "--admission", o.Admission.String())
-	} else if o.Admission < 0 {
-		words = append(words, "--admission", "off")
-	}
-	if o.Durability != "" {
-		words = append(words, "--durability", o.Durability)
-	}
-	if o.TransferRate > 0 {
-		words = append(words, "--transfer-rate", strconv.Itoa(o.TransferRate))
-	}
-	if o.R > 0 {
-		words = append(words, "--read-quorum", strconv.Itoa(o.R))
-	}
-	if o.W > 0 {
-		words = append(words, "--write-quorum", strconv.Itoa(o.W))
-	}
-	if o.RequestsMax > 0 {
-		words = append(words, "--requests-max", strconv.Itoa(o.RequestsMax))
-	}
-	if o.NoAntiEntropy {
-		words = append(words, "--repair-interval", "0s")
-	}
-	if o.Partitions > 0 {
-		words = append(words, "--partitions", strconv.Itoa(o.Partitions))
-	}
-	if o.CheckInterval > 0 {
-		words = append(words, "--check-interval", o.CheckInterval.String())
-	}
-	if o.FlushAfter > 0 {
-		words = append(words, "--object-buffer", "--flush-after", o.FlushAfter.String())
-	}
-	if o.CacheBytes > 0 {
-		words = append(words, "--cache-bytes", strconv.Itoa(o.CacheBytes))
-	}
-	if o.MemtableBytes > 0 {
-		words = append(words, "--memtable-bytes", strconv.Itoa(o.MemtableBytes))
-	}
-	if o.HintBytes > 0 {
-		words = append(words, "--hint-bytes", strconv.FormatUint(o.HintBytes, 10))
-	}
-	if o.HintRate > 0 {
-		words = append(words, "--hint-rate", strconv.Itoa(o.HintRate))
-	}
-	return words
+	return append([]string{
+		"--listen", fmt.Sprintf(":%d", Port), "--admin-listen", fmt.Sprintf(":%d", AdminPort),
+		"--data", Data,
+	}, daemonFlags(o)...)
 }

@@ -100,6 +100,10 @@ func (t *Target) Name() string { return "cartwheel" }
 // Gossips returns true: nodes probe each other and exchange the list of members.
 func (t *Target) Gossips() bool { return true }
 
+// NeverRests reports whether replicas change even in a quiescent cluster: the collection of
+// tombstones goes on for ever.
+func (t *Target) NeverRests() bool { return t.collects > 0 }
+
 // Open returns a client of one node. It does not wait for a connection.
 func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client,
 	error,

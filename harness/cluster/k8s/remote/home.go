@@ -15,9 +15,9 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/report"
 )
 
 // Serve has [Play], at the other end of pod, do a run on a started cluster. It returns what

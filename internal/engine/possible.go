@@ -1,4 +1,4 @@
-package suite
+package engine
 
 import (
 	"fmt"
@@ -6,19 +6,18 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
 	"cartwheel/nemesis"
 )
 
 // hasRoles refuses faults, named or in a schedule, that choose their nodes by a role which the
 // store does not have, or which leaves nothing to cut.
-func (s subject) hasRoles(list string, schedule []harness.Fault, nodes int) error {
+func hasRoles(s Store, list string, schedule []harness.Fault, nodes int) error {
 	all := []string{
 		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
 	}
 	type use struct{ kind, role string }
 	var uses []use
-	for kind, names := range asked(list) {
+	for kind, names := range Listed(list) {
 		for _, name := range names {
 			if slices.Contains(all, name) && schedule == nil {
 				uses = append(uses, use{kind, name})
@@ -34,7 +33,7 @@ func (s subject) hasRoles(list string, schedule []harness.Fault, nodes int) erro
 		return nil
 	}
 	known := all
-	switch t := s.store.Target(target.Run{}).(type) {
+	switch t := s.Connect(Session{}).(type) {
 	case interface{ Roles() []string }:
 		known = t.Roles()
 	case harness.RoleFinder:
@@ -46,16 +45,16 @@ func (s subject) hasRoles(list string, schedule []harness.Fault, nodes int) erro
 		switch {
 		case known == nil:
 			why = fmt.Sprintf("the clients of %s cannot find out which node has a role; "+
-				"name a node instead, as in n1", s.store.Name)
+				"name a node instead, as in n1", s.Info().Name)
 		case !slices.Contains(known, u.role):
-			why = fmt.Sprintf("%s has no such role, only %s", s.store.Name, strings.Join(known, ", "))
+			why = fmt.Sprintf("%s has no such role, only %s", s.Info().Name, strings.Join(known, ", "))
 		case u.kind == nemesis.PartitionKind &&
-			(nodes == 1 || u.role == harness.PreferenceList && nodes <= s.store.Copies):
+			(nodes == 1 || u.role == harness.PreferenceList && nodes <= s.Info().Replicas):
 			why = "every node has this role, so there is nothing to cut"
 		default:
 			continue
 		}
-		return fmt.Errorf("%w: nemesis %s=%s: %s", ErrKnobs, u.kind, u.role, why)
+		return Invalidf("nemesis %s=%s: %s", u.kind, u.role, why)
 	}
 	return nil
 }
@@ -77,7 +76,7 @@ func possibleOn(c harness.Cluster, schedule []harness.Fault) error {
 		}
 		for _, what := range needs {
 			if !slices.Contains(can, what) {
-				return fmt.Errorf("%w: fault %s (%s %s): a %s cluster lacks %s", ErrKnobs, f.ID,
+				return Invalidf("fault %s (%s %s): a %s cluster lacks %s", f.ID,
 					f.Kind, f.Name, c.World(), what)
 			}
 		}

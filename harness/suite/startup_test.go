@@ -12,56 +12,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/bridge"
-	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 )
-
-func TestPatienceEndsWhereWaitingIsOfNoUse(t *testing.T) {
-	died := &bridge.Broken{Rule: bridge.Stays, Problem: "the client ended"}
-	refused := errors.New("connection refused")
-	for _, c := range []struct {
-		name string
-		says func(time.Duration) error
-		ends time.Duration // 0: never
-		told int           // in the two minutes, or until then
-	}{
-		{"a store that is slow", func(time.Duration) error { return refused }, 0, 4},
-		{"a client that dies", func(time.Duration) error { return died }, 11 * time.Second, 1},
-		{"a client that dies now and then", func(d time.Duration) error {
-			if d%(8*time.Second) == 0 {
-				return refused
-			}
-			return died
-		}, 0, 4},
-		{"a client that waits for the store", func(time.Duration) error {
-			return errors.Join(died, context.DeadlineExceeded)
-		}, 0, 4},
-		{"a store that has ended", func(d time.Duration) error {
-			if d < 3*time.Second {
-				return refused
-			}
-			return fmt.Errorf("%w with status 1", docker.ErrEnded)
-		}, 3 * time.Second, 0},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				told, ended, began := 0, time.Duration(0), time.Now()
-				p := patience{
-					note:   func(string, ...any) { told++ },
-					giveUp: func() { ended = time.Since(began) },
-				}
-				for ; ended == 0 && time.Since(began) < 2*time.Minute; time.Sleep(time.Second) {
-					p.waiting(&target.NotReady{Node: "n1", Err: c.says(time.Since(began))})
-				}
-				if ended != c.ends || told != c.told {
-					t.Errorf("ended after %v, told %d times; want %v and %d", ended, told, c.ends,
-						c.told)
-				}
-			})
-		})
-	}
-}
 
 func TestASlowStoreIsAwaitedAndAnUnpreparedOneIsNot(t *testing.T) {
 	const prepare, startup = "\n  make tables", "more than 5m0s to start, raise --startup"
@@ -100,32 +52,6 @@ func TestASlowStoreIsAwaitedAndAnUnpreparedOneIsNot(t *testing.T) {
 	}
 }
 
-func TestLastWordsAreTheEndOfTheLog(t *testing.T) {
-	long := strings.Repeat("line\n", 2000)
-	for _, c := range []struct{ name, log, want string }{
-		{"some lines", "one\ntwo\n", ":\n  one\n  two"},
-		{"many lines", long + "no licence\n", strings.Repeat("\n  line", lastLines-1) +
-			"\n  no licence"},
-		{"nothing", "\n", "n1 has printed nothing"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			dir := t.TempDir()
-			path := filepath.Join(dir, "logs", "n1.log")
-			if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o755), os.WriteFile(path,
-				[]byte(c.log), 0o644)); err != nil {
-				t.Fatal(err)
-			}
-			got := lastWords(dir, "n1")
-			if !strings.HasSuffix(got, c.want) || strings.Count(got, "\n") > lastLines {
-				t.Errorf("got %q, want %q in the end", got, c.want)
-			}
-		})
-	}
-	if got := lastWords(t.TempDir(), "n1"); got != "there is no log of n1" {
-		t.Errorf("got %q", got)
-	}
-}
-
 // A file is tried for each of its nodes and settings, and says what is wrong with it in words that
 // are not Go's.
 func TestFilesOfStoresTellTheirMistakesBeforeTheRun(t *testing.T) {
@@ -142,7 +68,7 @@ func TestFilesOfStoresTellTheirMistakesBeforeTheRun(t *testing.T) {
 			"the second value",
 			"settings: {reads: [all, one]}\ncommand: ['{{if eq .Settings.reads \"one\"}}{{.Frist}}{{end}}']", "can't evaluate field Frist\n",
 		},
-		{"a word as a number", "data: /data\nport: seven", "line 3: seven: want a whole number\n"},
+		{"a word as a number", "data: /data\nport: seven", `line 3: port: want a whole number, not "seven"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "store.yaml")

@@ -1,4 +1,4 @@
-package suite
+package reference
 
 import "math/rand/v2"
 

@@ -1,4 +1,4 @@
-package suite
+package reference
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/cartwheel"
 )
 
 // askSeparator stands before each word of an ask in the name of a workload.
@@ -44,7 +44,7 @@ func (a ask) of(w harness.Workload) harness.Workload {
 
 // parseAsk reads words such as "r1.w3.strict.blocking", in any order.
 func parseAsk(words string) (a ask, err error) {
-	copies := target.Own().Copies
+	copies := cartwheel.Replicas
 	for word := range strings.SplitSeq(words, askSeparator) {
 		n, _ := strconv.Atoi(strings.TrimLeft(word, "rw")) // 0 if it is no number
 		fits := 1 <= n && n <= copies
@@ -81,7 +81,7 @@ func drawAsk(r *rand.Rand, w harness.Workload) ask {
 	if w.Read.R == 0 || r.IntN(3) == 0 {
 		return ask{}
 	}
-	copies := target.Own().Copies
+	copies := cartwheel.Replicas
 	a := ask{r: 1 + r.IntN(copies), w: 1 + r.IntN(copies)}
 	if w.Read.Strict {
 		a.w = max(a.w, copies+1-a.r)

@@ -1,4 +1,4 @@
-package suite
+package reference
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/internal/engine"
 )
 
 func TestANameSaysWhatRequestsAskFor(t *testing.T) {
@@ -30,7 +31,7 @@ func TestANameSaysWhatRequestsAskFor(t *testing.T) {
 		"episodes.r1":        "episodes chooses its quorums itself",
 		"carts.r1":           `there is no workload "carts"`,
 	} {
-		if _, err := Workload(name); !errors.Is(err, ErrKnobs) || !strings.Contains(err.Error(), says) {
+		if _, err := Workload(name); !errors.Is(err, engine.ErrInvalid) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: got %v, want %s", name, err, says)
 		}
 	}
@@ -38,7 +39,7 @@ func TestANameSaysWhatRequestsAskFor(t *testing.T) {
 
 func TestADrawnAskIsReadBackAndKeepsThePromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w, _ := Workload(rapid.SampledFrom(Sound()).Draw(t, "workload"))
+		w, _ := Workload(rapid.SampledFrom(Names(false)).Draw(t, "workload"))
 		a := drawAsk(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
 		got, err := Workload(w.Name + a.String())
 		want := a.of(w)

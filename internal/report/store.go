@@ -6,16 +6,14 @@ import (
 	"path/filepath"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
 )
 
 // storeFile is the page of the store, beside that of a run.
 const storeFile = "store.html"
 
-// WriteStore makes a page in a run's folder that tells what a store promises with which setting,
-// what others have found, and the commands that show it. The name is the store's on a command line,
-// quoted for a shell; without one there are no commands. A later [Write] links the page.
-func WriteStore(dir string, s target.Store, name string, terms harness.Terms) error {
+// WriteStore makes the page about a store in a run's folder. s is a target.Store, whose package
+// links every driver.
+func WriteStore(dir string, s any, name string, terms harness.Terms) error {
 	t, err := parse(storeFile)
 	if err != nil {
 		return err
@@ -26,12 +24,12 @@ func WriteStore(dir string, s target.Store, name string, terms harness.Terms) er
 	}
 	var buf bytes.Buffer
 	if err := t.Execute(&buf, struct {
-		target.Store
+		Store    any
 		Called   string
 		Terms    harness.Terms
 		Meanings map[harness.Promise]string
 	}{s, name, terms, meanings}); err != nil {
-		return fmt.Errorf("fill page of %s: %w", s.Name, err)
+		return fmt.Errorf("fill the page of the store: %w", err)
 	}
 	return replace(filepath.Join(dir, storeFile), buf.Bytes())
 }

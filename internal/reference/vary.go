@@ -1,4 +1,4 @@
-package suite
+package reference
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
 	"cartwheel/harness/target/cartwheel"
+	"cartwheel/internal/engine"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/together"
@@ -25,7 +25,7 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 	return "one"
 }
 
-// Swarm draws for a seed which faults strike, as [Knobs].Nemesis names them. If each run has only
+// Swarm draws for a seed which faults strike, as a list of nemeses. If each run has only
 // some kinds of faults, and few of each kind, a search meets more of their combinations (Groce and
 // others, "Swarm Testing", 2012).
 func Swarm(seed uint64, workload string) string {
@@ -50,8 +50,8 @@ func Swarm(seed uint64, workload string) string {
 // Fitting returns those of a list of nemeses that can strike so many nodes, or "none".
 func Fitting(list string, nodes int) string {
 	var left []string
-	for name, faults := range asked(list) {
-		if name == nemesis.PartitionKind && faults != nil && nodes <= target.Own().Copies {
+	for name, faults := range engine.Listed(list) {
+		if name == nemesis.PartitionKind && faults != nil && nodes <= cartwheel.Replicas {
 			// all nodes own each key, so none is left to cut its owners off from
 			faults = slices.DeleteFunc(faults, func(f string) bool {
 				return f == harness.PreferenceList
@@ -70,11 +70,11 @@ func Fitting(list string, nodes int) string {
 	return cmp.Or(strings.Join(left, ","), "none")
 }
 
-// Crowd draws for a seed what clients do, as [Knobs].Workload names it, of all that a correct store
+// Crowd draws for a seed what clients do, as the name of a workload, of all that a correct store
 // passes. Every second seed has one workload as it is named. The others have "anything", "episodes"
 // and up to three more, each with quorums of its own, on nodes with the settings of all.
 func Crowd(seed uint64) string {
-	all := Sound()
+	all := Names(false)
 	if seed%2 == 0 {
 		return all[ofWorkloads.of(seed)/2%uint64(len(all))]
 	}

@@ -1,0 +1,154 @@
+package suite
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+)
+
+// tiesRound is what arrivals are rounded to where they are to meet: packets take half a
+// millisecond to five.
+const tiesRound = 2 * time.Millisecond
+
+// Tier names the simulated cluster of a tier: as it is, with gRPC itself on the wire, or
+// with messages that arrive at once.
+func Tier(grpc, ties bool) (string, error) {
+	switch {
+	case grpc && ties:
+		return "", engine.Invalidf("gRPC on the wire and messages that arrive at once are tiers of their own")
+	case grpc:
+		return sim.WorldGRPC, nil
+	case ties:
+		return sim.WorldTies, nil
+	}
+	return sim.World, nil
+}
+
+// Exact reports whether a seed gives the same run again on a cluster of that name.
+func Exact(cluster string) bool { return cluster == sim.World || cluster == sim.WorldGRPC }
+
+// Simulated reports whether a cluster of that name, or a world, is a simulated one.
+func Simulated(cluster string) bool {
+	return cluster == sim.World || cluster == sim.WorldGRPC || cluster == sim.WorldTies
+}
+
+// Clusters lists the names that Knobs.Cluster may have.
+func Clusters() []string {
+	return []string{"docker", sim.World, sim.WorldGRPC, sim.WorldTies, WorldKubernetes}
+}
+
+// Reach returns nil if a cluster of that name can be had on this machine, else an error
+// that says what to do about it.
+func Reach(ctx context.Context, cluster string) error {
+	if cluster == "docker" {
+		return docker.Reachable(ctx)
+	}
+	return nil
+}
+
+// startable returns nil if a run can start the store on the job's kind of cluster.
+func (j job) startable(s target.Store) error {
+	switch {
+	case j.Cluster != "" && !slices.Contains(Clusters(), j.Cluster):
+		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster,
+			strings.Join(Clusters(), ", "))
+	case Simulated(j.Cluster) && s.Simulate == nil:
+		return engine.Invalidf("%s cannot be simulated: use --cluster docker", s.Name)
+	case !Simulated(j.Cluster) && s.Pods == nil:
+		return engine.Invalidf("nobody knows how to start %s: attach to its containers (--attach), "+
+			"or say where its nodes are (--nodes-at)", s.Name)
+	}
+	return nil
+}
+
+// execute does the run on its kind of cluster.
+func (p prepared) execute(ctx context.Context) (harness.Result, error) {
+	switch {
+	case p.Env.Running != nil:
+		if p.job.attachesToPods() {
+			p.Options.FaultLimit = podsFaultLimit
+		}
+		return p.on(ctx, p.Env.Running, p.store.Prepare)
+	case Simulated(p.Test.Cluster):
+		return p.simulate(ctx)
+	case p.Test.Cluster == WorldKubernetes: // only [job.run] sends runs there
+		return engine.Failed(engine.Invalidf("%w", errNoKubernetes))
+	}
+	return p.inDocker(ctx)
+}
+
+// inDocker builds the store's image, unless one is given, and does the run in new containers.
+func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
+	k, h := p.Test, p.hooks
+	image := k.Image
+	if image == "" {
+		p.Notef("building the store's image")
+		var err error
+		if image, err = p.store.Pods.Image(ctx, docker.Build{
+			Overlay: k.Overlay,
+			Logger:  h.Logger,
+		}); err != nil {
+			return engine.Failed(err)
+		}
+	}
+	if version := p.store.Pods.Version; version != nil {
+		var err error
+		if p.Options.Workload.Terms.Version, err = version(ctx, image); err != nil {
+			return engine.Failed(err)
+		}
+	}
+	if there, err := docker.HasHostImage(ctx, ""); err == nil && !there {
+		p.Notef("building the image of the nodes' hosts: this happens once and takes a minute or a few")
+	}
+	host, err := docker.HostImage(ctx, "", h.Logger)
+	if err != nil {
+		return engine.Failed(err)
+	}
+	if err := docker.CheckCapture(ctx, host, k.Capture, Nodes(k.Nodes)); errors.Is(err,
+		docker.ErrFilter) {
+		return engine.Failed(engine.Invalidf("capture: %w", err))
+	} else if err != nil {
+		return engine.Failed(err)
+	}
+	pods := p.store.Pods.Options(p.Session)
+	pods.Run, pods.Nodes, pods.Image, pods.HostImage = runName(), k.Nodes, image, host
+	pods.Capture, pods.Logger = k.Capture, h.Logger
+	cluster, err := docker.Pods(pods)
+	if err != nil {
+		return engine.Failed(err)
+	}
+	return p.on(ctx, cluster, nil)
+}
+
+// simulate does the run in one process and in virtual time, and checks it outside, where the
+// checkers' budgets are real.
+func (p prepared) simulate(ctx context.Context) (harness.Result, error) {
+	k, h, o := p.Test, p.hooks, p.Options
+	if k.Image != "" || k.Overlay != "" && !p.job.built || p.job.keep {
+		return engine.Failed(engine.Invalidf("the simulated cluster has no image, no overlay and nothing to keep"))
+	}
+	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}
+	if k.Cluster == sim.WorldTies {
+		tier.Wire.Round = tiesRound
+	}
+	fresh, reached := p.store.Simulate(tier, o.Workload.Store)
+	o.Target, o.Started = reached, time.Now()
+	rec, err := sim.Play(ctx, fresh, o)
+	if rec == nil {
+		return engine.Failed(err)
+	}
+	if h.Packets != nil {
+		h.Packets(rec.Tally)
+	}
+	res, cerr := runner.Conclude(ctx, o, rec.Recording)
+	return res, errors.Join(err, cerr)
+}

@@ -1,0 +1,136 @@
+package suite
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/reference"
+	"cartwheel/internal/thirdparty"
+	"cartwheel/nemesis/schedule"
+)
+
+// Command is the command line that does the run again, from where it was called. A run that a
+// program has made of values has none.
+func (k Knobs) Command() string { return k.job().command() }
+
+// Arguments are the command line of the run without the program's name. Defaults are left out, so
+// that it stays short enough to be read; so is where the results go.
+func (k Knobs) Arguments() []string { return k.job().arguments() }
+
+// program is how a command line calls this program from a folder: what "make build" makes, unless
+// it was called by another name.
+func program(name, dir string) string {
+	if dir != "" && strings.Contains(name, "/") && !filepath.IsAbs(name) {
+		name = filepath.Join(here(), name)
+	}
+	return Quoted(cmp.Or(name, "bin/cartwheel"))
+}
+
+func (j job) command() string {
+	if j.Store != nil || j.There != nil {
+		return ""
+	}
+	var words []string
+	if j.Dir == here() {
+		j.Dir = ""
+	} else if j.Dir != "" {
+		words = []string{"cd", Quoted(j.Dir), "&&"}
+	}
+	words = append(words, program(j.program, j.Dir))
+	if j.Mutant != "" {
+		j.Overlay = "" // a temporary file
+	}
+	for _, word := range j.arguments() {
+		words = append(words, Quoted(word))
+	}
+	if j.Mutant != "" {
+		words = append(words, "--mutant", Quoted(j.Mutant))
+	}
+	return strings.Join(words, " ")
+}
+
+func (j job) arguments() []string {
+	usual := engine.Info{Workload: thirdparty.DefaultWorkload} // only its file knows the rest
+	var flagged []referenceFlag
+	if j.ofReference() {
+		usual = engine.Info{Workload: reference.DefaultWorkload, Nodes: target.Own().Nodes}
+		flagged = Knobs{}.referenceFlags()
+	}
+	t := j.WithDefaults(usual)
+	words := []string{
+		"test", "--workload", t.Workload, "--nemesis", t.Nemesis, "--time", t.Time.String(),
+		"--seed", strconv.FormatUint(t.Seed, 10),
+	}
+	add := func(flag, value string, defaults ...string) {
+		if value != "" && !slices.Contains(defaults, value) {
+			words = append(words, flag, value)
+		}
+	}
+	add("--gaps", t.Gaps, schedule.GapsUniform)
+	add("--cluster", t.Cluster, "docker")
+	if !j.startsReference() {
+		add("--target", t.Target)
+	}
+	for _, at := range t.Attach {
+		add("--attach", at)
+	}
+	add("--nodes-at", t.NodesAt)
+	add("--port", strconv.Itoa(t.Port), "0")
+	add("--client", t.Client)
+	add("--promises", string(t.Model))
+	for _, f := range engine.TimeFlags(&t.Pace) {
+		add(f.Name, f.Value.String(), "0s")
+	}
+	add("--ready", t.Ready)
+	add("--quiescent", t.Quiescent)
+	if !j.external() {
+		add("--nodes", strconv.Itoa(t.Nodes), strconv.Itoa(usual.Nodes))
+	}
+	if t.Concurrency != 2*t.Nodes {
+		add("--concurrency", strconv.Itoa(t.Concurrency))
+	}
+	add("--rate", strconv.FormatFloat(t.Rate, 'g', -1, 64), "0")
+	for _, setting := range t.Settings {
+		name, value, _ := strings.Cut(setting, "=")
+		i := slices.IndexFunc(flagged, func(f referenceFlag) bool { return f.name == name })
+		switch {
+		case i < 0 || value == fmt.Sprint(flagged[i].value): // to a flag, zero means "not set"
+			add("--set", setting)
+		case value == "true":
+			words = append(words, "--"+name)
+		default:
+			add("--"+name, value)
+		}
+	}
+	add("--schedule", t.Schedule)
+	add("--image", t.Image)
+	add("--overlay", t.Overlay)
+	if t.Capture == CaptureAll {
+		words = append(words, "--capture")
+	} else if t.Capture != "" {
+		words = append(words, "--capture="+t.Capture)
+	}
+	return words
+}
+
+// Quoted protects a word from a shell.
+func Quoted(s string) string {
+	plain := func(r rune) bool {
+		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-_./:,=+@", r)
+	}
+	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
+		return s
+	}
+	if s != plaintext.Line(s) { // output escapes it; in this form bash and zsh undo that
+		return "$'" + plaintext.Line(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) + "'"
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

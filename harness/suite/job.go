@@ -1,0 +1,163 @@
+package suite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/reference"
+	"cartwheel/internal/secret"
+	"cartwheel/internal/thirdparty"
+)
+
+// A job is a test together with what no file can store.
+type job struct {
+	engine.Test
+	Made
+
+	results, program string // see [Knobs]
+	keep, built      bool
+	referenceOnly    []string        // flags that were given and that third-party stores lack
+	pods             harness.Cluster // see [RunInPod]
+	faults           []harness.Fault // see [engine.Env]
+}
+
+// external reports whether somebody else runs the nodes.
+func (j job) external() bool { return len(j.Attach) > 0 || j.NodesAt != "" || j.There != nil }
+
+// ofReference reports whether the names of the job stand for the reference store.
+func (j job) ofReference() bool {
+	return j.Store == nil && j.Client == "" &&
+		(j.Target == target.OwnName || j.Target == "" && !j.external())
+}
+
+// startsReference reports whether the job has the default store, on nodes of its own.
+func (j job) startsReference() bool { return j.ofReference() && !j.external() }
+
+// describe finds the store that a job names.
+func (j job) describe() (s target.Store, err error) {
+	switch {
+	case j.Store != nil:
+		s = *j.Store
+	case j.Target == "" && !j.ofReference():
+		if j.Client == "" {
+			return s, errors.New("who talks to these nodes? Name a client (--client ./client.py) " +
+				"or a store that is known (--target etcd)")
+		}
+		s = target.Store{Name: "the store", Least: 1}
+		if len(j.Attach) == 1 {
+			s.Name = j.Attach[0]
+		}
+	default:
+		name := cmp.Or(j.Target, target.OwnName)
+		if j.byFile() && j.Dir != "" && !filepath.IsAbs(name) {
+			name = filepath.Join(j.Dir, name)
+		}
+		if s, err = target.Named(name); err != nil {
+			return s, err
+		}
+	}
+	if len(j.Attach) > 0 {
+		s = s.Attached()
+	}
+	if j.Client != "" {
+		words, err := bridge.Split(j.Client)
+		if err != nil {
+			return s, fmt.Errorf("client: %w", err)
+		}
+		s.Protocol, s.Connect, s.Copies = target.Program(words, j.Dir), nil, 0
+	}
+	return s.WithCommands(j.Ready, j.Quiescent)
+}
+
+// implement returns the engine's store for a description. This is where the reference store and
+// third-party stores part.
+func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error) {
+	if s.Copies > 0 {
+		return reference.Store{
+			Name: s.Name, Nodes: s.Nodes, Least: s.Least, Replicas: s.Copies, Target: s.Target,
+		}, nil
+	}
+	if len(j.referenceOnly) > 0 {
+		return nil, engine.Invalidf("%s: %s has no such setting%s",
+			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name,
+			thirdparty.Only(s.Settings))
+	}
+	return thirdparty.Store{
+		Name: s.Name, Nodes: s.Nodes, Least: s.Least, Model: s.Promise, Protocol: s.Protocol,
+		Settings: s.Settings, AnySetting: j.Client != "", Secrets: secrets, Pace: s.Pace,
+		Custom: func(r target.Run) harness.Target { return j.runnable(s, r.Shell).Target(r) },
+	}, nil
+}
+
+// running returns the nodes that somebody else runs, or nil. It changes nothing.
+func (j job) running(ctx context.Context, port int, log *slog.Logger) (c harness.Cluster,
+	err error,
+) {
+	switch {
+	case len(j.Attach) > 0 && j.NodesAt != "":
+		err = errors.New("nodes are attached to, or at addresses, but not both")
+	case Simulated(j.Cluster) && (len(j.Attach) > 0 || j.NodesAt != ""):
+		err = errors.New("nodes that run already are not simulated: leave --cluster out")
+	case j.pods != nil:
+		return j.pods, nil
+	case j.attachesToPods():
+		err = errNoKubernetes
+	case len(j.Attach) > 0:
+		c, err = docker.Attach(ctx, docker.Attachment{
+			Run: runName(), At: j.Attach, Port: cmp.Or(j.Port, port), Capture: j.Capture,
+			Logger: log,
+		})
+	case j.NodesAt != "":
+		c, err = nodesAt(j.NodesAt)
+	default:
+		return j.There, nil
+	}
+	if err != nil && !errors.Is(err, docker.ErrNoEngine) {
+		err = engine.Invalidf("%w", err)
+	}
+	return c, err
+}
+
+// nodesAt reads "n1=HOST:PORT,n2=HOST:PORT".
+func nodesAt(list string) (harness.Cluster, error) {
+	at := make(map[harness.NodeID]string)
+	for part := range strings.SplitSeq(list, ",") {
+		name, address, ok := strings.Cut(strings.TrimSpace(part), "=")
+		if !ok {
+			return nil, fmt.Errorf("nodes at %q: write NAME=HOST:PORT, with commas between", part)
+		}
+		_, port, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, fmt.Errorf("nodes at %q: %w", part, err)
+		}
+		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
+			return nil, fmt.Errorf("nodes at %q: port %q is none from 1 to 65535", part, port)
+		}
+		if name == "" || at[harness.NodeID(name)] != "" {
+			return nil, fmt.Errorf("nodes at %q: each node has a name of its own", part)
+		}
+		at[harness.NodeID(name)] = address
+	}
+	return fixed.New(at), nil
+}
+
+// runName is unique among live runs: two of one instant on one machine differ in their process.
+func runName() string {
+	return fmt.Sprintf("%s-%d", time.Now().UTC().Format("20060102T150405.000"), os.Getpid())
+}

@@ -1,0 +1,145 @@
+package suite
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/reference"
+)
+
+// byFile reports whether a file describes the store, and not this program.
+func (j job) byFile() bool {
+	all, err := target.Builtin()
+	name, _ := target.Split(j.Target)
+	named := func(s target.Store) bool { return s.Name == name }
+	return err == nil && j.Target != "" && !slices.ContainsFunc(all, named)
+}
+
+// located returns where the store is, with the folder that a replay needs to find its files.
+func (j job) located() harness.Where {
+	w := j.Where
+	local := j.NodesAt != "" && j.Ready+j.Quiescent != ""
+	switch {
+	case j.startsReference():
+		w.Target = ""
+	case j.Client != "" || local || j.byFile() && !filepath.IsAbs(j.Target):
+		w.Dir = cmp.Or(j.Dir, here())
+	}
+	return w
+}
+
+// here is the folder in which the harness was called; empty if it is gone.
+func here() string {
+	dir, err := os.Getwd()
+	if err != nil {
+		return ""
+	}
+	return dir
+}
+
+// Made is what no plan can store of a run that a program has made of values: it has to bring them
+// again. Runs that have a command line need neither.
+type Made struct {
+	Store *target.Store   // see [Knobs]
+	There harness.Cluster // see [Knobs]
+}
+
+// load returns the job of a stored run, without what concerned only that one execution.
+func load(dir string, p harness.Plan, m Made) (job, error) {
+	t, err := engine.Load(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		t, err = testOf(p)
+	}
+	if err != nil {
+		return job{}, err
+	}
+	t.Image, t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", "", ""
+	j := job{Test: t, Made: m}
+	if j.startsReference() && p.Terms.Promise != "" { // the run does not name its store
+		j.Target = p.Target
+		switch {
+		case p.Repeat == "":
+			return j, engine.Invalidf("a program made %s and its nodes: only that can run it again",
+				p.Target)
+		case j.byFile():
+			return j, engine.Invalidf(
+				"the run does not say where %s was; its command may do it again: %s", p.Target,
+				p.Repeat)
+		}
+	}
+	j.Dir = ""
+	return j.found(t.Dir)
+}
+
+// testOf returns the test of a run whose folder has none, as those of a5945cc and 83c09d4.
+func testOf(p harness.Plan) (t engine.Test, err error) {
+	t = engine.Test{
+		Name: p.Suite, Where: p.Terms.Where, Model: p.Terms.Promise, Nodes: len(p.Nodes),
+		Workload: p.Workload, Concurrency: p.Concurrency, Rate: p.Rate, Nemesis: p.Nemesis,
+		Seed: p.Seed, Time: p.Time, Pace: p.Terms.Pace, Control: p.Control,
+	}
+	if slices.Contains(Clusters(), p.World) { // others are of nodes that ran already
+		t.Cluster = p.World
+	}
+	if t.Model == "" {
+		t.Settings, err = reference.SettingsOf(p)
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
+		t.Settings = append(t.Settings, name+"="+p.Terms.Settings[name])
+	}
+	return t, err
+}
+
+// found looks for the file and the client of a stored run in the folder where that was called, and
+// if they are not there any more, in the current one.
+func (j job) found(dir string) (job, error) {
+	if dir == "" || dir == here() {
+		return j, j.findable()
+	}
+	there := j
+	there.Dir = dir
+	if there.findable() == nil {
+		return there, nil
+	}
+	if err := j.findable(); err != nil {
+		return j, fmt.Errorf("%w; %s, where the run was called, does not have it either: "+
+			"call this from the folder that has it", err, dir)
+	}
+	return j, nil
+}
+
+// findable returns nil if the file that describes the store and the client's program are there.
+func (j job) findable() error {
+	if j.Dir != "" {
+		if _, err := os.Stat(j.Dir); err != nil {
+			return engine.Invalidf("%w", err)
+		}
+	}
+	var errs []error
+	if j.byFile() {
+		path := j.Target
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(j.Dir, path)
+		}
+		path, _ = target.Split(path)
+		_, err := os.Stat(path)
+		errs = append(errs, err)
+	}
+	if j.Client != "" {
+		words, err := bridge.Split(j.Client)
+		errs = append(errs, err, bridge.Options{Command: words, Dir: j.Dir}.Check())
+	}
+	if err := errors.Join(errs...); err != nil {
+		return engine.Invalidf("%w", err)
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package target
+
+import (
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/thirdparty"
+)
+
+type (
+	// A Run tells a store about a run: its workload, its terms and where output goes.
+	Run = engine.Session
+	// A Shell runs commands for nodes, usually in their containers.
+	Shell = engine.Shell
+	// NotReady is the error of a node that does not serve yet.
+	NotReady = engine.NotReady
+
+	// A Protocol is how clients talk to a store: Able says what they can do, and Open connects one.
+	Protocol = thirdparty.Protocol
+	// A Hello is what a client must know before its first operation.
+	Hello = thirdparty.Hello
+	// A Prober is a cluster that can ask the store itself whether a node is ready.
+	Prober = thirdparty.Prober
+	// A Setting is an option of a store or of its clients: its Name, Values and Doc.
+	Setting = thirdparty.Setting
+)
+
+// AnyValue as the last value of a setting allows every other one.
+const AnyValue = thirdparty.AnyValue
+
+// Defaults returns the default value of each setting, which is its first.
+func Defaults(all []Setting) map[string]string { return thirdparty.Defaults(all) }
+
+// Program returns the protocol for a client program, see package bridge. The program starts in
+// dir; empty: in the harness's working directory.
+func Program(command []string, dir string) Protocol { return thirdparty.Program(command, dir) }
+
+// Target returns the target that connects to the store's nodes in one run.
+func (s Store) Target(r Run) harness.Target {
+	if s.Connect != nil {
+		return s.Connect(r)
+	}
+	return thirdparty.Store{
+		Name: s.Name, Protocol: s.Protocol, Ready: templated(s.Ready),
+		Quiescent: templated(s.Quiescent),
+	}.Connect(r)
+}
+
+// templated returns a command whose templates are filled for each node, or nil for no words.
+func templated(words []string) thirdparty.Command {
+	if len(words) == 0 {
+		return nil
+	}
+	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
+	) []string {
+		return placeOf(n, members, settings).filled(words...)
+	}
+}

@@ -1,0 +1,155 @@
+package engine
+
+import (
+	"iter"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
+)
+
+// Names in a list of nemeses that are no kind of fault.
+const (
+	NoNemesis  = "none"
+	AllNemeses = "all" // every kind that the cluster and the store can have
+)
+
+// Kinds lists the kinds of faults.
+func Kinds() (names []string) {
+	for _, k := range nemesis.Kinds() {
+		names = append(names, k.Name)
+	}
+	return names
+}
+
+// Nemesis composes the nemeses of a comma-separated list. A kind may be followed by names of its
+// faults, as in "partition=halves+bridge,kill=coordinator".
+func Nemesis(list string, timing schedule.Timing) (harness.Nemesis, error) {
+	kinds := nemesis.Kinds()
+	var parts []harness.Nemesis
+	if list == AllNemeses {
+		for _, k := range kinds {
+			parts = append(parts, k.New(nil, timing))
+		}
+		return nemesis.Possible(parts...), nil
+	}
+	seen := make(map[string]bool)
+	for name, faults := range Listed(list) {
+		i := slices.Index(Kinds(), name)
+		switch {
+		case name == AllNemeses:
+			return nil, Invalidf(
+				"nemesis %q: %q stands by itself; it is every kind that the cluster can have", list,
+				AllNemeses)
+		case i < 0 && name != NoNemesis:
+			return nil, Invalidf("there is no nemesis %q, only %s, %s, %s", name, NoNemesis,
+				strings.Join(Kinds(), ", "), AllNemeses)
+		case faults != nil && (i < 0 || slices.Contains(faults, "")):
+			return nil, Invalidf("nemesis %q: which of its faults?", name)
+		case seen[name]:
+			return nil, Invalidf("nemesis %q is named twice", name)
+		case i >= 0:
+			parts = append(parts, kinds[i].New(faults, timing))
+		}
+		seen[name] = true
+	}
+	if len(parts) == 0 {
+		return nemesis.None{}, nil
+	}
+	return nemesis.Compose(parts...), nil
+}
+
+// Listed yields the kinds in a list of nemeses, each with the faults to which it is limited, if
+// any.
+func Listed(list string) iter.Seq2[string, []string] {
+	return func(yield func(string, []string) bool) {
+		for part := range strings.SplitSeq(list, ",") {
+			name, which, limited := strings.Cut(strings.TrimSpace(part), "=")
+			var faults []string
+			if limited {
+				faults = strings.Split(which, "+")
+			}
+			if !yield(name, faults) {
+				return
+			}
+		}
+	}
+}
+
+// Includes reports whether a list of nemeses includes a kind.
+func Includes(list, kind string) bool {
+	for name := range Listed(list) {
+		if name == kind || name == AllNemeses {
+			return true
+		}
+	}
+	return false
+}
+
+// timing returns the rhythm of a run's faults. Each goes on for some seconds after the store has
+// noticed it.
+func timing(gaps string, notice time.Duration) schedule.Timing {
+	t := schedule.Timing{Gaps: gaps}
+	if notice >= shortestFault {
+		t.FaultMin, t.FaultMax = notice+3*time.Second, notice+6*time.Second
+	}
+	return t
+}
+
+const (
+	// shortestFault is the least length of a fault by default. A store that is faster notices all.
+	shortestFault = 3 * time.Second
+	// faultMore is how much longer a run must be than the store takes to notice a fault.
+	faultMore = 15 * time.Second
+)
+
+// loadTime returns the length of a load with faults that the store notices. A default that is too
+// short for one such fault makes room for two, and a chosen time for one. Only a test that
+// contradicts itself is refused.
+func loadTime(t Test, chosen bool, store string, notice time.Duration) (time.Duration, error) {
+	least := notice + faultMore
+	switch {
+	case notice < shortestFault || t.Time >= least || t.Nemesis == NoNemesis:
+		return t.Time, nil
+	case !chosen:
+		return 2 * least, nil
+	case t.Pace.Notice == 0:
+		return least, nil
+	}
+	return t.Time, Invalidf("time %v: %s notices a fault after up to %v, so a run takes %v "+
+		"at least: raise or omit --time, or lower --notice", t.Time, store, notice, least)
+}
+
+// readSchedule reads the faults of the test's file. It also returns the test's list of nemeses with
+// the kinds that these faults need.
+func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list string,
+	err error,
+) {
+	data, err := os.ReadFile(t.Schedule)
+	if err != nil {
+		return nil, NoNemesis, Invalidf("read schedule: %w", err)
+	}
+	if faults, err = schedule.Decode(data); err == nil {
+		err = schedule.Validate(faults, nodes, t.Time)
+	}
+	if err != nil {
+		return nil, NoNemesis, Invalidf("%s: %w", t.Schedule, err)
+	}
+	list = t.Nemesis
+	for _, f := range faults {
+		switch {
+		case !slices.Contains(Kinds(), f.Kind):
+			return nil, NoNemesis, Invalidf("%s: fault %s: there is no kind %q, only %s",
+				t.Schedule, f.ID, f.Kind, strings.Join(Kinds(), ", "))
+		case list == NoNemesis:
+			list = f.Kind
+		case !Includes(list, f.Kind):
+			list += "," + f.Kind
+		}
+	}
+	return append([]harness.Fault{}, faults...), list, nil // empty means no faults, nil new ones
+}

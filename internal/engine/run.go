@@ -1,0 +1,186 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/report"
+	"cartwheel/internal/secret"
+)
+
+// Env is what a run needs and a test cannot hold. Only Store is required.
+type Env struct {
+	Store   Store
+	Running harness.Cluster // nodes that somebody else runs
+	Faults  []harness.Fault // if not nil, they replace the test's own
+	Secrets secret.Set      // are masked in all output
+	Results string          // folder for results; empty: nothing is written
+	Keep    bool            // leave the cluster running
+
+	// Command returns the command line that repeats a test.
+	Command func(Test) string
+	// Pages adds to a run's folder before its report is written.
+	Pages func(dir string, res harness.Result) error
+
+	Planned  func(p harness.Plan, dir string) // see [runner.Options], also for the next three
+	Progress func(runner.Progress)
+	Journal  io.Writer
+	Logger   *slog.Logger
+	Note     func(text string) // reports what happens before the load
+}
+
+// A Run is a test that has been checked, and lacks only its cluster.
+type Run struct {
+	Test    Test // with its defaults
+	Env     Env
+	Session Session
+	Options runner.Options // without Cluster and Target
+}
+
+// Prepare checks a test and derives its run. It starts no node. All problems are reported at once,
+// as [ErrInvalid].
+func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
+	info, chosenTime := env.Store.Info(), t.Time
+	var nodes []harness.NodeID
+	if env.Running != nil {
+		nodes = env.Running.Nodes()
+		info.Nodes = len(nodes)
+	}
+	t = t.WithDefaults(info)
+	invalid := t.validate(info, len(nodes))
+	if env.Running == nil {
+		nodes = NodeNames(max(1, t.Nodes))
+	}
+	addresses := make(map[harness.NodeID]string, len(nodes))
+	for _, n := range nodes {
+		if addresses[n] = ""; env.Running != nil {
+			addresses[n] = env.Running.Address(n)
+		}
+	}
+	w, badWorkload := env.Store.Workload(ctx, t, addresses)
+	faults, pace := env.Faults, w.Terms.Pace
+	var badFaults error
+	switch {
+	case faults != nil:
+	case t.Schedule != "":
+		faults, t.Nemesis, badFaults = t.readSchedule(nodes)
+	default:
+		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
+	}
+	nemesis, badNemesis := Nemesis(t.Nemesis, timing(t.Gaps, pace.Notice))
+	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults); err != nil {
+		return nil, err
+	}
+	if err := hasRoles(env.Store, t.Nemesis, faults, len(nodes)); err != nil {
+		return nil, err
+	}
+	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
+	r := &Run{Test: t, Env: env}
+	if chosenTime != 0 && t.Time != chosenTime {
+		r.Notef("the load takes %v, not %v: %s detects a fault after up to %v (--notice)", t.Time,
+			chosenTime, info.Name, pace.Notice)
+	}
+	log := &clientLog{secrets: env.Secrets}
+	r.Session = Session{
+		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
+		Clients: (t.Concurrency + len(nodes) - 1) / len(nodes),
+	}
+	r.Options = runner.Options{
+		Suite: t.Name, Seed: t.Seed, Workload: w, Nemesis: nemesis, Schedule: faults,
+		Concurrency: t.Concurrency, Time: t.Time, Rate: t.Rate, Mutant: t.Mutant,
+		Control:    t.Control,
+		StartLimit: pace.Startup, ReadyLimit: pace.Startup, OpTimeout: pace.Timeout,
+		ConvergeLimit: pace.Settle,
+		Dir:           env.Results, Keep: env.Keep, Mask: env.Secrets.Mask,
+		Planned: log.in(r.planned), Report: r.report,
+		Progress: env.Progress, Journal: env.Journal, Logger: env.Logger,
+	}
+	if env.Command != nil {
+		r.Options.Repeat = env.Command(t)
+	}
+	return r, nil
+}
+
+// NodeNames names the nodes of a cluster that a run starts: n1, n2 and so on.
+func NodeNames(n int) []harness.NodeID {
+	nodes := make([]harness.NodeID, n)
+	for i := range nodes {
+		nodes[i] = harness.NodeID(fmt.Sprintf("n%d", i+1))
+	}
+	return nodes
+}
+
+// Notef reports what happens before the load.
+func (r *Run) Notef(format string, args ...any) {
+	if r.Env.Note != nil {
+		r.Env.Note(fmt.Sprintf(format, args...))
+	}
+}
+
+// planned saves the test before anything starts, so that even a killed run can be replayed.
+func (r *Run) planned(p harness.Plan, dir string) {
+	if dir != "" {
+		if err := r.Test.save(dir); err != nil {
+			r.Notef("the test was not saved: %v", err)
+		}
+	}
+	if r.Env.Planned != nil {
+		r.Env.Planned(p, dir)
+	}
+}
+
+func (r *Run) report(dir string, res harness.Result, h []harness.Op) (err error) {
+	if r.Env.Pages != nil {
+		err = r.Env.Pages(dir, res)
+	}
+	return errors.Join(err, maskLogs(dir, r.Env.Secrets), WriteReport(dir, res, h))
+}
+
+// WriteReport writes a run's page, and the list of all runs beside its folder.
+func WriteReport(dir string, res harness.Result, h []harness.Op) error {
+	return errors.Join(report.Write(dir, res, h), report.WriteIndex(filepath.Dir(dir)))
+}
+
+// Limits of runs in real time, see [runner.Options].
+const (
+	stallAfter   = 30 * time.Second
+	overtime     = 30 * time.Second
+	previewEvery = 5 * time.Second
+)
+
+// On executes the run on a cluster in real time. If its nodes lack a table or bucket, the error
+// names the commands in prepare.
+func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
+	o, session := r.Options, r.Session
+	if err := possibleOn(c, o.Schedule); err != nil {
+		return Failed(err)
+	}
+	running, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, prepare: prepare}
+	session.Waiting = waiter.waiting
+	o.Cluster, o.Target = c, r.Env.Store.Connect(session)
+	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
+	res, err := runner.Run(running, o)
+	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
+		if res.Dir != "" {
+			err = fmt.Errorf("%w; %s", err, lastWords(res.Dir, e.Node))
+		}
+		if ctx.Err() == nil {
+			err = fmt.Errorf("%w%s", err, waiter.advice(o.StartLimit))
+		}
+	}
+	return res, err
+}
+
+// Failed returns the result of a run that did not start.
+func Failed(err error) (harness.Result, error) {
+	return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
+}

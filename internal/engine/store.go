@@ -1,0 +1,65 @@
+package engine
+
+import (
+	"context"
+	"io"
+
+	"cartwheel/harness"
+)
+
+// A Store is a system under test. It brings everything that depends on the system: its settings,
+// its workloads with their checkers, and its clients.
+type Store interface {
+	Info() Info
+	// Workload returns the workload of a test, with the test's settings applied and the store's
+	// times in its Terms. It refuses settings that the store lacks. nodes has the address of each
+	// node; it is empty for one that has not been started.
+	Workload(ctx context.Context, t Test, nodes map[harness.NodeID]string) (harness.Workload, error)
+	// Connect returns the target through which one run reaches the nodes.
+	Connect(Session) harness.Target
+}
+
+// Info is what is known of a store before any test.
+type Info struct {
+	Name     string
+	Workload string // the default
+	Nodes    int    // default size of a cluster
+	Least    int    // smallest size of a cluster
+	Replicas int    // of each key; 0: unknown
+}
+
+// A Session tells a store about a run.
+type Session struct {
+	Store    harness.StoreOptions
+	Workload string        // its name
+	Terms    harness.Terms // consistency model, settings and prefix of keys
+	Clients  int           // how many clients use a node at the same time, if known
+	// receives what client programs print to standard error; nil: dropped
+	Stderr io.Writer
+	// Mask removes secrets from the errors of clients and the output of commands; optional.
+	Mask  func(text string) string
+	Shell Shell // runs the store's commands for its nodes; nil: they are not run
+
+	// Waiting is called each time a node that has never served turns out not to be ready; optional.
+	Waiting func(*NotReady)
+}
+
+// A Shell runs commands for nodes, usually in their containers.
+type Shell interface {
+	// Exec runs a command to its end, and returns its output and its exit status. An error means
+	// that it did not run, or that ctx ended first.
+	Exec(ctx context.Context, n harness.NodeID, command []string) (output string, status int,
+		err error)
+}
+
+// NotReady is the error of a node that does not serve yet.
+type NotReady struct {
+	Node harness.NodeID
+	Err  error
+}
+
+// Error returns what the node or its client answered.
+func (e *NotReady) Error() string { return e.Err.Error() }
+
+// Unwrap returns the underlying error.
+func (e *NotReady) Unwrap() error { return e.Err }

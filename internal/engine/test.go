@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/nemesis/schedule"
+)
+
+// A Test says which run to do. The zero value of a field is its default.
+type Test struct {
+	Name string `json:"name,omitempty"` // of the run and its folder; default: the workload's
+
+	harness.Where // the store, and its nodes if somebody else runs them
+	// the store's settings, each as NAME=VALUE
+	Settings []string `json:"settings,omitempty"`
+	// the consistency model; default: the store's
+	Model harness.Promise `json:"model,omitempty"`
+
+	Cluster string `json:"cluster,omitempty"` // where a run starts nodes; default "docker"
+	Nodes   int    `json:"nodes,omitempty"`   // default: the store's
+	Image   string `json:"image,omitempty"`   // replaces the store's container image
+	Overlay string `json:"overlay,omitempty"` // file for "go build -overlay"
+	Capture string `json:"capture,omitempty"` // tcpdump filter for packets to record
+
+	Workload    string  `json:"workload,omitempty"`    // default: the store's
+	Concurrency int     `json:"concurrency,omitempty"` // clients; default: twice the nodes
+	Rate        float64 `json:"rate,omitempty"`        // operations a second, in total
+
+	Nemesis  string `json:"nemesis,omitempty"`  // see [Nemesis]; default "partition"
+	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]
+	Schedule string `json:"schedule,omitempty"` // file of faults that replace the drawn ones
+
+	Seed uint64 `json:"seed"`
+	// of the load; default 30s, or more for a store that notices faults late
+	Time time.Duration `json:"time,omitempty"`
+	Pace harness.Pace  `json:"pace,omitzero"` // overrides the store's times
+
+	Mutant  string `json:"mutant,omitempty"`  // the seeded bug that the store has
+	Control bool   `json:"control,omitempty"` // the run is expected to fail
+}
+
+// ErrInvalid marks a test that cannot be run.
+var ErrInvalid = errors.New("invalid test")
+
+// Invalidf returns an error that is [ErrInvalid].
+func Invalidf(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", ErrInvalid, fmt.Errorf(format, args...))
+}
+
+// WithDefaults returns the test with the defaults for a store.
+func (t Test) WithDefaults(s Info) Test {
+	t.Workload = cmp.Or(t.Workload, s.Workload)
+	t.Name = cmp.Or(t.Name, t.Workload)
+	t.Nemesis = cmp.Or(t.Nemesis, "partition")
+	t.Cluster = cmp.Or(t.Cluster, "docker")
+	t.Time = cmp.Or(t.Time, 30*time.Second)
+	t.Nodes = cmp.Or(t.Nodes, s.Nodes)
+	t.Concurrency = cmp.Or(t.Concurrency, 2*t.Nodes)
+	return t
+}
+
+// Problems collects what is wrong with a test, so that a user sees all of it at once.
+type Problems []error
+
+// Need adds a problem unless ok.
+func (p *Problems) Need(ok bool, format string, args ...any) {
+	if !ok {
+		*p = append(*p, fmt.Errorf(format, args...))
+	}
+}
+
+// Err returns the problems as [ErrInvalid], or nil.
+func (p Problems) Err() error {
+	if len(p) == 0 {
+		return nil
+	}
+	return Invalidf("%w", errors.Join(p...))
+}
+
+// validate checks the numbers of a test with defaults. Names are checked where they are looked up.
+func (t Test) validate(s Info, running int) error {
+	var p Problems
+	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: %s", t.Gaps,
+		strings.Join(schedule.Gaps(), ", "))
+	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
+	p.Need(t.Nodes >= max(1, s.Least),
+		"%d nodes: the store keeps %d replicas of each key, so there must be at least as many",
+		t.Nodes, max(1, s.Least))
+	p.Need(running == 0 || t.Nodes == running, "%d nodes: %d run already", t.Nodes, running)
+	for _, f := range TimeFlags(&t.Pace) {
+		p.Need(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
+	}
+	p.Need(t.Port == 0 || len(t.Attach) > 0,
+		"port %d: it is for containers that run already (--attach)", t.Port)
+	p.Need(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
+	p.Need(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a number from 0", t.Rate)
+	p.Need(t.Capture == "" || !harness.Simulated(t.Cluster),
+		"capture: a simulation has no packets. Leave it out, the trace.jsonl of a run with "+
+			"--cluster sim has its messages, or use --cluster docker")
+	p.Need(t.Image == "" || t.Overlay == "",
+		"an image and an overlay: the overlay would change nothing")
+	return p.Err()
+}
+
+// A TimeFlag is a field of a pace, with the flag that sets it.
+type TimeFlag struct {
+	Name  string
+	Value *time.Duration
+}
+
+// TimeFlags lists the fields of a pace.
+func TimeFlags(p *harness.Pace) []TimeFlag {
+	return []TimeFlag{
+		{"--startup", &p.Startup},
+		{"--timeout", &p.Timeout},
+		{"--notice", &p.Notice},
+		{"--settle", &p.Settle},
+	}
+}
+
+// testFile holds the test in a run's folder.
+const testFile = "test.json"
+
+func (t Test) save(dir string) error {
+	data, err := json.MarshalIndent(t, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, testFile), append(data, '\n'), 0o644)
+}
+
+// Load reads the test of a run's folder. The error is [io/fs.ErrNotExist] if it has none.
+func Load(dir string) (t Test, err error) {
+	path := filepath.Join(dir, testFile)
+	data, err := os.ReadFile(path)
+	if err == nil {
+		if err = json.Unmarshal(data, &t); err != nil {
+			err = Invalidf("%s is damaged: %w", path, err)
+		}
+	}
+	return t, err
+}

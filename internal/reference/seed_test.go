@@ -1,0 +1,28 @@
+package reference
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+func TestAMutationChangesOneAspect(t *testing.T) {
+	r, changes := rand.New(rand.NewPCG(1, 2)), map[[3]bool]int{}
+	for seed := range uint64(100) {
+		seed = Mutate(seed, r)
+		other := Mutate(seed, r)
+		if other == seed || other >= 1<<53 {
+			t.Errorf("%d became %d", seed, other)
+		}
+		changes[[3]bool{
+			Crowd(seed) != Crowd(other), Swarm(seed, "cart") != Swarm(other, "cart"),
+			vary(seed, harness.StoreOptions{}) != vary(other, harness.StoreOptions{}),
+		}]++
+	}
+	for _, want := range [][3]bool{{}, {0: true}, {1: true}, {2: true}} {
+		if changes[want] < 10 || len(changes) != 4 {
+			t.Fatalf("workloads, faults and settings have changed so: %v", changes)
+		}
+	}
+}

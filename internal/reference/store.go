@@ -1,0 +1,144 @@
+package reference
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/target/cartwheel"
+	"cartwheel/internal/engine"
+	"cartwheel/nemesis"
+	"cartwheel/workloads/together"
+)
+
+// DefaultWorkload is that of a test which names none.
+const DefaultWorkload = "cart"
+
+// A Store is the reference store, or a variant of it that a program has made.
+type Store struct {
+	Name                   string
+	Nodes, Least, Replicas int // see [engine.Info]
+	Target                 func(engine.Session) harness.Target
+}
+
+// Info describes the store.
+func (s Store) Info() engine.Info {
+	return engine.Info{
+		Name: s.Name, Workload: DefaultWorkload, Nodes: s.Nodes, Least: s.Least,
+		Replicas: s.Replicas,
+	}
+}
+
+// Connect returns the target of one run.
+func (s Store) Connect(r engine.Session) harness.Target { return s.Target(r) }
+
+// Settings of requests and of the search. Those of nodes and clients are in [cartwheel.Set].
+const (
+	ReadQuorum  = "read-quorum"
+	WriteQuorum = "write-quorum"
+	Quorum      = "quorum"
+	Repair      = "repair"
+	Durability  = "durability"
+	Vary        = "vary" // the seed draws the settings that nobody has set
+)
+
+// What nodes keep in memory under disk faults in containers: no block that was read, and few
+// writes. Otherwise all that a run writes stays in memory, and a disk that fails reads is never
+// read. A simulated disk fails above the storage engine, whatever that caches.
+const (
+	cacheLittle    = 1
+	memtableLittle = 16 << 10
+)
+
+// Workload returns a test's workload with its settings.
+func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]string,
+) (harness.Workload, error) {
+	w, unknown := Workload(t.Workload)
+	var p engine.Problems
+	a, varied := s.apply(t.Settings, &w.Store, &p)
+	p.Need(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
+		"it guarantees, see docs/GUARANTEES.md", s.Name)
+	p.Need(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
+	p.Need(!strings.Contains(t.Workload, together.Separator) || a == ask{},
+		"workload %q: each part has its own quorums, repair and durability, as in "+
+			"cart.r1.w3.strict+set", t.Workload)
+	if err := errors.Join(unknown, p.Err()); err != nil {
+		return harness.Workload{}, err
+	}
+	if varied {
+		w.Store = keepUp(vary(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
+		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
+	}
+	if !harness.Simulated(t.Cluster) && engine.Includes(t.Nemesis, nemesis.DiskKind) {
+		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, cacheLittle)
+		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, memtableLittle)
+	}
+	w.Terms.Pace = t.Pace
+	return a.of(w), nil
+}
+
+// apply reads settings. Those of nodes go into o; it returns the others.
+func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Problems) (a ask,
+	varied bool,
+) {
+	for _, setting := range settings {
+		name, value, ok := strings.Cut(setting, "=")
+		replicas := func() int {
+			n, _ := strconv.Atoi(value)
+			p.Need(n >= 1 && n <= s.Replicas, "%s %s: must be from 1 to the %d replicas of a key",
+				strings.ReplaceAll(name, "-", " "), value, s.Replicas)
+			return n
+		}
+		oneOf := func(values ...string) string {
+			last := len(values) - 1
+			p.Need(slices.Contains(values, value), "%s %q: %s or %s", name, value,
+				strings.Join(values[:last], ", "), values[last])
+			return value
+		}
+		switch {
+		case !ok:
+			p.Need(false, "setting %q: write NAME=VALUE", setting)
+		case name == ReadQuorum:
+			a.r = replicas()
+		case name == WriteQuorum:
+			a.w = replicas()
+		case name == Quorum:
+			a.quorum = oneOf(quorums...)
+		case name == Repair:
+			a.repair = oneOf(repairs...)
+		case name == Durability:
+			a.durability = oneOf("all", "one", "none")
+		case name == Vary:
+			varied = oneOf("true", "false") == "true"
+		default:
+			err := cartwheel.Set(o, name, value)
+			p.Need(err == nil, "%w", err)
+		}
+	}
+	return a, varied
+}
+
+// SettingsOf returns settings that give the requests and nodes of a stored plan.
+func SettingsOf(p harness.Plan) (settings []string, err error) {
+	w, err := Workload(p.Workload)
+	if err != nil {
+		return nil, err
+	}
+	add := func(differs bool, name string, value any) {
+		if differs {
+			settings = append(settings, fmt.Sprintf("%s=%v", name, value))
+		}
+	}
+	add(w.Read.R != p.Read.R, ReadQuorum, p.Read.R)
+	add(w.Write.W != p.Write.W, WriteQuorum, p.Write.W)
+	add(w.Read.Strict != p.Read.Strict || w.Write.Strict != p.Write.Strict, Quorum,
+		map[bool]string{true: "strict", false: "sloppy"}[p.Write.Strict])
+	add(w.Read.Repair != p.Read.Repair, Repair, p.Read.Repair)
+	add(w.Write.Durability != p.Write.Durability, Durability, p.Write.Durability)
+	return append(settings, cartwheel.Changed(w.Store, p.Store)...), nil
+}

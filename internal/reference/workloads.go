@@ -1,0 +1,110 @@
+package reference
+
+import (
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/internal/engine"
+	"cartwheel/workloads/anything"
+	"cartwheel/workloads/cart"
+	"cartwheel/workloads/counter"
+	"cartwheel/workloads/library"
+	"cartwheel/workloads/register"
+	"cartwheel/workloads/session"
+	"cartwheel/workloads/together"
+)
+
+// Workloads returns all workloads, with the checkers that every run has. Seeds draw from this
+// list, so its order decides what a seed runs.
+func Workloads() []harness.Workload {
+	all := slices.Concat(
+		cart.Presets(),
+		counter.Presets(),
+		register.Presets(),
+		session.Presets(),
+		library.Presets(),
+		[]harness.Workload{anything.Workload(), anything.Episodes()},
+	)
+	for i := range all {
+		w := &all[i]
+		if w.Checkers = withCommon(w.Checkers); w.IfCollected != nil {
+			w.IfCollected = withCommon(w.IfCollected)
+		}
+	}
+	return all
+}
+
+// withCommon adds to a workload's checkers what all runs have.
+func withCommon(own []harness.Checker) []harness.Checker {
+	all := append(slices.Clone(own), checker.Progress())
+	for i, c := range all {
+		if slices.Contains(ofAnswers, c.Name()) {
+			all[i] = checker.Outliving(c)
+		}
+	}
+	return all
+}
+
+// ofAnswers are the checkers that compare answers with what was acknowledged before.
+var ofAnswers = []string{
+	"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones",
+}
+
+// Names lists the workloads that a correct store passes, and with controls also the others.
+func Names(controls bool) (names []string) {
+	for _, w := range Workloads() {
+		if controls || !w.Control {
+			names = append(names, w.Name)
+		}
+	}
+	return names
+}
+
+// Workload finds a workload by its name, or several that run at the same time: "cart+register".
+// A name may end with what the requests ask for: "cart.r1.w3.strict.blocking".
+func Workload(name string) (harness.Workload, error) {
+	if !strings.Contains(name, together.Separator) {
+		return workload(name)
+	}
+	var parts []harness.Workload
+	for one := range strings.SplitSeq(name, together.Separator) {
+		w, err := workload(one)
+		if err == nil && w.Control {
+			err = engine.Invalidf("workload %s must be found invalid, so it runs alone", one)
+		}
+		if err != nil {
+			return w, err
+		}
+		parts = append(parts, w)
+	}
+	w, err := together.Workload(parts...)
+	if err != nil {
+		err = engine.Invalidf("workload %q: %w", name, err)
+	}
+	return w, err
+}
+
+func workload(name string) (harness.Workload, error) {
+	base, words, asks := strings.Cut(name, askSeparator)
+	all := Workloads()
+	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
+	if i < 0 {
+		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s", base,
+			strings.Join(Names(true), ", "))
+	}
+	w := all[i]
+	if !asks {
+		return w, nil
+	}
+	a, err := parseAsk(words)
+	if err != nil {
+		return w, engine.Invalidf("workload %q: %w", name, err)
+	}
+	if w.Read.R == 0 {
+		return w, engine.Invalidf("workload %q: %s chooses its quorums itself", name, base)
+	}
+	w.Name = name
+	return a.of(w), nil
+}

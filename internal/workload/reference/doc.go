@@ -1,2 +1,0 @@
-// Package reference lists the workloads of the reference store.
-package reference
