@@ -23,10 +23,10 @@ verdicts, anomalies by kind, acknowledged operations outside and inside faults, 
 list of all runs, results/index.html, shows the same.
 
 With two stores: alternates between them, with the same seeds, and prints how often each verdict and
-each kind of anomaly appeared, with 95 % confidence intervals, what was acknowledged, and the median, lowest
-and highest latencies. Flags after a store's name are for that store; all others are for both. Each is
-a flag of "cartwheel test". A version may follow a store's name after a colon. For the store
-cartwheel that is a commit, tag or branch of the checkout.`,
+each kind of anomaly appeared, with 95 % confidence intervals, what was acknowledged, and the
+median, lowest and highest latencies. Flags after a store's name are for that store; all others are
+for both. Each is a flag of "cartwheel test". A version may follow a store's name after a colon. For
+the store cartwheel that is a commit, tag or branch of the checkout.`,
 		Example: `  cartwheel compare results/20261220T183835Z-cart-7 results/latest
   cartwheel compare etcd 'etcd --set reads=serializable' --workload register --count 5
   cartwheel compare etcd:3.4 etcd:3.5 --nemesis partition,kill

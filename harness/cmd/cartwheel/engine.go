@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/internal/plaintext"
@@ -130,13 +131,16 @@ If a run on Kubernetes was killed on this machine, it also cleans the current co
 				}
 				done = done.Plus(d)
 			}
-			_, err = fmt.Fprintf(a.out,
-				"removed what %d runs left: %d containers, %d networks, %d volumes, %d images\n",
-				done.Runs, done.Containers, done.Networks, done.Volumes, done.Images)
+			_, err = fmt.Fprintf(a.out, "removed what %s left: %s, %s, %s, %s\n",
+				story.Count(done.Runs, "run", "runs"),
+				story.Count(done.Containers, "container", "containers"),
+				story.Count(done.Networks, "network", "networks"),
+				story.Count(done.Volumes, "volume", "volumes"),
+				story.Count(done.Images, "image", "images"))
 			if err == nil && done.Released > 0 {
 				_, err = fmt.Fprintf(a.out,
-					"repaired %d nodes that runs were attached to: they run, without faults\n",
-					done.Released)
+					"repaired %s that runs were attached to: running, without faults\n",
+					story.Count(done.Released, "node", "nodes"))
 			}
 			if err != nil {
 				return fmt.Errorf("print what was removed: %w", err)

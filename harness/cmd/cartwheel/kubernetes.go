@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s"
 	"cartwheel/harness/cluster/k8s/kube"
@@ -80,6 +81,7 @@ func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
 		return fmt.Errorf("clean the context %q: %w", c.Context, err)
 	}
 	forget()
-	a.tell("removed what runs left in the Kubernetes context %q: %d objects", c.Context, n)
+	a.tell("removed what runs left in the Kubernetes context %q: %s", c.Context,
+		story.Count(n, "object", "objects"))
 	return nil
 }

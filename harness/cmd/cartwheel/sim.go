@@ -33,7 +33,7 @@ A seed gives the same run on every machine. To verify this, one seed in fifty ru
 It takes the flags of "cartwheel test", except those about real nodes and third-party stores.
 --seed is another name for --first, and --count for --seeds.
 
-Each seed also chooses settings of the store and, with --nemesis all, which kinds of faults are injected.
+Each seed also chooses settings of the store and, with --nemesis all, its kinds of faults.
 
 With --ties many messages arrive at the same instant, so that the store's code runs in parallel.
 This finds data races and missing locks. A seed then repeats only the load and the faults.
