@@ -2,6 +2,7 @@ package harness
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"time"
 )
@@ -20,7 +21,7 @@ type Client interface {
 	Close() error
 }
 
-// A Doer is a client that can also do [CAS], [Add] or [Append].
+// A Doer is a client that can do more: [CAS], [Add], [Append] or a workload's custom functions.
 type Doer interface {
 	Client
 	// Do makes one attempt at such an operation. It returns [ErrOtherValue] if a compare-and-set
@@ -151,6 +152,8 @@ type Reading struct {
 	State string // replica reads only: a digest of the copy
 	Flaws []Flaw // episodes only
 	Meta  *Meta
+	// custom functions only: the answer, as JSON
+	Result json.RawMessage
 }
 
 // A Target is a store under test. It knows how to reach each node of a cluster. It is safe for

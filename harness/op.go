@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -41,22 +42,8 @@ const (
 	Remove = "remove" // removes Element from a set; without one, all that the client finds there
 )
 
-// Episode is a function of our own store: several calls of its client library, whose answers a
-// model judges. Action is the theme, and Element the seed of the calls.
-const Episode = "episode"
-
-// Themes of episodes.
-const (
-	OfKeys    = "keys"    // gets, puts, deletes and listings
-	OfTime    = "time"    // the same where values expire or the last write wins, by nodes' clocks
-	OfValues  = "values"  // carts, sets, counters and registers
-	OfOptions = "options" // of requests, buckets and nodes
-)
-
-// Themes lists them.
-func Themes() []string { return []string{OfKeys, OfTime, OfValues, OfOptions} }
-
-// Functions lists everything that a client of another store may do.
+// Functions lists the standard functions of clients of third-party stores. A workload may add its
+// own, see [Op.IsCustom].
 func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
 
 // AskQuiescent is the Action of the settle phase if a third-party store is asked whether it is
@@ -106,6 +93,15 @@ type Op struct {
 	Element string   `json:"element,omitempty"` // what Action is about
 	Request *Request `json:"request,omitempty"` // nil: as the plan says for all operations
 
+	// the keys of a custom function that has several; Key is then empty
+	Keys []string `json:"keys,omitempty"`
+	// of a custom function: any JSON that its workload and its clients agree on
+	Args json.RawMessage `json:"args,omitempty"`
+	// the custom function changes nothing, so its failure is always a Fail
+	ReadOnly bool `json:"read_only,omitempty"`
+	// of a custom function: the client's answer, any JSON
+	Result json.RawMessage `json:"result,omitempty"`
+
 	Siblings []Sibling `json:"siblings,omitempty"` // seen by a read, or left behind by a put
 	// the context that came with the answer; it covers exactly Siblings
 	Token []byte `json:"token,omitempty"`
@@ -140,7 +136,28 @@ func (o Op) IsWrite() bool { return o.F == Put || o.F == Delete }
 
 // Changes reports whether the operation may change the store.
 func (o Op) Changes() bool {
-	return o.IsWrite() || slices.Contains([]string{CAS, Add, Append, Remove}, o.F)
+	return o.IsWrite() || o.IsOfElement() || o.F == CAS || o.IsCustom() && !o.ReadOnly
+}
+
+// IsOfElement reports whether the operation adds its Element to a collection or removes it.
+func (o Op) IsOfElement() bool { return o.F == Add || o.F == Append || o.F == Remove }
+
+// IsCustom reports whether a client's operation has a function that its workload defines, such as
+// "transfer". The harness passes Keys, Args and Result on without interpreting them.
+func (o Op) IsCustom() bool {
+	switch o.F {
+	case "", Get, Put, Delete, CAS, Add, Append, Remove, ReplicaRead, Audit, Episode:
+		return false
+	}
+	return o.Process >= 0
+}
+
+// AllKeys returns the keys of an operation: none, one or several.
+func (o Op) AllKeys() []string {
+	if o.Key != "" {
+		return []string{o.Key}
+	}
+	return o.Keys
 }
 
 // A Sibling is one version that a read showed.
@@ -151,48 +168,9 @@ type Sibling struct {
 	Write string `json:"write,omitempty"`
 }
 
-// Kinds of flaws.
-const (
-	TreeDrift     = "tree-drift"     // a hash tree does not match the records below it
-	DamagedRecord = "damaged-record" // the stored bytes cannot be what was written
-	// a tombstone that should have been collected: nothing holds it, but it is still there after
-	// several searches
-	TombstoneLeft = "tombstone-left"
-	// peers know events of this node that the node itself has forgotten
-	Amnesia       = "amnesia"
-	EndlessRepair = "endless-repair" // it repairs the same difference again and again
-
-	TwiceOwner = "twice-owner" // a partition has fewer distinct owners than replicas
-	// one of several nodes of equal capacity owns more than its share
-	UnevenShares = "uneven-shares"
-	OtherLayout  = "other-layout" // it uses another layout of the cluster than its peers
-	// it counts a node as a member although it knows that the node was removed
-	ReturnedMember = "returned-member"
-	// it has forgotten that a member left, and would accept it again
-	ForgottenMember = "forgotten-member"
-
-	HintFlood   = "hint-flood"   // it sent more hints to one node at the same time than allowed
-	WastedCalls = "wasted-calls" // it kept calling a peer that did not answer
-	Unchecked   = "unchecked"    // it gave up comparing its hash trees with its records
-	// it dropped hints that one of their owners had not acknowledged
-	AstrayHints = "astray-hints"
-	// hints still wait for a peer although the peer has been up for long
-	StuckHints = "stuck-hints"
-	// background work did not slow down while clients' requests were late
-	Starved = "starved"
-	// work that must end by itself after the last fault, and did not: hints, repairs, a change of
-	// members, the collection of tombstones
-	Unfinished = "unfinished"
-	// an answer, at any time of the run, that contradicts its request or another answer; the flaw
-	// names the node that gave it
-	WrongAnswer = "wrong-answer"
-
-	// A monitor of a simulated cluster sees these, at any time of the run. They name the node, too.
-
-	LostCopy  = "lost-copy" // a node lacks what it has acknowledged, or deleted it too early
-	Neglected = "neglected" // a node left out a step, although nothing kept it from that
-	Needless  = "needless"  // a node refused, waited, sent or complained without a cause
-)
+// Unfinished is the kind of [Flaw] for background work that must end by itself after the last
+// fault, and did not.
+const Unfinished = "unfinished"
 
 // A Flaw is something that a node found wrong with itself.
 type Flaw struct {
@@ -211,13 +189,13 @@ func SiblingSet(siblings []Sibling) string {
 	return strings.Join(lines, "\n")
 }
 
-// CopyState identifies the copy that a replica read returned: by its digest, or by its siblings if
+// CopyState identifies the copy that a replica read returned: by its digest, or by its answer if
 // the store has no digests. Equal copies have equal strings.
 func (o Op) CopyState() string {
 	if o.State != "" {
 		return o.State
 	}
-	return SiblingSet(o.Siblings)
+	return SiblingSet(o.Siblings) + string(o.Result)
 }
 
 // Meta is what a store reports about how it served a request. Stores that report nothing omit it.

@@ -3,6 +3,8 @@ package harness
 import (
 	"context"
 	"fmt"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Perform does one operation and returns its completion.
@@ -35,6 +37,11 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write,
 		got.State, got.Meta
 	op.Flaws = got.Flaws
+	if len(got.Result) == 0 || jsontext.Value(got.Result).IsValid() {
+		op.Result = got.Result
+	} else if err == nil { // a history with it could not be read back
+		err = fmt.Errorf("the client's result is not valid JSON with unique names: %.200q", got.Result)
+	}
 	if b, able := c.(Blamer); able && err != nil {
 		op.Blamed = b.Blames(err)
 	}

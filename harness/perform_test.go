@@ -72,6 +72,14 @@ func TestPerformAsksClientsThatCanForMore(t *testing.T) {
 			err: errors.New("time-out"), called: "adde", want: Info, says: true,
 		},
 		{
+			name: "a custom function that may have happened", op: Op{F: "transfer"},
+			err: errors.New("time-out"), called: "transfer", want: Info, says: true,
+		},
+		{
+			name: "a custom function that only reads", op: Op{F: "sum", ReadOnly: true},
+			err: errors.New("time-out"), called: "sum", want: Fail, says: true,
+		},
+		{
 			name: "an append that was refused", op: Op{F: Append, Element: "e"},
 			err: definite{errors.New("refused")}, called: "appende", want: Fail, says: true,
 		},
@@ -184,6 +192,18 @@ func TestOnlyAnObservedFaultIsProven(t *testing.T) {
 	} {
 		if got := c.e.Proven(); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestAResultThatNoHistoryCanHoldMakesTheOutcomeUnknown(t *testing.T) {
+	for result, want := range map[string]Kind{
+		`{"a":[1]}`: OK, `{"a":1,"a":2}`: Info, `"\ud800"`: Info, `{`: Info,
+	} {
+		client := &abler{scripted{reading: Reading{Result: []byte(result)}}}
+		got := Workload{}.Perform(t.Context(), client, Op{F: "dequeue"})
+		if got.Kind != want || (string(got.Result) == result) != (want == OK) {
+			t.Errorf("%s: got %s with %s, want %s", result, got.Kind, got.Result, want)
 		}
 	}
 }

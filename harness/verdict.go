@@ -151,7 +151,7 @@ type Where struct {
 
 // Abilities are what the clients of a store can do.
 type Abilities struct {
-	Can []string `json:"can,omitempty"` // Get, Put, Delete, CAS, Add, Append
+	Can []string `json:"can,omitempty"` // of [Functions], and custom ones
 	// answers carry a token, and a put with it supersedes what the token covers
 	Contexts bool `json:"contexts,omitempty"`
 	// the store may store a write twice whose outcome is unknown
@@ -265,6 +265,10 @@ type Workload struct {
 	// Optional: a workload needs them if its checkers expect a delete to leave something.
 	IfCollected []Checker
 	Events      []Event
+	// FinalRead returns the custom operation that reads a key at the end, through each node. It
+	// gets the key "" if operations had none. The history has it as a [ReplicaRead] whose Action is
+	// its function. Optional: by default the target reads each key.
+	FinalRead func(key string) Op
 	// Unsettled returns the keys of a history that have not converged by their last final reads.
 	// The runner reads these again until its deadline. Optional: the default is the keys on which
 	// the replicas disagree.

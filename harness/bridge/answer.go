@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -22,7 +23,7 @@ type answer struct {
 
 // Fields that lines of a client may have.
 var (
-	answerFields   = []string{"kind", "siblings", "token", "write", "error"}
+	answerFields   = []string{"kind", "siblings", "token", "write", "error", "result"}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
 	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects"}
 )
@@ -66,7 +67,7 @@ func readAnswer(text string) (a answer, err error) {
 			return a, err
 		}
 	}
-	a.kind = harness.Kind(kind)
+	a.kind, a.reading.Result = harness.Kind(kind), o["result"]
 	for _, raw := range siblings {
 		v, err := siblingOf(raw)
 		if err != nil {
@@ -196,11 +197,31 @@ func parseGreeting(text string) (able Able, err error) {
 		)
 	}
 	for _, f := range able.Can {
-		if !slices.Contains(Functions(), f) {
-			return Able{}, broken(Names, "the client can do "+quote(f), "there are "+there)
+		if misnamed(f, able.Can) {
+			return Able{}, broken(Names, "the client can do "+quote(f),
+				"there are "+there+", and the custom functions of workloads")
 		}
 	}
 	return able, nil
+}
+
+// synonyms are names that people write for standard functions.
+var synonyms = map[string]string{
+	"read": harness.Get, "write": harness.Put, "set": harness.Put, "del": harness.Delete,
+	"remove": harness.Delete,
+}
+
+// misnamed reports whether a function in a greeting is neither a standard one nor a plausible
+// custom one: the harness reserves its name, or it seems to mean a standard function that the
+// client does not list.
+func misnamed(f string, can []string) bool {
+	meant := strings.ToLower(strings.TrimSpace(f))
+	meant = cmp.Or(synonyms[meant], meant)
+	if slices.Contains(Functions(), meant) && !slices.Contains(can, meant) {
+		return true
+	}
+	return !slices.Contains(Functions(), f) && !harness.Op{F: f}.IsCustom() ||
+		strings.ContainsAny(f, ", ")
 }
 
 // blame turns a mistake in a line into a [Broken] rule.

@@ -58,6 +58,11 @@ func TestOutcomes(t *testing.T) {
 		says        string
 	}{
 		{name: "ok", first: `echo '{"kind":"ok"}'`, kind: harness.OK},
+		{name: "a result", first: `echo '{"kind":"ok","result":[1]}'`, f: "drain", kind: harness.OK},
+		{
+			name: "a result of a get", first: `echo '{"kind":"ok","result":"a"}'`, f: harness.Get,
+			kind: harness.Fail, says: "only custom functions",
+		},
 		{name: "Windows", first: `printf '\357\273\277{"kind":"ok"}\r\n'`, kind: harness.OK},
 		{name: "blank lines", first: `printf '\n\r\n  \n{"kind":"ok"}\n\n'`, kind: harness.OK},
 		{
@@ -283,6 +288,10 @@ func TestGreetings(t *testing.T) {
 		{
 			"unknown function", `echo '{"protocol":1,"can":["get","write"]}'; cat >/dev/null`,
 			bridge.Names, `"write"`,
+		},
+		{
+			"reserved function", `echo '{"protocol":1,"can":["get","audit"]}'; cat >/dev/null`,
+			bridge.Names, `"audit"`,
 		},
 		{
 			"unknown field", `echo '{"protocol":1,"can":["get"],"name":"x"}'; cat >/dev/null`,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -81,6 +82,12 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	if err == nil {
 		a, err = parseAnswer(text)
 	}
+	if err == nil && a.reading.Result != nil && !op.IsCustom() {
+		err = blame(&mistake{
+			what:   fmt.Sprintf(`answers a %s with a "result", which only custom functions have`, op.F),
+			remedy: instead["value"],
+		}, text, Words)
+	}
 	if err == nil {
 		return a.reading, a.outcome(op.F)
 	}
@@ -100,7 +107,8 @@ func (c *Client) ready(ctx context.Context, op harness.Op) error {
 		return errClosed
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %w", errOverdue, context.Cause(ctx))
-	case !isText(op.Key) || !isText(op.Value) || !isText(op.Element):
+	case !isText(op.Key) || !isText(op.Value) || !isText(op.Element) ||
+		slices.ContainsFunc(op.Keys, func(key string) bool { return !isText(key) }):
 		return errNoText
 	case c.process != nil:
 		return nil

@@ -47,7 +47,7 @@ type Hello struct {
 // Able is what a client can do, according to itself.
 type Able = harness.Abilities
 
-// Functions lists the functions that a client may support.
+// Functions lists the standard functions. A client may also support custom functions of workloads.
 func Functions() []string { return harness.Functions() }
 
 // Ask starts a client, reads its greeting and ends the client.

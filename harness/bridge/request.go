@@ -16,12 +16,15 @@ type request struct {
 	Value   *string `json:"value,omitempty"`
 	Element *string `json:"element,omitempty"`
 	Context []byte  `json:"context,omitempty"`
+
+	Keys []string        `json:"keys,omitempty"`
+	Args json.RawMessage `json:"args,omitempty"`
 }
 
 // requestOf converts an operation. Fields that the function needs are present even if they are
 // empty.
 func requestOf(op harness.Op) request {
-	r := request{F: op.F, Key: op.Key, Context: op.Context}
+	r := request{F: op.F, Key: op.Key, Context: op.Context, Keys: op.Keys, Args: op.Args}
 	if op.F == harness.Put || op.F == harness.CAS || op.Value != "" {
 		r.Value = &op.Value
 	}

@@ -109,7 +109,7 @@ const onOldDisks = "recency on a disk that was rolled back"
 // without what it has acknowledged, and cannot know that.
 func rewound(h []harness.Op) bool {
 	return slices.ContainsFunc(h, func(op harness.Op) bool {
-		return op.Fault != nil && op.Fault.Kind == "membership" && op.Fault.Name == "rewind"
+		return op.Fault != nil && op.Fault.RewindsDisk()
 	})
 }
 

@@ -77,6 +77,7 @@ type search struct {
 	proof   []int           // pairs that the anomaly names
 	near    []int           // pairs of its key
 	all     []int           // pairs of clients and of the final phase
+	opaque  []int           // pairs of custom functions that may have changed the store
 	wrote   map[value][]int // pairs that wrote a value
 	gave    map[value]int   // the first pair that received a context
 	tries   int
@@ -100,7 +101,7 @@ func newSearch(h []harness.Op, a harness.Anomaly) *search {
 		}
 		s.note(i)
 		s.all = append(s.all, i)
-		if inv.Key == a.Key {
+		if inv.Key == a.Key || slices.Contains(inv.Keys, a.Key) {
 			s.near = append(s.near, i)
 		}
 	}
@@ -118,13 +119,15 @@ func (s *search) note(i int) {
 	p := s.pairs[i]
 	inv := s.h[p.Invoke]
 	written := inv.Value
-	switch inv.F {
-	case harness.Add, harness.Append, harness.Remove:
+	switch {
+	case inv.IsOfElement():
 		written = inv.Element
-	case harness.Delete:
+	case inv.F == harness.Delete:
 		written = tombstone(inv.Write)
 	}
-	if inv.Changes() {
+	if inv.IsCustom() && inv.Changes() {
+		s.opaque = append(s.opaque, i)
+	} else if inv.Changes() {
 		s.wrote[value{inv.Key, written}] = append(s.wrote[value{inv.Key, written}], i)
 	}
 	if p.Completion < 0 {
@@ -172,6 +175,16 @@ func (s *search) history(chosen []int) []harness.Op {
 	for _, i := range chosen {
 		for _, w := range s.shown(i) {
 			keep[w] = true
+		}
+	}
+	// Only its workload knows what a custom function wrote, so each may explain any later answer.
+	end := -1
+	for i := range keep {
+		end = max(end, s.pairs[i].Completion)
+	}
+	for _, w := range s.opaque {
+		if s.pairs[w].Invoke < end {
+			keep[w], end = true, max(end, s.pairs[w].Completion)
 		}
 	}
 	for i := range s.pairs {

@@ -8,7 +8,7 @@
 //
 // Each operation keeps those that explain it. A read keeps the writes that it shows, and a write
 // keeps the operation from which its context came. Otherwise the checker would find anomalies that
-// the real history does not have.
+// the real history does not have. For the same reason all earlier writes of custom functions stay.
 //
 // The package uses no clock and no goroutines. The context limits the search.
 package counterexample

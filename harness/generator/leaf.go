@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"cartwheel/harness"
 )
 
@@ -87,6 +89,11 @@ func Check(c harness.GenContext, d harness.Draw) error {
 			d.Op.Process, c.Free)
 	case d.Op.F == "":
 		return fmt.Errorf("generator: operation of process %d has no function", d.Op.Process)
+	case d.Op.Key != "" && len(d.Op.Keys) > 0:
+		return fmt.Errorf("generator: %s has both Key and Keys", d.Op.F)
+	case len(d.Op.Args) > 0 && !jsontext.Value(d.Op.Args).IsValid():
+		return fmt.Errorf("generator: the arguments of %s are not valid JSON: %.200q", d.Op.F,
+			d.Op.Args)
 	}
 	return nil
 }

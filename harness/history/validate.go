@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"cartwheel/harness"
 )
@@ -205,5 +208,23 @@ func Differences(invoke, completion harness.Op) []string {
 	if !bytes.Equal(invoke.Context, completion.Context) {
 		diff = append(diff, "context differs")
 	}
+	if !slices.Equal(invoke.Keys, completion.Keys) {
+		diff = append(diff, fmt.Sprintf("keys were %q and are %q", invoke.Keys, completion.Keys))
+	}
+	if !bytes.Equal(invoke.Args, completion.Args) {
+		field("args", canonical(invoke.Args), canonical(completion.Args))
+	}
 	return diff
+}
+
+// canonical returns JSON without regard to white space and the order of names. A null is no value.
+func canonical(text []byte) string {
+	v := jsontext.Value(text).Clone()
+	if v.Kind() == 'n' {
+		return ""
+	}
+	if v.Canonicalize(jsontext.CanonicalizeRawInts(false)) != nil {
+		return string(text)
+	}
+	return string(v)
 }

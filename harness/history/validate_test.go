@@ -167,3 +167,17 @@ func TestPairsJoinByLane(t *testing.T) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
 }
+
+func TestACompletionRepeatsKeysAndArguments(t *testing.T) {
+	inv := harness.Op{Keys: []string{"a", "b"}, Args: []byte(`{"n":9007199254740993,"m":1}`)}
+	for want, done := range map[string]harness.Op{
+		"":          {Keys: inv.Keys, Args: []byte(`{"m": 1, "n": 9007199254740993}`)},
+		"args was":  {Keys: inv.Keys, Args: []byte(`{"n":9007199254740992,"m":1}`)},
+		"keys were": {Keys: []string{"b", "a"}, Args: inv.Args},
+	} {
+		got := strings.Join(Differences(inv, done), ", ")
+		if !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

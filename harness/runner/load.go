@@ -177,9 +177,14 @@ func (s *scheduler) begin(op harness.Op) {
 		return
 	}
 	s.begun = s.now()
-	s.keys[op.Key] = true
+	keys := op.AllKeys()
+	if len(keys) == 0 && s.o.Workload.FinalRead != nil {
+		s.keys[""] = true
+	}
 	s.mu.Lock()
-	s.latest = op.Key
+	for _, key := range keys {
+		s.keys[key], s.latest = true, key
+	}
 	s.mu.Unlock()
 	th.op, th.giveUp = &op, s.begun+s.o.OpTimeout+s.o.Grace
 	s.update(op)

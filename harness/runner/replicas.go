@@ -29,6 +29,8 @@ type finalReads struct {
 	load   []harness.Op
 	round  []harness.Op                // the lines of the current round
 	failed map[harness.NodeID][]string // in this round, since a node's last answer
+	// clients for the workload's own final reads
+	workers map[harness.NodeID]*worker
 }
 
 // finalLimit is how long all final reads may take.
@@ -45,7 +47,12 @@ func (r *run) finalLimit() time.Duration {
 func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.finalLimit())
 	defer cancel()
-	f := &finalReads{run: r, reader: reader}
+	f := &finalReads{run: r, reader: reader, workers: make(map[harness.NodeID]*worker)}
+	defer func() {
+		for _, w := range f.workers {
+			w.closeClient()
+		}
+	}()
 	if r.o.Workload.Unsettled != nil {
 		var err error
 		if f.load, err = r.readBack(); err != nil {
@@ -146,9 +153,10 @@ func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
 	for _, key := range keys {
 		wanted[key] = true
 	}
+	isWanted := func(key string) bool { return wanted[key] }
 	var h []harness.Op
 	for _, op := range f.load {
-		if op.Process >= 0 && wanted[op.Key] {
+		if op.Process >= 0 && (wanted[op.Key] || slices.ContainsFunc(op.Keys, isWanted)) {
 			h = append(h, op)
 		}
 	}
@@ -203,6 +211,13 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.ReplicaRead,
 		Key: key, Node: n, Phase: harness.Final,
 	}
+	var custom harness.Op
+	if read := f.o.Workload.FinalRead; read != nil {
+		if err := guarded(func() error { custom = read(key); return nil }); err != nil {
+			return op, fmt.Errorf("workload %s: %w", f.o.Workload.Name, err)
+		}
+		op.Action, op.Keys, op.Args = custom.F, custom.Keys, custom.Args
+	}
 	if _, err := f.record(op); err != nil {
 		return op, err
 	}
@@ -210,19 +225,44 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 		return f.record(harness.Complete(op, fmt.Errorf("not sent after %d failures: %s",
 			len(errs), errs[len(errs)-1])))
 	}
-	err := guarded(func() error {
-		attempt, cancel := context.WithTimeout(ctx, f.o.OpTimeout)
-		defer cancel()
-		got, err := f.reader.ReadReplica(attempt, f.o.Cluster, n, key)
-		op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
-		return err
-	})
-	if err == nil {
+	if f.o.Workload.FinalRead != nil {
+		done := f.invoke(ctx, n, custom)
+		op.Kind, op.Error = done.Kind, done.Error
+		op.Siblings, op.Result = done.Siblings, done.Result
+	} else {
+		err := guarded(func() error {
+			attempt, cancel := context.WithTimeout(ctx, f.o.OpTimeout)
+			defer cancel()
+			got, err := f.reader.ReadReplica(attempt, f.o.Cluster, n, key)
+			op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
+			return err
+		})
+		op = harness.Complete(op, err)
+	}
+	if op.Kind == harness.OK {
 		delete(f.failed, n)
 	} else {
-		f.failed[n] = append(f.failed[n], err.Error())
+		f.failed[n] = append(f.failed[n], op.Error)
 	}
-	return f.record(harness.Complete(op, err))
+	return f.record(op)
+}
+
+// invoke does an operation of the workload through a node, and returns its completion.
+func (f *finalReads) invoke(ctx context.Context, n harness.NodeID, op harness.Op) harness.Op {
+	w := f.workers[n]
+	if w == nil {
+		w = &worker{run: f.run, ctx: ctx, node: n}
+		f.workers[n] = w
+	}
+	op.Node = n
+	out := w.do(op)
+	if out.problem != "" {
+		f.problem("%s", out.problem)
+	}
+	if out.op.Kind != harness.OK {
+		w.closeClient()
+	}
+	return out.op
 }
 
 // record appends a line to the journal and to the current round.

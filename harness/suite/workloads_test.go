@@ -73,13 +73,17 @@ func TestGoldenWorkloads(t *testing.T) {
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", title, w.Doc, terms(w), setUp(w.Store),
 			strings.Join(events, "; "))
 	}
+	const byHand = "\n## Writing a workload"
+	text, err := os.ReadFile(workloadsFile)
+	_, rest, _ := strings.Cut(string(text), byHand)
+	b.WriteString(byHand + rest)
 	if *rewriteDocs {
 		if err := os.WriteFile(workloadsFile, []byte(b.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	if text, err := os.ReadFile(workloadsFile); err != nil || string(text) != b.String() {
+	if err != nil || string(text) != b.String() {
 		t.Errorf("%s is not what the workloads say (%v): run 'make golden' and read the diff",
 			workloadsFile, err)
 	}

@@ -67,6 +67,9 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	var longest time.Duration
 	wasted := make(map[string]span) // by fault
 	for _, c := range classes {
+		if !slices.ContainsFunc(requests, func(r request) bool { return r.write == c.writes }) {
+			continue // all operations of a queue are writes
+		}
 		down := outages(requests, c.writes)
 		if doubt := c.rejected(requests, down, free); doubt != "" && len(doubts) == 0 {
 			doubts = append(doubts, doubt)
@@ -193,7 +196,8 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 			unread[op.Node][op.Key], failure[op.Node] = true, op
 		}
 	}
-	if len(unread) == 0 {
+	hasKey := func(op harness.Op) bool { return op.Process >= 0 && len(op.AllKeys()) > 0 }
+	if len(unread) == 0 && slices.ContainsFunc(h, hasKey) {
 		return nil, []string{"no key was read at the end"}
 	}
 	for _, n := range slices.Sorted(maps.Keys(unread)) {

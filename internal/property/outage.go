@@ -30,7 +30,7 @@ func requestsOf(h []harness.Op) (all []request) {
 	slices.SortFunc(pairs, func(a, b history.Pair) int { return a.Completion - b.Completion })
 	for _, p := range pairs {
 		inv, done := &h[p.Invoke], &h[p.Completion]
-		mismatch := inv.F == harness.CAS && done.Kind == harness.Fail && done.Error == ""
+		mismatch := done.Kind == harness.Fail && done.Error == "" // see harness.ErrOtherValue
 		all = append(all, request{
 			span{inv.Time, done.Time},
 			inv.Node, inv.Changes(), done.Kind == harness.OK || mismatch,

@@ -305,8 +305,8 @@ func (l *lanes) drawCall(c call) {
 	l.d.open(class, callTip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 	l.d.rect(x1, y-7, x2-x1, 14, 4, `class="bar"`)
 	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, opLabel(c.inv))
-	if c.inv.F == harness.Get && c.outcome() == harness.OK {
-		label += " → " + seen(c.done.Siblings)
+	if (c.inv.F == harness.Get || len(c.done.Result) > 0) && c.outcome() == harness.OK {
+		label += " → " + answered(c.done)
 	}
 	if c.outcome() != harness.OK {
 		label += " (" + string(c.outcome()) + ")"
@@ -401,9 +401,9 @@ func (l *lanes) drawTicks() {
 
 func callTip(c call) string {
 	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, opLabel(c.inv),
-		c.inv.Key, c.inv.Node, c.inv.Process, c.outcome(), short(c.latency()))
-	if c.outcome() == harness.OK && len(c.done.Siblings) > 0 {
-		s += ", saw " + seen(c.done.Siblings)
+		keysLabel(c.inv), c.inv.Node, c.inv.Process, c.outcome(), short(c.latency()))
+	if c.outcome() == harness.OK && len(c.done.Siblings)+len(c.done.Result) > 0 {
+		s += ", saw " + answered(c.done)
 	}
 	if c.done.Error != "" {
 		s += ", " + c.done.Error

@@ -160,14 +160,14 @@ func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]c
 			differs = true
 			continue
 		}
-		id := cmp.Or(c.done.State, seen(c.done.Siblings))
+		id := cmp.Or(c.done.State, answered(c.done))
 		if _, ok := letters[id]; !ok {
 			letters[id] = len(letters)
 		}
 		i := letters[id]
 		row.Cells = append(row.Cells, matrixCell{
 			Letter: string(rune('A' + i%26)), Class: fmt.Sprintf("s%d", i%4),
-			Tip: fmt.Sprintf("%s: %s", n, seen(c.done.Siblings)),
+			Tip: fmt.Sprintf("%s: %s", n, answered(c.done)),
 		})
 	}
 	return row, differs || len(letters) > 1
@@ -208,7 +208,8 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 		for _, c := range list {
 			is := proof[c.inv.Index]
 			switch {
-			case !is && !keys[c.inv.Key]:
+			case !is && !keys[c.inv.Key] &&
+				!slices.ContainsFunc(c.inv.Keys, func(key string) bool { return keys[key] }):
 				continue
 			case !is && room <= 0:
 				cut = true
@@ -226,8 +227,8 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 func opRowOf(c call, proof bool) opRow {
 	row := opRow{
 		Index: c.inv.Index, Done: c.done.Index, Time: instant(c.inv.Time), Took: short(c.latency()),
-		Process: fmt.Sprint(c.inv.Process), What: opLabel(c.inv), Key: c.inv.Key, Node: c.inv.Node,
-		Kind: c.outcome(), Saw: c.done.Error, Proof: proof,
+		Process: fmt.Sprint(c.inv.Process), What: opLabel(c.inv), Key: keysLabel(c.inv),
+		Node: c.inv.Node, Kind: c.outcome(), Saw: c.done.Error, Proof: proof,
 	}
 	if c.inv.Process == harness.FinalProcess {
 		row.Process = "final"
@@ -239,7 +240,7 @@ func opRowOf(c call, proof bool) opRow {
 		row.Sent = valueText(c.inv.Value)
 	}
 	if c.outcome() == harness.OK && (!c.inv.IsWrite() || len(c.done.Siblings) > 0) {
-		row.Saw = seen(c.done.Siblings)
+		row.Saw = answered(c.done)
 	}
 	var parts []string
 	for _, r := range replies(c) {

@@ -244,6 +244,8 @@ func opLabel(op harness.Op) string {
 		return op.Action + " " + op.Element
 	case op.F == harness.Put:
 		return "put " + valueLabel(op.Value)
+	case len(op.Args) > 0:
+		return op.F + " " + valueLabel(string(op.Args))
 	}
 	return op.F
 }
@@ -280,6 +282,17 @@ func seen(sibs []harness.Sibling) string {
 	}
 	return strings.Join(out, ", ")
 }
+
+// answered shows the result of a custom function, or else the siblings of an answer.
+func answered(done harness.Op) string {
+	if len(done.Result) > 0 {
+		return valueLabel(string(done.Result))
+	}
+	return seen(done.Siblings)
+}
+
+// keysLabel lists the keys of an operation.
+func keysLabel(op harness.Op) string { return strings.Join(op.AllKeys(), ", ") }
 
 // clip cuts text to n runes, the last of them an ellipsis.
 func clip(s string, n int) string {

@@ -2,49 +2,46 @@ package kv
 
 import (
 	"context"
+	"errors"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/internal/property"
+	"cartwheel/internal/workload"
 )
 
-// checks are what a workload can verify. The store's consistency model selects among them.
-type checks struct {
-	properties []property.Check
-	measured   []harness.Checker // of properties beyond the model; they never fail a run
-	unsettled  func(context.Context, []harness.Op) []string
-}
-
-// outcomes counts how operations ended inside and outside of faults, for comparisons. The wrapper
-// keeps the plan from the checker, which would then demand the availability of our own store.
-func outcomes() harness.Checker { return struct{ harness.Checker }{checker.Availability()} }
-
-// withoutSiblings returns the checks of a data type whose writes only real time orders.
-func withoutSiblings(data property.Type, t harness.Terms) checks {
+// withoutSiblings returns a workload on a data type whose writes only real time orders. Clients
+// need get and the given functions.
+func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...string,
+) (c workload.Parts, err error) {
+	if err := workload.Needs(t, append([]string{harness.Get}, functions...)); err != nil {
+		return c, err
+	}
+	c.Generator = operations(m, t.Promise)
 	final, kept := property.FinalState{Type: data}, property.NoLostWrites
 	if t.Promise == harness.LastWriteWins {
 		final.AnyWinner, kept = true, property.NoLostKeys
 	}
-	c := checks{properties: []property.Check{
+	c.Checks = []property.Check{
 		property.Verifies(linearizable(data), property.Linearizability),
 		property.Verifies(property.Phantoms(data, t.Doubles), property.NoPhantoms),
 		property.Verifies(final.Lost(), kept),
 		property.Verifies(final.Convergence(), property.Convergence),
 		property.Verifies(property.Sessions(data), property.ReadYourWrites,
 			property.MonotonicReads),
-	}}
-	if t.Promise == harness.Linearizable {
-		return c // no waiting: the first final read that lacks a write is a violation
 	}
-	c.unsettled = final.Unsettled
+	if t.Promise == harness.Linearizable {
+		return c, nil // no waiting: the first final read that lacks a write is a violation
+	}
+	c.Unsettled = final.Unsettled
 	if data == property.Register && !final.AnyWinner {
-		c.measured = []harness.Checker{
+		c.Checkers = []harness.Checker{ // beyond the model, so it never fails a run
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())),
 		}
 	}
-	return c
+	return c, nil
 }
 
 func linearizable(data property.Type) harness.Checker {
@@ -58,19 +55,22 @@ func linearizable(data property.Type) harness.Checker {
 	return property.Linearizable(data, quick)
 }
 
-// withSiblings returns the checks of values that clients merge, with contexts.
-func withSiblings(workload string, able harness.Abilities) checks {
+// withSiblings returns a workload that does the operations of w on values that clients merge, with
+// contexts. The given checkers verify that merged values lack no write.
+func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker,
+) (workload.Parts, error) {
+	if !t.Contexts {
+		return workload.Parts{}, errors.New(
+			"with siblings needs clients whose answers carry contexts, and these have none")
+	}
 	verifying := []property.Check{
 		property.Verifies(checker.Sanity(), property.NoPhantoms, property.ExactSiblings),
 		property.Verifies(checker.LostWrites(), property.NoLostWrites),
 		property.Verifies(checker.Convergence(), property.Convergence),
 		property.Verifies(checker.Siblings(), property.ExactSiblings),
 	}
-	switch workload {
-	case "cart", "set":
-		verifying = append(verifying, property.Verifies(checker.Elements(), property.NoLostWrites))
-	case "counter":
-		verifying = append(verifying, property.Verifies(checker.Counter(), property.NoLostWrites))
+	for _, c := range merged {
+		verifying = append(verifying, property.Verifies(c, property.NoLostWrites))
 	}
 	all := []harness.Checker{checker.Recency(), checker.Sessions(), checker.Causal(), checker.MVR()}
 	measured := len(all)
@@ -78,7 +78,7 @@ func withSiblings(workload string, able harness.Abilities) checks {
 		all = append(all, c.Checker)
 	}
 	claims := checker.Claims{
-		Mode: checker.Sloppy, Doubles: able.Doubles, Collects: able.Collects, ThroughNodes: true,
+		Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true,
 	}
 	all = checker.ShareIndex(checker.Under(claims, all...)...)
 	for i := range verifying {
@@ -92,5 +92,7 @@ func withSiblings(workload string, able harness.Abilities) checks {
 		checker.Under(claims, list)[0].Check(ctx, h)
 		return keys
 	}
-	return checks{verifying, all[:measured], unsettled}
+	return workload.Parts{Checks: verifying, Workload: harness.Workload{
+		Generator: w.Generator, Replay: w.Replay, Checkers: all[:measured], Unsettled: unsettled,
+	}}, nil
 }

@@ -7,6 +7,9 @@
 // store keeps siblings. A store is never asked for an operation that its clients lack, and never
 // judged by more than it promises.
 //
+// Each workload is a [workload.Definition], and workload.go lists them, also those of other
+// packages.
+//
 // At the end of a run the harness reads every key through every node. Checkers treat these reads
 // as those of one more client.
 package kv

@@ -70,7 +70,7 @@ func together(ctx context.Context, t *trial) error {
 	return err
 }
 
-// refused tries every function at an address where nothing listens.
+// refused tries every standard function at an address where nothing listens.
 func refused(ctx context.Context, t *trial) error {
 	nowhere, err := closedPort()
 	if err != nil {
@@ -80,8 +80,11 @@ func refused(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // rule "ends" checks this
-	for _, f := range t.able.Can {
+	defer func() { _ = c.Close() }()       // rule "ends" checks this
+	for _, f := range bridge.Functions() { // only its workload knows a custom function's arguments
+		if !t.can(f) {
+			continue
+		}
 		_, err := t.attempt(
 			ctx,
 			c,

@@ -52,7 +52,9 @@ type checker struct {
 	plan  *harness.Plan
 }
 
-func (c checker) Name() string { return "availability" }
+const name = "availability"
+
+func (c checker) Name() string { return name }
 
 // Brief tells what the run was to be.
 func (c checker) Brief(p harness.Plan) harness.Checker {
@@ -66,22 +68,29 @@ func (c checker) Under(t finding.Terms) harness.Checker {
 }
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	figures, summary := countOutcomes(ctx, h)
-	f := harness.Finding{Verdict: harness.Valid, Summary: summary, Figures: figures}
-	switch {
-	case summary == "":
-		f = finding.Unknown("no client did anything")
-	case c.plan != nil:
-		f = c.judge(ctx, h, figures)
-		if f.Verdict == harness.Valid {
-			f.Summary = summary + "; " + f.Summary
+	return finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
+		counted := count(ctx, h)
+		if c.plan == nil || counted.Verdict != harness.Valid {
+			return counted
 		}
+		f := c.judge(ctx, h, counted.Figures)
+		if f.Verdict == harness.Valid {
+			f.Summary = counted.Summary + "; " + f.Summary
+		}
+		return f
+	}).Check(ctx, h)
+}
+
+// Outcomes only counts, like [Availability] without a plan. It is for third-party stores, of which
+// the harness does not know which requests they must serve.
+func Outcomes() harness.Checker { return finding.NewChecker(name, count) }
+
+func count(ctx context.Context, h []harness.Op) harness.Finding {
+	figures, summary := countOutcomes(ctx, h)
+	if summary == "" {
+		return finding.Unknown("no client did anything")
 	}
-	if ctx.Err() != nil && f.Verdict != harness.Invalid {
-		f = finding.Unknown("the count was cut short: %v", context.Cause(ctx))
-	}
-	f.Checker = c.Name()
-	return f
+	return harness.Finding{Verdict: harness.Valid, Summary: summary, Figures: figures}
 }
 
 // judge looks for requests that should have been served, and for those that should not.

@@ -2,7 +2,6 @@ package index
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -20,31 +19,22 @@ type lostDisk struct {
 	hindered time.Duration
 }
 
-// lostDisks lists the disks whose files were damaged, and those that were lost in changes of
-// members: a member is replaced because its disk is gone or holds an old state. A change that
-// failed half way counts, since nobody knows how far it came. A member that leaves in good order
-// hands over what it holds, so its disk does not count.
+// lostDuring has the action of a fault during which the data is lost.
+var lostDuring = map[harness.DiskLoss]string{
+	harness.LostAtInject: timeline.Inject, harness.LostAtHeal: timeline.Heal,
+}
+
+// lostDisks lists the disks on which faults destroyed data. A fault that failed half way counts,
+// since nobody knows how far it came.
 func lostDisks(h []harness.Op) (out []lostDisk) {
 	for _, op := range h {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
 		}
+		if during, loses := lostDuring[op.Fault.DiskLoss()]; !loses || op.Action != during {
+			continue
+		}
 		damaged := op.Fault.Disk != nil && op.Fault.Disk.HarmsFile()
-		during := timeline.Inject
-		switch name := op.Fault.Name; {
-		case damaged && op.Fault.Disk.AtRest():
-		case damaged: // the node may notice when it is restarted
-			during = timeline.Heal
-		case op.Fault.Kind != "membership":
-			continue
-		case name == "rewind", name == "zombie", name == "evict": // the node runs on the old disk until then
-			during = timeline.Heal
-		case !strings.HasSuffix(name, "replace") && !strings.HasSuffix(name, "rebuild"):
-			continue
-		}
-		if op.Action != during {
-			continue
-		}
 		if op.Kind == harness.Invoke {
 			out = append(out, lostDisk{
 				fault: op.Fault.ID, nodes: op.Fault.Nodes, part: damaged,
@@ -206,18 +196,9 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 	}) || !slices.ContainsFunc(told.copies, func(c storedCopy) bool {
 		return !struck(
 			c.node,
-			func(v timeline.Window) bool { return keepsNothing(v.Fault) && from <= v.To },
+			func(v timeline.Window) bool { return v.Fault.FailsDiskIO() && from <= v.To },
 		)
 	}) || slices.ContainsFunc(k.lost, func(d lostDisk) bool { return from <= d.until })
-}
-
-// keepsNothing reports whether a fault keeps a disk from storing a hint, or from reading the record
-// that the hint is merged with.
-func keepsNothing(f harness.Fault) bool {
-	return f.Kind == "disk" && slices.Contains([]string{
-		harness.DiskWriteErrors,
-		harness.DiskReadErrors, harness.DiskFull, harness.DiskReadOnly,
-	}, f.Name)
 }
 
 // DifferByUnfinished reports whether the copies differ only by writes that their coordinators may

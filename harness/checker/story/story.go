@@ -61,8 +61,10 @@ func Title(op harness.Op) string {
 		return op.Action + " " + Value(op.Element)
 	case op.F == harness.Put:
 		return "put " + Value(op.Value)
-	case op.F == harness.Add, op.F == harness.Append, op.F == harness.Remove:
+	case op.IsOfElement():
 		return op.F + " " + Value(op.Element)
+	case len(op.Args) > 0:
+		return op.F + " " + Value(string(op.Args))
 	}
 	return op.F
 }

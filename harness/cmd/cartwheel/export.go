@@ -39,18 +39,22 @@ refused.`,
 			for _, n := range notes {
 				a.say("%s", n)
 			}
-			keys, lists := map[string]bool{}, false
+			keys, otherModel := map[string]bool{}, false
 			h = slices.DeleteFunc(h, func(op harness.Op) bool {
 				if op.Process >= 0 {
 					keys[op.Key] = true
 				}
-				lists = lists || op.F == harness.Append
+				if slices.Contains(op.Keys, key) {
+					keys[key] = true
+					return false
+				}
+				otherModel = otherModel || op.F == harness.Append || op.IsCustom()
 				return c.Flags().Changed("key") && op.Key != key
 			})
 			switch {
 			case c.Flags().Changed("key") && !keys[key]:
 				return fmt.Errorf("%w: no operation has the key %q", errUsage, key)
-			case !c.Flags().Changed("key") && len(keys) > 1 && !lists:
+			case !c.Flags().Changed("key") && len(keys) > 1 && !otherModel:
 				a.say("%d keys: Knossos judges one register, so give it one with --key", len(keys))
 			}
 			return edn.Write(a.out, h)

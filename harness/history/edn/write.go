@@ -16,7 +16,9 @@ import (
 //   - lists with appends as transactions of one micro-operation, as Elle reads them;
 //   - registers as Knossos reads them, sets and counters as Jepsen's checkers do. If there are
 //     several keys, values are [key value] pairs, which a program has to turn into the tuples of
-//     jepsen.independent.
+//     jepsen.independent;
+//   - custom functions with their arguments as :value, or their result once they have one, and
+//     with :key or :keys.
 //
 // Knossos takes a read of nil for one that tells nothing. So if a read found no value, a register
 // begins with a write of :absent, and the read shows that. Beside other keys the read shows nil,
@@ -28,7 +30,7 @@ func Write(w io.Writer, ops []harness.Op) error {
 	out := bufio.NewWriter(w)
 	keys := map[string]bool{}
 	for _, op := range ops {
-		if op.Process >= 0 {
+		if op.Process >= 0 && !op.IsCustom() {
 			keys[op.Key] = true
 		}
 	}
@@ -49,7 +51,9 @@ func Write(w io.Writer, ops []harness.Op) error {
 		if err != nil {
 			return fmt.Errorf("op %d: %w", op.Index, err)
 		}
-		if lists {
+		if op.IsCustom() {
+			value += keyFields(op)
+		} else if lists {
 			micro := map[string]string{"append": ":append", "read": ":r"}[f]
 			if micro == "" {
 				return fmt.Errorf("op %d: a %s beside appends to lists", op.Index, op.F)
@@ -83,8 +87,10 @@ const otherValue = ":other-value"
 
 // told returns the words of an operation.
 func (n none) told(op harness.Op) (f, value string, err error) {
-	switch op.F {
-	case harness.Get:
+	switch {
+	case op.IsCustom():
+		return custom(op)
+	case op.F == harness.Get:
 		if op.Kind != harness.OK {
 			return "read", "nil", nil
 		}
@@ -92,14 +98,14 @@ func (n none) told(op harness.Op) (f, value string, err error) {
 			value = string(n)
 		}
 		return "read", value, err
-	case harness.Put:
+	case op.F == harness.Put:
 		if op.Action == "add" {
 			return "add", n.scalar(op.Element), nil
 		}
 		return "write", n.scalar(op.Value), nil
-	case harness.CAS:
+	case op.F == harness.CAS:
 		return "cas", fmt.Sprintf("[%s %s]", n.scalar(op.Element), n.scalar(op.Value)), nil
-	case harness.Add, harness.Append, harness.Remove:
+	case op.IsOfElement():
 		return op.F, n.scalar(op.Element), nil
 	}
 	return "", "", fmt.Errorf("there is no word for a %s", op.F)

@@ -1,0 +1,44 @@
+package harness
+
+import (
+	"slices"
+	"strings"
+)
+
+// A DiskLoss says when a fault destroys data on the disks of its nodes.
+type DiskLoss int
+
+// When data is lost.
+const (
+	NoDiskLoss   DiskLoss = iota
+	LostAtInject          // while the fault is injected
+	LostAtHeal            // the node runs on the disk until the fault is healed
+)
+
+// DiskLoss reports whether and when the fault destroys data on disks: it damages a file, or
+// replaces a member whose disk is gone or holds an old state. A member that leaves in good order
+// hands its data over and loses nothing.
+func (f Fault) DiskLoss() DiskLoss {
+	switch {
+	case f.Disk != nil && f.Disk.AtRest():
+		return LostAtInject
+	case f.Disk != nil && f.Disk.HarmsFile(): // the node may notice when it is restarted
+		return LostAtHeal
+	case f.Kind != "membership":
+		return NoDiskLoss
+	case f.RewindsDisk(), f.Name == "zombie", f.Name == "evict":
+		return LostAtHeal
+	case strings.HasSuffix(f.Name, "replace"), strings.HasSuffix(f.Name, "rebuild"):
+		return LostAtInject
+	}
+	return NoDiskLoss
+}
+
+// RewindsDisk reports whether the fault lets a node run on an old copy of its disk.
+func (f Fault) RewindsDisk() bool { return f.Kind == "membership" && f.Name == "rewind" }
+
+// FailsDiskIO reports whether the fault makes reads or writes of a disk return errors.
+func (f Fault) FailsDiskIO() bool {
+	return f.Kind == "disk" &&
+		slices.Contains([]string{DiskWriteErrors, DiskReadErrors, DiskFull, DiskReadOnly}, f.Name)
+}

@@ -1,0 +1,70 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/availability"
+	"cartwheel/internal/property"
+)
+
+// A Definition describes a workload for third-party stores.
+type Definition struct {
+	Name   string
+	Doc    string // one sentence
+	Things string // what clients read and write, in the plural: "registers"
+	// For returns the workload for one store. An error says why the store cannot have it, as the
+	// rest of a sentence that begins with Name.
+	For func(harness.Terms) (Parts, error)
+}
+
+// Parts are what a workload provides for one store.
+type Parts struct {
+	// Workload needs only a Generator. Its Checkers run under every consistency model.
+	harness.Workload
+	// Checks are all that the workload can verify. The consistency model selects among them.
+	Checks []property.Check
+}
+
+// New returns the workload for a store. It fails if the checks leave a property of the store's
+// consistency model unchecked.
+func (d Definition) New(t harness.Terms) (harness.Workload, error) {
+	if _, err := harness.ParsePromise(string(t.Promise)); err != nil {
+		return harness.Workload{}, err
+	}
+	parts, err := d.For(t)
+	var selected []harness.Checker
+	if err == nil {
+		selected, err = property.Select(t.Promise, parts.Checks)
+	}
+	if err != nil {
+		return harness.Workload{}, fmt.Errorf("%s %w", d.Name, err)
+	}
+	w := parts.Workload
+	w.Name, w.Doc, w.Terms = d.Name, d.Doc, t
+	w.Terms.Says = t.Promise.Says(d.Things)
+	w.Checkers = slices.Concat(selected,
+		[]harness.Checker{property.Liveness(), availability.Outcomes()}, w.Checkers)
+	if w.Invoke == nil {
+		w.Invoke = w.Perform
+	}
+	return w, nil
+}
+
+// Needs returns an error for [Definition.For] unless the store's clients can do all functions of
+// one of the alternatives.
+func Needs(t harness.Terms, alternatives ...[]string) error {
+	var lacking []string
+	for _, functions := range alternatives {
+		lacks := slices.DeleteFunc(slices.Clone(functions), func(f string) bool {
+			return slices.Contains(t.Can, f)
+		})
+		if len(lacks) == 0 {
+			return nil
+		}
+		lacking = append(lacking, strings.Join(lacks, " and "))
+	}
+	return fmt.Errorf("needs clients that do %s", strings.Join(lacking, ", or "))
+}

@@ -1,0 +1,85 @@
+package kv
+
+import (
+	"errors"
+	"fmt"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/internal/property"
+	"cartwheel/internal/workload"
+	"cartwheel/workloads/cart"
+	"cartwheel/workloads/counter"
+)
+
+var registerWorkload = workload.Definition{
+	Name: "register", Things: "registers",
+	Doc: "every key is one value, which several clients write and read",
+	For: func(t harness.Terms) (workload.Parts, error) {
+		if t.Promise == harness.SiblingsKept {
+			return withSiblings(t, harness.Workload{Generator: operations(register, t.Promise)})
+		}
+		return withoutSiblings(t, register, property.Register, harness.Put)
+	},
+}
+
+var casRegisterWorkload = workload.Definition{
+	Name: "cas-register", Things: "registers with compare-and-set",
+	Doc: "the same, and clients compare and set; only for linearizable stores",
+	For: func(t harness.Terms) (workload.Parts, error) {
+		if t.Promise != harness.Linearizable {
+			return workload.Parts{}, fmt.Errorf("is for stores that promise linearizable, not %s",
+				t.Promise)
+		}
+		return withoutSiblings(t, casRegister, property.Register, harness.Put, harness.CAS)
+	},
+}
+
+var setWorkload = workload.Definition{
+	Name: "set", Things: "sets", Doc: "everybody adds; what was acknowledged must stay",
+	For: func(t harness.Terms) (workload.Parts, error) {
+		if t.Promise == harness.SiblingsKept {
+			return withSiblings(t, cart.Set(), checker.Elements())
+		}
+		adds, puts := []string{harness.Get, harness.Add}, []string{harness.Get, harness.Put}
+		if err := workload.Needs(t, adds, puts); err != nil {
+			return workload.Parts{}, err
+		}
+		if workload.Needs(t, adds) == nil {
+			return withoutSiblings(t, set, property.Set)
+		}
+		return withoutSiblings(t, keySet, property.Register)
+	},
+}
+
+var counterWorkload = workload.Definition{
+	Name: "counter", Things: "counters",
+	Doc: "everybody counts up; what was acknowledged must be counted",
+	For: func(t harness.Terms) (workload.Parts, error) {
+		if t.Promise == harness.SiblingsKept {
+			return withSiblings(t, counter.Workload(), checker.Counter())
+		}
+		return withoutSiblings(t, count, property.Counter, harness.Add)
+	},
+}
+
+var listWorkload = workload.Definition{
+	Name: "list-append", Things: "lists", Doc: "everybody appends; there is one order",
+	For: func(t harness.Terms) (workload.Parts, error) {
+		if t.Promise == harness.SiblingsKept {
+			return workload.Parts{}, errors.New("is for stores without siblings")
+		}
+		return withoutSiblings(t, list, property.List, harness.Append)
+	},
+}
+
+var cartWorkload = workload.Definition{
+	Name: "cart", Things: "carts",
+	Doc: "carts filled by read, merge and write; only for stores with siblings",
+	For: func(t harness.Terms) (workload.Parts, error) {
+		if t.Promise != harness.SiblingsKept {
+			return workload.Parts{}, errors.New("needs a store that promises siblings")
+		}
+		return withSiblings(t, cart.Workload(), checker.Elements())
+	},
+}
