@@ -177,6 +177,8 @@ type Flaw struct {
 	Kind  string `json:"kind"`
 	Count int    `json:"count"` // how often it was found; at least 1
 	What  string `json:"what"`  // a sentence without the node's name
+	// the name of the rule that was violated, if Kind stands for several
+	Invariant string `json:"invariant,omitempty"`
 }
 
 // SiblingSet returns a string that is equal for equal sets of siblings, in any order.

@@ -60,6 +60,9 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 				case harness.WrongAnswer:
 					text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
 				}
+				if flaw.Invariant != "" {
+					text = fmt.Sprintf("Invariant %s is violated by %s.", flaw.Invariant, flaw.What)
+				}
 				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{text}}
 			})
 		}

@@ -35,6 +35,13 @@ func TestAuditsReportWhatNodesFoundInThemselves(t *testing.T) {
 			says: "n2 found in itself: 2 leaves that are wrong",
 		},
 		{
+			name: "a named invariant", audits: []harness.Op{{
+				Node: "n1", Kind: harness.OK, Flaws: []harness.Flaw{{
+					Kind: harness.LostCopy, Invariant: "durable-acks", Count: 1, What: "n2 at 1s: why",
+				}},
+			}}, want: harness.Invalid, says: "Invariant durable-acks is violated by n2 at 1s: why.",
+		},
+		{
 			name: "no answer", audits: []harness.Op{
 				{Node: "n1", Kind: harness.OK},
 				{Node: "n2", Kind: harness.Fail, Error: "time-out"},

@@ -17,14 +17,18 @@ const wrongMax = 10
 // expect notes what is wrong with an answer of a node, unless it holds. The contract is what the
 // store's API documents beyond the values, which are for the checkers.
 func (t *Target) expect(n harness.NodeID, holds bool, format string, args ...any) {
-	if holds {
-		return
+	if !holds {
+		t.violated("api-contract", n, fmt.Sprintf(format, args...))
 	}
+}
+
+// violated notes a wrong answer of a node, under the name of an invariant.
+func (t *Target) violated(invariant string, n harness.NodeID, what string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.wrong) < wrongMax {
 		t.wrong = append(t.wrong, harness.Flaw{
-			Kind: harness.WrongAnswer, Count: 1, What: string(n) + ": " + fmt.Sprintf(format, args...),
+			Kind: harness.WrongAnswer, Invariant: invariant, Count: 1, What: string(n) + ": " + what,
 		})
 	}
 }

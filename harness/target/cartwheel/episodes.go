@@ -40,7 +40,7 @@ func (t *Target) rehearse(ctx context.Context, c harness.Cluster, n harness.Node
 		})
 	})
 	if wrong, is := errors.AsType[*model.Wrong](err); is {
-		t.expect(n, false, "%s", wrong.Sentence())
+		t.violated("plans-match-model", n, wrong.Sentence())
 		return nil
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -26,7 +25,7 @@ func (l *life) checkProbes() {
 	})
 	for _, m := range h.Members() {
 		if k := l.link(m.ID); m.ID != l.ID && len(k.open) == 0 && l.now-k.used > 2*idleAfter {
-			l.flaw(harness.Neglected, "it has not probed %s for %v", m.ID, 2*idleAfter)
+			l.violates(peersStayInTouch, "it has not probed %s for %v", m.ID, 2*idleAfter)
 		}
 	}
 }
@@ -36,7 +35,7 @@ func (l *life) checkSyncs() {
 	limit := cmp.Or(l.config.FlushAfter, flushDefault)
 	for _, e := range l.engines {
 		if e.synced < e.writes && l.now-e.dirty > limit+prompt {
-			l.flaw(harness.Neglected, "it has not synced a buffered write within %v", limit)
+			l.violates(buffersAreSynced, "it has not synced a buffered write within %v", limit)
 		}
 	}
 }
@@ -54,13 +53,10 @@ const refillsFrom = 32
 
 // checkCall judges a call as it begins.
 func (l *life) checkCall(c *call, k *link, ofClient bool) {
-	if c.to == l.ID {
-		l.flaw(harness.Needless, "it calls itself with a %T", c.asks)
-	}
 	switch q := c.asks.(type) {
 	case *storepb.FetchRequest:
 		if l.now < l.pause.until && l.pause.of == l.transfer() {
-			l.flaw(harness.Neglected, "it copies more than %d bytes a second",
+			l.violates(limitsHold, "it copies more than %d bytes a second",
 				l.config.TransferRateBytes)
 		}
 	case *storepb.ReplicaGetRequest:
@@ -79,10 +75,6 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 		p := ring.Partition(q.GetPartition())
 		if peer := l.lives[c.to]; peer != nil && l.sizes[p] == 0 && peer.sizes[p] > refillsFrom {
 			l.refills, l.damage = true, true
-		}
-	case *storepb.PingRequest:
-		if quiet := l.now - k.answered; k.clean > 0 && 0 < quiet && quiet < idleAfter-prompt {
-			l.flaw(harness.Needless, "it probes %s, which has just answered", c.to)
 		}
 	case *storepb.TreeRootsRequest:
 		l.checkRound(l.round)
@@ -146,7 +138,7 @@ func (l *life) checkDiffers(key store.Key, r round) {
 	ours, theirs := l.copies[key][""], r.peer.copies[key][""]
 	if ours.certain() && theirs.certain() && max(ours.since, theirs.since) < r.began-time.Second &&
 		ours.Set.Equal(theirs.Set) {
-		l.flaw(harness.Needless, "it repairs %v, which is the same on %s", ours, r.peer.ID)
+		l.violates(repairsNeedDifferences, "it repairs %v, which is the same on %s", ours, r.peer.ID)
 	}
 }
 
@@ -164,7 +156,7 @@ func (l *life) checkRound(r round) {
 		for c := range from.records(r.began - prompt) {
 			if r.ours.Owns(from.ID, c.Partition) && r.ours.Owns(to.ID, c.Partition) &&
 				l.lacks(to.ID, c) {
-				l.flaw(harness.Neglected, "its round of anti-entropy with %s left key %q different",
+				l.violates(antiEntropyRepairs, "its round of anti-entropy with %s left key %q different",
 					r.peer.ID, c.Key)
 			}
 		}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/storage"
 )
@@ -19,15 +18,15 @@ func (l *life) checkBackup(v *visit, dir string) {
 			return
 		}
 		if err != nil {
-			l.flaw(harness.LostCopy, "its backup cannot be restored: %v", err)
+			l.violates(backupsRestore, "its backup cannot be restored: %v", err)
 			return
 		}
 		if identity.Node == l.identity.Node {
-			l.flaw(harness.LostCopy, "a node from its backup would number its events again")
+			l.violates(backupsRestore, "a node from its backup would number its events again")
 		}
 		for c := range l.all(v.began) {
 			if !restored[c.Key][c.Target].events(false).Includes(c.Set.Vector) {
-				l.flaw(harness.LostCopy, "its backup does not bring back %v", c)
+				l.violates(backupsRestore, "its backup does not bring back %v", c)
 			}
 		}
 	})

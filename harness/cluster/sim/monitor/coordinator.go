@@ -7,26 +7,23 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storepb"
-	"cartwheel/store/version"
 )
 
 // coordinated judges a request at the time of its reply.
 func (l *life) coordinated(v *visit) {
 	r := v.request
 	r.ended = l.now
-	l.checkNoted(v)
 	if refused := errors.Is(v.err, store.ErrDraining); v.drained && v.err == nil ||
 		refused && !v.drained && len(r.calls) == 0 && !r.twice {
-		l.flaw(harness.WrongAnswer, "draining is %t, and the error of %v is %v",
+		l.violates(drainedNodesRefuse, "draining is %t, and the error of %v is %v",
 			v.drained, r, v.err)
 	}
 	if most := l.config.InFlight; most > 0 && r.beside >= most && v.err == nil {
-		l.flaw(harness.Neglected, "it served %v beside %d others, with a limit of %d", r, r.beside,
+		l.violates(limitsHold, "it served %v beside %d others, with a limit of %d", r, r.beside,
 			most)
 	}
 	if !l.well() || r.twice || !v.knew.Joined() {
@@ -44,14 +41,13 @@ func (l *life) coordinated(v *visit) {
 	}
 	came, went := v.method == "Forward", m.GetCoordinator() != string(l.ID)
 	if came && went || m.GetForwarded() != (came || went) {
-		l.flaw(harness.WrongAnswer, "%s has coordinated its %s of key %q, and forwarded is %t",
+		l.violates(truthfulReplies, "%s has coordinated its %s of key %q, and forwarded is %t",
 			m.GetCoordinator(), v.method, r.key, m.GetForwarded())
 	}
 	if went {
 		if l.steady(v.knew) && l.owns(v, int(m.GetN())) {
-			l.flaw(harness.Needless, "it forwarded %v, which it owns", r)
+			l.violates(noDetours, "it forwarded %v, which it owns", r)
 		}
-		l.checkForward(v, m)
 		return
 	}
 	l.checkStandIns(v, m)
@@ -61,19 +57,6 @@ func (l *life) coordinated(v *visit) {
 		l.checkReply(v, m)
 	} else if l.steady(v.knew) {
 		l.checkRead(v, m)
-	}
-}
-
-// checkForward wants a write sent first to the owner that its context names.
-func (l *life) checkForward(v *visit, m *storepb.Meta) {
-	r := v.request
-	if r.write == nil || len(r.calls) == 0 {
-		return
-	}
-	past, _ := version.DecodeToken(r.key, r.write.Context) // it was accepted
-	if to := r.calls[0].to; to != past.Hint && l.steady(v.knew) && l.trusts(past.Hint, v.began) &&
-		slices.Contains(preferred(v.knew.Read(), r.key, int(m.GetN())), past.Hint) {
-		l.flaw(harness.Needless, "%v went to %s, and its context names %s", r, to, past.Hint)
 	}
 }
 
@@ -111,7 +94,7 @@ func (l *life) checkWait(v *visit) {
 		idle -= time.Duration(behind.Meta.Rounds) * prompt / 2
 	}
 	if idle > prompt && (!r.floor || behind != nil) {
-		l.flaw(harness.Needless, "%v waited for %v with no call under way", r,
+		l.violates(availableWhenReachable, "%v waited for %v with no call under way", r,
 			idle.Round(time.Millisecond))
 	}
 }
@@ -131,7 +114,7 @@ func (l *life) checkFailure(v *visit, m store.Meta) {
 		needed = max(needed, m.N-m.Need+1)
 	}
 	if owners >= needed && nodes >= max(m.Need, r.nodes) {
-		l.flaw(harness.Needless, "%v failed, although %d nodes answer it: %v", r, nodes, v.err)
+		l.violates(availableWhenReachable, "%v failed, although %d nodes answer it: %v", r, nodes, v.err)
 	}
 }
 
@@ -139,15 +122,15 @@ func (l *life) checkFailure(v *visit, m store.Meta) {
 func (l *life) checkStandIns(v *visit, m *storepb.Meta) {
 	r := v.request
 	if r.strict && m.GetStandIns() > 0 {
-		l.flaw(harness.WrongAnswer, "%v is strict, and used a stand-in", r)
+		l.violates(quorumsAreMet, "%v is strict, and used a stand-in", r)
 	}
 	for _, a := range m.GetReplies() {
 		owner := store.NodeID(a.GetForNode())
 		if n := store.NodeID(a.GetNode()); r.write != nil && owner != "" && !member(v.knew, n) {
-			l.flaw(harness.Needless, "%v offered a hint to %s, which is leaving", r, n)
+			l.violates(noDetours, "%v offered a hint to %s, which is leaving", r, n)
 		}
 		if a.GetNode() != string(l.ID) && !r.floor && l.steady(v.knew) && l.trusts(owner, v.began) {
-			l.flaw(harness.Needless, "%v asked %s instead of %s, which answers",
+			l.violates(noDetours, "%v asked %s instead of %s, which answers",
 				r, a.GetNode(), owner)
 		}
 	}

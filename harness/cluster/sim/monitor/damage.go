@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/store"
 	"cartwheel/store/ring"
@@ -53,7 +52,7 @@ func (l *life) checkClosed(u storage.Unreadable, g gap) {
 func (l *life) checkAsked(u storage.Unreadable, g gap) {
 	for _, o := range g.under.Owners(u.Partition) {
 		if o != l.ID && l.link(o).compared[u.Partition] <= g.from {
-			l.flaw(harness.LostCopy, "it takes damage in partition %d for mended, and has not asked %s",
+			l.violates(damageIsRepaired, "it takes damage in partition %d for mended, and has not asked %s",
 				u.Partition, o)
 		}
 	}
@@ -76,6 +75,6 @@ func (l *life) checkReadable(v *visit, p ring.Partition, key store.Key) {
 		g, is := l.gaps[storage.Unreadable{Partition: p, Key: key}]
 		return is && g.since < v.began
 	}) {
-		l.flaw(harness.WrongAnswer, "its answer to %s hides damage in partition %d", v.method, p)
+		l.violates(answersMatchDisk, "its answer to %s hides damage in partition %d", v.method, p)
 	}
 }

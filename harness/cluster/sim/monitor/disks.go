@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/store"
 	"cartwheel/store/ring/transition"
@@ -25,10 +24,10 @@ func (l *life) found(c *held) {
 			return
 		}
 	case was.certain():
-		l.flaw(harness.LostCopy, "%v is not what it wrote there", c)
+		l.violates(copiesOnlyGrow, "%v is not what it wrote there", c)
 	case was.write+tornWrites <= was.engine.synced && l.Harm() == disk.Damaged:
 		if !l.alarmed {
-			l.flaw(harness.LostCopy, "damage has undone a write of %v, and it has not noticed", c)
+			l.violates(damageIsRepaired, "damage has undone a write of %v, and it has not noticed", c)
 		}
 		if c.Target == "" {
 			l.lost[c.Key] = was
@@ -47,7 +46,6 @@ func (l *life) wrote(c *held) {
 	}
 	for _, v := range l.meet(c) {
 		l.checkIssued(v, was)
-		f.issued[v.WriteID] = l.now
 	}
 	if c.Target == "" {
 		l.changed = l.now
@@ -57,7 +55,7 @@ func (l *life) wrote(c *held) {
 	case c.Set.IsZero():
 		l.deleted(was)
 	case was.certain() && !version.Merge(was.Set, c.Set).Equal(c.Set):
-		l.flaw(harness.LostCopy, "it replaced %v by one that knows less", c)
+		l.violates(copiesOnlyGrow, "it replaced %v by one that knows less", c)
 	}
 }
 
@@ -76,7 +74,7 @@ func (l *life) deleted(c *held) {
 			return !h.Fenced(o) && l.lacks(o, c)
 		})
 	}) {
-		l.flaw(harness.LostCopy, "it deleted %v, which not all of %v have",
+		l.violates(handoffBeforeDelete, "it deleted %v, which not all of %v have",
 			c, h.Owners(c.Partition))
 	}
 }
@@ -91,7 +89,7 @@ func (l *life) checkRestored(key store.Key, answer []byte) {
 	for id, other := range l.lives {
 		if c := other.copies[key][""]; c.certain() && c.since < was.since+prompt &&
 			!l.lacks(id, was) {
-			l.flaw(harness.LostCopy, "damage has taken %v, and it answers without it", was)
+			l.violates(damageIsRepaired, "damage has taken %v, and it answers without it", was)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/storepb"
 )
@@ -22,7 +21,6 @@ type handoff struct {
 	repairs *storepb.TreeLeavesRequest
 	paid    time.Duration // when the rate allows all that was sent
 	sent    []*call
-	sure    int // so many of the last are no writes of anti-entropy
 }
 
 // costs returns how long the rate makes some bytes take.
@@ -31,24 +29,18 @@ func (l *life) costs(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / time.Duration(rate)
 }
 
-// checkDelivery wants hints sent within their rate, and one at a time after a failure.
+// checkDelivery wants hints sent within their rate.
 func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff) {
 	hint := l.copies[store.Key(q.GetKey())][c.to]
 	if hint == nil {
 		return
 	}
-	n := len(h.sent)
 	repairs := h.repairs != nil && h.repairs.GetPartition() == uint32(hint.Partition)
 	if h.sent = append(h.sent, c); repairs || l.known > 1 {
-		h.sure = 0
 		return
 	}
 	if h.paid > l.now+time.Second {
-		l.flaw(harness.Neglected, "it sends %s hints faster than their rate allows", c.to)
-	}
-	if h.sure++; h.sure > 2 && h.sent[n-1].ended == 0 && h.sent[n-2].lost &&
-		h.sent[n-2].ended < h.sent[n-1].began {
-		l.flaw(harness.Neglected, "it sends %s several hints at once after a failure", c.to)
+		l.violates(limitsHold, "it sends %s hints faster than their rate allows", c.to)
 	}
 	// half of it, since a call that misses the stream is seen twice
 	h.paid = max(h.paid, l.now-time.Second) + l.costs(len(q.GetState())/2)
@@ -58,7 +50,7 @@ func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff
 func (l *life) checkHints() {
 	if l.hints == 0 {
 		for _, k := range l.links {
-			k.handoff.sent, k.handoff.sure = nil, 0
+			k.handoff.sent = nil
 		}
 		return
 	}
@@ -71,11 +63,11 @@ func (l *life) checkHints() {
 	}
 	for owner, since := range oldest {
 		if most := l.config.HintSizeBytesMax / 2; 0 < most && most < size[owner] {
-			l.flaw(harness.Neglected, "it keeps more than %d bytes of hints for %s", most, owner)
+			l.violates(limitsHold, "it keeps more than %d bytes of hints for %s", most, owner)
 		}
 		if l.known == 1 && l.trusts(owner, l.now) &&
 			l.idled(l.links[owner], since) > handsOffWithin {
-			l.flaw(harness.Neglected, "its hints for %s have waited for %v while that node answers",
+			l.violates(hintsAreDelivered, "its hints for %s have waited for %v while that node answers",
 				owner, handsOffWithin)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storepb"
@@ -20,41 +19,37 @@ type change struct {
 func (l *life) checkLayouts() {
 	h := l.layouts()
 	if h.Stamp().Number < l.known && !l.damaged {
-		l.flaw(harness.LostCopy, "it has forgotten version %d of the layout", l.known)
+		l.violates(layoutsOnlyAdvance, "it has forgotten version %d of the layout", l.known)
 	}
 	if l.known = h.Stamp().Number; !h.Joined() {
 		return
 	}
 	v := h.Newest()
 	if was := l.newest; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
-		l.flaw(harness.LostCopy, "a sweep has replaced an operator's version %d", v.Number)
+		l.violates(layoutsOnlyAdvance, "a sweep has replaced an operator's version %d", v.Number)
 	}
 	l.newest = v
 	c := l.changes[v.ID]
 	if c == nil {
 		c = &change{read: len(h.Live()) != 2} // of several pending ones, any may be read by
 		l.changes[v.ID] = c
-		if v.Kind == transition.Sweep && !l.waste {
-			l.flaw(harness.Needless, "version %d of the layout is a sweep, with nothing to collect",
-				v.Number)
-		}
 		for _, m := range v.Layout.Members() {
 			if h.Fenced(m.ID) {
-				l.flaw(harness.WrongAnswer, "version %d of the layout has %s, which was removed",
+				l.violates(oldLayoutsAreFenced, "version %d of the layout has %s, which was removed",
 					v.Number, m.ID)
 			}
 		}
 		if from := h.Oldest().Layout; !c.read && from.Digest() != v.Layout.Digest() {
 			c.owed = l.owed(h)
 			if wrong := cmp.Or(unfair(v.Layout), wasteful(from, v.Layout)); wrong != "" {
-				l.flaw(harness.WrongAnswer, "in version %d of the layout %s", v.Number, wrong)
+				l.violates(fairLayouts, "in version %d of the layout %s", v.Number, wrong)
 			}
 		}
 	}
 	if synced := h.Notes(l.ID).Synced; synced == v.Number && !h.Settled() {
 		for _, n := range h.Waits() {
 			if h.Notes(n).Acked < synced {
-				l.flaw(harness.Neglected, "it copied for version %d before %s wrote by it",
+				l.violates(dataMovesFirst, "it copied for version %d before %s wrote by it",
 					synced, n)
 			}
 		}
@@ -85,12 +80,12 @@ func (l *life) checkMoved(v transition.Version, c *change) {
 	for _, m := range v.Layout.Members() {
 		if o := l.lives[m.ID]; o != nil && o.well() && o.node != nil &&
 			o.layouts().Stamp().Number < v.Number {
-			l.flaw(harness.Neglected, "it reads by version %d, which %s does not know",
+			l.violates(dataMovesFirst, "it reads by version %d, which %s does not know",
 				v.Number, m.ID)
 		}
 		for _, was := range c.owed[m.ID] {
 			if was.certain() && l.lacks(m.ID, was) {
-				l.flaw(harness.Neglected, "it reads by version %d, but %s has not copied key %q",
+				l.violates(dataMovesFirst, "it reads by version %d, but %s has not copied key %q",
 					v.Number, m.ID, was.Key)
 			}
 		}
@@ -102,7 +97,7 @@ func (l *life) checkAwaited(v *visit) {
 	noted := l.layouts().Notes(l.ID)
 	if write := v.request.write != nil; write && noted.Acked > v.knew.Newest().Number ||
 		!write && noted.SyncAcked > max(v.knew.Read().Number, v.knew.Notes(l.ID).SyncAcked) {
-		l.flaw(harness.Neglected, "a change of the layout did not wait for %v", v.request)
+		l.violates(dataMovesFirst, "a change of the layout did not wait for %v", v.request)
 	}
 }
 

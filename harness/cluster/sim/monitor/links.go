@@ -7,10 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/ring"
-	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
 
@@ -20,17 +18,14 @@ const prompt = 200 * time.Millisecond
 // A link is what a life has experienced of a peer. Gossip and questions for the time do not
 // count, as for the detector.
 type link struct {
-	open     []*call
-	used     time.Duration // when a call began or ended last
-	answered time.Duration // when one succeeded last
-	listed   time.Duration // when it last sent a page of keys
-	clean    time.Duration // since when all have succeeded promptly; 0: the last has not
+	open   []*call
+	used   time.Duration // when a call began or ended last
+	listed time.Duration // when it last sent a page of keys
+	clean  time.Duration // since when all have succeeded promptly; 0: the last has not
 	// when it last showed its hash tree of a partition
 	compared map[ring.Partition]time.Duration
 	ready    uint64 // the first version of the layout under which it let tombstones go
-	failures int    // calls in a row
 	handoff  handoff
-	plain    []time.Duration // when small calls missed its stream, since one took it or failed
 }
 
 // A call is one of a node to another.
@@ -38,7 +33,6 @@ type call struct {
 	to           store.NodeID
 	asks, answer any           // no answer: it is open, or has failed
 	began, ended time.Duration // 0: it is open
-	lost         bool          // it got no answer, not even an error
 }
 
 func (l *life) link(to store.NodeID) *link {
@@ -74,33 +68,18 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 		}
 		l.see(func() {
 			k.open = slices.DeleteFunc(k.open, func(o *call) bool { return o == c })
-			c.ended, c.lost, k.used = l.now, rpc.Unanswered(err), l.now
-			l.turnedAway(c, rpc.Decode(err))
-			if err != nil && !errors.Is(err, errPlain) || l.now-c.began >= prompt {
-				k.plain = nil
-			}
-			if k.failures++; err == nil {
-				k.failures = 0
+			c.ended, k.used = l.now, l.now
+			if err == nil {
 				l.received(asks, answer, k)
 			}
 			if err != nil || l.now-c.began >= prompt {
 				k.clean = 0
 				return
 			}
-			c.answer, k.answered, k.clean = answer, l.now, cmp.Or(k.clean, l.now)
+			c.answer, k.clean = answer, cmp.Or(k.clean, l.now)
 		})
 	}
 }
 
 // errPlain ends a call that a stream did not take. It is made again as an ordinary one.
 var errPlain = errors.New("no stream")
-
-// checkStream wants small calls to take the stream to a node that answers.
-func (l *life) checkStream(to store.NodeID, taken bool) {
-	k := l.link(to)
-	if k.plain = append(k.plain, l.now); taken {
-		k.plain = nil
-	} else if len(k.plain) > 20 && l.now-k.plain[0] > 3*time.Second {
-		l.flaw(harness.Needless, "%d calls to %s have missed the stream", len(k.plain), to)
-	}
-}

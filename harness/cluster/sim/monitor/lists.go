@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/storepb"
@@ -56,7 +55,7 @@ func (l *life) checkListing(v *visit, prefix string) {
 				}
 			}
 			if heard < need {
-				l.flaw(harness.WrongAnswer, "it listed keys of bucket %q after %d of %d answers",
+				l.violates(quorumsAreMet, "it listed keys of bucket %q after %d of %d answers",
 					b.Name, heard, need)
 				return
 			}

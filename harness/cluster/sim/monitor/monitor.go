@@ -29,7 +29,6 @@ type Monitor struct {
 	keys    map[store.Key]*fate
 	changes map[uint64]*change // by the id of their version
 	damage  bool               // some disk has had some
-	waste   bool               // some record has had something to collect
 	duties  []duty
 	ticked  time.Duration
 	first   map[string]sighting // by kind
@@ -49,14 +48,11 @@ type life struct {
 	pause    pause
 	gaps     map[storage.Unreadable]gap
 	identity storage.Identity
-	notes    []time.Duration // when it has logged calls
-	heir     bool            // it is the first that the monitor sees of its disk
+	heir     bool // it is the first that the monitor sees of its disk
 	draining bool
 	says     notice
 	newest   transition.Version // of the layout, when it last served a call
 	closed   bool               // without a kill
-	busy     time.Duration      // when a request last began or ended
-	measured time.Duration      // when it last stored a client's write for another node
 	full     time.Duration      // when it last had no room for a hint
 }
 
@@ -68,8 +64,8 @@ type duty struct {
 }
 
 type sighting struct {
-	at   time.Duration
-	what string
+	at time.Duration
+	harness.Flaw
 }
 
 // New returns a monitor for nodes that are configured so.
@@ -108,10 +104,7 @@ func (m *Monitor) begin(s sim.Seams) (l, last *life) {
 		Monitor: m, Seams: s,
 		shelf: &shelf{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
 		links: map[store.NodeID]*link{}, requests: map[string]*request{},
-		talk: talk{
-			opened: s.Now(),
-			with:   map[store.NodeID]time.Duration{}, told: map[store.NodeID]time.Duration{},
-		},
+		talk: talk{ended: s.Now()},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -127,17 +120,19 @@ func (m *Monitor) Flaws() (all []harness.Flaw) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, kind := range slices.Sorted(maps.Keys(m.first)) {
-		all = append(all, harness.Flaw{Kind: kind, Count: 1, What: m.first[kind].what})
+		all = append(all, m.first[kind].Flaw)
 	}
 	clear(m.first)
 	return all
 }
 
-// flaw notes one. Of those of one instant it keeps the same, in whatever order they come.
-func (l *life) flaw(kind, format string, args ...any) {
+// violates notes a flaw. Of those of one instant it keeps the same, in whatever order they come.
+func (l *life) violates(i invariant, format string, args ...any) {
 	what := fmt.Sprintf("%s at %.3fs: %s", l.ID, l.now.Seconds(), fmt.Sprintf(format, args...))
-	if was, seen := l.first[kind]; !seen || was.at == l.now && what < was.what {
-		l.first[kind] = sighting{l.now, what}
+	if was, seen := l.first[i.kind]; !seen || was.at == l.now && what < was.What {
+		l.first[i.kind] = sighting{
+			l.now, harness.Flaw{Kind: i.kind, Invariant: i.name, Count: 1, What: what},
+		}
 	}
 }
 

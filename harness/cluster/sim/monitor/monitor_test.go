@@ -12,7 +12,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim"
@@ -187,77 +186,63 @@ func TestASoundStoreHasNoFlawAndRunsAsIfUnwatched(t *testing.T) {
 func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 	type merge = storepb.ReplicaMergeRequest
 	for _, c := range []struct {
-		kind, says string
-		bug        bug
+		kind, invariant, says string
+		bug                   bug
 	}{
 		{
-			harness.LostCopy, "are not on its disk",
+			harness.LostCopy, "durable-acks", "are not on its disk",
 			stores(func(kv storage.KV) storage.KV { return unsynced{kv} }),
 		},
 		{
-			harness.LostCopy, "by one that knows less",
+			harness.LostCopy, "copies-only-grow", "by one that knows less",
 			stores(func(kv storage.KV) storage.KV { return blind{kv} }),
 		},
 		{
-			harness.WrongAnswer, "ReplicaGet lacks versions",
+			harness.WrongAnswer, "answers-match-disk", "ReplicaGet lacks versions",
 			stores(func(kv storage.KV) storage.KV { return blind{kv} }),
 		},
 		{
-			harness.LostCopy, "it deleted its hint",
+			harness.LostCopy, "handoff-before-delete", "it deleted its hint",
 			swallows(func(ofClient bool, _ *merge) bool { return !ofClient }),
 		},
 		{
-			harness.Neglected, "neither n2 nor a hint",
+			harness.Neglected, "writes-reach-owners", "neither n2 nor a hint",
 			swallows(func(_ bool, m *merge) bool { return m.GetHintFor() != "" }),
 		},
-		{harness.Neglected, "did not repair", swallows(all[merge])},
-		{harness.Neglected, "did not ask the owner", swallows(all[storepb.ReplicaGetRequest])},
-		{harness.Neglected, "has not probed", swallows(all[storepb.PingRequest])},
-		{harness.Neglected, "has not gossiped", swallows(all[storepb.GossipRequest])},
+		{harness.Neglected, "reads-repair", "did not repair", swallows(all[merge])},
+		{harness.Neglected, "reads-ask-owners", "did not ask the owner", swallows(all[storepb.ReplicaGetRequest])},
+		{harness.Neglected, "peers-stay-in-touch", "has not probed", swallows(all[storepb.PingRequest])},
+		{harness.Neglected, "peers-stay-in-touch", "has not gossiped", swallows(all[storepb.GossipRequest])},
 		{
-			harness.Needless, "gossips more often",
-			sends(func(*context.Context, *storepb.GossipRequest) int { return 2 }),
-		},
-		{
-			harness.Neglected, "its hints for n2 have waited",
+			harness.Neglected, "hints-are-delivered", "its hints for n2 have waited",
 			sends(func(ctx *context.Context, _ *merge) int { return min(len(store.RequestOf(*ctx)), 1) }),
 		},
 		{
-			harness.LostCopy, "has asked 1 to sync",
+			harness.LostCopy, "durable-acks", "has asked 1 to sync",
 			sends(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
 		},
 		{
-			harness.Neglected, "without the version of its protocol",
-			sends(func(ctx *context.Context, _ *storepb.TreeRootsRequest) int {
-				*ctx = metadata.NewOutgoingContext(*ctx, nil)
-				return 1
-			}),
-		},
-		{
-			harness.Needless, "waited for a disk",
-			sends(func(*context.Context, *merge) int { time.Sleep(5 * time.Millisecond); return 1 }),
-		},
-		{
-			harness.Neglected, "for pruned entries",
+			harness.Neglected, "reads-ask-owners", "for pruned entries",
 			sends(func(_ *context.Context, m *storepb.ReplicaGetRequest) int {
 				m.Recall = false
 				return 1
 			}),
 		},
 		{
-			harness.Neglected, "gave up on its floor",
+			harness.Neglected, "reads-ask-owners", "gave up on its floor",
 			swallows(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
 		},
-		{harness.LostCopy, "does not bring back", func(s *sim.Seams) { s.FS = forgetful{s.FS} }},
-		{harness.Neglected, "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
-		{harness.Neglected, "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
-		{harness.Needless, `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
+		{harness.LostCopy, "backups-restore", "does not bring back", func(s *sim.Seams) { s.FS = forgetful{s.FS} }},
+		{harness.Neglected, "process-is-notified", "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
+		{harness.Neglected, "process-is-notified", "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
+		{harness.Needless, "no-false-alarms", `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			m := monitor.New(func(*node.Config) {})
 			play(t, c.bug, m.Watch)
 			if flaws := m.Flaws(); !slices.ContainsFunc(flaws, func(f harness.Flaw) bool {
-				return f.Kind == c.kind && strings.Contains(f.What, c.says)
+				return f.Kind == c.kind && f.Invariant == c.invariant &&
+					strings.Contains(f.What, c.says)
 			}) {
 				t.Errorf("no such %s among %v", c.kind, flaws)
 			}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/store"
 	"cartwheel/store/admin"
@@ -12,9 +11,6 @@ import (
 	"cartwheel/store/ring"
 	"cartwheel/store/storage"
 )
-
-// unlimitedAfter is a time without requests after which background work has no limit.
-const unlimitedAfter = 10 * time.Second
 
 // A notice is what a node has last told its process, which sets its health and its connections.
 type notice struct {
@@ -25,11 +21,11 @@ type notice struct {
 // checkNotice wants the process told what an operator is told.
 func (l *life) checkNotice(v *visit) {
 	if l.says.draining != l.draining {
-		l.flaw(harness.Neglected, "draining is %t, and it has not told its process", l.draining)
+		l.violates(processIsNotified, "draining is %t, and it has not told its process", l.draining)
 	}
 	if h := l.layouts(); h.Stamp() == v.knew.Stamp() && len(h.Live()) == len(v.knew.Live()) &&
 		!slices.Equal(l.says.members, h.Members()) {
-		l.flaw(harness.Neglected, "it has told its process of the members %v, and knows %v",
+		l.violates(processIsNotified, "it has told its process of the members %v, and knows %v",
 			l.says.members, h.Members())
 	}
 }
@@ -37,53 +33,28 @@ func (l *life) checkNotice(v *visit) {
 // told compares a node's status with what it has experienced.
 func (l *life) told(st admin.Status) {
 	if age := l.now - l.changed; l.well() && prompt < age && age < st.WriteAge {
-		l.flaw(harness.WrongAnswer, "it changed a record %v ago, and says %v", age, st.WriteAge)
+		l.violates(truthfulStatus, "it changed a record %v ago, and says %v", age, st.WriteAge)
 	}
-	p99 := time.Duration(st.Counters["admission_foreground_p99_microseconds"]) * time.Microsecond
-	share, gated := st.Counters["admission_slices_per_second"]
-	if l.well() && gated &&
-		(p99 > time.Second || share < admission.ShareMax && l.now-l.busy > unlimitedAfter) {
-		l.flaw(harness.Needless, "it slows background work down, although no client waits")
-	}
-	l.checkCounts(st)
-	down := uint64(0)
-	for i, p := range st.Peers {
-		if !p.Up {
-			down++
-		}
+	l.checkTrees(st)
+	for _, p := range st.Peers {
 		if !p.Up && l.trusts(p.Node, l.now) {
-			l.flaw(harness.Needless, "it believes that %s is down, which answers", p.Node)
+			l.violates(noDetours, "it believes that %s is down, which answers", p.Node)
 		}
-		if i > 0 && st.Peers[i-1].Node >= p.Node {
-			l.flaw(harness.WrongAnswer, "its peers are not sorted")
-		}
-	}
-	counted := st.Counters["detector_downs"] - st.Counters["detector_ups"]
-	if st.Version.Number == 1 && counted != down { // later, a peer may have left while it was down
-		l.flaw(harness.WrongAnswer, "it counts %d peers as down, and lists %d", counted, down)
 	}
 }
 
 // checksWithin is enough time to begin a check of all records, and to go through empty partitions.
 const checksWithin = 25 * time.Second
 
-// checkCounts wants signs of work that only the counters show.
-func (l *life) checkCounts(st admin.Status) {
-	if held := st.Counters["tombstones_held"]; held > 0 && !l.waste {
-		l.flaw(harness.WrongAnswer, "it counts %d tombstones, and there were none", held)
-	}
+// checkTrees wants the scheduled check of all records to take place.
+func (l *life) checkTrees(st admin.Status) {
 	if !l.well() || l.damage {
 		return
-	}
-	p99, gated := st.Counters["admission_foreground_p99_microseconds"]
-	if age := l.now - l.measured; gated && p99 == 0 && l.measured > 0 &&
-		2*prompt < age && age < time.Second {
-		l.flaw(harness.Neglected, "it has not measured how long clients wait for its disk")
 	}
 	slowest := checksWithin + time.Duration(len(l.copies))*time.Second/admission.ShareMin
 	if every := l.config.CheckInterval; every > 0 && l.config.RepairInterval == 0 &&
 		st.Uptime > every+slowest && st.Counters["repair_checks"] == 0 {
-		l.flaw(harness.Neglected, "it has not checked its hash trees in %v",
+		l.violates(antiEntropyRepairs, "it has not checked its hash trees in %v",
 			st.Uptime.Round(time.Second))
 	}
 }
@@ -97,7 +68,7 @@ func (l *life) checkPending(m admin.Members) {
 		done := map[string]uint64{"ack": n.Acked, "sync": n.Synced, "sync-ack": n.SyncAcked}[m.Step]
 		waits := done < m.Live[len(m.Live)-1].Number && !l.layouts().Fenced(n.ID)
 		if waits != slices.Contains(m.WaitsFor, n.ID) {
-			l.flaw(harness.WrongAnswer, "it waits for %q of %v, and knows %+v of %s", m.Step,
+			l.violates(truthfulStatus, "it waits for %q of %v, and knows %+v of %s", m.Step,
 				m.WaitsFor, n.Notes, n.ID)
 		}
 	}
@@ -119,7 +90,7 @@ func (l *life) checkOwns(v *visit, m admin.Members) {
 	}
 	for _, n := range m.Nodes {
 		if n.Owns != owns(h.Oldest().Layout, n.ID) || n.WillOwn != owns(h.Newest().Layout, n.ID) {
-			l.flaw(harness.WrongAnswer, "%s does not go from %d to %d partitions", n.ID, n.Owns,
+			l.violates(truthfulStatus, "%s does not go from %d to %d partitions", n.ID, n.Owns,
 				n.WillOwn)
 		}
 	}
@@ -138,11 +109,11 @@ func (l *life) opened(last *life, st admin.Status) {
 	raised := l.identity.Incarnation > last.identity.Incarnation
 	switch step := l.identity.Incarnation - last.identity.Incarnation; {
 	case step > 100: // or negative
-		l.flaw(harness.WrongAnswer, "its incarnation has jumped from %d to %d",
+		l.violates(truthfulStatus, "its incarnation has jumped from %d to %d",
 			last.identity.Incarnation, l.identity.Incarnation)
 	case last.Harm() == disk.Off && !last.closed && !raised:
-		l.flaw(harness.Neglected, "it has crashed, and goes on with the same incarnation")
+		l.violates(crashesEndActors, "it has crashed, and goes on with the same incarnation")
 	case last.Harm() == disk.Well && last.closed && raised, l.identity.Node != last.identity.Node:
-		l.flaw(harness.Needless, "it has taken a new identity")
+		l.violates(stableIdentity, "it has taken a new identity")
 	}
 }

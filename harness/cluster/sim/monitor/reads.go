@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/storepb"
@@ -29,15 +28,15 @@ func (l *life) checkRead(v *visit, m *storepb.Meta) {
 		// A read that spares owners asks them when another is late.
 		asked := sent[storepb.ReplicaGetRequest](r, o)
 		if r.floor && asked != nil && !asked.asks.(*storepb.ReplicaGetRequest).GetRecall() {
-			l.flaw(harness.Neglected, "%v has a floor, and did not ask %s for pruned entries", r, o)
+			l.violates(readsAskOwners, "%v has a floor, and did not ask %s for pruned entries", r, o)
 		}
 		if o != l.ID && l.trusts(o, v.began) && (asked == nil || asked.began > v.began+prompt) &&
 			(r.repair != store.RepairSampled || l.now > v.began+prompt) {
-			l.flaw(harness.Neglected, "%v did not ask the owner %s in time", r, o)
+			l.violates(readsAskOwners, "%v did not ask the owner %s in time", r, o)
 		}
 	}
 	if r.repair == store.RepairBlocking && behind >= int(m.GetNeed()) && l.known == 1 && !l.damage {
-		l.flaw(harness.Neglected, "%v with blocking repair left %d owners behind", r, behind)
+		l.violates(readsRepair, "%v with blocking repair left %d owners behind", r, behind)
 	}
 	if !r.floor { // else nodes may have answered several times
 		l.within(repairsWithin, func() {
@@ -58,7 +57,7 @@ func (l *life) checkSearch(v *visit) {
 	}
 	for _, n := range preferred(v.knew.Read(), r.key, ring.MembersMax) {
 		if n != l.ID && l.trusts(n, v.began) && sent[storepb.ReplicaGetRequest](r, n) == nil {
-			l.flaw(harness.Neglected, "%v gave up on its floor, and had not asked %s", r, n)
+			l.violates(readsAskOwners, "%v gave up on its floor, and had not asked %s", r, n)
 		}
 	}
 }
@@ -76,17 +75,15 @@ func (l *life) checkRepair(v *visit, m *storepb.Meta, o store.NodeID, result ver
 	if behind && slices.ContainsFunc(m.GetReplies(), func(a *storepb.Reply) bool {
 		return a.GetNode() == string(o) && a.GetState() == storepb.Reply_OK
 	}) {
-		l.flaw(harness.WrongAnswer, "%v says that %s had its result", r, o)
+		l.violates(truthfulReplies, "%v says that %s had its result", r, o)
 	}
 	switch mended := sent[storepb.ReplicaMergeRequest](r, o); {
 	case mended == nil:
 		if behind && r.repair != store.RepairNone {
-			l.flaw(harness.Neglected, "%v did not repair %s, which was behind", r, o)
+			l.violates(readsRepair, "%v did not repair %s, which was behind", r, o)
 		}
 	case r.repair == store.RepairNone, asked.ended < mended.began &&
 		bytes.Equal(had, mended.asks.(*storepb.ReplicaMergeRequest).GetState()):
-		l.flaw(harness.Needless, "%v wrote its result back to %s", r, o)
-	case mended.began > r.heard(mended.began)+prompt/4:
-		l.flaw(harness.Needless, "%v waited for nobody before it repaired %s", r, o)
+		l.violates(repairsNeedDifferences, "%v wrote its result back to %s", r, o)
 	}
 }

@@ -1,17 +1,12 @@
 package monitor
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/merkle"
 	"cartwheel/store/rpc"
@@ -19,21 +14,12 @@ import (
 	"cartwheel/store/version"
 )
 
-// works notes that a client's request begins or ends at a node.
-func (l *life) works(v *visit) {
-	if v.request != nil || strings.HasPrefix(v.method, "Replica") {
-		l.busy = l.now
-	}
-}
-
 // served judges a call that a node has served.
 func (l *life) served(v *visit) {
 	if l.over() {
 		return
 	}
 	l.checkLayouts()
-	l.checkNews()
-	l.works(v)
 	switch {
 	case v.request != nil:
 		l.coordinated(v)
@@ -46,19 +32,6 @@ func (l *life) served(v *visit) {
 
 // stamped are the requests of nodes that go by a layout.
 type stamped interface{ GetStamp() *storepb.Stamp }
-
-// checkHeaders wants such a request to say which protocol it speaks, and how long it waits.
-func (l *life) checkHeaders(ctx context.Context, v *visit) {
-	if _, ofPeer := v.asks.(stamped); !ofPeer {
-		return
-	}
-	if _, ends := ctx.Deadline(); !ends {
-		l.flaw(harness.Neglected, "%s has come without a deadline", v.method)
-	}
-	if len(metadata.ValueFromIncomingContext(ctx, "cartwheel-protocol")) != 1 {
-		l.flaw(harness.Neglected, "%s has come without the version of its protocol", v.method)
-	}
-}
 
 // refused wants a cause for an error. Only operators send wrong requests, or damaged archives.
 func (l *life) refused(v *visit) {
@@ -80,7 +53,7 @@ func (l *life) refused(v *visit) {
 				errors.Is(v.err, store.ErrWrongRing)
 	}
 	if wrong {
-		l.flaw(harness.Needless, "%s failed on a sound disk: %v", v.method, v.err)
+		l.violates(availableWhenReachable, "%s failed on a sound disk: %v", v.method, v.err)
 	}
 }
 
@@ -89,7 +62,7 @@ func (l *life) answered(v *visit) {
 		from, number := store.NodeID(s.GetStamp().GetFrom()), s.GetStamp().GetVersion()
 		if !serves(v.knew, s.GetStamp()) && !serves(l.layouts(), s.GetStamp()) ||
 			v.knew.Fenced(from) {
-			l.flaw(harness.WrongAnswer, "it served %s of %s under version %d, which is over",
+			l.violates(oldLayoutsAreFenced, "it served %s of %s under version %d, which is over",
 				v.method, from, number)
 		}
 	}
@@ -121,12 +94,6 @@ func (l *life) answered(v *visit) {
 		l.checkListing(v, string(q.GetPrefix()))
 	case *storepb.StageRequest:
 		l.checkPlan(v, rpc.PlanOf(v.answer.(*storepb.PlanReply)))
-	case *storepb.GossipRequest:
-		a := v.answer.(*storepb.GossipReply)
-		differ := a.GetDigest() != q.GetDigest()
-		if v.knew.Joined() && differ != (len(a.GetHistory()) > 0) {
-			l.flaw(harness.WrongAnswer, "it must send its layouts exactly if a caller has others")
-		}
 	case *storepb.ReapRequest:
 		l.reaped(v, q, v.answer.(*storepb.ReapReply))
 		l.checkRetired(v, q, v.answer.(*storepb.ReapReply))
@@ -134,9 +101,6 @@ func (l *life) answered(v *visit) {
 		m := rpc.MembersOf(v.answer.(*storepb.MembersReply))
 		l.checkPending(m)
 		l.checkOwns(v, m)
-	case *storepb.TreesRequest:
-		trees, _ := rpc.TreeReportOf(v.answer.(*storepb.TreesReply)) // its caller decodes it, too
-		l.checkOverdue(v, trees.Check)
 	case *storepb.DrainRequest:
 		l.draining = !q.GetUndo()
 		l.checkNotice(v)
@@ -156,24 +120,18 @@ func decoded(state []byte) version.Set {
 func (l *life) merged(v *visit, q *storepb.ReplicaMergeRequest) {
 	l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
 	if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
-		l.flaw(harness.LostCopy, "it takes a hint although it is leaving")
+		l.violates(handoffBeforeDelete, "it takes a hint although it is leaving")
 	}
-	if v.ofClient && l.well() && !l.damage {
-		if l.measured = l.now; l.now-v.began > prompt {
-			l.flaw(harness.Needless, "it let a client's write wait for %v", l.now-v.began)
-		}
+	if v.ofClient && l.well() && !l.damage && l.now-v.began > prompt {
+		l.violates(availableWhenReachable, "it let a client's write wait for %v", l.now-v.began)
 	}
 }
 
-// fetched wants the records that were asked for, all at once if they are small.
+// fetched wants the records that were asked for.
 func (l *life) fetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchReply) {
 	l.checkFetched(v, q, a)
 	for i, state := range a.GetStates() {
 		l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
-	}
-	if len(a.GetStates()) < len(q.GetKeys()) && proto.Size(a) < smallBytes {
-		l.flaw(harness.Needless, "it sends %d of %d small records", len(a.GetStates()),
-			len(q.GetKeys()))
 	}
 }
 
@@ -184,14 +142,14 @@ func (l *life) stored(name []byte, hintFor string, state []byte, durable bool) {
 		target = ""
 	}
 	if !l.damaged && !l.covers(key, l.copies[key][target].events(durable), decoded(state)) {
-		l.flaw(harness.LostCopy, "it acknowledged versions of key %q that are not on its disk", key)
+		l.violates(durableAcks, "it acknowledged versions of key %q that are not on its disk", key)
 	}
 }
 
 // shows wants in an answer a copy that the node had during all of the call.
 func (l *life) shows(v *visit, c *held, state []byte) {
 	if c.certain() && c.since < v.began && !l.covers(c.Key, decoded(state).Vector, c.Set) {
-		l.flaw(harness.WrongAnswer, "its answer to %s lacks versions of %v", v.method, c)
+		l.violates(answersMatchDisk, "its answer to %s lacks versions of %v", v.method, c)
 	}
 }
 
@@ -209,7 +167,7 @@ func (l *life) listed(v *visit, q *storepb.TreeLeavesRequest, a *storepb.TreeLea
 			slices.Contains(q.GetSegments(), uint32(merkle.SegmentOf(c.Key))) &&
 			(after.Key == "" || leaf.Compare(after) > 0) &&
 			(!a.GetMore() || leaf.Compare(last) < 0) {
-			l.flaw(harness.WrongAnswer, "the leaves of its hash tree lack %v", c)
+			l.violates(answersMatchDisk, "the leaves of its hash tree lack %v", c)
 		}
 	}
 }

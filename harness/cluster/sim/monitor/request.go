@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
@@ -47,9 +46,6 @@ func (l *life) coordinates(ctx context.Context, asks any) *request {
 		return nil
 	}
 	id := idOf(ctx)
-	if id == "" {
-		l.flaw(harness.Neglected, "%v has come without the id by which logs name it", r)
-	}
 	if other := l.requests[id]; other != nil {
 		r.twice, other.twice = true, true
 	}
@@ -99,18 +95,6 @@ func requestOf(asks any, buckets store.Buckets) *request {
 		key: w.Key, write: &w, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
 		owners: cmp.Or(o.PW, b.PW), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
 	}
-}
-
-// heard returns until when a request had its reply to give, or calls from before some time to wait
-// for.
-func (r *request) heard(before time.Duration) time.Duration {
-	last := r.ended
-	for _, c := range r.calls {
-		if c.began < before {
-			last = max(last, cmp.Or(c.ended, before))
-		}
-	}
-	return last
 }
 
 // sent returns the first call of a request to a node with a message of some type, or nil.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/membership"
@@ -93,7 +92,7 @@ func (l *life) checkPlan(v *visit, p admin.Plan) {
 		return named && !is
 	})
 	if wrong := uneven(shares, v.knew.Newest().Layout); wrong != "" {
-		l.flaw(harness.WrongAnswer, "in its plan %s", wrong)
+		l.violates(fairLayouts, "in its plan %s", wrong)
 	}
 }
 

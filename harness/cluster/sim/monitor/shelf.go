@@ -68,8 +68,7 @@ func (c *held) events(durable bool) version.Vector {
 
 // A fate is what has become of a key on all nodes.
 type fate struct {
-	dots   map[store.WriteID]version.Vector // a write that was repeated has several
-	issued map[store.WriteID]time.Duration  // when a disk first had its last one
+	dots map[store.WriteID]version.Vector // a write that was repeated has several
 	// the events that were ever stored on or for each node
 	reached map[store.NodeID]version.Vector
 	// the events that nodes may forget: they were superseded, and their traces collected
@@ -80,7 +79,6 @@ func (m *Monitor) fateOf(key store.Key) *fate {
 	if m.keys[key] == nil {
 		m.keys[key] = &fate{
 			dots: map[store.WriteID]version.Vector{}, reached: map[store.NodeID]version.Vector{},
-			issued: map[store.WriteID]time.Duration{},
 		}
 	}
 	return m.keys[key]
@@ -89,7 +87,6 @@ func (m *Monitor) fateOf(key store.Key) *fate {
 // meet notes a copy, and returns its versions that no disk has had.
 func (m *Monitor) meet(c *held) (news []version.Version) {
 	f := m.fateOf(c.Key)
-	m.waste = m.waste || c.Target == "" && !c.Set.IsZero() && c.wasteful()
 	for _, v := range c.Set.Versions {
 		if !f.dots[v.WriteID].Covers(v.Dot) {
 			f.dots[v.WriteID], news = f.dots[v.WriteID].With(v.Dot), append(news, v)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/store"
@@ -70,9 +69,6 @@ func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterce
 			l.see(func() {
 				v.began, v.knew, v.drained = l.now, l.layouts(), l.draining
 				v.request = l.coordinates(ctx, asks)
-				l.works(v)
-				l.visited(v)
-				l.checkHeaders(ctx, v)
 			})
 			answer, err := serve(ctx, asks)
 			v.answer, v.err, v.late = answer, rpc.Decode(err), ctx.Err() != nil
@@ -110,8 +106,8 @@ func (l *life) dial(to store.Member) grpc.ClientConnInterface {
 func (c conn) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
 ) (err error) {
 	ping, _ := asks.(*storepb.PingRequest)
-	if q, is := asks.(*storepb.GossipRequest); is {
-		defer c.life.gossips(c.to, q)()
+	if _, is := asks.(*storepb.GossipRequest); is {
+		defer c.life.gossips()()
 	} else if !ping.GetClock() {
 		ended := c.life.calls(ctx, c.to, asks)
 		defer func() { ended(answer, err) }()
@@ -125,9 +121,6 @@ type carrier interface {
 		o ...grpc.CallOption) (handled bool, err error)
 	Beneath() grpc.ClientConnInterface
 }
-
-// smallBytes is less than the size from which calls do not take a stream.
-const smallBytes = 32 << 10
 
 // A stream is a conn of a carrier.
 type stream struct {
@@ -148,9 +141,6 @@ func (s stream) Try(ctx context.Context, headers []string, method string, asks, 
 		ended(answer, err)
 	} else {
 		ended(nil, errPlain)
-	}
-	if proto.Size(asks.(proto.Message)) < smallBytes {
-		s.life.see(func() { s.life.checkStream(s.to, handled) })
 	}
 	return handled, err
 }

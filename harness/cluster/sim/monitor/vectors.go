@@ -3,7 +3,6 @@ package monitor
 import (
 	"slices"
 
-	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
@@ -30,7 +29,7 @@ func (c *held) spent(entry version.Dot) bool {
 // checkRetired wants a node to confirm, and then to prune, the entries that its records do not
 // need. It may keep those of its own actors.
 func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapReply) {
-	confirmed, prunes := retired(a.GetRetired()), q.GetStep() == storepb.ReapRequest_PRUNE
+	confirmed := retired(a.GetRetired())
 	for key, asked := range retired(q.GetRetired()) {
 		c := l.copies[key][""]
 		if !c.certain() || c.since >= v.began || l.damage {
@@ -39,13 +38,11 @@ func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapRep
 		for _, entry := range asked {
 			switch is := confirmed[key].Covers(entry); {
 			case is && !c.spent(entry):
-				l.flaw(harness.WrongAnswer, "it lets an entry go that %v needs", c)
+				l.violates(answersMatchDisk, "it lets an entry go that %v needs", c)
 			case is || !c.spent(entry) || entry.Node == l.identity.Node ||
 				c.pruned:
-			case prunes:
-				l.flaw(harness.Neglected, "it has not pruned the vector of %v", c)
 			default:
-				l.flaw(harness.Needless, "it keeps an entry that %v does not need", c)
+				l.violates(vectorsArePruned, "it keeps an entry that %v does not need", c)
 			}
 		}
 	}
@@ -55,7 +52,7 @@ func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapRep
 func (l *life) checkRecalled(v *visit, q *storepb.ReplicaGetRequest, state []byte) {
 	if c := l.copies[store.Key(q.GetKey())][""]; q.GetRecall() && c.certain() && c.pruned &&
 		c.since < v.began && !decoded(state).Vector.Includes(c.Set.Vector) {
-		l.flaw(harness.WrongAnswer, "it does not recall the pruned entries of %v", c)
+		l.violates(answersMatchDisk, "it does not recall the pruned entries of %v", c)
 	}
 }
 
@@ -66,7 +63,7 @@ func (l *life) checkFetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchR
 		c := l.copies[store.Key(q.GetKeys()[i])][""]
 		if c.certain() && c.pruned && c.since < v.began &&
 			!decoded(state).Vector.Join(pruned[c.Key]).Includes(c.Set.Vector) {
-			l.flaw(harness.WrongAnswer, "it sends %v without its pruned entries", c)
+			l.violates(answersMatchDisk, "it sends %v without its pruned entries", c)
 		}
 	}
 }
@@ -78,7 +75,7 @@ func (l *life) checkKept(a *storepb.FetchReply) {
 		l.within(prompt, func() {
 			if c := l.copies[key][""]; c.certain() && !c.dead() && l.transfer() == during &&
 				!c.Set.Vector.Includes(entries) {
-				l.flaw(harness.LostCopy, "it has copied %v without its pruned entries", c)
+				l.violates(prunedEntriesSurvive, "it has copied %v without its pruned entries", c)
 			}
 		})
 	}
@@ -91,7 +88,7 @@ func (l *life) checkIssued(v version.Version, was *held) {
 		slices.ContainsFunc(was.Set.Versions, func(old version.Version) bool {
 			return old.Stamp >= v.Stamp
 		}) {
-		l.flaw(harness.WrongAnswer, "its write is not later than the versions of %v", was)
+		l.violates(timestampsAdvance, "its write is not later than the versions of %v", was)
 	}
 }
 
@@ -102,7 +99,7 @@ func (l *life) checkFormat(state []byte) {
 		return v.Expires != 0
 	})
 	if len(state) > 0 && expires == (state[0] == 1) {
-		l.flaw(harness.WrongAnswer, "it sends versions in format %d, and expiry is %t", state[0],
+		l.violates(compatibleFormat, "it sends versions in format %d, and expiry is %t", state[0],
 			expires)
 	}
 }

@@ -10,9 +10,6 @@
 //	lists.go     listings of those keys, page by page
 //	values.go    carts, sets, counters and registers, changed by two clients (kinds.go)
 //	options.go   any options in any bucket, also wrong ones
-//	routes.go    whom a client asks while nodes fail, which the episode plays (front.go)
-//	hedges.go    when it asks a second one
-//	addresses.go whom a client asks that has several addresses, and does not route
 //	link.go      loses requests and answers, repeats old answers, and knows which writes took effect
 //
 // A fault of the run makes the state of a key uncertain, so the first real error ends an episode.

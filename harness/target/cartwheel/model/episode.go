@@ -68,9 +68,6 @@ func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme s
 	case harness.OfValues:
 		return e.values(ctx)
 	case harness.OfOptions:
-		if c.Virtual && e.oneIn(3) {
-			return pick(e.dice, e.routes, e.routes, e.routes, e.addresses)(ctx)
-		}
 		return e.options(ctx)
 	}
 	return fmt.Errorf("there are no episodes of %q", theme)
@@ -87,12 +84,7 @@ type episode struct {
 }
 
 func (e *episode) client(wall clock.Clock) *client.Client {
-	return e.connect(e.link, client.Options{Clock: wall})
-}
-
-func (e *episode) connect(conn grpc.ClientConnInterface, o client.Options) *client.Client {
-	o.Rand = e.chance()
-	kv := client.New(conn, o)
+	kv := client.New(e.link, client.Options{Clock: wall, Rand: e.chance()})
 	e.clients = append(e.clients, kv)
 	return kv
 }

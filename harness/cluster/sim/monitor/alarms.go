@@ -1,0 +1,50 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"cartwheel/store"
+)
+
+// A reader reads a node's log. An error there asks a person to act, so it needs a cause. So does a
+// warning of wrong data: nodes mend what they cannot read, which would hide who wrote it wrong.
+type reader struct {
+	slog.Handler
+	life *life
+}
+
+func (r reader) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return reader{r.Handler.WithAttrs(attrs), r.life}
+}
+
+func (r reader) WithGroup(name string) slog.Handler {
+	return reader{r.Handler.WithGroup(name), r.life}
+}
+
+func (r reader) Handle(ctx context.Context, line slog.Record) error {
+	if line.Level >= slog.LevelWarn {
+		r.life.see(func() { r.life.warned(line) })
+	}
+	return r.Handler.Handle(ctx, line)
+}
+
+func (l *life) warned(line slog.Record) {
+	var cause error
+	for a := range line.Attrs {
+		if err, is := a.Value.Any().(error); is {
+			cause = err
+		}
+	}
+	if errors.Is(cause, store.ErrOverloaded) && l.config.HintSizeBytesMax > 0 {
+		l.full = l.now
+	}
+	alarm := line.Level >= slog.LevelError
+	l.alarmed = l.alarmed || alarm && l.damaged
+	if l.well() && !l.damage &&
+		(alarm || errors.Is(cause, store.ErrCorrupt) || errors.Is(cause, store.ErrInvalid)) {
+		l.violates(noFalseAlarms, "all disks are sound, and it logs %q (error: %v)",
+			line.Message, cause)
+	}
+}
