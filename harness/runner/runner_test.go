@@ -1025,7 +1025,7 @@ func TestProgressTellsOfEveryPhaseAndFault(t *testing.T) {
 		for _, p := range seen {
 			phases[p.Phase]++
 			fastest = max(fastest, p.OpsPerSecond)
-			if strings.Contains(p.Note, "struck") {
+			if strings.Contains(p.Note, "injected") {
 				struck++
 			}
 			active = max(active, len(p.Active))

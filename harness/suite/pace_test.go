@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartwheel/harness"
@@ -119,4 +120,24 @@ func TestCommandsOfFlagsRunHereForNodesWithoutContainers(t *testing.T) {
 	if reason != "n2: busy" || err != nil {
 		t.Errorf("got %q, %v", reason, err)
 	}
+}
+
+func TestAShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := made()
+		res, err := Run(t.Context(), Knobs{
+			Store: m.Store, There: m.There, Nemesis: "pause=n2", Seed: 4, Rate: 20,
+			Pace: target.Pace{Notice: 15 * time.Second, Timeout: 7 * time.Second}, Results: t.TempDir(),
+		}, Hooks{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		out, err := Shrink(t.Context(), Shrinking{
+			Path: res.Dir, Budget: time.Hour, Results: filepath.Dir(res.Dir), Made: m,
+		})
+		if p := out.Result.Plan; err != nil || p.Time >= 30*time.Second ||
+			p.Terms.Pace.Timeout != 7*time.Second {
+			t.Errorf("%v: %v with %+v", err, p.Time, p.Terms.Pace)
+		}
+	})
 }
