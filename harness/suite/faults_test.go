@@ -63,15 +63,15 @@ func faultTables() string {
 		fmt.Fprintf(&ways, "| `%s` | %s | %s | %s |\n", k.Name, k.Containers, k.Simulated, k.Proof)
 	}
 	return `
-Faults marked *by name* strike only if you ask for them by name. So do roles, nodes and groups, as in
-the table above.
+Naming only a kind selects the faults in the second column. Those in the third column are injected
+only if you name them, as are faults on roles, nodes and groups.
 
-| kind | faults | by name |
+| kind | default faults | only by name |
 | --- | --- | --- |
 ` + names.String() + `
-## How they are made and proven
+## Injection and evidence
 
-| kind | in containers | in the simulation | proof |
+| kind | in containers | in simulation | evidence |
 | --- | --- | --- | --- |
 ` + ways.String()
 }
