@@ -154,7 +154,7 @@ test-kubernetes: build ## test faults, clean-up and the store's manifests in the
 	CARTWHEEL_KUBERNETES=1 $(as_images) go test -v -count=1 -p 1 -timeout 60m ./harness/cluster/k8s/...
 
 .PHONY: test-guides
-test-guides: go ## type every command of docs/guide, and compare what it prints; needs Docker
+test-guides: go ## type every command of docs/store/guide, and compare what it prints; needs Docker
 	CARTWHEEL_GUIDES=1 go test -v -count=1 -timeout 30m -run EveryGuide ./harness/guide
 
 .PHONY: test-install

@@ -3,7 +3,7 @@
 
     python3 shop.py 127.0.0.1:7071 cart:1 milk
 
-docs/guide/languages.md says how to make kv_pb2 and kv_pb2_grpc.
+docs/store/guide/languages.md says how to make kv_pb2 and kv_pb2_grpc.
 """
 import json
 import sys

@@ -1,3 +1,3 @@
-// Package guide holds the pages of docs/guide to their word: its tests run the commands that the
-// pages show and compare what these print.
+// Package guide tests the pages of docs/store/guide: it runs the commands that they show and
+// compares the output.
 package guide

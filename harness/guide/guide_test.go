@@ -31,7 +31,7 @@ var fence = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```\n")
 // blocks returns the blocks of a page.
 func blocks(t *testing.T, page string) (out []block) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "guide", page))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "store", "guide", page))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -120,7 +120,7 @@ func TestEveryGuideWorksAsItIsTyped(t *testing.T) {
 	}
 	must(t, "../..", `git ls-files -co --exclude-standard | tar -cf - -T - | tar -xf - -C "$COPY"`)
 	must(t, folder, "make build")
-	pages, err := filepath.Glob(filepath.Join(folder, "docs", "guide", "*.md"))
+	pages, err := filepath.Glob(filepath.Join(folder, "docs", "store", "guide", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}

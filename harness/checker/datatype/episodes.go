@@ -19,7 +19,7 @@ import (
 func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
 
 // clockMemory is how long a node of the reference store may go by what the clocks of its peers
-// showed, with a margin for its timers (docs/OPERATIONS.md#clocks).
+// showed, with a margin for its timers (docs/store/OPERATIONS.md#clocks).
 const clockMemory = 12 * time.Second
 
 func episodes(_ context.Context, h []harness.Op) harness.Finding {

@@ -88,7 +88,7 @@ func clocks(ctx context.Context, o Options) (r Result, err error) {
 	}
 	r.Tables = []Table{lost, cut}
 	r.Remarks = []string{
-		"No node fails and no message is lost: what is missing, the clocks have lost. docs/guide/dots.md says how.",
+		"No node fails and no message is lost: what is missing, the clocks have lost. docs/store/guide/dots.md says how.",
 		"Truncation does no harm while fewer nodes coordinate a key than a clock has pairs. With more, nothing is lost, but what was superseded comes back.",
 	}
 	return r, nil

@@ -34,11 +34,11 @@ func page(t *testing.T, url string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// documented wants each metric of the store that is served in docs/OPERATIONS.md, save for outdated
+// documented wants each metric of the store that is served in docs/store/OPERATIONS.md, save for outdated
 // ones, and none there that is not served.
 func documented(t *testing.T, served string) {
 	t.Helper()
-	const doc = "../../../docs/OPERATIONS.md"
+	const doc = "../../../docs/store/OPERATIONS.md"
 	text, err := os.ReadFile(doc)
 	if err != nil {
 		t.Fatal(err)
