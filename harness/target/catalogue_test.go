@@ -40,6 +40,7 @@ func TestGoldenBuiltinStores(t *testing.T) {
 			seconds(attached.Notice), seconds(own.Settle))
 	}
 	checkTable(t, "../../README.md", tried)
+	checkTable(t, "../../docs/YOUR-STORE.md", tried)
 	checkTable(t, "../../docs/YOUR-STORE.md", times)
 }
 

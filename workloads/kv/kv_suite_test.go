@@ -134,6 +134,9 @@ var _ = Describe("stores of others", Label("stores"), func() {
 				return
 			}
 			t.knobs.Control = true
+			if t.finds == checker.LostWrite || t.finds == checker.LostElement {
+				t.knobs.Pace.Settle = 10 * time.Second // lost keys are reread until this deadline
+			}
 			spec.Expects(t.finds)
 			res := spec.Play(ctx, os.LookupEnv, t.knobs)
 			Expect(broken(res)).To(ContainElement(t.finds), spec.Where(res))
