@@ -148,8 +148,8 @@ type kernel struct {
 	queue   bool   // it can hand packets to a shaper
 	traces  bool   // it lets one process fail the calls of another
 
-	unqueued error // why no shaper could bind the queue
-	untraced error // why it does not trace
+	unqueued error  // why no shaper could bind the queue
+	untraced error  // why it does not trace
 	shaper   string // the image of the shaper, if that was tried
 }
 

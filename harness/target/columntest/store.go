@@ -62,10 +62,10 @@ type Store struct {
 	tables  map[string]table
 	serving sync.WaitGroup
 
-	mu     sync.Mutex          // guards the fields below; never held while waiting
-	writes map[string][]*write // by table and key, in the order of their timestamps
+	mu     sync.Mutex                   // guards the fields below; never held while waiting
+	writes map[string][]*write          // by table and key, in the order of their timestamps
 	begun  map[harness.NodeID]time.Time // when each node was last started
-	apart  map[harness.Link]time.Time // when a node last failed to reach another
+	apart  map[harness.Link]time.Time   // when a node last failed to reach another
 }
 
 // A row has the values of its columns. A null one is missing.
