@@ -419,7 +419,7 @@ func TestAPartOfTheCatalogueIsPublished(t *testing.T) {
 		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
 	}
 	page, err := got.Document()
-	if err != nil || !bytes.Contains(page, []byte("**2 of 2 planted bugs were found.**")) ||
+	if err != nil || !bytes.Contains(page, []byte("**2 of 2 seeded bugs were detected.**")) ||
 		!bytes.Contains(page, fmt.Appendf(nil, "| %s | %s | %s; %s | not measured", all[2].ID,
 			all[2].Title, all[2].Workload, all[2].Nemesis)) {
 		t.Errorf("%v\n%s", err, page)

@@ -16,29 +16,29 @@ var rewriteDocs = flag.Bool("rewrite", false, "write docs/WORKLOADS.md anew from
 
 const workloadsHead = `# Workloads
 
-What clients do in a run. ` + "`--workload NAME`" + ` chooses one. A workload has three parts: what clients
-do, what their requests ask for, and settings of the nodes. Each name below is one case, and you
-can make others:
+These are the workloads for the reference store. ` + "`--workload NAME`" + ` selects one.
+A workload defines the operations of clients, the options of their requests, and the settings of the
+nodes. You can vary and combine the names below:
 
-- ` + "`cart.r1.w3.strict.blocking`" + ` asks for other quorums: R, W, ` +
-	"`strict`" + ` or ` + "`sloppy`" + `, and the repair
+- ` + "`cart.r1.w3.strict.blocking`" + ` overrides the quorums: R, W, ` +
+	"`strict`" + ` or ` + "`sloppy`" + `, and read repair
   (` + "`async`" + `, ` + "`blocking`" + `, ` + "`none`" + ` or ` +
-	"`sampled`" + `). Each word is optional. The checkers stay the same.
-- ` + "`cart-deleted+session.r2`" + ` plays several at the same time, each on keys of its own and judged by its
-  own checkers. Nodes get the settings of all. Workloads without anti-entropy, and
-  ` + "`session-library`" + `, run only with those that have equal settings.
+	"`sampled`" + `). Each part is optional. The checkers stay the same.
+- ` + "`cart-deleted+session.r2`" + ` runs several workloads concurrently, each with its own keys and
+  checkers. The nodes get the settings of all of them. Workloads without anti-entropy, and
+  ` + "`session-library`" + `, can be combined only with workloads that have the same settings.
 
-` + "`sim --workload all`" + ` [draws such cases](HUNTS.md#what-a-seed-draws). The tables are generated from
-the code (` + "`make golden`" + `). These six are where to begin:
+` + "`sim --workload all`" + ` [picks such combinations at random](HUNTS.md#what-a-seed-draws). The tables are generated from
+the code (` + "`make golden`" + `). Start with these six:
 
 ## All workloads
 
-**Broken** workloads ask for something that the store does not promise under these terms. They must
-be found invalid, and so test the checkers. If an event in the last column could have happened under
-a run's faults and did not, the run is ` + "`unknown`" + `. Other stores have
-[workloads of their own](YOUR-STORE.md#what-clients-do).
+A workload marked **expected failure** checks a guarantee that the store does not give in that
+configuration. Its run must be invalid, which tests the checkers. If a required event could have
+occurred under a run's faults and did not, the run is ` + "`unknown`" + `. Third-party stores have
+[workloads of their own](YOUR-STORE.md#workloads).
 
-| workload | what | requests | store | events that must be seen |
+| workload | description | requests | node settings | required events |
 | --- | --- | --- | --- | --- |
 `
 
@@ -64,7 +64,7 @@ func TestGoldenWorkloads(t *testing.T) {
 		}
 		title := "`" + name + "`"
 		if w.Control {
-			title += " **broken**"
+			title += " **expected failure**"
 		}
 		var events []string
 		for _, e := range w.Events {
