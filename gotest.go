@@ -140,7 +140,7 @@ func Test(t TB, r Run) Result {
 	}
 	var story strings.Builder
 	if err := report.Text(&story, res); err != nil {
-		t.Errorf("tell the story: %v", err)
+		t.Errorf("print the explanation: %v", err)
 	}
 	t.Errorf("%s", story.String())
 	return res

@@ -28,11 +28,11 @@ type Claim struct {
 func Claims() []Claim {
 	return []Claim{
 		{
-			Linearizable, "every operation takes effect at one moment, for everybody",
+			Linearizable, "every operation takes effect atomically, between its call and its return",
 			"linearizability",
 		},
 		{
-			SessionOrder, "a client reads what it wrote and never less than before; and all of eventual",
+			SessionOrder, "read-your-writes and monotonic reads, in addition to eventual consistency",
 			"session consistency",
 		},
 		{
@@ -59,7 +59,7 @@ func ParsePromise(s string) (Promise, error) {
 		}
 		known = append(known, string(c.Promise))
 	}
-	return "", fmt.Errorf("there is no promise %q, only %s", s, strings.Join(known, ", "))
+	return "", fmt.Errorf("unknown consistency model %q: choose one of %s", s, strings.Join(known, ", "))
 }
 
 // Says names the consistency model in a sentence: "linearizability for registers". things is what

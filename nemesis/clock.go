@@ -58,6 +58,8 @@ var clocks = Kind{
 	Proof:      "the time that each node reports",
 	Able:       has[harness.ClockSkewer],
 	needs:      "skew clocks",
+	why: "containers share the host's clock, so a store must read its offset from a file, " +
+		"as the reference store does",
 }
 
 func eitherWay(r *rand.Rand, d time.Duration) time.Duration {

@@ -70,8 +70,8 @@ func (p *possible) Skipped() []harness.Skip {
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// A kinder says which kinds of fault it makes. All nemeses of this package do.
-type kinder interface{ kinds() []string }
+// A kindLister says which kinds of fault it makes. All nemeses of this package do.
+type kindLister interface{ kinds() []string }
 
 type composed []harness.Nemesis
 
@@ -89,7 +89,7 @@ func (c composed) Name() string {
 func (c composed) kinds() []string {
 	var all []string
 	for _, n := range c {
-		if k, ok := n.(kinder); ok {
+		if k, ok := n.(kindLister); ok {
 			all = append(all, k.kinds()...)
 		}
 	}
@@ -159,7 +159,7 @@ func (c composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration)
 func (c composed) of(f harness.Fault) harness.Nemesis {
 	var stranger harness.Nemesis = None{}
 	for _, n := range c {
-		k, ok := n.(kinder)
+		k, ok := n.(kindLister)
 		switch {
 		case ok && slices.Contains(k.kinds(), f.Kind):
 			return n

@@ -327,7 +327,7 @@ func TestDisturbancesArePlannedAsFarAsTheClusterCan(t *testing.T) {
 		&Packet{Names: []string{"narrow"}},
 		&Disk{Names: []string{"read-only"}},
 	} {
-		if err := n.Check(c); err == nil || !strings.Contains(err.Error(), "cannot do") {
+		if err := n.Check(c); err == nil || !strings.Contains(err.Error(), "cannot inject") {
 			t.Errorf("%s: %v", n.Name(), err)
 		}
 	}

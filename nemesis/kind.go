@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -32,7 +33,8 @@ type Kind struct {
 	Able func(harness.Cluster) bool
 
 	needs string // the capability, in words that follow "cannot"
-	stops bool   // while it is in force, its nodes serve nobody
+	why   string // why a cluster may lack the capability
+	stops bool   // while the fault is active, its nodes serve no requests
 }
 
 // kinds are in the order in which a nemesis of all kinds plans them, which seeds depend on.
@@ -91,6 +93,17 @@ func (k Kind) Fits(names []string, nodes int) bool {
 	})
 }
 
+const chooseAnother = "choose another nemesis, or \"all\" for every fault that this store supports"
+
+// remedy explains why a cluster lacks the kind's capability, and what to use instead.
+func (k Kind) remedy(c harness.Cluster) string {
+	if c.World() == "elsewhere" {
+		return "the harness only connects to its nodes and does not control them; " +
+			"use --attach in place of --nodes-at, or the nemesis \"none\""
+	}
+	return cmp.Or(k.why, "its cluster does not implement this fault") + "; " + chooseAnother
+}
+
 // check says what keeps a cluster from having the named faults.
 func (k Kind) check(c harness.Cluster, names []string) error {
 	var errs []error
@@ -98,7 +111,7 @@ func (k Kind) check(c harness.Cluster, names []string) error {
 		errs = append(errs, fmt.Errorf("nemesis %s: %w", k.Name, fmt.Errorf(format, args...)))
 	}
 	if !k.Able(c) {
-		bad("a %s cluster cannot %s", c.World(), k.needs)
+		bad("cannot %s for this store (cluster: %s): %s", k.needs, c.World(), k.remedy(c))
 	}
 	if r, ok := c.(harness.Refuser); ok {
 		if err := r.Refuses(k.Name); err != nil {
@@ -115,7 +128,7 @@ func (k Kind) check(c harness.Cluster, names []string) error {
 		}
 	}
 	if len(errs) == 0 && !k.Fits(names, len(c.Nodes())) {
-		bad("%d nodes are too few", len(c.Nodes()))
+		bad("needs more nodes than the cluster's %d", len(c.Nodes()))
 	}
 	return errors.Join(errs...)
 }
@@ -153,8 +166,9 @@ func (k Kind) ability(c harness.Cluster, names, can []string,
 		case len(lacks) == 0:
 			a.names = append(a.names, m.Name)
 		case slices.Contains(names, m.Name):
-			errs = append(errs, fmt.Errorf("nemesis %s: a %s cluster cannot do %q: it lacks %v",
-				k.Name, c.World(), m.Name, lacks))
+			errs = append(errs, fmt.Errorf(
+				"nemesis %s: cannot inject %q: this store's %s cluster lacks %s; %s",
+				k.Name, m.Name, c.World(), strings.Join(lacks, ", "), chooseAnother))
 		case len(names) == 0:
 			a.lacks = append(a.lacks, harness.Skip{
 				Kind: k.Name, Name: m.Name,
@@ -163,8 +177,9 @@ func (k Kind) ability(c harness.Cluster, names, can []string,
 		}
 	}
 	if len(a.names) == 0 {
-		errs = append(errs, fmt.Errorf("nemesis %s: a %s cluster can do nothing of it", k.Name,
-			c.World()))
+		errs = append(errs, fmt.Errorf(
+			"nemesis %s: this store's %s cluster supports none of its faults; %s",
+			k.Name, c.World(), chooseAnother))
 	}
 	return a, errors.Join(errs...)
 }

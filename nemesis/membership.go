@@ -514,8 +514,8 @@ func (ch change) expectMostKnow(ctx context.Context) {
 }
 
 // settledWithin gives the store some time for the members without the change.
-func (ch change) settledWithin(ctx context.Context, patience time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (ch change) settledWithin(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return ch.settled(ctx, ch.membersWithout())
 }
@@ -524,9 +524,9 @@ func (ch change) settledWithin(ctx context.Context, patience time.Duration) erro
 // it. It is patient: a node may just have begun to serve, and in a tour the change before may
 // still be under way.
 func (ch change) expectKnown(ctx context.Context, when string) error {
-	patience := openLimit
+	timeout := openLimit
 	if inTour(ch.fault) {
-		patience *= 2
+		timeout *= 2
 	}
 	// That other faults last longer than planned, as on a busy machine, says nothing of the store:
 	// its time begins when most nodes run.
@@ -538,7 +538,7 @@ func (ch change) expectKnown(ctx context.Context, when string) error {
 			_, err := ch.serving(ch.membersWithout(), nil)
 			return err
 		}); err == nil {
-			err = ch.settledWithin(ctx, patience)
+			err = ch.settledWithin(ctx, timeout)
 		}
 	}
 	ch.probe(

@@ -367,18 +367,18 @@ func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
 		{"partition", &Partition{}, fake.New(5), ""},
 		{"pause", &Pause{}, fake.New(1), ""},
 		{"none", None{}, bare{fake.New(5)}, ""},
-		{"no partitions", &Partition{}, bare{fake.New(5)}, "a fake cluster cannot cut links"},
-		{"no pauses", &Pause{}, bare{fake.New(5)}, "a fake cluster cannot pause nodes"},
-		{"one node", &Partition{}, fake.New(1), "1 nodes are too few"},
+		{"no partitions", &Partition{}, bare{fake.New(5)}, "cannot cut links"},
+		{"no pauses", &Pause{}, bare{fake.New(5)}, "cannot pause nodes"},
+		{"one node", &Partition{}, fake.New(1), "more nodes than the cluster's 1"},
 		{
 			"two nodes in a ring", &Partition{Names: []string{"majorities-ring"}}, fake.New(2),
-			"2 nodes are too few",
+			"more nodes than the cluster's 2",
 		},
 		{
 			"misspelt shape", &Partition{Names: []string{"halfs"}}, fake.New(5),
 			`there is no "halfs"`,
 		},
-		{"no kills", &Kill{}, bare{fake.New(5)}, "a fake cluster cannot kill nodes"},
+		{"no kills", &Kill{}, bare{fake.New(5)}, "cannot kill nodes"},
 		{"kills", &Kill{}, fake.New(1), ""},
 		{"no machines", acquainted(&fake.Store{}), bare{fake.New(5)}, "cannot add machines"},
 		{

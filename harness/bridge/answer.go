@@ -85,7 +85,7 @@ func (a answer) check() error {
 	case !slices.Contains([]harness.Kind{harness.OK, harness.Fail, harness.Info}, a.kind):
 		return &mistake{
 			what:   fmt.Sprintf("has the unknown kind %s", quote(string(a.kind))),
-			remedy: "ok: it took effect; fail: it certainly had none; info: nobody knows",
+			remedy: "ok: it took effect; fail: it certainly had none; info: the outcome is unknown",
 		}
 	case a.kind == harness.OK && a.error != "":
 		return &mistake{
@@ -107,7 +107,7 @@ func (a answer) outcome(f string) error {
 	case a.error == "":
 		a.error = fmt.Sprintf("the client answered %s and gave no reason", a.kind)
 	}
-	return said{text: a.error, fail: a.kind == harness.Fail}
+	return clientError{text: a.error, fail: a.kind == harness.Fail}
 }
 
 func siblingOf(raw []byte) (v harness.Sibling, err error) {
@@ -188,18 +188,18 @@ func parseGreeting(text string) (able Able, err error) {
 	if string(o["protocol"]) != strconv.Itoa(Version) {
 		return Able{}, broken(Speaks, "the client greeted with "+quote(text), `say "protocol":1`)
 	}
-	there := strings.Join(Functions(), ", ")
+	known := strings.Join(Functions(), ", ")
 	if len(able.Can) == 0 {
 		return Able{}, broken(
 			Names,
 			"the client can do nothing",
-			`say "can":["get","put"]; there are `+there,
+			`say "can":["get","put"]; there are `+known,
 		)
 	}
 	for _, f := range able.Can {
 		if misnamed(f, able.Can) {
 			return Able{}, broken(Names, "the client can do "+quote(f),
-				"there are "+there+", and the custom functions of workloads")
+				"there are "+known+", and the custom functions of workloads")
 		}
 	}
 	return able, nil

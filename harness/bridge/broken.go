@@ -38,14 +38,14 @@ func (b *Broken) Error() string {
 	return fmt.Sprintf("%s; a client %s: %s", b.Problem, b.Rule, b.Remedy)
 }
 
-// said is an error that the client itself answered.
-type said struct {
+// clientError is an error that the client itself answered.
+type clientError struct {
 	text string
 	fail bool
 }
 
-func (s said) Error() string  { return s.text }
-func (s said) Definite() bool { return s.fail }
+func (s clientError) Error() string  { return s.text }
+func (s clientError) Definite() bool { return s.fail }
 
 // quote returns the beginning of what a client printed.
 func quote(text string) string {

@@ -67,7 +67,7 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 		closeAll(pipes[:]...)
 		if errors.Is(err, syscall.ENOEXEC) {
 			err = broken(Starts, o.Command[0]+" is no program of this machine",
-				"build it for this system and processor")
+				"build it for this operating system and CPU")
 		}
 		return nil, harness.NotDone(fmt.Errorf("start client %s: %w", o.Command[0], err))
 	}

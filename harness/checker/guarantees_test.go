@@ -15,21 +15,21 @@ const guaranteesFile = "../../docs/GUARANTEES.md"
 
 const guaranteesHead = `# Guarantees
 
-What a Dynamo-style store can promise depends on how its clients ask. The checkers judge by this
+What a Dynamo-style store guarantees depends on its clients' options. The checkers follow this
 table, which is generated from their code (` + "`harness/checker/promises.go`" + `, ` + "`make golden`" + `).
 
 | cell | meaning |
 | --- | --- |
-| **yes** | promised: a violation is a bug, and makes a run invalid |
-| **clients** | promised to clients that remember what they have seen and ask again until they see that much |
-| **measured** | not promised: violations are counted, and never make a run invalid |
+| **yes** | guaranteed: a violation is a bug, and makes a run invalid |
+| **clients** | guaranteed to clients that remember what they have seen and retry until they see that much |
+| **measured** | not guaranteed: violations are counted, and never make a run invalid |
 
 | mode | meaning |
 | --- | --- |
 | *write-back* | strict quorums with R+W > N, and reads that repair replicas before they answer |
 | *strict* | strict quorums with R+W > N |
 | *weak* | R+W <= N, and only owners count |
-| *sloppy* | stand-ins count, too: the usual mode |
+| *sloppy* | fallback nodes count, too: the usual mode |
 | *lww* | the last write wins |
 
 `

@@ -6,8 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Measured has a checker look at what was not promised, and names it: what is found is told and
-// breaks nothing.
+// Measured runs a checker for a property, named by what, that the store does not guarantee. Its
+// anomalies are reported, but the finding is always valid.
 func Measured(what string, c harness.Checker) harness.Checker { return measured{c, what} }
 
 type measured struct {
@@ -17,12 +17,12 @@ type measured struct {
 
 func (m measured) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	f := m.Checker.Check(ctx, h)
-	told := m.what + " was not promised, and holds: "
+	prefix := m.what + " is not guaranteed, but was satisfied: "
 	switch f.Verdict {
 	case harness.Invalid:
-		told = m.what + " was not promised, and does not hold: "
+		prefix = m.what + " is not guaranteed, and was not satisfied: "
 	case harness.Unknown:
-		told = m.what + " was not promised, and nobody can tell: "
+		prefix = m.what + " is not guaranteed, and could not be checked: "
 	}
 	for kind, n := range f.Counts {
 		if f.Figures == nil {
@@ -30,7 +30,7 @@ func (m measured) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		}
 		f.Figures["measured/"+kind] = float64(n)
 	}
-	f.Verdict, f.Summary, f.Anomalies, f.Counts, f.Picture = harness.Valid, told+f.Summary, nil,
+	f.Verdict, f.Summary, f.Anomalies, f.Counts, f.Picture = harness.Valid, prefix+f.Summary, nil,
 		nil, nil
 	return f
 }

@@ -51,7 +51,7 @@ var promises = []promise{
 		kinds: []string{TooManySiblings}, modes: siblingModes,
 	},
 	{
-		property: "when all is healed and quiet, the replicas of a key are equal",
+		property: "once all faults are healed and the cluster is quiescent, the replicas of a key are equal",
 		checker:  "convergence",
 		kinds:    []string{Divergent, MissingReplica, StaleReplica}, modes: allModes,
 		note: "where nodes do not compare what they hold, a write whose coordinator was killed, or of unknown outcome if nodes or disks failed, may stay on some of them",
@@ -60,7 +60,7 @@ var promises = []promise{
 		property: "an acknowledged write is at the end present or superseded by what is present",
 		checker:  "lost-writes",
 		kinds:    []string{LostWrite}, modes: siblingModes,
-		note: "while no more than W-1 disks are lost: a write is not judged if the disks of all copies that its acknowledgement counted were lost later, or all but one and a file of that, or a file of each while other faults hindered repair; the last write wins by throwing others away",
+		note: "while no more than W-1 disks are lost: a write is not checked if the disks of all copies that its acknowledgement counted were lost later, or all but one and a file of that, or a file of each while other faults hindered repair; last-write-wins discards other writes by design",
 	},
 	{
 		property: "what an acknowledged delete has removed does not come back, also when its tombstone has been collected", checker: "lost-writes",
@@ -68,7 +68,7 @@ var promises = []promise{
 		note: "as above",
 	},
 	{
-		property: "an acknowledged addition to a cart is at the end in it, unless removed by who saw it", checker: "elements",
+		property: "an acknowledged addition to a cart is at the end in it, unless a client that saw it removed it", checker: "elements",
 		kinds: []string{LostElement}, modes: siblingModes,
 		note: "as above",
 	},
@@ -91,13 +91,13 @@ var promises = []promise{
 		note: "as recency",
 	},
 	{
-		property: "a node's copy of a key never admits to less than it did before",
+		property: "a node's copy of a key never regresses",
 		checker:  "copies",
 		kinds:    []string{CopyWentBack}, modes: siblingModes,
 		note: "while the node keeps its disk and its part of the ring",
 	},
 	{
-		property: "what a node keeps up beside its records is right, and no record is damaged or forgotten", checker: "audits",
+		property: "a node's derived data matches its records, and no record is damaged or forgotten", checker: "audits",
 		kinds: []string{
 			harness.TreeDrift, harness.DamagedRecord, harness.Amnesia,
 			harness.TombstoneLeft,
@@ -105,9 +105,9 @@ var promises = []promise{
 		note: "as far as the store can audit itself",
 	},
 	{
-		property: "a difference between two copies that was mended stays so", checker: "audits",
+		property: "a difference between two copies stays repaired", checker: "audits",
 		kinds: []string{harness.EndlessRepair}, modes: allModes,
-		note: "as a node's own counts tell since its last start; a tombstone that not all owners could drop is given back, so a few times are nothing",
+		note: "by the node's own counters since its last start; a tombstone that not all owners could drop is copied back, so a few repetitions are allowed",
 	},
 	{
 		property: "every partition has N distinct owners, nodes of equal capacity own alike, all nodes go by one layout and know who has left", checker: "audits",
@@ -123,10 +123,10 @@ var promises = []promise{
 			harness.HintFlood, harness.WastedCalls, harness.Starved, harness.StuckHints,
 			harness.AstrayHints, harness.Unchecked,
 		}, modes: allModes,
-		note: "as its own counts tell since its last start; calls and hints that wait are counted in simulation, where no busy machine keeps a node from running",
+		note: "by the node's own counters since its last start; calls and hints that wait are counted in simulation, where no busy machine keeps a node from running",
 	},
 	{
-		property: "an answer meets what its request asked for, wrong requests are refused, and what operators are told adds up", checker: "audits",
+		property: "an answer meets what its request asked for, wrong requests are refused, and the status reported to operators is consistent", checker: "audits",
 		kinds: []string{harness.WrongAnswer}, modes: allModes,
 	},
 	{

@@ -47,7 +47,7 @@ var table = []row{
 	{"counter", "", datatype.SiblingCounter, "increments of siblings, and gets"},
 	{"linearizable", "", linearizable, "gets, and puts of unique values"},
 	{"zones", "", register.Zones, "gets, and puts of unique values"},
-	{"availability", "", availability.Availability, "requests; to judge them, the run's plan"},
+	{"availability", "", availability.Availability, "requests, and the run's plan to check them"},
 }
 
 func contents() harness.Checker { return datatype.Contents(true) }

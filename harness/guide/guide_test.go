@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// patience is how long a cluster may take until it answers as a page shows.
-const patience = time.Minute
+// outputTimeout is how long a cluster may take until it answers as a page shows.
+const outputTimeout = time.Minute
 
 // A block is a fenced block of a page: commands or output.
 type block struct {
@@ -104,7 +104,8 @@ func missing(shown, printed string) string {
 	return ""
 }
 
-// simulated matches a simulated test, and its result and two kinds of anomalies if a comment has them.
+// simulated matches a simulated test, and its result and two kinds of anomalies if a comment has
+// them.
 var simulated = regexp.MustCompile(`(?m)^bin/cartwheel test --cluster sim [^#\n]*(?:# (\w+)(?:: ([\w-]+, [\w-]+))?.*)?$`)
 
 // What needs Docker or minutes is left to TestEveryGuideWorksAsItIsTyped.
@@ -227,7 +228,7 @@ func cluster(t *testing.T, folder string) (address, web string) {
 			}
 		})
 	}
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(outputTimeout); ; {
 		out, code := shell(t, folder, "bin/cartwheelctl status --server "+addresses[0])
 		if code == 0 {
 			return addresses[0], web

@@ -88,7 +88,7 @@ func (term terminal) walk(t *testing.T, folder, page string) {
 		// Replicas catch up after the reply, so the first look may come too early.
 		again := strings.Join(looks.FindAllString(b.text, -1), "")
 		later := ""
-		for end := time.Now().Add(patience); missing(b.next, out+later) != ""; {
+		for end := time.Now().Add(outputTimeout); missing(b.next, out+later) != ""; {
 			if again == "" || time.Now().After(end) {
 				t.Errorf("%s\nshould print\n%s\nand prints\n%s", b.text, missing(b.next, out+later),
 					out+later)

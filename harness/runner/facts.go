@@ -148,7 +148,7 @@ func incomplete(h []harness.Op) []string {
 func idle(s harness.Stats) []string {
 	switch {
 	case s == harness.Stats{}:
-		return []string{"no client did anything"}
+		return []string{"no client ran an operation"}
 	case s.OK == 0:
 		return []string{fmt.Sprintf("no operation succeeded: %d failed, %d are indeterminate",
 			s.Fail, s.Info)}
@@ -157,12 +157,12 @@ func idle(s harness.Stats) []string {
 	}
 }
 
-// unproven returns the planned faults without proof that they struck, held and were healed.
-func unproven(p harness.Plan, records []harness.FaultRecord) []string {
+// unverified returns a reason for each planned fault that was not injected, verified and healed.
+func unverified(p harness.Plan, records []harness.FaultRecord) []string {
 	var doubts []string
 	if len(p.Schedule) == 0 && p.Nemesis != "" && p.Nemesis != "none" {
 		doubts = append(doubts,
-			fmt.Sprintf("nemesis %s had no fault to inject, so the run proves little", p.Nemesis))
+			fmt.Sprintf("nemesis %s had no fault to inject, so fault tolerance was not tested", p.Nemesis))
 	}
 	for _, f := range p.Schedule {
 		what := fmt.Sprintf("fault %s (%s %s)", f.ID, f.Kind, f.Name)
@@ -174,18 +174,18 @@ func unproven(p harness.Plan, records []harness.FaultRecord) []string {
 			doubts = append(doubts, what+" was never injected")
 		case len(records[i].Evidence.Problems) > 0:
 			doubts = append(doubts,
-				what+" is not proven: "+strings.Join(records[i].Evidence.Problems, "; "))
+				what+" was not verified: "+strings.Join(records[i].Evidence.Problems, "; "))
 		case records[i].Evidence.Injected > 0 && records[i].Evidence.Healed == 0:
 			doubts = append(doubts, what+" was not healed")
 		case !records[i].Evidence.Proven():
 			doubts = append(doubts,
-				what+" is not proven: there is no evidence that it struck, held and healed")
+				what+" was not verified: no probe shows that it was active and then healed")
 		}
 	}
 	return doubts
 }
 
-// missed counts the faults whose only problem is that they met nothing to strike.
+// missed counts the faults whose only problem is that they had nothing to affect.
 func missed(records []harness.FaultRecord) (n int) {
 	for _, r := range records {
 		if r.Evidence.Missed && len(r.Evidence.Problems) == 1 {
@@ -214,7 +214,7 @@ func eventsOf(p harness.Plan, events []harness.Event,
 		case needed && n == 0:
 			missing = append(missing, e.Name)
 			doubts = append(doubts,
-				fmt.Sprintf("it never happened that %s, so this run proves little", e.Name))
+				fmt.Sprintf("a required event did not occur: %s", e.Name))
 		}
 		if needed || n > 0 {
 			records = append(records, harness.EventRecord{Name: e.Name, Count: n})
@@ -232,7 +232,7 @@ func troubled(res harness.Result, why string) harness.Result {
 		res.Reasons = append(res.Reasons, why)
 		return res
 	case res.Stats == harness.Stats{}:
-		res.Reasons = []string{why, "the run was cut short before any client did anything"}
+		res.Reasons = []string{why, "the run was cut short before any client ran an operation"}
 	default:
 		res.Reasons = append([]string{why}, res.Reasons...)
 	}

@@ -44,7 +44,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	defer proven()
 	var evidence harness.Evidence
 	if err := r.resolve(ctx, &f, f.Stop+delay, over); err != nil {
-		evidence.Missed = errors.Is(err, errNobody)
+		evidence.Missed = errors.Is(err, errNoNode)
 		r.act(f, Inject, &evidence, func() error { return err })
 		return
 	}
@@ -89,7 +89,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 // lookEvery is how often the target is asked for the nodes of a role while no node has it.
 const lookEvery = 100 * time.Millisecond
 
-var errNobody = errors.New("no node")
+var errNoNode = errors.New("no node")
 
 // resolve finds the nodes of a fault that names a role. It waits until a node has the role, but at
 // most until the fault's end.
@@ -118,7 +118,7 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
 			return nil
 		}
 		if now := r.now(); now+lookEvery >= end || !r.until(ctx, now+lookEvery, over) {
-			return errors.Join(fmt.Errorf("find the nodes to strike: %w was %s in time", errNobody,
+			return errors.Join(fmt.Errorf("find the nodes to strike: %w was %s in time", errNoNode,
 				role.Name), err)
 		}
 	}

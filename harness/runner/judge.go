@@ -32,7 +32,7 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if o.Progress != nil {
 		s := statsOf(rec.History)
 		o.Progress(Progress{
-			Phase: Judging, Remaining: budget, Note: fmt.Sprintf("judging %d lines",
+			Phase: Judging, Remaining: budget, Note: fmt.Sprintf("checking %d history lines",
 				len(rec.History)),
 			OK: s.OK, Fail: s.Fail, Info: s.Info,
 		})
@@ -171,7 +171,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 		doubts = append(doubts, incomplete(h)...)
 	}
 	doubts = append(doubts, idle(res.Stats)...)
-	doubts = append(doubts, unproven(p, res.Faults)...)
+	doubts = append(doubts, unverified(p, res.Faults)...)
 	var eventDoubts []string
 	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
 	doubts = append(doubts, eventDoubts...)

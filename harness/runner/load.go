@@ -268,7 +268,7 @@ func (s *scheduler) update(op harness.Op) {
 		return nil
 	})
 	if err != nil && s.err == nil {
-		s.err = fmt.Errorf("tell generator: %w", err)
+		s.err = fmt.Errorf("update generator: %w", err)
 	}
 }
 

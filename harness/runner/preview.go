@@ -31,7 +31,7 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 		for pause := r.o.PreviewEvery; sleep(ctx, pause) && r.journal.Len() <= previewLinesMax; {
 			began := time.Now()
 			if err := r.previewOnce(ctx); err != nil {
-				r.o.Logger.Warn("the history so far was not judged", "err", err)
+				r.o.Logger.Warn("the history so far was not checked", "err", err)
 			}
 			pause = max(r.o.PreviewEvery, previewPause*time.Since(began))
 		}

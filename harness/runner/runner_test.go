@@ -386,7 +386,7 @@ func TestVerdicts(t *testing.T) {
 			change: func(o *runner.Options) { o.Nemesis = nil },
 		},
 		{
-			name: "nothing is done", verdict: harness.Unknown, reason: "no client did anything",
+			name: "nothing is done", verdict: harness.Unknown, reason: "no client ran an operation",
 			change: func(o *runner.Options) {
 				o.Workload.Generator = func(harness.Setup) harness.Generator {
 					return generator.Seq()
@@ -419,7 +419,7 @@ func TestVerdicts(t *testing.T) {
 		}, verdict: harness.Unknown, reason: "ran out of time"},
 		{
 			name: "an event is missing", verdict: harness.Unknown,
-			reason: "it never happened that pigs flew",
+			reason: "a required event did not occur: pigs flew",
 			change: func(o *runner.Options) {
 				o.Workload.Events = []harness.Event{
 					{Name: "pigs flew", Count: func([]harness.Op) int { return 0 }},
@@ -582,7 +582,7 @@ func TestRefusalsComeBeforeTheClusterStarts(t *testing.T) {
 		}, "has no generator"},
 		{"a schedule for nobody", func(o *runner.Options) {
 			o.Nemesis, o.Schedule = nil, []harness.Fault{{ID: "f1"}}
-		}, "no nemesis to play it"},
+		}, "no nemesis to inject them"},
 		{"a home that is no node", func(o *runner.Options) {
 			o.Concurrency, o.Homes = 1, []harness.NodeID{"n9"}
 		}, `"n9"`},

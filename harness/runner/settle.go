@@ -10,7 +10,7 @@ import (
 
 // settle waits until the store is quiet, if the target can tell.
 func (r *run) settle(ctx context.Context) error {
-	r.board.enter(harness.Settle, r.o.SettleLimit, "load is over, everything is healed")
+	r.board.enter(harness.Settle, r.o.SettleLimit, "load finished, all faults healed")
 	op := harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp,
 		Phase: harness.Settle,
@@ -37,7 +37,7 @@ func (r *run) settle(ctx context.Context) error {
 		if told {
 			op.Flaws = []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: reason}}
 		}
-		r.board.note("not quiet: " + reason)
+		r.board.note("not quiescent: " + reason)
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("settling was interrupted: %w", context.Cause(ctx))

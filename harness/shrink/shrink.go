@@ -94,7 +94,7 @@ func (s *search) problem(ctx context.Context) error {
 		return s.err
 	}
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("judge the case: %w", err)
+		return fmt.Errorf("check the case: %w", err)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (s *search) judge(ctx context.Context, c Case) bool {
 	case err != nil && ctx.Err() != nil: // it was interrupted, so there is no result
 		return false
 	case err != nil:
-		s.err = fmt.Errorf("judge a case: %w", err)
+		s.err = fmt.Errorf("check a case: %w", err)
 		return false
 	}
 	s.tries++

@@ -64,8 +64,8 @@ func (j job) startable(s target.Store) error {
 	case Simulated(j.Cluster) && s.Simulate == nil:
 		return engine.Invalidf("%s cannot be simulated: use --cluster docker", s.Name)
 	case !Simulated(j.Cluster) && s.Pods == nil:
-		return engine.Invalidf("nobody knows how to start %s: attach to its containers (--attach), "+
-			"or say where its nodes are (--nodes-at)", s.Name)
+		return engine.Invalidf("%s has no image to start: attach to running containers (--attach), "+
+			"or give the addresses of its nodes (--nodes-at)", s.Name)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (j job) describe() (s target.Store, err error) {
 		s = *j.Store
 	case j.Target == "" && !j.ofReference():
 		if j.Client == "" {
-			return s, errors.New("who talks to these nodes? Name a client (--client ./client.py) " +
+			return s, errors.New("no client for these nodes: name a program (--client ./client.py) " +
 				"or a store that is known (--target etcd)")
 		}
 		s = target.Store{Name: "the store", Least: 1}

@@ -23,19 +23,19 @@ func TestKnobsThatMeanNothingToTheStoreAreRefused(t *testing.T) {
 		},
 		`cartwheel has no setting "speed"`:        {Settings: "speed=9"},
 		"batch keys some: want a value such as 0": {Settings: "batch-keys=some"},
-		"bucket n=x: ":                       {Settings: "bucket=n=x"},
-		"etcd cannot be simulated":           {Target: "etcd", Cluster: "sim"},
-		`etcd has no setting "writes"`:       {Target: "etcd", Settings: "writes=all"},
-		`"some" is none of linearizable`:     {Target: "etcd", Settings: "reads=some"},
-		"cart needs a store that promises s": {Target: "etcd", Workload: "cart"},
-		"who talks to these nodes?":          {NodesAt: "n1=127.0.0.1:1"},
-		"write NAME=HOST:PORT":               {NodesAt: "127.0.0.1:1", Target: "redis"},
+		"bucket n=x: ":                    {Settings: "bucket=n=x"},
+		"etcd cannot be simulated":        {Target: "etcd", Cluster: "sim"},
+		`etcd has no setting "writes"`:    {Target: "etcd", Settings: "writes=all"},
+		`"some" is none of linearizable`:  {Target: "etcd", Settings: "reads=some"},
+		"cart needs a store that keeps s": {Target: "etcd", Workload: "cart"},
+		"no client for these nodes":       {NodesAt: "n1=127.0.0.1:1"},
+		"write NAME=HOST:PORT":            {NodesAt: "127.0.0.1:1", Target: "redis"},
 		"each node has a name of its own": {
 			NodesAt: "a=127.0.0.1:1,a=127.0.0.1:2",
 			Target:  "redis",
 		},
 		"a quote or bracket is not closed": {NodesAt: "a=127.0.0.1:1", Client: "x 'y"},
-		"nobody knows how to start":        {Client: "cat"},
+		"has no image to start":            {Client: "cat"},
 	} {
 		if err := Check(k); !errors.Is(err, ErrKnobs) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", k, err, want)

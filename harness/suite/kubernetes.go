@@ -50,7 +50,7 @@ func RunInPod(ctx context.Context, k Knobs, pods harness.Cluster, h Hooks) (harn
 }
 
 var errNoKubernetes = errors.New(
-	"only \"cartwheel test\", \"replay\" and suites with the build tag k8s play on Kubernetes")
+	"only \"cartwheel test\", \"replay\" and suites with the build tag k8s can run on Kubernetes")
 
 func (j job) attachesToPods() bool {
 	return len(j.Attach) > 0 && strings.HasPrefix(j.Attach[0], WorldKubernetes+":")

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// playsMax is how often a run of another store is played until it shows its anomaly: machines
+	// runsMax is how often a run of another store is played until it shows its anomaly: machines
 	// do not repeat their timing.
-	playsMax = 5
+	runsMax = 5
 	// gapLive is the shortest that a fault, or a pause between two, is made: machines take a while
 	// to strike.
 	gapLive = time.Second
@@ -32,7 +32,7 @@ type live struct {
 	s             Shrinking
 	job           job
 	checker, kind string
-	patience      int            // runs of a case at most
+	attemptsMax   int            // runs of a case at most
 	runs          int            // so far
 	shown         harness.Result // of the last that shows it
 }
@@ -55,10 +55,10 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 	}
 	s.note("%s reports %s: %s; %s is not simulated, so each try is a run",
 		out.Checker, out.Kind, out.From, p.Target)
-	l := &live{s: s, job: k, checker: out.Checker, kind: out.Kind, patience: playsMax}
+	l := &live{s: s, job: k, checker: out.Checker, kind: out.Kind, attemptsMax: runsMax}
 	defer l.link()()
 	out.Outcome, err = l.search(ctx, c)
-	out.Outcome.Tries, out.Result, out.Chances = l.runs, l.shown, l.patience
+	out.Outcome.Tries, out.Result, out.Chances = l.runs, l.shown, l.attemptsMax
 	return out, err
 }
 
@@ -70,14 +70,14 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 	out := shrink.Outcome{Case: c}
 	switch shows, err := l.judge(ctx, c); {
 	case err != nil:
-		return out, fmt.Errorf("play the run again: %w", err)
+		return out, fmt.Errorf("repeat the run: %w", err)
 	case !shows:
 		return out, fmt.Errorf("%w: %d runs with the same faults and operations do not show it; "+
 			"machines do not repeat their timing", shrink.ErrNotShown, l.runs)
 	case l.s.Budget <= 0:
 		return out, nil
 	}
-	l.patience = min(l.runs+1, playsMax)
+	l.attemptsMax = min(l.runs+1, runsMax)
 	limited, cancel := context.WithTimeout(ctx, l.s.Budget)
 	defer cancel()
 	first := true // which was shown just now
@@ -101,7 +101,7 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
 	var last error
 	whole := 0
-	for range l.patience {
+	for range l.attemptsMax {
 		res, err := l.play(ctx, c)
 		shows := trial.Shows(res, l.checker, l.kind) && ctx.Err() == nil
 		gone := res.Dir

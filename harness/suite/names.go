@@ -21,7 +21,7 @@ func Questions() []Question {
 		{"session", "does a client see what it has written and read before?"},
 		{"counter", "is every acknowledged increment counted?"},
 		{"cart-deleted", "does what was deleted stay deleted?"},
-		{"register-weak", "does the harness notice a broken promise? R=W=1 must be found out"},
+		{"register-weak", "does the harness detect a violation? R=W=1 is expected to fail"},
 	}
 }
 

@@ -222,7 +222,7 @@ func playCase(ctx context.Context, t *trial.Trial, c shrink.Case,
 	root := results
 	if root == "" {
 		if root, err = os.MkdirTemp("", "cartwheel-replay-"); err != nil {
-			return res, nil, fmt.Errorf("play a case: %w", err)
+			return res, nil, fmt.Errorf("run a case: %w", err)
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(root)) }()
 	}
@@ -230,7 +230,7 @@ func playCase(ctx context.Context, t *trial.Trial, c shrink.Case,
 		return res, nil, err
 	}
 	if got, err = os.ReadFile(filepath.Join(res.Dir, historyName)); err != nil {
-		return res, nil, fmt.Errorf("play a case: %w", err)
+		return res, nil, fmt.Errorf("run a case: %w", err)
 	}
 	if results == "" {
 		res.Dir = ""

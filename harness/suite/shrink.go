@@ -80,7 +80,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	out.Result, err = t.Record(context.WithoutCancel(ctx), out.Outcome.Case, s.Results,
 		engine.WriteReport, s.repeat)
 	if err == nil && !trial.Shows(out.Result, out.Checker, out.Kind) {
-		err = fmt.Errorf("play the shrunk case once more: %w: the simulation does not repeat itself", shrink.ErrNotShown)
+		err = fmt.Errorf("repeat the shrunk case: %w: the simulation is not deterministic", shrink.ErrNotShown)
 	}
 	return out, err
 }
@@ -193,7 +193,7 @@ func (s Shrinking) shown(ctx context.Context, t *trial.Trial, world string,
 		shows, err := t.Judge(ctx, c)
 		switch {
 		case err != nil:
-			return c, i, fmt.Errorf("play the run again: %w", err)
+			return c, i, fmt.Errorf("repeat the run: %w", err)
 		case shows:
 			if !Exact(world) {
 				s.note("the simulation shows it with seed %d", c.Seed)

@@ -105,10 +105,10 @@ func (j job) found(dir string) (job, error) {
 	if dir == "" || dir == here() {
 		return j, j.findable()
 	}
-	there := j
-	there.Dir = dir
-	if there.findable() == nil {
-		return there, nil
+	relocated := j
+	relocated.Dir = dir
+	if relocated.findable() == nil {
+		return relocated, nil
 	}
 	if err := j.findable(); err != nil {
 		return j, fmt.Errorf("%w; %s, where the run was called, does not have it either: "+

@@ -40,12 +40,12 @@ func (f *file) problems() (all problems) {
 		_, err := harness.ParsePromise(f.Promises)
 		all.need(err == nil, "promises", "%v", err)
 	}
-	there := strings.Join(protocolNames(), ", ")
+	known := strings.Join(protocolNames(), ", ")
 	all.need(len(f.Client) > 0 || f.Protocol != "", "client",
-		"who talks to the store? Name a program, or a protocol: %s", there)
+		"no client for the store: name a program, or one of the protocols %s", known)
 	all.need(len(f.Client) == 0 || f.Protocol == "", "protocol", "either a client or a protocol")
 	all.need(f.Protocol == "" || slices.Contains(protocolNames(), f.Protocol), "protocol",
-		"there is none %q, only %s", f.Protocol, there)
+		"there is none %q, only %s", f.Protocol, known)
 	for name, values := range f.Settings {
 		all.need(len(values) > 0 && values[0] != AnyValue, "settings."+name,
 			"which values may it have?")

@@ -76,7 +76,8 @@ func possibleOn(c harness.Cluster, schedule []harness.Fault) error {
 		}
 		for _, what := range needs {
 			if !slices.Contains(can, what) {
-				return Invalidf("fault %s (%s %s): a %s cluster lacks %s", f.ID,
+				return Invalidf("fault %s (%s %s): this store's %s cluster lacks %s; "+
+					"remove the fault from the schedule", f.ID,
 					f.Kind, f.Name, c.World(), what)
 			}
 		}

@@ -59,7 +59,7 @@ const (
 func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	requests, faults := requestsOf(h), faultsOf(h)
 	if len(requests) == 0 {
-		return finding.Unknown("no client did anything")
+		return finding.Unknown("no client ran an operation")
 	}
 	end := requests[len(requests)-1].to
 	free := faultFree(faults, recoveryTime(l.pace), end)

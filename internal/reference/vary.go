@@ -78,7 +78,7 @@ func Crowd(seed uint64) string {
 	if seed%2 == 0 {
 		return all[ofWorkloads.of(seed)/2%uint64(len(all))]
 	}
-	crowd := anything.Name + together.Separator + anything.EpisodesName
+	combined := anything.Name + together.Separator + anything.EpisodesName
 	r := ofWorkloads.rand(seed)
 	more := r.IntN(4)
 	for _, i := range r.Perm(len(all)) {
@@ -86,12 +86,12 @@ func Crowd(seed uint64) string {
 			break
 		}
 		w, _ := workload(all[i]) // it is from the table
-		larger := crowd + together.Separator + all[i] + drawAsk(r, w).String()
+		larger := combined + together.Separator + all[i] + drawAsk(r, w).String()
 		if _, err := Workload(larger); err == nil {
-			crowd, more = larger, more-1
+			combined, more = larger, more-1
 		}
 	}
-	return crowd
+	return combined
 }
 
 // unfit are faults that a search does not ask for by name. They may destroy more than the

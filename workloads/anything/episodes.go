@@ -20,7 +20,7 @@ const callsOfEpisode = 10
 func Episodes() harness.Workload {
 	return harness.Workload{
 		Name: EpisodesName,
-		Doc:  "every call of the client library with any arguments, in short episodes whose answers a model knows",
+		Doc:  "every call of the client library with any arguments, in short model-based test sequences",
 		Generator: func(s harness.Setup) harness.Generator {
 			return generator.Stagger(cmp.Or(s.Rate, defaultRate)/callsOfEpisode, s.Seed, series(0))
 		},

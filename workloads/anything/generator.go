@@ -34,15 +34,15 @@ type mix struct {
 // Generator lets every thread do anything.
 func Generator(s harness.Setup) harness.Generator {
 	r := rand.New(rand.NewPCG(s.Seed, 0xa11))
-	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, crowd{mix: mix{
+	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, genState{mix: mix{
 		reads: oneOf(r, 0.3, 0.6), deletes: oneOf(r, 0, 0.3), blind: oneOf(r, 0, 0.2, 1),
 		hot: oneOf(r, 0.1, 0.5, 0.95), rare: oneOf(r, 0, 0.2, 0.6),
 		cold: oneOf(r, 3, 20, 200),
 	}})
 }
 
-// A crowd is the state of all clients. It is immutable.
-type crowd struct {
+// A genState is the state of all clients. It is immutable.
+type genState struct {
 	mix
 	memory
 	ops, puts int
@@ -50,7 +50,7 @@ type crowd struct {
 }
 
 // key draws a key. Some begin with others, or have bytes that a store may use to separate things.
-func (g crowd) key(r *rand.Rand) string {
+func (g genState) key(r *rand.Rand) string {
 	key := fmt.Sprintf("%s%d", oneOf(r, recent, "any-"), g.ops/opsMax)
 	if r.Float64() < g.hot {
 		return key
@@ -60,7 +60,7 @@ func (g crowd) key(r *rand.Rand) string {
 	return fmt.Sprint(key, odd[n%len(odd)], n/len(odd))
 }
 
-func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	r := c.Rand
 	s := harness.Step{F: harness.Put, Key: g.key(r), Action: oneOf(r, newest, newest, oldest)}
 	switch {
@@ -93,7 +93,7 @@ func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-func (g crowd) Update(_ harness.GenContext, op harness.Op) harness.Generator {
+func (g genState) Update(_ harness.GenContext, op harness.Op) harness.Generator {
 	g.memory = g.after(op)
 	return g
 }

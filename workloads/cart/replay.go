@@ -21,15 +21,15 @@ type looks struct {
 	key    string
 }
 
-// A glance is the result of a get.
-type glance struct {
+// A readResult is the result of a get.
+type readResult struct {
 	items []string
 	token []byte
 }
 
 // memory has the reads after which the thread has not written yet. It is immutable: the map is
 // copied before it changes.
-type memory map[looks]glance
+type memory map[looks]readResult
 
 // Fill skips steps that make no sense any more: removing an item that the thread does not see, and
 // deleting an empty cart.
@@ -67,7 +67,7 @@ func (m memory) Saw(thread int, op harness.Op) generator.Memory {
 	at := looks{thread, op.Key}
 	delete(m, at)
 	if op.F == harness.Get && op.Kind == harness.OK {
-		m[at] = glance{Merge(op.Siblings), op.Token}
+		m[at] = readResult{Merge(op.Siblings), op.Token}
 	}
 	return m
 }

@@ -41,7 +41,7 @@ func Presets() []harness.Workload {
 		// package anomaly checks the numbers.
 		{
 			Name:      "set",
-			Doc:       "one set that everybody adds to, R = W = 1: an acknowledged add is never lost",
+			Doc:       "one set that all clients add to, R = W = 1: an acknowledged add is never lost",
 			Read:      harness.ReadOptions{R: 1},
 			Write:     harness.WriteOptions{W: 1},
 			Generator: setGenerator("", false),
@@ -49,14 +49,14 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "set-lww",
-			Doc:       "one set where the last write wins: must be found to lose acknowledged adds",
+			Doc:       "one set where the last write wins: expected to lose acknowledged adds",
 			Control:   true,
 			Generator: setGenerator("lww/", false),
 			Events:    []harness.Event{},
 		},
 		{
 			Name:      "set-lww-locked",
-			Doc:       "the set where the last write wins, under a perfect lock: a partition must be found to lose adds",
+			Doc:       "the set where the last write wins, under a perfect lock: expected to lose adds under a partition",
 			Control:   true,
 			Generator: setGenerator("lww/", true),
 			Events:    []harness.Event{},
@@ -93,7 +93,7 @@ func Presets() []harness.Workload {
 		// Nodes must find and repair damage on a disk even if nobody reads the data.
 		{
 			Name:  "cart-checked",
-			Doc:   "the cart on nodes that look for damage all the time: it must not end the search",
+			Doc:   "the cart on nodes that scrub their disks continuously: corruption must not stop the scrub",
 			Store: harness.StoreOptions{CheckInterval: 3 * time.Second},
 		},
 		{
@@ -106,7 +106,7 @@ func Presets() []harness.Workload {
 		// never use them again. Deleted items must not come back, and new ones must not be lost.
 		{
 			Name:      "cart-deleted",
-			Doc:       "carts deleted as a whole and written anew while tombstones are collected: what was deleted stays so",
+			Doc:       "carts deleted as a whole and written again while tombstones are collected: deleted data stays deleted",
 			Store:     harness.StoreOptions{TombstoneInterval: collectEvery},
 			Generator: deleting(keepAfter),
 			Checkers:  cart.IfCollected,
@@ -134,14 +134,14 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "cart-lww",
-			Doc:       "the cart where the last write wins: must be found to lose acknowledged adds",
+			Doc:       "the cart where the last write wins: expected to lose acknowledged adds",
 			Control:   true,
 			Generator: inBucket("lww/"),
 			Events:    []harness.Event{hinted},
 		},
 		{
 			Name:        "cart-lww-held",
-			Doc:         "the cart where the last write wins, held to what is promised then: replicas agree on a winner",
+			Doc:         "the cart where the last write wins, checked only for convergence: replicas agree on a winner",
 			Generator:   inBucket("lww/"),
 			Checkers:    lastWriteCheckers(false),
 			IfCollected: lastWriteCheckers(true),

@@ -25,12 +25,12 @@ func Generator(s harness.Setup) harness.Generator { return inBucket("")(s) }
 // inBucket is the same for counters in a bucket. prefix is the bucket's name with a slash.
 func inBucket(prefix string) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, crowd{prefix: prefix})
+		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, genState{prefix: prefix})
 	}
 }
 
-// A crowd is the state of all clients. It is immutable: maps are copied before they change.
-type crowd struct {
+// A genState is the state of all clients. It is immutable: maps are copied before they change.
+type genState struct {
 	prefix string // of all keys
 	memory memory
 	looked map[int]string // by thread: the counter that it has read, and writes next
@@ -38,7 +38,7 @@ type crowd struct {
 	puts   int
 }
 
-func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
 	slot := c.Rand.IntN(countersAtATime)
@@ -63,7 +63,7 @@ func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 }
 
 // Update remembers what the threads know. After a get a thread writes, even if the get failed.
-func (g crowd) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}

@@ -12,7 +12,7 @@ import (
 // memory is what the sessions know: their last read of each counter, until they write to it, and
 // what they have counted themselves. It is immutable: maps are copied before they change.
 type memory struct {
-	seen   map[place]glance
+	seen   map[place]readResult
 	own    map[place]account
 	broken map[int]int // by thread: how many sessions have ended with an unknown outcome
 }
@@ -23,8 +23,8 @@ type place struct {
 	key    string
 }
 
-// A glance is the result of a get.
-type glance struct {
+// A readResult is the result of a get.
+type readResult struct {
 	sums  Sums
 	token []byte
 }
@@ -83,12 +83,12 @@ func (m memory) saw(thread int, op harness.Op) memory {
 	at := place{thread, op.Key}
 	m.seen = maps.Clone(m.seen)
 	if m.seen == nil {
-		m.seen = map[place]glance{}
+		m.seen = map[place]readResult{}
 	}
 	delete(m.seen, at)
 	switch {
 	case op.F == harness.Get && op.Kind == harness.OK:
-		m.seen[at] = glance{Merge(op.Siblings), op.Token}
+		m.seen[at] = readResult{Merge(op.Siblings), op.Token}
 	case op.F == harness.Put && op.Kind == harness.OK:
 		m.own = maps.Clone(m.own)
 		if m.own == nil {

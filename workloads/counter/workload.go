@@ -29,7 +29,7 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "counter-lww",
-			Doc:       "the counter where the last write wins: must be found to lose acknowledged increments",
+			Doc:       "the counter where the last write wins: expected to lose acknowledged increments",
 			Control:   true,
 			Generator: inBucket("lww/"),
 			Events:    []harness.Event{checker.Hinted()},

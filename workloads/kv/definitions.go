@@ -28,7 +28,7 @@ var casRegisterWorkload = workload.Definition{
 	Doc: "the same, and clients compare and set; only for linearizable stores",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise != harness.Linearizable {
-			return workload.Parts{}, fmt.Errorf("is for stores that promise linearizable, not %s",
+			return workload.Parts{}, fmt.Errorf("needs a store that guarantees linearizability, not %s",
 				t.Promise)
 		}
 		return withoutSiblings(t, casRegister, property.Register, harness.Put, harness.CAS)
@@ -36,7 +36,7 @@ var casRegisterWorkload = workload.Definition{
 }
 
 var setWorkload = workload.Definition{
-	Name: "set", Things: "sets", Doc: "everybody adds; what was acknowledged must stay",
+	Name: "set", Things: "sets", Doc: "all clients add; no acknowledged add may be lost",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise == harness.SiblingsKept {
 			return withSiblings(t, cart.Set(), checker.Elements())
@@ -54,7 +54,7 @@ var setWorkload = workload.Definition{
 
 var counterWorkload = workload.Definition{
 	Name: "counter", Things: "counters",
-	Doc: "everybody counts up; what was acknowledged must be counted",
+	Doc: "all clients increment; every acknowledged increment must be counted",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise == harness.SiblingsKept {
 			return withSiblings(t, counter.Workload(), checker.Counter())
@@ -64,7 +64,7 @@ var counterWorkload = workload.Definition{
 }
 
 var listWorkload = workload.Definition{
-	Name: "list-append", Things: "lists", Doc: "everybody appends; there is one order",
+	Name: "list-append", Things: "lists", Doc: "all clients append in one total order",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise == harness.SiblingsKept {
 			return workload.Parts{}, errors.New("is for stores without siblings")
@@ -78,7 +78,7 @@ var cartWorkload = workload.Definition{
 	Doc: "carts filled by read, merge and write; only for stores with siblings",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise != harness.SiblingsKept {
-			return workload.Parts{}, errors.New("needs a store that promises siblings")
+			return workload.Parts{}, errors.New("needs a store that keeps siblings")
 		}
 		return withSiblings(t, cart.Workload(), checker.Elements())
 	},

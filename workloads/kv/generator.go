@@ -58,12 +58,13 @@ func operations(m model, p harness.Promise) func(harness.Setup) harness.Generato
 		case p == harness.EventuallyOne || p == harness.LastWriteWins:
 			most = opsFew
 		}
-		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, crowd{model: m, most: most})
+		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, genState{model: m,
+			most: most})
 	}
 }
 
-// A crowd is the state of all groups. It is immutable: shared data is copied before it changes.
-type crowd struct {
+// A genState is the state of all groups. It is immutable: shared data is copied before it changes.
+type genState struct {
 	model  model
 	most   int // on a key before a new one replaces it
 	groups []group
@@ -81,13 +82,13 @@ type group struct {
 	tokens map[int][]byte // by thread: the token of its last answer, if the store has contexts
 }
 
-func (g crowd) fresh() (crowd, group) {
+func (g genState) fresh() (genState, group) {
 	g.keys++
 	return g, group{key: prefixes[g.model] + strconv.Itoa(g.keys)}
 }
 
-// ready returns the crowd with enough groups for all threads.
-func (g crowd) ready(c harness.GenContext) crowd {
+// ready returns the genState with enough groups for all threads.
+func (g genState) ready(c harness.GenContext) genState {
 	g.groups = slices.Clone(g.groups)
 	for len(g.groups) < (len(c.All)+perKey-1)/perKey {
 		var own group
@@ -97,7 +98,7 @@ func (g crowd) ready(c harness.GenContext) crowd {
 	return g
 }
 
-func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	g = g.ready(c)
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
@@ -149,7 +150,7 @@ func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 }
 
 // Update remembers recent values and tokens, and counts writes of unknown outcome.
-func (g crowd) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}

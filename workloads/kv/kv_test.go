@@ -229,9 +229,9 @@ func TestAWorkloadThatAStoreCannotHaveIsRefused(t *testing.T) {
 		},
 		{
 			"cas-register", harness.EventuallyOne, "get put cas", false,
-			"for stores that promise linearizable",
+			"needs a store that guarantees linearizability",
 		},
-		{"cart", harness.EventuallyOne, "get put", false, "needs a store that promises siblings"},
+		{"cart", harness.EventuallyOne, "get put", false, "needs a store that keeps siblings"},
 		{"register", harness.SiblingsKept, "get put", false, "contexts"},
 		{"counter", harness.SiblingsKept, "get put", true, ""},
 		{"list-append", harness.SiblingsKept, "get append", true, "without siblings"},

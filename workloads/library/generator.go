@@ -40,7 +40,7 @@ func kindOf(key string) string {
 
 // Generator lets every thread change and read values of all types.
 func Generator(s harness.Setup) harness.Generator {
-	g := crowd{}
+	g := genState{}
 	for _, kind := range []string{carts, sums, sets, counters, registers} {
 		g.values = append(g.values, value{kind: kind}, value{kind: owners + kind})
 	}
@@ -50,14 +50,14 @@ func Generator(s harness.Setup) harness.Generator {
 // only lets every thread change and read values of one type.
 func only(kind string) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, crowd{
+		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, genState{
 			values: []value{{kind: owners + kind}},
 		})
 	}
 }
 
-// A crowd is the state of all clients. It is immutable: slices are copied before they change.
-type crowd struct {
+// A genState is the state of all clients. It is immutable: slices are copied before they change.
+type genState struct {
 	values []value // in use, one of each type and bucket
 	writes int     // so far; names elements and values
 }
@@ -71,7 +71,7 @@ type value struct {
 
 func (v value) key() string { return fmt.Sprintf("%s/%d", v.kind, v.ops/opsMax) }
 
-func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	g.values = slices.Clone(g.values)
 	v := &g.values[c.Rand.IntN(len(g.values))]
 	op := harness.Op{Process: c.Free[c.Rand.IntN(len(c.Free))], F: harness.Get, Key: v.key()}
@@ -114,7 +114,7 @@ func (v *value) change(c harness.GenContext, op harness.Op, number int) harness.
 }
 
 // Update does nothing: what the clients do does not depend on answers.
-func (g crowd) Update(harness.GenContext, harness.Op) harness.Generator { return g }
+func (g genState) Update(harness.GenContext, harness.Op) harness.Generator { return g }
 
 // Replay repeats the steps of an earlier run.
 func Replay(s harness.Setup, steps []harness.Step) harness.Generator {

@@ -34,7 +34,7 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name: "expiring",
-			Doc:  "the same with keys that live for 5 s: none is gone before that, or there after it",
+			Doc:  "the same with keys that live for 5 s: none expires early or outlives its TTL",
 			Store: harness.StoreOptions{
 				Partitions: listedPartitions, TombstoneInterval: 2 * time.Second,
 			},

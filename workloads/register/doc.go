@@ -16,6 +16,6 @@
 // [One] is the same with R = 1 and W = N. Here a single owner that lacks a write is noticed, so
 // use it while members change and data moves.
 //
-// [Weak] is the same with R = W = 1 and no repair. It must be found not linearizable, which proves
-// that the checker can fail.
+// [Weak] is the same with R = W = 1 and no repair. It is expected to fail, which
+// proves that the checker can fail.
 package register

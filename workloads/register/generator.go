@@ -23,38 +23,40 @@ const (
 
 // Generator divides the threads into groups of up to five: one writer and its readers. Each group
 // uses one key at a time.
-func Generator(s harness.Setup) harness.Generator { return staggered(s, crowd{}) }
+func Generator(s harness.Setup) harness.Generator { return staggered(s, genState{}) }
 
 // ownersGenerator is the generator of [Owners], in that bucket.
 func ownersGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, crowd{prefix: "owners/"})
+	return staggered(s, genState{prefix: "owners/"})
 }
 
 // lastGenerator is the generator of [LastWrite], in that bucket.
-func lastGenerator(s harness.Setup) harness.Generator { return staggered(s, crowd{prefix: "lww/"}) }
+func lastGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{prefix: "lww/"}) }
 
 // oneGenerator is the generator of [One]: half of the readers' gets read any earlier key.
-func oneGenerator(s harness.Setup) harness.Generator { return staggered(s, crowd{keeps: true}) }
+func oneGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{keeps: true}) }
 
 // manyGenerator is the generator of [Mended]. It uses many keys, so that most are not read for a
 // while after a fault.
 func manyGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, crowd{keeps: true, most: opsFew})
+	return staggered(s, genState{keeps: true, most: opsFew})
 }
 
 // weakGenerator is the generator of [Weak]. Its writers continue only from their own puts. A weak
 // read may return less than its writer has written, and a put with its context would create
 // siblings.
-func weakGenerator(s harness.Setup) harness.Generator { return staggered(s, crowd{putsOnly: true}) }
+func weakGenerator(s harness.Setup) harness.Generator {
+	return staggered(s, genState{putsOnly: true})
+}
 
-func staggered(s harness.Setup, g crowd) harness.Generator {
+func staggered(s harness.Setup, g genState) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
 }
 
-// A crowd is the state of all groups. It is immutable: the slice is copied before it changes.
+// A genState is the state of all groups. It is immutable: the slice is copied before it changes.
 // Thread t belongs to group t mod len(groups). The first thread of each group writes. So the
 // clients of a group use different nodes.
-type crowd struct {
+type genState struct {
 	groups []group
 	keys   int // keys so far; the number of the next one
 	values int // puts so far
@@ -88,18 +90,18 @@ func (g group) every() int {
 	return lookBack
 }
 
-// back returns how many gets there are for each one of an earlier key, if the crowd keeps its
+// back returns how many gets there are for each one of an earlier key, if the genState keeps its
 // keys. With many keys there are fewer, because a read repairs what it finds, and some damage
 // should stay for a while.
-func (g crowd) back() int {
+func (g genState) back() int {
 	if g.most > 0 {
 		return lookBack
 	}
 	return 2
 }
 
-// ready returns the crowd with enough groups for all threads.
-func (g crowd) ready(c harness.GenContext) crowd {
+// ready returns the genState with enough groups for all threads.
+func (g genState) ready(c harness.GenContext) genState {
 	g.groups = slices.Clone(g.groups)
 	for len(g.groups) < (len(c.All)+perKey-1)/perKey {
 		g.keys++
@@ -108,9 +110,9 @@ func (g crowd) ready(c harness.GenContext) crowd {
 	return g
 }
 
-func (g crowd) key(n int) string { return fmt.Sprintf("%sreg%d", g.prefix, n) }
+func (g genState) key(n int) string { return fmt.Sprintf("%sreg%d", g.prefix, n) }
 
-func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	g = g.ready(c)
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
@@ -142,7 +144,7 @@ func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 }
 
 // Update remembers the writers' tokens, and puts of unknown outcome.
-func (g crowd) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}

@@ -45,7 +45,7 @@ func Presets() []harness.Workload {
 		// at the end.
 		{
 			Name:      "register-mended",
-			Doc:       "one writer a key, strict quorums, and reads alone to repair: linearizable, whoever has missed what",
+			Doc:       "one writer a key, strict quorums, and reads alone to repair: linearizable, whichever replicas missed writes",
 			Read:      read,
 			Write:     write,
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintBytes: 1},
@@ -69,7 +69,7 @@ func Presets() []harness.Workload {
 		// It loses nothing and replicas become equal, but a partition causes stale reads.
 		{
 			Name:      "register-weak",
-			Doc:       "the register with R = W = 1 and no repair: must be found not linearizable",
+			Doc:       "the register with R = W = 1 and no repair: expected to violate linearizability",
 			Control:   true,
 			Read:      harness.ReadOptions{R: 1, Strict: true, Repair: "none"},
 			Write:     harness.WriteOptions{W: 1, Strict: true},

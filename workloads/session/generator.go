@@ -24,29 +24,29 @@ const (
 )
 
 // Generator lets every thread read and write a few keys. Each thread is a session.
-func Generator(s harness.Setup) harness.Generator { return staggered(s, crowd{floors: true}) }
+func Generator(s harness.Setup) harness.Generator { return staggered(s, genState{floors: true}) }
 
 // sweepingGenerator is weakGenerator until shortly before the end. By then all faults are healed
 // and nodes know each other again. Then it reads every key once.
 func sweepingGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, crowd{sweep: s.Time - min(sweepTime, s.Time/4)})
+	return staggered(s, genState{sweep: s.Time - min(sweepTime, s.Time/4)})
 }
 
 // mixedGenerator is Generator with clients that sometimes put to one key with the context of
 // another.
 func mixedGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, crowd{floors: true, mixes: true})
+	return staggered(s, genState{floors: true, mixes: true})
 }
 
 // weakGenerator is Generator with reads without floors.
-func weakGenerator(s harness.Setup) harness.Generator { return staggered(s, crowd{}) }
+func weakGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{}) }
 
-func staggered(s harness.Setup, g crowd) harness.Generator {
+func staggered(s harness.Setup, g genState) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
 }
 
-// A crowd is the state of all sessions. It is immutable.
-type crowd struct {
+// A genState is the state of all sessions. It is immutable.
+type genState struct {
 	seen   floors
 	ops    int // operations so far; decides which keys are in use
 	values int // puts so far
@@ -64,7 +64,7 @@ func generation(op int) int { return op / (opsMax * keysAtATime) }
 // key returns the n-th key.
 func key(n int) string { return fmt.Sprintf("s%d.%d", n%keysAtATime, n/keysAtATime) }
 
-func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	op := harness.Op{F: harness.Get, Process: c.Free[c.Rand.IntN(len(c.Free))]}
 	if g.sweep > 0 && c.Time >= g.sweep {
 		switch {
@@ -96,7 +96,7 @@ func (g crowd) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-func (g crowd) Update(_ harness.GenContext, op harness.Op) harness.Generator {
+func (g genState) Update(_ harness.GenContext, op harness.Op) harness.Generator {
 	if g.swept > 0 && op.Process >= 0 && op.F == harness.Get && op.Kind == harness.Fail {
 		g.missed = append(slices.Clone(g.missed), op.Key)
 	}

@@ -26,7 +26,7 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:  "session-library",
-			Doc:   "the same with sessions of the client library, which keep by themselves what they have seen",
+			Doc:   "the same with sessions of the client library, which track what they have seen",
 			Store: harness.StoreOptions{Sessions: true},
 		},
 		{
@@ -38,7 +38,7 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "session-repeated",
-			Doc:       "puts that are made again while their outcome is unknown: readers see each once",
+			Doc:       "puts that are retried while their outcome is unknown: readers see each once",
 			Read:      harness.ReadOptions{R: 2, Strict: true},
 			Write:     harness.WriteOptions{W: 2, Strict: true, Attempts: 4},
 			Generator: weakGenerator,
@@ -53,7 +53,7 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "session-weak",
-			Doc:       "the sessions without a floor: must be found to read less than they have seen",
+			Doc:       "the sessions without a floor: expected to violate the session guarantees",
 			Control:   true,
 			Generator: weakGenerator,
 			Replay:    weakReplay,

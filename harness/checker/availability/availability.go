@@ -88,7 +88,7 @@ func Outcomes() harness.Checker { return finding.NewChecker(name, count) }
 func count(ctx context.Context, h []harness.Op) harness.Finding {
 	figures, summary := countOutcomes(ctx, h)
 	if summary == "" {
-		return finding.Unknown("no client did anything")
+		return finding.Unknown("no client ran an operation")
 	}
 	return harness.Finding{Verdict: harness.Valid, Summary: summary, Figures: figures}
 }

@@ -54,7 +54,7 @@ func (m *model) tellDetour(r request, how string) harness.Anomaly {
 	out.Story = []string{
 		fmt.Sprintf("%s of key %s, called at %s, %s.", story.Subject(r.inv), r.inv.Key,
 			story.Time(r.inv.Time), how),
-		"The store says: " + story.Replies(r.done.Meta) + ".",
+		"The store reported: " + story.Replies(r.done.Meta) + ".",
 	}
 	return out
 }

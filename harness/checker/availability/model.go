@@ -321,7 +321,7 @@ func (m *model) findOutOfService(c *finding.Collector) {
 func (m *model) tellUnserved(r request, at *timeline.Reach) harness.Anomaly {
 	why := "All was well"
 	if in := m.timeline.InForce(r.inv.Time); at != m.timeline.Healthy {
-		why = fmt.Sprintf("In force was %s, which left %s in reach", strings.Join(in, ", "),
+		why = fmt.Sprintf("The active faults were %s, which left %s in reach", strings.Join(in, ", "),
 			story.Nodes(at.HeardBy(r.inv.Node)))
 	}
 	out := m.anomaly(r)
@@ -332,7 +332,7 @@ func (m *model) tellUnserved(r request, at *timeline.Reach) harness.Anomaly {
 		why + ", and nothing had changed for some seconds: it had to be served.",
 	}
 	if s := story.Replies(r.done.Meta); s != "" {
-		out.Story = append(out.Story, "The store says: "+s+".")
+		out.Story = append(out.Story, "The store reported: "+s+".")
 	}
 	return out
 }
@@ -367,7 +367,7 @@ func (m *model) tellShort(r request, owners []harness.NodeID, most, need int) ha
 	out.Story = []string{
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
 			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), story.Time(r.done.Time), need),
-		fmt.Sprintf("Owners are %s, of which %d at most could be reached: in force was %s.",
+		fmt.Sprintf("Owners are %s, of which %d at most could be reached; the active faults were %s.",
 			story.Nodes(owners), most, strings.Join(m.timeline.InForce(r.inv.Time), ", ")),
 	}
 	return out

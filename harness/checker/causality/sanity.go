@@ -48,7 +48,7 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 		}
 	}
 	if answers == 0 {
-		return finding.Unknown("no answer to look at")
+		return finding.Unknown("no response to check")
 	}
 	checked := story.Count(
 		answers,
@@ -86,7 +86,7 @@ func judgeOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles b
 					a,
 					n,
 					index.None,
-					"An answer shows %s, which nobody wrote to key %s.",
+					"An answer shows %s, which was never written to key %s.",
 					k.Name,
 				)
 			})

@@ -48,7 +48,7 @@ func supersededAmong(k *index.Key, seen []int32, s int32) bool {
 func whyTooMany(k *index.Key, seen []int32, s int32) string {
 	switch {
 	case s < 0:
-		return "nobody wrote it"
+		return "it was never written"
 	case supersededAmong(k, seen, s):
 		return "another one supersedes it"
 	}

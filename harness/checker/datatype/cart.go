@@ -261,7 +261,7 @@ func (c *cart) tellLost(e string, add int) harness.Anomaly {
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(
-			"%s of key %s was acknowledged at %s, but no final copy holds %s and nobody removed it.",
+			"%s of key %s was acknowledged at %s, but no final copy holds %s and no client removed it.",
 			story.Subject(inv),
 			c.Name,
 			story.Time(c.Lines[w.Done].Time),
@@ -296,7 +296,7 @@ func (c *cart) tellUnexplained(e string) harness.Anomaly {
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(
-			"The final cart of key %s holds %s, which nobody added, or only adds that failed for certain.",
+			"The final cart of key %s holds %s, which was never added, or only by adds that definitely failed.",
 			c.Name,
 			e,
 		),

@@ -116,7 +116,7 @@ func (c *collection) judgeRead(found *finding.Collector, r wholeRead,
 		case shown[e] == 0 && a.acked < r.inv.Time && !began:
 			found.Add(LostElement, 0, func() harness.Anomaly {
 				return c.tellElementOf(r, "lacked", a, fmt.Sprintf(
-					"which %s had added, acknowledged at %s, and nobody had removed",
+					"which %s had added, acknowledged at %s, and no client had removed",
 					story.Op(a.inv), story.Time(a.acked)))
 			})
 		case shown[e] > 1:

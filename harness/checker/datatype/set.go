@@ -178,7 +178,7 @@ func (c *collection) judgeElements(found *finding.Collector) {
 					return c.tellElement(
 						r,
 						e,
-						"which nobody added, or only one who certainly failed",
+						"which was never added, or only by an add that definitely failed",
 					)
 				})
 			case a.inv.Time > r.done.Time:

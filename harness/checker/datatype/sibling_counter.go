@@ -263,7 +263,7 @@ func (n *siblingCounter) tellFinal(
 		return ok && !v.within(s)
 	})
 	if x.Unrest != "" {
-		out.Story = append(out.Story, "The cluster itself said that it was not quiet: "+x.Unrest+
+		out.Story = append(out.Story, "The cluster reported that it was not quiescent: "+x.Unrest+
 			".")
 	}
 	return out

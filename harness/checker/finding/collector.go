@@ -9,13 +9,13 @@ import (
 	"cartwheel/harness"
 )
 
-// ExamplesMax is how many anomalies of a kind are told in full.
+// ExamplesMax is how many anomalies of a kind are explained in full.
 const ExamplesMax = 3
 
-// A Collector counts anomalies by kind and keeps the best examples of each. Stories
-// are made for those alone: a broken store may yield thousands.
+// A Collector counts anomalies by kind and keeps the best examples of each. Only those
+// get an explanation, since a broken store may yield thousands.
 type Collector struct {
-	Mute   bool           // there are no lines to tell stories from: only count
+	Mute   bool           // there are no history lines to build explanations from: only count
 	Counts map[string]int // by kind
 
 	kinds []string // worst first
@@ -28,7 +28,7 @@ type example struct {
 	tell func() harness.Anomaly
 }
 
-// Collect begins a collection under some terms. It tells kinds in the order given.
+// Collect begins a collection under some terms. It reports kinds in the order given.
 func Collect(t Terms, kinds ...string) *Collector {
 	return &Collector{
 		kinds: kinds, terms: t, Counts: make(map[string]int),
@@ -36,7 +36,7 @@ func Collect(t Terms, kinds ...string) *Collector {
 	}
 }
 
-// Add counts an anomaly. Of a kind, those with the least rank are told.
+// Add counts an anomaly. Of a kind, those with the lowest rank become examples.
 func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
 	c.Counts[kind]++
 	if c.Mute {
@@ -76,8 +76,8 @@ func (c *Collector) anomalies() []harness.Anomaly {
 	return out
 }
 
-// Summary lists the counts in a sentence: "2 lost-write, 1 resurrected": of what breaks
-// promises, or of what is only measured.
+// Summary lists the counts by kind: "2 lost-write, 1 stale-read". It covers the
+// violations if broken is set, and otherwise the anomalies that are only measured.
 func (c *Collector) Summary(broken bool) string {
 	s := ""
 	for _, kind := range c.kinds {
@@ -91,8 +91,8 @@ func (c *Collector) Summary(broken bool) string {
 	return s
 }
 
-// Finding makes the result: invalid with any promise broken, else unknown with doubts.
-// What is not promised is counted among the figures.
+// Finding returns the result: invalid if a guarantee was violated, else unknown if there are
+// doubts. Anomalies that the consistency model allows are counted among the figures.
 func (c *Collector) Finding(checked string, doubts []string,
 	figures map[string]float64,
 ) harness.Finding {
@@ -114,7 +114,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 		}
 	} else if len(doubts) > 0 {
 		f.Verdict = harness.Unknown
-		f.Summary = "cannot tell"
+		f.Summary = "inconclusive"
 	}
 	for i, d := range doubts {
 		if i == 0 && f.Verdict == harness.Unknown {
@@ -124,7 +124,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 		}
 	}
 	if s := c.Summary(false); s != "" {
-		f.Summary += "; measured, not promised: " + s
+		f.Summary += "; allowed by the consistency model: " + s
 	}
 	return f
 }

@@ -35,7 +35,7 @@ func (c *Checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
 	x, err := c.source(ctx, h)
 	if err != nil {
-		return finding.Unknown("the history was not judged: %v", err)
+		return finding.Unknown("the history was not checked: %v", err)
 	}
 	view := x.under(c.terms)
 	f := c.judge(ctx, &view)

@@ -181,7 +181,7 @@ func (k *Key) invoked(line int32, op *harness.Op) error {
 	value := fingerprintOf(op.Value)
 	if other, ok := k.build.byValue[value]; ok {
 		return fmt.Errorf(
-			"key %q: lines %d and %d both wrote %q, so answers do not tell which they show",
+			"key %q: lines %d and %d both wrote %q, so reads cannot be attributed to either",
 			k.Name,
 			k.Writes[other].Inv+1,
 			line+1,
@@ -196,7 +196,7 @@ func (k *Key) invoked(line int32, op *harness.Op) error {
 func (k *Key) named(n int32, name string) error {
 	if other, ok := k.byWrite[name]; ok {
 		return fmt.Errorf(
-			"key %q: the deletes of lines %d and %d are both named %q, so answers do not tell which they show",
+			"key %q: the deletes of lines %d and %d are both named %q, so reads cannot be attributed to either",
 			k.Name,
 			k.Writes[other].Inv+1,
 			k.Writes[n].Inv+1,

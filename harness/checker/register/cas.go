@@ -65,7 +65,7 @@ func (c casRegister) judge(ctx context.Context, h []harness.Op) harness.Finding 
 		}
 	}
 	if total == 0 {
-		doubts = append(doubts, "no operation to judge")
+		doubts = append(doubts, "no operation to check")
 	}
 	return found.Finding(fmt.Sprintf("%s on %s", story.Count(total, "operation", "operations"),
 		story.Count(len(keys), "key", "keys")), doubtsShown(doubts),
@@ -166,7 +166,7 @@ const firstTries = 1 << 13
 // search looks for an order of all operations. If that takes long, it looks at times whether those
 // around the one that no try has passed have none: then it need not try what was long before.
 // Porcupine tries other orders first and sometimes has more luck, so it gets a chance beside.
-func (k *casKey) search(ctx context.Context, q *ordering, l limit) sought {
+func (k *casKey) search(ctx context.Context, q *ordering, l limit) searchResult {
 	l.tries = firstTries
 	s := q.search(ctx, false, l)
 	if !s.paused {
@@ -189,7 +189,7 @@ func (k *casKey) search(ctx context.Context, q *ordering, l limit) sought {
 		around, all := k.until(ctx, int(s.last), limit{l.until, l.memory / 4, l.tries / 8})
 		if part, ok := around.end(all); ok {
 			k.part = part
-			s = sought{last: s.last}
+			s = searchResult{last: s.last}
 			break
 		}
 		l.tries *= 2
@@ -199,7 +199,7 @@ func (k *casKey) search(ctx context.Context, q *ordering, l limit) sought {
 		stop()
 	}
 	if beside.Wait(); s.doubt != "" && luck.Doubt == "" {
-		return sought{legal: luck.Legal, last: q.lastEnd()}
+		return searchResult{legal: luck.Legal, last: q.lastEnd()}
 	}
 	return s
 }

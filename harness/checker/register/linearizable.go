@@ -86,7 +86,7 @@ func (l linearizable) judge(ctx context.Context, h []harness.Op, rule func(*regi
 ) harness.Finding {
 	rs, err := registers(ctx, h)
 	if err != nil {
-		return finding.Unknown("the history was not judged: %v", err)
+		return finding.Unknown("the history was not checked: %v", err)
 	}
 	rulings := make([]ruling, len(rs))
 	forAll(len(rs), func(i int) {

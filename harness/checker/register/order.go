@@ -247,9 +247,9 @@ type limit struct {
 	tries  int   // after which it pauses; 0 for none
 }
 
-// A sought is the result of a search. If there is no order, the operations that were called before
-// the end of the last one have none either.
-type sought struct {
+// A searchResult is the result of a search. If there is no order, the operations that were called
+// before the end of the last one have none either.
+type searchResult struct {
 	legal bool
 	doubt string // why there is no result
 	late  bool   // that is that time ran out
@@ -260,7 +260,7 @@ type sought struct {
 
 // search looks for an order from the beginning. The register is empty at first, or, if open is
 // set, holds any value.
-func (q *ordering) search(ctx context.Context, open bool, l limit) sought {
+func (q *ordering) search(ctx context.Context, open bool, l limit) searchResult {
 	first := make(state, q.width)
 	q.stack = append(q.stack, first...)
 	if open {
@@ -273,22 +273,22 @@ func (q *ordering) search(ctx context.Context, open bool, l limit) sought {
 }
 
 // goOn continues a search that has paused.
-func (q *ordering) goOn(ctx context.Context, l limit) sought {
+func (q *ordering) goOn(ctx context.Context, l limit) searchResult {
 	s := make(state, q.width)
 	for tries := 0; len(q.stack) > 0; tries++ {
 		if tries == l.tries && tries > 0 {
-			return sought{paused: true, last: q.events[q.stuck].op}
+			return searchResult{paused: true, last: q.events[q.stuck].op}
 		}
 		if tries%256 == 0 {
 			if ctx.Err() != nil {
-				return sought{doubt: fmt.Sprintf("the search was cut short: %v", context.Cause(ctx))}
+				return searchResult{doubt: fmt.Sprintf("the search was cut short: %v", context.Cause(ctx))}
 			}
 			if time.Now().After(l.until) {
-				return sought{late: true, doubt: fmt.Sprintf(
+				return searchResult{late: true, doubt: fmt.Sprintf(
 					"the search of %d operations ran out of its time", len(q.effects))}
 			}
 			if q.seen.bytes()+8*int64(cap(q.stack)) > l.memory {
-				return sought{doubt: fmt.Sprintf(
+				return searchResult{doubt: fmt.Sprintf(
 					"the search of %d operations ran out of its memory of %d MiB; "+
 						"'cartwheel check --memory' gives it more", len(q.effects), l.memory>>20)}
 			}
@@ -297,10 +297,10 @@ func (q *ordering) goOn(ctx context.Context, l limit) sought {
 		copy(s, q.stack[rest:])
 		q.stack = q.stack[:rest]
 		if q.follow(s) {
-			return sought{legal: true}
+			return searchResult{legal: true}
 		}
 	}
-	return sought{last: q.events[q.stuck].op}
+	return searchResult{last: q.events[q.stuck].op}
 }
 
 // lastEnd is the last operation to end.

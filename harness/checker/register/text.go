@@ -23,7 +23,7 @@ func (k *casKey) judgeText(ctx context.Context, l limit) {
 	if slices.ContainsFunc(k.ops, func(o casOp) bool {
 		return o.F == harness.Get && strings.HasPrefix(o.Value, `{"items":`)
 	}) {
-		k.doubt = "its reads show lists, which the model list-append judges"
+		k.doubt = "its reads show lists, so use the model list-append"
 		return
 	}
 	a := k.searchText(ctx, l, timeline.Forever)

@@ -58,7 +58,7 @@ func registersFinding(rs []*register, rulings []ruling) harness.Finding {
 		}
 	}
 	if ops == 0 && c.Total() == 0 {
-		doubts = append(doubts, "no operation to judge")
+		doubts = append(doubts, "no operation to check")
 	}
 	return c.Finding(fmt.Sprintf("%s on %s", story.Count(ops, "operation", "operations"),
 		story.Count(len(rs), "key", "keys")), doubtsShown(doubts),

@@ -216,7 +216,7 @@ func tellDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harness.
 			(k.Lines[read[len(read)-1].Done].Time-k.Lines[k.Rounds[0][0].Inv].Time).Seconds()))
 	}
 	if x.Unrest != "" {
-		a.Story = append(a.Story, "The cluster itself said that it was not quiet: "+x.Unrest+".")
+		a.Story = append(a.Story, "The cluster reported that it was not quiescent: "+x.Unrest+".")
 	}
 	return a
 }

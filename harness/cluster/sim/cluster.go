@@ -101,9 +101,9 @@ func (c *Cluster) Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, 
 // clientName is what the network calls a client.
 func clientName(client int) harness.NodeID { return harness.NodeID(fmt.Sprintf("c%d", client)) }
 
-// crowd tells clients from nodes. Numbers below 0 are the harness's own questions, which are cut
-// off from nobody.
-func crowd(id harness.NodeID) harness.NodeID {
+// partitionGroup returns the link end that an id belongs to: all clients form one group. Clients
+// with negative numbers are the harness's own, and no partition affects them.
+func partitionGroup(id harness.NodeID) harness.NodeID {
 	if digits, client := strings.CutPrefix(string(id), "c"); client && !strings.HasPrefix(digits,
 		"-") {
 		return harness.Clients
@@ -131,7 +131,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 	}
 	o := c.opts.Wire
 	o.Seed = fate.Hash(c.opts.Seed, 'w')
-	o.Crowd = crowd
+	o.Crowd = partitionGroup
 	c.net = wire.New(o)
 	c.trace.started()
 	c.nodes = map[harness.NodeID]*machine{}

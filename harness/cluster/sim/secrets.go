@@ -166,7 +166,7 @@ func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
 		bearer = func() string { return token(s.issued.Load() - 1) }
 	case who == clientName(tokenless):
 		bearer = func() string { return "" }
-	case who == clientName(pretender), crowd(who) == harness.Clients:
+	case who == clientName(pretender), partitionGroup(who) == harness.Clients:
 		name = ofClients
 	case s.former[who]:
 		name = ofFormer

@@ -78,7 +78,7 @@ func convert(all []record, notes []string, o Options) ([]harness.Op, []string, e
 	}
 	if !o.Independent && independent(all) {
 		p.options.Independent = true
-		notes = append(notes, "values are [key value] pairs: each key is judged by itself")
+		notes = append(notes, "values are [key value] pairs: each key is checked independently")
 	}
 	for i, rec := range all {
 		if err := p.record(i, rec); err != nil {
@@ -315,7 +315,7 @@ func (p *parser) call(op *harness.Op, r record) (f string, value []byte, err err
 	}
 	if !ok || len(micro) != 3 {
 		return "", nil, fmt.Errorf(
-			"a transaction of one micro-operation [f key value] can be judged, got %.60s", value)
+			"a transaction of one micro-operation [f key value] can be checked, got %.60s", value)
 	}
 	key, err := element(micro[1])
 	if err != nil {

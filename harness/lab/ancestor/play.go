@@ -80,8 +80,9 @@ func (o Outcome) Add(p Outcome) Outcome {
 	}
 }
 
-// A world is the state of an experiment. An item has the number of the write that added it.
-type world struct {
+// An experiment holds the replicas and clients of one run. An item has the number of the write that
+// added it.
+type experiment struct {
 	Options
 	copies  []replicated
 	pending []message
@@ -137,7 +138,8 @@ func (s items) len() (n int) {
 // Play runs the experiment once. The third copy gets each write a little later than the other two.
 // A stand-in does not store the writes that it accepts. It passes them on and forgets them.
 func Play(o Options) Outcome {
-	w := &world{Options: o, copies: make([]replicated, copies), clients: make([]client, o.Clients)}
+	w := &experiment{Options: o, copies: make([]replicated, copies), clients: make([]client,
+		o.Clients)}
 	for i := range w.copies {
 		w.copies[i] = o.Rule.empty()
 	}
@@ -161,7 +163,7 @@ func Play(o Options) Outcome {
 }
 
 // act lets a client read, or write what it has read with one more item.
-func (w *world) act(c *client) {
+func (w *experiment) act(c *client) {
 	if !c.read {
 		c.past, c.holds = w.read()
 		c.read = true
@@ -193,7 +195,7 @@ func (w *world) act(c *client) {
 }
 
 // read merges two copies and checks whether they have versions that should be gone.
-func (w *world) read() (past, items) {
+func (w *experiment) read() (past, items) {
 	a := w.Rand.IntN(copies)
 	b := (a + 1 + w.Rand.IntN(copies-1)) % copies
 	state := w.copies[a].merge(w.copies[b])
@@ -215,7 +217,7 @@ func (w *world) read() (past, items) {
 }
 
 // deliver delivers a random message, if one waits.
-func (w *world) deliver() {
+func (w *experiment) deliver() {
 	if len(w.pending) == 0 {
 		return
 	}
@@ -227,7 +229,7 @@ func (w *world) deliver() {
 }
 
 // end merges all copies and counts the items that are left.
-func (w *world) end() Outcome {
+func (w *experiment) end() Outcome {
 	for len(w.pending) > 0 {
 		w.deliver()
 	}

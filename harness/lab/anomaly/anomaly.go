@@ -123,7 +123,7 @@ func (s Scenario) Judge(res harness.Result) Outcome {
 	}
 	for _, f := range res.Faults {
 		if !f.Evidence.Proven() {
-			o.Misses = append(o.Misses, "fault "+f.Fault.ID+" is not proven")
+			o.Misses = append(o.Misses, "fault "+f.Fault.ID+" was not verified")
 		}
 	}
 	return o

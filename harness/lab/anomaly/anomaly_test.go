@@ -60,7 +60,7 @@ func TestARunMustGoAsPublished(t *testing.T) {
 			res: result(harness.Valid, 0), want: "no figure lost",
 		},
 		{name: "any verdict", s: Scenario{}, res: result(harness.Unknown, 0)},
-		{name: "the fault did not bite", s: losing, res: unproven, want: "f1 is not proven"},
+		{name: "the fault did not bite", s: losing, res: unproven, want: "f1 was not verified"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := c.s.Judge(c.res)

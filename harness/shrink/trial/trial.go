@@ -171,12 +171,12 @@ func (t *Trial) play(ctx context.Context, c shrink.Case, o runner.Options) (*run
 		return p.rec, p.err
 	case <-ctx.Done():
 	}
-	patience := time.NewTimer(t.o.HangWait)
-	defer patience.Stop()
+	hangTimer := time.NewTimer(t.o.HangWait)
+	defer hangTimer.Stop()
 	select {
 	case p := <-done:
 		return p.rec, p.err
-	case <-patience.C:
+	case <-hangTimer.C:
 		return nil, fmt.Errorf("seed %d, %s: %w", c.Seed, c.Size(), ErrHang)
 	}
 }

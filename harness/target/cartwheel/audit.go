@@ -50,7 +50,7 @@ func (t *Target) Scrub(ctx context.Context, c harness.Cluster, n harness.NodeID)
 func (t *Target) tombstoneFlaws(report client.TreeReport) []harness.Flaw {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.vigil.looked || report.Check == nil || report.Check.Tombstones == 0 {
+	if !t.tombstoneWait.looked || report.Check == nil || report.Check.Tombstones == 0 {
 		return nil
 	}
 	return []harness.Flaw{{

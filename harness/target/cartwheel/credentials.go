@@ -82,8 +82,9 @@ func (t *Target) renew(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	return nil
 }
 
-// trespass calls all that only nodes and operators may, as somebody who is neither.
-func (t *Target) trespass(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+// checkAccessControl calls all that only nodes and operators may, as somebody who is neither.
+func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster,
+	n harness.NodeID) error {
 	r := rotator(c)
 	if r == nil {
 		return nil

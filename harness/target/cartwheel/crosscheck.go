@@ -59,7 +59,8 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 		t.checkArchives(ctx, c, n, trees)
 		_, _ = t.misuse(ctx, c, n) // a node that has left refuses everything for another reason
 	}
-	err = errors.Join(t.rehearse(ctx, c, n), t.checkWaiting(ctx, c, n), t.trespass(ctx, c, n),
+	err = errors.Join(t.rehearse(ctx, c, n), t.checkWaiting(ctx, c, n), t.checkAccessControl(ctx,
+		c, n),
 		t.checkPast(ctx, c, n))
 	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] { // these end the rest
 		err = errors.Join(t.restoreAll(ctx, c), t.renew(ctx, c, n), t.checkLarge(ctx, c, n))

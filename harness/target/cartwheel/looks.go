@@ -15,10 +15,10 @@ import (
 // ends.
 const looksToTake = 3
 
-// A vigil waits after the load until all tombstones must have been collected. It has three steps,
-// according to what the nodes report: no hints or requests are left; each pair of nodes has
+// A tombstoneWait waits after the load until all tombstones must have been collected. It has three
+// steps, according to what the nodes report: no hints or requests are left; each pair of nodes has
 // compared equal since; each node has searched often enough since.
-type vigil struct {
+type tombstoneWait struct {
 	// uptime of each node when no hints or requests were left; nil: not yet
 	calm map[harness.NodeID]time.Duration
 	// searches of each node when all pairs had compared equal; nil: not yet
@@ -26,12 +26,12 @@ type vigil struct {
 	looked bool // all nodes have searched often enough
 }
 
-// looking updates the vigil with the status of all nodes. It returns which nodes must still
+// looking updates the tombstoneWait with the status of all nodes. It returns which nodes must still
 // search, or "" if none must or nodes do not collect tombstones.
 func (t *Target) looking(all map[harness.NodeID]client.Status) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	v := &t.vigil
+	v := &t.tombstoneWait
 	if t.collects == 0 || v.looked {
 		return ""
 	}

@@ -82,7 +82,7 @@ func TestLooksCountOnceAllIsDeliveredAndCompared(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
-	if !target.vigil.looked {
+	if !target.tombstoneWait.looked {
 		t.Error("the audit does not know that all have looked")
 	}
 }
@@ -90,7 +90,7 @@ func TestLooksCountOnceAllIsDeliveredAndCompared(t *testing.T) {
 func TestNobodyWaitsForLooksWhereNothingIsCollected(t *testing.T) {
 	target := New().On(harness.StoreOptions{})
 	if got := target.looking(said{"n1": at(10, 1, 0), "n2": at(10, 1, 0)}); got != "" ||
-		target.vigil.looked {
-		t.Errorf("got %q, looked %t", got, target.vigil.looked)
+		target.tombstoneWait.looked {
+		t.Errorf("got %q, looked %t", got, target.tombstoneWait.looked)
 	}
 }

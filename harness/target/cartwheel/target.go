@@ -54,11 +54,11 @@ type Target struct {
 	monitor  func() []harness.Flaw // nil: there is none
 	early    earlyKeys             // of a cluster that grows; only Prepare changes them
 
-	mu      sync.Mutex // guards the fields below
-	left    map[store.NodeID]bool
-	vigil   vigil
-	written map[harness.NodeID]backup // the last one of each node
-	wrong   []harness.Flaw            // answers that the next audit reports
+	mu            sync.Mutex // guards the fields below
+	left          map[store.NodeID]bool
+	tombstoneWait tombstoneWait
+	written       map[harness.NodeID]backup // the last one of each node
+	wrong         []harness.Flaw            // answers that the next audit reports
 }
 
 // New returns a target whose clients choose random names for their writes.
@@ -125,7 +125,7 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 		return errors.Join(kv.Close(), links.end())
 	}}
 	if t.sessions {
-		s.requests = knowing{kv.Session()}
+		s.requests = librarySession{kv.Session()}
 	}
 	if t.together {
 		s.requests = &together{kv: kv}
@@ -208,16 +208,16 @@ type requests interface {
 		o store.WriteOptions) (store.WriteResult, error)
 }
 
-// knowing is a session of the client library. It knows itself what its writes replace.
-type knowing struct{ *client.Session }
+// librarySession is a session of the client library. It knows itself what its writes replace.
+type librarySession struct{ *client.Session }
 
-func (k knowing) Put(ctx context.Context, key store.Key, value []byte, _ store.Context,
+func (k librarySession) Put(ctx context.Context, key store.Key, value []byte, _ store.Context,
 	o store.WriteOptions,
 ) (store.WriteResult, error) {
 	return k.Session.Put(ctx, key, value, o)
 }
 
-func (k knowing) Delete(ctx context.Context, key store.Key, _ store.Context,
+func (k librarySession) Delete(ctx context.Context, key store.Key, _ store.Context,
 	o store.WriteOptions,
 ) (store.WriteResult, error) {
 	return k.Session.Delete(ctx, key, o)

@@ -35,15 +35,15 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	if o.Schema == "" {
 		o.Schema = strings.Join(store.Prepare, "\n")
 	}
-	there := columntest.New(o)
+	server := columntest.New(o)
 	t.Cleanup(func() {
-		there.Close()
+		server.Close()
 		time.Sleep(time.Second) // virtual: gocql pauses after it has failed to connect again
 	})
-	if store.Protocol = target.CQL(there.Dial); name == "alternator" {
-		store.Protocol = target.Alternator(there)
+	if store.Protocol = target.CQL(server.Dial); name == "alternator" {
+		store.Protocol = target.Alternator(server)
 	}
-	return store, there
+	return store, server
 }
 
 // play plays a whole run on virtual time. Now and then a write is stored and times out.

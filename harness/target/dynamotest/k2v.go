@@ -62,7 +62,7 @@ func (s *Store) item(n harness.NodeID, w http.ResponseWriter, r *http.Request) {
 	}
 	d := demand{
 		key:    k2vPrefix + url.PathEscape(r.PathValue("partition")) + "/" + sort,
-		quorum: quorum, primary: quorum, limit: patience,
+		quorum: quorum, primary: quorum, limit: defaultTimeout,
 	}
 	switch r.Method {
 	case http.MethodGet:

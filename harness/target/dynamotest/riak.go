@@ -25,7 +25,7 @@ const (
 	multipart     = "multipart/mixed"
 	bodyMax       = 1 << 20
 	// how long a request may take that does not say so itself
-	patience = time.Minute
+	defaultTimeout = time.Minute
 )
 
 // Riak returns a node that speaks Riak's protocol.
@@ -121,7 +121,7 @@ func (s *Store) keyed(n harness.NodeID, w http.ResponseWriter, r *http.Request) 
 	}
 	d := demand{
 		key: kind + "/" + r.PathValue("bucket") + "/" + r.PathValue("key"),
-		one: kind == "default", quorum: quorum, limit: patience,
+		one: kind == "default", quorum: quorum, limit: defaultTimeout,
 	}
 	names := map[string][]string{
 		http.MethodGet: {"r", "pr"}, http.MethodPut: {"w", "pw"}, http.MethodDelete: {"w", "pw"},

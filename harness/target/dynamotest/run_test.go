@@ -21,13 +21,13 @@ import (
 var nodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
 // open connects clients of a store to the stand-in.
-func open(name string, there *dynamotest.Store) target.Protocol {
+func open(name string, server *dynamotest.Store) target.Protocol {
 	if name == "garage" {
 		return target.Clients(k2v.Abilities(), func(_ context.Context, h target.Hello) (harness.Client,
 			error,
 		) {
 			return k2v.New(k2v.Options{
-				Address: h.Address, Region: h.Settings["region"], Transport: there.Transport(there.K2V),
+				Address: h.Address, Region: h.Settings["region"], Transport: server.Transport(server.K2V),
 			}), nil
 		})
 	}
@@ -36,7 +36,7 @@ func open(name string, there *dynamotest.Store) target.Protocol {
 	) {
 		return riak.New(riak.Options{
 			Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
-			Transport: there.Transport(there.Riak),
+			Transport: server.Transport(server.Riak),
 		}), nil
 	})
 }

@@ -180,13 +180,13 @@ func primaries(list []place) (n int) {
 	return n
 }
 
-// A lack is the error of a request that too few nodes have answered.
-type lack struct {
+// A quorumError is the error of a request that too few nodes have answered.
+type quorumError struct {
 	what      string // "PR" or "PW"; empty: the time was up
 	had, want int
 }
 
-func (l lack) Error() string {
+func (l quorumError) Error() string {
 	if l.what == "" {
 		return "request timed out"
 	}
@@ -214,7 +214,7 @@ func wait(ctx context.Context, d time.Duration) {
 // get reads a key through a node. It repairs copies that are behind.
 func (s *Store) get(ctx context.Context, by harness.NodeID, d demand) (object, error) {
 	o, err := s.read(by, d)
-	if l := (lack{}); errors.As(err, &l) && l.what == "" {
+	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
 		wait(ctx, d.limit)
 	}
 	return o, err
@@ -226,7 +226,7 @@ func (s *Store) read(by harness.NodeID, d demand) (object, error) {
 	s.catchUp()
 	list := s.preference(by, d.key)
 	if n := primaries(list); n < d.primary {
-		return object{}, lack{"PR", n, d.primary}
+		return object{}, quorumError{"PR", n, d.primary}
 	}
 	var shown, all object
 	answers := 0
@@ -242,7 +242,7 @@ func (s *Store) read(by harness.NodeID, d demand) (object, error) {
 		}
 	}
 	if answers < d.quorum {
-		return object{}, lack{}
+		return object{}, quorumError{}
 	}
 	for _, p := range reached {
 		if len(all.clock) > 0 {
@@ -260,7 +260,7 @@ func (s *Store) put(ctx context.Context, by harness.NodeID, d demand, v value, c
 	error,
 ) {
 	o, err := s.write(by, d, v, c)
-	if l := (lack{}); errors.As(err, &l) && l.what == "" {
+	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
 		wait(ctx, d.limit)
 	}
 	return o, err
@@ -272,7 +272,7 @@ func (s *Store) write(by harness.NodeID, d demand, v value, c clock) (object, er
 	s.catchUp()
 	list := s.preference(by, d.key)
 	if n := primaries(list); n < d.primary {
-		return object{}, lack{"PW", n, d.primary}
+		return object{}, quorumError{"PW", n, d.primary}
 	}
 	i := slices.IndexFunc(list, func(p place) bool { return p.at == by })
 	if i < 0 {
@@ -291,11 +291,11 @@ func (s *Store) write(by harness.NodeID, d demand, v value, c clock) (object, er
 				s.coordinate(rest[0], rest, d, v, c)
 			}
 		}})
-		return object{}, lack{}
+		return object{}, quorumError{}
 	}
 	o, stored := s.coordinate(list[i], list, d, v, c)
 	if stored < d.quorum {
-		return object{}, lack{}
+		return object{}, quorumError{}
 	}
 	return o, nil
 }

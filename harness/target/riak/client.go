@@ -35,8 +35,9 @@ type Options struct {
 // Abilities returns what clients can do, and what they may expect.
 //
 // A node that is no owner of a key lets one store a put. If this one says nothing for three
-// seconds, it asks another, and then both may store it (https://github.com/basho/riak_kv/issues/1188).
-// Clients do not wait that long, so they do not know the outcome of such a put.
+// seconds, it asks another, and then both may store it
+// (https://github.com/basho/riak_kv/issues/1188). Clients do not wait that long, so they do not
+// know the outcome of such a put.
 func Abilities() harness.Abilities {
 	return harness.Abilities{
 		Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true,
@@ -141,13 +142,13 @@ type request struct {
 	value string // of a put
 }
 
-// patience is how long a node may take if the caller has no deadline.
-const patience = 10 * time.Second
+// defaultTimeout is how long a node may take if the caller has no deadline.
+const defaultTimeout = 10 * time.Second
 
 // timeout returns how long the node may take, in milliseconds: a little less than the caller
 // waits, so that the node's own answer arrives in time.
 func timeout(ctx context.Context) string {
-	left := patience
+	left := defaultTimeout
 	if end, ok := ctx.Deadline(); ok {
 		left = time.Until(end)
 	}

@@ -11,7 +11,7 @@ import (
 
 // checkBackup restores a backup on a disk of its own. It wants there every record and hint that
 // the node had while it wrote the backup, under an identity that has issued no events.
-func (l *life) checkBackup(v *visit, dir string) {
+func (l *life) checkBackup(v *servedCall, dir string) {
 	restored, identity, err := l.restore(dir)
 	l.see(func() {
 		if !l.well() {

@@ -14,7 +14,7 @@ import (
 )
 
 // coordinated judges a request at the time of its reply.
-func (l *life) coordinated(v *visit) {
+func (l *life) coordinated(v *servedCall) {
 	r := v.request
 	r.ended = l.now
 	if refused := errors.Is(v.err, store.ErrDraining); v.drained && v.err == nil ||
@@ -67,12 +67,12 @@ func preferred(v transition.Version, key store.Key, n int) []store.NodeID {
 }
 
 // owns reports whether the node is one of the first n for the key of a request.
-func (l *life) owns(v *visit, n int) bool {
+func (l *life) owns(v *servedCall, n int) bool {
 	return slices.Contains(preferred(v.knew.Read(), v.request.key, n), l.ID)
 }
 
 // trusted counts the nodes that a request had no reason to avoid, among the first n.
-func (l *life) trusted(v *visit, n int) (count int) {
+func (l *life) trusted(v *servedCall, n int) (count int) {
 	for _, o := range preferred(v.knew.Read(), v.request.key, n) {
 		if l.trusts(o, v.began) {
 			count++
@@ -83,7 +83,7 @@ func (l *life) trusted(v *visit, n int) (count int) {
 
 // checkWait wants a request to end when it has nobody left to wait for. A session's read goes on
 // instead, and asks the owners again.
-func (l *life) checkWait(v *visit) {
+func (l *life) checkWait(v *servedCall) {
 	r, busy := v.request, v.began
 	for _, c := range r.calls {
 		busy = max(busy, cmp.Or(c.ended, l.now))
@@ -100,7 +100,7 @@ func (l *life) checkWait(v *visit) {
 }
 
 // checkFailure wants too few nodes that answer, if a quorum is missed.
-func (l *life) checkFailure(v *visit, m store.Meta) {
+func (l *life) checkFailure(v *servedCall, m store.Meta) {
 	r := v.request
 	if v.late || errors.Is(v.err, context.DeadlineExceeded) || !l.steady(v.knew) ||
 		r.write != nil && !l.owns(v, m.N) {
@@ -119,7 +119,7 @@ func (l *life) checkFailure(v *visit, m store.Meta) {
 }
 
 // checkStandIns allows them only in sloppy quorums, and for owners that do not answer.
-func (l *life) checkStandIns(v *visit, m *storepb.Meta) {
+func (l *life) checkStandIns(v *servedCall, m *storepb.Meta) {
 	r := v.request
 	if r.strict && m.GetStandIns() > 0 {
 		l.violates(quorumsAreMet, "%v is strict, and used a stand-in", r)

@@ -70,7 +70,7 @@ func (l *life) checkRemembered(last *life) {
 }
 
 // checkReadable wants no answer from a gap that was open during all of a call.
-func (l *life) checkReadable(v *visit, p ring.Partition, key store.Key) {
+func (l *life) checkReadable(v *servedCall, p ring.Partition, key store.Key) {
 	if slices.ContainsFunc([]store.Key{"", key}, func(key store.Key) bool {
 		g, is := l.gaps[storage.Unreadable{Partition: p, Key: key}]
 		return is && g.since < v.began

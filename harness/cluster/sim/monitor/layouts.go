@@ -93,7 +93,7 @@ func (l *life) checkMoved(v transition.Version, c *change) {
 }
 
 // checkAwaited wants a change to wait for a request that began without it.
-func (l *life) checkAwaited(v *visit) {
+func (l *life) checkAwaited(v *servedCall) {
 	noted := l.layouts().Notes(l.ID)
 	if write := v.request.write != nil; write && noted.Acked > v.knew.Newest().Number ||
 		!write && noted.SyncAcked > max(v.knew.Read().Number, v.knew.Notes(l.ID).SyncAcked) {

@@ -11,7 +11,8 @@ import (
 )
 
 // checkPage wants in a node's page of keys each record between its begin and its end.
-func (l *life) checkPage(v *visit, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
+func (l *life) checkPage(v *servedCall, q *storepb.ReplicaListRequest,
+	a *storepb.ReplicaListReply) {
 	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
 	if after > prefix && !strings.HasPrefix(after, prefix) {
 		return // no key can be there
@@ -36,7 +37,7 @@ func (l *life) checkPage(v *visit, q *storepb.ReplicaListRequest, a *storepb.Rep
 }
 
 // checkListing wants answers of as many owners as a read of any key with the prefix needs.
-func (l *life) checkListing(v *visit, prefix string) {
+func (l *life) checkListing(v *servedCall, prefix string) {
 	if !l.steady(v.knew) {
 		return
 	}

@@ -29,7 +29,7 @@ type Monitor struct {
 	keys    map[store.Key]*fate
 	changes map[uint64]*change // by the id of their version
 	damage  bool               // some disk has had some
-	duties  []duty
+	duties  []obligation
 	ticked  time.Duration
 	first   map[string]sighting // by kind
 }
@@ -37,14 +37,14 @@ type Monitor struct {
 // A life is one process of a node.
 type life struct {
 	*Monitor
-	*shelf
+	*diskState
 	sim.Seams
 	node     *node.Node // nil while it opens
 	links    map[store.NodeID]*link
 	requests map[string]*request // by id
 	engines  []*engine
 	round    round
-	talk     talk
+	gossip   gossipState
 	pause    pause
 	gaps     map[storage.Unreadable]gap
 	identity storage.Identity
@@ -56,8 +56,8 @@ type life struct {
 	full     time.Duration      // when it last had no room for a hint
 }
 
-// A duty is something that a life must have done by some time, unless it ends before.
-type duty struct {
+// An obligation is something that a life must have done by some time, unless it ends before.
+type obligation struct {
 	of    *life
 	by    time.Duration
 	check func()
@@ -102,14 +102,14 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 func (m *Monitor) begin(s sim.Seams) (l, last *life) {
 	l = &life{
 		Monitor: m, Seams: s,
-		shelf: &shelf{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
-		links: map[store.NodeID]*link{}, requests: map[string]*request{},
-		talk: talk{ended: s.Now()},
+		diskState: &diskState{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
+		links:     map[store.NodeID]*link{}, requests: map[string]*request{},
+		gossip: gossipState{ended: s.Now()},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if last = m.lives[s.ID]; last != nil {
-		l.shelf = last.shelf
+		l.diskState = last.diskState
 	}
 	m.lives[s.ID], l.heir = l, last == nil
 	return l, last
@@ -165,7 +165,7 @@ func (l *life) see(event func()) {
 
 func (m *Monitor) tick() {
 	m.ticked = m.now
-	m.duties = slices.DeleteFunc(m.duties, func(d duty) bool {
+	m.duties = slices.DeleteFunc(m.duties, func(d obligation) bool {
 		if d.by <= m.now && d.of.well() {
 			d.check()
 		}
@@ -185,7 +185,7 @@ func (m *Monitor) tick() {
 }
 
 func (l *life) within(d time.Duration, check func()) {
-	l.duties = append(l.duties, duty{l, l.now + d, check})
+	l.duties = append(l.duties, obligation{l, l.now + d, check})
 }
 
 func (l *life) over() bool {

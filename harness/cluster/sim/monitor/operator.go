@@ -19,7 +19,7 @@ type notice struct {
 }
 
 // checkNotice wants the process told what an operator is told.
-func (l *life) checkNotice(v *visit) {
+func (l *life) checkNotice(v *servedCall) {
 	if l.says.draining != l.draining {
 		l.violates(processIsNotified, "draining is %t, and it has not told its process", l.draining)
 	}
@@ -75,7 +75,7 @@ func (l *life) checkPending(m admin.Members) {
 }
 
 // checkOwns wants an operator told what each node owns before and after a change.
-func (l *life) checkOwns(v *visit, m admin.Members) {
+func (l *life) checkOwns(v *servedCall, m admin.Members) {
 	h := l.layouts()
 	if !h.Joined() || h.Stamp() != v.knew.Stamp() || len(h.Live()) != len(v.knew.Live()) {
 		return

@@ -16,7 +16,7 @@ import (
 const repairsWithin = 500 * time.Millisecond
 
 // checkRead judges a read that has succeeded while the layout did not change.
-func (l *life) checkRead(v *visit, m *storepb.Meta) {
+func (l *life) checkRead(v *servedCall, m *storepb.Meta) {
 	r, owners := v.request, preferred(v.knew.Read(), v.request.key, int(m.GetN()))
 	// Clients notice a context that is wrong.
 	result, _ := version.DecodeToken(r.key, v.answer.(*storepb.GetReply).GetContext())
@@ -49,7 +49,7 @@ func (l *life) checkRead(v *visit, m *storepb.Meta) {
 
 // checkSearch wants every node asked before a sloppy read gives up on its floor. Any of them may
 // have a hint.
-func (l *life) checkSearch(v *visit) {
+func (l *life) checkSearch(v *servedCall) {
 	r := v.request
 	behind, is := errors.AsType[*store.SessionError](v.err)
 	if !is || behind.Meta.Rounds == 0 || r.strict || !l.steady(v.knew) {
@@ -63,7 +63,7 @@ func (l *life) checkSearch(v *visit) {
 }
 
 // checkRepair wants the result written to an owner that is behind, and to no other.
-func (l *life) checkRepair(v *visit, m *storepb.Meta, o store.NodeID, result version.Vector) {
+func (l *life) checkRepair(v *servedCall, m *storepb.Meta, o store.NodeID, result version.Vector) {
 	r := v.request
 	asked := sent[storepb.ReplicaGetRequest](r, o)
 	if asked == nil || asked.answer == nil || asked.ended > v.began+prompt/4 || // too late

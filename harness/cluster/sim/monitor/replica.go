@@ -15,7 +15,7 @@ import (
 )
 
 // served judges a call that a node has served.
-func (l *life) served(v *visit) {
+func (l *life) served(v *servedCall) {
 	if l.over() {
 		return
 	}
@@ -34,7 +34,7 @@ func (l *life) served(v *visit) {
 type stamped interface{ GetStamp() *storepb.Stamp }
 
 // refused wants a cause for an error. Only operators send wrong requests, or damaged archives.
-func (l *life) refused(v *visit) {
+func (l *life) refused(v *servedCall) {
 	if !l.well() || v.late || v.method == "Restore" && errors.Is(v.err, store.ErrCorrupt) {
 		return
 	}
@@ -57,7 +57,7 @@ func (l *life) refused(v *visit) {
 	}
 }
 
-func (l *life) answered(v *visit) {
+func (l *life) answered(v *servedCall) {
 	if s, ofPeer := v.asks.(stamped); ofPeer && v.knew.Joined() {
 		from, number := store.NodeID(s.GetStamp().GetFrom()), s.GetStamp().GetVersion()
 		if !serves(v.knew, s.GetStamp()) && !serves(l.layouts(), s.GetStamp()) ||
@@ -117,7 +117,7 @@ func decoded(state []byte) version.Set {
 }
 
 // merged judges a write of another node. That of a client must not wait for background work.
-func (l *life) merged(v *visit, q *storepb.ReplicaMergeRequest) {
+func (l *life) merged(v *servedCall, q *storepb.ReplicaMergeRequest) {
 	l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
 	if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
 		l.violates(handoffBeforeDelete, "it takes a hint although it is leaving")
@@ -128,7 +128,7 @@ func (l *life) merged(v *visit, q *storepb.ReplicaMergeRequest) {
 }
 
 // fetched wants the records that were asked for.
-func (l *life) fetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchReply) {
+func (l *life) fetched(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
 	l.checkFetched(v, q, a)
 	for i, state := range a.GetStates() {
 		l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
@@ -147,14 +147,14 @@ func (l *life) stored(name []byte, hintFor string, state []byte, durable bool) {
 }
 
 // shows wants in an answer a copy that the node had during all of the call.
-func (l *life) shows(v *visit, c *held, state []byte) {
+func (l *life) shows(v *servedCall, c *held, state []byte) {
 	if c.certain() && c.since < v.began && !l.covers(c.Key, decoded(state).Vector, c.Set) {
 		l.violates(answersMatchDisk, "its answer to %s lacks versions of %v", v.method, c)
 	}
 }
 
 // listed wants a leaf for each record between the begin and the end of a page.
-func (l *life) listed(v *visit, q *storepb.TreeLeavesRequest, a *storepb.TreeLeavesReply) {
+func (l *life) listed(v *servedCall, q *storepb.TreeLeavesRequest, a *storepb.TreeLeavesReply) {
 	after, last := merkle.Leaf{Key: store.Key(q.GetAfter())}, merkle.Leaf{}
 	has := map[store.Key]bool{}
 	for _, leaf := range a.GetLeaves() {

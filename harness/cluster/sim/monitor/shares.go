@@ -79,7 +79,7 @@ func uneven(shares []ring.Share, like *ring.Layout) string {
 }
 
 // checkPlan wants the shares of a plan as fair as those of a layout.
-func (l *life) checkPlan(v *visit, p admin.Plan) {
+func (l *life) checkPlan(v *servedCall, p admin.Plan) {
 	if !l.steady(v.knew) {
 		return
 	}

@@ -47,8 +47,8 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	r.ServiceRegistrar.RegisterService(&tapped, service)
 }
 
-// A visit is a call that a node serves.
-type visit struct {
+// A servedCall is a call that a node serves.
+type servedCall struct {
 	method       string
 	asks, answer any
 	err          error
@@ -65,7 +65,7 @@ func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterce
 	return func(ctx context.Context, asks any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler,
 	) (any, error) {
 		watched := func(ctx context.Context, asks any) (any, error) {
-			v := &visit{method: path.Base(info.FullMethod), asks: asks, ofClient: idOf(ctx) != ""}
+			v := &servedCall{method: path.Base(info.FullMethod), asks: asks, ofClient: idOf(ctx) != ""}
 			l.see(func() {
 				v.began, v.knew, v.drained = l.now, l.layouts(), l.draining
 				v.request = l.coordinates(ctx, asks)

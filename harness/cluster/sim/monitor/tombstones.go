@@ -56,7 +56,7 @@ func (l *life) collected(tomb *held) {
 }
 
 // reaped holds a node's answers in a collection to its disk.
-func (l *life) reaped(v *visit, q *storepb.ReapRequest, a *storepb.ReapReply) {
+func (l *life) reaped(v *servedCall, q *storepb.ReapRequest, a *storepb.ReapReply) {
 	if q.GetStep() == storepb.ReapRequest_READY && a.GetWaitsFor() == "" && l.well() {
 		for c := range l.all(v.began - prompt) {
 			if c.Target != "" || !v.knew.Owns(l.ID, c.Partition) {

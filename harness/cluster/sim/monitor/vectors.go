@@ -28,7 +28,7 @@ func (c *held) spent(entry version.Dot) bool {
 
 // checkRetired wants a node to confirm, and then to prune, the entries that its records do not
 // need. It may keep those of its own actors.
-func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapReply) {
+func (l *life) checkRetired(v *servedCall, q *storepb.ReapRequest, a *storepb.ReapReply) {
 	confirmed := retired(a.GetRetired())
 	for key, asked := range retired(q.GetRetired()) {
 		c := l.copies[key][""]
@@ -49,7 +49,7 @@ func (l *life) checkRetired(v *visit, q *storepb.ReapRequest, a *storepb.ReapRep
 }
 
 // checkRecalled wants pruned entries shown to a session, whose floor may have them.
-func (l *life) checkRecalled(v *visit, q *storepb.ReplicaGetRequest, state []byte) {
+func (l *life) checkRecalled(v *servedCall, q *storepb.ReplicaGetRequest, state []byte) {
 	if c := l.copies[store.Key(q.GetKey())][""]; q.GetRecall() && c.certain() && c.pruned &&
 		c.since < v.began && !decoded(state).Vector.Includes(c.Set.Vector) {
 		l.violates(answersMatchDisk, "it does not recall the pruned entries of %v", c)
@@ -57,7 +57,7 @@ func (l *life) checkRecalled(v *visit, q *storepb.ReplicaGetRequest, state []byt
 }
 
 // checkFetched wants pruned entries to move with their records.
-func (l *life) checkFetched(v *visit, q *storepb.FetchRequest, a *storepb.FetchReply) {
+func (l *life) checkFetched(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
 	pruned := retired(a.GetPruned())
 	for i, state := range a.GetStates() {
 		c := l.copies[store.Key(q.GetKeys()[i])][""]

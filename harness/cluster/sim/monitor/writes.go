@@ -13,7 +13,7 @@ import (
 const hintsWithin = 5 * time.Second
 
 // checkWrite wants a write on the coordinator's disk, and soon on or for each owner of each layout.
-func (l *life) checkWrite(v *visit, n int) {
+func (l *life) checkWrite(v *servedCall, n int) {
 	r, f := v.request, l.fateOf(v.request.key)
 	has := func(events version.Vector) bool {
 		return slices.ContainsFunc(f.dots[r.write.WriteID], events.Covers)
@@ -35,7 +35,7 @@ func (l *life) checkWrite(v *visit, n int) {
 }
 
 // checkReply wants only disks counted that were asked to sync, and every skipped owner named.
-func (l *life) checkReply(v *visit, m *storepb.Meta) {
+func (l *life) checkReply(v *servedCall, m *storepb.Meta) {
 	r, disks := v.request, uint32(1)
 	for _, c := range r.calls {
 		if q, is := c.asks.(*storepb.ReplicaMergeRequest); is && !q.GetBuffered() {

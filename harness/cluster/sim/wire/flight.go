@@ -63,7 +63,7 @@ func (n *Net) transmit(f *flight) {
 	}
 	f.tries++
 	n.mu.Lock()
-	var ill trouble
+	var ill packetEffects
 	lost := n.lose(f.link, true)
 	if !lost {
 		ill = n.disturb(f.link, f.name, f.size, true)

@@ -117,8 +117,8 @@ const (
 	headersBytes = 80                    // that a packet has besides its message
 )
 
-// A trouble is what shapings do to one packet.
-type trouble struct {
+// packetEffects is what shapings do to one packet.
+type packetEffects struct {
 	late time.Duration
 	lost bool
 	twin bool // it arrives twice
@@ -127,7 +127,7 @@ type trouble struct {
 // disturb decides what becomes of a packet that leaves now. A flipped bit is as good as
 // a loss: checksums find it. What only keeps the order or sends twice is hidden by the kernel
 // at the other end, but for the time that it takes. The caller holds n.mu.
-func (n *Net) disturb(l harness.Link, name uint64, size int, count bool) (sum trouble) {
+func (n *Net) disturb(l harness.Link, name uint64, size int, count bool) (sum packetEffects) {
 	now := n.now()
 	for _, sh := range n.shaped[l] {
 		s := sh.shape
@@ -135,7 +135,7 @@ func (n *Net) disturb(l harness.Link, name uint64, size int, count bool) (sum tr
 			return p > 0 && fate.Chance(p, fate.Hash(n.opts.Seed, decision, sh.name, linkName(l),
 				uint64(now), name))
 		}
-		t := trouble{
+		t := packetEffects{
 			late: s.Delay, lost: chance(s.Loss, 'x') || chance(s.Corrupt, 'c'),
 			twin: chance(s.Duplicate, 'd'),
 		}
@@ -159,7 +159,7 @@ func (n *Net) disturb(l harness.Link, name uint64, size int, count bool) (sum tr
 			sh.lines[l], late, t.lost = sh.lines[l].take(now, takes)
 			t.late += late
 		}
-		if count && t != (trouble{}) {
+		if count && t != (packetEffects{}) {
 			sh.hit[l]++
 		}
 		sum.late += t.late

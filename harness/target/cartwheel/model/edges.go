@@ -102,8 +102,8 @@ func (k *keyring) unseen(ctx context.Context) error {
 	return cmp.Or(k.disturbed(ctx), k.ended(err, store.ErrSession))
 }
 
-// crowd fills a session with keys, whose reads need no node. It then takes no others.
-func (k *keyring) crowd(ctx context.Context) (err error) {
+// fillSession fills a session with keys, whose reads need no node. It then takes no others.
+func (k *keyring) fillSession(ctx context.Context) (err error) {
 	k.link.empty = true
 	get := func(n int) error {
 		_, err := k.session.Get(ctx, store.Key(strconv.Itoa(n)), store.ReadOptions{})

@@ -68,7 +68,7 @@ func (e *episode) keys(ctx context.Context, timed bool) error {
 		})
 	}
 	if !timed && e.oneIn(5) {
-		return pick(e.dice, k.flood, k.plain, k.unseen, k.unseen, k.crowd)(ctx)
+		return pick(e.dice, k.flood, k.plain, k.unseen, k.unseen, k.fillSession)(ctx)
 	}
 	k.alike = e.oneIn(6)
 	steps := []func(context.Context) error{k.get, k.get, k.put, k.put, k.put, k.many, k.confuse}

@@ -19,19 +19,19 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A mishap is what a link does to one attempt at a write.
-type mishap string
+// A linkFault is what a link does to one attempt at a write.
+type linkFault string
 
 const (
-	lostRequest mishap = "request lost"
-	lostAnswer  mishap = "answer lost"
-	overloaded  mishap = "node overloaded"
+	lostRequest linkFault = "request lost"
+	lostAnswer  linkFault = "answer lost"
+	overloaded  linkFault = "node overloaded"
 )
 
 // A trip is one write of a client, with all its attempts.
 type trip struct {
-	mishaps []mishap // of the first attempts
-	before  func()   // is called before the first; optional
+	mishaps []linkFault // of the first attempts
+	before  func()      // is called before the first; optional
 	// answers its reads, as replicas would that are behind; optional
 	stale *storepb.GetReply
 
@@ -56,7 +56,7 @@ type link struct {
 }
 
 // await returns the trip on which the next writes of a key are.
-func (l *link) await(key store.Key, mishaps ...mishap) *trip {
+func (l *link) await(key store.Key, mishaps ...linkFault) *trip {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.trips == nil {
@@ -154,7 +154,7 @@ func (l *link) staleFor(asks any) *storepb.GetReply {
 }
 
 // sends notes a request. For a write it returns the trip, and what is to happen.
-func (l *link) sends(asks any) (t *trip, m mishap, before func()) {
+func (l *link) sends(asks any) (t *trip, m linkFault, before func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var w store.Write
@@ -193,9 +193,9 @@ func refusal(err error) bool {
 }
 
 // mishaps draws those of a write that is sent so often at most. They may outlast its attempts.
-func (e *episode) mishaps(attempts int) (all []mishap) {
+func (e *episode) mishaps(attempts int) (all []linkFault) {
 	if e.oneIn(8) {
-		return slices.Repeat([]mishap{lostAnswer}, attempts)
+		return slices.Repeat([]linkFault{lostAnswer}, attempts)
 	}
 	if e.oneIn(4) {
 		for range 1 + e.IntN(attempts) {
@@ -230,7 +230,7 @@ func (e *episode) arrived(ctx context.Context, t *trip, attempts int, err error)
 	case !errors.As(err, &failed) || failed.WriteID != t.sent[len(t.sent)-1].WriteID:
 		return e.expect(false, "Its error does not name the write.")
 	}
-	never := !slices.ContainsFunc(t.mishaps[:len(t.sent)], func(m mishap) bool {
+	never := !slices.ContainsFunc(t.mishaps[:len(t.sent)], func(m linkFault) bool {
 		return m != overloaded
 	})
 	return e.expect(client.Definite(err) == never, "Its outcome is not %v.", client.Outcome(err))

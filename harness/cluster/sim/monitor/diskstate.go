@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A shelf is what the monitor knows of a node's disk. It outlasts the node's lives.
-type shelf struct {
+// A diskState is what the monitor knows of a node's disk. It outlasts the node's lives.
+type diskState struct {
 	copies map[store.Key]copies
 	sizes  [ring.PartitionsMax]int // numbers of records
 	hints  int
@@ -108,7 +108,7 @@ func (m *Monitor) lacks(n store.NodeID, c *held) bool {
 	return l != nil && !l.damaged && !m.covers(c.Key, l.copies[c.Key][""].events(false), c.Set)
 }
 
-func (s *shelf) keep(c *held) {
+func (s *diskState) keep(c *held) {
 	count := &s.hints
 	if c.Target == "" {
 		count = &s.sizes[c.Partition]
@@ -128,7 +128,7 @@ func (s *shelf) keep(c *held) {
 }
 
 // all yields the copies that a node has certainly had since before some time.
-func (s *shelf) all(before time.Duration) iter.Seq[*held] {
+func (s *diskState) all(before time.Duration) iter.Seq[*held] {
 	return func(yield func(*held) bool) {
 		for _, ofKey := range s.copies {
 			for _, c := range ofKey {
@@ -141,7 +141,7 @@ func (s *shelf) all(before time.Duration) iter.Seq[*held] {
 }
 
 // records is all without the hints.
-func (s *shelf) records(before time.Duration) iter.Seq[*held] {
+func (s *diskState) records(before time.Duration) iter.Seq[*held] {
 	return func(yield func(*held) bool) {
 		s.all(before)(func(c *held) bool { return c.Target != "" || yield(c) })
 	}
