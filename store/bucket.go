@@ -54,7 +54,7 @@ func (bs Buckets) Of(k Key) Bucket {
 	return unnamed
 }
 
-// Validate reports all mistakes in the buckets of a cluster that keeps n replicas.
+// Validate reports all errors in the buckets of a cluster that keeps n replicas.
 func (bs Buckets) Validate(n int) error {
 	var errs []error
 	seen := map[string]bool{}

@@ -1,6 +1,6 @@
 package store
 
-// A Durability says which nodes must have a write on disk before it is acknowledged (paper,
+// A Durability selects which nodes must fsync a write before it is acknowledged (Dynamo paper,
 // section 6.1). The other nodes flush it soon after: within 100 ms by default.
 type Durability uint8
 

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Errors to test for with errors.Is. Package transport maps them to gRPC codes and back, so a
+// Errors to test for with errors.Is. Package rpc maps them to gRPC codes and back, so a
 // client sees the same errors as code inside a node.
 var (
 	// the key or an option is out of range
@@ -45,7 +45,7 @@ var (
 	ErrDown = errors.New("node believed down, request not sent")
 )
 
-// A QuorumError says how many nodes answered when a request gave up.
+// A QuorumError reports that a request did not reach its quorum, and how many nodes answered.
 type QuorumError struct {
 	Op string // "get", "put" or "delete"
 	// what Need and Acks count: "replicas" (R, W or DW), "owners" (PR or PW) or "nodes"
@@ -57,7 +57,7 @@ type QuorumError struct {
 	Meta    Meta // which nodes were asked, and how each answered
 }
 
-// Error says how many answers were needed and received.
+// Error returns a message with the number of answers needed and received.
 func (e *QuorumError) Error() string {
 	return fmt.Sprintf("%s: %d of %d %s answered, %d replicas were asked: %v", e.Op, e.Acks, e.Need,
 		cmp.Or(e.Counted, "replicas"), e.Sent, ErrNoQuorum)
@@ -66,7 +66,7 @@ func (e *QuorumError) Error() string {
 // Unwrap makes errors.Is(err, ErrNoQuorum) true.
 func (e *QuorumError) Unwrap() error { return ErrNoQuorum }
 
-// Outcome says whether the failed write may still take effect. A write that was sent to any
+// Outcome reports whether the failed write may still take effect. A write that was sent to any
 // replica may have been stored, even if none acknowledged it. Only a write that was sent to none
 // is NotWritten.
 func (e *QuorumError) Outcome() Outcome {
@@ -76,13 +76,13 @@ func (e *QuorumError) Outcome() Outcome {
 	return OutcomeUnknown
 }
 
-// A SessionError means that a read could not show everything that its session has already seen
-// before its time ran out. The read returns this error instead of older data.
+// A SessionError reports that a read timed out before it found data at least as new as its session
+// has seen. The read returns this error instead of stale data.
 type SessionError struct {
 	Meta Meta // who answered; Rounds counts how often replicas were asked again
 }
 
-// Error says how often replicas were asked, and for how long.
+// Error returns a message with the number of retries and the time spent.
 func (e *SessionError) Error() string {
 	return fmt.Sprintf("get: no %d replicas show all that the session has seen, asked again %d times in %v: %v",
 		e.Meta.Need, e.Meta.Rounds, e.Meta.Total.Round(time.Millisecond), ErrSession)

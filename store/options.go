@@ -2,7 +2,8 @@ package store
 
 import "time"
 
-// A Mode says whether stand-ins count toward a quorum (paper, section 4.6).
+// A Mode selects a sloppy or a strict quorum: whether fallback nodes count toward it (Dynamo
+// paper, section 4.6).
 type Mode uint8
 
 // A sloppy quorum counts the first N healthy nodes of the preference list. A strict quorum counts
@@ -29,8 +30,8 @@ const (
 	// reply only when enough owners hold the result that every later quorum includes one of them
 	RepairBlocking
 	RepairNone // leave it to hinted handoff and anti-entropy
-	// one read in ten works as async. The others ask no more owners than they need, and update
-	// those
+	// one read in ten behaves like RepairAsync; the others ask only as many owners as the quorum
+	// needs, and repair those
 	RepairSampled
 )
 
@@ -65,7 +66,7 @@ type ReadOptions struct {
 	N            int          // owners to ask; at most the bucket's N
 	R            int          // replicas that must answer; at most N
 	PR           int          // how many of them must be owners; at most N
-	NodeConfirms int          // distinct nodes, owners or stand-ins, that must answer; at most N
+	NodeConfirms int          // distinct nodes, owners or fallbacks, that must answer; at most N
 	Mode         Mode         // which nodes count toward R
 	Repair       RepairMode   // when to update stale replicas
 	NotFound     NotFoundMode // whether "not found" counts toward R
@@ -84,13 +85,13 @@ type WriteOptions struct {
 	W            int        // replicas that must store the write; at most N
 	PW           int        // how many of them must be owners; at most N
 	DW           int        // replicas that must have it on disk; at most N
-	NodeConfirms int        // distinct nodes, owners or stand-ins, that must store it; at most N
+	NodeConfirms int        // distinct nodes, owners or fallbacks, that must store it; at most N
 	Mode         Mode       // which nodes count toward W
 	Durability   Durability // which nodes must have the write on disk
 	// from the node's receipt of the request to its reply; default the caller's deadline
 	Timeout time.Duration
-	// TTL is how long a put has its value: up to TTLMax, 0 for ever. After that the version is a
-	// tombstone. Nodes go by their clocks. Only for puts.
+	// TTL is the time to live of a put: at most TTLMax, or 0 for no expiry. An expired version
+	// counts as a tombstone. Expiry depends on the nodes' clocks. Only for puts.
 	TTL time.Duration
 }
 
@@ -100,9 +101,9 @@ const TTLMax = 100 * 365 * 24 * time.Hour
 // A Write is a put or a delete as a client asked for it.
 type Write struct {
 	Key       Key
-	Value     []byte // nobody may change it any more; ignored for a delete
+	Value     []byte // must not be modified afterwards; ignored for a delete
 	Tombstone bool   // a delete, which needs a Context
 	Context   Context
-	WriteID   WriteID // the same for every attempt; zero: a write of its own
+	WriteID   WriteID // the same for every attempt; zero: retries are not deduplicated
 	Options   WriteOptions
 }

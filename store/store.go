@@ -21,10 +21,10 @@ const (
 	SiblingsMax = 100
 
 	PageKeysMax     = 1000 // most keys in one page of a listing
-	PageKeysDefault = 100  // if the request does not say
+	PageKeysDefault = 100  // page size if the request sets none
 )
 
-// A Key names an object. It has 1 to KeySizeBytesMax bytes of any value. The text before the first
+// A Key names an object. It is 1 to KeySizeBytesMax arbitrary bytes. The text before the first
 // slash is the name of its [Bucket].
 type Key string
 
@@ -53,7 +53,7 @@ type Sibling struct {
 	WriteID   WriteID // the put that made it
 }
 
-// An Outcome says whether a put took effect.
+// An Outcome is the result of a put: it took effect, it did not, or that is unknown.
 type Outcome uint8
 
 // Outcomes of a put. Only NotWritten proves that no replica stored it. An Unknown put may still
@@ -69,7 +69,7 @@ func (o Outcome) String() string {
 	return [...]string{"ok", "unknown", "not-written"}[o]
 }
 
-// A ReplicaState says how one replica answered a request.
+// A ReplicaState is the status of one replica's response to a request.
 type ReplicaState uint8
 
 // States of a replica in a request.
@@ -93,15 +93,15 @@ func (s ReplicaState) String() string {
 	}[s]
 }
 
-// A Reply says how one replica took part in a request.
+// A Reply describes one replica's part in a request.
 type Reply struct {
 	Node  NodeID
-	For   NodeID // the owner that a stand-in replaced; empty for an owner
+	For   NodeID // the owner that a fallback node replaced; empty for an owner
 	State ReplicaState
 	RTT   time.Duration
 }
 
-// Meta says how a request was served. Every reply carries one, and so does every error that a
+// Meta describes how a request was served. Every reply carries one, and so does every error that a
 // coordinator returns.
 type Meta struct {
 	Coordinator NodeID
@@ -112,12 +112,12 @@ type Meta struct {
 	Need          int
 	Replies       []Reply // in the order of the preference list, as of the reply
 	Owners        int     // owners that took part
-	StandIns      int     // other nodes that took part in place of an owner
+	StandIns      int     // fallback nodes that took part in place of an owner
 	Hinted        int     // hints stored for owners
 	Durable       int     // nodes that have the write on disk
 	Siblings      int     // versions in the result, tombstones included
 	VectorEntries int     // actors in the result's version vector
-	// fewer owners took part than the request needed, and stand-ins made up the number
+	// fewer owners took part than the request needed, and fallback nodes completed the quorum
 	Degraded bool
 	Repairs  int // replicas updated before the reply
 	// for reads with a floor: how often replicas were asked again
@@ -142,10 +142,10 @@ type WriteResult struct {
 	Meta     Meta
 }
 
-// A KeyPage is a part of a listing: keys that have a value, in the order of their bytes.
+// A KeyPage is one page of a listing: keys that have a value, in byte order.
 type KeyPage struct {
-	Keys []Key // may be fewer than were asked for, or none, although there are more
-	Next Key   // the next page has the keys behind this one; empty: there is none
+	Keys []Key // may be short or empty even if more pages follow
+	Next Key   // the next page starts after this key; empty on the last page
 }
 
 // A Member is a node and the address at which peers and clients reach it.

@@ -1,4 +1,4 @@
-// Package admin has what a node tells its operators: its state, its members, its hash trees and its
-// copies of keys. These are types only. The packages that know the facts fill them in, and package
-// client returns them, so that a client needs none of a node's code.
+// Package admin defines the types in which a node reports its state, members, Merkle trees and
+// copies of keys to operators. The node's packages fill them in and package client returns them,
+// so that a client links none of a node's code.
 package admin

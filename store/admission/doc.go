@@ -1,8 +1,9 @@
-// Package admission limits background work, so that it does not slow down requests of clients.
+// Package admission implements admission control: it throttles background work so that it does not
+// slow down client requests.
 //
-// Background work is the delivery of hints, transfers, anti-entropy, checks of hash trees and the
-// search for tombstones. It asks a [Gate] for slices before it goes on. Data that other nodes
-// deliver has to ask, too, because the sender does not know how busy this node is.
+// Background work is hinted handoff, transfers, anti-entropy, Merkle tree checks and tombstone
+// scans. It acquires permits, called slices, from a [Gate]. Background data that arrives from
+// other nodes needs slices too, because the sender does not know how busy this node is.
 //
 // A [Controller] decides how many slices there are each second. It watches how long this node's
 // disk takes for reads and writes of clients, by the 99th percentile of the last 10 seconds:

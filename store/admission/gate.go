@@ -33,9 +33,9 @@ func (k Kind) String() string {
 // time. Work of low priority is therefore delayed, but never for ever.
 const headStart = 250 * time.Millisecond
 
-// patience limits how long an arrival waits. The sender waits for the reply and has few requests
+// waitMax limits how long an arrival waits. The sender waits for the reply and has few requests
 // under way, so it slows down. If it waited beyond its deadline it would send the same data again.
-const patience = 250 * time.Millisecond
+const waitMax = 250 * time.Millisecond
 
 // Options of a gate.
 type Options struct {
@@ -49,7 +49,7 @@ type Gate struct {
 
 	mu         sync.Mutex // guards the fields below; never held during a wait
 	controller *Controller
-	strain     strain
+	overload   overload
 	line       []*waiter
 	paid       time.Duration // slices granted so far are paid for at this time
 	stats      Stats
@@ -70,7 +70,7 @@ func New(o Options) (*Gate, error) {
 	now := o.Now()
 	return &Gate{
 		now: o.Now, controller: NewController(o.Target, now),
-		strain: strain{target: o.Target, next: now + tick},
+		overload: overload{target: o.Target, next: now + tick},
 	}, nil
 }
 
@@ -83,7 +83,7 @@ func (g *Gate) Observe(latency time.Duration) {
 	defer g.mu.Unlock()
 	now := g.now()
 	g.controller.Observe(now, latency)
-	g.strain.observe(now, latency)
+	g.overload.observe(now, latency)
 }
 
 // Stalled notes that the engine starts or stops holding up writes.
@@ -118,7 +118,7 @@ func (g *Gate) Arrived(ctx context.Context, sizeBytes int) error {
 	if g == nil {
 		return ctx.Err()
 	}
-	most := patience
+	most := waitMax
 	if deadline, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(deadline)/2)
 	}
@@ -149,7 +149,7 @@ func (g *Gate) ask(ctx context.Context, k Kind, slices float64) error {
 		if first {
 			if wait = g.spend(slices); wait <= 0 {
 				g.stats.Granted[k] += slices
-				g.strain.grant(g.now(), slices)
+				g.overload.grant(g.now(), slices)
 				return nil
 			}
 		}
@@ -246,7 +246,7 @@ func (g *Gate) Stats() Stats {
 	defer g.mu.Unlock()
 	s := g.stats
 	s.Share, _ = g.controller.Share(g.now())
-	s.Late, s.Beyond = g.strain.granted, g.strain.beyond
+	s.Late, s.Beyond = g.overload.granted, g.overload.beyond
 	s.P99, s.Cuts = g.controller.P99(g.now()), g.controller.cuts
 	return s
 }

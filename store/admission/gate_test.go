@@ -157,16 +157,16 @@ func TestAnArrivalWaitsForAWhile(t *testing.T) {
 		if err := g.Arrived(t.Context(), 0); err != nil {
 			t.Error(err)
 		}
-		if waited := time.Since(began) - paid; waited != patience || g.Stats().Unpaid != 1 {
-			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, patience,
+		if waited := time.Since(began) - paid; waited != waitMax || g.Stats().Unpaid != 1 {
+			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, waitMax,
 				g.Stats().Unpaid)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), waitMax)
 		defer cancel()
 		began = time.Now()
-		if err := g.Arrived(ctx, 0); err != nil || time.Since(began) != patience/2 {
+		if err := g.Arrived(ctx, 0); err != nil || time.Since(began) != waitMax/2 {
 			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began),
-				patience, err)
+				waitMax, err)
 		}
 		cancel()
 		if err := g.Arrived(ctx, 0); !errors.Is(err, context.Canceled) {

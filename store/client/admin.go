@@ -119,8 +119,9 @@ func (a *Admin) Status(ctx context.Context) (Status, error) {
 	return st, nil
 }
 
-// Drain makes the node refuse new requests of clients. It still serves as a replica. undo ends
-// this. Drain does not wait for requests under way; call it again to see how many are left.
+// Drain makes the node reject new client requests; it still serves as a replica. With undo it
+// accepts them again. Drain does not wait for requests in flight; call it again to see how many
+// are left.
 func (a *Admin) Drain(ctx context.Context, undo bool) (d Drain, err error) {
 	err = a.call(ctx, func(ctx context.Context, c storepb.AdminClient) error {
 		reply, err := c.Drain(ctx, &storepb.DrainRequest{Undo: undo})

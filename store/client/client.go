@@ -21,14 +21,14 @@ import (
 
 // Options of a client.
 type Options struct {
-	// Addresses are host:port of some nodes; only for Dial. Requests take turns among those that
-	// can be reached.
+	// Addresses are host:port of some nodes; only for Dial. Requests are distributed round-robin
+	// over the reachable ones.
 	Addresses []string
 	InOrder   bool // requests go to the first address that can be reached
 	// limit for a call, unless its context ends earlier; default 5s
 	Timeout time.Duration
-	// Rand chooses the ids of writes. If two clients get the same numbers, the store takes their
-	// writes for one. Default: random numbers from the operating system.
+	// Rand generates write ids. If two clients get the same numbers, the store treats their writes
+	// as retries of one. Default: random numbers from the operating system.
 	Rand store.Rand
 	// Clock gives the timestamps of Register values. Default: the system clock.
 	Clock clock.Clock
@@ -59,7 +59,7 @@ type Client struct {
 	calls  atomic.Uint64 // number of request ids drawn from Options.Rand
 	turns  atomic.Uint64 // the next request goes first to this connection, modulo their number
 	router *router       // nil: ServerDriven
-	pace   pace
+	hedger hedger
 	work   sync.WaitGroup // running calls, including reads that were slower than their hedge
 
 	direct, redirects, hedges, hedgeWins atomic.Uint64
@@ -129,7 +129,7 @@ func (o Options) withDefaults() Options {
 }
 
 // Close closes the connections that the client has opened, and waits until all calls have ended.
-// Calls under way fail, unless they use a connection of the caller.
+// Calls in flight fail, unless they use a connection that the caller owns.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	first := !c.closed
@@ -198,8 +198,7 @@ func (c *Client) write(ctx context.Context, w request) (store.WriteResult, error
 	return c.send(ctx, w)
 }
 
-// name gives a write an id, unless it has one. It refuses a value that no node would take, before
-// it is sent.
+// name assigns an id to a write that has none. It rejects an oversized value before it is sent.
 func (c *Client) name(w request) (request, error) {
 	var err error
 	if n := len(w.Value); n > store.ValueSizeBytesMax {

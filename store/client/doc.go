@@ -1,23 +1,24 @@
 // Package client is the Go client library of the store.
 //
-// A [Client] sends each request to any node, which passes it on if necessary. A client that is
-// [ClientDriven] knows the layout and sends requests to the nodes of the key's preference list
-// itself.
+// A [Client] sends each request to any node, which forwards it if necessary. A [ClientDriven]
+// client fetches the cluster's layout and sends requests directly to the nodes of the key's
+// preference list.
 //
-// Each call is one attempt. The client tries another node only if the first one has certainly not
-// served the request, because a write that is sent twice can take effect twice. To repeat a write
-// safely, pass the context of the last read; the siblings then show what happened.
+// Each call is a single attempt. The client fails over to another node only if the first one
+// definitely did not execute the request, because a write that is sent twice can take effect
+// twice. To retry a write safely, pass the context of the last read; the siblings then show what
+// happened.
 //
-// [Client.GetMany] and [Client.WriteMany] send requests for several keys at the same time. Each key
-// has its own result or error, and nothing is atomic. [Client.Keys] lists keys by prefix.
+// [Client.GetMany] and [Client.WriteMany] send requests for several keys concurrently. Each key
+// has its own result or error, and the batch is not atomic. [Client.Keys] lists keys by prefix.
 //
 // To change a value without losing concurrent writes, use [Client.Update]: it reads, lets the
-// application merge, and writes. If the outcome of the write is unknown it repeats it with the
-// same id, so that it takes effect once. A [Session] never reads older data than it has seen. If
-// you do not want to deal with siblings, use [Client.Cart], [Client.Set], [Client.Counter] or
-// [Client.Register], whose values merge by themselves (package crdt), or [Client.GetOne].
+// application merge, and writes. If the outcome of the write is unknown, it retries with the same
+// id, so that the write takes effect once. A [Session] provides read-your-writes and monotonic
+// reads. To avoid handling siblings, use [Client.GetOne], or the CRDTs [Client.Cart],
+// [Client.Set], [Client.Counter] and [Client.Register], which merge automatically (package crdt).
 //
-// After a failed write, [Definite] and [Outcome] tell whether it certainly had no effect.
+// After a failed write, [Definite] and [Outcome] report whether it definitely had no effect.
 // Otherwise it may still become visible.
 //
 // A read returns all siblings of a key and one context. A put with this context supersedes exactly

@@ -12,7 +12,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// HedgeP95, as Options.HedgeAfter, hedges reads that take longer than 95 of 100 recent reads.
+// HedgeP95, as Options.HedgeAfter, hedges reads that exceed the 95th percentile of recent read
+// latencies.
 const HedgeP95 time.Duration = -1
 
 const (
@@ -21,9 +22,9 @@ const (
 	hedgeBurst    = 10  // most hedges in a row; ten reads allow one more
 )
 
-// A pace decides when to hedge a read. It limits hedges to one in ten reads: if the whole cluster
-// is slow, more requests would make it slower.
-type pace struct {
+// A hedger decides when to hedge a read. It limits hedges to one in ten reads: if the whole
+// cluster is slow, more requests would make it slower.
+type hedger struct {
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	took   []time.Duration
 	next   int // index in took to replace next
@@ -31,7 +32,7 @@ type pace struct {
 }
 
 // delay returns how long to wait before a read that starts now is hedged. false: do not hedge it.
-func (p *pace) delay(after time.Duration) (time.Duration, bool) {
+func (p *hedger) delay(after time.Duration) (time.Duration, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.tenths = min(p.tenths+1, 10*hedgeBurst)
@@ -46,7 +47,7 @@ func (p *pace) delay(after time.Duration) (time.Duration, bool) {
 }
 
 // spend reports whether a hedge is allowed now, and counts it.
-func (p *pace) spend() bool {
+func (p *hedger) spend() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.tenths < 10 {
@@ -57,7 +58,7 @@ func (p *pace) spend() bool {
 }
 
 // note records the latency of a read.
-func (p *pace) note(took time.Duration) {
+func (p *hedger) note(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.took) < latencyWindow {
@@ -76,11 +77,11 @@ func (c *Client) read(ctx context.Context, t target, r *storepb.GetRequest) (*st
 ) {
 	stops := c.route(t)
 	began := c.opts.Clock.Now()
-	delay, hedge := c.pace.delay(c.opts.HedgeAfter)
+	delay, hedge := c.hedger.delay(c.opts.HedgeAfter)
 	if !hedge || len(stops) < 2 {
 		reply, err := c.readFrom(ctx, t, stops, r)
 		if err == nil {
-			c.pace.note(c.opts.Clock.Now().Sub(began))
+			c.hedger.note(c.opts.Clock.Now().Sub(began))
 		}
 		return reply, err
 	}
@@ -110,12 +111,12 @@ func (c *Client) read(ctx context.Context, t target, r *storepb.GetRequest) (*st
 				if a.second {
 					c.hedgeWins.Add(1)
 				}
-				c.pace.note(c.opts.Clock.Now().Sub(began))
+				c.hedger.note(c.opts.Clock.Now().Sub(began))
 				return a.reply, nil
 			}
 			failures = errors.Join(failures, a.err)
 		case <-late.C:
-			if c.pace.spend() {
+			if c.hedger.spend() {
 				c.hedges.Add(1)
 				running++
 				ask(true, stops[1:])

@@ -89,7 +89,7 @@ func TestHedgesAreOneInTenReads(t *testing.T) {
 }
 
 func TestThePaceFollowsRecentReads(t *testing.T) {
-	var p pace
+	var p hedger
 	for i := range latencyFewest {
 		if _, ok := p.delay(HedgeP95); ok {
 			t.Fatalf("a percentile of %d reads", i)

@@ -10,12 +10,12 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// List returns a page of the keys that begin with a prefix and have a value, in the order of their
-// bytes: up to limit, at most store.PageKeysMax, of those behind the key after. [Client.Keys] goes
-// through all pages.
+// List returns one page of the keys that begin with a prefix and have a value, in byte order. The
+// page starts after the key after and has up to limit keys, at most store.PageKeysMax.
+// [Client.Keys] iterates over all pages.
 //
-// It asks all owners of all partitions, and fails if too few of one answer. So it shows every key
-// that a strict read would find.
+// It queries all owners of all partitions, and fails if any partition lacks a read quorum. It
+// therefore returns every key that a strict read would find.
 func (c *Client) List(ctx context.Context, prefix, after store.Key, limit int) (page store.KeyPage,
 	err error,
 ) {
@@ -42,8 +42,9 @@ func (c *Client) List(ctx context.Context, prefix, after store.Key, limit int) (
 	return page, nil
 }
 
-// Keys returns all keys that begin with a prefix and have a value, a page at a time. A key that is
-// written or deleted meanwhile may be there or not. The first error is the last pair.
+// Keys iterates over all keys that begin with a prefix and have a value, fetching a page at a
+// time. A key that is written or deleted concurrently may or may not appear. An error ends the
+// iteration.
 func (c *Client) Keys(ctx context.Context, prefix store.Key) iter.Seq2[store.Key, error] {
 	return func(yield func(store.Key, error) bool) {
 		var page store.KeyPage

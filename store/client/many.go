@@ -8,25 +8,25 @@ import (
 	"cartwheel/store"
 )
 
-// manyAtOnce is how many requests of one GetMany or WriteMany are under way at the same time. The
-// others wait for their turn: a node refuses requests when it has too many.
+// manyAtOnce limits the requests in flight for one GetMany or WriteMany, because an overloaded
+// node rejects requests.
 const manyAtOnce = 64
 
-// A ReadOutcome is what became of one read of a GetMany.
+// A ReadOutcome is the result of one read of a GetMany.
 type ReadOutcome struct {
 	store.ReadResult
 	Err error
 }
 
-// A WriteOutcome is what became of one write of a WriteMany.
+// A WriteOutcome is the result of one write of a WriteMany.
 type WriteOutcome struct {
 	store.WriteResult
 	Err error // [Outcome] tells whether the write may still appear
 }
 
-// GetMany reads several keys at the same time, with the same options. The result has an outcome for
-// each key, in the order of the keys. Each is a read of its own, like a Get: together they show no
-// single moment.
+// GetMany reads several keys concurrently, with the same options. It returns one outcome per key,
+// in the order of the keys. The reads are independent, like separate Gets: they are not a
+// snapshot.
 func (c *Client) GetMany(ctx context.Context, keys []store.Key,
 	o store.ReadOptions,
 ) []ReadOutcome {
@@ -37,13 +37,13 @@ func (c *Client) GetMany(ctx context.Context, keys []store.Key,
 	return out
 }
 
-// WriteMany does several puts and deletes at the same time. The result has an outcome for each
-// write, in the order of the writes. Each is a write of its own, like a Put or Delete: some may
+// WriteMany performs several puts and deletes concurrently. It returns one outcome per write, in
+// the order of the writes. The writes are independent, like separate Puts and Deletes: some may
 // take effect and others not, and two writes of one key become siblings.
 //
-// A write without an id gets a new one. To repeat a write whose outcome is unknown, pass it again
-// with the WriteID of its outcome: readers then see it once. An error of the repetition says
-// nothing about the first attempt.
+// A write without an id gets a new one. To retry a write whose outcome is unknown, pass it again
+// with the WriteID of its outcome: readers then see it once. An error of the retry implies nothing
+// about the first attempt.
 func (c *Client) WriteMany(ctx context.Context, writes []store.Write) []WriteOutcome {
 	out := make([]WriteOutcome, len(writes))
 	named := make([]request, len(writes))

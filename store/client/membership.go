@@ -14,15 +14,15 @@ import (
 type (
 	// Members lists the current and future members, as one node knows them.
 	Members = admin.Members
-	// Plan shows what the wishes on a node would change.
+	// Plan shows the effect of the changes staged on a node.
 	Plan = admin.Plan
 	// Transfers shows what a node copies, hands over and deletes.
 	Transfers = admin.Transfers
-	// Wish is one change in a plan.
+	// Wish is one staged change in a plan, such as a join or a leave.
 	Wish = members.Wish
 )
 
-// Kinds of wishes.
+// Kinds of staged change.
 const (
 	WishJoin        = members.Join
 	WishLeave       = members.Leave
@@ -41,8 +41,8 @@ func (a *Admin) Members(ctx context.Context) (m Members, err error) {
 	return m, err
 }
 
-// Stage adds wishes to the plan on the node, all or none, and returns a preview. Nothing changes
-// until Commit.
+// Stage adds changes to the plan on the node, all or none, and returns a preview. Nothing takes
+// effect until Commit.
 func (a *Admin) Stage(ctx context.Context, wishes ...Wish) (p Plan, err error) {
 	err = a.ask(ctx, "stage", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Stage(ctx,
@@ -63,9 +63,9 @@ func (a *Admin) Plan(ctx context.Context) (p Plan, err error) {
 	return p, err
 }
 
-// Commit makes the plan on the node the version with that number, which must be the next. When
-// Commit returns, the version is on the node's disk. If no answer arrived the commit may still
-// have succeeded: check Members before you try again.
+// Commit commits the plan on the node as the given layout version, which must be the next one.
+// When Commit returns, the version is on the node's disk. If no answer arrived the commit may
+// still have succeeded: check Members before you try again.
 func (a *Admin) Commit(ctx context.Context, number uint64) (v transition.Stamp, err error) {
 	err = a.ask(ctx, "commit", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Commit(ctx, &storepb.CommitRequest{Number: number})

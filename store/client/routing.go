@@ -18,12 +18,13 @@ import (
 	"cartwheel/store/version"
 )
 
-// A Routing decides who finds the nodes for a key (paper, sections 4.5 and 6.4).
+// A Routing selects whether the client or the server finds the nodes for a key (Dynamo paper,
+// sections 4.5 and 6.4).
 type Routing uint8
 
 // Routings of a client.
 const (
-	// ServerDriven sends requests to any address, and the node there passes them on. Use it with a
+	// ServerDriven sends requests to any address, and the node there forwards them. Use it with a
 	// load balancer, or if clients cannot reach all nodes.
 	ServerDriven Routing = iota
 	// ClientDriven fetches the layout from the cluster and sends requests directly to the nodes of
@@ -101,8 +102,8 @@ func (c *Client) route(t target) (stops []stop) {
 	return stops
 }
 
-// beginAnywhere lets the first request go to any of the addresses, so that programs which make only
-// one do not all ask the same node.
+// beginAnywhere lets the first request go to any of the addresses, so that programs which make
+// only one do not all ask the same node.
 func (c *Client) beginAnywhere() error {
 	id, err := c.newWriteID()
 	c.turns.Store(uint64(binary.BigEndian.Uint32(id[:])))
@@ -226,7 +227,7 @@ func (c *Client) serve(ctx context.Context, f func(context.Context) error) error
 	return f(ctx)
 }
 
-// Layout says which nodes serve which keys.
+// Layout maps keys to the nodes that serve them.
 type Layout struct {
 	Members    []store.Member
 	Replicas   int              // N: the first N nodes of each preference list are owners

@@ -24,31 +24,31 @@ func (k *Cart) RemoveItems(ctx context.Context, items ...string) error {
 	})
 }
 
-// Clear removes everything that it reads, also values that are no carts. Adds that it does not
-// read survive. It works however large the siblings of the key are together.
+// Clear removes everything that it reads, including values that are not carts. Concurrent adds
+// survive. It works whatever the total size of the key's siblings.
 func (k *Cart) Clear(ctx context.Context) error {
 	return clearValue(ctx, k.c, k.key, crdt.DecodeCart)
 }
 
-// Clear removes everything that it reads, also values that are no sets. Adds that it does not read
-// survive. It works however large the siblings of the key are together.
+// Clear removes everything that it reads, including values that are not sets. Concurrent adds
+// survive. It works whatever the total size of the key's siblings.
 func (s *Set) Clear(ctx context.Context) error {
 	return clearValue(ctx, s.c, s.key, crdt.DecodeSet)
 }
 
-// Mend removes the siblings that are no carts. Others keep every method from working, because a
-// write would remove them unasked.
+// Mend removes the siblings that are not carts. While the key has such siblings the other methods,
+// except Clear, fail, because a write would silently discard them.
 func (k *Cart) Mend(ctx context.Context) error { return mend(ctx, k.c, k.key, crdt.DecodeCart) }
 
-// Mend removes the siblings that are no sets, see [Cart.Mend].
+// Mend removes the siblings that are not sets, see [Cart.Mend].
 func (s *Set) Mend(ctx context.Context) error { return mend(ctx, s.c, s.key, crdt.DecodeSet) }
 
-// Mend removes the siblings that are no counters, see [Cart.Mend].
+// Mend removes the siblings that are not counters, see [Cart.Mend].
 func (n *Counter) Mend(ctx context.Context) error {
 	return mend(ctx, n.c, n.key, crdt.DecodeCounter)
 }
 
-// Mend removes the siblings that are no registers, see [Cart.Mend].
+// Mend removes the siblings that are not registers, see [Cart.Mend].
 func (r *Register) Mend(ctx context.Context) error {
 	return mend(ctx, r.c, r.key, crdt.DecodeRegister)
 }

@@ -75,13 +75,13 @@ func (c *Client) Update(ctx context.Context, key store.Key,
 	return store.WriteResult{}, err
 }
 
-// PutAgain is like Put, but repeats the write while its outcome is unknown, up to attempts times
-// in all. All attempts have the same id, so the write takes effect once. The pause between them
-// doubles. It also returns how often the write was sent. The error is that of the last attempt. It
-// is definite only if no attempt can have had an effect.
+// PutAgain is like Put, but retries while the outcome is unknown, with exponential backoff and at
+// most attempts times in total. All attempts have the same id, so the write takes effect once. It
+// also returns how often the write was sent. The error is that of the last attempt. It is definite
+// only if no attempt can have had an effect.
 //
 // If the write was sent more than once, the result's context may cover only the last attempt. Read
-// the key before you replace or delete the value, or the first attempt can show again.
+// the key before you replace or delete the value, or the first attempt can reappear.
 func (c *Client) PutAgain(ctx context.Context, key store.Key, value []byte, past store.Context,
 	attempts int, o store.WriteOptions,
 ) (res store.WriteResult, sent int, err error) {

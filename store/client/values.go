@@ -11,8 +11,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// AuthorsMax is for how many keys a Client remembers its author. With more, it forgets all of
-// them. Each value that it changes again then grows by a few bytes.
+// AuthorsMax is the number of keys for which a Client caches its [crdt.Author]. Beyond that it
+// clears the cache, and each value that it changes again grows by a few bytes.
 const AuthorsMax = 10_000
 
 // ErrConflict is the error of [Only] if a key has different values.
@@ -55,10 +55,10 @@ func (c *Client) GetOne(ctx context.Context, key store.Key, resolve Resolver) (v
 // A Cart is a shopping cart stored under one key, see [crdt.Cart]. An add that was acknowledged
 // stays until somebody who has seen it removes it.
 //
-// Like every value, the cart has up to store.ValueSizeBytesMax bytes (1 MiB). Two copies that were
-// changed at the same time can be larger together: they can be read then, and RemoveItems and Clear
-// make room for the next Add. A key that holds other values is refused, see [Cart.Mend]. All this
-// is true of sets, too.
+// Like every value, a cart is limited to store.ValueSizeBytesMax bytes (1 MiB). The merge of two
+// concurrently changed copies can exceed that: it can still be read, and RemoveItems and Clear
+// make room for the next Add. A key that holds values of another type is rejected, see
+// [Cart.Mend]. The same applies to sets.
 type Cart struct {
 	c   *Client
 	key store.Key

@@ -1,10 +1,10 @@
 // Package coordinator serves get, put and delete: it asks the nodes of a key's preference list,
 // waits for a quorum, replies, and then leaves hints or repairs.
 //
-// A write goes as a whole state to this node's disk and to the key's other owners at once. For an
-// owner that cannot be reached a fallback keeps a hint (paper, sections 4.5 and 4.6). A read asks
-// the same nodes, merges what they know, and writes the result back to owners that are behind
-// (section 5). Replicas only merge states. They never replace one.
+// A write sends the key's whole state to this node's disk and to the other owners in parallel. A
+// fallback node keeps a hint for each unreachable owner (Dynamo paper, sections 4.5 and 4.6). A
+// read asks the same nodes, merges their answers, and writes the result back to stale owners (read
+// repair, section 5). Replicas only merge states; they never replace one.
 //
 // Writes and reads are one state machine (request.go). They differ in what they send, in what an
 // answer means, and in what follows the quorum (write.go, read.go).
@@ -44,5 +44,5 @@
 // defaults.go fills in the options that a request leaves open.
 //
 // A Coordinator is safe for concurrent use. It limits the requests in flight, which count until
-// their work behind the reply has ended. Close returns after the last of it.
+// their background work after the reply has ended. Close waits for that work.
 package coordinator

@@ -21,8 +21,8 @@ import (
 // limit, or store.PageKeysDefault if that is 0.
 //
 // Keys are placed by their hash, so it asks all owners of all partitions, and waits for all that
-// are up. Of each partition as many owners must answer as a read of its keys asks for, or it fails.
-// So it shows every key that such a read would find. Stand-ins are not asked.
+// are up. Of each partition as many owners must answer as a read of its keys asks for, or it
+// fails. So it shows every key that such a read would find. Fallback nodes are not asked.
 func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit int) (store.KeyPage,
 	error,
 ) {
@@ -173,7 +173,8 @@ func (l *listing) of(owner store.NodeID, p ring.Partition) error {
 	return node.err
 }
 
-// quorums returns what reads of keys with the prefix ask for: there may be keys of several buckets.
+// quorums returns what reads of keys with the prefix ask for: there may be keys of several
+// buckets.
 func (c *Coordinator) quorums(prefix store.Key, h transition.History) (out []store.ReadOptions,
 	err error,
 ) {

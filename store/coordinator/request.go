@@ -78,7 +78,7 @@ func newRequest(c *Coordinator, key store.Key, h transition.Stamp, rep report,
 			steps: make([]step, 0, rep.place.count),
 		},
 		open: openAsks{
-			now: c.opts.Now, patience: c.opts.FallbackAfter,
+			now: c.opts.Now, timeout: c.opts.FallbackAfter,
 			list: make([]openAsk, 0, rep.place.count),
 		},
 	}

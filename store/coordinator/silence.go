@@ -7,15 +7,14 @@ import (
 	"cartwheel/store"
 )
 
-// openAsks are the asks that have no answer yet, in the order in which they were sent. The same
-// patience goes for all, so those that are late stand in front, and one timer is enough: for the
-// first that is not.
+// openAsks are the unanswered messages of a request, in the order in which they were sent. All
+// have the same timeout, so the overdue ones come first, and one timer for the next is enough.
 type openAsks struct {
-	now      func() time.Duration
-	patience time.Duration
-	list     []openAsk
-	late     int // so many of the list, from the front, have been silent for too long
-	timer    *time.Timer
+	now     func() time.Duration
+	timeout time.Duration
+	list    []openAsk
+	late    int // so many of the list, from the front, have been silent for too long
+	timer   *time.Timer
 }
 
 type openAsk struct {
@@ -24,7 +23,7 @@ type openAsk struct {
 }
 
 func (o *openAsks) add(a ask) {
-	o.list = append(o.list, openAsk{a, o.now() + o.patience})
+	o.list = append(o.list, openAsk{a, o.now() + o.timeout})
 	if len(o.list) == o.late+1 {
 		o.watch()
 	}
@@ -63,7 +62,7 @@ func (o *openAsks) watch() {
 	case o.late == len(o.list):
 		o.timer.Stop()
 	case o.timer == nil:
-		o.timer = time.NewTimer(o.patience)
+		o.timer = time.NewTimer(o.timeout)
 	default:
 		o.timer.Reset(o.list[o.late].until - o.now())
 	}

@@ -1,4 +1,4 @@
-// Package crdt has data types that resolve conflicts by themselves.
+// Package crdt implements conflict-free replicated data types (CRDTs) on top of the store.
 //
 // The store returns concurrent writes as siblings, and the application has to merge them (Dynamo
 // paper, section 4.4). This package merges four common types: a [Set] in which an add wins over a

@@ -157,7 +157,7 @@ func (f *fresh) ClientHandshake(ctx context.Context, authority string, conn net.
 	if err != nil {
 		return nil, nil, f.note(conn, err)
 	}
-	return &outspoken{Conn: secure}, info, nil
+	return &alertConn{Conn: secure}, info, nil
 }
 
 // ServerHandshake implements credentials.TransportCredentials.

@@ -130,7 +130,7 @@ type Handoff struct {
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex // guards the fields below; never held during a wait
-	targets map[store.NodeID]*watched
+	targets map[store.NodeID]*watchedTarget
 	atOnce  map[store.NodeID]int // current deliveries by target
 	most    int                  // highest value in atOnce so far
 	closed  bool
@@ -146,7 +146,7 @@ func Start(o Options) (*Handoff, error) {
 	}
 	h := &Handoff{
 		opts: o, log: o.Logger.With("component", "hint"),
-		targets: map[store.NodeID]*watched{}, atOnce: map[store.NodeID]int{},
+		targets: map[store.NodeID]*watchedTarget{}, atOnce: map[store.NodeID]int{},
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.Watch(o.Targets)
@@ -154,8 +154,8 @@ func Start(o Options) (*Handoff, error) {
 	return h, nil
 }
 
-// A watched is a target with its own goroutine.
-type watched struct {
+// A watchedTarget is a target with its own goroutine.
+type watchedTarget struct {
 	kick   chan struct{} // has room for one message, which is enough
 	cancel context.CancelFunc
 }
@@ -179,13 +179,13 @@ func (h *Handoff) Watch(nodes []store.NodeID) {
 			continue
 		}
 		ctx, cancel := context.WithCancel(h.ctx)
-		w := &watched{kick: make(chan struct{}, 1), cancel: cancel}
+		w := &watchedTarget{kick: make(chan struct{}, 1), cancel: cancel}
 		h.targets[target] = w
 		h.wg.Go(func() { h.loop(ctx, target, w.kick) })
 	}
 }
 
-func (h *Handoff) watching(target store.NodeID) *watched {
+func (h *Handoff) watching(target store.NodeID) *watchedTarget {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.targets[target]
@@ -203,20 +203,20 @@ func (h *Handoff) Kick(target store.NodeID) {
 	}
 }
 
-// A line is the state of delivery to one owner.
-type line struct {
+// A delivery is the state of delivery to one owner.
+type delivery struct {
 	target store.NodeID
 	pace   *pace
 	resume []byte // cursor of the hint that failed in the last round; nil: all were delivered
 }
 
-func (h *Handoff) newLine(target store.NodeID) *line {
-	return &line{target: target, pace: newPace(h.opts.Rate, h.opts.Concurrency)}
+func (h *Handoff) newDelivery(target store.NodeID) *delivery {
+	return &delivery{target: target, pace: newPace(h.opts.Rate, h.opts.Concurrency)}
 }
 
 // loop runs the rounds of one target.
 func (h *Handoff) loop(ctx context.Context, target store.NodeID, kick <-chan struct{}) {
-	l := h.newLine(target)
+	l := h.newDelivery(target)
 	for round := uint64(0); ; round++ {
 		if h.opts.Detector.Up(target) {
 			h.round(ctx, l)
@@ -236,7 +236,7 @@ func (h *Handoff) loop(ctx context.Context, target store.NodeID, kick <-chan str
 // strays delivers hints whose target is no longer a member. Their writes were acknowledged, so the
 // current owners must get them.
 func (h *Handoff) strays(ctx context.Context) {
-	lines := map[store.NodeID]*line{}
+	deliveries := map[store.NodeID]*delivery{}
 	for round := uint64(0); ; round++ {
 		targets, err := h.opts.Hints.HintTargets(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -246,10 +246,10 @@ func (h *Handoff) strays(ctx context.Context) {
 			if h.watching(t.Target) != nil {
 				continue
 			}
-			if lines[t.Target] == nil {
-				lines[t.Target] = h.newLine(t.Target)
+			if deliveries[t.Target] == nil {
+				deliveries[t.Target] = h.newDelivery(t.Target)
 			}
-			h.round(ctx, lines[t.Target])
+			h.round(ctx, deliveries[t.Target])
 		}
 		wait := time.NewTimer(h.untilNext("", round))
 		select {
@@ -270,7 +270,7 @@ func (h *Handoff) untilNext(target store.NodeID, round uint64) time.Duration {
 // round delivers all hints of a target, page by page, until one fails. The next round starts after
 // that hint and tries it last. So a hint that is too large to be sent in time does not block the
 // others.
-func (h *Handoff) round(ctx context.Context, l *line) {
+func (h *Handoff) round(ctx context.Context, l *delivery) {
 	after := l.resume
 	for l.resume = nil; ctx.Err() == nil; {
 		page, next, err := h.opts.Hints.NextHints(ctx, l.target, after, h.opts.Batch)
@@ -435,7 +435,7 @@ func (h *Handoff) drop(ctx context.Context, now transition.History, one storage.
 	took ...store.NodeID,
 ) error {
 	h.delivered.Add(1)
-	if slices.ContainsFunc(owed(now, one), func(n store.NodeID) bool {
+	if slices.ContainsFunc(recipients(now, one), func(n store.NodeID) bool {
 		return !slices.Contains(took, n)
 	}) {
 		h.astray.Add(1)
@@ -450,10 +450,10 @@ func (h *Handoff) drop(ctx context.Context, now transition.History, one storage.
 	return nil
 }
 
-// owed returns the nodes that must have a hint before it is deleted: its target or, if the target
-// does not own the partition in the newest layout, all owners there that were not removed. A
-// former owner alone is not enough, because it may already have handed over its data.
-func owed(now transition.History, one storage.Hint) []store.NodeID {
+// recipients returns the nodes that must have a hint before it is deleted: its target or, if the
+// target does not own the partition in the newest layout, all owners there that were not removed.
+// A former owner alone is not enough, because it may already have handed over its data.
+func recipients(now transition.History, one storage.Hint) []store.NodeID {
 	l := now.Newest().Layout
 	if l.Owns(one.Target, one.Partition) {
 		return []store.NodeID{one.Target}

@@ -331,8 +331,8 @@ func TestAHintThatItsOwnerCannotTakeDoesNotHoldUpTheRest(t *testing.T) {
 	})
 }
 
-// A hint that takes too long to send, for its size or for what its owner makes of it, costs a round
-// and not the hints behind it.
+// A hint that takes too long to send, for its size or for what its owner makes of it, costs a
+// round and not the hints behind it.
 func TestAHintThatIsTooSlowDoesNotHoldUpThoseBehindIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
@@ -481,7 +481,7 @@ func TestAHintIsOwedToItsTargetOrToTheOwners(t *testing.T) {
 		{"nothing changes", was, []store.NodeID{"n2"}},
 		{"the target leaves", leaves, []store.NodeID{"n1", "n3", "n4"}},
 	} {
-		if got := slices.Sorted(slices.Values(owed(c.h, storage.Hint{
+		if got := slices.Sorted(slices.Values(recipients(c.h, storage.Hint{
 			Target: "n2", Key: "k",
 			Partition: 0,
 		}))); !slices.Equal(got, c.want) {

@@ -1,6 +1,6 @@
-// Package machine fits a node's process to the machine that it runs on: how many processors it
-// uses, how its threads are scheduled, and how it reads and writes sockets. Nothing here changes
-// what a node answers. docs/PERFORMANCE.md has the gain of each.
+// Package machine tunes a node's process for its host: how many CPUs it uses, how its threads are
+// scheduled, and how it reads and writes sockets. This affects only performance;
+// docs/PERFORMANCE.md has the measurements.
 //
 // It changes the whole process, so only the daemon uses it.
 package machine

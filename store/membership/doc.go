@@ -13,8 +13,8 @@
 //
 // No step depends on a timeout. A step that fails is tried again.
 //
-// A [Planner] collects an operator's wishes until they are committed as one change. Nodes never
-// join or leave because they are up or down, only by such a change (paper, section 4.8.1).
+// A [Planner] stages an operator's requests until they are committed as one change. Nodes join or
+// leave only by such a change, never because they are up or down (Dynamo paper, section 4.8.1).
 //
 // All types are safe for concurrent use.
 package membership

@@ -210,13 +210,14 @@ func (e emitter) counts(counters map[string]uint64) {
 		buckets)
 }
 
-// count exports one of the node's counts and returns its full name. The help text begins with note.
+// count exports one of the node's counts and returns its full name. The help text begins with
+// note.
 func (e emitter) count(name, note string, value float64) string {
 	if strings.HasSuffix(name, "_held") || states[name] {
-		e.gauge(name, note+"See docs/OPERATIONS.md.", value)
+		e.gauge(name, note+"See docs/store/OPERATIONS.md.", value)
 	} else {
 		name += "_total"
-		e.put(prometheus.CounterValue, name, note+"Since start; see docs/OPERATIONS.md.", value)
+		e.put(prometheus.CounterValue, name, note+"Since start; see docs/store/OPERATIONS.md.", value)
 	}
 	return namespace + name
 }

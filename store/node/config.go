@@ -60,7 +60,7 @@ type Config struct {
 	ReplicaTimeout time.Duration // limit for a call to a replica; default 1s
 	// limit for a write that another node coordinates; default twice ReplicaTimeout
 	ForwardTimeout time.Duration
-	// after this time without an answer a stand-in replaces an owner; default a quarter of
+	// after this time without an answer a fallback replaces an owner; default a quarter of
 	// ReplicaTimeout
 	FallbackAfter time.Duration
 	// how long a get waits for further answers after its reply, to repair; default a tenth of

@@ -5,6 +5,6 @@
 // network, and in tests with many nodes in one process on virtual time.
 //
 // [Open] starts a node. [Node.Register] adds its services to a gRPC server. [Node.Close] stops it:
-// the node refuses new calls, cancels those under way, stores hints for writes that it could not
+// the node refuses new calls, cancels those in flight, stores hints for writes that it could not
 // deliver, waits for all goroutines, and closes the disk last.
 package node

@@ -1,4 +1,4 @@
-// Package placement tells requests which layouts to use while the layouts change.
+// Package placement tracks which layouts requests use during a membership change.
 //
 // Every request takes one [transition.History] when it begins, and uses it until it ends. A
 // [Placement] hands out the history and counts the requests that use each version. Two steps of a

@@ -1,7 +1,7 @@
-// Package reap deletes tombstones that are no longer needed, and prunes version vectors.
+// Package reap garbage-collects tombstones and prunes version vectors.
 //
 // A tombstone keeps older versions of its key from coming back. It may be deleted only when no
-// older version is left anywhere: on an owner, in a hint, in a message under way, or on the disk
+// older version is left anywhere: on an owner, in a hint, in a message in flight, or on the disk
 // of a former owner. An entry in the version vector of a live key does the same for the older
 // versions of its actor. Age alone is never a reason to delete either.
 //

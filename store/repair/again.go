@@ -8,8 +8,8 @@ import (
 // turnsMax is how many repaired keys are remembered. With more, all are forgotten.
 const turnsMax = 4096
 
-// A spot is a key and the peer with which it was compared.
-type spot struct {
+// A peerKey is a key and the peer with which it was compared.
+type peerKey struct {
 	peer store.NodeID
 	key  store.Key
 }
@@ -25,7 +25,7 @@ type turn struct {
 // in a row. Records only grow, so no write can bring a repaired difference back. If it comes back,
 // the repair failed or a node dropped data. Only the loop may call again.
 func (a *AntiEntropy) again(peer store.NodeID, d merkle.Difference) (times uint64) {
-	at := spot{peer, d.Key}
+	at := peerKey{peer, d.Key}
 	t := a.turns[at]
 	if t.local != d.Local || t.remote != d.Remote {
 		t = turn{local: d.Local, remote: d.Remote}

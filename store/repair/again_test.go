@@ -54,7 +54,7 @@ func TestADifferenceThatComesBackIsCounted(t *testing.T) {
 }
 
 func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
-	a := &AntiEntropy{turns: map[spot]turn{}}
+	a := &AntiEntropy{turns: map[peerKey]turn{}}
 	one, two := merkle.Difference{Key: "k", Local: merkle.Sum{1}}, merkle.Difference{
 		Key:   "k",
 		Local: merkle.Sum{2},

@@ -22,7 +22,7 @@ type AntiEntropy struct {
 
 	// by peer: where the last exchange ended early; only for the loop
 	resume map[store.NodeID]position
-	turns  map[spot]turn // last repairs by key; only for the loop
+	turns  map[peerKey]turn // last repairs by key; only for the loop
 
 	mu    sync.Mutex
 	clean map[store.NodeID]time.Duration // start of the last round without a difference
@@ -38,7 +38,7 @@ func Start(o Options) (*AntiEntropy, error) {
 	}
 	a := &AntiEntropy{
 		opts: o, log: o.Logger.With("component", "repair"),
-		resume: map[store.NodeID]position{}, turns: map[spot]turn{},
+		resume: map[store.NodeID]position{}, turns: map[peerKey]turn{},
 		clean: map[store.NodeID]time.Duration{},
 	}
 	ctx, cancel := context.WithCancel(context.Background())

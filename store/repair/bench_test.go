@@ -98,7 +98,7 @@ func BenchmarkRound(b *testing.B) {
 		b.Run(fmt.Sprintf("%d-differ", different), func(b *testing.B) {
 			m := &meter{caller: caller{w, "n1"}}
 			a := &AntiEntropy{
-				resume: map[store.NodeID]position{}, turns: map[spot]turn{},
+				resume: map[store.NodeID]position{}, turns: map[peerKey]turn{},
 				opts: Options{
 					Self: "n1", Placement: placement.New(transition.New(w.layout)),
 					Local: w.replicas["n1"], Peers: m, Detector: w, Rand: named, Now: w.now,

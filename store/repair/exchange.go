@@ -19,8 +19,8 @@ import (
 // more leaves in vain when the exchange reaches its limit of keys.
 const segmentsAtOnce = 16
 
-// differMax is how many segments may differ before the partition is copied. More differ when a disk
-// is new, or a node was away for long.
+// differMax is how many segments may differ before the partition is copied. More differ when a
+// disk is new, or a node was away for long.
 const differMax = 32
 
 // errFull ends an exchange that has repaired as many keys as allowed.
@@ -44,18 +44,18 @@ func (p position) compare(q position) int {
 		cmp.Compare(p.key, q.key))
 }
 
-// A stretch is the range of positions after one position, up to and including another.
-type stretch struct{ after, upTo position }
+// A keyRange is the range of positions after one position, up to and including another.
+type keyRange struct{ after, upTo position }
 
 var (
 	begin = position{}
 	end   = position{partition: math.MaxUint32}
 )
 
-func (s stretch) has(p position) bool { return p.compare(s.after) > 0 && p.compare(s.upTo) <= 0 }
+func (s keyRange) has(p position) bool { return p.compare(s.after) > 0 && p.compare(s.upTo) <= 0 }
 
-// touches reports whether the stretch may contain keys of the segment.
-func (s stretch) touches(p ring.Partition, seg merkle.Segment) bool {
+// touches reports whether the keyRange may contain keys of the segment.
+func (s keyRange) touches(p ring.Partition, seg merkle.Segment) bool {
 	return position{p, seg + 1, ""}.compare(s.after) > 0 &&
 		position{p, seg, ""}.compare(s.upTo) <= 0
 }
@@ -99,7 +99,7 @@ func (a *AntiEntropy) exchange(ctx context.Context, peer store.NodeID) (equal bo
 	}
 	from := a.resume[peer]
 	x := &exchange{AntiEntropy: a, peer: peer, now: now, left: a.opts.Keys, at: from}
-	for _, s := range []stretch{{from, end}, {begin, from}} {
+	for _, s := range []keyRange{{from, end}, {begin, from}} {
 		if s.after == s.upTo {
 			break
 		}
@@ -119,8 +119,8 @@ func (a *AntiEntropy) exchange(ctx context.Context, peer store.NodeID) (equal bo
 	return false, err
 }
 
-// run compares the part of the trees in the stretch.
-func (x *exchange) run(ctx context.Context, trees []uint32, s stretch) error {
+// run compares the part of the trees in the keyRange.
+func (x *exchange) run(ctx context.Context, trees []uint32, s keyRange) error {
 	for _, t := range trees {
 		p := ring.Partition(t)
 		if p < s.after.partition || p > s.upTo.partition {
@@ -137,7 +137,7 @@ func (x *exchange) run(ctx context.Context, trees []uint32, s stretch) error {
 }
 
 // partition compares one tree.
-func (x *exchange) partition(ctx context.Context, p ring.Partition, s stretch) error {
+func (x *exchange) partition(ctx context.Context, p ring.Partition, s keyRange) error {
 	x.at = position{partition: p + 1}
 	w := Walk{
 		Local: x.opts.Local, Peers: x.opts.Peers, Peer: x.peer, Partition: p,
@@ -189,7 +189,7 @@ func (x *exchange) key(ctx context.Context, p ring.Partition, d merkle.Differenc
 	}
 	x.left--
 	x.last = positionOf(p, d.Key)
-	err := x.mend(ctx, p, d)
+	err := x.reconcile(ctx, p, d)
 	switch {
 	case store.OfOneKey(err): // continue with other keys, but do not count this one as repaired
 		x.log.Warn("could not mend a key", "peer", x.peer, "key", string(d.Key), "err", err)
@@ -204,9 +204,9 @@ func (x *exchange) key(ctx context.Context, p ring.Partition, d merkle.Differenc
 	return nil
 }
 
-// mend merges what this node and the peer have for a key, so that both have the same. It also
+// reconcile merges what this node and the peer have for a key, so that both have the same. It also
 // corrects wrong leaves: a merge that changes nothing checks the leaf.
-func (x *exchange) mend(ctx context.Context, p ring.Partition, d merkle.Difference) error {
+func (x *exchange) reconcile(ctx context.Context, p ring.Partition, d merkle.Difference) error {
 	// The fetched data is merged later, and no sweep may settle in between (see package reap).
 	_, done := x.opts.Placement.Write()
 	defer done()

@@ -43,14 +43,14 @@ const (
 )
 
 // Dial returns a connection to host:port. It connects when it is first used, and again when it is
-// broken. It does not retry calls, because only the caller knows whether a write may be sent twice.
-// gRPC itself repeats those that certainly no server has processed (grpc.WithDisableRetry). The
-// connection goes straight to the address and follows no HTTPS_PROXY: gRPC uses none with a dialer
-// of one's own (grpc.WithContextDialer).
+// broken. It does not retry calls, because only the caller knows whether a write may be sent
+// twice. gRPC itself repeats those that certainly no server has processed (grpc.WithDisableRetry).
+// The connection goes straight to the address and follows no HTTPS_PROXY: gRPC uses none with a
+// dialer of one's own (grpc.WithContextDialer).
 //
 // After a network fault the connection works again within two seconds. The pause between attempts
-// to connect is at most half a second. An attempt that TCP does not answer is given up, and so is a
-// connection whose packets are not acknowledged (on Linux the keepalive timeout also sets
+// to connect is at most half a second. An attempt that TCP does not answer is given up, and so is
+// a connection whose packets are not acknowledged (on Linux the keepalive timeout also sets
 // TCP_USER_TIMEOUT, before TLS begins). Only a fault that begins amid TLS can take half a second
 // more.
 func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
@@ -76,7 +76,7 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 		grpc.WithStaticStreamWindowSize(streamWindowBytes),
 		grpc.WithStaticConnWindowSize(connectionWindowBytes),
 		grpc.WithStatsHandler(departures{}),
-		grpc.WithUnaryInterceptor(swearUnsent),
+		grpc.WithUnaryInterceptor(markUnsent),
 	}, extra...)
 	// With passthrough the dialer resolves the name at each attempt, so that it finds a new
 	// address. gRPC takes the target for a URL, in which the zone of an IPv6 address needs an
@@ -88,8 +88,8 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// DialFromOutside is Dial for clients, which may be in another network than the cluster. Like other
-// clients of gRPC it follows HTTPS_PROXY and NO_PROXY, unless extra has grpc.WithNoProxy.
+// DialFromOutside is Dial for clients, which may be in another network than the cluster. Like
+// other clients of gRPC it follows HTTPS_PROXY and NO_PROXY, unless extra has grpc.WithNoProxy.
 func DialFromOutside(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 	// gRPC asks the same: https://github.com/grpc/grpc-go/blob/master/Documentation/proxy.md
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{
@@ -132,10 +132,10 @@ type departure struct{ left atomic.Bool }
 
 type departureKey struct{}
 
-// swearUnsent marks the error of a call whose request never left. No node can have acted on it, so
+// markUnsent marks the error of a call whose request never left. No node can have acted on it, so
 // the caller may send it to another node. If the request is larger than a message may be, gRPC
 // sends its header alone, and no node would take it.
-func swearUnsent(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn,
+func markUnsent(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
 ) error {
 	d := &departure{}

@@ -184,7 +184,7 @@ func Decode(err error) error {
 	case codes.Canceled:
 		e.causes = append(e.causes, context.Canceled)
 	}
-	if store.Definite(e) && oath(st).GetMetadata()[metaDefinite] != "true" {
+	if store.Definite(e) && errorInfo(st).GetMetadata()[metaDefinite] != "true" {
 		// in doubt, the write may have taken effect
 		e.causes = slices.DeleteFunc(e.causes, store.Definite)
 	}
@@ -194,8 +194,8 @@ func Decode(err error) error {
 // carried reports whether an error has its own detail in a status.
 func carried(err error) bool { return err == store.ErrNoQuorum || err == store.ErrSession }
 
-// oath returns this package's detail of a status, or nil.
-func oath(st *status.Status) *errdetails.ErrorInfo {
+// errorInfo returns this package's detail of a status, or nil.
+func errorInfo(st *status.Status) *errdetails.ErrorInfo {
 	for _, d := range st.Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == domain {
 			return info
@@ -206,7 +206,7 @@ func oath(st *status.Status) *errdetails.ErrorInfo {
 
 // reasons returns all reasons in a status.
 func reasons(st *status.Status) []string {
-	info := oath(st)
+	info := errorInfo(st)
 	if info == nil {
 		return nil
 	}
@@ -220,13 +220,13 @@ func reasons(st *status.Status) []string {
 // Request returns the id of the request in an error, which is also in the logs, or "".
 func Request(err error) string {
 	st, _ := status.FromError(err) // also finds a wrapped status
-	return oath(st).GetMetadata()[metaRequest]
+	return errorInfo(st).GetMetadata()[metaRequest]
 }
 
 // Canceled reports whether the caller canceled the call.
 func Canceled(err error) bool {
 	st := status.Convert(err)
-	info := oath(st)
+	info := errorInfo(st)
 	return st.Code() == codes.Canceled && (info == nil || info.GetReason() == reasonNotSent)
 }
 
@@ -237,7 +237,7 @@ func Unanswered(err error) bool {
 		return false
 	}
 	st := status.Convert(err)
-	info := oath(st)
+	info := errorInfo(st)
 	switch {
 	case info.GetReason() == reasonNotSent:
 		return true

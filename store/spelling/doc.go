@@ -1,3 +1,3 @@
-// Package spelling finds what a user meant by a name that a command does not know: a flag, a
-// command or an environment variable. It is pure.
+// Package spelling suggests corrections for a misspelled flag, command or environment variable.
+// Its functions are pure.
 package spelling

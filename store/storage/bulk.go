@@ -65,7 +65,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
 		rec := held.own
-		if err := r.witness(ctx, s.Key, rec, s.Set.Vector); err != nil {
+		if err := r.detectAmnesia(ctx, s.Key, rec, s.Set.Vector); err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
 		before := rec.set

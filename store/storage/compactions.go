@@ -51,7 +51,8 @@ func (w waiting) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 const sublevelsMax = 12
 
 // awaitRoom stalls a write while compactions are far behind. The engine could do so, but it would
-// wait for ever once they have stopped. The node could then not even close, which mends the damage.
+// wait for ever once they have stopped. The node could then not even close, which repairs the
+// damage.
 func (k *pebbleKV) awaitRoom() {
 	flushes := k.flushes.Load()
 	if flushes == k.roomAt.Load() {

@@ -33,9 +33,10 @@ const (
 // damageNotes say what is wrong with the files of the engines.
 //
 // The engine finds damaged tables while it reads. They are removed at the next start
-// ([Replica.mend]), and whatever they held is lost here. The node does not know which records these
-// were. So all reads of a lost partition fail, until this node has copied the partition from all
-// other owners: it then has every write that reached a quorum with it. Writes are accepted.
+// ([Replica.openAndRepair]), and whatever they held is lost here. The node does not know which
+// records these were. So all reads of a lost partition fail, until this node has copied the
+// partition from all other owners: it then has every write that reached a quorum with it. Writes
+// are accepted.
 type damageNotes struct {
 	fs     vfs.FS
 	dir    string

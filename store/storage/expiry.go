@@ -22,10 +22,10 @@ type ClusterClock interface {
 	Passed() time.Time
 }
 
-// A loneClock is the ClusterClock of a node without peers.
-type loneClock struct{ clock.Clock }
+// A localClock is the ClusterClock of a node without peers.
+type localClock struct{ clock.Clock }
 
-func (c loneClock) Passed() time.Time { return c.Now() }
+func (c localClock) Passed() time.Time { return c.Now() }
 
 // crowded reports whether a write may bring a key to the size of a warning. Only then are expired
 // versions removed: what stays cannot be removed too early.

@@ -201,13 +201,14 @@ func (s *issuer) identity() Identity {
 	return l.Identity
 }
 
-// witness checks a vector from another node, which is about to be merged into rec, for events of
-// this node that it does not remember. There are two proofs that the disk was rolled back: an
-// event that was never issued, or an event that rec must contain by its tenure but does not.
+// detectAmnesia checks a vector from another node, which is about to be merged into rec, for
+// events of this node that it does not remember. There are two proofs that the disk was rolled
+// back: an event that was never issued, or an event that rec must contain by its tenure but does
+// not.
 //
-// In these cases witness reserves new numbers above the event and raises the incarnation, which
-// makes all tenures invalid, before the vector is used. It then returns true.
-func (s *issuer) witness(ctx context.Context, rec record, v version.Vector) (amnesia bool,
+// In these cases detectAmnesia reserves new numbers above the event and raises the incarnation,
+// which makes all tenures invalid, before the vector is used. It then returns true.
+func (s *issuer) detectAmnesia(ctx context.Context, rec record, v version.Vector) (amnesia bool,
 	err error,
 ) {
 	var highest uint64

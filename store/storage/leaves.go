@@ -117,9 +117,9 @@ func (r *Replica) damagedLeaf(p ring.Partition, key store.Key, err error) {
 		err)
 }
 
-// mendLeaf replaces a damaged leaf by one computed from its record, and returns it. If the leaf
+// rebuildLeaf replaces a damaged leaf by one computed from its record, and returns it. If the leaf
 // can be read now, it stays.
-func (r *Replica) mendLeaf(ctx context.Context, p ring.Partition, key store.Key) (merkle.Sum,
+func (r *Replica) rebuildLeaf(ctx context.Context, p ring.Partition, key store.Key) (merkle.Sum,
 	error,
 ) {
 	unlock, err := r.locks.lock(ctx, place{p, key})

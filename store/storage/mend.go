@@ -17,22 +17,22 @@ import (
 // asideMark is in the name of a database that was set aside.
 const asideMark = ".damaged"
 
-// wholeDatabase is noted as damaged, instead of a table, if a database cannot be mended.
+// wholeDatabase is noted as damaged, instead of a table, if a database cannot be repaired.
 const wholeDatabase = "*"
 
-// mendsMax limits how often the databases are opened to find and remove damage. Each time removes
-// at least one table, or the database.
-const mendsMax = 100
+// repairsMax limits how often the databases are opened to find and remove damage. Each time
+// removes at least one table, or the database.
+const repairsMax = 100
 
-// mend opens the databases. It removes damaged tables until everything that the start needs can be
-// read. If that is not enough, it sets a database aside and begins an empty one. Nothing else runs
-// yet, so nobody sees a half-mended state.
-func (r *Replica) mend() (err error) {
+// openAndRepair opens the databases. It removes damaged tables until everything that the start
+// needs can be read. If that is not enough, it sets a database aside and begins an empty one.
+// Nothing else runs yet, so nobody sees a half-repaired state.
+func (r *Replica) openAndRepair() (err error) {
 	if r.damage, err = openDamage(r.opts, r.log); err != nil {
 		return err
 	}
 	seen := map[string]bool{}
-	for range mendsMax {
+	for range repairsMax {
 		err = r.start()
 		found := r.damage.of("")
 		if err == nil && len(found) == 0 {
@@ -52,7 +52,8 @@ func (r *Replica) mend() (err error) {
 			return fmt.Errorf("open the databases again to mend them: %w", err)
 		}
 	}
-	return fmt.Errorf("the databases are still damaged after %d attempts to mend them: %w", mendsMax,
+	return fmt.Errorf("the databases are still damaged after %d attempts to mend them: %w",
+		repairsMax,
 		cmp.Or(err, store.ErrCorrupt))
 }
 
@@ -167,8 +168,8 @@ func (r *Replica) engineOptions(name string) PebbleOptions {
 	}
 }
 
-// damagedTable notes a table that the engine could not read, or wholeDatabase. It is removed at the
-// next start.
+// damagedTable notes a table that the engine could not read, or wholeDatabase. It is removed at
+// the next start.
 func (r *Replica) damagedTable(table string) {
 	if r.damage.note(table) {
 		r.tables.Add(1)
@@ -194,7 +195,7 @@ func allPartitions() []ring.Partition {
 	return all
 }
 
-// setDatabaseAside renames the directory of a database that cannot be mended. It stays for
+// setDatabaseAside renames the directory of a database that cannot be repaired. It stays for
 // inspection until the other owners have restored everything. Without the data, nobody knows
 // whether the hints are from before a collection of tombstones, so they go, too.
 func (r *Replica) setDatabaseAside(name string, damage error) error {

@@ -71,7 +71,7 @@ func (o Options) withDefaults() Options {
 		o.Clock = clock.System
 	}
 	if o.Expiry == nil {
-		o.Expiry = loneClock{o.Clock}
+		o.Expiry = localClock{o.Clock}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -358,7 +358,7 @@ func (k *pebbleKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) (err err
 }
 
 // Close ignores write errors that happen only now. All synced writes are on disk, and nothing else
-// was promised.
+// was guaranteed.
 func (k *pebbleKV) Close() error {
 	close(k.disk.closing)
 	k.pacer.urgent.Add(1) // Close waits for tables that are being written

@@ -70,7 +70,7 @@ func Open(o Options) (*Replica, error) {
 		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
 		closed: make(chan struct{}),
 	}
-	if err := r.mend(); err != nil {
+	if err := r.openAndRepair(); err != nil {
 		return nil, fmt.Errorf("open storage in %s: %w", o.Dir, errors.Join(err, r.closeEngines()))
 	}
 	r.open.Store(true)
@@ -253,7 +253,7 @@ type heldHint struct {
 }
 
 // Get returns what this node knows about a key: its own record merged with all hints for the key.
-// So a stand-in also returns the writes that it holds for owners.
+// So a fallback node also returns the writes that it holds for owners.
 func (r *Replica) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	c, err := r.get(ctx, p, key)
 	return c.joined(), err

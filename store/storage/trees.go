@@ -154,7 +154,7 @@ func (r *Replica) TreeLeaves(ctx context.Context, p ring.Partition, seg merkle.S
 	})
 	for _, i := range damaged {
 		if err == nil {
-			leaves[i].Sum, err = r.mendLeaf(ctx, p, leaves[i].Key)
+			leaves[i].Sum, err = r.rebuildLeaf(ctx, p, leaves[i].Key)
 		}
 	}
 	if err != nil {

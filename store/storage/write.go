@@ -36,8 +36,8 @@ type Write struct {
 // disk by then, unless w.Buffered is set.
 //
 // A retry whose WriteID the node already has is not written again. A put that supersedes nothing
-// fails with store.ErrSiblings if the key has store.SiblingsMax versions that have not expired, and
-// with store.ErrTooLarge if its values reach store.ObjectSizeBytesMax. A put to a crowded key
+// fails with store.ErrSiblings if the key has store.SiblingsMax versions that have not expired,
+// and with store.ErrTooLarge if its values reach store.ObjectSizeBytesMax. A put to a crowded key
 // removes the expired versions. A hint fails with store.ErrOverloaded if there is no room. The
 // error is a *WriteError if the put may have been stored nevertheless.
 func (r *Replica) Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
@@ -91,7 +91,7 @@ func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hint
 	if err := checkRoom(r.counted(before, w), w); err != nil {
 		return version.Set{}, err
 	}
-	if err := r.witness(ctx, key, rec, w.Past); err != nil {
+	if err := r.detectAmnesia(ctx, key, rec, w.Past); err != nil {
 		return version.Set{}, err
 	}
 	life, counter, err := r.ids.issue(ctx)
@@ -216,7 +216,7 @@ func (r *Replica) merge(ctx context.Context, p ring.Partition, key store.Key, hi
 		return false, err
 	}
 	rec, size := held.of(hintFor)
-	if err := r.witness(ctx, key, rec, s.Vector); err != nil {
+	if err := r.detectAmnesia(ctx, key, rec, s.Vector); err != nil {
 		return false, err
 	}
 	before := rec.set
@@ -234,10 +234,12 @@ func (r *Replica) merge(ctx context.Context, p ring.Partition, key store.Key, hi
 	return true, nil
 }
 
-// witness logs an error if a vector from another node, which is about to be merged into rec, shows
-// that this node has forgotten events.
-func (r *Replica) witness(ctx context.Context, key store.Key, rec record, v version.Vector) error {
-	amnesia, err := r.ids.witness(ctx, rec, v)
+// detectAmnesia logs an error if a vector from another node, which is about to be merged into rec,
+// shows that this node has forgotten events.
+func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record,
+	v version.Vector,
+) error {
+	amnesia, err := r.ids.detectAmnesia(ctx, rec, v)
 	if amnesia {
 		r.amnesia.Add(1)
 		r.log.Error("received events of this node that it does not know: was its disk rolled back?",

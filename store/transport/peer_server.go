@@ -146,7 +146,7 @@ func (p peerServer) ReplicaMerge(ctx context.Context,
 		})
 }
 
-// Ping fails if the node accepts no more writes, so that others use a stand-in.
+// Ping fails if the node accepts no more writes, so that others use a fallback node.
 func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
 	return replicate(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
 		if disk, ok := p.s.Local.(interface{ Healthy() error }); ok && disk.Healthy() != nil {

@@ -20,7 +20,7 @@ import (
 var contextEncoding = base64.RawURLEncoding
 
 func getCommand(g *globals) *cobra.Command {
-	var c choice
+	var c quorumFlags
 	cmd := &cobra.Command{
 		Use: "get KEY...", Short: "Print the value of a key, or of several",
 		Args: cobra.ArbitraryArgs,
@@ -58,7 +58,7 @@ func getCommand(g *globals) *cobra.Command {
 
 // getMany prints the values of several keys. A key that could not be read, or has no value, does
 // not keep the others from being printed.
-func (g *globals) getMany(cmd *cobra.Command, c choice, keys []string) error {
+func (g *globals) getMany(cmd *cobra.Command, c quorumFlags, keys []string) error {
 	o, err := c.read()
 	switch {
 	case err != nil:
@@ -100,7 +100,7 @@ func (g *globals) getMany(cmd *cobra.Command, c choice, keys []string) error {
 }
 
 func siblingsCommand(g *globals) *cobra.Command {
-	var c choice
+	var c quorumFlags
 	cmd := &cobra.Command{
 		Use: "siblings KEY", Short: "Show all versions of a key, their context and who answered",
 		Args: arguments("KEY"),
@@ -116,7 +116,7 @@ func siblingsCommand(g *globals) *cobra.Command {
 }
 
 // read gets a key and prints it, as JSON or with f.
-func (g *globals) read(cmd *cobra.Command, c choice, key string,
+func (g *globals) read(cmd *cobra.Command, c quorumFlags, key string,
 	f func(store.ReadResult) error,
 ) (res store.ReadResult, err error) {
 	o, err := c.read()
@@ -167,7 +167,7 @@ func (p *past) context(cmd *cobra.Command, c *client.Client, key store.Key,
 }
 
 func putCommand(g *globals) *cobra.Command {
-	var c choice
+	var c quorumFlags
 	var p past
 	var ttl time.Duration
 	cmd := &cobra.Command{
@@ -200,7 +200,7 @@ func putCommand(g *globals) *cobra.Command {
 }
 
 func deleteCommand(g *globals) *cobra.Command {
-	var c choice
+	var c quorumFlags
 	var p past
 	cmd := &cobra.Command{
 		Use: "delete KEY", Short: "Delete the versions of a key that a context covers",
@@ -223,8 +223,8 @@ func deleteCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (g *globals) write(cmd *cobra.Command, c choice, p past, key string, f func(*client.Client,
-	store.Context, store.WriteOptions) (store.WriteResult, error),
+func (g *globals) write(cmd *cobra.Command, c quorumFlags, p past, key string,
+	f func(*client.Client, store.Context, store.WriteOptions) (store.WriteResult, error),
 ) error {
 	o, err := c.write()
 	if err != nil {

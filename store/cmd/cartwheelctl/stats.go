@@ -18,7 +18,7 @@ func statsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use: "stats [PREFIX]", Short: "Show the counters of every member",
 		Long: "Show the counters of every member since it started. Counters that are 0 on all members are left out.\n" +
-			"docs/OPERATIONS.md says which to watch. cartwheeld --debug-listen exports them to Prometheus.",
+			"docs/store/OPERATIONS.md says which to watch. cartwheeld --debug-listen exports them to Prometheus.",
 		Example: "  cartwheelctl stats hints\n  cartwheelctl stats --all",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {

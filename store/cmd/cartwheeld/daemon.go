@@ -36,7 +36,7 @@ import (
 const graceful = 4 * time.Second
 
 // streamWorkers is the number of reused goroutines that serve calls. A new goroutine has to grow
-// its stack for each call, which took a ninth of the processor time of puts and gets. If all are
+// its stack for each call, which took a ninth of the CPU time of puts and gets. If all are
 // busy, further calls get new goroutines.
 const streamWorkers = 64
 
@@ -74,7 +74,7 @@ func serveOn(ctx context.Context, s settings, log *slog.Logger) error {
 	}
 }
 
-// errDamaged ends a node whose files are damaged. The next start mends them.
+// errDamaged ends a node whose files are damaged. The next start repairs them.
 var errDamaged = errors.New("files of the node are damaged")
 
 // mendAfter is how long a node serves at least before it starts again because files are damaged.
@@ -100,7 +100,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	self := twins{id: s.id, address: s.reached(), process: draw(), conns: conns}
+	self := duplicateCheck{id: s.id, address: s.reached(), process: draw(), conns: conns}
 	if err := self.find(ctx); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ const (
 // It speaks HTTP/1 only: with one request on a connection at a time, the limit of connections also
 // limits requests.
 func serveHTTP(listener net.Listener, secure *tls.Config, handler http.Handler,
-	patience time.Duration, log *slog.Logger,
+	timeout time.Duration, log *slog.Logger,
 ) (end func() error) {
 	if secure != nil {
 		listener = tls.NewListener(listener, secure)
@@ -47,7 +47,7 @@ func serveHTTP(listener net.Listener, secure *tls.Config, handler http.Handler,
 		}
 	})
 	return func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		err := server.Shutdown(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {

@@ -8,18 +8,18 @@ import (
 	"cartwheel/store/node"
 )
 
-// joinPatience is how long a node tries to reach a cluster before it says that it cannot.
-const joinPatience = 5 * time.Second
+// joinTimeout is how long a node tries to reach a cluster before it says that it cannot.
+const joinTimeout = 5 * time.Second
 
 // awaitCluster warns if no node of --join has told this one about a cluster after a few seconds.
 // The node goes on trying.
 func awaitCluster(ctx context.Context, n *node.Node, seeds []string, log *slog.Logger) {
-	patience := time.NewTimer(joinPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(joinTimeout)
+	defer timeout.Stop()
 	select {
 	case <-ctx.Done():
 		return
-	case <-patience.C:
+	case <-timeout.C:
 	}
 	if st, err := n.Status(ctx); err == nil && st.Version.Number == 0 {
 		log.Warn("reached no member of a cluster: check that --join has the addresses of running members",

@@ -12,7 +12,7 @@ import (
 
 // gcPercent lets the heap grow to five times the live data before a garbage collection. Most of a
 // node's memory is the engine's cache, which lives long. With the default of 100, collections took
-// a tenth of the processor time of puts and gets.
+// a tenth of the CPU time of puts and gets.
 const gcPercent = 400
 
 func main() {

@@ -8,7 +8,7 @@
 // details.
 //
 // The stream is optional. A call is sent as an ordinary one if there is no stream (older nodes
-// have none), if it is large, if too many calls are under way, or if the stream broke before the
+// have none), if it is large, if too many calls are in flight, or if the stream broke before the
 // call was sent. If the stream breaks later, the call fails with UNAVAILABLE, as on any broken
 // connection: it may have taken effect. All types are safe for concurrent use.
 package callstream

@@ -24,15 +24,15 @@ type entry struct {
 	closing bool
 }
 
-// A said has the method and headers of the last call on a stream. The next call leaves them out if
-// they are the same.
-type said struct {
+// A lastCall has the method and headers of the last call on a stream. The next call leaves them
+// out if they are the same.
+type lastCall struct {
 	method  string
 	headers []string
 }
 
 // shorten removes method and headers from a call if the call before had the same.
-func (s *said) shorten(c *storepb.Call) {
+func (s *lastCall) shorten(c *storepb.Call) {
 	if c.Method == s.method {
 		c.Method = ""
 	} else {
@@ -60,7 +60,7 @@ type outbox struct {
 	waiting []entry
 	bytes   int
 	closed  bool
-	last    said
+	last    lastCall
 }
 
 func newOutbox() *outbox { return &outbox{wake: make(chan struct{}, 1)} }

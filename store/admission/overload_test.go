@@ -49,8 +49,8 @@ func TestNothingIsGrantedBeyondWhatALateForegroundLeaves(t *testing.T) {
 	}
 }
 
-// TestWhatIsGrantedAsEverBesideALateForegroundIsSeen: without any limit, what comes sooner than the
-// bound is counted, if the foreground has been late for long enough.
+// TestWhatIsGrantedAsEverBesideALateForegroundIsSeen: without any limit, what comes sooner than
+// the bound is counted, if the foreground has been late for long enough.
 func TestWhatIsGrantedAsEverBesideALateForegroundIsSeen(t *testing.T) {
 	const target = 50 * time.Millisecond
 	for _, c := range []struct {
@@ -66,7 +66,7 @@ func TestWhatIsGrantedAsEverBesideALateForegroundIsSeen(t *testing.T) {
 		{name: "some in time", late: 6, other: 1, ticks: 10},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := strain{target: target, next: tick}
+			s := overload{target: target, next: tick}
 			now := time.Duration(0)
 			for range c.ticks {
 				for range c.late {

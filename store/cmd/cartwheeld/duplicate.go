@@ -20,14 +20,14 @@ const (
 // errTwin ends a node whose name another process uses.
 var errTwin = errors.New("two processes have one name: give each node its own --id")
 
-// twins searches for other processes that run in this node's name, on a copy of its machine or of
-// its configuration. Both would issue the same event numbers for different writes, and replicas
-// would drop one of each two.
+// duplicateCheck searches for other processes that run in this node's name, on a copy of its
+// machine or of its configuration. Both would issue the same event numbers for different writes,
+// and replicas would drop one of each two.
 //
 // It asks the address at which others reach the node. If another process answers there, this one
 // ends. The other asks the same address, finds itself, and goes on. If the address leads to
 // neither, the node does not notice; the others see it as down.
-type twins struct {
+type duplicateCheck struct {
 	id, address string
 	process     uint64 // of this process
 	conns       *connections
@@ -44,7 +44,7 @@ func (s *settings) reached() string {
 }
 
 // find returns an error if another process answers in this node's name.
-func (t twins) find(ctx context.Context) error {
+func (t duplicateCheck) find(ctx context.Context) error {
 	if t.address == "" {
 		return nil
 	}
@@ -61,9 +61,9 @@ func (t twins) find(ctx context.Context) error {
 	return fmt.Errorf("%s already runs at %s: %w", t.id, t.address, errTwin)
 }
 
-// watch searches again and again, and ends the node when it finds another process. Two machines may
-// start at the same moment.
-func (t twins) watch(ctx context.Context, end context.CancelCauseFunc) {
+// watch searches again and again, and ends the node when it finds another process. Two machines
+// may start at the same moment.
+func (t duplicateCheck) watch(ctx context.Context, end context.CancelCauseFunc) {
 	tick := time.NewTicker(twinEvery)
 	defer tick.Stop()
 	for {

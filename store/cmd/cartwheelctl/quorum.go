@@ -10,9 +10,9 @@ import (
 	"cartwheel/store"
 )
 
-// A choice has the flags for the consistency of one request. If a flag is 0 or empty, the default
-// of the key's bucket applies.
-type choice struct {
+// quorumFlags are the flags for the consistency of one request. If a flag is 0 or empty, the
+// default of the key's bucket applies.
+type quorumFlags struct {
 	replicas, quorum, owners, durable, confirms int
 
 	strict, sloppy bool
@@ -22,7 +22,7 @@ type choice struct {
 	within         time.Duration
 }
 
-func (c *choice) register(cmd *cobra.Command, letter, of, primaries string) {
+func (c *quorumFlags) register(cmd *cobra.Command, letter, of, primaries string) {
 	f := cmd.Flags()
 	f.IntVarP(&c.quorum, of+"-quorum", letter, 0,
 		"replicas that must answer; 0: the default of the key's bucket")
@@ -38,7 +38,7 @@ func (c *choice) register(cmd *cobra.Command, letter, of, primaries string) {
 		"how long the cluster may take before it gives up; --timeout is how long this command waits")
 }
 
-func (c *choice) registerRead(cmd *cobra.Command) {
+func (c *quorumFlags) registerRead(cmd *cobra.Command) {
 	c.register(cmd, "r", "read", "pr")
 	cmd.Flags().StringVar(&c.repair, "repair", "",
 		"when to update replicas that are behind: async, blocking, none, or sampled, which asks no more owners than needed")
@@ -48,7 +48,7 @@ func (c *choice) registerRead(cmd *cobra.Command) {
 		"return at least what this context covers, or fail; reads and writes print a context")
 }
 
-func (c *choice) registerWrite(cmd *cobra.Command) {
+func (c *quorumFlags) registerWrite(cmd *cobra.Command) {
 	c.register(cmd, "w", "write", "pw")
 	cmd.Flags().IntVar(&c.durable, "dw", 0, "replicas that must have the write on disk")
 	cmd.Flags().StringVar(&c.durability, "durability", "",
@@ -56,7 +56,7 @@ func (c *choice) registerWrite(cmd *cobra.Command) {
 }
 
 // counts refuses numbers below 0. The store would show them as large ones.
-func (c *choice) counts(quorum, owners string) error {
+func (c *quorumFlags) counts(quorum, owners string) error {
 	for _, f := range []struct {
 		flag  string
 		value int
@@ -74,7 +74,7 @@ func (c *choice) counts(quorum, owners string) error {
 	return nil
 }
 
-func (c *choice) mode() (store.Mode, error) {
+func (c *quorumFlags) mode() (store.Mode, error) {
 	switch {
 	case c.strict && c.sloppy:
 		return 0, errors.New("--strict and --sloppy exclude each other")
@@ -86,7 +86,7 @@ func (c *choice) mode() (store.Mode, error) {
 	return store.ModeDefault, nil
 }
 
-func (c *choice) read() (store.ReadOptions, error) {
+func (c *quorumFlags) read() (store.ReadOptions, error) {
 	mode, merr := c.mode()
 	repair, rerr := store.ParseRepair(c.repair)
 	absent, aerr := store.ParseNotFound(c.absent)
@@ -104,7 +104,7 @@ func (c *choice) read() (store.ReadOptions, error) {
 	}, nil
 }
 
-func (c *choice) write() (store.WriteOptions, error) {
+func (c *quorumFlags) write() (store.WriteOptions, error) {
 	mode, merr := c.mode()
 	durability, derr := store.ParseDurability(c.durability)
 	if err := errors.Join(c.counts("--write-quorum", "--pw"), merr, named("--durability",

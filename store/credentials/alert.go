@@ -7,19 +7,19 @@ import (
 	"syscall"
 )
 
-// An outspoken connection tells a client why the server has refused it.
+// An alertConn tells a client why the server has refused it.
 //
 // In TLS 1.3 the client's handshake ends before the server has looked at the client's certificate
-// (RFC 8446, section 2). If the server refuses it, it sends an alert with the reason and closes the
-// connection. The client's first write can then fail with "broken pipe" before anybody has read
-// the alert.
-type outspoken struct {
+// (RFC 8446, section 2). If the server refuses it, it sends an alert with the reason and closes
+// the connection. The client's first write can then fail with "broken pipe" before anybody has
+// read the alert.
+type alertConn struct {
 	net.Conn
 	heard atomic.Bool // the server has sent data, so it has accepted the certificate
 }
 
 // Read implements net.Conn.
-func (c *outspoken) Read(b []byte) (int, error) {
+func (c *alertConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
 		c.heard.Store(true)
@@ -28,7 +28,7 @@ func (c *outspoken) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (c *outspoken) Write(b []byte) (int, error) {
+func (c *alertConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	closed := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
 	if closed && !c.heard.Load() {

@@ -1,0 +1,78 @@
+package admission
+
+import "time"
+
+// The node is overloaded if all requests of the last overloadTicks ticks were late, at
+// least overloadOps of them, and these are at least a fiftieth of all requests in the controller's
+// window. The controller must then have reduced the share at least once. It may have raised it a
+// little since.
+const (
+	overloadTicks = 8
+	overloadOps   = 2 * samplesMin
+	overloadShare = ShareMax/2 + overloadTicks*gain // highest share that is possible then
+)
+
+// An overload checks the controller from outside. It counts the slices that were granted while
+// client requests were late, without looking at the controller's state.
+type overload struct {
+	target time.Duration
+	// the newest is last
+	ticks [windowLong + overloadTicks]struct{ seen, late int }
+	next  time.Duration // start of the next tick
+	// slices granted so far are paid for at this time, at overloadShare
+	paid    time.Duration
+	beyond  float64
+	granted float64 // during overload
+}
+
+// observe notes that a client request has ended, and how long it took.
+func (s *overload) observe(now, latency time.Duration) {
+	s.advance(now)
+	t := &s.ticks[len(s.ticks)-1]
+	t.seen++
+	if latency > s.target {
+		t.late++
+	}
+}
+
+// grant notes slices that were granted now.
+func (s *overload) grant(now time.Duration, slices float64) {
+	if s.advance(now); !s.overloaded() {
+		s.paid = now
+		return
+	}
+	s.granted += slices
+	if now < s.paid {
+		s.beyond += slices
+	}
+	s.paid = max(s.paid, now) + time.Duration(slices/overloadShare*float64(time.Second))
+}
+
+// overloaded reports whether there is overload now (see overloadTicks). It leaves out the current
+// tick.
+func (s *overload) overloaded() bool {
+	all, late := 0, 0
+	past := s.ticks[:len(s.ticks)-1]
+	for i, t := range past {
+		all += t.seen
+		if i < len(past)-overloadTicks {
+			continue
+		}
+		if t.late < t.seen {
+			return false
+		}
+		late += t.late
+	}
+	return late >= overloadOps && 50*late >= all
+}
+
+func (s *overload) advance(now time.Duration) {
+	if late := now - s.next; late > time.Duration(len(s.ticks))*tick {
+		s.next += late / tick * tick
+		clear(s.ticks[:])
+	}
+	for ; s.next <= now; s.next += tick {
+		copy(s.ticks[:], s.ticks[1:])
+		s.ticks[len(s.ticks)-1].seen, s.ticks[len(s.ticks)-1].late = 0, 0
+	}
+}
