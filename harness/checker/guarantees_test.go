@@ -15,7 +15,7 @@ const guaranteesFile = "../../docs/GUARANTEES.md"
 
 const guaranteesHead = `# Guarantees
 
-What a Dynamo-style store guarantees depends on its clients' options. The checkers follow this
+What the reference store guarantees depends on its clients' options. The checkers follow this
 table, which is generated from their code (` + "`harness/checker/promises.go`" + `, ` + "`make golden`" + `).
 
 | cell | meaning |
