@@ -1,6 +1,8 @@
-// Package cartwheel tests from "go test" whether a replicated store keeps its promises.
+// Package cartwheel runs Jepsen-style fault-injection tests from "go test". It checks whether a
+// replicated store satisfies its consistency model.
 //
-// Say where the nodes are and how to open a client. You get a verdict, a report and the seed:
+// Give the addresses of the nodes and a function that opens a client. The result is a verdict, a
+// report and the seed:
 //
 //	func TestMyStore(t *testing.T) {
 //		cartwheel.Test(t, cartwheel.Run{
@@ -11,7 +13,7 @@
 //		})
 //	}
 //
-// Faults need a cluster that can cause them. Embed the cluster of [At] in your own type, and add
-// the methods of [harness.Pauser], [harness.Killer] or [harness.Partitioner]. docs/GO-TEST.md
-// explains the rest, and docs/ARCHITECTURE.md the structure of this repository.
+// Fault injection needs a cluster that controls the nodes. Embed the cluster of [At] in your own
+// type, and add the methods of [harness.Pauser], [harness.Killer] or [harness.Partitioner].
+// docs/GO-TEST.md explains the rest, and docs/ARCHITECTURE.md the structure of this repository.
 package cartwheel

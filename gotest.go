@@ -30,7 +30,7 @@ type (
 	Result       = harness.Result
 )
 
-// What a store may promise. See [harness.Claims].
+// Consistency models that a store can be checked against. See [harness.Claims].
 const (
 	Linearizable  = harness.Linearizable
 	Session       = harness.SessionOrder
@@ -39,12 +39,12 @@ const (
 	LastWriteWins = harness.LastWriteWins
 )
 
-// A Run says what to test. Cluster and Open are required.
+// A Run describes a test. Cluster and Open are required.
 type Run struct {
 	Name    string          // name of the store; default "the store"
 	Cluster harness.Cluster // its nodes; see [At]
 	// Open connects a client to a node. Only one goroutine uses each client, and each call must
-	// make exactly one attempt. If an error proves that nothing was written, wrap it with
+	// make exactly one attempt. If an error is a definite failure, wrap it with
 	// [NotDone].
 	Open func(ctx context.Context, node, address string) (Client, error)
 	// Can lists the operations that clients support. Default: "get" and "put". Others are
@@ -61,8 +61,8 @@ type Run struct {
 	Results  string        // folder for reports; default "results"
 }
 
-// At returns a cluster of nodes that are running already. addresses has the HOST:PORT of each
-// node, by name.
+// At returns a cluster of nodes that are already running. addresses maps each node's name to its
+// HOST:PORT.
 func At(addresses map[string]string) *fixed.Cluster {
 	at := make(map[harness.NodeID]string, len(addresses))
 	for name, address := range addresses {
@@ -71,12 +71,12 @@ func At(addresses map[string]string) *fixed.Cluster {
 	return fixed.New(at)
 }
 
-// NotDone marks an error that proves that the store did not do an operation and never will. After
-// any other error of a write, the write may have taken effect.
+// NotDone marks an error as a definite failure: the operation did not take effect and never will.
+// After any other error, the outcome of a write is indeterminate.
 func NotDone(err error) error { return harness.NotDone(err) }
 
-// Do does the run. An error says that there was no run, or that it did not finish normally. A
-// broken promise is no error: the result's verdict tells it.
+// Do runs the test. It returns an error if the run could not start or did not finish. A consistency
+// violation is not an error; it is reported in the result's verdict.
 func (r Run) Do(ctx context.Context) (Result, error) {
 	if r.Cluster == nil || r.Open == nil {
 		return Result{Verdict: harness.Unknown}, errors.New("a run needs a Cluster and Open")
@@ -118,8 +118,8 @@ type TB interface {
 	Errorf(format string, args ...any)
 }
 
-// Test does the run, and fails the test unless the store kept its promises. It logs the seed, and
-// explains what went wrong.
+// Test runs r and fails t unless the store satisfied its consistency model. It logs the seed and
+// explains each anomaly.
 func Test(t TB, r Run) Result {
 	t.Helper()
 	res, err := r.Do(t.Context())

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// A Client is a connection to one node of the store under test. One goroutine uses it.
+// A Client is a connection to one node of the store under test. It is used by one goroutine.
 //
-// Each call makes exactly one attempt and returns soon after its context ends. A client repeats a
-// write only if WriteOptions.Attempts asks for it, because a hidden retry would make the history
-// wrong. An error that proves that nothing was written says so, see [Definite].
+// Each call makes exactly one attempt and returns soon after its context ends. A client retries a
+// write only if WriteOptions.Attempts asks for it, because a hidden retry would falsify the
+// history. An error can mark itself as a definite failure; see [Definite].
 type Client interface {
 	Get(ctx context.Context, key string, o ReadOptions) (Reading, error)
 	// Put writes a value. It supersedes the versions that the token covers; without a token, none.
@@ -21,7 +21,8 @@ type Client interface {
 	Close() error
 }
 
-// A Doer is a client that can do more: [CAS], [Add], [Append] or a workload's custom functions.
+// A Doer is a client that supports further operations: [CAS], [Add], [Append] or a workload's
+// custom functions.
 type Doer interface {
 	Client
 	// Do makes one attempt at such an operation. It returns [ErrOtherValue] if a compare-and-set
@@ -29,12 +30,11 @@ type Doer interface {
 	Do(ctx context.Context, op Op) (Reading, error)
 }
 
-// ErrOtherValue says that a compare-and-set found another value than expected, and changed
-// nothing.
+// ErrOtherValue reports that a compare-and-set found an unexpected value and changed nothing.
 var ErrOtherValue = errors.New("the value was another")
 
-// ReadOptions say how many nodes a read asks, and what it promises. If the target lacks an option,
-// the run is refused.
+// ReadOptions set the quorum and the repair mode of a read. The run is refused if the target does
+// not support one of them.
 type ReadOptions struct {
 	// replicas that must answer; 0: the store's default
 	R int `json:"r,omitempty"`
@@ -54,7 +54,7 @@ type ReadOptions struct {
 	Floor string `json:"-"`
 }
 
-// WriteOptions say how many nodes must store a write, and how safely.
+// WriteOptions set the quorum and the durability of a write.
 type WriteOptions struct {
 	// replicas that must store it; 0: the store's default
 	W int `json:"w,omitempty"`
@@ -102,26 +102,26 @@ type StoreOptions struct {
 	// preference list. An operation's Node is then where the client learned the layout, and not
 	// the node that served it.
 	Routed bool `json:"routed,omitempty"`
-	// Sessions makes clients use the client library's own sessions, which know what they have
+	// Sessions makes clients use the client library's sessions, which track the versions they have
 	// seen.
 	Sessions bool `json:"sessions,omitempty"`
-	// Together makes clients send each request in one call with others, of other keys.
+	// Together makes clients batch each request with requests for other keys.
 	Together bool `json:"together,omitempty"`
 	// Hedged makes reads ask a second node if the first one is slow.
 	Hedged bool `json:"hedged,omitempty"`
-	// TombstoneInterval is how often a node looks for tombstones to collect.
-	// 0: nodes keep all tombstones.
+	// TombstoneInterval is how often a node scans for tombstones to collect. 0: nodes keep all
+	// tombstones.
 	TombstoneInterval time.Duration `json:"tombstone_interval,omitempty"`
 	// TombstoneGrace is the age that a tombstone must have to be collected.
 	TombstoneGrace time.Duration `json:"tombstone_grace,omitempty"`
 	// BatchKeys is the most keys in one step of background work. 0: the store's default.
 	BatchKeys int `json:"batch_keys,omitempty"`
-	// Admission is the latency of a disk at which background work slows down. 0: the store's
-	// default; negative: it never does.
+	// Admission is the disk latency at which background work is throttled. 0: the store's default;
+	// negative: it is never throttled.
 	Admission time.Duration `json:"admission,omitempty"`
 	// Bucket has the options of one more bucket, as in "n=2,mode=strict". Only episodes use it.
 	Bucket string `json:"bucket,omitempty"`
-	// Durability is the nodes' own default, which all buckets but that one overrule.
+	// Durability is the nodes' default durability. Every bucket except Bucket overrides it.
 	Durability string `json:"durability,omitempty"`
 	// TransferRate is how many bytes a second a node copies when members change. 0: the store's
 	// default.
@@ -132,13 +132,13 @@ type StoreOptions struct {
 	// R and W are the nodes' own defaults, for requests and buckets that name none. 0: the store's.
 	R int `json:"r,omitempty"`
 	W int `json:"w,omitempty"`
-	// Grown lets a simulated cluster of five nodes begin as one node with one copy of each key. The
-	// others join it under a load of its own, before the workload begins.
+	// Grown makes a simulated five-node cluster start as one node with one replica of each key. The
+	// other nodes join under a separate load before the workload starts.
 	Grown bool `json:"grown,omitempty"`
-	// Upgrading lets half of the simulated processes speak the next version of the protocol, too.
+	// Upgrading makes half of the simulated processes also speak the next protocol version.
 	Upgrading bool `json:"upgrading,omitempty"`
-	// Release lets a simulated cluster of five nodes begin on the disks that this release has left.
-	// They decide the number of partitions.
+	// Release makes a simulated five-node cluster start from disks written by this release. The
+	// disks determine the number of partitions.
 	Release string `json:"release,omitempty"`
 }
 
@@ -156,7 +156,7 @@ type Reading struct {
 	Result json.RawMessage
 }
 
-// A Target is a store under test. It knows how to reach each node of a cluster. It is safe for
+// A Target is the store under test: it opens clients to the nodes of a cluster. It is safe for
 // concurrent use. If it is an io.Closer, it is closed at the end of a run.
 type Target interface {
 	Name() string
@@ -166,7 +166,7 @@ type Target interface {
 	Ready(ctx context.Context, c Cluster, n NodeID) error
 }
 
-// A Preparer is a target that has work to do on each node between the start and the load.
+// A Preparer is a target that must set up each node after it has started and before the load.
 type Preparer interface {
 	// Prepare is called when all nodes are ready, and again until it returns nil.
 	Prepare(ctx context.Context, c Cluster, n NodeID) error
@@ -174,34 +174,34 @@ type Preparer interface {
 
 // A ReplicaReader is a target that can read one node's own copy of a key.
 type ReplicaReader interface {
-	// Replicas names the nodes that hold the key once the cluster is quiet.
+	// Replicas returns the nodes that hold the key once the cluster is quiescent.
 	Replicas(ctx context.Context, c Cluster, key string) ([]NodeID, error)
 	ReadReplica(ctx context.Context, c Cluster, n NodeID, key string) (Reading, error)
 }
 
-// A Gossiper is a target that knows whether its nodes talk to each other even without requests. If
-// they do, a cut link must drop packets, and one that drops none is not proven. If they do not, a
-// cut may drop none.
+// A Gossiper is a target that knows whether its nodes exchange messages when idle. If they do, a
+// partition is verified only if it dropped packets. If they do not, it may drop none.
 type Gossiper interface {
 	Gossips() bool
 }
 
-// An Auditor is a target whose nodes can check themselves, for example compare their hash trees
-// with their records.
+// An Auditor is a target whose nodes can check their own invariants, for example that their hash
+// trees match their records.
 type Auditor interface {
-	// Audit returns what node n finds wrong with itself; nothing if all is well.
+	// Audit returns the invariant violations that node n finds in itself, if any.
 	Audit(ctx context.Context, c Cluster, n NodeID) ([]Flaw, error)
 }
 
-// A Scrubber is a target whose nodes can read all that they store, and so find damage that no
-// request has met.
+// A Scrubber is a target whose nodes can read all their data, to detect corruption that no request
+// has encountered.
 type Scrubber interface {
 	Scrub(ctx context.Context, c Cluster, n NodeID) error
 }
 
-// A Quiescer is a target that can tell when its nodes have no background work left.
+// A Quiescer is a target that can report whether it is quiescent: its nodes have no background work
+// left.
 type Quiescer interface {
-	// Quiet returns "" when no hints wait and all replicas have compared equal since the last
-	// write. Otherwise it returns what is still going on.
+	// Quiet returns "" if no hints are pending and all replicas have compared equal since the last
+	// write. Otherwise it describes the remaining work.
 	Quiet(ctx context.Context, c Cluster) (reason string, err error)
 }

@@ -15,9 +15,9 @@ const (
 	LostAtHeal            // the node runs on the disk until the fault is healed
 )
 
-// DiskLoss reports whether and when the fault destroys data on disks: it damages a file, or
-// replaces a member whose disk is gone or holds an old state. A member that leaves in good order
-// hands its data over and loses nothing.
+// DiskLoss reports whether and when the fault destroys data on disks: it corrupts a file, or
+// replaces a member whose disk is gone or holds an old state. A member that leaves gracefully hands
+// its data off and loses nothing.
 func (f Fault) DiskLoss() DiskLoss {
 	switch {
 	case f.Disk != nil && f.Disk.AtRest():

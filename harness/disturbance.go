@@ -18,8 +18,8 @@ const (
 	ShapeNth       = "nth"
 )
 
-// A Shape says how a bad link treats packets. The zero Shape changes nothing. Chances are from 0
-// to 1 and apply to each packet separately.
+// A Shape describes how a degraded link treats packets. The zero Shape changes nothing.
+// Probabilities are from 0 to 1 and apply to each packet independently.
 type Shape struct {
 	Delay time.Duration `json:"delay,omitempty"` // added to the time that each packet takes
 	// a random extra delay of up to this, different for each packet
@@ -34,8 +34,8 @@ type Shape struct {
 	Nth     int     `json:"nth,omitempty"`  // each packet of this number is lost: 3 is every third
 }
 
-// With is roughly what two shapings do to a link: times add up, chances are independent of each
-// other, the lower rate counts.
+// With approximates the combined effect of two shapings on a link: delays add up, probabilities are
+// independent, and the lower rate applies.
 //
 // Deprecated: clusters apply each shaping by itself, and none uses this. It does not know Nth.
 func (s Shape) With(o Shape) Shape {
@@ -69,13 +69,14 @@ func (s Shape) effects() effects {
 	}
 }
 
-// ShapeNames lists all that can be done to packets: the Shape constants.
+// ShapeNames lists all Shape constants.
 func ShapeNames() []string { return Shape{}.effects().names(true) }
 
-// Does lists what the shape does to packets, of the Shape constants.
+// Does lists the shape's effects, as Shape constants.
 func (s Shape) Does() []string { return s.effects().names(false) }
 
-// Valid returns all that is wrong with the shape. A shape that does nothing is wrong.
+// Valid returns an error that lists the shape's problems, or nil. A shape without an effect is
+// invalid.
 func (s Shape) Valid() error {
 	errs := s.effects().wrong()
 	if s == (Shape{}) {
@@ -84,17 +85,17 @@ func (s Shape) Valid() error {
 	return errors.Join(errs...)
 }
 
-// A Skew says how wrong a clock is. The zero Skew is a correct clock.
+// A Skew describes the error of a clock. The zero Skew is a correct clock.
 type Skew struct {
 	Offset time.Duration `json:"offset,omitempty"` // ahead by this much, or behind if negative
 	// extra seconds that the clock gains each second; -1: it stands still
 	Drift float64 `json:"drift,omitempty"`
-	// Strobe makes the clock jump between wrong and right, and stay at each for this long. 0: the
-	// clock is always wrong.
+	// Strobe makes the clock alternate between skewed and correct at this interval. 0: the clock is
+	// always skewed.
 	Strobe time.Duration `json:"strobe,omitempty"`
 }
 
-// At returns how far the clock is ahead after it has been wrong for this long.
+// At returns how far the clock is ahead after the skew has been active for this long.
 func (s Skew) At(since time.Duration) time.Duration {
 	if s.Strobe > 0 && since/s.Strobe%2 == 1 {
 		return 0
@@ -102,8 +103,8 @@ func (s Skew) At(since time.Duration) time.Duration {
 	return s.Offset + time.Duration(s.Drift*float64(since))
 }
 
-// Valid returns all problems of the skew. A skew that changes nothing is a problem, and so is a
-// clock that runs backwards. To make a clock go back, let it jump.
+// Valid returns an error that lists the skew's problems, or nil. A skew without an effect is
+// invalid, and so is a clock that runs backwards. To set a clock back, use a jump.
 func (s Skew) Valid() error {
 	errs := []error{positive("strobe", s.Strobe)}
 	if !(s.Drift >= -1 && s.Drift <= 1000) {
@@ -130,8 +131,8 @@ const (
 	DiskBadRecords  = "bad-records"
 )
 
-// A DiskFault says how a bad disk behaves. The zero DiskFault is a good disk. Chances are from 0
-// to 1 and apply to each operation separately.
+// A DiskFault describes the behaviour of a faulty disk. The zero DiskFault is a healthy disk.
+// Probabilities are from 0 to 1 and apply to each operation independently.
 type DiskFault struct {
 	Slow       time.Duration `json:"slow,omitempty"`        // added to the time of each operation
 	ReadErrors float64       `json:"read_errors,omitempty"` // chance that a read fails (EIO)
@@ -147,8 +148,8 @@ type DiskFault struct {
 	BadHints   float64 `json:"bad_hints,omitempty"`
 	BadRecords float64 `json:"bad_records,omitempty"` // the same for a record
 
-	// Rotten and Truncated damage one file of a dead node, once. Rotten flips a bit at
-	// this position, as a fraction of the file's length; at 1 in the last byte.
+	// Rotten and Truncated corrupt one file of a dead node, once. Rotten flips a bit at this
+	// position, given as a fraction of the file's length; 1 is the last byte.
 	Rotten float64 `json:"rotten,omitempty"`
 	// Rotting does the same as Rotten, while the node runs.
 	Rotting float64 `json:"rotting,omitempty"`
@@ -176,17 +177,17 @@ func (f DiskFault) effects() effects {
 	}
 }
 
-// DiskFaultNames lists all that can be done to a disk: the Disk constants.
+// DiskFaultNames lists all Disk constants.
 func DiskFaultNames() []string { return DiskFault{}.effects().names(true) }
 
-// Does lists what the fault does, of the Disk constants.
+// Does lists the fault's effects, as Disk constants.
 func (f DiskFault) Does() []string { return f.effects().names(false) }
 
-// AtRest reports whether the fault is damage to files of a stopped node.
+// AtRest reports whether the fault corrupts files of a stopped node.
 func (f DiskFault) AtRest() bool { return f.Rotten != 0 || f.Truncated != 0 }
 
-// HarmsFile reports whether the fault is damage to a file, done once. Only a stopped node can be
-// healed from it.
+// HarmsFile reports whether the fault corrupts a file once. Such a fault can be healed only while
+// the node is stopped.
 func (f DiskFault) HarmsFile() bool { return f.AtRest() || f.Rotting != 0 }
 
 // Damages reports whether the fault changes stored or returned data.
@@ -197,7 +198,8 @@ func (f DiskFault) Damages() bool {
 // Fails reports whether the fault does more than make operations slow.
 func (f DiskFault) Fails() bool { return f != DiskFault{Slow: f.Slow} }
 
-// Valid returns all problems of the fault. A fault that does nothing is a problem, too.
+// Valid returns an error that lists the fault's problems, or nil. A fault without an effect is
+// invalid.
 func (f DiskFault) Valid() error {
 	errs := append(f.effects().wrong(), chance("file", f.File))
 	if len(f.Does()) == 0 {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A Generator decides which operation comes next. It is an immutable value: Next and Update return
-// the generator that continues, and all state is in there. One goroutine calls it.
+// A Generator decides which operation comes next. It is immutable: Next and Update return its
+// successor, which holds all state. It is called by one goroutine.
 type Generator interface {
 	// Next offers the next operation for one of the free processes.
 	Next(c GenContext) (Draw, Generator)

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// A Resizer can add machines to a running cluster and empty the disk of one. [Cluster.Nodes] still
-// lists only the machines that the cluster began with; Spares lists the others. A new machine is
-// not a member of the store until a [MemberChanger] makes it one.
+// A Resizer can add machines to a running cluster and wipe a machine's disk. [Cluster.Nodes] still
+// lists only the initial machines; Spares lists the added ones. A new machine is not a member of
+// the store until a [MemberChanger] makes it one.
 type Resizer interface {
-	// Add makes a machine with an empty disk and starts its node. The node knows the addresses of
-	// the others, but is no member yet. A name that exists already is an error. After an error
-	// nothing is left behind.
+	// Add creates a machine with an empty disk and starts its node. The node knows the addresses of
+	// the others, but is not yet a member. A duplicate name is an error. After an error nothing is
+	// left behind.
 	Add(ctx context.Context, n NodeID) error
-	// Remove removes an added machine with its process and its disk. A machine that does not exist
-	// is no error. One that the cluster began with is.
+	// Remove removes an added machine with its process and its disk. Removing an initial machine is
+	// an error; removing an unknown one is not.
 	Remove(ctx context.Context, n NodeID) error
 	// Spares lists the added machines, oldest first.
 	Spares() []NodeID
@@ -27,8 +27,8 @@ type Resizer interface {
 // A Rewinder can put a node back on an old copy of its disk, like an operator who restores a
 // single node from a backup.
 type Rewinder interface {
-	// Keep saves an image of a node's disk and replaces the last image. It has what the disk would
-	// have after a loss of power at this moment.
+	// Keep saves an image of a node's disk, replacing the previous image. The image holds what
+	// would survive a power loss at this moment.
 	Keep(ctx context.Context, n NodeID) error
 	// Rewind replaces the disk of a dead node with the saved image. It is an error if there is no
 	// image, or if the node is alive.
@@ -51,19 +51,19 @@ func Machine(n NodeID) NodeID {
 	return NodeID(machine)
 }
 
-// A MemberChanger is a target that can change its members while it serves. Make one change at a
-// time, and ask a node that knows of the last one. A call returns as soon as one node has stored
-// the change. View tells when all nodes know it and all data has moved. A change that is already
-// made is no error.
+// A MemberChanger is a target that can change its membership while it serves. Make one change at a
+// time, through a node that knows of the previous one. A call returns as soon as one node has
+// stored the change; use View to learn when all nodes know it and all data has moved. Repeating a
+// change is not an error.
 type MemberChanger interface {
 	// Join makes a node a member.
 	Join(ctx context.Context, c Cluster, n NodeID) error
-	// Leave removes a member in an orderly way: it first hands over its data.
+	// Leave removes a member gracefully: it first hands off its data.
 	Leave(ctx context.Context, c Cluster, n NodeID) error
 	// Replace puts a new node in the place of a member that is lost with its disk. Both may have
 	// run on the same machine, before and after its disk was emptied.
 	Replace(ctx context.Context, c Cluster, gone, by NodeID) error
-	// View returns what one node believes about the members.
+	// View returns one node's view of the membership.
 	View(ctx context.Context, c Cluster, n NodeID) (MemberView, error)
 }
 
@@ -81,15 +81,15 @@ type Mover interface {
 	FinishMove(ctx context.Context, c Cluster, n NodeID) error
 }
 
-// Rivals is a [Weigher] whose operators can get in each other's way.
+// Rivals is a [Weigher] that can make conflicting membership changes.
 type Rivals interface {
 	// WeighTwice commits two different capacities for a member, at two nodes at once.
 	WeighTwice(ctx context.Context, c Cluster, n NodeID) error
-	// Abort undoes the change that is under way. That it is too late for this is no error.
+	// Abort cancels the change in progress. It is not an error if it is too late for that.
 	Abort(ctx context.Context, c Cluster) error
 }
 
-// A MemberView is what one node believes about the members.
+// A MemberView is one node's view of the membership.
 type MemberView struct {
 	Members []NodeID // machines of the members, sorted
 	Nodes   []NodeID // nodes that run on them, in the same order; see [Life]
@@ -97,7 +97,7 @@ type MemberView struct {
 	Settled bool
 }
 
-// An Acquainted nemesis has faults that need the store's help, such as changes of members. The
+// An Acquainted nemesis needs the target to inject its faults, for example membership changes. The
 // runner calls Meet once, before Check.
 type Acquainted interface {
 	Meet(t Target)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A Fault is one line of a schedule. Everything random about it is already decided, so one can
-// edit a saved schedule and replay it.
+// A Fault is one entry of a schedule. All its random choices are already made, so a saved schedule
+// can be edited and replayed.
 type Fault struct {
 	ID string `json:"id"` // "f1", "f2", ... in the order of Start
 	// "partition", "pause", "kill", "packet", "clock", "disk", "membership"
@@ -17,9 +17,10 @@ type Fault struct {
 	// when it is planned to begin, since the beginning of the load
 	Start time.Duration `json:"start"`
 	Stop  time.Duration `json:"stop"` // when it is planned to be healed
-	// partition: links to cut; default: all between Nodes and the others. packet: links to disturb
+	// partition: links to block; default: all between Nodes and the others. packet: links to
+	// degrade
 	Links []Link `json:"links,omitempty"`
-	// partition: one side of the cut; other kinds: the nodes that it strikes
+	// partition: one side of it; other kinds: the affected nodes
 	Nodes []NodeID `json:"nodes,omitempty"`
 	// chooses the nodes when the fault begins; Nodes then has the result
 	Role *Role `json:"role,omitempty"`
@@ -31,7 +32,7 @@ type Fault struct {
 	Spare  NodeID     `json:"spare,omitempty"`  // membership: the machine that is added
 }
 
-// OfClients reports whether the fault cuts only links of [Clients], so that the nodes still reach
+// OfClients reports whether the fault blocks only links of [Clients], so that the nodes still reach
 // each other.
 func (f Fault) OfClients() bool {
 	return len(f.Links) > 0 && !slices.ContainsFunc(f.Links, func(l Link) bool {
@@ -39,22 +40,22 @@ func (f Fault) OfClients() bool {
 	})
 }
 
-// Evidence shows whether a fault did what it should. Times are since the beginning of the load.
+// Evidence holds the observations that verify a fault. Times are relative to the start of the load.
 type Evidence struct {
-	Injected time.Duration `json:"injected"`         // from when the fault was in force
+	Injected time.Duration `json:"injected"`         // from when the fault was active
 	Healed   time.Duration `json:"healed,omitempty"` // when healing it began
 	Probes   []Probe       `json:"probes,omitempty"`
 	Dropped  uint64        `json:"dropped,omitempty"` // packets dropped, without probes
 	// packets or disk operations that it changed, delayed or failed
 	Hit uint64 `json:"hit,omitempty"`
-	// why the fault is not proven; empty if nothing went wrong
+	// why the fault could not be verified; empty if nothing went wrong
 	Problems []string `json:"problems,omitempty"`
-	// one of the problems is that it met nothing to strike, which is a matter of chance
+	// one of the problems is that, by chance, the fault had nothing to affect
 	Missed bool `json:"missed,omitempty"`
 }
 
-// Proven reports whether the fault struck, held until it was healed, and was healed. Without
-// probes, or without the time of the injection, nothing is proven.
+// Proven reports whether the fault was verified: it was injected, stayed active until it was
+// healed, and was healed. It is false without probes or without an injection time.
 func (e Evidence) Proven() bool {
 	return len(e.Problems) == 0 && len(e.Probes) > 0 && e.Injected > 0 && e.Healed >= e.Injected
 }
@@ -68,25 +69,26 @@ type Probe struct {
 	Time time.Duration `json:"time"` // since the beginning of the load
 }
 
-// A Skipper is a nemesis that may leave out faults that a cluster cannot have.
+// A Skipper is a nemesis that may skip faults that a cluster does not support.
 type Skipper interface {
-	// Skipped lists the faults that are left out. It is valid after Check has returned nil.
+	// Skipped lists the skipped faults. It is valid after Check has returned nil.
 	Skipped() []Skip
 }
 
-// A Nemesis causes faults of one or more kinds. Inject and Heal may be called concurrently for
+// A Nemesis injects faults of one or more kinds. Inject and Heal may be called concurrently for
 // different faults. For one fault, each is called once: first Inject, then Heal, even if Inject
 // failed.
 type Nemesis interface {
 	Name() string
-	// Check returns what the cluster lacks for these faults. It is called before anything starts.
+	// Check returns an error if the cluster does not support these faults. It is called before
+	// anything starts.
 	Check(c Cluster) error
-	// Plan draws the faults for a load of length span. All are healed before its end. The result
-	// depends only on the arguments.
+	// Plan generates a random schedule for a load of length span. All faults are healed before its
+	// end. The result depends only on the arguments.
 	Plan(r *rand.Rand, nodes []NodeID, span time.Duration) []Fault
-	// Inject causes the fault and proves that it is in force.
+	// Inject injects the fault and verifies that it is active.
 	Inject(ctx context.Context, c Cluster, f Fault, now func() time.Duration) (Evidence, error)
-	// Heal proves that the fault has held until now, undoes it, and proves that it is gone. It
-	// adds the proof to e.
+	// Heal verifies that the fault is still active, heals it, and verifies that it is gone. It adds
+	// its observations to e.
 	Heal(ctx context.Context, c Cluster, f Fault, e *Evidence, now func() time.Duration) error
 }

@@ -19,21 +19,22 @@ type Kind string
 const (
 	Invoke Kind = "invoke"
 	OK     Kind = "ok"   // it took effect, and the line has the result
-	Fail   Kind = "fail" // it certainly had no effect
+	Fail   Kind = "fail" // it definitely had no effect
 	Info   Kind = "info" // unknown: it may take effect at any later time, or never
 )
 
-// Functions that all checkers know. What an operation means to its workload is in Op.Action.
+// Functions that all checkers understand. Op.Action holds what an operation means to its workload.
 const (
 	Get         = "get"
 	Put         = "put"
 	Delete      = "delete"
 	ReplicaRead = "replica-read" // reads one node's own copy, at the end of a run
-	// asks one node at the end of a run whether it finds anything wrong with itself
+	// asks one node to check its invariants at the end of a run
 	Audit = "audit"
 )
 
-// Functions that only some stores have. For our own store its client library does Add and Remove.
+// Functions that only some stores support. The reference store implements Add and Remove in its
+// client library.
 const (
 	// sets Value if the current value is Element; otherwise it is a Fail without an Error
 	CAS    = "cas"
@@ -47,7 +48,7 @@ const (
 func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
 
 // AskQuiescent is the Action of the settle phase if a third-party store is asked whether it is
-// quiescent. Without it, only a deadline tells when the store should have converged.
+// quiescent. Otherwise the store must converge by a deadline.
 const AskQuiescent = "ask-quiescent"
 
 // Process numbers of lines that come from no client.
@@ -61,8 +62,8 @@ type Phase string
 
 // Phases, in the order of a run.
 const (
-	Load Phase = "load" // clients work and faults strike
-	// all faults are healed; the harness waits until the cluster is quiet
+	Load Phase = "load" // clients work and faults are injected
+	// all faults are healed; the harness waits until the cluster is quiescent
 	Settle Phase = "settle"
 	Final  Phase = "final" // every key is read on every replica
 )
@@ -110,12 +111,12 @@ type Op struct {
 	// replica read: a digest of the copy; equal copies have equal digests
 	State string `json:"state,omitempty"`
 	Meta  *Meta  `json:"meta,omitempty"` // how the store says it served the request
-	// audit: what the node found wrong with itself; episode: what its model did
+	// audit: the invariant violations that the node found; episode: those that its model found
 	Flaws []Flaw `json:"flaws,omitempty"`
 	Error string `json:"error,omitempty"`
-	// the error says that the request, or what the store holds, is wrong
+	// the error blames the request or the stored data
 	Blamed bool `json:"blamed,omitempty"`
-	// it waited when the run was cut short, so its failure says nothing about the store
+	// it was pending when the run was interrupted, so its failure says nothing about the store
 	GivenUp bool `json:"given_up,omitempty"`
 
 	Fault    *Fault    `json:"fault,omitempty"`    // lines of faults
@@ -168,11 +169,11 @@ type Sibling struct {
 	Write string `json:"write,omitempty"`
 }
 
-// Unfinished is the kind of [Flaw] for background work that must end by itself after the last
-// fault, and did not.
+// Unfinished is the kind of [Flaw] for background work that did not finish after the last fault was
+// healed.
 const Unfinished = "unfinished"
 
-// A Flaw is something that a node found wrong with itself.
+// A Flaw is an invariant violation that was found in a node.
 type Flaw struct {
 	Kind  string `json:"kind"`
 	Count int    `json:"count"` // how often it was found; at least 1
@@ -205,8 +206,8 @@ type Meta struct {
 	Coordinator NodeID  `json:"coordinator,omitempty"`
 	Forwarded   bool    `json:"forwarded,omitempty"`
 	Replies     []Reply `json:"replies,omitempty"`
-	Hinted      int     `json:"hinted,omitempty"`   // hints that stand-ins stored
-	Degraded    bool    `json:"degraded,omitempty"` // the quorum was reached only with stand-ins
+	Hinted      int     `json:"hinted,omitempty"`   // hints that fallback nodes stored
+	Degraded    bool    `json:"degraded,omitempty"` // the quorum was reached only with fallback nodes
 	// write: only the coordinator has it on disk for certain
 	Buffered bool `json:"buffered,omitempty"`
 	// replicas that were repaired before the answer
@@ -226,16 +227,17 @@ type Reply struct {
 	RTT   time.Duration `json:"rtt,omitempty"`
 }
 
-// Definite reports whether an error of a [Client] proves that the operation had no effect and
-// never will. Such an error has a method Definite() bool that returns true. All other errors are
-// indefinite: the operation may have taken effect. If in doubt, leave an error indefinite. That
-// can hide a bug of the store, but never reports one that is not there.
+// Definite reports whether an error of a [Client] is a definite failure: the operation had no
+// effect and never will. Such an error has a method Definite() bool that returns true. After any
+// other error the outcome is indeterminate. If in doubt, leave an error indeterminate: that can
+// hide a bug in the store, but never causes a false report.
 func Definite(err error) bool {
 	var d interface{ Definite() bool }
 	return errors.As(err, &d) && d.Definite()
 }
 
-// NotDone wraps an error to say that the operation had no effect and never will. See [Definite].
+// NotDone marks an error as a definite failure: the operation had no effect and never will. See
+// [Definite].
 func NotDone(err error) error { return notDone{err} }
 
 type notDone struct{ error }
@@ -248,7 +250,7 @@ func (e notDone) Unwrap() error { return e.error }
 //   - OK: there was no error
 //   - Fail: a read failed, or a write was definitely not done. A compare-and-set that found
 //     another value is a Fail without an Error
-//   - Info: nobody knows whether the write took effect
+//   - Info: the outcome of the write is indeterminate
 func Complete(op Op, err error) Op {
 	switch {
 	case err == nil:

@@ -11,9 +11,9 @@ const (
 	TaskRotate  = "rotate"  // all trust a new authority, and get certificates and a token at the end
 )
 
-// An Operator is a target whose nodes operators can give tasks while they serve. Each task has a
-// beginning and an end. An error means that the node has not done what it was asked for. done says
-// in a few words what it did.
+// An Operator is a target whose nodes can run administrative tasks while they serve. Each task has
+// a beginning and an end. An error means that the node did not perform the task; done briefly
+// describes what it did.
 type Operator interface {
 	// Tasks lists the tasks that its nodes can do.
 	Tasks() []string
@@ -35,7 +35,7 @@ const (
 type Rotator interface {
 	// Rotate does a step. Calls must not overlap.
 	Rotate(Rotation) error
-	// Strangers returns the numbers of clients that the nodes must not take for operators. There
+	// Strangers returns the numbers of clients that the nodes must not accept as operators. There
 	// are none if the cluster runs without credentials.
 	Strangers() []int
 	// Newcomers returns the numbers of two operators that have no connection yet. The second has

@@ -7,9 +7,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Perform does one operation and returns its completion.
-// Every [Client] does gets, puts and deletes; other functions need a [Doer]. An operation that the
-// client cannot do is a Fail, because nothing was sent. Its own options come before r and w.
+// Perform executes one operation and returns its completion. Every [Client] supports gets, puts and
+// deletes; other functions need a [Doer]. An unsupported operation is a Fail, because nothing was
+// sent. The operation's own options take precedence over r and w.
 func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions) Op {
 	if op.Request != nil {
 		r, w = op.Request.Read, op.Request.Write
@@ -33,7 +33,7 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 		}
 		got, err = more.Do(ctx, op)
 	}
-	// An error may tell how the request was served, too.
+	// An error may report how the request was served, too.
 	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write,
 		got.State, got.Meta
 	op.Flaws = got.Flaws
@@ -54,6 +54,6 @@ func (w Workload) Perform(ctx context.Context, c Client, op Op) Op {
 	return Perform(ctx, c, op, w.Read, w.Write)
 }
 
-// A Blamer is a [Client] that can tell why a request failed: Blames reports whether an error says
-// that the request itself, or what the store holds, is wrong. Workloads make no wrong requests.
+// A Blamer is a [Client] that can classify errors: Blames reports whether an error blames the
+// request itself or the stored data. Workloads never send invalid requests.
 type Blamer interface{ Blames(err error) bool }

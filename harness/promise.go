@@ -8,7 +8,7 @@ import (
 // A Promise is the consistency model that a store claims. It decides which checkers a run uses.
 type Promise string
 
-// Promises.
+// Consistency models.
 const (
 	Linearizable  Promise = "linearizable"
 	SessionOrder  Promise = "session"
@@ -17,14 +17,14 @@ const (
 	LastWriteWins Promise = "lww"
 )
 
-// A Claim explains a promise.
+// A Claim describes a consistency model.
 type Claim struct {
 	Promise Promise
 	Doc     string // what the store claims
 	name    string // in a sentence
 }
 
-// Claims lists all promises, the strongest first.
+// Claims lists all consistency models, the strongest first.
 func Claims() []Claim {
 	return []Claim{
 		{
@@ -50,7 +50,7 @@ func Claims() []Claim {
 	}
 }
 
-// ParsePromise finds a promise by its name.
+// ParsePromise returns the consistency model with the given name.
 func ParsePromise(s string) (Promise, error) {
 	var known []string
 	for _, c := range Claims() {

@@ -3,8 +3,8 @@ package harness
 // The names in this file belong to the reference store: only its target, its workloads and its
 // checkers use them. They are in this package because releases have exported them from here.
 
-// Episode is a function of our own store: several calls of its client library, whose answers a
-// model judges. Action is the theme, and Element the seed of the calls.
+// Episode is a function of the reference store: a model-based test sequence of calls to its client
+// library. Action is the theme, and Element the seed of the calls.
 const Episode = "episode"
 
 // Themes of episodes.
@@ -15,10 +15,10 @@ const (
 	OfOptions = "options" // of requests, buckets and nodes
 )
 
-// Themes lists them.
+// Themes lists the themes of episodes.
 func Themes() []string { return []string{OfKeys, OfTime, OfValues, OfOptions} }
 
-// Kinds of flaws that the reference store's audits, monitor and model report.
+// Kinds of invariant violations that the reference store's audits, monitor and model report.
 const (
 	TreeDrift     = "tree-drift"     // a hash tree does not match the records below it
 	DamagedRecord = "damaged-record" // the stored bytes cannot be what was written
@@ -47,8 +47,8 @@ const (
 	StuckHints = "stuck-hints"
 	// background work did not slow down while clients' requests were late
 	Starved = "starved"
-	// an answer, at any time of the run, that contradicts its request or another answer; the flaw
-	// names the node that gave it
+	// an answer, at any time of the run, that contradicts its request or another answer; the
+	// violation names the node that gave it
 	WrongAnswer = "wrong-answer"
 
 	// A monitor of a simulated cluster sees these, at any time of the run. They name the node, too.

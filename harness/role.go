@@ -10,7 +10,7 @@ const (
 	HintHolder     = "hint-holder"     // the node that holds the most hints for others
 )
 
-// A Role says which nodes a fault strikes by what they do when it begins.
+// A Role selects the nodes of a fault by their function at the time of injection.
 type Role struct {
 	Name string `json:"name"` // one of the constants above
 	// the key that the role is about, except for hint holders; default: that of the latest
@@ -21,7 +21,7 @@ type Role struct {
 
 // A RoleFinder is a target that knows which nodes have a role.
 type RoleFinder interface {
-	// Find returns the nodes that have a role now, sorted. It may be that no node has it: that is
-	// no error. A role that the target does not know is an error.
+	// Find returns the nodes that currently have a role, sorted. The result may be empty. An
+	// unknown role is an error.
 	Find(ctx context.Context, c Cluster, r Role) ([]NodeID, error)
 }

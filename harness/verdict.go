@@ -30,8 +30,8 @@ func Worst(vs ...Verdict) Verdict {
 	return worst
 }
 
-// A Checker judges a history. It must not change the history, and is safe for concurrent use. The
-// same history gives the same finding, unless the context ends first: then it is Unknown.
+// A Checker checks a history. It must not modify the history, and is safe for concurrent use. The
+// same history gives the same finding, unless the context ends first: then the finding is Unknown.
 type Checker interface {
 	Name() string
 	Check(ctx context.Context, h []Op) Finding
@@ -59,7 +59,7 @@ type Finding struct {
 	Picture   []byte             `json:"-"` // an HTML page, if the checker draws one
 }
 
-// An Anomaly is one broken promise with a small piece of evidence.
+// An Anomaly is one violation of a guarantee, with a small piece of evidence.
 type Anomaly struct {
 	// "lost-write", "divergent", "false-sibling", "not-linearizable", ...
 	Kind    string   `json:"kind"`
@@ -72,15 +72,15 @@ type Anomaly struct {
 	Core []int `json:"core,omitempty"`
 }
 
-// An Event must have happened, or the run is unknown. Otherwise a run in which no fault had any
-// effect would pass.
+// An Event is something that must occur in a run, or its verdict is unknown. This keeps a run from
+// passing when no fault had any effect.
 type Event struct {
 	Name  string            // "a write was hinted"
 	Count func(h []Op) int  // how often it happened
 	Needs func(n Plan) bool // whether it can happen in this plan; nil: always
 }
 
-// A Plan says what a run is meant to do.
+// A Plan is the configuration of a run.
 type Plan struct {
 	Suite       string        `json:"suite"`
 	Workload    string        `json:"workload"`
@@ -99,17 +99,18 @@ type Plan struct {
 	Schedule []Fault      `json:"schedule"`
 	// faults that the nemesis causes elsewhere, but cannot cause here
 	Skipped []Skip `json:"skipped,omitempty"`
-	Terms   Terms  `json:"terms,omitzero"` // what a store of others promises
-	// the bug that is planted in the store; empty: none
+	Terms   Terms  `json:"terms,omitzero"` // the guarantees of a third-party store
+	// the bug that is seeded in the store for mutation testing; empty: none
 	Mutant string `json:"mutant,omitempty"`
-	// the run proves that the harness notices: clients ask for what the store does not promise, and
-	// the checkers must find that
+	// a control run: clients rely on more than the store guarantees, and the checkers are expected
+	// to find a violation
 	Control bool   `json:"control,omitempty"`
 	Repeat  string `json:"repeat"` // the command that repeats the run
 }
 
-// Terms say what a store of others promises and how it was set up. They are empty for our own
-// store, whose workloads know its promises. Only Where is set if somebody else started its nodes.
+// Terms describe the guarantees and the configuration of a third-party store. They are empty for
+// the reference store, whose workloads define its guarantees; only Where is set if the run did not
+// start its nodes.
 type Terms struct {
 	Promise   Promise `json:"promise"` // what the store claims
 	Says      string  `json:"says"`    // as a phrase: "linearizability for registers"
@@ -124,7 +125,7 @@ type Terms struct {
 	Pace   Pace   `json:"pace,omitzero"`  // the times that the run allowed the store
 }
 
-// A Pace says how long a store may take for what runs have to wait for. Zero is the default.
+// A Pace holds the time limits that a run allows a store. A zero field means the default.
 type Pace struct {
 	// until all nodes have noticed that another one is gone. Faults last longer.
 	Notice time.Duration `json:"notice,omitempty"`
@@ -149,7 +150,7 @@ type Where struct {
 	Quiescent string `json:"quiescent,omitempty"`
 }
 
-// Abilities are what the clients of a store can do.
+// Abilities describe what the clients of a store support.
 type Abilities struct {
 	Can []string `json:"can,omitempty"` // of [Functions], and custom ones
 	// answers carry a token, and a put with it supersedes what the token covers
@@ -160,7 +161,8 @@ type Abilities struct {
 	Collects bool `json:"collects,omitempty"`
 }
 
-// A Skip is a group of faults that was left out because this cluster or target cannot have it.
+// A Skip is a group of faults that was skipped because the cluster or the target does not support
+// it.
 type Skip struct {
 	Kind string `json:"kind"`
 	Name string `json:"name,omitempty"` // empty: all faults of the kind
@@ -178,30 +180,32 @@ type Result struct {
 	Faults   []FaultRecord `json:"faults"`
 	Events   []EventRecord `json:"events"`
 	Missing  []string      `json:"missing,omitempty"` // required events that did not happen
-	// the verdict is unknown only because required events are missing, or faults met nothing
+	// the verdict is unknown only because required events are missing, or faults had nothing to
+	// affect
 	Thin    bool          `json:"thin,omitempty"`
 	Stats   Stats         `json:"stats"`
 	Latency Latency       `json:"latency,omitzero"`
 	Started time.Time     `json:"started"`
 	Phases  []PhaseRecord `json:"phases"`
 	Dir     string        `json:"-"` // results folder
-	// what the checkers have seen in a run that has not finished; it is no verdict
+	// preliminary findings of a run that has not finished; not a verdict
 	SoFar string `json:"so_far,omitempty"`
 }
 
-// Found reports whether the run broke a promise that it was there to break.
+// Found reports whether a control run found the violation that it was expected to find.
 func (r Result) Found() bool { return r.Verdict == Invalid && r.Plan.MustFind() }
 
-// Word tells the verdict to people, see [Plan.Word].
+// Word returns the verdict for display; see [Plan.Word].
 func (r Result) Word() string { return r.Plan.Word(r.Verdict) }
 
-// MustFind reports whether the run is there to break a promise, which the checkers must notice.
+// MustFind reports whether this is a control run, in which the checkers are expected to find a
+// violation.
 func (p Plan) MustFind() bool { return p.Control || p.Mutant != "" }
 
-// WordFound is the word for a broken promise that a run was there to break.
+// WordFound is the verdict shown for the violation that a control run is expected to find.
 const WordFound = "found, as it must be"
 
-// Word tells a verdict on a run to people, who must not take what a control run finds for bad news.
+// Word returns a verdict for display. A violation in a control run is shown as [WordFound].
 func (p Plan) Word(v Verdict) string {
 	if v == Invalid && p.MustFind() {
 		return WordFound
@@ -236,16 +240,16 @@ type Stats struct {
 	Info int `json:"info"`
 }
 
-// Latency tells how long acknowledged operations of clients took: half of them took P50 or less. It
-// is zero if there were none, or if the run is older than this field.
+// Latency holds latency percentiles of acknowledged client operations. It is zero if there were
+// none, or if the run was recorded before this field existed.
 type Latency struct {
 	P50  time.Duration `json:"p50"`
 	P99  time.Duration `json:"p99"`
 	P999 time.Duration `json:"p999"`
 }
 
-// A Workload says what clients do and how to judge it. It does not depend on a target or a
-// cluster.
+// A Workload defines what clients do and how the history is checked. It does not depend on a target
+// or a cluster.
 type Workload struct {
 	Name      string
 	Doc       string // one sentence

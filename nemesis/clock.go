@@ -14,10 +14,10 @@ import (
 // ClockKind is the kind of a [Clock]'s faults.
 const ClockKind = "clock"
 
-// A Clock sets wall clocks of one node or of a minority wrong: bump (ahead or behind by up to
-// ten minutes), drift (too fast or too slow), freeze (it stands still) and strobe (it jumps to
-// and fro). The zero value makes all of them. A fault waits until the one before it is healed.
-// That may take long, since a node that does not run cannot tell its time.
+// A Clock skews the wall clock of one node or of a minority: bump (ahead or behind by up to ten
+// minutes), drift (too fast or too slow), freeze (it stands still) and strobe (it jumps back and
+// forth). The zero value injects all of them. A fault waits until the previous one is healed, which
+// may take long, because the clock of a stopped node cannot be read.
 type Clock struct {
 	Names  []string        // default all
 	Timing schedule.Timing // its rhythm
@@ -74,7 +74,7 @@ func (k *Clock) Name() string { return clocks.title(k.Names) }
 
 func (k *Clock) kinds() []string { return []string{ClockKind} }
 
-// Check wants a cluster whose clocks can be set wrong, and known names.
+// Check requires a cluster that can skew clocks, and known fault names.
 func (k *Clock) Check(c harness.Cluster) error { return clocks.check(c, k.Names) }
 
 // Plan draws faults, one at a time.
@@ -82,8 +82,8 @@ func (k *Clock) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 	return clocks.draw(r, nodes, span, k.Timing, k.Names)
 }
 
-// Inject sets the clocks of the fault's nodes wrong. The proof: before, they are right.
-// A node that another fault keeps from running cannot be asked.
+// Inject verifies that the clocks of the fault's nodes are correct, and then skews them. A node
+// that another fault has stopped cannot be queried.
 func (k *Clock) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -111,8 +111,8 @@ func (k *Clock) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return *e.Evidence, errors.Join(errs...)
 }
 
-// Heal sets the clocks right. The proof: just before, they are wrong, by as much as they
-// have to be by then, and a strobing one is seen wrong and right; afterwards they are right.
+// Heal verifies that the clocks are off by the expected amount (a strobing clock must be seen both
+// skewed and correct), corrects them, and verifies that they are correct.
 func (k *Clock) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {
@@ -130,7 +130,7 @@ func (k *Clock) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 	}
 	defer k.end()
 	if e.Injected > 0 {
-		reg.await(ctx, f.Nodes, reg.serves) // others cannot tell their time
+		reg.await(ctx, f.Nodes, reg.serves) // others cannot report their time
 		k.holds(ctx, pr, cl, f)
 	}
 	var errs []error
@@ -150,7 +150,7 @@ func (k *Clock) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 	return nil
 }
 
-// holds proves that the clocks are wrong by as much as they have to be.
+// holds verifies that the clocks are wrong by as much as they have to be.
 func (k *Clock) holds(ctx context.Context, e proof, cl harness.ClockSkewer, f harness.Fault) {
 	if f.Skew.Strobe == 0 {
 		seenRight := lastBefore(*e.Evidence)
@@ -196,7 +196,7 @@ func (k *Clock) holds(ctx context.Context, e proof, cl harness.ClockSkewer, f ha
 // lastBefore is when the clocks were last seen right. They went wrong between then and the
 // injection.
 func lastBefore(e harness.Evidence) (at time.Duration) {
-	at = e.Injected // nobody could be asked
+	at = e.Injected // no node could be asked
 	for _, p := range e.Probes {
 		if p.When == before {
 			at = p.Time

@@ -12,9 +12,9 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// Compose plays several nemeses at the same time. Each plans on its own, so their faults
-// overlap. The plans are then adjusted so that each fault can be proven (see overlap.go). A
-// fault goes to the first nemesis that makes its kind.
+// Compose runs several nemeses at the same time. Each plans independently, so their faults overlap.
+// The plans are then adjusted so that every fault can be verified (see overlap.go). A fault goes to
+// the first nemesis that handles its kind.
 func Compose(parts ...harness.Nemesis) harness.Nemesis {
 	if len(parts) == 1 {
 		return parts[0]
@@ -28,8 +28,8 @@ func Compose(parts ...harness.Nemesis) harness.Nemesis {
 	return composed(slices.Clone(parts))
 }
 
-// Possible plays those of several nemeses that the cluster can have. Check finds out which
-// these are; until then it is all of them. Its name lists those that are left.
+// Possible composes those of the nemeses that the cluster supports. Check determines which these
+// are; until then it includes all of them. Its name lists the remaining ones.
 func Possible(parts ...harness.Nemesis) harness.Nemesis {
 	return &possible{Nemesis: Compose(parts...), parts: parts}
 }
@@ -63,7 +63,7 @@ func (p *possible) Check(cl harness.Cluster) error {
 // Meet tells all of them, since Check is still to find out which are left.
 func (p *possible) Meet(t harness.Target) { composed(p.parts).Meet(t) }
 
-// Skipped tells which nemeses are left out, and what those that are not leave out.
+// Skipped reports which nemeses are left out, and what those that are not leave out.
 func (p *possible) Skipped() []harness.Skip {
 	return append(slices.Clone(p.left), skippedBy(p.Nemesis)...)
 }

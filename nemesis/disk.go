@@ -16,15 +16,15 @@ import (
 // DiskKind is the kind of a [Disk]'s faults.
 const DiskKind = "disk"
 
-// A Disk makes the disks of a minority bad, since a single disk may not be used at all: slow,
-// write-errors, read-errors, full, read-only, rotten, which flips a bit in a file of a stopped
-// node, and rotting, which does so while the node runs. The zero value makes those of them that the
-// checked cluster can make.
+// A Disk injects disk faults on a minority of nodes, since a single disk may be idle: slow,
+// write-errors, read-errors, full, read-only, rotten (a flipped bit in a file of a stopped node)
+// and rotting (the same while the node runs). The zero value injects those that the checked cluster
+// supports.
 //
-// Names may ask for others. Truncated removes the end of a file: if that was a log, a store cannot
-// know that anything is missing. Wrong bits that the node itself writes, and that other owners'
-// copies mend: bad-hints and bad-records. Bit-flips are wrong bits that the storage engine's
-// checksums did not find, which a store need not withstand.
+// Other faults must be named. With truncated, a file loses its end; if it was a log, the store
+// cannot detect the loss. With bad-hints and bad-records, the node itself writes corrupted data,
+// which other replicas must repair. With bit-flips, reads return corruption that the storage
+// engine's checksums missed, which a store need not tolerate.
 type Disk struct {
 	Names  []string        // default all
 	Timing schedule.Timing // its rhythm
@@ -93,8 +93,8 @@ func (d *Disk) Name() string { return disks.title(d.Names) }
 
 func (d *Disk) kinds() []string { return []string{DiskKind} }
 
-// Check wants a cluster that can make disks bad, and known names that it can make, or
-// without names that it can make at least one. It notes which.
+// Check requires a cluster that can inject disk faults. It must support all named faults or,
+// without names, at least one. Check records which.
 func (d *Disk) Check(c harness.Cluster) (err error) {
 	if err = disks.check(c, d.Names); err == nil {
 		d.ability, err = disks.ability(c, d.Names, c.(harness.DiskFaulter).DiskFaults(),
@@ -103,10 +103,10 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 	return err
 }
 
-// Plan draws faults, one at a time. Hints are written only while another fault is in force, so
-// bad-hints last longer and leave time after the last. Between two faults of bad-records the
-// other owners need time to mend the records. All of them strike one node: damage that nobody has
-// read stays, and a record that is damaged on two owners cannot be restored.
+// Plan schedules faults one at a time. Hints are written only while another fault is active, so
+// bad-hints faults last longer and leave time after the last one. Between two bad-records faults
+// the other owners need time to repair the records. All of these affect the same node: corruption
+// stays until it is read, and a record that is corrupted on two owners cannot be restored.
 func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	t := d.Timing
 	if slices.Contains(d.Names, harness.DiskBadHints) {
@@ -129,8 +129,8 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	return faults
 }
 
-// Inject makes the disks of the fault's nodes bad, but for those that are dead. The proof:
-// before, their disks are well. What the disks did is asked at the heal.
+// Inject verifies that the disks of the fault's live nodes are healthy, and then injects the fault.
+// Its effect is verified by Heal.
 func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -169,9 +169,9 @@ func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return *e.Evidence, errors.Join(errs...)
 }
 
-// Heal makes the disks well. A store may have given up a disk that failed, so its process
-// is ended in an orderly way and begun again, once no other fault holds the node. The
-// proof: just before, the fault has hit operations; afterwards nothing is hit any more.
+// Heal verifies that the fault has affected disk operations, heals it, and verifies that it affects
+// no more. A store may have abandoned a failed disk, so its process is shut down gracefully and
+// restarted once no other fault holds the node.
 func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {

@@ -32,8 +32,8 @@ func truncated(r *rand.Rand) harness.DiskFault {
 	return f
 }
 
-// damage injects a fault that damages files. The proof: before, the nodes live and no file is
-// damaged.
+// damage injects a fault that damages files. It verifies that, before, the nodes live and no file
+// is damaged.
 func (d *Disk) damage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil {
@@ -87,8 +87,8 @@ func (e proof) harmed(ctx context.Context, cl harness.DiskFaulter, n harness.Nod
 }
 
 // mend heals a fault that damages files: it stops the nodes, restores files that are still
-// damaged, and starts them. The proof: just before, files are damaged; afterwards none is, and
-// the nodes live.
+// damaged, and starts them. It verifies that, just before, files are damaged; afterwards none is,
+// and the nodes live.
 func (d *Disk) mend(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil {

@@ -1,28 +1,29 @@
-// Package nemesis injects faults and proves that they struck, held and healed.
+// Package nemesis injects faults, and verifies that each one took effect, stayed active and was
+// healed.
 //
-// A kind of fault, such as "clock", is a [Kind]: a value that says what the kind is called, which
-// named faults it has, and which capability of a cluster it takes. Its nemesis, such as [Clock],
-// acts on the cluster through that capability alone. It observes the cluster before the fault,
-// while what the fault will break still works; while the fault is in force, just before the heal
-// at the latest; and after the heal. These observations are the fault's [harness.Evidence]. One
-// that is not as it should be is a problem there, and makes the run unknown.
+// A [Kind] describes a kind of fault, such as "clock": its name, its named faults, and the
+// capability that it requires of a cluster. Its nemesis, such as [Clock], acts on the cluster only
+// through that capability. It probes the cluster three times: before the injection; while the fault
+// is active, at the latest just before healing; and after healing. These observations are the
+// fault's [harness.Evidence]. An unexpected one is recorded there as a problem, and makes the run
+// unknown.
 //
-// Faults may overlap. The registry (registry.go) lists which faults keep which nodes from running,
-// so that one fault's work is not taken for the failure of another. A plan of several kinds is
-// adjusted so that each fault can be proven (overlap.go). A nemesis serves one run. Package
-// schedule decides when faults strike, package grudge which links a partition cuts.
+// Faults may overlap. The registry (registry.go) tracks which faults have stopped which nodes, so
+// that the effect of one fault is not mistaken for the failure of another. A plan of several kinds
+// is adjusted so that every fault can be verified (overlap.go). A nemesis is used for one run.
+// Package schedule decides when faults are injected, and package grudge which links a partition
+// blocks.
 //
 // # Add a fault to a kind
 //
-// If clusters can already do what it takes, the fault is one entry in the Faults of its kind, for
-// example in clock.go. Put it last and wrap it in asked: a fault that takes part without being
-// asked for changes the plans of stored seeds (golden_test.go). Then run "make golden", which
-// writes the table in docs/FAULTS.md.
+// If clusters already have the capability, the fault is one entry in the Faults of its kind, for
+// example in clock.go. Put it last and wrap it in asked, which makes it opt-in: a new default fault
+// would change the plans of stored seeds (golden_test.go). Then run "make golden", which writes the
+// table in docs/FAULTS.md.
 //
 // # Add a way to disturb packets
 //
-// The fault "nth" drops every third packet. Clusters could not do that before, so it took these
-// steps, in order:
+// The fault "nth", which drops every third packet, is an example. It consists of these parts:
 //
 //  1. harness/disturbance.go: a constant ShapeNth, a field Nth of [harness.Shape], and a line in
 //     Shape.effects. The simulation offers it from here on.
@@ -35,7 +36,7 @@
 //  5. nemesis/packet.go: the entry "nth" in the Faults of packets.
 //  6. "make golden", then "cartwheel test --cluster sim --nemesis packet=nth".
 //
-// [Packet] proves it like all others: by the packets that the fault has hit.
+// [Packet] verifies it like all others, by counting the affected packets.
 //
 // # Add a kind
 //
@@ -49,6 +50,6 @@
 // If no capability of a cluster fits, declare one in harness/cluster.go and implement it in
 // harness/cluster/fake, sim and docker, with a test in clustertest. If its faults have parameters,
 // [harness.Fault] gets a field for them, and schedule.Validate a check. Checkers hold the store to
-// no promise of availability under a kind that they do not know: see reachOf in
+// no availability guarantee under a kind that they do not know: see reachOf in
 // harness/checker/timeline/reach.go.
 package nemesis

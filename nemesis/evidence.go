@@ -19,7 +19,7 @@ const (
 const (
 	// at links that have to be open, before they count as cut: bad ones lose probes
 	looksMax = 6
-	// failed probes told one by one, for each stage and expectation
+	// failed probes reported one by one, for each stage and expectation
 	probesMax = 20
 	// for a node to be started by whoever holds it, and to tell its time
 	beginLimit = 8 * time.Second
@@ -29,7 +29,7 @@ const (
 	heldLimit = time.Minute // for other faults to let go of most nodes
 )
 
-// proof collects evidence.
+// A proof collects evidence.
 type proof struct {
 	*harness.Evidence
 	now func() time.Duration
@@ -39,7 +39,7 @@ func (p proof) problem(format string, args ...any) {
 	p.Problems = append(p.Problems, fmt.Sprintf(format, args...))
 }
 
-// missed notes the problem that the fault met nothing to strike.
+// missed notes the problem that the fault met nothing to affect.
 func (p proof) missed(why string) {
 	p.Missed = true
 	p.problem("%s", why)

@@ -21,11 +21,12 @@ const (
 	SignalTerm = "TERM" // the process is asked to end in an orderly way
 )
 
-// A Kill ends processes; its heal starts them again on the same disks. The zero value makes
-// one, minority, majority, all (at once), rolling (all in turn), and by SIGTERM terminate (one
-// node) and upgrade (all in turn).
+// A Kill crashes processes, and heals by restarting them on the same disks. The zero value injects
+// one, minority, majority, all (at once), rolling (one after another), and, with SIGTERM, terminate
+// (one node) and upgrade (one after another).
 type Kill struct {
-	// whom; default all of these; also roles, see [harness.Role], and lists of nodes ("n1-n3")
+	// the faults to inject; default all of the above; also roles, see [harness.Role], and lists of
+	// nodes ("n1-n3")
 	Names  []string
 	Timing schedule.Timing // its rhythm
 
@@ -37,8 +38,8 @@ type Kill struct {
 type Evictor interface {
 	// DeletePod deletes the node's pod, with its usual grace period.
 	DeletePod(ctx context.Context, n harness.NodeID) error
-	// Drain closes the pod's machine for new pods until Restart, and evicts the pod. While a
-	// disruption budget forbids that, it leaves both as they are.
+	// Drain cordons the pod's machine until Restart, and evicts the pod. While a disruption budget
+	// forbids the eviction, it changes neither.
 	Drain(ctx context.Context, n harness.NodeID) (allowed bool, err error)
 }
 
@@ -89,7 +90,7 @@ func (k *Kill) Name() string { return kills.title(k.Names) }
 
 func (k *Kill) kinds() []string { return []string{KillKind} }
 
-// Check wants a cluster whose processes can be killed and started again, and known names.
+// Check requires a cluster that can kill and restart processes, and known fault names.
 func (k *Kill) Check(c harness.Cluster) error {
 	if slices.ContainsFunc(k.Names, evicts) && !has[Evictor](c) {
 		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
@@ -97,7 +98,7 @@ func (k *Kill) Check(c harness.Cluster) error {
 	return kills.plus(listed(k.Names, c.Nodes())).check(c, k.Names)
 }
 
-// Plan draws kills, one at a time. One in turn is a fault for each node.
+// Plan schedules kills one at a time. A rolling kill becomes one fault for each node.
 func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var plan []harness.Fault
 	for _, f := range kills.plus(listed(k.Names, nodes)).draw(r, nodes, span, k.Timing, k.Names) {
@@ -131,9 +132,9 @@ func inTurn(f harness.Fault) []harness.Fault {
 	return faults
 }
 
-// Inject kills the fault's nodes, one after the other without a pause. A process that is
-// paused is resumed first if it is only asked to end, because it would not hear. The proof:
-// before, they live; then none does, but one that no fault kills.
+// Inject kills the fault's nodes in immediate succession. Before SIGTERM, a paused process is
+// resumed so that it can handle the signal. Inject verifies that the nodes were alive before and
+// are dead afterwards, and that a node that no fault kills is still alive.
 func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -223,9 +224,9 @@ func terminate(ctx context.Context, c harness.Killer, n harness.NodeID) error {
 	return nil
 }
 
-// Heal starts the fault's nodes again, save those that another fault keeps dead. One that
-// does not start, perhaps since its disk is bad, is tried again and again. The proof: just
-// before, they are still dead; afterwards they live.
+// Heal restarts the fault's nodes, except those that another fault keeps dead. It retries a node
+// that does not start, for example because of a disk fault. It verifies that the nodes were still
+// dead before and are alive afterwards.
 func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {
@@ -273,7 +274,7 @@ func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.
 	return err
 }
 
-// holds proves that the fault's nodes are dead and that, unless faults hold all nodes, one of
+// holds verifies that the fault's nodes are dead and that, unless faults hold all nodes, one of
 // the others lives. Not all others need to live: a store may end because another fault has made
 // its disk bad.
 func (k *Kill) holds(ctx context.Context, e proof, cl harness.Killer, nodes []harness.NodeID,

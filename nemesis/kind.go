@@ -13,23 +13,23 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A Kind is what the rest of the program knows of a kind of fault. Command lines, plans, error
-// messages and the table in docs/FAULTS.md are made of it.
+// A Kind describes a kind of fault. Command lines, plans, error messages and the table in
+// docs/FAULTS.md are derived from it.
 type Kind struct {
 	Name string // on command lines, in schedules and in reports: "clock"
-	// Faults are its named faults. Seeds draw them in this order, so a new one stands last and is
-	// asked for: anything else changes the plans of stored seeds.
+	// Faults are its named faults. Seeds select them by position, so a new one must come last and
+	// be opt-in. Anything else changes the plans of stored seeds.
 	Faults []schedule.Maker
-	// New makes the nemesis that injects, heals and proves the named faults; without names all
-	// those that need not be asked for.
+	// New returns the nemesis that injects, verifies and heals the named faults; without names, all
+	// that are not opt-in.
 	New func(names []string, t schedule.Timing) harness.Nemesis
 
-	// How the fault is made in containers and in the simulation, and how it is proven, in a few
+	// How the fault is injected in containers and in simulation, and how it is verified, in a few
 	// words.
 	Containers, Simulated, Proof string
 
-	// Able reports whether a cluster has the capability that the kind takes. The cluster may still
-	// refuse the kind, see [harness.Refuser].
+	// Able reports whether a cluster has the capability that the kind requires. The cluster may
+	// still refuse the kind, see [harness.Refuser].
 	Able func(harness.Cluster) bool
 
 	needs string // the capability, in words that follow "cannot"
@@ -49,7 +49,7 @@ func has[Capability any](c harness.Cluster) bool {
 	return ok
 }
 
-// stops reports whether the fault's nodes serve nobody while it is in force.
+// stops reports whether the fault's nodes serve nobody while it is active.
 func stops(f harness.Fault) bool {
 	return slices.ContainsFunc(kinds, func(k Kind) bool { return k.Name == f.Kind && k.stops })
 }
@@ -85,8 +85,8 @@ func (k Kind) chosen(names []string) (chosen []schedule.Maker) {
 	return chosen
 }
 
-// Fits reports whether one of the named faults can strike a cluster of so many nodes. No names mean
-// what they mean to New.
+// Fits reports whether any of the named faults is possible with the given number of nodes. An empty
+// list has the same meaning as for New.
 func (k Kind) Fits(names []string, nodes int) bool {
 	return slices.ContainsFunc(k.chosen(names), func(m schedule.Maker) bool {
 		return m.Nodes <= nodes
@@ -139,7 +139,7 @@ type ability struct {
 	lacks []harness.Skip
 }
 
-// Skipped tells what the cluster cannot do.
+// Skipped reports what the cluster cannot do.
 func (a *ability) Skipped() []harness.Skip { return a.lacks }
 
 // either is what was asked for, or else what the cluster can make.

@@ -66,12 +66,12 @@ func (l *lock) await(ctx context.Context, e proof, f harness.Fault) error {
 	return fmt.Errorf("inject %s: %w", f.ID, err)
 }
 
-// turns keeps two faults of a nemesis from being in force at once, since their proofs would
+// turns keeps two faults of a nemesis from being active at once, since their probes would
 // look at the same clock or disk. Plans keep them apart, but a heal may be late: it may wait
 // for a node to run.
 type turns struct {
-	turn  lock   // held while a fault is in force
-	begun string // the fault in force; guarded by the registry's lock
+	turn  lock   // held while a fault is active
+	begun string // the active fault; guarded by the registry's lock
 }
 
 // begin waits for the fault's turn and acquires the registry's lock.

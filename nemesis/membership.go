@@ -15,11 +15,11 @@ import (
 // MembershipKind is the kind of a [Membership]'s faults.
 const MembershipKind = "membership"
 
-// A Membership changes who is a member while the store serves and other faults strike: join (a
-// machine is added and becomes a member), leave (a member hands over what it holds) and replace
-// (a member dies with its disk, and an added machine takes its place). The zero value makes all
-// three, one at a time. The heal undoes the change, removes added machines, and waits until no
-// data is left to be moved.
+// A Membership changes the membership while the store serves and other faults are active: join (an
+// added machine becomes a member), leave (a member hands off its data) and replace (a member is
+// lost with its disk, and an added machine takes its place). The zero value injects all three, one
+// at a time. Healing reverts the change, removes added machines, and waits until all data has
+// moved.
 //
 // Names may ask for others:
 //
@@ -28,7 +28,7 @@ const MembershipKind = "membership"
 //   - late-leave, late-rebuild: the change begins when a partition has just ended.
 //   - amid-leave: a partition begins just before the change and ends with it (see [Compose]).
 //     The member that leaves is the one that hears the fewest others.
-//   - rebuild: a member loses its disk, and the node that begins anew on the same machine takes
+//   - rebuild: a member loses its disk, and the node that starts afresh on the same machine takes
 //     its place for good. Undoing it would copy the data once more, and hide what was lost.
 //   - zombie: a dead member is replaced, comes back with its disk and asks for its place.
 //   - evict: a member that works is replaced as if it were lost, and has to notice.
@@ -50,7 +50,7 @@ type Membership struct {
 	store harness.MemberChanger // nil: the target has none
 	// held while a change is made or undone, and by one that is not of a tour in between
 	turn  lock
-	begun []harness.Fault // changes in force; guarded by the registry's lock
+	begun []harness.Fault // active changes; guarded by the registry's lock
 	// by rebuild: the node that has lost its disk; guarded by the registry's lock
 	lost map[string]harness.NodeID
 	registered
@@ -96,11 +96,11 @@ func (m *Membership) Name() string { return memberships.title(m.Names) }
 
 func (m *Membership) kinds() []string { return []string{MembershipKind} }
 
-// Meet notes the store whose members change.
+// Meet records the target whose membership changes.
 func (m *Membership) Meet(t harness.Target) { m.store, _ = t.(harness.MemberChanger) }
 
-// Check wants a cluster that can have more machines and whose nodes can be killed, a
-// target whose members can change, and known names.
+// Check requires a cluster that can add machines and kill nodes, a target that can change its
+// membership, and known fault names.
 func (m *Membership) Check(c harness.Cluster) error {
 	err := memberships.check(c, m.Names)
 	if len(m.Names) > 1 && slices.Contains(m.Names, Tour) {
@@ -172,9 +172,9 @@ func (m *Membership) change(c harness.Cluster, f harness.Fault, e *harness.Evide
 	return ch, nil
 }
 
-// Inject makes the change. It waits for the change before, unless both are of one tour. The
-// proof: before, all nodes that serve know the members; then a node has accepted the change.
-// The heal asks who has heard of it.
+// Inject makes the change. It waits for the previous change, unless both belong to one tour. It
+// verifies that all serving nodes agreed on the membership before, and that a node accepted the
+// change. Heal verifies how far it has propagated.
 func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -279,7 +279,7 @@ func (ch change) membersWithout() []harness.NodeID {
 	return apply(ch.cluster.Nodes(), ch.inForce...)
 }
 
-// membersWith are the members that it should have while the change is in force.
+// membersWith are the members that it should have while the change is active.
 func (ch change) membersWith() []harness.NodeID { return apply(ch.membersWithout(), ch.fault) }
 
 // apply returns the members after some changes, sorted.
@@ -299,9 +299,9 @@ func apply(members []harness.NodeID, by ...harness.Fault) []harness.NodeID {
 	return members
 }
 
-// Heal undoes the change. The proof: just before, most nodes know the changed members; afterwards
-// every node that serves knows those without the change and has nothing left to move. What could
-// not be brought back is told.
+// Heal verifies that most nodes know the changed membership, and reverts the change. It then
+// verifies that every serving node knows the reverted membership and has no data left to move. It
+// reports whatever could not be restored.
 func (m *Membership) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
 	e *harness.Evidence, now func() time.Duration,
 ) error {

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness"
 )
 
-// None injects nothing. Runs with it are the control of all others.
+// None injects no faults. Runs with it are the baseline for all others.
 type None struct{}
 
 // Name returns "none".

@@ -15,9 +15,9 @@ import (
 // OperatorKind is the kind of an [Operator]'s faults.
 const OperatorKind = "operator"
 
-// An Operator does what operators do while the store serves: see [harness.TaskDrain] and the other
-// tasks. The store must not lose anything by it, and what was deleted must not come back. A task
-// waits until its node serves.
+// An Operator runs administrative tasks while the store serves; see [harness.TaskDrain] and the
+// other tasks. They must neither lose data nor resurrect deleted data. A task waits until its node
+// serves.
 type Operator struct {
 	Names  []string        // default all that the store's nodes can do
 	Timing schedule.Timing // its rhythm
@@ -51,10 +51,10 @@ func (o *Operator) Name() string { return operators.title(o.Names) }
 
 func (o *Operator) kinds() []string { return []string{OperatorKind} }
 
-// Meet notes the store whose nodes get tasks.
+// Meet records the target whose nodes run the tasks.
 func (o *Operator) Meet(t harness.Target) { o.store, _ = t.(harness.Operator) }
 
-// Check wants a target whose nodes can do the tasks.
+// Check requires a target whose nodes support the tasks.
 func (o *Operator) Check(c harness.Cluster) error {
 	err := operators.check(c, o.Names)
 	if o.store == nil {
@@ -88,7 +88,7 @@ func (o *Operator) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 	return operators.draw(r, nodes, span, o.Timing, names)
 }
 
-// Inject begins the task. The proof: the node says that it has done so.
+// Inject starts the task, and verifies it by the node's confirmation.
 func (o *Operator) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -108,7 +108,7 @@ func (o *Operator) Inject(ctx context.Context, c harness.Cluster, f harness.Faul
 	return *e.Evidence, nil
 }
 
-// Heal ends the task. The proof: the node says that it has done so.
+// Heal ends the task, and verifies that by the node's confirmation.
 func (o *Operator) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
 	e *harness.Evidence, now func() time.Duration,
 ) error {

@@ -65,8 +65,8 @@ func dropStunted(plan, before []harness.Fault) (kept []harness.Fault) {
 
 // quietAfterChanges moves partitions, pauses and kills out of the seconds after each change of
 // members. The change is undone then, which takes all nodes and never ends if they are cut
-// apart every few seconds. Faults still strike while the change is made. The changes of a tour
-// overlap, so the seconds before each of them are kept quiet too.
+// apart every few seconds. Faults are still injected while the change is made. The changes of a
+// tour overlap, so the seconds before each of them are kept quiet too.
 func quietAfterChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, m := range faults {
@@ -81,7 +81,7 @@ func quietAfterChanges(faults []harness.Fault) []harness.Fault {
 	return dropUnusedCuts(dropStunted(plan, faults))
 }
 
-// keepOut shortens partitions, pauses and kills so that none is in force in a part of the load.
+// keepOut shortens partitions, pauses and kills so that none is active in a part of the load.
 func keepOut(plan []harness.Fault, from, to time.Duration) {
 	for i := range plan {
 		f := &plan[i]
@@ -120,7 +120,7 @@ func cutBeforeChanges(r *rand.Rand, faults []harness.Fault) []harness.Fault {
 
 // startLateChanges moves each "late" change of members to the end of the nearest partition.
 // What was written during the partition is then still on its way to its owners. The change
-// strikes a node that the partition did not name, since that one has what the others lack.
+// affects a node that the partition did not name, since that one has what the others lack.
 func startLateChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
@@ -160,7 +160,7 @@ const (
 )
 
 // cutDuringChanges moves the nearest partition around each "amid" change of members, and leaves
-// out the partitions that this one would overlap. The change strikes the node that the
+// out the partitions that this one would overlap. The change affects the node that the
 // partition cuts off most, so that this node does not hear of it.
 func cutDuringChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
@@ -243,10 +243,10 @@ func replacedIn(faults []harness.Fault, from, to time.Duration) (gone []harness.
 const spareAround = 2 * time.Second
 
 // avoidDeadNodes gives faults of nodes other nodes than those that are planned to be dead,
-// where they could not be proven. A fault that finds no node is left out. Kills may strike any
+// where they could not be verified. A fault that finds no node is left out. Kills may affect any
 // node: a kill of a paused node ends the pause.
 func avoidDeadNodes(faults []harness.Fault, nodes []harness.NodeID) []harness.Fault {
-	// Disks come last: they must be used, so it matters whom the others strike in the end.
+	// Disks come last: they must be used, so it matters which nodes the others affect in the end.
 	faults = avoidDeadNodesIn(
 		faults,
 		nodes,

@@ -16,10 +16,10 @@ import (
 // PacketKind is the kind of a [Packet]'s faults.
 const PacketKind = "packet"
 
-// A Packet makes links bad without cutting them. A flaky fault strikes one pair of nodes, or all
-// links of one node where a pair may never talk. The others strike the links of one node, of a
-// minority, or of all nodes. The zero value makes those that the cluster can make and that need not
-// be asked for.
+// A Packet degrades links without blocking them. A flaky fault affects one pair of nodes, or all
+// links of one node if a given pair might never communicate. The other faults affect the links of
+// one node, of a minority, or of all nodes. The zero value injects those that the cluster supports
+// and that are not opt-in.
 type Packet struct {
 	Names  []string        // of packets.Faults
 	Timing schedule.Timing // its rhythm
@@ -96,8 +96,8 @@ func (p *Packet) Meet(t harness.Target) {
 	p.idle = ok && !g.Gossips()
 }
 
-// Check wants a cluster of two nodes that can make links bad, and known names that it can
-// make, or without names that it can make at least one. It notes which.
+// Check requires a cluster of at least two nodes that can shape links. It must support all named
+// faults or, without names, at least one. Check records which.
 func (p *Packet) Check(c harness.Cluster) (err error) {
 	if err = packets.check(c, p.Names); err == nil {
 		p.ability, err = packets.ability(c, p.Names, c.(harness.Shaper).Shapes(),
@@ -150,9 +150,8 @@ func shuffled(r *rand.Rand, nodes []harness.NodeID) []harness.NodeID {
 	return order
 }
 
-// Inject shapes the fault's links. The proof: before, nothing counts for the fault; then
-// every one of its links is watched and no other. What the links did to packets is asked at
-// the heal.
+// Inject shapes the fault's links. It verifies that the fault had no packet counters before, and
+// afterwards has one for exactly its links. The effect on packets is verified by Heal.
 func (p *Packet) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -176,8 +175,8 @@ func (p *Packet) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return *e.Evidence, nil
 }
 
-// Heal undoes the shaping. The proof: just before, it is still there and has changed or
-// held up packets; afterwards nothing counts for it any more.
+// Heal verifies that the shaping is still active and has changed or delayed packets, removes it,
+// and verifies that its counters are gone.
 func (p *Packet) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {

@@ -18,14 +18,13 @@ import (
 // PartitionKind is the kind of a [Partition]'s faults.
 const PartitionKind = "partition"
 
-// A Partition cuts links between nodes; clients still reach every node. The zero value makes
+// A Partition blocks links between nodes; clients still reach every node. The zero value injects
 // halves, isolate, minority, majorities-ring, bridge and one-way.
 //
-// Names may ask for others: deaf (a minority is heard and hears nobody of the rest),
-// minority-third, flapping (a link that goes and comes), the nodes of a role (see
-// [harness.Role]), and maps of groups: "n1_n2-n3" separates n1 from n2 and n3. Names that begin
-// with "client" cut clients off from nodes that hear each other; so does the map
-// "clients_n1-n2".
+// Other faults must be named: deaf (a minority can send to the rest but not receive from it),
+// minority-third, flapping (a link that goes down and up), the nodes of a role (see
+// [harness.Role]), and explicit groups: "n1_n2-n3" separates n1 from n2 and n3. Names that begin
+// with "client" partition clients from nodes that still reach each other; so does "clients_n1-n2".
 type Partition struct {
 	Names  []string        // shapes to use; default all
 	Timing schedule.Timing // its rhythm
@@ -111,7 +110,7 @@ func cutting(name string, nodes int, draw func(*rand.Rand,
 // Name returns "partition", with the names that it is limited to.
 func (p *Partition) Name() string { return partitions.title(p.Names) }
 
-// Meet asks the store whether a cut has to meet packets.
+// Meet asks the target whether a partition must drop packets to be verified.
 func (p *Partition) Meet(t harness.Target) {
 	g, ok := t.(harness.Gossiper)
 	p.terse = ok && !g.Gossips()
@@ -119,8 +118,8 @@ func (p *Partition) Meet(t harness.Target) {
 
 func (p *Partition) kinds() []string { return []string{PartitionKind} }
 
-// Check wants a cluster of at least two nodes whose links can be cut, and known shapes
-// that need no more nodes than there are.
+// Check requires a cluster of at least two nodes that can block links, and known partition shapes
+// that fit its size.
 func (p *Partition) Check(c harness.Cluster) error {
 	errs := []error{partitions.plus(groupings(p.Names)).check(c, p.Names)}
 	for _, name := range p.Names {
@@ -137,7 +136,7 @@ func (p *Partition) Check(c harness.Cluster) error {
 	return errors.Join(errs...)
 }
 
-// Plan draws partitions, one at a time, every shape before any comes again.
+// Plan schedules partitions one at a time, and uses every shape before it repeats any.
 func (p *Partition) Plan(
 	r *rand.Rand,
 	nodes []harness.NodeID,
@@ -155,7 +154,7 @@ func (p *Partition) Plan(
 }
 
 // flapEvery is how long a flapping link is cut and carries packets, in turn. It is long
-// enough for each cut to be proven.
+// enough for each cut to be verified.
 const flapEvery = 1500 * time.Millisecond
 
 // aimed is the fault with its links. A fault that only names nodes cuts them off from the
@@ -167,8 +166,8 @@ func aimed(c harness.Cluster, f harness.Fault) harness.Fault {
 	return f
 }
 
-// Inject cuts the fault's links. The proof: before, they are open; then every one of
-// them is blocked and every link that no fault cuts is open.
+// Inject blocks the fault's links. It verifies that they were open before, that all of them are
+// blocked afterwards, and that links that no fault blocks are open.
 func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -199,9 +198,9 @@ func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fau
 	return *e.Evidence, p.holds(ctx, e, net, c.Nodes(), f)
 }
 
-// Heal opens the fault's links again, unless another fault cuts them too. The proof:
-// just before, the cut holds and its rules have discarded packets; afterwards all links
-// that no fault cuts are open within two seconds.
+// Heal reopens the fault's links, unless another fault blocks them too. It first verifies that the
+// partition is still active and has dropped packets, and afterwards that all links that no fault
+// blocks are open within two seconds.
 func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
 	e *harness.Evidence, now func() time.Duration,
 ) error {
@@ -214,7 +213,7 @@ func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault
 		return err
 	}
 	defer p.lock.release()
-	if e.Injected > 0 { // else there is nothing to prove
+	if e.Injected > 0 { // else there is nothing to verify
 		if err := p.holds(ctx, pr, net, c.Nodes(), f); err == nil {
 			p.countDropped(ctx, pr, net, f)
 		}
@@ -245,7 +244,7 @@ func (p *Partition) open(nodes []harness.NodeID, f harness.Fault) []harness.Link
 	return slices.DeleteFunc(links, func(l harness.Link) bool { return cut[l] })
 }
 
-// holds proves that the fault's links are blocked, and nothing else is but what other
+// holds verifies that the fault's links are blocked, and nothing else is but what other
 // faults block.
 func (p *Partition) holds(ctx context.Context, e proof, net harness.Partitioner,
 	nodes []harness.NodeID, f harness.Fault,
@@ -275,7 +274,7 @@ func (p *Partition) holds(ctx context.Context, e proof, net harness.Partitioner,
 	return nil
 }
 
-// expectOpen proves that links carry packets, with a little patience.
+// expectOpen verifies that links carry packets, and retries for a short time.
 func (p *Partition) expectOpen(ctx context.Context, e proof, net harness.Partitioner, when string,
 	links []harness.Link,
 ) {

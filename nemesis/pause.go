@@ -15,14 +15,14 @@ import (
 // PauseKind is the kind of a [Pause]'s faults.
 const PauseKind = "pause"
 
-// A Pause freezes processes: they neither run nor die, as in a long garbage
-// collection or a stalled machine. The zero value pauses one node or a minority.
+// A Pause freezes processes, as a long garbage collection or a stalled machine would. The zero
+// value pauses one node or a minority.
 //
-// A dead node cannot be paused, and a kill ends a pause: a fault holds those of its nodes
-// that no kill holds when it begins, and each until a kill takes it.
+// A dead node cannot be paused, and a kill ends a pause. So a fault pauses those of its nodes that
+// are alive when it starts, each until it is healed or the node is killed.
 type Pause struct {
-	// Names are whom to pause: one, minority, majority, all, stutter (one, again and again), roles
-	// (see [harness.Role]), or lists of nodes ("n1-n3"); default the first two.
+	// Names select the nodes to pause: one, minority, majority, all, stutter (one node,
+	// repeatedly), roles (see [harness.Role]), or lists of nodes ("n1-n3"); default the first two.
 	Names  []string
 	Timing schedule.Timing // its rhythm
 
@@ -63,7 +63,7 @@ func (p *Pause) Name() string { return pauses.title(p.Names) }
 
 func (p *Pause) kinds() []string { return []string{PauseKind} }
 
-// Check wants a cluster whose processes can be paused, and known names.
+// Check requires a cluster that can pause processes, and known fault names.
 func (p *Pause) Check(c harness.Cluster) error {
 	return pauses.plus(listed(p.Names, c.Nodes())).check(c, p.Names)
 }
@@ -81,8 +81,8 @@ func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 	return schedule.Merge(plan)
 }
 
-// Inject pauses the fault's nodes. The proof: before, they run; then each is paused,
-// and one node that no fault pauses is not.
+// Inject pauses the fault's nodes. It verifies that they were running before and are paused
+// afterwards, and that a node that no fault pauses still runs.
 func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -119,8 +119,8 @@ func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return *e.Evidence, errors.Join(errs...)
 }
 
-// Heal resumes the fault's nodes, save those that another fault pauses too. The proof:
-// just before, they are still paused; afterwards they are not.
+// Heal resumes the fault's nodes, except those that another fault also pauses. It verifies that
+// they were still paused before and are running afterwards.
 func (p *Pause) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {
@@ -160,7 +160,7 @@ func (p *Pause) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 	return nil
 }
 
-// holds proves that those nodes are paused that the fault still holds, and that not
+// holds verifies that those nodes are paused that the fault still holds, and that not
 // just everything is.
 func (p *Pause) holds(ctx context.Context, e proof, cl harness.Pauser, nodes []harness.NodeID,
 	f harness.Fault,

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness"
 )
 
-// A registry lists the faults in force that keep nodes from running. Composed nemeses share
+// A registry lists the active faults that keep nodes from running. Composed nemeses share
 // one, so that none takes the work of another for a failure. Its lock guards the fields, and is
 // held whenever a nemesis looks at a node or changes it.
 type registry struct {

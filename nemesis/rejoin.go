@@ -117,7 +117,7 @@ func (ch change) saveDisk(ctx context.Context) error {
 }
 
 // restoreDisk restarts the member on the saved disk, lets it run, and then replaces it as an
-// operator would. It returns the replacement, which the caller undoes. The proof: the member
+// operator would. It returns the replacement, which the caller undoes. It verifies that the member
 // ran on its old disk.
 func (ch change) restoreDisk(ctx context.Context) (change, error) {
 	n := ch.fault.Nodes[0]

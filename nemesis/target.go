@@ -10,7 +10,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A target is how many random nodes a fault strikes.
+// A target is how many random nodes a fault affects.
 type target struct {
 	nodes int // that the cluster must have
 	count func(r *rand.Rand, n int) int
@@ -52,14 +52,14 @@ func described(words string, m schedule.Maker) schedule.Maker {
 	return m
 }
 
-// asked makes a fault one that takes part only where somebody asks for it by name. The words
+// asked makes a fault one that is opt-in: it runs only if it is named. The words
 // say what it does; they are empty where its name says it.
 func asked(words string, m schedule.Maker) schedule.Maker {
 	m.Asked, m.Doc = true, words
 	return m
 }
 
-// roles are faults of nodes that the store names when the fault strikes.
+// roles are faults of nodes that the store names when the fault is injected.
 func roles() (faults []schedule.Maker) {
 	for _, name := range []string{
 		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
@@ -100,7 +100,7 @@ func nodesOf(list string) (nodes []harness.NodeID) {
 	return nodes
 }
 
-// again splits a fault into several that are each in force for a while, with pauses between.
+// again splits a fault into several that are each active for a while, with pauses between.
 func again(f harness.Fault, held, gone time.Duration) (faults []harness.Fault) {
 	for at := f.Start; at < f.Stop; at += held + gone {
 		one := f

@@ -4,9 +4,9 @@
 // standard input and writes answers to standard output, each as one line of JSON. docs/CLIENTS.md
 // is the reference of this protocol.
 //
-// A program may be late, print nonsense or die. The package then treats the operation as
-// indefinite if the program may have sent it. It kills the process with all its children and
-// starts a new one, so that a late answer is never taken for that of the next operation.
+// A program may time out, print invalid output or crash. The package then treats the operation as
+// indeterminate if the program may have sent it. It kills the process with all its children and
+// starts a new one, so that a late response is never attributed to the next operation.
 //
 // [Options] are safe for concurrent use, a [Client] is not. A line has at most [LineMax] bytes.
 // [Options] says how much of standard error is passed on.

@@ -9,12 +9,12 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// Among has a checker judge only some of the keys, and names it.
+// Among restricts a checker to some of the keys, and renames it.
 func Among(name string, keys func(key string) bool, c harness.Checker) harness.Checker {
 	return (&section{keys: keys}).judgedBy(name, c)
 }
 
-// AllAmong is the same for several checkers. The name comes before theirs.
+// AllAmong applies [Among] to several checkers. The name is a prefix of theirs.
 func AllAmong(name string, keys func(key string) bool, checkers ...harness.Checker,
 ) []harness.Checker {
 	s, out := &section{keys: keys}, make([]harness.Checker, len(checkers))
@@ -86,9 +86,9 @@ func (a briefedAmong) Brief(p harness.Plan) harness.Checker {
 	return a.among
 }
 
-// Surviving has a checker only measure what it finds if more disks were lost than a write survives.
-// It is for requests that do not tell which nodes have stored them. With W = 2 a write survives
-// the loss of one disk.
+// Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a
+// write can survive. Use it when responses do not name the nodes that stored a write. With W = 2, a
+// write survives the loss of one disk.
 func Surviving(c harness.Checker) harness.Checker { return surviving{c} }
 
 type surviving struct{ harness.Checker }
@@ -125,10 +125,11 @@ func (c rightClocks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 	return c.Checker.Check(ctx, h)
 }
 
-// Outliving has a checker of answers leave out the keys that lost an acknowledged write with the
-// disks of all its copies. Reads cannot show it, and a store does not promise to survive that.
+// Outliving wraps a checker of responses so that it skips keys for which all replicas of an
+// acknowledged write were lost with their disks. Reads cannot return such a write, and no store
+// guarantees to survive that.
 func Outliving(c harness.Checker) harness.Checker {
-	if a, ok := c.(among); ok { // only its own keys tell whether anything is left to judge
+	if a, ok := c.(among); ok { // only its own keys decide whether anything is left to check
 		a.Checker = outliving{a.Checker}
 		return a
 	}

@@ -5,30 +5,31 @@ import (
 	"cartwheel/harness/checker/finding"
 )
 
-// A Mode is the terms on which clients ask a store of N copies a key.
+// A Mode is the quorum and conflict resolution configuration that clients use with a store of N
+// replicas per key.
 type Mode string
 
-// Modes, from those that promise most.
+// Modes, those with the strongest guarantees first.
 const (
 	WriteBack Mode = "write-back" // strict quorums, and reads write back before they answer
 	Strict    Mode = "strict"     // R+W > N, and only the key's owners count
 	Weak      Mode = "weak"       // R+W <= N, only owners count
-	Sloppy    Mode = "sloppy"     // stand-ins count (section 4.6 of the paper); the usual mode
+	Sloppy    Mode = "sloppy"     // fallback nodes count (section 4.6 of the paper); the usual mode
 	LWW       Mode = "lww"        // the last write wins: concurrent writes are thrown away
 )
 
 // Modes lists them in the order of the table.
 var Modes = []Mode{WriteBack, Strict, Weak, Sloppy, LWW}
 
-// Claims are what a workload, on a store in a mode, holds the store to. The zero Claims
-// are those of sloppy quorums: what a Dynamo promises whatever it is asked.
+// Claims are the guarantees that a workload checks for a store in a mode. The zero Claims are those
+// of sloppy quorums, which a Dynamo-style store gives under any request options.
 type Claims struct {
 	Mode     Mode
 	Sessions bool // clients keep what they have seen and ask again until they see that much
 	Repeats  bool // clients make a put again while its outcome is unknown
-	// Uncompared says that nodes do not compare what they hold. A write whose coordinator failed in
-	// the middle, or whose hint went with a disk, may then stay on some replicas: nobody else knows
-	// who lacks it.
+	// Uncompared is set if nodes run no anti-entropy. A write whose coordinator failed midway, or
+	// whose hint was lost with a disk, may then stay on only some replicas, because no node knows
+	// which ones lack it.
 	Uncompared bool
 	// tombstones are collected: a delete that all replicas have heard of may leave nothing
 	Collects bool
@@ -38,11 +39,12 @@ type Claims struct {
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
 
-	all bool // every row of the table, promised or not: to see the stories
+	all bool // every row of the table, guaranteed or not: to see the explanations
 }
 
-// ClaimsOf are the claims of requests to a store with so many copies of a key. Quorums
-// that are left to the store count as sloppy, whether asked for as strict or not.
+// ClaimsOf returns the claims for requests to a store with the given number of replicas per key.
+// Quorums that are left to the store's defaults count as sloppy, even if strict ones were
+// requested.
 func ClaimsOf(read harness.ReadOptions, write harness.WriteOptions, copies int) Claims {
 	switch {
 	case !read.Strict || !write.Strict || read.R == 0 || write.W == 0:
@@ -55,8 +57,8 @@ func ClaimsOf(read harness.ReadOptions, write harness.WriteOptions, copies int) 
 	return Claims{Mode: Strict}
 }
 
-// Promise reports whether an anomaly of a kind breaks what is claimed. Other kinds are
-// measured: they are legal. A kind that the table does not know always counts.
+// Promise reports whether an anomaly of this kind violates the claims. Other kinds are allowed, and
+// only measured. A kind that is not in the table is always a violation.
 func (c Claims) Promise(kind string) bool {
 	if c.Mode == "" {
 		c.Mode = Sloppy
@@ -72,8 +74,8 @@ func (c Claims) Promise(kind string) bool {
 	return true
 }
 
-// Under returns the checkers holding a store to claims: those of this package that the
-// table names assert what is promised and measure the rest; others are left as they are.
+// Under configures checkers with the claims. Those that the table names then fail on violations and
+// only measure other anomalies. All other checkers are returned unchanged.
 func Under(c Claims, checkers ...harness.Checker) []harness.Checker {
 	out := make([]harness.Checker, len(checkers))
 	for i, it := range checkers {

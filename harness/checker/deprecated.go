@@ -2,32 +2,32 @@ package checker
 
 import "cartwheel/harness"
 
-// Together has checkers share one index of each history.
+// Together makes checkers share one index of each history.
 //
 // Deprecated: use [ShareIndex].
 func Together(checkers ...harness.Checker) []harness.Checker { return ShareIndex(checkers...) }
 
-// Tally judges counters that the store keeps.
+// Tally checks the store's native counters.
 //
 // Deprecated: use [StoreCounter].
 func Tally() harness.Checker { return StoreCounter() }
 
-// Lasting judges stores without contexts by what is left in the end.
+// Lasting checks the final values of stores without contexts.
 //
 // Deprecated: use [LastValue].
 func Lasting() harness.Checker { return LastValue() }
 
-// Steady judges sessions of stores without contexts.
+// Steady checks the session guarantees of stores without contexts.
 //
 // Deprecated: use [TimedSessions].
 func Steady() harness.Checker { return TimedSessions() }
 
-// Served has a checker judge the final reads as well.
+// Served makes a checker include the final reads.
 //
 // Deprecated: use [WithFinalReads].
 func Served(c harness.Checker) harness.Checker { return WithFinalReads(c) }
 
-// InTheEnd has a checker judge the final reads alone.
+// InTheEnd restricts a checker to the final reads.
 //
 // Deprecated: use [OnlyFinalReads].
 func InTheEnd(c harness.Checker) harness.Checker { return OnlyFinalReads(c) }
@@ -42,7 +42,7 @@ func Collected() harness.Event { return TombstoneCollected() }
 // Deprecated: use [WrittenAfterCollection].
 func Anew() harness.Event { return WrittenAfterCollection() }
 
-// Parts reports whether a fault is a partition that keeps nodes from hearing each other.
+// Parts reports whether a fault is a partition between nodes.
 //
 // Deprecated: use [PartitionsNodes].
 func Parts(f harness.Fault) bool { return PartitionsNodes(f) }

@@ -6,13 +6,13 @@ import (
 	"cartwheel/harness"
 )
 
-// WithFinalReads has a checker judge the final phase as well. A store that shows no node's own
-// copy is read through a client of each node in the end, and what such a client is shown is an
-// answer like any other: so the final replica reads count as gets, of one client more.
+// WithFinalReads makes a checker include the final phase. A store that does not expose its replicas
+// is read through a client of each node at the end. Those are ordinary reads, so they count as the
+// gets of one more client.
 func WithFinalReads(c harness.Checker) harness.Checker { return finalReads{c, false} }
 
-// OnlyFinalReads is [WithFinalReads] for stores that promise nothing of what is read before:
-// other gets are left out. What nodes answer before they agree is left out, too.
+// OnlyFinalReads is [WithFinalReads] for stores that guarantee nothing about earlier reads. It
+// omits all other gets, and the final reads from before the nodes converged.
 func OnlyFinalReads(c harness.Checker) harness.Checker { return finalReads{c, true} }
 
 type finalReads struct {

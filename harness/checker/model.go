@@ -8,14 +8,14 @@ import (
 	"cartwheel/harness"
 )
 
-// A Model says what a history from anywhere should look like, and who judges it. What
-// its lines must say is told in docs/HISTORY.md.
+// A Model is a consistency model for histories from any source, with the checkers that verify it.
+// docs/HISTORY.md specifies the operations of each.
 type Model struct {
 	Name   string
 	Doc    string // one sentence
 	Unique bool   // no two puts of a key may write the same value
-	// Functions are what clients may do in such a history. A checker ignores others, so its verdict
-	// would mean nothing.
+	// Functions are the operations allowed in such a history. The checkers ignore all others, so a
+	// verdict on them would be meaningless.
 	Functions []string
 	Checkers  func() []harness.Checker
 }
@@ -78,7 +78,7 @@ func Models() []Model {
 func judging(model string) []harness.Checker {
 	claims := Claims{ThroughNodes: true}
 	if model == "2-atomic-register" {
-		claims.Mode = Strict // which promises it
+		claims.Mode = Strict // which guarantees it
 	}
 	var all []harness.Checker
 	for _, r := range table {

@@ -16,12 +16,12 @@ import (
 // A row is a checker that can be asked for by name.
 type row struct {
 	name   string
-	models string // the models that it judges, see [Models]; workloads choose theirs by themselves
+	models string // the models that it checks, see [Models]; workloads choose theirs by themselves
 	build  func() harness.Checker
-	needs  string // what a history must hold for the checker to have something to judge
+	needs  string // what a history must hold for the checker to have something to check
 }
 
-// table lists the checkers. Those of a model judge in this order.
+// table lists the checkers. Those of a model run in this order.
 var table = []row{
 	{"register", "register cas-register", register.Register, "gets and puts or compare-and-sets"},
 	{"set", "set", datatype.Set, "adds of unique elements, and gets"},
@@ -66,8 +66,8 @@ func Names() []string {
 	return names
 }
 
-// Named returns a checker with its default budget and no claims about the store. The
-// error for an unknown name lists those there are.
+// Named returns a checker with its default budget and no claims about the store. The error for an
+// unknown name lists the known ones.
 func Named(name string) (harness.Checker, error) {
 	for _, r := range table {
 		if r.name == name {
@@ -77,5 +77,5 @@ func Named(name string) (harness.Checker, error) {
 	return nil, fmt.Errorf("no checker %q: there are %s", name, strings.Join(Names(), ", "))
 }
 
-// unclaimed holds a store to what every Dynamo promises.
+// unclaimed checks only what every Dynamo-style store guarantees.
 func unclaimed(c harness.Checker) harness.Checker { return Under(Claims{}, c)[0] }

@@ -1,5 +1,5 @@
-// Package compat has tests that hold every later release to what an earlier one offered.
-// docs/COMPATIBILITY.md says what that is, and how something is retired.
+// Package compat tests backward compatibility with earlier releases. docs/COMPATIBILITY.md defines
+// what is covered, and how a feature is deprecated.
 //
 // Each folder of testdata that is named after a commit is a release, in the words of its own
 // programs: its Go packages, commands and flags, services and metrics, what it has stored, and a
@@ -7,5 +7,5 @@
 //
 //	harness/compat/testdata/record/record.sh COMMIT
 //
-// What has to differ all the same is in testdata/exceptions.txt, with a reason.
+// Intended differences are listed in testdata/exceptions.txt, each with a reason.
 package compat

@@ -1,8 +1,8 @@
 // Package counterexample makes an anomaly easy to read. It finds a few operations of a history in
 // which the same checker still reports the same anomaly.
 //
-// It starts with the operations that the checker gave as proof. If they do not show the anomaly by
-// themselves, it takes all operations of the key, and then all operations. From these it removes
+// It starts with the operations that the checker gave as evidence. If they do not show the anomaly
+// by themselves, it takes all operations of the key, and then all operations. From these it removes
 // operations while the anomaly remains: first halves, at the end single ones. This is delta
 // debugging (Zeller and Hildebrandt, IEEE TSE 2002), but without the search among subsets.
 //

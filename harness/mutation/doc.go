@@ -1,5 +1,5 @@
-// Package mutation tests the harness: it plants bugs in the store and checks whether the harness
-// finds them.
+// Package mutation tests the harness by mutation testing: it seeds bugs in the reference store and
+// checks that the harness detects them.
 //
 // A [Mutant] is a small edit of a source file, kept as data. It says which checker must report
 // which kind of anomaly, with which workload and faults. [Apply] writes the edited file to another

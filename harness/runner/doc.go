@@ -1,13 +1,14 @@
-// Package runner runs a workload and a nemesis against a cluster, and judges the result.
+// Package runner runs a workload and a nemesis against a cluster, and checks the history.
 //
 // [Run] does both: [Play], then [Conclude].
 //
-// Play starts the cluster, lets clients work while faults strike, heals everything, waits until
-// the store is quiet, and reads every replica. It writes each step to the journal at once.
+// Play starts the cluster, runs the clients while faults are injected, heals all faults, waits
+// until the store is quiescent, and reads every replica. It writes each step to the history
+// immediately.
 //
-// Conclude judges only the journal, so [Judge] and [JudgeDir] give the same verdict for a stored
-// history. A simulation calls Play inside a testing/synctest bubble, and Conclude outside, where
-// time is real and checkers have time limits.
+// Conclude checks only the history, so [Judge] and [JudgeDir] give the same verdict for a stored
+// run. A simulation calls Play inside a testing/synctest bubble, and Conclude outside, where time
+// is real and checkers have time limits.
 //
 // One goroutine owns the generator and the client lines of the journal. Each client thread and
 // each fault has a goroutine, too. All waits use package time, no lock is held while waiting, and

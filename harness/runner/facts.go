@@ -224,7 +224,7 @@ func eventsOf(p harness.Plan, events []harness.Event,
 }
 
 // troubled adds to a result why its run did not finish normally. Such a run is never valid. The
-// reason becomes the headline, unless a promise was broken.
+// reason becomes the headline, unless a guarantee was violated.
 func troubled(res harness.Result, why string) harness.Result {
 	res.Trouble = why
 	switch {

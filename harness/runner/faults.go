@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-// standMost limits how long a fault that began late is kept in force after its planned end.
+// standMost limits how long a fault that began late is kept active after its planned end.
 const standMost = 2 * time.Second
 
 // pendingEvery is how often a load in overtime checks whether it may end.
@@ -20,7 +20,7 @@ const pendingEvery = 100 * time.Millisecond
 // fault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once if
 // the load ends. After the end of the load it does not begin. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [standMost], because a shorter fault
-// would prove nothing. See [restarts] for how recovery delays later faults.
+// would test nothing. See [restarts] for how recovery delays later faults.
 func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.

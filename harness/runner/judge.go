@@ -21,8 +21,8 @@ import (
 	"cartwheel/harness/history"
 )
 
-// Conclude judges a recording, and writes the verdict and the reports into the run's folder. If
-// ctx has ended, checkers still get up to 10 seconds, which may be enough.
+// Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx
+// has already ended, the checkers still get up to 10 seconds.
 func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, error) {
 	o = o.withDefaults()
 	budget := o.CheckBudget
@@ -65,23 +65,23 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 // Judge returns the verdict for a history and its plan. The same input gives the same verdict,
 // unless a checker runs out of time.
 //
-// A run is Valid only if all checkers are, and if it was a real test: it was complete, operations
-// succeeded, every planned fault is proven, and every required event happened.
+// A run is Valid only if all checkers find it valid, it finished, some operations succeeded, every
+// planned fault was verified, and every required event occurred.
 func Judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
 	budget time.Duration,
 ) harness.Result {
 	return judge(ctx, p, w, h, history.Validate, budget, true)
 }
 
-// JudgeModel judges a history from any source with the given checkers. It needs no plan: the only
-// other condition is that operations succeeded. If unique is set, two puts of a key must not write
-// the same value.
+// JudgeModel checks a history from any source with the given checkers. It needs no plan: the only
+// other condition is that some operations succeeded. If unique is set, two puts of a key must not
+// write the same value.
 func JudgeModel(ctx context.Context, name string, checkers []harness.Checker, unique bool,
 	h []harness.Op, budget time.Duration,
 ) harness.Result {
 	p := planOf(h)
 	p.Suite, p.Workload = name, name
-	// faults are shown in the report, but need no proof
+	// faults are shown in the report, but need no verification
 	p.Nemesis, p.Schedule = "none", []harness.Fault{}
 	formed := history.WellFormed
 	if unique {
@@ -90,9 +90,9 @@ func JudgeModel(ctx context.Context, name string, checkers []harness.Checker, un
 	return judge(ctx, p, harness.Workload{Checkers: checkers}, h, formed, budget, false)
 }
 
-// JudgeDir judges a stored run again, from its folder or from a history file. find returns the
-// workload for the plan that is stored beside the history. Without a plan, JudgeDir derives one
-// from the history, which then need not be complete.
+// JudgeDir checks a stored run again, given its folder or a history file. find returns the workload
+// for the plan that is stored beside the history. Without a plan, JudgeDir derives one from the
+// history, which then need not be complete.
 func JudgeDir(ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error),
 	budget time.Duration,
 ) (harness.Result, []harness.Op, error) {
@@ -218,7 +218,7 @@ const (
 )
 
 // cores finds a small set of operations for the first anomalies of each kind. It skips checkers
-// that need the plan: they also judge by faults, which a small set does not contain.
+// that need the plan: they also depend on faults, which a small set does not contain.
 func cores(ctx context.Context, c harness.Checker, h []harness.Op, f *harness.Finding) {
 	if _, ok := c.(harness.Briefed); ok {
 		return

@@ -101,7 +101,7 @@ func (s *scheduler) serve(ctx context.Context) error {
 }
 
 // end returns when the load is over. The load may be extended until all faults that have begun are
-// proven, and by the time that restarts take; then end returns when to ask again.
+// verified, and by the time that restarts take; then end returns when to ask again.
 func (s *scheduler) end() time.Duration {
 	now := s.now()
 	delay, final := s.restarts.delay()

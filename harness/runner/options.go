@@ -16,7 +16,7 @@ import (
 // the cluster lacks an ability that the nemesis needs.
 var ErrRefused = errors.New("run refused")
 
-// Options say what to run. Required are Cluster, Target, and a Workload with Generator and Invoke.
+// Options configure a run. Cluster, Target, and a Workload with Generator and Invoke are required.
 type Options struct {
 	Suite       string // name of the run; default: the workload's name
 	Seed        uint64 // for everything random
@@ -31,8 +31,8 @@ type Options struct {
 	Time  time.Duration // length of the load; default 30s
 	// operations a second of all threads together; 0: the workload's default
 	Rate float64
-	// What is only recorded: the name of the bug that is planted in the store, whether the run must
-	// find something, and the command that repeats it.
+	// Recorded in the plan, without an effect on the run: the bug that is seeded in the store,
+	// whether a violation is expected, and the command that repeats the run.
 	Mutant  string
 	Control bool
 	Repeat  string
@@ -40,7 +40,7 @@ type Options struct {
 	RepeatIn func(dir string) string
 
 	OpTimeout time.Duration // deadline of an operation; default 3s
-	// for a client to return after its deadline; then it is given up; default 1s
+	// for a client to return after its deadline, before it is abandoned; default 1s
 	Grace time.Duration
 	// for all nodes to serve, once their processes run; default 2m
 	StartLimit time.Duration
@@ -48,8 +48,8 @@ type Options struct {
 	// for the injection or the healing of a fault; healing may also take the rest of the load;
 	// default 45s, or 20ms an operation up to 10m if that is longer
 	FaultLimit time.Duration
-	// for the cluster to become quiet; default 60s, or 12s a node, or 20ms an operation up to 10m,
-	// whichever is longest
+	// for the cluster to become quiescent; default 60s, or 12s a node, or 20ms an operation up to
+	// 10m, whichever is longest
 	SettleLimit time.Duration
 	FinalLimit  time.Duration // for reading all replicas; with the same default
 	// for replicas that differ at the end to become equal; default 10s, with ConvergeLimit 30s
@@ -66,8 +66,8 @@ type Options struct {
 	// Overtime is how much longer than Time the load may last. On a busy machine faults begin
 	// late, and must still meet operations. Default: 0, which is right where time is virtual.
 	Overtime time.Duration
-	// PreviewEvery is the least time between two looks of the checkers at the history during the
-	// load, for [Progress]. It needs Dir. Default: none, which is right where time is virtual.
+	// PreviewEvery is the minimum interval between preliminary checks of the history during the
+	// load, for [Progress]. It needs Dir. Default: no such checks, which suits virtual time.
 	PreviewEvery time.Duration
 
 	// when the run started, for the record and the name of the folder; default: now. Set it where
@@ -81,7 +81,7 @@ type Options struct {
 	Planned func(p harness.Plan, dir string)
 	// Progress is called about twice a second and after each change, never concurrently; optional.
 	Progress func(Progress)
-	// Report writes the report for people into the run's folder; optional.
+	// Report writes the human-readable report into the run's folder; optional.
 	Report func(dir string, res harness.Result, h []harness.Op) error
 	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
 	Mask   func(text string) string
@@ -103,7 +103,7 @@ type Progress struct {
 	OK           int           // completions so far
 	Fail         int
 	Info         int
-	Active       []harness.Fault // faults in force, in the order of their IDs
+	Active       []harness.Fault // active faults, in the order of their IDs
 	Note         string          // what has just happened; may be empty
 	SoFar        string          // see [harness.Result]
 }

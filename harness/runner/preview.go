@@ -20,7 +20,7 @@ const (
 	previewLinesMax = 200_000
 )
 
-// preview judges the history now and then while it grows, until stop is called.
+// preview checks the history now and then while it grows, until stop is called.
 func (r *run) preview(ctx context.Context) (stop func()) {
 	if r.o.PreviewEvery == 0 || r.rec.Dir == "" {
 		return func() {}
@@ -39,7 +39,7 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 	return func() { cancel(); looking.Wait() }
 }
 
-// previewOnce tells what the checkers see, in the progress and in the run's folder.
+// previewOnce reports what the checkers see, in the progress and in the run's folder.
 func (r *run) previewOnce(ctx context.Context) error {
 	until := r.now().Round(time.Second).String()
 	h, _, err := history.ReadFile(filepath.Join(r.rec.Dir, historyFile))

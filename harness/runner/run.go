@@ -20,8 +20,8 @@ import (
 // Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in
 // the history whether the run was complete.
 const (
-	// SettleOp waits for the cluster to become quiet. It is an Info, with the reason, if that took
-	// too long.
+	// SettleOp waits for the cluster to become quiescent. If that times out, it is an Info with the
+	// reason.
 	SettleOp = "settle"
 	// EndOp is the last operation of a complete run. It is an Info if something was wrong with the
 	// run itself. A history without it was cut short.
@@ -34,7 +34,7 @@ const (
 	Heal   = "heal"
 )
 
-// A Recording is what [Play] returns and [Conclude] judges.
+// A Recording is what [Play] returns and [Conclude] checks.
 type Recording struct {
 	Plan    harness.Plan
 	Dir     string // the run's folder; empty if nothing is written
@@ -46,12 +46,12 @@ type Recording struct {
 	Attach func(res harness.Result, h []harness.Op) error
 }
 
-// Run does a whole run: [Play] and [Conclude].
+// Run runs a test: [Play], then [Conclude].
 //
-// An error says that the harness, its options or the cluster failed. It does not mean that the
-// store broke a promise: see the verdict. The result is valid even with an error. A run that was
-// cut short is Unknown, or Invalid if an anomaly was found before. If ctx is cancelled, the load
-// ends early, and all faults are healed.
+// An error means that the options were invalid, or that the harness or the cluster failed. A
+// consistency violation is not an error; see the verdict. The result is usable even with an error.
+// A run that did not finish is Unknown, or Invalid if its history already shows an anomaly. If ctx
+// is cancelled, the load ends early and all faults are healed.
 func Run(ctx context.Context, o Options) (harness.Result, error) {
 	rec, err := Play(ctx, o)
 	if rec == nil {
@@ -131,11 +131,11 @@ type run struct {
 	nodes  []harness.NodeID
 	epoch  atomic.Pointer[time.Time] // when the load began; before that, when the run began
 	board  board
-	atRest bool // the store has said that it is quiet, and is held to that
+	atRest bool // the store has reported that it is quiescent
 
 	loadEnd time.Duration // when all operations had ended and all faults were healed
 
-	pending  atomic.Int32 // faults that have begun, but have not been in force for long enough
+	pending  atomic.Int32 // faults that have begun, but have not been active for long enough
 	restarts restarts
 
 	journal *history.Writer // all lines of the history
@@ -197,7 +197,7 @@ func (r *run) open() error {
 	return err
 }
 
-// unfinished is what the folder says of the run until it is judged.
+// unfinished is what the folder says of the run until it is checked.
 func (r *run) unfinished() harness.Result {
 	return harness.Result{
 		Plan: r.rec.Plan, Started: r.rec.Started, Verdict: harness.Unknown,
@@ -291,7 +291,7 @@ func (r *run) stop(ctx context.Context, running bool) error {
 	return nil
 }
 
-// readBack reads the history from the journal, so that later checks of the stored run judge the
+// readBack reads the history from the journal, so that later checks of the stored run see the
 // same data.
 func (r *run) readBack() (h []harness.Op, err error) {
 	if r.memory != nil {

@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 )
 
-// settle waits until the store is quiet, if the target can tell.
+// settle waits until the store is quiescent, if the target can report that.
 func (r *run) settle(ctx context.Context) error {
 	r.board.enter(harness.Settle, r.o.SettleLimit, "load finished, all faults healed")
 	op := harness.Op{
@@ -47,7 +47,7 @@ func (r *run) settle(ctx context.Context) error {
 }
 
 // scrub has nodes that wrote bad records look for them. The final reads would be the first to meet
-// some, and a store cannot mend what it does not know of.
+// some, and a store cannot repair what it does not know of.
 func (r *run) scrub(ctx context.Context) {
 	s, able := r.o.Target.(harness.Scrubber)
 	for _, f := range r.rec.Plan.Schedule {
@@ -65,8 +65,8 @@ func (r *run) scrub(ctx context.Context) {
 // quietPoll is the pause between two questions. Each asks all nodes for all their counters.
 const quietPoll = 500 * time.Millisecond
 
-// quiet waits until the store is quiet. At the time limit it returns what is still going on, and
-// whether the store itself has told so, when it was asked last.
+// quiet waits until the store is quiescent. At the time limit it returns what is still going on,
+// and whether the store itself reported that, when it was asked last.
 func (r *run) quiet(ctx context.Context) (last string, told bool) {
 	q, ok := r.o.Target.(harness.Quiescer)
 	if !ok {

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A Streamer judges a history line by line, without keeping it in memory, as checker.Stream does.
+// A Streamer checks a history line by line without keeping it in memory, as checker.Stream does.
 // Judge may read the history a second time to explain anomalies.
 type Streamer interface {
 	Add(op harness.Op)

@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness"
 )
 
-// ErrStalled marks a run that was ended because nothing happened any more, or because it took
-// longer than all its limits together.
+// ErrStalled reports that a run was aborted because it made no progress, or because it exceeded the
+// sum of its time limits.
 var ErrStalled = errors.New("stalled")
 
 // stacksMax limits the size of the saved stack traces of a stalled run.

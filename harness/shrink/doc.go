@@ -1,4 +1,4 @@
-// Package shrink makes a failing run smaller, while it still shows the same anomaly.
+// Package shrink minimizes a failing run while it still shows the same anomaly.
 //
 // A [Case] describes a run as data: its seed, nodes, clients and faults, and what each client did
 // when. [Shrink] removes parts of it and asks a [Judge] whether the anomaly still shows. It first

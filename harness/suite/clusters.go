@@ -19,8 +19,8 @@ import (
 // millisecond to five.
 const tiesRound = 2 * time.Millisecond
 
-// Tier names the simulated cluster of a tier: as it is, with gRPC itself on the wire, or
-// with messages that arrive at once.
+// Tier returns the cluster name of a simulation tier: the default one, the one with real gRPC on
+// the simulated network, or the one in which messages arrive simultaneously.
 func Tier(grpc, ties bool) (string, error) {
 	switch {
 	case grpc && ties:
@@ -33,10 +33,10 @@ func Tier(grpc, ties bool) (string, error) {
 	return sim.World, nil
 }
 
-// Exact reports whether a seed gives the same run again on a cluster of that name.
+// Exact reports whether runs on the named cluster are deterministic for a given seed.
 func Exact(cluster string) bool { return cluster == sim.World || cluster == sim.WorldGRPC }
 
-// Simulated reports whether a cluster of that name, or a world, is a simulated one.
+// Simulated reports whether the named cluster or backend is a simulation.
 func Simulated(cluster string) bool {
 	return cluster == sim.World || cluster == sim.WorldGRPC || cluster == sim.WorldTies
 }
@@ -46,8 +46,8 @@ func Clusters() []string {
 	return []string{"docker", sim.World, sim.WorldGRPC, sim.WorldTies, WorldKubernetes}
 }
 
-// Reach returns nil if a cluster of that name can be had on this machine, else an error
-// that says what to do about it.
+// Reach returns nil if the named cluster is available on this machine. Otherwise the error explains
+// how to get it.
 func Reach(ctx context.Context, cluster string) error {
 	if cluster == "docker" {
 		return docker.Reachable(ctx)

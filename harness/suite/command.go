@@ -17,12 +17,12 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// Command is the command line that does the run again, from where it was called. A run that a
-// program has made of values has none.
+// Command returns the command line that repeats the run from the same working directory. A run that
+// a program built from Go values has none.
 func (k Knobs) Command() string { return k.job().command() }
 
-// Arguments are the command line of the run without the program's name. Defaults are left out, so
-// that it stays short enough to be read; so is where the results go.
+// Arguments returns the command line of the run without the program's name. For brevity it omits
+// defaults and the results directory.
 func (k Knobs) Arguments() []string { return k.job().arguments() }
 
 // program is how a command line calls this program from a folder: what "make build" makes, unless
@@ -121,7 +121,7 @@ func (j job) arguments() []string {
 	return words
 }
 
-// Quoted protects a word from a shell.
+// Quoted quotes a word for a shell.
 func Quoted(s string) string {
 	plain := func(r rune) bool {
 		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-_./:,=+@", r)

@@ -37,7 +37,7 @@ type job struct {
 	faults           []harness.Fault // see [engine.Env]
 }
 
-// external reports whether somebody else runs the nodes.
+// external reports whether the nodes are managed externally.
 func (j job) external() bool { return len(j.Attach) > 0 || j.NodesAt != "" || j.There != nil }
 
 // ofReference reports whether the names of the job stand for the reference store.
@@ -105,7 +105,7 @@ func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error)
 	}, nil
 }
 
-// running returns the nodes that somebody else runs, or nil. It changes nothing.
+// running returns the externally managed nodes, or nil. It changes nothing.
 func (j job) running(ctx context.Context, port int, log *slog.Logger) (c harness.Cluster,
 	err error,
 ) {

@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/reference"
 )
 
-// Knobs are the flags of "cartwheel test" as a struct. The zero value of a field is its default.
-// They print as a command line, see [Knobs.Command].
+// Knobs are the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a
+// field is its default. [Knobs.Command] prints them as a command line.
 type Knobs struct {
 	Suite    string // names the run and its folder; default: the workload's name
 	Workload string // see Workloads; default "cart"
@@ -38,8 +38,8 @@ type Knobs struct {
 	HintRate int
 
 	Durability string // of writes: "all", "one" or "none"; default: the workload's
-	// what a lower durability leaves in memory is on disk so much later; "none" needs it. Default:
-	// the workload's
+	// delay until writes with a lower durability are flushed; required for durability "none".
+	// Default: the workload's
 	FlushAfter time.Duration
 	Vary       bool // the seed chooses the store's other settings
 
@@ -52,13 +52,14 @@ type Knobs struct {
 	Client string
 	// where a file and a client are looked for; default: the current folder
 	Dir string
-	// containers that run already, with commas between, see [docker.Attachment]; or
+	// comma-separated containers that are already running, see [docker.Attachment]; or
 	// k8s:NAMESPACE/statefulset/NAME
 	Attach  string
 	NodesAt string // nodes that run anywhere: "n1=HOST:PORT,n2=HOST:PORT"
 	// on which attached nodes serve clients; default: the only one that they expose
 	Port int
-	// what the store claims, see [harness.Claims]; default: the store's own word
+	// the consistency model to check, see [harness.Claims]; default: the one that the store
+	// declares
 	Promises string
 	Settings string      // of the store: "NAME=VALUE,NAME=VALUE"
 	Pace     target.Pace // times that override the store's own
@@ -72,8 +73,8 @@ type Knobs struct {
 	Mutant   string // bug of the catalogue that the Overlay or this build has in it, for Command
 	Control  bool   // the run must find something; so must those of workloads that ask too much
 	Results  string // folder for results; empty: nothing is written
-	// filter of tcpdump's for packets to record, or [CaptureAll]; in containers only. Default: none
-	// are
+	// tcpdump filter for the packets to record, or [CaptureAll]; containers only. Default: no
+	// capture
 	Capture string
 	Keep    bool   // leave the cluster running
 	Program string // how this program is called, for Command; default "bin/cartwheel"
@@ -82,10 +83,10 @@ type Knobs struct {
 // CaptureAll asks for the packets between nodes, and those of clients.
 const CaptureAll = docker.CaptureAll
 
-// ErrKnobs marks knobs that make no run.
+// ErrKnobs reports invalid settings.
 var ErrKnobs = engine.ErrInvalid
 
-// job converts the knobs.
+// job converts the settings.
 func (k Knobs) job() job {
 	j := job{
 		Test: engine.Test{
@@ -116,7 +117,7 @@ func (k Knobs) job() job {
 	return j
 }
 
-// A referenceFlag is a setting of the reference store that also has a flag and a knob of its own.
+// A referenceFlag is a setting of the reference store that also has a flag and a field in [Knobs].
 // Further settings need neither: they are set with --set.
 type referenceFlag struct {
 	name  string

@@ -24,15 +24,15 @@ const WorldKubernetes = "k8s"
 // container.
 const podsFaultLimit = 6 * time.Minute
 
-// Kubernetes provides the nodes of a run, and has [RunInPod] play it beside them. A program plugs
-// it in, so that other programs need not compile a client of Kubernetes.
+// Kubernetes provides the nodes of a run, and calls [RunInPod] in a pod next to them. It is
+// injected so that other programs need not link a Kubernetes client.
 type Kubernetes func(ctx context.Context, o Order, h Hooks) (harness.Result, error)
 
 // An Order is a run for [Kubernetes].
 type Order struct {
 	Knobs Knobs
 	Store docker.Options // how to start the store; with Knobs.Attach only its Port, or 0
-	Files []string       // words of the knobs that may name files which the run reads
+	Files []string       // words of the settings that may name files which the run reads
 }
 
 type kubernetesKey struct{}
@@ -42,7 +42,7 @@ func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
 	return context.WithValue(ctx, kubernetesKey{}, k)
 }
 
-// RunInPod is [Run] on the nodes that [Kubernetes] has provided for the knobs.
+// RunInPod is [Run] on the nodes that [Kubernetes] has provided for these settings.
 func RunInPod(ctx context.Context, k Knobs, pods harness.Cluster, h Hooks) (harness.Result, error) {
 	j := k.job()
 	j.pods = pods

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	// runsMax is how often a run of another store is played until it shows its anomaly: machines
-	// do not repeat their timing.
+	// runsMax is how often a run of a third-party store is repeated until it shows its anomaly:
+	// machines do not repeat their timing.
 	runsMax = 5
 	// gapLive is the shortest that a fault, or a pause between two, is made: machines take a while
-	// to strike.
+	// to react.
 	gapLive = time.Second
 )
 
-// A live trial plays the cases of a search where no simulation can: a stored run again and again,
+// A live trial runs the cases of a search where no simulation can: a stored run again and again,
 // with the faults and the time of the case. Clients do what they did. It keeps the folder of the
 // last run that shows the anomaly and removes those of others.
 type live struct {
@@ -62,7 +62,7 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 	return out, err
 }
 
-// search plays the run as it is, then looks for a smaller one.
+// search repeats the run as it is, then looks for a smaller one.
 func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error) {
 	if l.s.Budget > 0 {
 		c = c.Rounded(gapLive)
@@ -97,7 +97,7 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 	return out, nil
 }
 
-// judge plays a case until it shows the anomaly or has had its chances. It is a [shrink.Judge].
+// judge runs a case until it shows the anomaly or has had its chances. It is a [shrink.Judge].
 func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
 	var last error
 	whole := 0
@@ -130,12 +130,12 @@ func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
 	return false, nil
 }
 
-// play does the stored run with the faults and the time of a case.
+// play repeats the stored run with the faults and the time of a case.
 func (l *live) play(ctx context.Context, c shrink.Case) (harness.Result, error) {
 	l.runs++
 	l.s.note("run %d: %s", l.runs, c.Size())
 	k, h := l.job, Hooks{}
-	if k.Time = c.Time; l.runs == 1 { // what happens before a run is told once
+	if k.Time = c.Time; l.runs == 1 { // what happens before a run is printed once
 		h.Note = l.s.Note
 	}
 	if k.faults = append([]harness.Fault{}, c.Schedule...); len(k.faults) == 0 {

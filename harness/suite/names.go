@@ -13,7 +13,7 @@ import (
 // A Question is what a workload answers.
 type Question struct{ Workload, Asks string }
 
-// Questions lists the workloads that people choose first. The others are experiments.
+// Questions lists the main workloads. The others are experiments.
 func Questions() []Question {
 	return []Question{
 		{"cart", "are acknowledged writes lost, and do all replicas agree in the end?"},
@@ -42,7 +42,7 @@ func Sound() []string { return reference.Names(false) }
 // time: "cart+register". A name may end with what the requests ask for: "cart.r1.w3.strict".
 func Workload(name string) (harness.Workload, error) { return reference.Workload(name) }
 
-// AllNemeses stands for all that inject faults and that the cluster and its target can have.
+// AllNemeses stands for every kind of fault that the cluster and its target support.
 const AllNemeses = engine.AllNemeses
 
 // Nemeses lists the kinds that Knobs.Nemesis is made of.
@@ -60,13 +60,16 @@ func Gaps() []string { return schedule.Gaps() }
 // Nodes names the nodes of a cluster that a run starts: n1, n2 and so on.
 func Nodes(n int) []harness.NodeID { return engine.NodeNames(n) }
 
-// Swarm draws Knobs.Nemesis for a seed of a search: a few kinds, and a few faults of each.
+// Swarm chooses Knobs.Nemesis for one seed of a randomized search (swarm testing): a few kinds, and
+// a few faults of each.
 func Swarm(seed uint64, workload string) string { return reference.Swarm(seed, workload) }
 
-// Crowd draws Knobs.Workload for a seed of a search: one workload, or several at once.
+// Crowd chooses Knobs.Workload for one seed of a randomized search: one workload, or several at
+// once.
 func Crowd(seed uint64) string { return reference.Crowd(seed) }
 
-// Fitting returns those of a list of nemeses that are possible with so many nodes, or "none".
+// Fitting returns the nemeses of a list that are possible with the given number of nodes, or
+// "none".
 func Fitting(list string, nodes int) string { return reference.Fitting(list, nodes) }
 
 // Mutate returns the seed of a run that differs in its workloads, faults, settings or timing alone.

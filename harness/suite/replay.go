@@ -19,10 +19,10 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A Replaying says which stored run is played again.
+// A Replaying holds the options of [Replay].
 type Replaying struct {
 	Path    string // the run's folder
-	Cluster string // where to play it; default: where it was
+	Cluster string // where to run it; default: the original cluster
 	Image   string // of the store, see Knobs
 	Overlay string // see Knobs
 	Results string // folder for results; empty: nothing is written
@@ -31,29 +31,30 @@ type Replaying struct {
 	Made
 }
 
-// A Replayed is what came of it.
+// A Replayed is the result of [Replay].
 type Replayed struct {
 	Stored  harness.Plan
 	Verdict harness.Verdict // that the stored run had
-	Result  harness.Result  // of the run that was played now
+	Result  harness.Result  // of the run that was just repeated
 
 	Inexact    string // why the histories need not be equal; empty: they must be
-	Lines      int    // of the history that was played now
+	Lines      int    // of the new history
 	Difference string // the first line that differs; empty: equal byte for byte
-	// two plays now are equal, so it is the build that is another; only with a difference
+	// set only with a difference: two replays agree with each other, so the stored run came from
+	// another build
 	Repeats bool
 }
 
-// Exact reports whether the histories had to be equal, and were.
+// Exact reports whether the histories were expected to be equal, and were.
 func (r Replayed) Exact() bool { return r.Inexact == "" && r.Difference == "" }
 
 // historyName is the journal in a run's folder.
 const historyName = "history.jsonl"
 
-// Replay plays a stored run again: same test, seed and faults, the latter as they are
-// in its schedule.json now, edited or not. In the simulation the history must be the same
-// byte for byte, unless the schedule was edited or the stored run was cut short. An error
-// means that it could not be played, and is ErrKnobs if there is nothing to play.
+// Replay repeats a stored run with the same test, seed and faults. The faults are read from its
+// schedule.json, which may have been edited. In simulation the history must be identical byte for
+// byte, unless the schedule was edited or the stored run did not finish. An error means that the
+// run could not be repeated; it is ErrKnobs if there is nothing to repeat.
 func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	dir, err := filepath.EvalSymlinks(r.Path) // the new run may move what it points at
 	if err != nil {
@@ -98,10 +99,10 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	return out, nil
 }
 
-// A player plays a run and returns its history as bytes.
+// A player repeats a run and returns its history as bytes.
 type player func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error)
 
-// player finds out how to play the run of a folder, and why that is not exact.
+// player finds out how to repeat the run of a folder, and why that is not exact.
 func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	cluster := r.Cluster
 	if cluster == "" {
@@ -119,7 +120,7 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 		if err != nil {
 			return nil, "", err
 		}
-		// whichever: all of them judge what is recorded
+		// whichever: all of them check what is recorded
 		t, err := trialOf(p, r.Store, w.Checkers[0].Name(), "")
 		if err != nil {
 			return nil, "", err
@@ -162,7 +163,7 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	}, inexact, nil
 }
 
-// faults sets the schedule to replay and reports whether it is another than was played.
+// faults sets the schedule to replay and reports whether it differs from the stored run's.
 func (r Replaying) faults(dir string, p harness.Plan, k *job) (edited bool, err error) {
 	path := filepath.Join(dir, "schedule.json")
 	if k.Dir != "" { // the command that does it again begins there
@@ -196,7 +197,7 @@ func complete(history []byte) bool {
 	return bytes.Contains(lines[len(lines)-1], []byte(`"f":"`+runner.EndOp+`"`))
 }
 
-// Difference tells the first line in which two histories differ; nothing if they are equal.
+// Difference describes the first line in which two histories differ. It is empty if they are equal.
 func Difference(want, got []byte) string {
 	if bytes.Equal(want, got) {
 		return ""
@@ -215,7 +216,7 @@ func Difference(want, got []byte) string {
 	return fmt.Sprintf("line %d\n  first  %s\n  second %s", i+1, at(a), at(b))
 }
 
-// playCase plays a shrunk run by its case.
+// playCase repeats a shrunk run by its case.
 func playCase(ctx context.Context, t *trial.Trial, c shrink.Case,
 	results string,
 ) (res harness.Result, got []byte, err error) {

@@ -19,7 +19,7 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-// Hooks are told how a run goes. All are optional.
+// Hooks receive the progress of a run. All are optional.
 type Hooks struct {
 	Planned  func(p harness.Plan, dir string) // before anything starts
 	Progress func(p runner.Progress)          // about twice a second; never concurrently
@@ -30,14 +30,14 @@ type Hooks struct {
 	Packets func(wire.Tally) // of a simulated run: what its network carried
 }
 
-// Run does a run. An error that is ErrKnobs or [runner.ErrRefused] means that there was
-// none; any other, that the harness or its cluster failed. What is known of the run is
-// in the result either way.
+// Run runs a test. ErrKnobs and [runner.ErrRefused] mean that it did not start; any other error
+// means that the harness or its cluster failed. In both cases the result holds what is known of the
+// run.
 func Run(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
 	return k.job().run(ctx, h)
 }
 
-// Check says what is wrong with the knobs, without running anything.
+// Check validates the settings without running anything.
 func Check(k Knobs) (err error) {
 	if j := k.job(); j.onKubernetes() {
 		_, err = j.order(context.Background())
@@ -123,9 +123,10 @@ func (p prepared) writeStorePage(dir string, res harness.Result) error {
 	return report.WriteStore(dir, s, name, res.Plan.Terms)
 }
 
-// Judge judges a stored run again: its folder or a history file. The workload is the
-// stored plan's, or the named one; a part of a run of another store, such as its core-1.jsonl, is
-// judged on the terms of that run. The result's folder is where the history is.
+// Judge checks a stored run again, given its folder or a history file. It uses the named workload,
+// or else that of the stored plan. An excerpt of a third-party store's run, such as its
+// core-1.jsonl, is checked against that run's consistency model. The result's folder is the one
+// that holds the history.
 func Judge(ctx context.Context, path, workload string, budget time.Duration) (harness.Result,
 	[]harness.Op, error,
 ) {

@@ -15,17 +15,17 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// seedsMax is how many seeds of the simulation are tried for a run of another world,
+// seedsMax is how many seeds of the simulation are tried for a run of another backend,
 // whose timing no seed repeats.
 const seedsMax = 20
 
-// A Shrinking says how a stored run is made smaller.
+// A Shrinking holds the options of [Shrink].
 type Shrinking struct {
 	Path    string        // the run's folder
 	Anomaly string        // kind of anomaly to keep; default: the first that is reported
-	Budget  time.Duration // real time for the search; 0: the run is played again as it is
+	Budget  time.Duration // real time for the search; 0: the run is only repeated
 	Results string        // folder for results
-	// of the command line that plays the result again, such as the bug to plant
+	// further arguments of the command that repeats the result, such as the bug to seed
 	Flags    string
 	Progress func(shrink.Progress) // optional
 	Note     func(text string)     // optional
@@ -33,21 +33,21 @@ type Shrinking struct {
 	Made
 }
 
-// A Shrunk is what came of it.
+// A Shrunk is the result of [Shrink].
 type Shrunk struct {
 	Checker string // that reports ...
 	Kind    string // ... this kind of anomaly
 	From    shrink.Size
 	Outcome shrink.Outcome
 	Result  harness.Result // of the smallest case, as a run of its own
-	Chances int            // runs in which a case could show it; 0: one tells
+	Chances int            // runs in which a case could show it; 0: one run decides
 }
 
-// Shrink makes a stored run smaller as long as it shows the same anomaly, on the
-// simulated cluster (a run of sim-grpc in that tier), and writes the smallest as a run of its own.
-// A run of another store is played where it was, with fewer faults and less time. An error that is
-// [shrink.ErrNotShown] means that the anomaly does not show again; ErrKnobs, that
-// there is nothing to make smaller. When ctx ends, the smallest so far is written.
+// Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
+// as a new run. It works in simulation (a sim-grpc run stays in that tier). A run of a third-party
+// store is repeated on its original cluster, with fewer faults and a shorter load.
+// [shrink.ErrNotShown] means that the anomaly did not reproduce; ErrKnobs, that there is nothing to
+// shrink. When ctx ends, the smallest case so far is stored.
 func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	stored, h, err := Judge(ctx, s.Path, "", time.Minute)
 	if err != nil {
@@ -91,7 +91,7 @@ func (s Shrinking) note(format string, args ...any) {
 	}
 }
 
-// repeat is the command line that plays a shrunk run again.
+// repeat is the command line that repeats a shrunk run.
 func (s Shrinking) repeat(dir string) string {
 	words := []string{program(s.Program, ""), "shrink", "--budget", "0s"}
 	if s.Flags != "" {
@@ -121,7 +121,7 @@ func reported(res harness.Result, kind string) (checker, found string, err error
 	return "", "", engine.Invalidf("the run has no anomaly to keep: it is %s", res.Verdict)
 }
 
-// trialOf makes a trial of a run's workload, nemesis and consistency knobs. No store is ours.
+// trialOf makes a trial of a run's workload, nemesis and consistency settings. No store is ours.
 func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.Trial, error) {
 	if store == nil {
 		store = new(target.Store)
@@ -157,7 +157,7 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 // shrunkSuffix names the suite of a shrunk run after that of the run it comes from.
 const shrunkSuffix = "-shrunk"
 
-// search plays the case as it is, then looks for a smaller one.
+// search runs the case as it is, then looks for a smaller one.
 func (s Shrinking) search(ctx context.Context, t *trial.Trial, world string,
 	c shrink.Case,
 ) (shrink.Outcome, error) {
@@ -180,7 +180,7 @@ func (s Shrinking) search(ctx context.Context, t *trial.Trial, world string,
 }
 
 // shown finds a seed with which the simulation shows the anomaly: the case's own, or for
-// a run of another world one of a few.
+// a run of another backend one of a few.
 func (s Shrinking) shown(ctx context.Context, t *trial.Trial, world string,
 	c shrink.Case,
 ) (shrink.Case, int, error) {

@@ -46,8 +46,8 @@ func here() string {
 	return dir
 }
 
-// Made is what no plan can store of a run that a program has made of values: it has to bring them
-// again. Runs that have a command line need neither.
+// Made holds the parts of a run built from Go values that a plan cannot store. The program must
+// supply them again to repeat the run. Runs that have a command line do not need them.
 type Made struct {
 	Store *target.Store   // see [Knobs]
 	There harness.Cluster // see [Knobs]

@@ -11,7 +11,7 @@ import (
 //go:embed builtin/*.yaml
 var builtin embed.FS
 
-// Builtin lists the stores that come with the harness. [Own] is the first.
+// Builtin lists the built-in stores, starting with [Own].
 func Builtin() ([]Store, error) {
 	all := []Store{Own()}
 	entries, err := builtin.ReadDir("builtin")

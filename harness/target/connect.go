@@ -7,7 +7,7 @@ import (
 )
 
 type (
-	// A Run tells a store about a run: its workload, its terms and where output goes.
+	// A Run describes a run to a store: its workload, its terms and where output goes.
 	Run = engine.Session
 	// A Shell runs commands for nodes, usually in their containers.
 	Shell = engine.Shell

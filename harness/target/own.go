@@ -10,10 +10,10 @@ import (
 	"cartwheel/harness/target/cartwheel"
 )
 
-// OwnName is the name of this repository's own store.
+// OwnName is the name of the reference store.
 const OwnName = "cartwheel"
 
-// Own returns the store of this repository.
+// Own returns the reference store.
 func Own() Store {
 	return Store{
 		Name:  OwnName,

@@ -57,7 +57,7 @@ func protocols() map[string]Protocol {
 
 func protocolNames() []string { return slices.Sorted(maps.Keys(protocols())) }
 
-// Clients returns a protocol whose clients are written in Go, in the calling program.
+// Clients returns a protocol for clients that the calling program implements in Go.
 func Clients(
 	able harness.Abilities,
 	open func(ctx context.Context, h Hello) (harness.Client, error),

@@ -9,11 +9,11 @@ import (
 	"cartwheel/harness/cluster/sim"
 )
 
-// A Store describes a store under test. A zero field means that the store does not have this.
+// A Store describes a store under test. A zero field means that the store lacks that feature.
 type Store struct {
 	Name string
 	Doc  string // one sentence
-	// what it promises, unless the run says otherwise; empty: its workloads know
+	// the default consistency model to check; empty: each workload defines its own
 	Promise harness.Promise
 	Nodes   int // default size of a cluster
 	Least   int // smallest size of a cluster
@@ -22,16 +22,16 @@ type Store struct {
 	// nodes support harness.ReadOptions, WriteOptions and StoreOptions.
 	Copies   int
 	Settings []Setting
-	// Pace returns how fast the store is with these settings. Nil: as the zero Pace
+	// Pace returns the store's time limits for these settings. Nil means the zero Pace.
 	Pace func(settings map[string]string) (Pace, error)
 	// Ready and Quiescent are commands for a [Shell], with templates. They exit with 0 once a node
 	// serves, and once it has no handoff or repair left.
 	Ready, Quiescent []string
-	// Prepare lists commands that nodes need which the harness has not started.
+	// Prepare lists setup commands for nodes that the harness did not start.
 	Prepare []string
-	// Tried names the real servers and versions that have been run, and what has not.
+	// Tried names the real servers and versions that have been tested, and what has not been.
 	Tried string
-	// Untried says that nobody has tried the clients against a real server yet.
+	// Untried is set if the clients have not been tested against a real server.
 	Untried   bool
 	Weaker    []Weaker
 	Published []Publication
@@ -73,17 +73,17 @@ func (s Store) Attached() Store {
 	return s
 }
 
-// A Pace says how long a store may take for what runs have to wait for.
+// A Pace holds the time limits that a run allows a store.
 type Pace = harness.Pace
 
-// Weaker is a setting with which a store promises less. Runs hold it to its usual promise all the
-// same, unless they say otherwise.
+// Weaker is a setting that weakens a store's guarantees. Runs still check the store's usual
+// consistency model unless they name another.
 type Weaker struct {
 	Setting string // "NAME=VALUE"
 	Promise harness.Promise
 }
 
-// A Publication is what somebody has found out about a store.
+// A Publication is a published finding about a store.
 type Publication struct {
 	What   string // a clause
 	By     string // who, and when
@@ -91,13 +91,13 @@ type Publication struct {
 	Test   string // arguments of "cartwheel test" that show it
 }
 
-// Pods say how nodes run in containers.
+// Pods describe how nodes run in containers.
 type Pods struct {
 	// Image returns the image of the store, and builds it if necessary.
 	Image func(ctx context.Context, b docker.Build) (string, error)
 	// Options returns the options that depend on the store.
 	Options func(r Run) docker.Options
-	// Version returns the version of the store in its image; nil: there is none to tell.
+	// Version returns the version of the store in its image; nil if it has none.
 	Version func(ctx context.Context, image string) (string, error)
 }
 

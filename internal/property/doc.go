@@ -1,5 +1,4 @@
-// Package property defines the consistency models to which third-party stores are held, and checks
-// them.
+// Package property defines and checks the consistency models of third-party stores.
 //
 // A model is a list of properties, see [Of]. A data type offers a [Check] for each property that it
 // can verify, and [Select] either finds one for every property of a model or fails. A verdict names

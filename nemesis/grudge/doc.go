@@ -1,7 +1,7 @@
-// Package grudge turns a set of nodes into the links to cut.
+// Package grudge computes which links a network partition blocks.
 //
-// A [Cut] is a shape of network partition with the nodes already chosen: which links
-// lose their packets, and which nodes are the named side. All randomness comes from
-// the caller; links and sides are sorted, so equal draws give equal cuts. The shapes
-// follow Jepsen's grudges; one-way cuts are ours.
+// A [Cut] is a partition shape with the nodes already chosen: the links that drop packets, and the
+// nodes on the named side. All randomness comes from the caller. Links and sides are sorted, so the
+// same random numbers give the same cut. The shapes follow Jepsen's grudges, with one-way
+// partitions added.
 package grudge

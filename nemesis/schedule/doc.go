@@ -1,7 +1,6 @@
-// Package schedule decides when faults strike and whom.
+// Package schedule decides when faults are injected, and on which nodes.
 //
-// [Draw] lays faults out in time from a seed. A schedule is plain data, a list of
-// [harness.Fault] with everything random already decided: [Encode] writes it for
-// people, who may edit it, and [Decode] reads it back and says what is wrong with it,
-// by the fault's id. Times count from the start of the load.
+// [Draw] generates a schedule from a seed. A schedule is plain data: a list of [harness.Fault] with
+// all random choices made. [Encode] writes it in a form that people can edit, and [Decode] reads it
+// back and reports errors by the fault's id. Times are relative to the start of the load.
 package schedule

@@ -1,6 +1,6 @@
-// Package anything is the workload without a theme: any request, with any options, on keys of any
-// shape. The seed decides how often each occurs, and leaves some out altogether (Groce and others,
-// "Swarm Testing", 2012). The idea is that of CockroachDB's kvnemesis.
+// Package anything is the fuzzing workload: any request, with any options, on keys of any shape.
+// The seed decides how often each occurs, and omits some altogether (Groce and others, "Swarm
+// Testing", 2012). The idea is that of CockroachDB's kvnemesis.
 //
 // Each operation carries its own [harness.Request]. On half of the keys all requests reach two of
 // the three owners, in whichever way they ask for that, so reads must be recent there.

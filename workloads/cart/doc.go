@@ -10,6 +10,6 @@
 //
 // Every value has its own id, and every item is added only once. So the history shows what each
 // version superseded, and where each item must be at the end. A removed item may come back if a
-// concurrent version still has it. The paper accepts this, so it is counted but not judged. A lost
+// concurrent version still has it. The paper accepts this, so it is counted but allowed. A lost
 // add is always an error.
 package cart

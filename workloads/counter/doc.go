@@ -10,5 +10,5 @@
 //
 // Quorums are sloppy, so that clients can count during partitions. Every acknowledged increment
 // must be counted at the end, and none that was never attempted. One of unknown outcome may be
-// counted. It ends the session, because nobody knows the session's sum any more.
+// counted. It ends the session, because the session's sum is then unknown.
 package counter

@@ -1,11 +1,11 @@
-// Package kv has workloads for other stores: registers, sets, counters and lists on any key-value
-// store.
+// Package kv has the workloads for third-party stores: registers, sets, counters and lists on any
+// key-value store.
 //
-// The store's [harness.Promise] decides which checkers judge a run. The abilities of its clients
-// decide which operations they do. For a set there are three ways: an operation that adds an
-// element, if clients have one; a key for each element, if not; and read, merge and write, if the
-// store keeps siblings. A store is never asked for an operation that its clients lack, and never
-// judged by more than it promises.
+// The store's consistency model ([harness.Promise]) selects the checkers, and the abilities of its
+// clients select the operations. A set has three implementations: a native add operation, if
+// clients have one; otherwise a key for each element; and read, merge and write, if the store keeps
+// siblings. A workload never uses an operation that the clients lack, and never checks more than
+// the store guarantees.
 //
 // Each workload is a [workload.Definition], and workload.go lists them, also those of other
 // packages.

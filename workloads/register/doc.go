@@ -1,7 +1,7 @@
 // Package register tests whether the store can be used as a linearizable register.
 //
-// Dynamo does not promise this in general. It is true under four conditions, which the workload
-// keeps:
+// Dynamo does not guarantee this in general. It holds under four conditions, which the workload
+// meets:
 //
 //   - R + W > N with strict quorums, so that every read meets the last write (section 4.5 of
 //     the paper)
@@ -11,11 +11,11 @@
 //   - no more writes to a key after a put of unknown outcome, because the next put could not
 //     supersede a version that its writer has not seen
 //
-// Porcupine then judges each key.
+// Porcupine then checks each key.
 //
 // [One] is the same with R = 1 and W = N. Here a single owner that lacks a write is noticed, so
 // use it while members change and data moves.
 //
-// [Weak] is the same with R = W = 1 and no repair. It is expected to fail, which
-// proves that the checker can fail.
+// [Weak] is the same with R = W = 1 and no repair. It is expected to violate linearizability, which
+// shows that the checker can fail.
 package register

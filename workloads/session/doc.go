@@ -1,5 +1,4 @@
-// Package session tests whether clients keep their session guarantees: they read what they have
-// written, and never less than they have read before.
+// Package session tests two session guarantees: read-your-writes and monotonic reads.
 //
 // Requests use single replicas, sloppy quorums and no repair, so quorums do not help. The
 // guarantees come from floors. Each client remembers the context of its last answer for a key and
@@ -8,7 +7,7 @@
 // only makes this more likely. Puts carry the same context, so they supersede what their session
 // has seen.
 //
-// [Weak] is the same without floors. It must be found to break the guarantees, which proves that
-// the checkers can fail. [Mended] uses the same clients for another question: do reads repair
-// replicas that are behind?
+// [Weak] is the same without floors. It is expected to violate the guarantees, which shows that the
+// checkers can fail. [Mended] uses the same clients to test that read repair updates stale
+// replicas.
 package session

@@ -1,4 +1,3 @@
-// Package together plays several workloads in one run, each on keys of its own. So a client's
-// requests of all kinds meet, as they do in applications, and so do the settings that the workloads
-// need.
+// Package together runs several workloads at once, each on its own keys. This mixes requests of all
+// kinds, as applications do, and combines the settings that the workloads need.
 package together

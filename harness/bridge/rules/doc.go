@@ -1,9 +1,10 @@
-// Package rules checks whether a client program follows the protocol of package bridge.
+// Package rules is the conformance test for client programs: it checks that they follow the
+// protocol of package bridge.
 //
 // [Try] uses a live node, and reports one rule after the other. It uses new keys and deletes them
 // at the end.
 //
-// The worst mistake of a client is to say that a write succeeded or failed when nobody knows. To
-// find it, Try puts a proxy between the client and the node. The proxy passes a write on to the
-// store, but holds its answer back.
+// The worst mistake of a client is to report success or failure for an indeterminate write. To
+// detect it, Try puts a proxy between the client and the node. The proxy forwards a write to the
+// store, but withholds the response.
 package rules

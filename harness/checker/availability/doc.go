@@ -1,7 +1,7 @@
-// Package availability asks whether the store served the requests that it had to serve, and
-// acknowledged no strict request that too few owners could have taken.
+// Package availability checks that the store served every request that it was able to, and
+// acknowledged no strict request without a quorum of owners.
 //
-// It counts how operations ended inside and outside of faults. With a run's plan it also has a
-// model of what is owed: package timeline tells whom a node could reach, the plan how many nodes a
-// request needs (section 4.6 of the Dynamo paper).
+// It counts the outcomes of operations during and outside of faults. Given a run's plan, it also
+// models which requests must be served: package timeline reports which nodes a node could reach,
+// and the plan how many nodes a request needs (section 4.6 of the Dynamo paper).
 package availability

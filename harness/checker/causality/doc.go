@@ -1,6 +1,6 @@
-// Package causality asks whether answers agree with what their clients and writers could know:
-// whether an answer makes sense by itself, whether a get misses what was acknowledged, what its own
-// session has seen or what the writer of a value had seen, and whether siblings are too many.
+// Package causality checks responses against their causal history. It checks that each response is
+// well-formed, that a get misses no write that was acknowledged, seen by its session or seen by the
+// writer of a value, and that the number of siblings is possible.
 //
 // Each checker compares sets of writes from package index. Versions and contexts are those of the
 // Dynamo paper, sections 4.3 to 4.5.

@@ -1,3 +1,3 @@
-// Package checkertest makes histories for tests of checkers: [History] reads short scripts, and
-// [Simulate] plays a small store with a planted [Bug].
+// Package checkertest builds histories for tests of checkers: [History] parses short scripts, and
+// [Simulate] runs a small store with a seeded [Bug].
 package checkertest

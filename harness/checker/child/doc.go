@@ -1,11 +1,11 @@
-// Package child has a search for linearizability made in a process of its own, where the
-// operating system holds it to its budget of time and memory.
+// Package child runs a linearizability search in a child process, where the operating system
+// enforces its time and memory budget.
 //
-// The search is exponential at its worst and Porcupine has no limit on memory. The
-// checker estimates what a search keeps; should the estimate be wrong, only the child
-// dies. One that was killed, or died by itself, leaves a doubt with the reason,
-// never a verdict. A child whose parent is gone ends, too: it reads the end of its input.
+// The search is exponential in the worst case, and Porcupine has no memory limit. The checker
+// estimates the memory that a search needs; if the estimate is wrong, only the child dies. The
+// result is then unknown, with the reason. A child exits when its parent does, because its input
+// ends.
 //
-// [Process.Search] is the parent's side and safe for concurrent use; [Serve] is the
-// child's, once a process.
+// [Process.Search] is the parent's side, and is safe for concurrent use. [Serve] is the child's
+// side, and is called once per process.
 package child

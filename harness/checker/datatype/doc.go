@@ -1,5 +1,5 @@
-// Package datatype asks whether sets, lists, counters and carts hold what was added to them.
+// Package datatype checks that sets, lists, counters and carts contain what was added to them.
 //
-// Elements are unique, so an answer says which adds it knows of. A count is compared with bounds:
-// what was acknowledged before the get and what was attempted by its end.
+// Elements are unique, so a response identifies the adds that it reflects. A counter is compared
+// with bounds: the increments acknowledged before the get, and those attempted by its end.
 package datatype

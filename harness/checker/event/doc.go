@@ -1,4 +1,4 @@
-// Package event counts what must have happened in a run for its verdict to mean anything: hints,
-// repairs, siblings, writes on the smaller side of a partition. Each event also says which plans
-// are bound to bring it about.
+// Package event counts the events that a run needs for its verdict to be meaningful: hinted
+// handoff, repairs, siblings, and writes on the minority side of a partition. Each event also
+// defines the plans under which it is required.
 package event

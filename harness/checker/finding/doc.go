@@ -1,6 +1,6 @@
-// Package finding makes the result of a check: a [Collector] counts anomalies by kind, keeps the
-// best examples and tells only those.
+// Package finding builds the result of a check. A [Collector] counts anomalies by kind, and keeps
+// and explains only the best examples.
 //
-// [Terms] say which kinds break a promise. The others are counted among the figures and do not
-// change the verdict. The table that decides it is in package checker.
+// [Terms] define which kinds violate a guarantee. The others are counted among the figures and do
+// not change the verdict. Package checker has the table that decides this.
 package finding

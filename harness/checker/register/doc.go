@@ -1,11 +1,12 @@
-// Package register asks whether each key behaved like one variable: whether it is linearizable, or
-// how far from that it is.
+// Package register checks that each key is a linearizable register, or measures how far it is from
+// one.
 //
-// Values are unique, so a read names the write that it saw. [Zones] compares the stretches of time
-// in which the register must have held each value. [Linearizable] also asks Porcupine to search
-// for an order. [Register] takes histories in which values repeat, too: there it makes a search of
-// its own (order.go), which knows what a register is. [Staleness] measures what falls short. For
-// stores that promise less, [LastValue] and [TimedSessions] go by time alone.
+// When values are unique, a read identifies the write that it saw. [Zones] compares the intervals
+// in which the register must have held each value. [Linearizable] also asks Porcupine to search for
+// an order. [Register] also accepts histories in which values repeat, for which it uses its own
+// search, specialised for registers (order.go). [Staleness] measures the distance from
+// linearizability. For stores with weaker guarantees, [LastValue] and [TimedSessions] use only
+// real-time order.
 //
 // Registers follow Herlihy and Wing (TOPLAS 1990), zones Gibbons and Korach (SIAM J. Comput.
 // 1997).

@@ -1,3 +1,3 @@
-// Package story words what checkers tell: operations, values, times, nodes and answers, the same
-// way in every report. It knows histories and nothing of checkers.
+// Package story formats operations, values, times, nodes and responses for the explanations of
+// anomalies, consistently across all reports. It does not depend on any checker.
 package story

@@ -1,7 +1,7 @@
-// Package timeline answers from the nemesis's lines which faults were in force at a time, and which
-// nodes and clients could reach each other then.
+// Package timeline derives from the nemesis's history lines which faults were active at a given
+// time, and which nodes and clients could reach each other then.
 //
-// A [Window] is one fault with its times, as the evidence in the history tells them. A [Timeline]
-// holds all of a run, and [Reach] is what a set of faults leaves of the cluster. Nodes take seconds
-// to notice a change: [Timeline.Stable] leaves them that time.
+// A [Window] is one fault with the times from its evidence. A [Timeline] holds all windows of a
+// run, and [Reach] is the connectivity that remains under a set of faults. Failure detection takes
+// seconds, and [Timeline.Stable] allows for that.
 package timeline

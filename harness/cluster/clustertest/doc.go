@@ -1,10 +1,8 @@
-// Package clustertest holds what every cluster backend must pass, whatever world it
-// makes: the contracts of [harness.Cluster], [harness.Partitioner], [harness.Pauser],
-// [harness.Killer], [harness.Shaper], [harness.ClockSkewer], [harness.DiskFaulter],
-// [harness.Resizer] and [harness.LogFetcher] as tests.
+// Package clustertest is the conformance suite for cluster backends. It tests the contracts of
+// [harness.Cluster], [harness.Partitioner], [harness.Pauser], [harness.Killer], [harness.Shaper],
+// [harness.ClockSkewer], [harness.DiskFaulter], [harness.Resizer] and [harness.LogFetcher].
 //
-// The suite does not know the store. It asks of the nodes only that each keeps talking
-// to every other by itself, at least once a second, so that a cut has something to
-// discard. It waits on conditions and has no deadline shorter than [Patience], so it
-// runs as well on a loaded machine as in virtual time.
+// The suite is independent of the store. It requires only that each node sends to every other at
+// least once a second, so that a partition has packets to drop. It waits on conditions and has no
+// deadline shorter than [Patience], so it works on a loaded machine as well as in virtual time.
 package clustertest

@@ -1,10 +1,8 @@
-// Package fake is a cluster in memory, for tests of what acts upon clusters.
+// Package fake is an in-memory cluster, for testing code that acts on clusters.
 //
-// It keeps the contract of [harness.Cluster] and of its capabilities, as clustertest
-// asks for it, but runs nothing: a test that wants traffic asks [Cluster.Send] whether a
-// packet arrives, and lets a node write by [Cluster.Use]. A
-// [Store] on it is a target whose members change. Its [Defects] are the ways in
-// which a real backend can fail to do what it says; whoever relies on a backend must
-// notice each of them. A Cluster may be used in a bubble of testing/synctest, and takes
-// no time.
+// It satisfies the contracts of [harness.Cluster] and its capabilities, as tested by clustertest,
+// but runs no nodes: a test simulates traffic with [Cluster.Send] and disk writes with
+// [Cluster.Use]. A [Store] on it is a target whose membership can change. [Defects] are ways in
+// which a real backend can silently fail; code that relies on a backend must detect each of them. A
+// Cluster may be used in a testing/synctest bubble, and its calls take no time.
 package fake

@@ -1,3 +1,3 @@
-// Package fixed is a cluster of nodes that somebody else runs, at addresses that are known. It can
-// do nothing to them, so no fault of the harness's strikes there.
+// Package fixed is a cluster of externally managed nodes at known addresses. The harness does not
+// control them, so it cannot inject faults.
 package fixed

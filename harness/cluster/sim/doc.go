@@ -1,22 +1,22 @@
-// Package sim runs a cluster in one process, in virtual time, so that one seed gives
-// one run, always.
+// Package sim is a deterministic simulation of a cluster: it runs in one process and in virtual
+// time, so a seed always gives the same run.
 //
-// The nodes run the store's ordinary code. Only its edges are simulated: the network (package
-// wire), the disk (package disk), the clock, and random choices, which are hashes of names. Inside
-// a bubble (package bubble) time is virtual: minutes pass in milliseconds, and a seed replays to
-// the byte. Outside of one a [Cluster] works in real time and does not replay.
+// The nodes run the store's production code. Only its environment is simulated: the network
+// (package wire), the disk (package disk), the clock, and random choices, which are hashes of
+// names. Inside a bubble (package bubble) time is virtual: minutes pass in milliseconds, and a seed
+// replays byte for byte. Outside of one, a [Cluster] runs in real time and is not deterministic.
 //
-// It offers what a cluster of containers offers (partitions, pauses, logs) and more:
-// [Cluster.Kill] with the loss of what was not synced, [Cluster.Restart], disturbed
-// links, slow and failing disks, skewed clocks.
+// It supports what a cluster of containers does (partitions, pauses, logs) and more: [Cluster.Kill]
+// with the loss of unsynced data, [Cluster.Restart], degraded links, slow and failing disks, and
+// clock skew.
 //
-// Three tiers share all of this. As it is, calls are carried at gRPC's own seams; that is fast.
-// With Options.GRPC, gRPC's client and server run as in production over simulated sockets, so that
-// the store's transport, gRPC's reconnects, keepalive and flow control are part of the run: two to
-// three times the work, and it replays as well. With Wire.Round messages arrive at once, for the
-// race detector to see the store's code run in parallel; that does not replay.
+// There are three tiers. By default, calls are intercepted at gRPC's client and server interfaces,
+// which is fast. With Options.GRPC, gRPC's client and server run as in production over simulated
+// sockets, so the store's transport and gRPC's reconnects, keepalive and flow control are tested
+// too. That takes two to three times the work, and is also deterministic. With Wire.Round, messages
+// arrive simultaneously, so that the race detector sees the store's code run in parallel; that tier
+// is not deterministic.
 //
-// What it does not show: races inside one instant (one thing happens at a time), the work
-// itself taking time, timers that drift. A paused node is one whose
-// messages wait; its own timers go on.
+// It does not model races within one instant (one event happens at a time), CPU time, or timer
+// drift. A pause only holds a node's messages; its timers keep running.
 package sim

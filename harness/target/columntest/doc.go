@@ -1,4 +1,4 @@
-// Package columntest stands in for Cassandra and ScyllaDB, to test clients of them.
+// Package columntest is a fake server for testing clients of Cassandra and ScyllaDB.
 //
 // A [Store] keeps every row on all of its nodes. Writes are ordered by their timestamps and spread
 // as hints, [Options.Handoff] after a partition has healed. A lightweight transaction reads and

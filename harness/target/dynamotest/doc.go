@@ -1,10 +1,10 @@
-// Package dynamotest stands in for stores after the Dynamo paper, to test clients of them.
+// Package dynamotest is a fake server for testing clients of Dynamo-style stores.
 //
 // A [Store] keeps siblings with dotted version vectors on three of its nodes. It speaks the
-// documented protocols of Riak KV and of Garage's K2V over HTTP. Links between nodes can be cut.
-// Then other nodes stand in for a key's own, as soon as the cut is noticed, and hand over what they
-// have some time after it is healed. Until then all nodes can agree on an incomplete answer. A node
-// that starts gives the answers of a starting Riak.
+// documented HTTP protocols of Riak KV and of Garage's K2V. Links between nodes can be blocked.
+// Once the partition is detected, fallback nodes accept a key's writes, and hand them off some time
+// after it is healed. Until then all nodes can agree on an incomplete response. A starting node
+// responds as a starting Riak node does.
 //
 // Keys of Riak's bucket type "siblings" and all of K2V keep
 // concurrent writes, those of the type "default" the last.

@@ -5,7 +5,7 @@
 // the stream's leader answers the other kind. Each call is one request to one server, which passes
 // it on to the leader.
 //
-// A write certainly had no effect if there was no connection, if nobody took the request ("no
+// A write definitely had no effect if there was no connection, if no server took the request ("no
 // responders"), or if the key had another revision than the request names. After any other error it
 // may have taken effect.
 //

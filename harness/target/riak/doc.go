@@ -4,7 +4,7 @@
 // supersedes exactly them. Each call is one request. It tells the node how long the caller waits,
 // because a node that is cut off would otherwise answer after a minute.
 //
-// A write certainly had no effect if there was no connection, or if Riak refused it with a status
+// A write definitely had no effect if there was no connection, or if Riak refused it with a status
 // from 400 to 499. An answer of 503 says only that too few nodes confirmed the write: it may have
 // been stored, and spread later.
 package riak

@@ -1,12 +1,12 @@
-// Package disk is what a simulated node remembers of its life when it is killed.
+// Package disk simulates a node's disk, including what survives a crash.
 //
-// A [Disk] is one machine's, in memory. Each life of the node mounts it ([Disk.Mount])
-// and gets a file system for its engine, and a wrapper of storage.KV that makes
-// operations take virtual time and fail on purpose. [Disk.Crash] is a loss of power: what
-// was not synced is gone, for ever, and every call of the old life fails.
+// A [Disk] is the in-memory disk of one machine. Each incarnation of the node mounts it
+// ([Disk.Mount]), and gets a file system for its engine and a wrapper of storage.KV that injects
+// virtual latency and errors. [Disk.Crash] is a power loss: unsynced data is lost, and every call
+// of the old incarnation fails.
 //
-// Delay and faults are put above the engine, outside its locks: an engine that slept
-// under a mutex would hold the clock of its bubble still. Both are functions of the seed,
-// the node, the operation, its bytes and the instant (see package fate). Unsynced data
-// are lost whole, since a choice among them would depend on the order of a map.
+// Latency and faults are injected above the engine, outside its locks, because sleeping under a
+// mutex would stop the bubble's clock. Both are functions of the seed, the node, the operation, its
+// bytes and the time (see package fate). All unsynced data is lost, since choosing a part of it
+// would depend on map iteration order.
 package disk

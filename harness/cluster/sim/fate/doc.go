@@ -1,11 +1,10 @@
-// Package fate decides what happens to things by their names.
+// Package fate derives the random decisions of a simulation from the identity of each event.
 //
-// A simulator that draws its delays from one stream of random numbers gives the n-th
-// number to whoever asks n-th, and goroutines do not ask in a fixed order. Here a fate is
-// a function: [Hash] of the seed and of everything that tells one event from
-// another (who, to whom, when, what). Equal names have equal fates, whoever asks first,
-// so one seed gives one run under any scheduler.
+// A simulator that takes its delays from one random stream gives the n-th number to the n-th
+// caller, and goroutines do not call in a fixed order. Here a decision is a pure function: the
+// [Hash] of the seed and of everything that identifies an event (sender, receiver, time, content).
+// So one seed gives one run under any scheduler.
 //
-// Delays are taken to the nanosecond ([Between]): two events of a run practically
-// never share an instant, so the scheduler has nothing to decide that shows.
+// Delays have nanosecond resolution ([Between]). Two events practically never coincide, so the
+// scheduler's choices have no visible effect.
 package fate

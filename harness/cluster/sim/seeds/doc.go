@@ -1,14 +1,14 @@
-// Package seeds runs many seeds of a simulation in worker processes and watches them.
+// Package seeds runs many seeds of a simulation in supervised worker processes.
 //
-// A seed needs a process that may be lost: a panic in any goroutine of the store ends it, and a
-// goroutine that waits for a mutex stops virtual time for ever. So the parent ([Run]) hands seeds
-// to workers ([Work]), which say which one they begin before they do. A worker that dies or does
-// not finish in real time is an outcome of that seed, with what it wrote to its standard error: its
-// panic, or the stacks of all its goroutines. Another takes its place. If a signal from outside has
-// ended the worker, its seed is tried again.
+// A seed needs a disposable process: a panic in any goroutine of the store ends it, and a goroutine
+// that is blocked on a mutex stops virtual time for ever. So the parent ([Run]) hands seeds to
+// workers ([Work]), which announce each seed before they start it. If a worker crashes or exceeds
+// its real-time limit, that is the seed's outcome, together with the worker's standard error: its
+// panic, or the stacks of all its goroutines. The worker is then replaced. If an external signal
+// ended the worker, its seed is retried.
 //
-// Some seeds run twice, under another GOMAXPROCS, and must give the same sum: that guards
-// the promise that a seed repeats.
+// Some seeds run twice, with different GOMAXPROCS, and must give the same checksum. This tests that
+// the simulation is deterministic.
 //
 // The package knows nothing of what a seed does. The two sides talk in lines of JSON
 // over standard input and output.

@@ -1,20 +1,18 @@
-// Package wire carries messages between simulated processes: unary gRPC calls at gRPC's
-// own seams, or bytes over sockets.
+// Package wire is the simulated network. It carries unary gRPC calls, intercepted at gRPC's own
+// interfaces, or bytes over sockets.
 //
-// Generated clients send through a [Conn] (a grpc.ClientConnInterface), generated
-// servers register with a [Proc] (a grpc.ServiceRegistrar), and the [Net] between
-// them decides what becomes of every packet. What a process would see of gRPC is kept:
-// protobuf bytes, metadata both ways, deadlines on the wire as a remaining time,
-// cancellation, status details, the size limit, Unavailable when nobody listens. What is
-// not there: streams, interceptors of a connection, HTTP/2 with its flow control, and
-// connections that stall as a whole or back off before they connect again.
+// Generated clients send through a [Conn] (a grpc.ClientConnInterface), generated servers register
+// with a [Proc] (a grpc.ServiceRegistrar), and the [Net] between them decides what happens to every
+// packet. It preserves gRPC's observable behaviour: protobuf encoding, metadata in both directions,
+// deadlines sent as a remaining time, cancellation, status details, the size limit, and Unavailable
+// when no server listens. It does not model streams, connection interceptors, HTTP/2 flow control,
+// or connections that stall as a whole or back off before reconnecting.
 //
 // For those there is a second way through the same Net: [Proc.Connect] and [Proc.ListenSockets]
 // give a [Socket], a net.Conn, to gRPC itself. A socket's packets meet the same faults.
 //
-// A packet's fate depends on its name alone: the seed, the link, the instant, the bytes
-// (see package fate). Packets that a fault holds back leave it one by one, each at an
-// instant of its own. The faults:
+// A packet's fate depends only on the seed, the link, the time and its bytes (see package fate).
+// Packets that a fault holds back are released one by one, at distinct times. The faults:
 //
 //   - a cut link loses what would enter or leave it. As TCP would, the sender tries again
 //     after a while and doubles the pause, so a request may arrive after the heal and long

@@ -1,8 +1,8 @@
-// Package model knows what each answer of our store may be. It draws calls and their arguments, and
-// compares the answers with what it has written itself.
+// Package model is a model-based test of the reference store. It generates random calls and
+// arguments, and compares the responses with a model of what it has written.
 //
-// An episode is a dozen calls of the client library, one after the other, on keys that nobody else
-// uses. Its quorums overlap, so every answer is determined:
+// An episode is a dozen calls of the client library, one after the other, on keys that no other
+// client uses. Its quorums overlap, so every answer is determined:
 //
 //	keys.go      plain keys, and gets by every call that makes one
 //	writes.go    their puts and deletes, with any context that an answer gave
@@ -12,10 +12,11 @@
 //	options.go   any options in any bucket, also wrong ones
 //	link.go      loses requests and answers, repeats old answers, and knows which writes took effect
 //
-// A fault of the run makes the state of a key uncertain, so the first real error ends an episode.
-// Checkers of histories judge what happens from there on, in other workloads.
+// An injected fault makes the state of a key uncertain, so the first real error ends an episode. In
+// other workloads, the history checkers cover what happens after such errors.
 //
-// answers.go holds any answer to the options of its request. plans.go stages changes of members.
+// answers.go checks every response against the options of its request. plans.go stages membership
+// changes.
 //
 // Calls block, and keep nothing afterwards. A seed gives the same calls.
 package model
