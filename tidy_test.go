@@ -157,8 +157,9 @@ var layers = map[string][]string{
 	"harness/cluster/fixed":       {"harness"},
 	"harness/cluster/docker": {
 		"docker", "harness", "harness/cluster/clustertest",
-		"harness/cluster/docker/pcap", "harness/cluster/docker/shaper",
+		"harness/cluster/docker/pcap", "internal/inject",
 	},
+	"internal/inject":           {"harness", "harness/cluster/docker/shaper"},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
 	"harness/bridge/rules":      {"harness", "harness/bridge"},
@@ -234,7 +235,9 @@ var layers = map[string][]string{
 	"harness/packaging": {},
 
 	"harness/cluster/k8s/job": {"harness/cluster/k8s/kube"},
-	"harness/cluster/k8s":     {"harness", "harness/cluster/docker", "harness/cluster/k8s/kube"},
+	"harness/cluster/k8s": {
+		"harness", "harness/cluster/docker", "harness/cluster/k8s/kube", "internal/inject",
+	},
 	"harness/cluster/k8s/play": {
 		"harness", "harness/cluster/docker", "harness/cluster/k8s/...", "harness/suite", "nemesis",
 	},

@@ -12,10 +12,11 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
-// guests are a cluster of containers that others have started. What follows from that is here: they
-// lose their network when they end, come back elsewhere, and have to be left as they were found.
+// guests is a cluster of third-party containers. Unlike our pods they lose their network when they
+// exit, may return at other addresses, and must be left as they were found.
 type guests struct {
 	*Cluster
 	here    locals           // when they were chosen
@@ -31,8 +32,8 @@ type guests struct {
 // Refuses says why faults of a kind cannot be made, or nil.
 func (g *guests) Refuses(kind string) error { return g.refused[kind] }
 
-// adoptAll gives each node its companion. It touches nothing else before all companions are there,
-// so that of two runs that want the same nodes the second ends without a trace.
+// adoptAll gives each node a sidecar. It changes nothing else until all sidecars exist, so if two
+// runs want the same nodes, the second fails without side effects.
 func (g *guests) adoptAll(ctx context.Context, p *plan) (map[harness.NodeID]*pod, string, error) {
 	here, err := localsOf(ctx, p.cli)
 	if err != nil {
@@ -58,19 +59,16 @@ func (g *guests) adoptAll(ctx context.Context, p *plan) (map[harness.NodeID]*pod
 	p.opts.Capture, p.device = g.capture(pods)
 	r := &running{cli: p.cli, plan: p, pods: pods}
 	if err := g.startRelay(ctx, r); err != nil {
-		hangUp(pods)
+		closeShells(pods)
 		return nil, "", err
 	}
+	locate := func(n harness.NodeID) *inject.Location { return pods[n].Location.Load() }
 	_, backend, err := p.each(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
-		made := pods[self.node]
-		backend, err := made.install(ctx, g.rulesOf(r, self.node))
-		if err == nil {
-			err = p.startCapture(ctx, self, made)
-		}
-		return made, backend, err
+		backend, err := p.equip(ctx, self, pods[self.node], locate)
+		return pods[self.node], backend, err
 	})
 	if err != nil {
-		hangUp(pods)
+		closeShells(pods)
 	}
 	return pods, backend, err
 }
@@ -80,7 +78,7 @@ func (g *guests) startRelay(ctx context.Context, r *running) (err error) {
 	g.relay = nil
 	need := g.relayed
 	for _, p := range r.pods {
-		need = need || p.at.Load().clients == ""
+		need = need || p.Location.Load().Endpoint == ""
 	}
 	if !need {
 		return nil
@@ -89,23 +87,23 @@ func (g *guests) startRelay(ctx context.Context, r *running) (err error) {
 		return err
 	}
 	for n, p := range r.pods {
-		p.at.Store(g.settled(n, p.at.Load()))
+		p.Location.Store(g.settled(n, p.Location.Load()))
 	}
 	return r.forward(ctx, g.relay, g.common, g.opts.Port)
 }
 
-// settled is a place with the way that clients take.
-func (g *guests) settled(n harness.NodeID, at *place) *place {
-	if g.relay == nil || at.clients != "" && !g.relayed {
+// settled returns the location with the relay in it, if clients need that.
+func (g *guests) settled(n harness.NodeID, at *inject.Location) *inject.Location {
+	if g.relay == nil || at.Endpoint != "" && !g.relayed {
 		return at
 	}
 	return g.relay.through(n, at)
 }
 
-// companionName is unique to a network: who has the name has the network's rules.
-func companionName(owner string) string { return "cartwheel-attached-" + owner[:12] }
+// sidecarName is unique to a network namespace, so the name is a lock on that namespace's rules.
+func sidecarName(owner string) string { return "cartwheel-attached-" + owner[:12] }
 
-// adopt starts a node's companion, which changes nothing yet.
+// adopt starts a node's sidecar, which changes nothing yet.
 func (g *guests) adopt(ctx context.Context, p *plan, here locals, n harness.NodeID) (*pod, error) {
 	id := g.id(n)
 	now, err := look(ctx, p.cli, id)
@@ -117,44 +115,44 @@ func (g *guests) adopt(ctx context.Context, p *plan, here locals, n harness.Node
 	}
 	made := &pod{busy: make(chan struct{}, 1), term: now.term}
 	made.storeID.Store(id)
-	made.at.Store(here.place(now, g.meet, g.opts.Port))
-	companion := p.toolbox(container.NetworkMode("container:" + now.owner))
-	companion.name = companionName(now.owner)
-	companion.config.Labels = map[string]string{labelAttached: id, labelFound: now.state}
-	made.host, err = p.create(ctx, peer{node: n}, "companion", companion)
+	made.Location.Store(here.location(now, g.meet, g.opts.Port))
+	sidecar := p.toolbox(container.NetworkMode("container:" + now.owner))
+	sidecar.name = sidecarName(now.owner)
+	sidecar.config.Labels = map[string]string{labelAttached: id, labelFound: now.state}
+	made.host, err = p.create(ctx, peer{node: n}, "companion", sidecar)
 	if errdefs.IsConflict(err) {
-		other, err := look(ctx, p.cli, companionName(now.owner))
+		other, err := look(ctx, p.cli, sidecarName(now.owner))
 		return nil, errors.Join(now.takenBy(other.labels), err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if err := p.run(ctx, made.host); err != nil {
-		return nil, fmt.Errorf("companion of %s: %w", now.name, err)
+		return nil, fmt.Errorf("sidecar of %s: %w", now.name, err)
 	}
-	made.shell = newShell(p.cli, made.host)
+	made.Shell = newShell(p.cli, made.host)
 	return made, nil
 }
 
 // errTaken means that another run has attached to a node.
 var errTaken = errors.New("another run is attached to it")
 
-// takenBy names the run whose companion has a guest's network.
-func (g guest) takenBy(companion map[string]string) error {
+// takenBy names the run whose sidecar has a guest's network.
+func (g guest) takenBy(sidecar map[string]string) error {
 	then := "wait for its end, or end it and run 'cartwheel clean'"
-	if Ownerless(companion) {
+	if Ownerless(sidecar) {
 		then = "it is gone, and 'cartwheel clean' says what keeps it from being removed"
 	}
 	return fmt.Errorf("%s: %w: %s, process %s on %s; %s", g.name, errTaken,
-		companion[labelRun], companion[labelPid], companion[labelMachine], then)
+		sidecar[labelRun], sidecar[labelPid], sidecar[labelMachine], then)
 }
 
-// free says which of the nodes live runs are attached to. One that begins in this moment is found
-// when companions are made.
+// free returns an error for each node that a live run is attached to. A run that attaches
+// concurrently is detected later, when sidecars are created.
 func free(nodes, all []guest) error {
 	var errs []error
 	for _, g := range nodes {
-		if c, held := g.companion(all); held && !Ownerless(c.labels) {
+		if c, held := g.sidecar(all); held && !Ownerless(c.labels) {
 			errs = append(errs, g.takenBy(c.labels))
 		}
 	}
@@ -164,15 +162,15 @@ func free(nodes, all []guest) error {
 // abandoned reports whether a run that is gone was attached to one of the nodes.
 func abandoned(nodes, all []guest) bool {
 	return slices.ContainsFunc(nodes, func(g guest) bool {
-		c, held := g.companion(all)
+		c, held := g.sidecar(all)
 		return held && Ownerless(c.labels)
 	})
 }
 
-// companion is that of the guest's network, if there is one.
-func (g guest) companion(all []guest) (guest, bool) {
+// sidecar is that of the guest's network, if there is one.
+func (g guest) sidecar(all []guest) (guest, bool) {
 	for _, other := range all {
-		if other.name == companionName(g.owner) {
+		if other.name == sidecarName(g.owner) {
 			return other, true
 		}
 	}
@@ -180,29 +178,22 @@ func (g guest) companion(all []guest) (guest, bool) {
 }
 
 // id is that of the node's container.
-func (g *guests) id(n harness.NodeID) string {
-	for i, m := range g.nodes {
-		if m == n {
-			return g.found[i].id
-		}
-	}
-	return ""
-}
+func (g *guests) id(n harness.NodeID) string { return g.found[slices.Index(g.nodes, n)].id }
 
-// Logs writes what the node has printed since we came, or else its last lines: why it does not
-// serve it may have told before.
+// Logs writes what the node has printed since the sidecar was created. If that is nothing, it
+// writes the last lines, which may explain why the node does not serve.
 func (g *guests) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	r, p, err := g.pod(n)
 	if err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
 	}
-	companion, err := r.cli.ContainerInspect(ctx, p.host)
-	told := counted{to: w}
+	sidecar, err := r.cli.ContainerInspect(ctx, p.host)
+	written := counted{to: w}
 	if err == nil {
-		err = copyLogs(ctx, r.cli, p.store(), container.LogsOptions{Since: companion.Created},
-			&told)
+		err = copyLogs(ctx, r.cli, p.store(), container.LogsOptions{Since: sidecar.Created},
+			&written)
 	}
-	if err == nil && told.n == 0 {
+	if err == nil && written.n == 0 {
 		err = copyLogs(ctx, r.cli, p.store(), container.LogsOptions{Tail: lastLines}, w)
 	}
 	return wrap(err, "logs of %s", n)

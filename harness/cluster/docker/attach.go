@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
 // An Attachment says which running containers are the nodes of a cluster.
@@ -32,12 +33,12 @@ type Attachment struct {
 }
 
 // An Attached cluster is made of containers that run already, whoever started them and whatever
-// their images hold. Beside each a companion container of ours shares its network, from which
-// faults are made. Stop takes the companions away and leaves the nodes as they were found: running,
+// their images hold. Beside each a sidecar container of ours shares its network, from which
+// faults are made. Stop takes the sidecars away and leaves the nodes as they were found: running,
 // with their own rules alone.
 //
 // A node that was killed loses its network, and may come back at other addresses: ask for Address
-// and Inside anew.
+// and Inside again.
 type Attached struct {
 	abilities
 	guests *guests
@@ -87,7 +88,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
 	port, err := portOf(nodes, a.Port)
-	err = errors.Join(checkName("run", a.Run), attachable(nodes), free(nodes, all), err)
+	err = errors.Join(inject.CheckName("run", a.Run), attachable(nodes), free(nodes, all), err)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
@@ -121,13 +122,13 @@ func (a *Attached) Inside(n harness.NodeID) string {
 	if i < 0 {
 		return ""
 	}
-	ways := a.guests.found[i].place(a.guests.meet, 0).ways
-	if _, p, err := a.guests.pod(n); err == nil && p.at.Load().since != "" {
-		ways = p.at.Load().ways
+	addresses := a.guests.found[i].location(a.guests.meet, 0).Addresses
+	if _, p, err := a.guests.pod(n); err == nil && p.Location.Load().Since != "" {
+		addresses = p.Location.Load().Addresses
 	}
-	for _, w := range ways {
-		if w.network == a.guests.common {
-			return net.JoinHostPort(w.address.String(), strconv.Itoa(a.guests.opts.Port))
+	for _, w := range addresses {
+		if w.Network == a.guests.common {
+			return net.JoinHostPort(w.IP.String(), strconv.Itoa(a.guests.opts.Port))
 		}
 	}
 	return ""

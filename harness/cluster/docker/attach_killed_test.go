@@ -105,21 +105,21 @@ func TestAttachedNodesAreSetRightAfterAKill(t *testing.T) {
 		t.Errorf("nodes are %s", struck)
 	}
 	v.kill(t)
-	// A companion may end as well: that of the first node, which is cut off. And where an engine
+	// A sidecar may end as well: that of the first node, which is cut off. And where an engine
 	// cannot pause, a node is stopped by a signal.
 	c, err := l.plan.cli.ContainerInspect(t.Context(), names[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	do(t, l.plan.cli.ContainerKill(t.Context(), companionName(c.ID), "KILL"),
+	do(t, l.plan.cli.ContainerKill(t.Context(), sidecarName(c.ID), "KILL"),
 		l.plan.cli.ContainerKill(t.Context(), names[3], "STOP"))
 
 	done, err := Clean(t.Context(), Stale)
 	if err != nil || done.Released != 4 {
 		t.Errorf("got %+v, %v, want 4 nodes set right", done, err)
 	}
-	if _, err := l.plan.cli.ContainerInspect(t.Context(), companionName(c.ID)); err == nil {
-		t.Error("a companion is still there")
+	if _, err := l.plan.cli.ContainerInspect(t.Context(), sidecarName(c.ID)); err == nil {
+		t.Error("a sidecar is still there")
 	}
 	if stopped, err := stoppedBySignal(t.Context(), l.plan.cli, names[3]); stopped || err != nil {
 		t.Errorf("%s is stopped: %v, %v", names[3], stopped, err)

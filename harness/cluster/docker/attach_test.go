@@ -371,7 +371,7 @@ func TestAttachedNodesCannotMeetByIPv6(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out, err := p.shell.run(t.Context(), "", "bash", "-c", script)
+		out, err := p.Shell.Run(t.Context(), "", "bash", "-c", script)
 		if err != nil {
 			t.Fatal(err)
 		}

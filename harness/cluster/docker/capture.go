@@ -17,6 +17,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker/pcap"
+	"cartwheel/internal/inject"
 )
 
 // Packets are recorded by tcpdump in a container of its own, which shares the pod's network: so it
@@ -127,7 +128,7 @@ func (p *plan) captures(ctx context.Context, id string, lives int) error {
 }
 
 // recapture has a recorder go on in the new network of a host container that had ended. Its ring
-// begins anew: of what was before, that stays which it does not overwrite.
+// begins again: of what was before, that stays which it does not overwrite.
 func (p *plan) recapture(ctx context.Context, made *pod) error {
 	if made.capture == "" {
 		return nil
@@ -241,7 +242,7 @@ func CheckCapture(ctx context.Context, image, filter string, nodes []harness.Nod
 		}
 		return err
 	})
-	var refused *execError
+	var refused *inject.ExitError
 	if errors.As(err, &refused) {
 		said := slices.DeleteFunc(strings.Split(strings.TrimSpace(refused.Stderr), "\n"),
 			func(line string) bool {

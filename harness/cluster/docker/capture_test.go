@@ -113,7 +113,7 @@ func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
 	if err := c.Cut(t.Context(), "f", []harness.Link{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
-	begun, sender := time.Now(), c.now.pod("n2").address().AsSlice()
+	begun, sender := time.Now(), c.now.pod("n2").IP().AsSlice()
 	for limit := begun.Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) { // n2 sends on
 		dropped, err := c.Dropped(t.Context(), "f")
 		if err != nil {

@@ -107,10 +107,10 @@ func removed[T any](_ T, err error) error {
 type object struct {
 	id, run  string
 	owner    owner
-	attached string // of a companion: the id of a container that is not ours
+	attached string // of a sidecar: the id of a container that is not ours
 }
 
-func (o object) companion() bool { return o.attached != "" }
+func (o object) sidecar() bool { return o.attached != "" }
 
 // An inventory is what runs have made.
 type inventory struct {
@@ -199,7 +199,7 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 		return nil
 	}
 	return errors.Join(
-		each("container", slices.DeleteFunc(slices.Clone(v.containers), object.companion),
+		each("container", slices.DeleteFunc(slices.Clone(v.containers), object.sidecar),
 			&done.Containers, func(ctx context.Context, o object) error {
 				return removed(0, cli.ContainerRemove(ctx, o.id,
 					container.RemoveOptions{

@@ -12,10 +12,6 @@ import (
 	"cartwheel/harness"
 )
 
-// skewScript writes a store's clock file, whole or not at all. Since when the clock is wrong
-// is told by the clock that it shares with the store's container.
-const skewScript = `printf '%s' "${2:+$2 since=$(date +%s%N)}" >"$1.new" && mv "$1.new" "$1"`
-
 const (
 	// for a store's time; a busy machine may be slow once, or twice
 	asks    = 10
@@ -45,22 +41,9 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 		err = errors.New("the store has no clock file: see Options.ClockFile")
 	}
 	if err == nil {
-		err = Shell{p.shell}.Skew(ctx, c.opts.ClockFile, s)
+		err = p.Shell.Skew(ctx, c.opts.ClockFile, s)
 	}
 	return wrap(err, "skew the clock of %s", n)
-}
-
-// Skew writes a clock file, see [Options].
-func (sh Shell) Skew(ctx context.Context, file string, s harness.Skew) error {
-	text := ""
-	if s != (harness.Skew{}) {
-		if err := s.Valid(); err != nil {
-			return err
-		}
-		text = fmt.Sprintf("offset=%s drift=%g strobe=%s", s.Offset, s.Drift, s.Strobe)
-	}
-	_, err := sh.Script(ctx, skewScript, file, text)
-	return err
 }
 
 // Offset asks the store for its time.

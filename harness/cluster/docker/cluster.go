@@ -14,43 +14,42 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
 // ErrNotRunning is returned by what needs a started cluster.
-var ErrNotRunning = errors.New("the cluster is not running")
+var ErrNotRunning = inject.ErrNotRunning
 
-// A Cluster runs a store's nodes as pods on a Docker Engine. It can also cut links,
-// freeze, end and restart nodes, make links and disks bad, skew clocks and show logs.
+// A Cluster runs a store's nodes as pods on a Docker Engine. It can pause, kill and restart them,
+// inject disk faults, skew clocks and fetch logs. It partitions and shapes links by the methods of
+// [harness.Partitioner] and [harness.Shaper].
 type Cluster struct {
+	linkFaults // the methods of links that are public
+	links      *inject.Links
+	kernel     func() kernel // detects it on the first call
+
 	opts  Options
 	nodes []harness.NodeID
 	// makes them, and says by which packet filter
 	pods func(context.Context, *plan) (map[harness.NodeID]*pod, string, error)
 
 	lifecycle chan struct{} // holds one token while Start or Stop works
-	rules     chan struct{} // holds one token while rules are rewritten; guards what follows
-
-	faults   map[string]map[harness.Link]bool // what is meant to be cut, by fault
-	shapings map[string]shaping               // what is meant to be bad, by fault
-	dirty    map[harness.NodeID]bool          // nodes whose rules may not say so yet
-
-	look        sync.Once // at the kernel; guards what follows
-	canShape    []string  // see Shapes
-	canDisturb  []string  // see DiskFaults
-	shaperImage string    // of the pods' shapers
 
 	mu  sync.Mutex // guards now
 	now *running   // nil unless started
 }
 
+type linkFaults interface {
+	harness.Partitioner
+	harness.Shaper
+}
+
 // running is what Start has made. It is not changed afterwards, save for pods.
 type running struct {
-	cli     *client.Client // nil in a [Network]
+	cli     *client.Client
 	lease   *lease
 	plan    *plan
 	backend string // "nft" or "legacy"
-	// attempts to connect to host:port from where clients run; nil: they run here
-	knocker func(ctx context.Context, address string)
 
 	mu    sync.Mutex // guards what follows, never a wait
 	pods  map[harness.NodeID]*pod
@@ -91,15 +90,15 @@ func New(o Options) (*Cluster, error) {
 
 // newCluster is New with options that are known to be good.
 func newCluster(o Options) *Cluster {
-	c := &Cluster{
-		opts:      o,
-		lifecycle: make(chan struct{}, 1), rules: make(chan struct{}, 1),
-		faults: map[string]map[harness.Link]bool{}, shapings: map[string]shaping{},
-		dirty: map[harness.NodeID]bool{},
-	}
+	c := &Cluster{opts: o, lifecycle: make(chan struct{}, 1)}
 	for i := range o.Nodes {
 		c.nodes = append(c.nodes, harness.NodeID(fmt.Sprintf("n%d", i+1)))
 	}
+	c.kernel = sync.OnceValue(c.detectKernel)
+	c.links = inject.NewLinks(inject.Options{
+		Members: c.nodes, Shapes: c.Shapes, StartShaper: c.startShaper, Logger: o.Logger,
+	})
+	c.linkFaults = c.links
 	return c
 }
 
@@ -115,7 +114,7 @@ func (c *Cluster) Address(n harness.NodeID) string {
 	if err != nil {
 		return ""
 	}
-	return p.at.Load().clients
+	return p.Location.Load().Endpoint
 }
 
 // AdminAddress is where the harness's own questions reach the node's store: apart from clients if
@@ -125,8 +124,8 @@ func (c *Cluster) AdminAddress(n harness.NodeID) string {
 	if err != nil {
 		return ""
 	}
-	at := p.at.Load()
-	return cmp.Or(at.admin, at.clients)
+	at := p.Location.Load()
+	return cmp.Or(at.Admin, at.Endpoint)
 }
 
 // Start removes what killed runs have left, builds the host image if it is not there yet,
@@ -149,8 +148,13 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 		_ = cli.Close()
 		return fmt.Errorf("start: %w", err)
 	}
+	nodes := map[harness.NodeID]*inject.Node{}
+	for n, p := range r.pods {
+		nodes[n] = &p.Node
+	}
 	c.mu.Lock()
 	c.now = r
+	c.links.Start(r.backend, nodes)
 	c.mu.Unlock()
 	c.opts.Logger.Info("cluster started", "run", c.opts.Run, "nodes", len(c.nodes), "backend",
 		r.backend, "took", time.Since(begun))
@@ -182,7 +186,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 	if err := removeRun(ctx, cli, c.opts.Run); err != nil {
 		return nil, err
 	}
-	plan := &plan{cli: cli, opts: c.opts, labels: owner{
+	plan := &plan{cli: cli, opts: c.opts, links: c.links, labels: owner{
 		machine: machine(), lease: held.path,
 		since: time.Now(),
 	}.labels(c.opts.Run)}
@@ -236,14 +240,9 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	c.now = nil
 	c.mu.Unlock()
 	r.lease.release()
-	if err := lock(ctx, c.rules); err != nil {
+	if err := c.links.Stop(ctx); err != nil {
 		return fmt.Errorf("stop: %w", err)
 	}
-	defer unlock(c.rules)
-	hangUp(r.pods) // nobody adds or removes one: that takes the lifecycle
-	clear(c.faults)
-	clear(c.shapings)
-	clear(c.dirty)
 	if err := r.cli.Close(); err != nil {
 		return fmt.Errorf("stop: %w", err)
 	}
@@ -286,7 +285,7 @@ func (c *Cluster) pod(n harness.NodeID) (*running, *pod, error) {
 }
 
 // each does something for several nodes at once and waits for all of them. One that fails
-// does not stop the others: half a cut would be worse than a slow error.
+// does not stop the others.
 func each[T comparable](over []T, f func(T) error) error {
 	var eg errgroup.Group
 	errs := make([]error, len(over))

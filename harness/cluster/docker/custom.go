@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
 // Custom is what an image of others wants. Its store runs as the image says, with a root that can
@@ -97,7 +98,7 @@ func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
 	}
 	output, status, err := c.Exec(ctx, n, command)
 	if err == nil && status != 0 {
-		err = &execError{Command: command[0], Status: status, Stderr: output}
+		err = &inject.ExitError{Command: command[0], Status: status, Stderr: output}
 	}
 	return wrap(err, "%s is not ready", n)
 }
@@ -119,7 +120,7 @@ func (c *customized) listening(ctx context.Context) bool {
 	return each(c.cluster.nodes, func(n harness.NodeID) error {
 		_, p, err := c.cluster.pod(n)
 		if err == nil {
-			_, err = p.shell.run(ctx, "", "grep", "-qsE", socket, "/proc/net/tcp", "/proc/net/tcp6")
+			_, err = p.Shell.Run(ctx, "", "grep", "-qsE", socket, "/proc/net/tcp", "/proc/net/tcp6")
 		}
 		return err
 	}) == nil

@@ -2,24 +2,20 @@ package docker
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
-//go:embed damage.sh
-var damageScript string
-
-// damage does what a fault says to a file of a store, which is stopped if the fault wants it. A
-// container beside the store does it, which has the store's volume and stays as long as the fault
-// does, with what was there before. The caller holds the pod's busy.
+// damage corrupts or truncates a file of a store, which must be stopped if the fault requires that.
+// It runs in a container that mounts the store's volume and keeps the original file until the fault
+// is healed. The caller holds the pod's busy.
 func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 	f harness.DiskFault,
 ) (err error) {
@@ -29,7 +25,7 @@ func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 		}
 	}
 	self := peer{node: n}
-	p.surgeon, err = r.plan.startAside(ctx, n, "surgeon", recipe{
+	p.damager, err = r.plan.startAside(ctx, n, "surgeon", recipe{
 		config: &container.Config{
 			Image: r.plan.hostImage, User: "0:0", Entrypoint: []string{},
 			Cmd: []string{"sleep", "infinity"},
@@ -47,47 +43,37 @@ func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 	if err != nil {
 		return err
 	}
-	command := append([]string{"bash", "-c", damageScript, "damage.sh"},
-		damageArgs(r.plan.opts.Data, f)...)
-	if _, err := execute(ctx, r.cli, p.surgeon, "", command...); err != nil {
-		discard(ctx, r.cli, p.surgeon)
-		p.surgeon = ""
+	command := inject.DamageCommand(r.plan.opts.Data, f)
+	if _, err := execute(ctx, r.cli, p.damager, "", command...); err != nil {
+		discard(ctx, r.cli, p.damager)
+		p.damager = ""
 		return fmt.Errorf("make a file %s: %w", strings.Join(f.Does(), ""), err)
 	}
 	p.hit = 1
 	return nil
 }
 
-// damageArgs are the arguments of damage.sh for a fault.
-func damageArgs(dir string, f harness.DiskFault) []string {
-	millionths := func(part float64) string { return strconv.Itoa(int(part * 1e6)) }
-	return []string{
-		strings.Join(f.Does(), ""), dir, millionths(f.File),
-		millionths(max(f.Rotten, f.Rotting, f.Truncated)),
-	}
-}
-
-// mendFile ends the damage, if there is any. The caller holds the pod's busy.
-func (r *running) mendFile(ctx context.Context, p *pod) error {
-	if p.surgeon == "" {
+// repairFile restores the damaged file, if there is one. The caller holds the pod's busy.
+func (r *running) repairFile(ctx context.Context, p *pod) error {
+	if p.damager == "" {
 		return nil
 	}
 	if err := r.stopped(ctx, p); err != nil {
 		return err
 	}
-	if _, err := execute(ctx, r.cli, p.surgeon, "", "bash", "-c", damageScript, "damage.sh", "mend",
-		r.plan.opts.Data); err != nil {
+	command := inject.RepairCommand(r.plan.opts.Data)
+	if _, err := execute(ctx, r.cli, p.damager, "", command...); err != nil {
 		return fmt.Errorf("make the damaged file whole: %w", err)
 	}
-	if err := removed(struct{}{}, r.cli.ContainerRemove(ctx, p.surgeon,
+	if err := removed(struct{}{}, r.cli.ContainerRemove(ctx, p.damager,
 		container.RemoveOptions{Force: true})); err != nil {
 		return err
 	}
-	p.surgeon = ""
+	p.damager = ""
 	return nil
 }
 
-// stopped wants a store without a process.
+// stopped returns an error if the store is running.
 func (r *running) stopped(ctx context.Context, p *pod) error {
 	state, err := r.cli.ContainerInspect(ctx, p.store())
 	if err == nil && state.State.Running {

@@ -1,30 +1,24 @@
-// Package docker runs the nodes of a store as pods on a Docker Engine.
+// Package docker runs the nodes of a store as pods on a Docker Engine, or attaches to containers
+// that already run there. It also builds the images. No other package talks to an engine.
 //
-// A pod is two containers. The host container owns the network namespace: it has a fixed address,
-// the published port and the packet filter rules, and it idles for as long as the cluster lives.
-// The store container joins that namespace with nothing but the store in it, as an ordinary user on
-// a read-only root. So addresses and rules survive whatever happens to the store, also its end and
-// its next life, and any image can be tested unmodified. A pod whose packets are shaped gets a
-// third container; see package shaper. One whose packets are recorded has a container for that,
-// too. One whose disk is bad gets a tracer, which fails the store's system calls.
+// A pod has two containers. The host container owns the network namespace, with a fixed address,
+// the published port and the packet filter rules, and idles until the cluster stops. The store
+// container joins that namespace and runs only the store, as an ordinary user on a read-only root.
+// So addresses and rules survive a restart of the store, and any image can be tested unmodified. A
+// pod gets further containers on demand: a shaper, a packet recorder, and a tracer for disk faults.
 //
-// Everything goes through the Engine API and ports published on the loopback address:
-// nothing on the machine itself is touched, and an engine in a virtual machine serves
-// as well. Cuts are rules in a chain of our own, rewritten as a whole by one atomic
-// iptables-restore a node. The pods' network is IPv4, and link-local IPv6 is blocked
-// from the start, so that no traffic can bypass a partition.
+// An [Attached] cluster consists of third-party containers. A sidecar container joins the network
+// namespace of each, in place of the host container. A sidecar also marks its node as needing
+// clean-up: [Clean] restores the node before it removes the sidecar.
 //
-// Every object carries labels that name its run, and each run holds a locked file that
-// the kernel releases when its process dies, however it dies: so [Clean] can tell what
-// a killed run has left from what a live one uses.
+// Faults come from package inject, which runs its commands in the host container or the sidecar.
+// [Network] and [Shell] offer the same faults to other backends.
 //
-// An [Attached] cluster is made of containers that run already. There a companion container takes
-// the place of the host container: it joins the network of a node that is not ours, and its
-// existence is the mark that the node has to be set right again, which [Clean] does before it
-// removes it.
+// Everything goes through the Engine API and ports published on the loopback address. The local
+// machine is not changed, and an engine in a virtual machine works too.
 //
-// Clusters that run elsewhere make their faults by the same rules and scripts: a [Network] and a
-// [Shell] need only a way to start processes in the host image.
+// Every object has labels that name its run. Each run holds a file lock that the kernel releases
+// when the process dies, so [Clean] can distinguish leftovers from the objects of a live run.
 //
-// A [Cluster] is safe for concurrent use. It is the only package that knows an engine.
+// A [Cluster] is safe for concurrent use.
 package docker

@@ -15,6 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/inject"
 )
 
 // needEngine skips tests that need a real engine, unless they were asked for.
@@ -324,8 +325,8 @@ func TestVanishedRulesAreNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := c.Probe(t.Context(), []harness.Link{{From: "n1", To: "n2"}}); !errors.Is(err,
-		errRulesGone) {
-		t.Errorf("got %v, want %v", err, errRulesGone)
+		inject.ErrRulesGone) {
+		t.Errorf("got %v, want %v", err, inject.ErrRulesGone)
 	}
 }
 
@@ -346,7 +347,7 @@ func TestASenderThatIsOutOfOrderIsNoCut(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	route := r.pods["n2"].address().String() + "/32"
+	route := r.pods["n2"].IP().String() + "/32"
 	do(p, "ip", "route", "add", "unreachable", route)
 	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err == nil ||
 		!strings.Contains(err.Error(), "n1 did not send") {
@@ -359,7 +360,7 @@ func TestASenderThatIsOutOfOrderIsNoCut(t *testing.T) {
 	}
 	// What is sent and lost on the way, before the receiver's rules, is a link that is down.
 	do(r.pods["n2"], "iptables-"+r.backend, "-t", "raw", "-A", "PREROUTING", "-s",
-		p.address().String(), "-j", "DROP")
+		p.IP().String(), "-j", "DROP")
 	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil || got[broken] ||
 		!got[whole] {
 		t.Errorf("lost on the way: got %v, %v; want n1->n2 closed", got, err)

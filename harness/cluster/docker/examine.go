@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/netip"
 	"os/exec"
 	"strings"
 	"time"
 
 	"github.com/docker/docker/client"
+
+	"cartwheel/internal/inject"
 )
 
 // A Check is one thing that [Examine] looked at.
@@ -172,21 +173,21 @@ func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root strin
 			"use an engine whose kernel has nf_tables or ip_tables with the comment match")
 		return
 	}
-	r.add("packet filter", Fine, "iptables works, backend "+k.backend, "")
-	shapes := strings.Join(k.shapes(), ", ")
+	r.add("packet filter", Fine, "iptables works, backend "+k.Backend, "")
+	shapes := strings.Join(k.Shapes(), ", ")
 	if k.traces {
-		r.add("disk faults", Fine, strings.Join(k.diskFaults(), ", "), "")
+		r.add("disk faults", Fine, strings.Join(inject.DiskFaults(k.traces), ", "), "")
 	} else {
 		r.add("disk faults", Lacking, fmt.Sprintf("only %s, since no process may trace another: %v",
-			strings.Join(k.diskFaults(), ", "), k.untraced),
+			strings.Join(inject.DiskFaults(k.traces), ", "), k.untraced),
 			"use an engine that grants SYS_PTRACE, or the simulated cluster")
 	}
-	if k.lossy && k.queue {
+	if k.Loss && k.Queue {
 		r.add("packet shaping", Fine, shapes, "")
 		return
 	}
-	if k.unqueued != nil {
-		shapes += fmt.Sprintf(" (%v)", k.unqueued)
+	if k.QueueErr != nil {
+		shapes += fmt.Sprintf(" (%v)", k.QueueErr)
 	}
 	r.add("packet shaping", Lacking, "the kernel can make only: "+shapes,
 		"use a kernel with xt_statistic and nfnetlink_queue, or the simulated cluster for the others")
@@ -228,32 +229,6 @@ func (p *plan) startIdle(ctx context.Context) (id string, err error) {
 		return "", err
 	}
 	return id, p.run(ctx, id)
-}
-
-// tryKernel tries the rules, a shaper and a tracer on a single host container. The log may be nil.
-func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *slog.Logger,
-) (k kernel, err error) {
-	err = scratch(ctx, cli, ref, "doctor", func(p *plan) error {
-		id, err := p.startIdle(ctx)
-		if err != nil {
-			return err
-		}
-		var image string
-		k, err = tryRules(func(stdin string, command ...string) (string, error) {
-			return execute(ctx, cli, id, stdin, command...)
-		}, func() (err error) {
-			if image, err = shaperImage(ctx, cli, root, log); err != nil {
-				return err
-			}
-			return p.probeQueue(ctx, image, id)
-		})
-		k.shaper = image
-		if err == nil {
-			k.traces, k.untraced = tryTracer(ctx, p, id)
-		}
-		return err
-	})
-	return k, err
 }
 
 func (r *Report) leftovers(ctx context.Context, cli *client.Client) {

@@ -3,10 +3,10 @@ package docker
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/container"
@@ -14,21 +14,11 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
-// An execError is a command in a container that ended with a status other than zero.
-type execError struct {
-	Command string
-	Status  int
-	Stderr  string
-}
-
-func (e *execError) Error() string {
-	return fmt.Sprintf("%s: exit status %d: %s", e.Command, e.Status, strings.TrimSpace(e.Stderr))
-}
-
 // execute runs a command in a container and returns its output. It feeds it stdin and
-// waits for its end; a status other than zero is an [execError] with what it said. If
+// waits for its end; a status other than zero is an [inject.ExitError] with what it said. If
 // ctx ends first the command may still run on.
 func execute(ctx context.Context, cli *client.Client, id, stdin string, command ...string) (string,
 	error,
@@ -39,9 +29,62 @@ func execute(ctx context.Context, cli *client.Client, id, stdin string, command 
 		return "", err
 	}
 	if status != 0 {
-		return "", &execError{Command: command[0], Status: status, Stderr: stderr.String()}
+		return "", &inject.ExitError{Command: command[0], Status: status, Stderr: stderr.String()}
 	}
 	return stdout.String(), nil
+}
+
+// executor binds [execute] to a container.
+func executor(cli *client.Client, id string) inject.RunFunc {
+	return func(ctx context.Context, stdin string, command ...string) (string, error) {
+		return execute(ctx, cli, id, stdin, command...)
+	}
+}
+
+// newShell returns a shell in a container. If its bash is lost, the command runs again by itself.
+func newShell(cli *client.Client, id string) inject.Shell {
+	return inject.NewShell(opener(cli, id), executor(cli, id))
+}
+
+// opener starts processes in a container of an engine.
+func opener(cli *client.Client, id string) inject.Opener {
+	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+		created, err := cli.ContainerExecCreate(ctx, id, container.ExecOptions{
+			AttachStdin:  true,
+			AttachStdout: true, Cmd: command,
+		})
+		if err != nil {
+			return nil, err
+		}
+		conn, err := cli.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{})
+		if err != nil {
+			return nil, err
+		}
+		return struct {
+			io.Reader
+			io.WriteCloser
+		}{&frames{from: conn.Reader}, conn.Conn}, nil
+	}
+}
+
+// frames takes the engine's frames off a stream of which only standard output is attached: eight
+// bytes before each, the last four of which are its length.
+type frames struct {
+	from io.Reader
+	left uint32 // of the present frame
+}
+
+func (f *frames) Read(p []byte) (int, error) {
+	for f.left == 0 {
+		var head [8]byte
+		if _, err := io.ReadFull(f.from, head[:]); err != nil {
+			return 0, err
+		}
+		f.left = binary.BigEndian.Uint32(head[4:])
+	}
+	n, err := f.from.Read(p[:min(len(p), int(f.left))])
+	f.left -= uint32(n)
+	return n, err
 }
 
 // exec runs a user's command in the container of a node's store. It returns standard output and

@@ -19,11 +19,11 @@ func (g *guests) capture(pods map[harness.NodeID]*pod) (filter, device string) {
 	if g.opts.Capture != CaptureAll {
 		names := map[string][]string{}
 		for n, p := range pods {
-			for _, w := range p.at.Load().ways {
-				names[string(n)] = append(names[string(n)], w.address.String())
+			for _, w := range p.Location.Load().Addresses {
+				names[string(n)] = append(names[string(n)], w.IP.String())
 			}
 			names[clientsHost] = nil
-			for _, a := range p.at.Load().door.gateways {
+			for _, a := range p.Location.Load().Clients.Gateways {
 				names[clientsHost] = append(names[clientsHost], a.String())
 			}
 		}

@@ -9,18 +9,17 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
-// Kill ends the node's container by SIGKILL. An engine takes that for a stop by hand, after which
-// no restart policy starts it (its restart manager is told to exit before the signal goes out); our
-// start sets the policy to work again. With the container goes its network.
+// Kill ends the node's container with SIGKILL, and its network with it. The engine treats that as a
+// manual stop, so no restart policy applies until we start the container again.
 func (g *guests) Kill(ctx context.Context, n harness.NodeID) error {
 	return g.end(ctx, n, g.Cluster.Kill)
 }
 
-// Terminate asks the node's container to end by the signal that its image names for that, or
-// SIGTERM. Another might mean something else to the store, and would leave the restart policy at
-// work.
+// Terminate sends the stop signal of the container's image, or SIGTERM. Another signal might mean
+// something else to the store, and would leave the restart policy enabled.
 func (g *guests) Terminate(ctx context.Context, n harness.NodeID) error {
 	return g.end(ctx, n, func(ctx context.Context, n harness.NodeID) error {
 		return stopped(ctx, g.Cluster, n)
@@ -40,8 +39,8 @@ func (g *guests) end(
 	return err
 }
 
-// Restart starts the node's container again. Its new network gets the rules that are in force
-// before the store has run for long: if there is any fault it is frozen meanwhile.
+// Restart starts the node's container again. If a network fault is active, the container is paused
+// until its new network has the rules.
 func (g *guests) Restart(ctx context.Context, n harness.NodeID) error {
 	return g.on(ctx, "restart", n, func(r *running, p *pod) error {
 		now, err := look(ctx, r.cli, p.store())
@@ -56,9 +55,9 @@ func (g *guests) Restart(ctx context.Context, n harness.NodeID) error {
 		if err := r.plan.run(ctx, p.store()); err != nil {
 			return err
 		}
-		if struck, err := g.struck(ctx); err != nil {
+		if active, err := g.links.Active(ctx); err != nil {
 			return err
-		} else if struck {
+		} else if active {
 			// An engine that cannot pause leaves a moment without rules, and no more.
 			_ = r.cli.ContainerPause(ctx, p.store())
 		}
@@ -66,39 +65,30 @@ func (g *guests) Restart(ctx context.Context, n harness.NodeID) error {
 		if err := errors.Join(err, p.thaw(ctx, r.cli)); err != nil {
 			return err
 		}
-		g.opts.Logger.Info("node restarted", "node", n, "address", p.address())
+		g.opts.Logger.Info("node restarted", "node", n, "address", p.IP())
 		return r.plan.attend(ctx, p)
 	})
 }
 
 func alive(g guest) bool { return g.state == "running" || g.state == "paused" }
 
-// struck reports whether a fault of the network is in force.
-func (g *guests) struck(ctx context.Context) (bool, error) {
-	if err := lock(ctx, g.rules); err != nil {
-		return false, err
-	}
-	defer unlock(g.rules)
-	return len(g.faults)+len(g.shapings) > 0, nil
-}
-
-// present tells which of the nodes have a network, with their rules in it. A node may have ended
-// and begun again by itself, or by its restart policy.
+// present returns the nodes that have a network with their rules in it. A node may have exited and
+// restarted without us, for example by its restart policy.
 func (g *guests) present(
 	ctx context.Context, nodes []harness.NodeID,
-) (map[harness.NodeID]*place, error) {
+) (map[harness.NodeID]*inject.Location, error) {
 	r, err := g.started()
 	if err != nil {
 		return nil, err
 	}
-	there := make([]*place, len(nodes))
+	there := make([]*inject.Location, len(nodes))
 	err = each(nodes, func(n harness.NodeID) error {
 		p := r.pod(n)
 		now, err := look(ctx, r.cli, p.store())
 		if err != nil {
 			return err
 		}
-		if at := p.at.Load(); now.since == at.since && now.since != "" {
+		if at := p.Location.Load(); now.since == at.Since && now.since != "" {
 			there[slices.Index(nodes, n)] = at
 			return nil
 		}
@@ -109,7 +99,7 @@ func (g *guests) present(
 		there[slices.Index(nodes, n)], err = g.follow(ctx, r, n, p)
 		return err
 	})
-	all := map[harness.NodeID]*place{}
+	all := map[harness.NodeID]*inject.Location{}
 	for i, n := range nodes {
 		if there[i] != nil {
 			all[n] = there[i]
@@ -118,91 +108,70 @@ func (g *guests) present(
 	return all, err
 }
 
-// follow has a node's companion be where the node is by now, and returns that place; nil if the
+// follow moves a node's sidecar to the node's current network, and returns that location; nil if the
 // node has no network. The caller holds the pod's busy.
-func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *pod) (*place, error) {
+func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *pod) (*inject.Location, error) {
 	now, err := look(ctx, r.cli, p.store())
 	if err != nil {
 		return nil, err
 	}
-	at := p.at.Load()
-	if now.since != "" && now.since == at.since {
+	at := p.Location.Load()
+	if now.since != "" && now.since == at.Since {
 		return at, nil
 	}
-	if err := lock(ctx, g.rules); err != nil {
-		return nil, err
-	}
-	defer unlock(g.rules)
 	if now.since == "" {
-		p.at.Store(at.nowhere())
-		return nil, nil
+		return nil, g.links.Disconnect(ctx, n)
 	}
 	here, err := localsOf(ctx, r.cli)
 	if err != nil {
 		return nil, err
 	}
-	moved := g.settled(n, here.place(now, g.meet, g.opts.Port))
-	if len(moved.ways) == 0 {
+	moved := g.settled(n, here.location(now, g.meet, g.opts.Port))
+	if len(moved.Addresses) == 0 {
 		return nil, errors.New("it is on no network with other nodes any more")
 	}
-	for other, q := range r.pods { // nobody adds or removes one
-		// One whose address is another's now has ended without a word.
-		if other != n && q.address() == moved.ways[0].address {
-			q.at.Store(q.at.Load().nowhere())
-		}
+	rejoined := false
+	err = g.links.Move(ctx, n, moved.Addresses[0].IP, func() (*inject.Node, error) {
+		err := g.rejoin(ctx, r, p, moved)
+		rejoined = err == nil
+		return &p.Node, err
+	})
+	if rejoined { // even if its rules failed
+		err = errors.Join(err, r.plan.recapture(ctx, p))
 	}
-	if err := g.rejoin(ctx, r, n, p, moved); err != nil {
-		return nil, fmt.Errorf("companion of %s: %w", n, err)
+	if err != nil {
+		return nil, fmt.Errorf("sidecar of %s: %w", n, err)
 	}
 	return moved, nil
 }
 
-// rejoin starts the companion anew, which joins the node's new network, and gives every node the
-// rules that go with the new addresses. Counts go on. The caller holds the pod's busy, and rules.
-func (g *guests) rejoin(
-	ctx context.Context, r *running, n harness.NodeID, p *pod, moved *place,
-) error {
-	counts, err := p.shell.run(ctx, "", "bash", "-c", rulesScript, "rules.sh", "save", r.backend)
-	if err != nil {
-		g.opts.Logger.Warn("counts of a node's packets were lost", "node", n, "err", err)
-	}
-	p.shell.close()
-	err = uninterrupted(ctx, func(ctx context.Context) error {
+// rejoin restarts the sidecar, which joins the node's new network, and updates the relay.
+func (g *guests) rejoin(ctx context.Context, r *running, p *pod, moved *inject.Location) error {
+	err := uninterrupted(ctx, func(ctx context.Context) error {
 		now := 0
 		return r.cli.ContainerRestart(ctx, p.host, container.StopOptions{Timeout: &now})
 	})
 	if err != nil {
 		return err
 	}
-	p.at.Store(moved)
-	if g.relay != nil {
-		if err := r.forward(ctx, g.relay, g.common, g.opts.Port); err != nil {
-			return err
-		}
+	p.Location.Store(moved)
+	if g.relay == nil {
+		return nil
 	}
-	if _, err := p.install(ctx, counts+"\n"+g.rulesOf(r, n)); err != nil {
-		return err
-	}
-	if p.shaper != nil { // it has stayed in the old network
-		p.shaper.close()
-		discard(ctx, r.cli, p.shaper.id)
-		p.shaper = nil
-	}
-	return errors.Join(g.reshape(ctx, r, slices.Clone(g.nodes)), r.plan.recapture(ctx, p))
+	return r.forward(ctx, g.relay, g.common, g.opts.Port)
 }
 
-// Probe leaves out links of nodes that have no network, since they are dead or were so a moment
-// ago: nothing can be sent over these, and nothing be proven of them.
+// probeAttempts is how often Probe starts over because a node has restarted meanwhile.
+const probeAttempts = 5
+
+// Probe omits the links of nodes that have no network because they are dead, or just were. Nothing
+// can be sent over those links, so nothing can be verified.
 func (g *guests) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
-	r, err := g.started()
-	if err == nil {
-		err = r.checkLinks(links)
-	}
-	if err != nil {
+	if err := g.links.Check(links); err != nil {
 		return nil, fmt.Errorf("probe: %w", err)
 	}
-	for range probeRounds {
-		before, err := g.present(ctx, ends(links))
+	for range probeAttempts {
+		before, err := g.present(ctx, inject.NodesOf(links))
 		if err != nil {
 			return nil, fmt.Errorf("probe: %w", err)
 		}
@@ -210,11 +179,11 @@ func (g *guests) Probe(ctx context.Context, links []harness.Link) (map[harness.L
 			return !joined(before, l)
 		})
 		seen, failed := g.Cluster.Probe(ctx, links)
-		after, err := g.present(ctx, ends(links))
+		after, err := g.present(ctx, inject.NodesOf(links))
 		if err != nil {
 			return nil, fmt.Errorf("probe: %w", errors.Join(failed, err))
 		}
-		if !slices.ContainsFunc(ends(links), func(n harness.NodeID) bool {
+		if !slices.ContainsFunc(inject.NodesOf(links), func(n harness.NodeID) bool {
 			return before[n] != after[n]
 		}) {
 			return seen, failed
@@ -225,7 +194,7 @@ func (g *guests) Probe(ctx context.Context, links []harness.Link) (map[harness.L
 }
 
 // joined reports whether both ends of a link have a network.
-func joined(there map[harness.NodeID]*place, l harness.Link) bool {
+func joined(there map[harness.NodeID]*inject.Location, l harness.Link) bool {
 	has := func(n harness.NodeID) bool { return n == harness.Clients || there[n] != nil }
 	return has(l.From) && has(l.To)
 }

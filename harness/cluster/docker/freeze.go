@@ -59,7 +59,7 @@ func (c *Cluster) Resume(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// thaw undoes both ways of freezing, as far as they are in force.
+// thaw undoes both ways of freezing, as far as they are active.
 func (p *pod) thaw(ctx context.Context, cli *client.Client) error {
 	state, err := cli.ContainerInspect(ctx, p.store())
 	if err != nil {

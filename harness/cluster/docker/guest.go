@@ -44,7 +44,8 @@ type guest struct {
 
 // An end is where a container is on a network.
 type end struct {
-	way
+	network string // its id
+	address netip.Addr
 	name    string // of the network
 	within  netip.Prefix
 	gateway netip.Addr
@@ -89,7 +90,7 @@ func guestOf(c container.InspectResponse) guest {
 		}
 		gateway, _ := netip.ParseAddr(n.Gateway) // an internal network need not have one
 		g.ends = append(g.ends, end{
-			way: way{n.NetworkID, address}, name: name, gateway: gateway,
+			network: n.NetworkID, address: address, name: name, gateway: gateway,
 			within: netip.PrefixFrom(address, n.IPPrefixLen).Masked(),
 			six:    n.GlobalIPv6Address != "",
 		})

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"cartwheel/harness"
 )
 
 // someGuests are containers as an engine has them, in no order: "PROJECT/SERVICE NAME IMAGE
@@ -22,7 +20,7 @@ func someGuests(lines ...string) (all []guest) {
 			labels: map[string]string{labelProject: project, labelService: service},
 			mode:   "net", since: "now",
 			ends: []end{{
-				way:  way{"net", netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)})},
+				network: "net", address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}),
 				name: "net",
 			}},
 			ports: map[int][]netip.AddrPort{},
@@ -175,37 +173,6 @@ func TestThePortIsTheOnlyOneThatAllExpose(t *testing.T) {
 	}
 }
 
-// A node on two networks has rules for either address, and one count.
-func TestRulesOfSeveralAddressesAreCountedTogether(t *testing.T) {
-	on := func(network, address string) way { return way{network, netip.MustParseAddr(address)} }
-	p, other := new(pod), new(pod)
-	p.at.Store(&place{ways: []way{on("a", "10.1.0.2"), on("b", "10.2.0.2")}})
-	other.at.Store(&place{ways: []way{on("b", "10.2.0.3"), on("c", "10.3.0.3")}})
-	if got := fmt.Sprint(p.to(other), other.to(p)); got != "[10.2.0.3] [10.2.0.2]" {
-		t.Errorf("they reach each other at %s", got)
-	}
-	text := render(p.peers("n1"), map[harness.NodeID]disturbed{"n1": {cuts: []string{"f1"}}})
-	saved := "[1:1] -A INPUT -m comment --comment \"cartwheel/jump\" -j CARTWHEEL-IN\n"
-	marks := map[string]int{}
-	for line := range strings.Lines(text) {
-		saved += "[5:100] " + line
-		_, mark, _ := strings.Cut(strings.TrimSpace(line), "--comment ")
-		marks[strings.Fields(mark)[0]]++
-	}
-	for mark, n := range marks {
-		if n > 1 {
-			t.Errorf("%d rules have the mark %s", n, mark)
-		}
-	}
-	counts, err := parseCounters(saved)
-	all := []string{seenMark("n1"), cutMark("n1", "f1", "rest"), arrivedMark("n1"), dropMark("n1")}
-	for _, mark := range all {
-		if err != nil || counts[mark] != 10 {
-			t.Errorf("%s: got %d, %v, want 10", mark, counts[mark], err)
-		}
-	}
-}
-
 func TestDockerDesktopIsReachedOnlyWhereClientsComeFromTheGateway(t *testing.T) {
 	for _, c := range []struct {
 		desktop         bool
@@ -217,7 +184,7 @@ func TestDockerDesktopIsReachedOnlyWhereClientsComeFromTheGateway(t *testing.T) 
 	} {
 		g := guest{ports: map[int][]netip.AddrPort{80: {netip.MustParseAddrPort(c.published)}}}
 		here := locals{own: netip.Addr.IsLoopback, desktop: c.desktop}
-		if got := here.place(g, nil, 80).clients; got != c.want {
+		if got := here.location(g, nil, 80).Endpoint; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -95,7 +95,7 @@ func debian(ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind
 	return nil
 }
 
-// hostRef names the host image after its recipes, so that it is made anew when they change.
+// hostRef names the host image after its recipes, so that it is made again when they change.
 func hostRef() (ref string, recipe []byte, err error) {
 	recipe, err = recipes.Recipes.ReadFile("host.Dockerfile")
 	if err != nil {

@@ -102,9 +102,8 @@ func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// rearm looks whether the pod still has its rules, which no end of a store takes away, and gives it
-// those that it should have if it has not. A host container that has ended is started anew: what
-// joins it now joins its new network.
+// rearm restarts the pod's host container if that has exited, and restores lost rules. The exit of
+// a store alone removes no rules.
 func (c *Cluster) rearm(ctx context.Context, r *running, n harness.NodeID, p *pod) error {
 	host, err := r.cli.ContainerInspect(ctx, p.host)
 	if err != nil {
@@ -121,16 +120,7 @@ func (c *Cluster) rearm(ctx context.Context, r *running, n harness.NodeID, p *po
 			return err
 		}
 	}
-	if _, err := r.counters(ctx, []harness.NodeID{n}); !errors.Is(err, errRulesGone) {
-		return err
-	}
-	c.opts.Logger.Warn("node had lost its packet filter rules", "node", n)
-	if err := lock(ctx, c.rules); err != nil {
-		return err
-	}
-	defer unlock(c.rules)
-	_, err = p.install(ctx, c.rulesOf(r, n))
-	return wrap(err, "install rules")
+	return c.links.Restore(ctx, n)
 }
 
 // Alive reports whether the node's store has a process, paused or not.

@@ -178,7 +178,7 @@ func TestARestartThatFailsSaysWhy(t *testing.T) {
 }
 
 // A pod that has lost its network, and its rules with it, is whole again when its store is
-// restarted: its address, its published ports, the cut that is in force, and the refusal of IPv6.
+// restarted: its address, its published ports, the cut that is active, and the refusal of IPv6.
 func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
@@ -198,7 +198,7 @@ func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 		lose func() error
 	}{
 		{"flushed", func() error {
-			_, err := p.shell.run(ctx, "", "iptables-"+r.backend, "-F", "INPUT")
+			_, err := p.Shell.Run(ctx, "", "iptables-"+r.backend, "-F", "INPUT")
 			return err
 		}},
 		{"host container ended", func() error {
@@ -219,13 +219,13 @@ func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 			!got[back] {
 			t.Errorf("%s: got %v, %v; want n1->n2 closed alone", loss.name, got, err)
 		}
-		saved, err := p.shell.run(ctx, "", "bash", "-c",
+		saved, err := p.Shell.Run(ctx, "", "bash", "-c",
 			`if [ -e /proc/net/if_inet6 ]; then "$0" -t filter; else echo none; fi`,
 			"ip6tables-"+r.backend+"-save")
-		if err != nil || saved != "none\n" && strings.Count(saved, jumpMark) != 1 {
+		if err != nil || saved != "none\n" && strings.Count(saved, "cartwheel/jump") != 1 {
 			t.Errorf("%s: rules of IPv6: %v\n%s", loss.name, err, saved)
 		}
-		saved, err = p.shell.run(ctx, "", "iptables-"+r.backend+"-save", "-t", "filter")
+		saved, err = p.Shell.Run(ctx, "", "iptables-"+r.backend+"-save", "-t", "filter")
 		if err != nil || strings.Count(saved, "-j CARTWHEEL-IN") != 1 || strings.Count(saved,
 			"-j CARTWHEEL-OUT") != 1 {
 			t.Errorf("%s: want each chain entered once: %v\n%s", loss.name, err, saved)

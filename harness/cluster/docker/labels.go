@@ -23,9 +23,9 @@ const (
 	labelMachine = "cartwheel.machine"
 	labelLease   = "cartwheel.lease" // path of its locked file
 	labelSince   = "cartwheel.since" // when it began, Unix seconds
-	// companions: id of the container that they are attached to
+	// sidecars: id of the container that they are attached to
 	labelAttached = "cartwheel.attached"
-	// companions: the state in which that was found, for people
+	// sidecars: the state in which that was found, for people
 	labelFound = "cartwheel.found"
 	labelImage = "cartwheel.image" // images, which outlive runs: "store" or "host"
 )

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
 // Options say what a [Cluster] runs.
@@ -91,7 +92,7 @@ func (o Options) validate() error {
 	complain := func(format string, args ...any) {
 		problems = append(problems, fmt.Errorf(format, args...))
 	}
-	if err := checkName("run", o.Run); err != nil {
+	if err := inject.CheckName("run", o.Run); err != nil {
 		problems = append(problems, err)
 	}
 	if o.Nodes < 1 || o.Nodes > nodesMax {

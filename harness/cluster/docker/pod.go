@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,32 +26,27 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
-
-//go:embed rules.sh
-var rulesScript string
 
 // A pod is one node: its containers' ids and where it is reached.
 type pod struct {
-	host    string
-	shell   *shell       // in the host container
-	storeID atomic.Value // string; another container after a wipe
-	capture string       // the container that records packets; none if they are not recorded
-	// with what shapes its packets; nil until the first is shaped; guarded by the cluster's rules
-	shaper *dialogue
-	at     atomic.Pointer[place]
+	inject.Node // its shell runs in the host container
+	host        string
+	storeID     atomic.Value // string; another container after a wipe
+	capture     string       // the container that records packets; none if they are not recorded
 	// holds one token while the store is frozen, thawed, ended, started or wiped
 	busy    chan struct{}
 	stopped atomic.Bool // frozen by SIGSTOP, where the engine cannot pause
 	term    string      // the signal that asks the store to end; default SIGTERM
-	wiped   int         // how often the store's volume was made anew; guarded by busy
+	wiped   int         // how often the store's volume was made again; guarded by busy
 
 	// Of the store's disk; guarded by busy.
-	fault  harness.DiskFault // in force, also in the store's next lives
-	tracer string            // that makes it so; none while there is no fault, or no life
+	fault  harness.DiskFault // active, also after a restart
+	tracer string            // its container; none without a fault, or while the store is dead
 	// calls hit by tracers of this fault that are gone, or files damaged by it
 	hit     uint64
-	surgeon string // that has damaged a file and can make it whole; none otherwise
+	damager string // the container that damaged a file and can restore it, if any
 }
 
 func (p *pod) store() string { return p.storeID.Load().(string) }
@@ -60,12 +55,38 @@ func (p *pod) store() string { return p.storeID.Load().(string) }
 type plan struct {
 	cli       *client.Client
 	opts      Options
+	links     *inject.Links
 	labels    map[string]string
 	hostImage string
 	network   string
 	within    netip.Prefix // addresses of the network
 	peers     []peer       // that the cluster begins with
 	device    string       // whose packets are recorded; default eth0
+}
+
+// A peer is a node and its address on the plan's network.
+type peer struct {
+	node    harness.NodeID
+	address netip.Addr
+}
+
+func (p *plan) gateway() netip.Addr { return p.within.Addr().Next() }
+
+// location is where a pod with that address is. The engine forwards published ports from the
+// network's gateway.
+func (p *plan) location(address netip.Addr) *inject.Location {
+	return &inject.Location{
+		Addresses: []inject.Address{{Network: p.network, IP: address}},
+		Clients: inject.ClientPath{
+			Gateways: []netip.Addr{p.gateway()}, Port: p.opts.Port, AdminPort: p.opts.AdminPort,
+		},
+	}
+}
+
+// planned is the location of one of the peers, whose pod may not exist yet.
+func (p *plan) planned(n harness.NodeID) *inject.Location {
+	i := slices.IndexFunc(p.peers, func(m peer) bool { return m.node == n })
+	return p.location(p.peers[i].address)
 }
 
 // reached are the addresses at which peers reach each other.
@@ -110,13 +131,13 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 		})
 	}
 	if err := eg.Wait(); err != nil {
-		hangUp(pods)
+		closeShells(pods)
 		return nil, "", err
 	}
 	// One kernel gives all pods the same answer. If not, one of them met a passing failure,
 	// and rules of two kinds in one cluster are not worth having.
 	if len(backends) != 1 {
-		hangUp(pods)
+		closeShells(pods)
 		return nil, "", errors.New("pods found different packet filters to work")
 	}
 	for backend := range backends {
@@ -125,18 +146,10 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 	return nil, "", errors.New("no nodes")
 }
 
-// hangUp ends what is said to the pods' containers. The caller holds the cluster's rules, or nobody
-// knows of the pods.
-func hangUp(pods map[harness.NodeID]*pod) {
+// closeShells is for pods that were never passed to [inject.Links].
+func closeShells(pods map[harness.NodeID]*pod) {
 	for _, p := range pods {
-		p.hangUp()
-	}
-}
-
-func (p *pod) hangUp() {
-	p.shell.close()
-	if p.shaper != nil {
-		p.shaper.close()
+		p.Shell.Close()
 	}
 }
 
@@ -146,15 +159,15 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 	err error,
 ) {
 	made = &pod{busy: make(chan struct{}, 1)}
-	made.at.Store(&place{ways: []way{{p.network, self.address}}, door: p.door()})
+	made.Location.Store(p.location(self.address))
 	if made.host, err = p.create(ctx, self, "host", p.hostConfig(self)); err != nil {
 		return nil, "", err
 	}
 	inside := newShell(p.cli, made.host)
-	made.shell = inside
+	made.Shell = inside
 	defer func() {
 		if err != nil {
-			inside.close()
+			inside.Close()
 		}
 	}()
 	eg, both := errgroup.WithContext(ctx)
@@ -174,17 +187,8 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 		if err := p.locate(both, made); err != nil {
 			return err
 		}
-		var others []peer
-		for _, o := range p.peers {
-			if o.node != self.node {
-				others = append(others, o)
-			}
-		}
-		rules := render(others, nil) + renderOut(others) + renderClients(p.door(), nil, nil)
-		if backend, err = made.install(both, rules); err != nil {
-			return err
-		}
-		return p.startCapture(both, self, made)
+		backend, err = p.equip(both, self, made, p.planned)
+		return err
 	})
 	if err := eg.Wait(); err != nil {
 		return nil, "", err
@@ -195,14 +199,19 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 	return made, backend, p.attend(ctx, made)
 }
 
-// install gives the pod its chains, with rules in them, and returns the packet filter that works.
-func (p *pod) install(ctx context.Context, rules string) (backend string, err error) {
-	out, err := p.shell.run(ctx, rules, "bash", "-c", rulesScript, "rules.sh", "install")
-	return strings.TrimSpace(out), err
+// equip installs a pod's rules and starts its packet capture. It returns the iptables backend that
+// works.
+func (p *plan) equip(ctx context.Context, self peer, made *pod,
+	locate func(harness.NodeID) *inject.Location,
+) (backend string, err error) {
+	if backend, err = p.links.Install(ctx, self.node, &made.Node, locate); err != nil {
+		return "", err
+	}
+	return backend, p.startCapture(ctx, self, made)
 }
 
-// attendLimit bounds how long a store may start up without a word of ours. One that takes longer
-// is not at fault; those who use it wait on.
+// attendLimit limits the wait for a store to listen. A slower start is not an error: callers keep
+// waiting.
 const attendLimit = 5 * time.Second
 
 // listenScript ends as soon as somebody listens at a port, or soon after attendLimit. It waits
@@ -224,7 +233,7 @@ func (p *plan) attend(ctx context.Context, made *pod) error {
 	asking.Go(func() {
 		defer asked()
 		// Whatever it says, the store's own state counts.
-		_, _ = made.shell.run(brief, "", "bash", "-c", listenScript, "listen",
+		_, _ = made.Shell.Run(brief, "", "bash", "-c", listenScript, "listen",
 			strconv.Itoa(p.opts.Port))
 	})
 	select {
@@ -239,6 +248,32 @@ func (p *plan) attend(ctx context.Context, made *pod) error {
 		return err
 	}
 	return stillRuns(ctx, p.cli, made.store())
+}
+
+// startAside adds a container to a pod. If that fails nothing stays behind, so that it can
+// be tried again.
+func (p *plan) startAside(ctx context.Context, n harness.NodeID, role string, r recipe) (id string,
+	err error,
+) {
+	id, err = p.create(ctx, peer{node: n}, role, r)
+	if err != nil {
+		return "", err
+	}
+	if err = p.run(ctx, id); err == nil {
+		err = stillRuns(ctx, p.cli, id)
+	}
+	if err != nil {
+		discard(ctx, p.cli, id)
+		return "", err
+	}
+	return id, nil
+}
+
+// discard removes a container. If that fails, the container is removed with the run.
+func discard(ctx context.Context, cli *client.Client, id string) {
+	alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	_ = cli.ContainerRemove(alone, id, container.RemoveOptions{Force: true})
 }
 
 // A recipe is what the engine wants to know about a container.
@@ -395,11 +430,11 @@ func (p *plan) locate(ctx context.Context, made *pod) error {
 		}
 		return "", fmt.Errorf("the engine has not published port %d", port)
 	}
-	now := *made.at.Load()
+	now := *made.Location.Load()
 	var cerr, aerr error
-	now.clients, cerr = at(p.opts.Port)
-	now.admin, aerr = at(p.opts.AdminPort)
-	made.at.Store(&now)
+	now.Endpoint, cerr = at(p.opts.Port)
+	now.Admin, aerr = at(p.opts.AdminPort)
+	made.Location.Store(&now)
 	return errors.Join(cerr, aerr)
 }
 

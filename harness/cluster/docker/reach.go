@@ -9,6 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
+
+	"cartwheel/internal/inject"
 )
 
 // locals are what this machine has to reach containers by.
@@ -120,21 +122,32 @@ func (l locals) how(g guest, port int) string {
 	return "by a relay of ours: its port is not published, and this machine is not on its network"
 }
 
-// place is where the guest is now on the networks where nodes meet, and where clients reach it.
-func (l locals) place(g guest, meet map[string]bool, port int) *place {
-	at := g.place(meet, port)
+// location is where the guest is now on the networks where nodes meet.
+func (g guest) location(meet map[string]bool, port int) *inject.Location {
+	at := &inject.Location{Clients: inject.ClientPath{Port: port}, Since: g.since}
+	for _, e := range g.ends {
+		if meet[e.network] {
+			at.Addresses = append(at.Addresses, inject.Address{Network: e.network, IP: e.address})
+		}
+	}
+	return at
+}
+
+// location is where the guest is now on the networks where nodes meet, and where clients reach it.
+func (l locals) location(g guest, meet map[string]bool, port int) *inject.Location {
+	at := g.location(meet, port)
 	for _, e := range g.ends {
 		from := e.gateway
 		if bridge, on := l.bridges[e.network]; on {
 			from = bridge.Addr()
 		}
 		if from.IsValid() {
-			at.door.gateways = append(at.door.gateways, from)
+			at.Clients.Gateways = append(at.Clients.Gateways, from)
 		}
 	}
 	var reached bool
-	if at.clients, reached = l.published(g, port); !reached {
-		at.clients, _ = l.direct(g, port)
+	if at.Endpoint, reached = l.published(g, port); !reached {
+		at.Endpoint, _ = l.direct(g, port)
 	}
 	return at
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/go-connections/nat"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
 // A relay is a container of ours by which clients reach nodes whose ports are not published and
@@ -88,11 +89,11 @@ func (p *plan) startRelay(ctx context.Context, nodes []harness.NodeID, on string
 func (r *running) forward(ctx context.Context, by *relay, on string, port int) error {
 	var rules strings.Builder
 	for i, n := range by.stations {
-		at := r.pod(n).at.Load()
-		for _, w := range at.ways {
-			if w.network == on && at.since != "" {
+		at := r.pod(n).Location.Load()
+		for _, w := range at.Addresses {
+			if w.Network == on && at.Since != "" {
 				fmt.Fprintf(&rules, "-A CARTWHEEL-RELAY -p tcp -m tcp --dport %d "+
-					"-j DNAT --to-destination %s:%d\n", relayPort+i, w.address, port)
+					"-j DNAT --to-destination %s:%d\n", relayPort+i, w.IP, port)
 			}
 		}
 	}
@@ -100,10 +101,10 @@ func (r *running) forward(ctx context.Context, by *relay, on string, port int) e
 	return wrap(err, "relay")
 }
 
-// through is the place of a node that clients reach by the relay.
-func (by *relay) through(n harness.NodeID, at *place) *place {
+// through is the location of a node that clients reach by the relay.
+func (by *relay) through(n harness.NodeID, at *inject.Location) *inject.Location {
 	moved := *at
-	moved.clients = by.clients[n]
-	moved.door.gateways = append([]netip.Addr{by.address}, at.door.gateways...)
+	moved.Endpoint = by.clients[n]
+	moved.Clients.Gateways = append([]netip.Addr{by.address}, at.Clients.Gateways...)
 	return &moved
 }

@@ -10,21 +10,23 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/client"
+
+	"cartwheel/internal/inject"
 )
 
-// release sets all nodes right that companions of the inventory are attached to, and removes these.
-// One that cannot be set right does not keep the others.
+// release restores the nodes that the inventory's sidecars are attached to, and removes the
+// sidecars. A failure at one node does not stop the others.
 func (v inventory) release(
 	ctx context.Context, cli *client.Client, runs map[string]bool, done *Cleaned,
 ) error {
-	var companions []object
+	var sidecars []object
 	for _, o := range v.containers {
-		if o.companion() {
-			companions, runs[o.run] = append(companions, o), true
+		if o.sidecar() {
+			sidecars, runs[o.run] = append(sidecars, o), true
 		}
 	}
 	var released atomic.Int64
-	err := each(companions, func(o object) error {
+	err := each(sidecars, func(o object) error {
 		err := release(ctx, cli, o)
 		if err == nil {
 			err = insist(ctx, func() error {
@@ -41,18 +43,18 @@ func (v inventory) release(
 	return err
 }
 
-// releaseRounds is how often a node is looked at until it is as it was. A store that ends as soon
-// as it is started is not started for ever.
+// releaseRounds limits the checks of a node, so that a store which exits at once is not restarted
+// forever.
 const releaseRounds = 6
 
-// release leaves a node as it was found when its companion came: running, not frozen, without rules
-// of ours. The companion is the mark that there is something to do, so it goes afterwards, and it
+// release leaves a node as it was found when its sidecar came: running, not frozen, without rules
+// of ours. The sidecar is the mark that there is something to do, so it goes afterwards, and it
 // may have ended meanwhile.
-func release(ctx context.Context, cli *client.Client, companion object) error {
+func release(ctx context.Context, cli *client.Client, sidecar object) error {
 	var failed error
-	name, unruled := companion.attached, false
+	name, cleared := sidecar.attached, false
 	for round := range releaseRounds {
-		now, err := look(ctx, cli, companion.attached)
+		now, err := look(ctx, cli, sidecar.attached)
 		if errdefs.IsNotFound(err) {
 			return nil // somebody has removed it
 		}
@@ -63,12 +65,12 @@ func release(ctx context.Context, cli *client.Client, companion object) error {
 		}
 		// What was asked for by a process before it was killed may still come: hence a last look
 		// after all is done.
-		if err == nil && !changed && unruled {
+		if err == nil && !changed && cleared {
 			return nil
 		}
 		if err == nil && !changed {
-			err = unrule(ctx, cli, companion.id, now)
-			unruled = err == nil
+			err = removeRules(ctx, cli, sidecar.id, now)
+			cleared = err == nil
 		}
 		failed = err
 		if err := pause(ctx, time.Duration(20<<round)*time.Millisecond); err != nil {
@@ -82,9 +84,9 @@ func release(ctx context.Context, cli *client.Client, companion object) error {
 	return fmt.Errorf("set %s right, to which a run was attached: %w", name, failed)
 }
 
-// revive starts or thaws a guest, and reports whether there was anything to do. To an engine a
-// signal is a stop by hand, after which a restart policy rests until the next start: so none is
-// sent in vain.
+// revive starts or unpauses a guest, and reports whether that was needed. It sends no needless
+// signal: the engine treats one as a manual stop, which disables the restart policy until the next
+// start.
 func revive(ctx context.Context, cli *client.Client, g guest) (bool, error) {
 	switch g.state {
 	case "running":
@@ -101,21 +103,20 @@ func revive(ctx context.Context, cli *client.Client, g guest) (bool, error) {
 	return true, run(ctx, cli, g.id)
 }
 
-// unrule takes our chains out of a guest's network, through the companion that is in it or joins it
-// now.
-func unrule(ctx context.Context, cli *client.Client, companion string, g guest) error {
+// removeRules removes our chains from a guest's network. It starts the sidecar if needed.
+func removeRules(ctx context.Context, cli *client.Client, sidecar string, g guest) error {
 	if g.since == "" {
 		return nil // it has no network
 	}
-	state, err := cli.ContainerInspect(ctx, companion)
+	state, err := cli.ContainerInspect(ctx, sidecar)
 	if errdefs.IsNotFound(err) {
 		return nil // somebody else has cleaned
 	}
 	if err == nil && !state.State.Running {
-		err = run(ctx, cli, companion)
+		err = run(ctx, cli, sidecar)
 	}
 	if err == nil {
-		_, err = execute(ctx, cli, companion, "", "bash", "-c", rulesScript, "rules.sh", "remove")
+		_, err = execute(ctx, cli, sidecar, "", "bash", "-c", inject.RemoveRulesScript())
 	}
 	return err
 }

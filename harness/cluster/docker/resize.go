@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/inject"
 )
 
 // ErrFixed means that the store under test does not say how a node joins.
@@ -17,7 +18,7 @@ var ErrFixed = errors.New("nodes of this store cannot join: see Options.Join")
 // Add makes a pod beside those that the cluster began with. Its store is told to join. No rule
 // of other pods names it: what is cut between them does not cut it off.
 func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
-	if err := checkName("machine", string(n)); err != nil {
+	if err := inject.CheckName("machine", string(n)); err != nil {
 		return err
 	}
 	if err := lock(ctx, c.lifecycle); err != nil {
@@ -56,6 +57,7 @@ func (r *running) add(ctx context.Context, n harness.NodeID) error {
 		defer cancel()
 		return errors.Join(err, r.discard(alone, n))
 	}
+	r.plan.links.Add(n, &p.Node)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pods[n] = p
@@ -69,7 +71,7 @@ func (r *running) slot() int {
 	defer r.mu.Unlock()
 	used := map[string]bool{}
 	for _, p := range r.pods {
-		used[p.address().String()] = true
+		used[p.IP().String()] = true
 	}
 	for i := 0; ; i++ {
 		if !used[hostAddress(r.plan.within, i).String()] {
@@ -106,11 +108,9 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	if err := r.discard(ctx, n); err != nil {
 		return fmt.Errorf("remove %s: %w", n, err)
 	}
-	if err := lock(ctx, c.rules); err != nil {
+	if err := c.links.Remove(ctx, n); err != nil {
 		return fmt.Errorf("remove %s: %w", n, err)
 	}
-	r.pod(n).hangUp()
-	unlock(c.rules)
 	r.mu.Lock()
 	delete(r.pods, n)
 	r.added = slices.DeleteFunc(r.added, func(p peer) bool { return p.node == n })
@@ -158,14 +158,14 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 		if state.State.Running {
 			return errors.New("it lives: kill it first")
 		}
-		if err := r.mendFile(ctx, p); err != nil { // what has the volume would keep it
+		if err := r.repairFile(ctx, p); err != nil { // what has the volume would keep it
 			return err
 		}
 		if err := removed(0, r.cli.ContainerRemove(ctx, p.store(),
 			container.RemoveOptions{Force: true})); err != nil {
 			return fmt.Errorf("remove the store's container: %w", err)
 		}
-		self := peer{node: n, address: p.address()}
+		self := peer{node: n, address: p.IP()}
 		volume := r.plan.name(self, "data")
 		if err := insist(ctx, func() error {
 			return removed(0, r.cli.VolumeRemove(ctx, volume, true))

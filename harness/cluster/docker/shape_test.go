@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/inject"
 )
 
 // heard is what a chatter tells about the datagrams of one peer.
@@ -44,7 +44,7 @@ func listenTo(t *testing.T, c *Cluster, l harness.Link) heard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return all[p.address().String()]
+	return all[p.IP().String()]
 }
 
 // eventually waits until a look shows what is wanted.
@@ -219,9 +219,9 @@ func TestShapingsOverlapAndDoNotDisturbCuts(t *testing.T) {
 		t.Errorf("got %v, %v; want counts of both links", got, err)
 	}
 	// A shaper that dies lets packets pass, and is missed.
-	r, p, err := c.pod("n2")
+	r, err := c.started()
 	must(err)
-	must(r.cli.ContainerKill(ctx, p.shaper.id, "SIGKILL"))
+	must(r.cli.ContainerKill(ctx, r.plan.name(peer{node: "n2"}, "shaper"), "SIGKILL"))
 	if got, err := c.Shaped(ctx, "f2"); err == nil {
 		t.Errorf("a dead shaper's counts: %v", got)
 	}
@@ -251,13 +251,12 @@ func TestShapesThatCannotBeMadeAreRefused(t *testing.T) {
 			t.Errorf("%s: got no error, want one", name)
 		}
 	}
-	poor := &Cluster{opts: c.opts, now: c.now, rules: c.rules, shapings: c.shapings, dirty: c.dirty}
-	poor.look.Do(func() { poor.canShape = kernel{lossy: true}.shapes() })
-	err := poor.Shape(t.Context(), "f1", link, harness.Shape{Delay: time.Second})
+	c.kernel = func() kernel { return kernel{Kernel: inject.Kernel{Loss: true}} }
+	err := c.Shape(t.Context(), "f1", link, harness.Shape{Delay: time.Second})
 	if err == nil || !strings.Contains(err.Error(), "no delay here, only [loss nth]") {
 		t.Errorf("delay where there is no queue: got %v", err)
 	}
-	if len(c.shapings) > 0 {
-		t.Errorf("in force: %v", slices.Collect(maps.Keys(c.shapings)))
+	if active, err := c.links.Active(t.Context()); active || err != nil {
+		t.Errorf("a fault is active: got %v, %v", active, err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/inject"
 )
 
 // followEvery is how often we look whether somebody else has replaced a pod or its container.
@@ -65,12 +65,12 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 }
 
 // move tells rules and clients of a node's new network.
-func (c *Attached) move(ctx context.Context, n *node, pod corev1.Pod, in docker.Shell) error {
+func (c *Attached) move(ctx context.Context, n *node, pod corev1.Pod, in inject.Shell) error {
 	address, err := addressOf(pod)
 	if err != nil {
 		return err
 	}
-	to := &site{docker.Site{Address: address, Shell: in}, string(pod.UID)}
+	to := &site{inject.Site{Address: address, Shell: in}, string(pod.UID)}
 	if c.Network != nil {
 		if err := c.Move(ctx, n.id, to.Site); err != nil {
 			return err

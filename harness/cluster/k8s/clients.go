@@ -10,13 +10,14 @@ import (
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/inject"
 )
 
 // clients is the pod in which clients run. Their container may have any image, so our tools are in
 // a second one. Both have the same address and the same /etc/hosts.
 type clients struct {
 	pod   string
-	shell docker.Shell
+	shell inject.Shell
 }
 
 const clientsContainer = "clients"

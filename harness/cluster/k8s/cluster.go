@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/inject"
 )
 
 // Options are what every cluster needs. All are required.
@@ -26,7 +26,7 @@ type Options struct {
 
 // A cluster is what [Own] and [Attached] have in common.
 type cluster struct {
-	*docker.Network // nil before Start
+	*inject.Network // nil before Start
 	opts            Options
 	ids             []harness.NodeID
 	clients         *clients // nil unless started
@@ -50,11 +50,11 @@ type node struct {
 
 // A site is the network of a node's pod.
 type site struct {
-	docker.Site
+	inject.Site
 	uid string // of the pod
 }
 
-func (n *node) shell() docker.Shell { return n.site.Load().Shell }
+func (n *node) shell() inject.Shell { return n.site.Load().Shell }
 
 var errStarted = errors.New("the cluster is running already")
 
@@ -127,7 +127,7 @@ func (c *cluster) onAll(ctx context.Context, what string, do func(*node) error) 
 
 // connect gives all nodes their rules.
 func (c *cluster) connect(ctx context.Context, port, adminPort int) (err error) {
-	o := docker.NetworkOptions{
+	o := inject.NetworkOptions{
 		Port: port, AdminPort: adminPort, Knock: c.clients.knock, Logger: c.opts.Logger,
 	}
 	if o.Clients, err = c.opts.await(ctx, c.clients.pod); err != nil {
@@ -136,7 +136,7 @@ func (c *cluster) connect(ctx context.Context, port, adminPort int) (err error) 
 	for _, id := range c.ids {
 		o.Sites = append(o.Sites, c.node(id).site.Load().Site)
 	}
-	c.Network, err = docker.NewNetwork(ctx, o)
+	c.Network, err = inject.NewNetwork(ctx, o)
 	return err
 }
 

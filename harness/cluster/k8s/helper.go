@@ -10,8 +10,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/inject"
 )
 
 //go:embed helper.sh
@@ -22,7 +22,7 @@ var helperScript string
 // namespace (pid_namespaces(7)).
 type helper struct {
 	pod   string
-	shell docker.Shell
+	shell inject.Shell
 
 	start    sync.Once // guards what follows
 	err      error
@@ -60,7 +60,7 @@ func (o Options) helperPod(name, machine string) corev1.Pod {
 		"SYS_ADMIN", "SYS_PTRACE", "KILL", "NET_ADMIN", "NET_RAW")
 	box.Env = []corev1.EnvVar{
 		{Name: "PROCESS", Value: literal(processScript)},
-		{Name: "REMOVE_RULES", Value: literal(docker.RemoveRulesScript())},
+		{Name: "REMOVE_RULES", Value: literal(inject.RemoveRulesScript())},
 	}
 	// The default profiles keep a container away from the processes of others.
 	box.SecurityContext.SELinuxOptions = &corev1.SELinuxOptions{Type: "spc_t"}

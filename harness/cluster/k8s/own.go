@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/inject"
 )
 
 // An Own cluster runs our store as a StatefulSet. Its data lasts as long as its pods. It needs
@@ -130,7 +131,7 @@ func (c *Own) pod(name string) corev1.Pod {
 // locate waits for a node's pod.
 func (c *Own) locate(ctx context.Context, n *node) error {
 	address, err := c.opts.await(ctx, n.pod)
-	n.site.Store(&site{Site: docker.Site{Address: address, Shell: c.opts.shell(n.pod)}})
+	n.site.Store(&site{Site: inject.Site{Address: address, Shell: c.opts.shell(n.pod)}})
 	return err
 }
 

@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/inject"
 )
 
 const (
@@ -126,10 +126,10 @@ func addressOf(pod corev1.Pod) (netip.Addr, error) {
 }
 
 // shell runs in a pod of ours. Its processes are started through the command before, if any.
-func (o Options) shell(pod string, before ...string) docker.Shell {
-	return docker.NewShell(func(ctx context.Context, words ...string) (io.ReadWriteCloser, error) {
+func (o Options) shell(pod string, before ...string) inject.Shell {
+	return inject.NewShell(func(ctx context.Context, words ...string) (io.ReadWriteCloser, error) {
 		return o.Client.Exec(ctx, pod, tools, slices.Concat(before, words)...)
-	})
+	}, nil)
 }
 
 func (o Options) copyLog(ctx context.Context, pod string, part kube.LogOptions, w io.Writer) error {

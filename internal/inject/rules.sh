@@ -1,4 +1,4 @@
-# Installs or rewrites a pod's packet filter rules. Runs in a host container.
+# Installs or rewrites a node's packet filter rules. Runs in its network namespace.
 #   rules.sh install        finds the backend that works, hooks the chain in, prints the backend
 #   rules.sh apply BACKEND  rewrites the chains
 #   rules.sh save BACKEND   prints rules and counters

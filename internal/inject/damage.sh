@@ -1,4 +1,4 @@
-# Damages a file of a store, or makes it whole again. The store is stopped, unless the file shall be
+# Damages a file of a store, or restores it. The store is stopped, unless the file shall be
 # rotting. Runs in a container that has the store's volume, and keeps what was there before.
 #   damage.sh rotten|rotting|truncated DIR FILE PART   FILE and PART are millionths: which file, and where in it
 #   damage.sh mend DIR                         unless the store has changed the file since

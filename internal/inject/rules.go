@@ -1,7 +1,9 @@
-package docker
+package inject
 
 import (
 	"bufio"
+	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -21,18 +23,49 @@ const (
 	adminMark = "cartwheel/admin"
 )
 
+//go:embed rules.sh
+var rulesScript string
+
+// RemoveRulesScript returns a bash script that removes our rules from its network namespace.
+func RemoveRulesScript() string { return "set -- remove\n" + rulesScript }
+
+func rulesCommand(args ...string) []string { return bash(rulesScript, "rules.sh", args...) }
+
+// installRules creates our chains with rules in them, and returns the iptables backend that works.
+func installRules(ctx context.Context, run RunFunc, rules string) (backend string, err error) {
+	out, err := run(ctx, rules, rulesCommand("install")...)
+	return strings.TrimSpace(out), err
+}
+
 // A peer is another node as packet filter rules see it, at one of its addresses.
 type peer struct {
 	node    harness.NodeID
 	address netip.Addr
-	way     int // which of its addresses that is, from 0
+	index   int // which of its addresses that is, from 0
 }
 
 // mark names the peer in marks of rules.
-func (p peer) mark() harness.NodeID { return nth(p.node, p.way) }
+func (p peer) mark() harness.NodeID { return nth(p.node, p.index) }
 
-// Rules are known by their comments, which name what they count. Node and fault names
-// hold no slash (see checkName), so marks of different things are never equal.
+// nth names one of a node's addresses in marks. The first has the plain name.
+func nth(name harness.NodeID, i int) harness.NodeID {
+	if i == 0 {
+		return name
+	}
+	return harness.NodeID(fmt.Sprintf("%s@%d", name, i+1))
+}
+
+// withoutIndex undoes nth in a mark, so that the counters of a node's addresses add up.
+func withoutIndex(mark string) string {
+	name, rest, numbered := strings.Cut(mark, "@")
+	if !numbered {
+		return mark
+	}
+	return name + strings.TrimLeft(rest, "0123456789")
+}
+
+// A rule is identified by its mark: a comment that names what it counts. Names of nodes and faults
+// contain neither "/" nor "@" (see CheckName), so marks are unique.
 func sentMark(to harness.NodeID) string      { return "cartwheel/sent/" + string(to) }
 func seenMark(from harness.NodeID) string    { return "cartwheel/seen/" + string(from) }
 func arrivedMark(from harness.NodeID) string { return "cartwheel/arrived/" + string(from) }
@@ -51,34 +84,39 @@ func cutMark(from harness.NodeID, fault, part string) string {
 // protocol or a port but not the pair of them, and "all but probes" needs both.
 var cutParts = []string{"rest", "udp"}
 
-// A loss is a fault that loses some packets of a link.
+// A loss is a fault that drops some packets of a link.
 type loss struct {
 	fault string
 	match string // the packet filter's options that choose the packets, see losses
 }
 
-// A disturbed link is what a peer's packets suffer on their way in.
-type disturbed struct {
-	cuts   []string // faults that lose everything
+// linkFaults are the faults on the link from one peer.
+type linkFaults struct {
+	cuts   []string // faults that drop everything
 	losses []loss
 	queued bool // the shaper decides about what is left
 }
 
-// render writes the rules of one node's chain: what each peer's packets meet on their
-// way in. For every peer, in this order:
+// renderNode writes all rules of a node. Faults are keyed by [remoteEnd].
+func renderNode(peers []peer, clients ClientPath, faults map[harness.NodeID]linkFaults) string {
+	return render(peers, faults) + renderOut(peers) +
+		renderClients(clients, faults[harness.Clients].cuts, faults[clientsOut].cuts)
+}
+
+// render writes the rules for incoming packets. For every peer, in this order:
 //
-//   - seen counts probes that reached the pod, cut or not;
-//   - each fault that cuts the link counts what it discards, probes left out. The
+//   - seen counts probes that reached the node, blocked or not;
+//   - each fault that blocks the link counts what it discards, probes left out. The
 //     counting rules have no target, so where faults overlap each has its own count;
 //   - drop discards, if there was any fault;
 //   - arrived counts probes that came through, and discards them, so that what follows
-//     does not make a bad link look like a cut one;
-//   - loop lets pass the copies of a queued link's packets, which the shaper sends from here;
+//     does not make a shaped link look like a blocked one;
+//   - loop passes the copies of a queued link's packets, which the shaper sends from here;
 //   - each fault that loses packets counts those and discards them;
 //   - queue hands what is left to the shaper, or lets it pass if there is none.
 //
-// A probe thus meets the very rule that cuts the store's packets, not one like it.
-func render(peers []peer, links map[harness.NodeID]disturbed) string {
+// So a probe is dropped by the same rule as the store's packets.
+func render(peers []peer, links map[harness.NodeID]linkFaults) string {
 	var b strings.Builder
 	for _, p := range peers {
 		from := p.address.String() + "/32"
@@ -111,8 +149,8 @@ func render(peers []peer, links map[harness.NodeID]disturbed) string {
 	return b.String()
 }
 
-// renderOut writes the rules that count the probes which a node sends: that none came is
-// worth something only if one was sent.
+// renderOut writes the rules that count the probes which a node sends: a missing probe is
+// evidence only if it was sent.
 func renderOut(peers []peer) string {
 	var b strings.Builder
 	for _, p := range peers {
@@ -122,12 +160,12 @@ func renderOut(peers []peer) string {
 	return b.String()
 }
 
-// errRulesGone means that a pod no longer has the rules it was given.
-var errRulesGone = errors.New("the packet filter rules are gone")
+// ErrRulesGone means that a node no longer has the rules it was given.
+var ErrRulesGone = errors.New("the packet filter rules are gone")
 
 // parseCounters reads the packet counts of our rules from what "iptables-save -c" prints, by mark,
 // those for several addresses of one node together. Without the jump into our chain no rule of ours
-// has any effect: that is [errRulesGone].
+// has any effect: that is [ErrRulesGone].
 func parseCounters(saved string) (map[string]uint64, error) {
 	counts := map[string]uint64{}
 	lines := bufio.NewScanner(strings.NewReader(saved))
@@ -146,19 +184,19 @@ func parseCounters(saved string) (map[string]uint64, error) {
 		if !ok || err != nil {
 			return nil, fmt.Errorf("counter of rule %s: %q", mark, fields[0])
 		}
-		counts[whole(mark)] += n
+		counts[withoutIndex(mark)] += n
 	}
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("saved rules: %w", err)
 	}
 	if _, ok := counts[jumpMark]; !ok {
-		return nil, errRulesGone
+		return nil, ErrRulesGone
 	}
 	return counts, nil
 }
 
-// checkName says whether a name can stand in a rule's comment and in a container's name.
-func checkName(what, name string) error {
+// CheckName returns an error unless a name is valid in a rule's comment and in a container's name.
+func CheckName(what, name string) error {
 	if name == "" || len(name) > 48 {
 		return fmt.Errorf("%s %q: must have 1 to 48 characters", what, name)
 	}

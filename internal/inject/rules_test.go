@@ -1,6 +1,7 @@
-package docker
+package inject
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -28,10 +29,10 @@ type packet struct {
 	dport int
 
 	loop    bool // it comes by the loopback interface
-	unlucky bool // every chance strikes it
+	unlucky bool // every random rule matches it
 }
 
-// filter is a dumb packet filter: it plays rules as rendered, one packet at a time, and
+// filter is a dumb packet filter: it applies rules as rendered, one packet at a time, and
 // knows only what they use.
 type filter struct {
 	queued bool // the last packet
@@ -94,7 +95,7 @@ func (f *filter) pass(p packet) bool {
 
 func TestScriptRules(t *testing.T) {
 	datadriven.RunTest(t, "testdata/rules.txt", func(t *testing.T, d *datadriven.TestData) string {
-		links := map[harness.NodeID]disturbed{}
+		links := map[harness.NodeID]linkFaults{}
 		for _, a := range d.CmdArgs {
 			for _, v := range a.Vals {
 				from := harness.NodeID(v)
@@ -112,7 +113,7 @@ func TestScriptRules(t *testing.T) {
 		if d.Cmd == "clients" {
 			admin := 0
 			d.MaybeScanArgs(t, "admin", &admin)
-			return renderClients(door{[]netip.Addr{netip.MustParseAddr("10.213.0.1")}, 7000, admin},
+			return renderClients(ClientPath{[]netip.Addr{netip.MustParseAddr("10.213.0.1")}, 7000, admin},
 				links["requests"].cuts, links["answers"].cuts)
 		}
 		text := render(somePeers, links)
@@ -156,9 +157,9 @@ func TestScriptRules(t *testing.T) {
 
 func TestRulesDoWhatTheFaultsSay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		links, faults := map[harness.NodeID]disturbed{}, []string{"f1", "f2", "f3"}
+		links, faults := map[harness.NodeID]linkFaults{}, []string{"f1", "f2", "f3"}
 		for _, p := range somePeers {
-			d := disturbed{queued: rapid.Bool().Draw(t, string(p.node)+" queued")}
+			d := linkFaults{queued: rapid.Bool().Draw(t, string(p.node)+" queued")}
 			for _, f := range faults {
 				if rapid.Bool().Draw(t, string(p.node)+" cut by "+f) {
 					d.cuts = append(d.cuts, f)
@@ -238,8 +239,8 @@ func TestParseCounters(t *testing.T) {
 				"[9:9] -A INPUT -m comment --comment \"theirs\" -j DROP\n[8:8] -A INPUT -j DROP\n",
 			want: map[string]uint64{jumpMark: 7},
 		},
-		{name: "chain not hooked in", saved: head + "COMMIT\n", err: errRulesGone},
-		{name: "nothing at all", saved: "", err: errRulesGone},
+		{name: "chain not hooked in", saved: head + "COMMIT\n", err: ErrRulesGone},
+		{name: "nothing at all", saved: "", err: ErrRulesGone},
 		{
 			name:  "no counter",
 			saved: "[x:0] -A INPUT -m comment --comment cartwheel/jump -j CARTWHEEL-IN\n",
@@ -248,8 +249,8 @@ func TestParseCounters(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := parseCounters(test.saved)
-			if (err != nil) != (test.err != nil) || errors.Is(test.err, errRulesGone) &&
-				!errors.Is(err, errRulesGone) {
+			if (err != nil) != (test.err != nil) || errors.Is(test.err, ErrRulesGone) &&
+				!errors.Is(err, ErrRulesGone) {
 				t.Fatalf("got error %v, want %v", err, test.err)
 			}
 			if err == nil && !maps.Equal(got, test.want) {
@@ -265,7 +266,7 @@ func TestNamesFitIntoRules(t *testing.T) {
 		"": false, "a b": false, "a/b": false, `a"b`: false, "-f": false, ".f": false, "ä": false,
 		strings.Repeat("x", 49): false,
 	} {
-		if err := checkName("fault", name); (err == nil) != good {
+		if err := CheckName("fault", name); (err == nil) != good {
 			t.Errorf("%q: got %v, want good: %v", name, err, good)
 		}
 	}
@@ -274,9 +275,10 @@ func TestNamesFitIntoRules(t *testing.T) {
 // Some kernels and rootless engines have no file about queues below /proc, and hand out packets.
 func TestAQueueIsThereIfItCanBeBound(t *testing.T) {
 	for _, binds := range []bool{true, false} {
-		k, err := tryRules(func(_ string, command ...string) (string, error) {
+		k, err := DetectKernel(t.Context(), func(_ context.Context, _ string, command ...string,
+		) (string, error) {
 			if command[0] != "bash" { // AppArmor may confine tools by their path, tcpdump for one
-				return "", &execError{Command: command[0], Status: 1}
+				return "", &ExitError{Command: command[0], Status: 1}
 			}
 			return "nft\n", nil
 		}, func() error {
@@ -285,8 +287,38 @@ func TestAQueueIsThereIfItCanBeBound(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil || k.queue != binds || k.backend != "nft" {
+		if err != nil || k.Queue != binds || k.Backend != "nft" {
 			t.Errorf("a queue can be bound: %t; got %+v, %v", binds, k, err)
+		}
+	}
+}
+
+// A node on two networks has rules for either address, and one count.
+func TestRulesOfSeveralAddressesAreCountedTogether(t *testing.T) {
+	on := func(network, ip string) Address { return Address{network, netip.MustParseAddr(ip)} }
+	p := &Location{Addresses: []Address{on("a", "10.1.0.2"), on("b", "10.2.0.2")}}
+	other := &Location{Addresses: []Address{on("b", "10.2.0.3"), on("c", "10.3.0.3")}}
+	if got := fmt.Sprint(p.reachable(other), other.reachable(p)); got != "[10.2.0.3] [10.2.0.2]" {
+		t.Errorf("they reach each other at %s", got)
+	}
+	text := render(p.peers("n1"), map[harness.NodeID]linkFaults{"n1": {cuts: []string{"f1"}}})
+	saved := "[1:1] -A INPUT -m comment --comment \"cartwheel/jump\" -j CARTWHEEL-IN\n"
+	marks := map[string]int{}
+	for line := range strings.Lines(text) {
+		saved += "[5:100] " + line
+		_, mark, _ := strings.Cut(strings.TrimSpace(line), "--comment ")
+		marks[strings.Fields(mark)[0]]++
+	}
+	for mark, n := range marks {
+		if n > 1 {
+			t.Errorf("%d rules have the mark %s", n, mark)
+		}
+	}
+	counts, err := parseCounters(saved)
+	all := []string{seenMark("n1"), cutMark("n1", "f1", "rest"), arrivedMark("n1"), dropMark("n1")}
+	for _, mark := range all {
+		if err != nil || counts[mark] != 10 {
+			t.Errorf("%s: got %d, %v, want 10", mark, counts[mark], err)
 		}
 	}
 }

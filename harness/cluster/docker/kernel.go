@@ -1,0 +1,80 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/docker/docker/client"
+
+	"cartwheel/internal/inject"
+)
+
+// detectTimeout limits finding out what the kernel supports, including the build of the shaper.
+const detectTimeout = 3 * time.Minute
+
+// A kernel says which faults the engine's machine supports.
+type kernel struct {
+	inject.Kernel
+	traces   bool   // one process may fail the system calls of another
+	untraced error  // why not
+	shaper   string // the image of the shaper, if that was tried
+}
+
+// Shapes lists the supported packet faults: loss by the packet filter, and all others by a shaper
+// if the kernel has packet queues. The first call tries them on the engine, which takes a second,
+// and builds the shaper. What fails is logged and left out.
+func (c *Cluster) Shapes() []string { return c.kernel().Shapes() }
+
+// detectKernel is called once, through Cluster.kernel.
+func (c *Cluster) detectKernel() kernel {
+	ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
+	defer cancel()
+	k, err := c.tryKernel(ctx)
+	if err = errors.Join(err, k.QueueErr); err != nil {
+		c.opts.Logger.Warn("packets cannot be shaped, or disks not disturbed, in every way",
+			"err", err)
+	}
+	return k
+}
+
+func (c *Cluster) tryKernel(ctx context.Context) (k kernel, err error) {
+	cli, err := connect(ctx)
+	if err != nil {
+		return k, err
+	}
+	defer func() { _ = cli.Close() }()
+	host := c.opts.HostImage
+	if host == "" {
+		if host, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
+			return k, err
+		}
+	}
+	if k, err = tryKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
+		return kernel{}, err
+	}
+	return k, nil
+}
+
+// tryKernel tries the rules, a shaper and a tracer on a single host container. The log may be nil.
+func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *slog.Logger,
+) (k kernel, err error) {
+	err = scratch(ctx, cli, ref, "doctor", func(p *plan) error {
+		id, err := p.startIdle(ctx)
+		if err != nil {
+			return err
+		}
+		k.Kernel, err = inject.DetectKernel(ctx, executor(cli, id), func() (err error) {
+			if k.shaper, err = shaperImage(ctx, cli, root, log); err != nil {
+				return err
+			}
+			return p.probeQueue(ctx, k.shaper, id)
+		})
+		if err == nil {
+			k.traces, k.untraced = tryTracer(ctx, p, id)
+		}
+		return err
+	})
+	return k, err
+}

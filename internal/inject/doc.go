@@ -1,0 +1,17 @@
+// Package inject injects faults by running commands beside a node: partitions, packet faults, disk
+// faults and clock skew. It does not know where nodes run.
+//
+// A backend supplies an [Opener], which starts a process beside one node: in its network namespace,
+// with NET_ADMIN and NET_RAW, and with the tools of the host image (bash, iptables, strace). A
+// [Shell] keeps one bash open through it, because starting a process costs more than most commands.
+//
+// [Links] holds the active network faults of a cluster. It renders them as iptables rules in chains
+// of our own, and replaces a node's chains with one atomic iptables-restore. Rules drop packets at
+// the receiver and count them; the counters verify a fault. Delay, reordering and the like are
+// passed to package shaper. Faults apply to IPv4, so link-local IPv6 is blocked from the start.
+//
+// A [Network] is all that a backend needs if each node has one address and the shaper can run
+// through the node's shell, as on Kubernetes. Docker uses Links directly.
+//
+// All types are safe for concurrent use.
+package inject

@@ -1,0 +1,57 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// A Kernel says which packet faults a machine supports.
+type Kernel struct {
+	Backend  string // of iptables: "nft" or "legacy"
+	Loss     bool   // rules can drop a share of the packets
+	Queue    bool   // rules can pass packets to a shaper
+	QueueErr error  // why a shaper could not bind the queue
+}
+
+// DetectKernel tries the rules that faults need, and leaves them in the namespace. The kernel may
+// accept a rule for a queue that it lets nobody read, so bindQueue has a shaper try that.
+func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k Kernel, err error) {
+	rules := func(f linkFaults) string {
+		return render([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
+			map[harness.NodeID]linkFaults{"n2": f})
+	}
+	accepts := func(f linkFaults) (bool, error) {
+		_, err := run(ctx, rules(f), rulesCommand("apply", k.Backend)...)
+		if refused := (*ExitError)(nil); errors.As(err, &refused) {
+			return false, nil
+		}
+		return err == nil, err
+	}
+	if k.Backend, err = installRules(ctx, run, rules(linkFaults{cuts: []string{"f1"}})); err != nil {
+		return k, err
+	}
+	half := loss{"f1", losses(harness.Shape{Loss: 0.5})[0]}
+	if k.Loss, err = accepts(linkFaults{losses: []loss{half}}); err != nil {
+		return k, err
+	}
+	if k.Queue, err = accepts(linkFaults{queued: true}); !k.Queue {
+		return k, err
+	}
+	k.QueueErr = bindQueue()
+	k.Queue = k.QueueErr == nil
+	return k, nil
+}
+
+// Shapes lists the packet faults that the kernel supports.
+func (k Kernel) Shapes() (supported []string) {
+	for _, name := range harness.ShapeNames() {
+		if byRule := slices.Contains(lossy, name); byRule && k.Loss || !byRule && k.Queue {
+			supported = append(supported, name)
+		}
+	}
+	return supported
+}

@@ -1,0 +1,275 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"cartwheel/harness"
+)
+
+// ErrNotRunning is returned before Start and after Stop.
+var ErrNotRunning = errors.New("the cluster is not running")
+
+var errNotActive = errors.New("no such fault is active")
+
+// Options configure [Links].
+type Options struct {
+	Members []harness.NodeID // the initial nodes; rules name no others
+	Shapes  func() []string  // what the kernel supports, see [Kernel.Shapes]; required
+
+	// Dial tries to connect to host:port from where clients run, and gives up soon. Default: from
+	// this process.
+	Dial func(ctx context.Context, address string)
+	// StartShaper starts "/shaper serve" in a node's namespace. It returns a way to run commands
+	// beside the shaper, and a function that removes it. Default: through the node's shell.
+	StartShaper func(context.Context, harness.NodeID) (Opener, func(context.Context), error)
+	Logger      *slog.Logger // default discards
+}
+
+// Links partitions, shapes and probes the links between nodes, and between nodes and clients. It
+// implements [harness.Partitioner] and [harness.Shaper].
+type Links struct {
+	opts    Options
+	running atomic.Pointer[nodeSet] // nil unless started
+
+	lock     *semaphore.Weighted              // held while rules change; guards what follows
+	cuts     map[string]map[harness.Link]bool // blocked links, by fault
+	shapings map[string]shaping               // by fault
+	dirty    map[harness.NodeID]bool          // nodes whose rules may be out of date
+}
+
+// A nodeSet holds the nodes from Start to Stop.
+type nodeSet struct {
+	backend string // of iptables: "nft" or "legacy"
+
+	mu    sync.Mutex // guards nodes
+	nodes map[harness.NodeID]*Node
+}
+
+// node returns nil for an unknown id.
+func (s *nodeSet) node(id harness.NodeID) *Node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.nodes[id]
+}
+
+func (s *nodeSet) put(id harness.NodeID, n *Node) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.nodes[id] = n
+}
+
+func (s *nodeSet) locate(id harness.NodeID) *Location { return s.node(id).Location.Load() }
+
+// NewLinks returns links that are not started.
+func NewLinks(o Options) *Links {
+	if o.Dial == nil {
+		o.Dial = dial
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	return &Links{
+		opts: o, lock: semaphore.NewWeighted(1),
+		cuts: map[string]map[harness.Link]bool{}, shapings: map[string]shaping{},
+		dirty: map[harness.NodeID]bool{},
+	}
+}
+
+// Install creates the chains of a node, without any fault, and returns the iptables backend that
+// works there. It comes before Start or Add, so the caller says where the other members are.
+func (l *Links) Install(ctx context.Context, id harness.NodeID, n *Node,
+	locate func(harness.NodeID) *Location,
+) (backend string, err error) {
+	rules := renderNode(l.peers(id, locate), n.Location.Load().Clients, nil)
+	return installRules(ctx, n.Shell.Run, rules)
+}
+
+// peers lists the addresses of all members but one.
+func (l *Links) peers(of harness.NodeID, locate func(harness.NodeID) *Location) (all []peer) {
+	for _, id := range l.opts.Members {
+		if id != of {
+			all = append(all, locate(id).peers(id)...)
+		}
+	}
+	return all
+}
+
+// Start takes ownership of the members, whose chains are in the given iptables backend.
+func (l *Links) Start(backend string, nodes map[harness.NodeID]*Node) {
+	l.running.Store(&nodeSet{backend: backend, nodes: nodes})
+}
+
+// Stop closes the nodes' shells and shapers and forgets all faults. It does not remove rules: see
+// [RemoveRulesScript]. It may be called again, and so may Start.
+func (l *Links) Stop(ctx context.Context) error {
+	s := l.running.Swap(nil)
+	if s == nil {
+		return nil
+	}
+	if err := l.lock.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer l.lock.Release(1)
+	for _, n := range s.nodes {
+		n.close()
+	}
+	clear(l.cuts)
+	clear(l.shapings)
+	clear(l.dirty)
+	return nil
+}
+
+// locked calls do with the lock held, or returns [ErrNotRunning].
+func (l *Links) locked(ctx context.Context, do func(*nodeSet) error) error {
+	s := l.running.Load()
+	if s == nil {
+		return ErrNotRunning
+	}
+	if err := l.lock.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer l.lock.Release(1)
+	if l.running.Load() != s {
+		return ErrNotRunning
+	}
+	return do(s)
+}
+
+// Add takes ownership of a node that is not a member. The caller must not run it beside Stop.
+func (l *Links) Add(id harness.NodeID, n *Node) { l.running.Load().put(id, n) }
+
+// Remove closes and forgets a node that was added.
+func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
+	return l.locked(ctx, func(s *nodeSet) error {
+		s.node(id).close()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.nodes, id)
+		return nil
+	})
+}
+
+// Active reports whether any fault is active.
+func (l *Links) Active(ctx context.Context) (active bool, err error) {
+	err = l.locked(ctx, func(*nodeSet) error {
+		active = len(l.cuts)+len(l.shapings) > 0
+		return nil
+	})
+	return active, err
+}
+
+// Restore installs a node's rules again if it has lost them.
+func (l *Links) Restore(ctx context.Context, id harness.NodeID) error {
+	s := l.running.Load()
+	if s == nil {
+		return ErrNotRunning
+	}
+	if _, err := s.counters(ctx, []harness.NodeID{id}); !errors.Is(err, ErrRulesGone) {
+		return err
+	}
+	l.opts.Logger.Warn("node had lost its packet filter rules", "node", id)
+	return l.locked(ctx, func(s *nodeSet) error { return l.install(ctx, s, id, "") })
+}
+
+// install creates a node's chains with the active faults. Counters continue from the saved ones.
+// The caller holds the lock.
+func (l *Links) install(ctx context.Context, s *nodeSet, id harness.NodeID, saved string,
+) (err error) {
+	defer annotate(&err, "rules of %s", id)
+	backend, err := installRules(ctx, s.node(id).Shell.Run, saved+"\n"+l.rulesOf(s, id))
+	if err == nil && backend != s.backend {
+		err = fmt.Errorf("its packet filter is %s, that of the others is %s", backend, s.backend)
+	}
+	return err
+}
+
+// Disconnect notes that a node has lost its network namespace.
+func (l *Links) Disconnect(ctx context.Context, id harness.NodeID) error {
+	return l.locked(ctx, func(s *nodeSet) error {
+		s.node(id).disconnect()
+		return nil
+	})
+}
+
+// Move follows a node into a new network namespace, in which it has the given address. It saves the
+// node's counters, closes its shell and calls enter, which returns the node as it is afterwards.
+// Then it brings the rules and shapers of all members up to date. It may be retried after an error.
+func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr,
+	enter func() (*Node, error),
+) error {
+	return l.locked(ctx, func(s *nodeSet) error {
+		old := s.node(id)
+		if old == nil {
+			return fmt.Errorf("no node %s", id)
+		}
+		for _, other := range l.opts.Members {
+			if n := s.node(other); other != id && n.IP() == to {
+				n.disconnect() // it has exited, and its address was reused
+			}
+		}
+		saved, err := old.Shell.Run(ctx, "", rulesCommand("save", s.backend)...)
+		if err != nil {
+			l.opts.Logger.Warn("counts of a node's packets were lost", "node", id, "err", err)
+		}
+		old.Shell.Close()
+		old.stopShaper(ctx) // it is in the old namespace
+		moved, err := enter()
+		if err != nil {
+			return err
+		}
+		s.put(id, moved)
+		return errors.Join(l.install(ctx, s, id, saved),
+			l.reshape(ctx, s, slices.Clone(l.opts.Members)))
+	})
+}
+
+// Check returns an error unless each link joins two nodes, or a node and the clients.
+func (l *Links) Check(links []harness.Link) error {
+	s := l.running.Load()
+	if s == nil {
+		return ErrNotRunning
+	}
+	return s.check(links)
+}
+
+func (s *nodeSet) check(links []harness.Link) error {
+	known := func(id harness.NodeID) bool { return id == harness.Clients || s.node(id) != nil }
+	for _, link := range links {
+		if !known(link.From) || !known(link.To) || link.From == link.To {
+			return fmt.Errorf("no link from %q to %q", link.From, link.To)
+		}
+	}
+	return nil
+}
+
+// forEach calls do for several nodes concurrently and waits for all calls. One failure does not
+// cancel the others: half a partition is worse than a slow error.
+func forEach(ids []harness.NodeID, do func(i int, id harness.NodeID) error) error {
+	var calls errgroup.Group
+	calls.SetLimit(32)
+	errs := make([]error, len(ids))
+	for i, id := range ids {
+		calls.Go(func() error {
+			errs[i] = do(i, id)
+			return nil
+		})
+	}
+	return errors.Join(calls.Wait(), errors.Join(errs...))
+}
+
+// annotate prefixes *err, if there is one, with what was being done.
+func annotate(err *error, format string, args ...any) {
+	if *err != nil {
+		*err = fmt.Errorf(format+": %w", append(args, *err)...)
+	}
+}

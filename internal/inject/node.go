@@ -1,0 +1,78 @@
+package inject
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+
+	"cartwheel/harness"
+)
+
+// A Node is the network namespace of one node of a store.
+type Node struct {
+	Shell    Shell // runs in the namespace
+	Location atomic.Pointer[Location]
+
+	// Guarded by the lock of Links.
+	shaper       *dialogue             // nil until a fault needs one
+	removeShaper func(context.Context) // nil if closing the dialogue ends the shaper
+}
+
+// A Location is where a node is on the network. It is immutable: a node that moves gets a new one.
+type Location struct {
+	Addresses []Address // at which other nodes reach it; at least one
+	Clients   ClientPath
+	Endpoint  string // host:port that clients connect to
+	Admin     string // host:port for the harness's own requests; empty: Endpoint
+
+	// Since is when the namespace was created, for backends whose nodes can lose theirs. It is
+	// empty while the node has none.
+	Since string
+}
+
+// An Address is an IPv4 address on a network.
+type Address struct {
+	Network string // id; two nodes reach each other on the networks that both are on
+	IP      netip.Addr
+}
+
+// IP is the node's first address.
+func (n *Node) IP() netip.Addr { return n.Location.Load().Addresses[0].IP }
+
+// disconnect notes that the node has lost its namespace. Its addresses become ones that no packet
+// comes from, so that the rules for them stay, and with them their counters.
+func (n *Node) disconnect() {
+	at := *n.Location.Load()
+	at.Addresses, at.Since = slices.Clone(at.Addresses), ""
+	for i := range at.Addresses {
+		at.Addresses[i].IP = netip.IPv4Unspecified()
+	}
+	n.Location.Store(&at)
+}
+
+// close ends the node's shell and the dialogue with its shaper.
+func (n *Node) close() {
+	n.Shell.Close()
+	if n.shaper != nil {
+		n.shaper.close()
+	}
+}
+
+// peers lists the node as the rules of other nodes see it: once for each address.
+func (at *Location) peers(id harness.NodeID) (all []peer) {
+	for i, a := range at.Addresses {
+		all = append(all, peer{node: id, address: a.IP, index: i})
+	}
+	return all
+}
+
+// reachable lists the addresses of another node that are on a network of this one.
+func (at *Location) reachable(other *Location) (all []string) {
+	for _, to := range other.Addresses {
+		if slices.ContainsFunc(at.Addresses, func(a Address) bool { return a.Network == to.Network }) {
+			all = append(all, to.IP.String())
+		}
+	}
+	return all
+}

@@ -1,0 +1,132 @@
+package inject
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// Cut drops every packet on the links: at the receiver, or at the sender if clients receive.
+// Cutting the same fault again adds links. After an error some links may be blocked until Mend.
+func (l *Links) Cut(ctx context.Context, fault string, links []harness.Link) (err error) {
+	defer annotate(&err, "cut %s", fault)
+	if err := CheckName("fault", fault); err != nil {
+		return err
+	}
+	return l.locked(ctx, func(s *nodeSet) error {
+		if err := s.check(links); err != nil {
+			return err
+		}
+		if l.cuts[fault] == nil {
+			l.cuts[fault] = map[harness.Link]bool{}
+		}
+		for _, link := range links {
+			l.cuts[fault][link] = true
+			l.dirty[filterNode(link)] = true
+		}
+		return l.rewrite(ctx, s)
+	})
+}
+
+// Mend heals the partition of one fault. It may be retried after an error.
+func (l *Links) Mend(ctx context.Context, fault string) (err error) {
+	defer annotate(&err, "mend %s", fault)
+	return l.locked(ctx, func(s *nodeSet) error {
+		for link := range l.cuts[fault] {
+			l.dirty[filterNode(link)] = true
+		}
+		delete(l.cuts, fault)
+		return l.rewrite(ctx, s)
+	})
+}
+
+// rewrite replaces the rules of all dirty nodes concurrently. A node where that fails stays dirty.
+// The caller holds the lock.
+func (l *Links) rewrite(ctx context.Context, s *nodeSet) error {
+	ids := slices.Sorted(maps.Keys(l.dirty))
+	done := make([]bool, len(ids))
+	err := forEach(ids, func(i int, id harness.NodeID) (err error) {
+		defer annotate(&err, "rules of %s", id)
+		_, err = s.node(id).Shell.Run(ctx, l.rulesOf(s, id), rulesCommand("apply", s.backend)...)
+		done[i] = err == nil
+		return err
+	})
+	for i, id := range ids {
+		if done[i] {
+			delete(l.dirty, id)
+		}
+	}
+	return err
+}
+
+// rulesOf renders a node's rules for the active faults. The caller holds the lock.
+func (l *Links) rulesOf(s *nodeSet, id harness.NodeID) string {
+	faults := map[harness.NodeID]linkFaults{} // by remoteEnd
+	for _, fault := range slices.Sorted(maps.Keys(l.cuts)) {
+		for link := range l.cuts[fault] {
+			if filterNode(link) == id {
+				f := faults[remoteEnd(link)]
+				f.cuts = append(f.cuts, fault)
+				faults[remoteEnd(link)] = f
+			}
+		}
+	}
+	for _, fault := range slices.Sorted(maps.Keys(l.shapings)) {
+		sh := l.shapings[fault]
+		for link := range sh.links {
+			if link.To == id {
+				faults[link.From] = sh.addTo(faults[link.From], fault)
+			}
+		}
+	}
+	return renderNode(l.peers(id, s.locate), s.locate(id).Clients, faults)
+}
+
+// Dropped counts the packets that the fault has dropped so far, by link. Where faults overlap, each
+// counts what it would have dropped alone. Probes do not count.
+func (l *Links) Dropped(ctx context.Context, fault string,
+) (dropped map[harness.Link]uint64, err error) {
+	defer annotate(&err, "packets dropped by %s", fault)
+	// The lock keeps Move from carrying counters away while they are read.
+	err = l.locked(ctx, func(s *nodeSet) error {
+		links, active := l.cuts[fault]
+		if !active {
+			return errNotActive
+		}
+		counts, err := s.counters(ctx, filterNodes(maps.Keys(links)))
+		if err != nil {
+			return err
+		}
+		dropped = map[harness.Link]uint64{}
+		for link := range links {
+			for _, part := range cutParts {
+				dropped[link] += counts[filterNode(link)][cutMark(remoteEnd(link), fault, part)]
+			}
+		}
+		return nil
+	})
+	return dropped, err
+}
+
+// counters are packet counts, by node and by the mark of the rule.
+type counters map[harness.NodeID]map[string]uint64
+
+// counters reads the counters of several nodes concurrently.
+func (s *nodeSet) counters(ctx context.Context, ids []harness.NodeID) (counters, error) {
+	read := make([]map[string]uint64, len(ids))
+	err := forEach(ids, func(i int, id harness.NodeID) (err error) {
+		defer annotate(&err, "counters of %s", id)
+		saved, err := s.node(id).Shell.Run(ctx, "", "iptables-"+s.backend+"-save", "-c", "-t", "filter")
+		if err == nil {
+			read[i], err = parseCounters(saved)
+		}
+		return err
+	})
+	all := counters{}
+	for i, id := range ids {
+		all[id] = read[i]
+	}
+	return all, err
+}

@@ -1,0 +1,148 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	// probeRounds is how often an unseen probe is sent. On a bridge the first one is seen, so a
+	// probe that is unseen after the last round was lost on the way.
+	probeRounds = 5
+	// dialTimeout limits a probe of the link from clients. A blocked link never answers.
+	dialTimeout = 500 * time.Millisecond
+)
+
+// sendScript sends a datagram to each address. It ignores a closed port or a missing route: the
+// receiver's counters show what arrived.
+const sendScript = `for a in "${@:2}"; do echo probe >"/dev/udp/$a/$1" || true; done`
+
+// Probe sends a datagram over each link and reads from the receiver's counters whether it passed.
+// It involves neither the store nor its image, and tests each direction separately. A datagram that
+// the receiver never saw was lost on the way, provided that the sender's rules counted it.
+// Otherwise Probe fails, since a broken sender says nothing about a link. For the links of clients
+// see [renderClients].
+func (l *Links) Probe(ctx context.Context, links []harness.Link,
+) (_ map[harness.Link]bool, err error) {
+	defer annotate(&err, "probe")
+	s := l.running.Load()
+	if s == nil {
+		return nil, ErrNotRunning
+	}
+	if err := s.check(links); err != nil {
+		return nil, err
+	}
+	arrived := make(map[harness.Link]bool, len(links))
+	for _, link := range links {
+		arrived[link] = false
+	}
+	unseen := slices.Collect(maps.Keys(arrived))
+	before, err := s.counters(ctx, NodesOf(unseen))
+	if err != nil {
+		return nil, err
+	}
+	for round := range probeRounds {
+		if err := l.send(ctx, s, unseen); err != nil {
+			return nil, err
+		}
+		after, err := s.counters(ctx, filterNodes(slices.Values(unseen)))
+		if err != nil {
+			return nil, err
+		}
+		unseen = slices.DeleteFunc(unseen, func(link harness.Link) bool {
+			at, from := filterNode(link), remoteEnd(link)
+			rose := func(mark string) bool { return after[at][mark] > before[at][mark] }
+			arrived[link] = rose(arrivedMark(from))
+			return arrived[link] || rose(seenMark(from))
+		})
+		if len(unseen) == 0 {
+			return arrived, nil
+		}
+		select {
+		case <-time.After(time.Duration(10<<round) * time.Millisecond):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	if err := s.checkSent(ctx, unseen, before); err != nil {
+		return nil, err
+	}
+	return arrived, nil
+}
+
+// checkSent returns an error unless a datagram has left on each link since before.
+func (s *nodeSet) checkSent(ctx context.Context, links []harness.Link, before counters) error {
+	now, err := s.counters(ctx, NodesOf(links))
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, l := range links {
+		switch {
+		case l.From == harness.Clients:
+			errs = append(errs, fmt.Errorf(
+				"no attempt to connect to %s has reached it: does the engine forward its port from %v?",
+				l.To, s.locate(l.To).Clients.Gateways))
+		case l.To == harness.Clients:
+			errs = append(errs, fmt.Errorf("%s did not send its datagram to clients", l.From))
+		case now[l.From][sentMark(l.To)] <= before[l.From][sentMark(l.To)]:
+			errs = append(errs, fmt.Errorf("%s did not send its datagram to %s", l.From, l.To))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// NodesOf lists the nodes at either end of the links, sorted and each once.
+func NodesOf(links []harness.Link) []harness.NodeID {
+	set := map[harness.NodeID]bool{}
+	for _, l := range links {
+		set[l.From], set[l.To] = true, true
+	}
+	delete(set, harness.Clients)
+	return slices.Sorted(maps.Keys(set))
+}
+
+// send sends one probe over each link, from all senders concurrently.
+func (l *Links) send(ctx context.Context, s *nodeSet, links []harness.Link) error {
+	targets := map[harness.NodeID][]string{}
+	var dials sync.WaitGroup
+	defer dials.Wait()
+	for _, link := range links {
+		from, to := link.From, link.To
+		switch harness.Clients {
+		case from:
+			dials.Go(func() { l.opts.Dial(ctx, s.locate(to).Endpoint) })
+		case to:
+			for _, g := range s.locate(from).Clients.Gateways {
+				targets[from] = append(targets[from], g.String())
+			}
+		default:
+			targets[from] = append(targets[from], s.locate(from).reachable(s.locate(to))...)
+		}
+	}
+	return forEach(slices.Sorted(maps.Keys(targets)), func(_ int, from harness.NodeID) (err error) {
+		defer annotate(&err, "send from %s", from)
+		args := append([]string{strconv.Itoa(probePort)}, targets[from]...)
+		_, err = s.node(from).Shell.Run(ctx, "", bash(sendScript, "send", args...)...)
+		return err
+	})
+}
+
+// dial connects to a node as clients do. Success means nothing, since a proxy may have answered:
+// only the node's counters show whether the attempt arrived.
+func dial(ctx context.Context, address string) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	if conn, err := new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
+		_ = conn.Close()
+	}
+}

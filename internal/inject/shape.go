@@ -1,0 +1,232 @@
+package inject
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker/shaper"
+)
+
+// A shaping is one packet fault and its links.
+type shaping struct {
+	shape harness.Shape
+	links map[harness.Link]bool
+}
+
+// lossy are the shapes that iptables implements without a shaper.
+var lossy = []string{harness.ShapeLoss, harness.ShapeNth}
+
+// losses returns the iptables options that match the packets which a shape drops, one rule each.
+func losses(s harness.Shape) (matches []string) {
+	if s.Loss > 0 {
+		matches = append(matches,
+			fmt.Sprintf("-m statistic --mode random --probability %.9f", s.Loss))
+	}
+	if s.Nth > 0 {
+		matches = append(matches, fmt.Sprintf("-m statistic --mode nth --every %d --packet 0",
+			s.Nth))
+	}
+	return matches
+}
+
+// queued reports whether the shape does more than drop packets, and so needs a shaper.
+func (sh shaping) queued() bool {
+	return slices.ContainsFunc(sh.shape.Does(), func(name string) bool {
+		return !slices.Contains(lossy, name)
+	})
+}
+
+// addTo adds the shaping to the faults of a link.
+func (sh shaping) addTo(f linkFaults, fault string) linkFaults {
+	for _, match := range losses(sh.shape) {
+		f.losses = append(f.losses, loss{fault, match})
+	}
+	f.queued = f.queued || sh.queued()
+	return f
+}
+
+func (sh shaping) nodes() []harness.NodeID { return filterNodes(maps.Keys(sh.links)) }
+
+// Shapes lists the supported packet faults.
+func (l *Links) Shapes() []string { return l.opts.Shapes() }
+
+// Shape injects a packet fault at the receivers of the links. A node's first shaper takes about
+// half a second to start. After an error some links may be shaped until Unshape.
+func (l *Links) Shape(ctx context.Context, fault string, links []harness.Link, shape harness.Shape,
+) (err error) {
+	defer annotate(&err, "shape %s", fault)
+	if err := CheckName("fault", fault); err != nil {
+		return err
+	}
+	if err := shape.Valid(); err != nil {
+		return err
+	}
+	for _, name := range shape.Does() {
+		if supported := l.Shapes(); !slices.Contains(supported, name) {
+			return fmt.Errorf("no %s here, only %v: see 'cartwheel doctor'", name, supported)
+		}
+	}
+	return l.locked(ctx, func(s *nodeSet) error {
+		if err := s.check(links); err != nil {
+			return err
+		}
+		sh := shaping{shape, map[harness.Link]bool{}}
+		for _, link := range links {
+			sh.links[link] = true
+		}
+		changed := append(sh.nodes(), l.shapings[fault].nodes()...)
+		l.shapings[fault] = sh
+		return l.reshape(ctx, s, changed)
+	})
+}
+
+// Unshape heals one packet fault. Delayed packets still arrive when they are due. It may be retried
+// after an error.
+func (l *Links) Unshape(ctx context.Context, fault string) (err error) {
+	defer annotate(&err, "unshape %s", fault)
+	return l.locked(ctx, func(s *nodeSet) error {
+		changed := slices.AppendSeq(l.shapings[fault].nodes(), maps.Keys(l.dirty))
+		delete(l.shapings, fault)
+		return l.reshape(ctx, s, changed)
+	})
+}
+
+// reshape updates the shapers of the nodes and then their rules: a shaper that gets no packets is
+// harmless. The caller holds the lock.
+func (l *Links) reshape(ctx context.Context, s *nodeSet, ids []harness.NodeID) error {
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	for _, id := range ids {
+		l.dirty[id] = true
+	}
+	err := forEach(ids, func(_ int, id harness.NodeID) error {
+		faults := l.shaperFaults(s, id)
+		if s.node(id).shaper == nil && len(faults) == 0 {
+			return nil
+		}
+		_, err := l.callShaper(ctx, s, id, shaper.Request{Links: faults})
+		if err != nil && len(faults) == 0 && ctx.Err() == nil {
+			l.opts.Logger.Warn("a shaper that is not needed any more does not answer", "err", err)
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return l.rewrite(ctx, s)
+}
+
+// shaperFaults lists the faults for a node's shaper, by source address. The caller holds the lock.
+func (l *Links) shaperFaults(s *nodeSet, id harness.NodeID) map[string][]shaper.Fault {
+	faults := map[string][]shaper.Fault{}
+	for _, fault := range slices.Sorted(maps.Keys(l.shapings)) {
+		sh := l.shapings[fault]
+		for link := range sh.links {
+			if link.To == id && sh.queued() {
+				for _, a := range s.locate(link.From).Addresses {
+					from := a.IP.String()
+					faults[from] = append(faults[from], shaper.Fault{Name: fault, Shape: sh.shape})
+				}
+			}
+		}
+	}
+	return faults
+}
+
+// callShaper sends a request to a node's shaper. A request that sets faults starts one if needed.
+// The caller holds the lock, and makes one call at a time for a node.
+func (l *Links) callShaper(ctx context.Context, s *nodeSet, id harness.NodeID, req shaper.Request,
+) (reply shaper.Reply, err error) {
+	defer annotate(&err, "shaper of %s", id)
+	n := s.node(id)
+	switch {
+	case n.shaper != nil:
+	case req.Links == nil:
+		return reply, errors.New("it is gone")
+	case l.opts.StartShaper == nil:
+		n.shaper = newDialogue(n.Shell.bash.open, "bash", "-c",
+			"/shaper serve >&2 & /shaper control; kill $!")
+	default:
+		open, remove, err := l.opts.StartShaper(ctx, id)
+		if err != nil {
+			return reply, err
+		}
+		n.shaper, n.removeShaper = newDialogue(open, "/shaper", "control"), remove
+	}
+	text, err := json.Marshal(req)
+	if err != nil {
+		return reply, err
+	}
+	err = n.shaper.call(ctx, string(text)+"\n", func(output *bufio.Reader) error {
+		line, err := output.ReadBytes('\n')
+		if err == nil {
+			err = json.Unmarshal(line, &reply)
+		}
+		if err == nil && reply.Error != "" {
+			err = errors.New(reply.Error)
+		}
+		return err
+	})
+	if err != nil {
+		n.stopShaper(ctx) // the rules let packets pass until the next request starts another
+	}
+	return reply, err
+}
+
+// stopShaper removes the node's shaper, if it has one. The caller holds the lock of Links.
+func (n *Node) stopShaper(ctx context.Context) {
+	if n.shaper != nil {
+		n.shaper.close()
+	}
+	if n.removeShaper != nil {
+		n.removeShaper(ctx)
+	}
+	n.shaper, n.removeShaper = nil, nil
+}
+
+// Shaped counts the packets that the fault has dropped, changed or delayed, by link.
+func (l *Links) Shaped(ctx context.Context, fault string) (_ map[harness.Link]uint64, err error) {
+	defer annotate(&err, "packets shaped by %s", fault)
+	shaped := map[harness.Link]uint64{}
+	err = l.locked(ctx, func(s *nodeSet) error {
+		sh, active := l.shapings[fault]
+		if !active {
+			return errNotActive
+		}
+		counts, err := s.counters(ctx, sh.nodes())
+		if err != nil {
+			return err
+		}
+		for link := range sh.links {
+			shaped[link] = counts[link.To][lossMark(link.From, fault)]
+		}
+		if !sh.queued() {
+			return nil
+		}
+		for _, id := range sh.nodes() {
+			reply, err := l.callShaper(ctx, s, id, shaper.Request{})
+			if err != nil {
+				return err
+			}
+			for link := range sh.links {
+				if link.To == id {
+					for _, from := range s.locate(link.From).Addresses {
+						shaped[link] += reply.Hit[from.IP.String()][fault]
+					}
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return shaped, nil
+}

@@ -1,0 +1,115 @@
+package inject
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// A RunFunc runs a command beside a node and returns its standard output. An exit status other than
+// zero is an [ExitError].
+type RunFunc func(ctx context.Context, stdin string, command ...string) (string, error)
+
+// An ExitError reports a command that exited with a status other than zero.
+type ExitError struct {
+	Command string
+	Status  int
+	Stderr  string
+}
+
+func (e *ExitError) Error() string {
+	return fmt.Sprintf("%s: exit status %d: %s", e.Command, e.Status, strings.TrimSpace(e.Stderr))
+}
+
+// A Shell runs commands beside a node, one at a time, in a bash that stays open. The bash starts
+// with the first command, and again after it was lost or closed. Copies share the bash.
+type Shell struct{ bash *session }
+
+type session struct {
+	*dialogue
+	token string  // random; ends the output of a command
+	retry RunFunc // may be nil
+}
+
+// NewShell returns a shell. If its bash is lost, the current command fails, unless there is a retry
+// function to run it again. Commands must then be idempotent.
+func NewShell(open Opener, retry RunFunc) Shell {
+	return Shell{&session{newDialogue(open, "bash", "-s"), "end-" + rand.Text(), retry}}
+}
+
+// Close ends the bash.
+func (sh Shell) Close() { sh.bash.close() }
+
+// Run runs a command with the given input and returns its standard output.
+func (sh Shell) Run(ctx context.Context, stdin string, command ...string) (out string, err error) {
+	s, status := sh.bash, 0
+	err = s.call(ctx, encodeCommand(s.token, stdin, command), func(output *bufio.Reader) error {
+		out, status, err = readResult(output, s.token)
+		return err
+	})
+	switch {
+	case err != nil && (ctx.Err() != nil || s.retry == nil):
+		return "", fmt.Errorf("shell: %w", err)
+	case err != nil:
+		out, second := s.retry(ctx, stdin, command...)
+		if second != nil {
+			return "", errors.Join(second, fmt.Errorf("shell: %w", err))
+		}
+		return out, nil
+	case status != 0:
+		return "", &ExitError{Command: command[0], Status: status, Stderr: out}
+	}
+	return out, nil
+}
+
+// Script runs a bash script and returns its output, without surrounding white space.
+func (sh Shell) Script(ctx context.Context, script string, args ...string) (string, error) {
+	out, err := sh.Run(ctx, "", bash(script, "script", args...)...)
+	return strings.TrimSpace(out), err
+}
+
+// bash returns the command that runs a script under a name.
+func bash(script, name string, args ...string) []string {
+	return append([]string{"bash", "-c", script, name}, args...)
+}
+
+// readResult reads a command's output, up to the line with its exit status.
+func readResult(output *bufio.Reader, token string) (out string, status int, err error) {
+	var b strings.Builder
+	for {
+		line, err := output.ReadString('\n')
+		if err != nil {
+			return "", 0, fmt.Errorf("read: %w", err)
+		}
+		if end, ok := strings.CutPrefix(line, token+" "); ok {
+			status, err := strconv.Atoi(strings.TrimSpace(end))
+			return strings.TrimSuffix(b.String(), "\n"), status, err
+		}
+		b.WriteString(line)
+	}
+}
+
+// encodeCommand writes a command for bash. Its input is a here-document, its standard error is
+// printed only if it fails, and a last line has its exit status. A bash script runs in a subshell,
+// which is faster than a new bash.
+func encodeCommand(token, stdin string, command []string) string {
+	quoted := make([]string, len(command))
+	for i, word := range command {
+		quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	line := strings.Join(quoted, " ")
+	if len(command) > 3 && command[0] == "bash" && command[1] == "-c" {
+		line = "(BASH_ARGV0=" + quoted[3] + "; set -- " + strings.Join(quoted[4:],
+			" ") + "; eval " + quoted[2] + ")"
+	}
+	from := "</dev/null\n"
+	if stdin != "" {
+		from = "<<'" + token + "'\n" + strings.TrimSuffix(stdin, "\n") + "\n" + token + "\n"
+	}
+	return line + " 2>/tmp/stderr.$$ " + from +
+		"s=$?; [ $s = 0 ] || cat /tmp/stderr.$$; printf '\\n%s %d\\n' " + token + " $s\n"
+}
