@@ -279,7 +279,7 @@ generated:
 
 .PHONY: golden
 golden: go ## rewrite the expected output of script tests; read the diff
-	go test $(sort $(dir $(shell grep -rlE --include=*_test.go '"rewrite"|cockroachdb/datadriven"' ./store ./harness))) -run 'Script|Golden' -rewrite
+	go test $(sort $(dir $(shell grep -rlE --include=*_test.go '"rewrite"|cockroachdb/datadriven"' ./store ./harness ./internal))) -run 'Script|Golden' -rewrite
 
 .PHONY: up
 up: build ## start a cluster of five nodes by hand, see docker/README.md

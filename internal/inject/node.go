@@ -70,7 +70,8 @@ func (at *Location) peers(id harness.NodeID) (all []peer) {
 // reachable lists the addresses of another node that are on a network of this one.
 func (at *Location) reachable(other *Location) (all []string) {
 	for _, to := range other.Addresses {
-		if slices.ContainsFunc(at.Addresses, func(a Address) bool { return a.Network == to.Network }) {
+		shared := func(a Address) bool { return a.Network == to.Network }
+		if slices.ContainsFunc(at.Addresses, shared) {
 			all = append(all, to.IP.String())
 		}
 	}

@@ -21,6 +21,7 @@ type ExitError struct {
 	Stderr  string
 }
 
+// Error names the command and its status, and quotes its standard error.
 func (e *ExitError) Error() string {
 	return fmt.Sprintf("%s: exit status %d: %s", e.Command, e.Status, strings.TrimSpace(e.Stderr))
 }

@@ -14,9 +14,6 @@ import (
 	"cartwheel/internal/inject"
 )
 
-// Faults of system calls come from a tracer: a container that shares the store's processes and runs
-// [inject.TraceCommand].
-
 // DiskFaults lists what can be done to disks here: only damage to files where processes may not
 // be traced. The first call tries that on the engine, as that of Shapes does.
 func (c *Cluster) DiskFaults() []string {
@@ -135,8 +132,8 @@ func (r *running) tracerLog(ctx context.Context, id string) (string, error) {
 	return said, wrap(err, "logs of the tracer")
 }
 
-// startTracer adds a container to a pod that shares the processes of another. If that fails
-// nothing stays behind.
+// startTracer adds a container to a pod that runs [inject.TraceCommand] in the process namespace of
+// another. If that fails nothing stays behind.
 func (p *plan) startTracer(ctx context.Context, n harness.NodeID, of string,
 	command []string,
 ) (id string, err error) {

@@ -108,9 +108,10 @@ func (g *guests) present(
 	return all, err
 }
 
-// follow moves a node's sidecar to the node's current network, and returns that location; nil if the
-// node has no network. The caller holds the pod's busy.
-func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *pod) (*inject.Location, error) {
+// follow moves a node's sidecar to the node's current network, and returns that location; nil if
+// the node has no network. The caller holds the pod's busy.
+func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *pod,
+) (*inject.Location, error) {
 	now, err := look(ctx, r.cli, p.store())
 	if err != nil {
 		return nil, err

@@ -1,0 +1,78 @@
+package docker
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// Other backends supply only an Opener for each node. Here plain containers are their sites.
+func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
+	needEngine(t)
+	ctx := t.Context()
+	image, err := ToolsImage(ctx, logger(t))
+	do(t, err)
+	cli, err := connect(ctx)
+	do(t, err)
+	defer func() { _ = cli.Close() }()
+	do(t, scratch(ctx, cli, image, "sites", func(p *plan) (err error) {
+		p.network, p.within, err = createNetwork(ctx, cli, p.opts.Run, p.labels)
+		do(t, err)
+		var sites []Site
+		for i, n := range []harness.NodeID{"a", "b", "c"} {
+			self := peer{n, hostAddress(p.within, i)}
+			id, err := p.startAside(ctx, n, "host", p.hostConfig(self))
+			do(t, err)
+			sites = append(sites, Site{Address: self.address, Shell: NewShell(opener(cli, id))})
+		}
+		w, err := NewNetwork(ctx, NetworkOptions{
+			Sites: sites[:2], Port: chatterPort, Clients: p.gateway(), Logger: logger(t),
+		})
+		do(t, err)
+		defer w.Close()
+		there, back := harness.Link{From: "n1", To: "n2"}, harness.Link{From: "n2", To: "n1"}
+		send := func(from, to Site) {
+			_, err := from.Shell.Script(ctx, `echo x >"/dev/udp/$1/7000"`, to.Address.String())
+			do(t, err)
+		}
+		expect := func(when string, open bool) {
+			got, err := w.Probe(ctx, []harness.Link{there, back})
+			if err != nil || got[there] != open || !got[back] {
+				t.Errorf("%s: got %v, %v; want n1->n2 open: %t", when, got, err, open)
+			}
+		}
+		do(t, w.Cut(ctx, "f1", []harness.Link{there}))
+		delays := slices.Contains(w.Shapes(), harness.ShapeDelay)
+		if delays {
+			do(t, w.Shape(ctx, "f2", []harness.Link{there}, harness.Shape{Delay: time.Millisecond}))
+		}
+		send(sites[0], sites[1])
+		expect("partitioned", false)
+
+		do(t, w.Move(ctx, "n2", sites[2]))
+		send(sites[0], sites[2])
+		expect("moved", false)
+		if got, err := w.Dropped(ctx, "f1"); err != nil || got[there] != 2 {
+			t.Errorf("dropped: got %v, %v; want one packet at each site", got, err)
+		}
+
+		do(t, w.Mend(ctx, "f1"))
+		expect("healed", true)
+		if delays {
+			eventually(t, "the new site has a shaper", func() (bool, string) {
+				send(sites[0], sites[2])
+				got, err := w.Shaped(ctx, "f2")
+				return got[there] > 0, fmt.Sprint(got, err)
+			})
+		}
+		rules, err := sites[2].Shell.Script(ctx, RemoveRulesScript()+"\niptables-nft-save || iptables-legacy-save")
+		if err != nil || strings.Contains(rules, "CARTWHEEL") {
+			t.Errorf("after the rules were removed: got %q, %v", rules, err)
+		}
+		return nil
+	}))
+}
