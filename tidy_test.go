@@ -662,7 +662,8 @@ func TestTheArchitectureNamesEveryPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, layout, _ := strings.Cut(string(text), "\n## Layout and layers\n\n```\n")
+	_, layout, _ := strings.Cut(string(text), "\n## Layout\n")
+	_, layout, _ = strings.Cut(layout, "```\n")
 	layout, _, _ = strings.Cut(layout, "\n```")
 	named := foldersOf(layout)
 	for _, p := range slices.Sorted(maps.Keys(layers)) {
