@@ -1,5 +1,5 @@
 # cartwheel: `make test-partition` is the main job, `make test` needs no Docker.
-# `make help` lists all targets. Knobs: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=dir
+# `make help` lists the targets. Variables: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=dir
 
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -13,7 +13,7 @@ RESULTS ?= $(CURDIR)/results
 export CLUSTER SEED TIME STORES RESULTS
 
 TOOLS := bin/tools
-# The suites that have specs of a label, the longest first, and how they are played: several at a time, since a run mostly waits,
+# The suites that have specs of a label, the longest first, and how they are run: several at a time, since a run mostly waits,
 # but for those that keep the engine busy. Runs on one engine do not touch each other.
 suites = $(patsubst %/,./%,$(dir $(shell grep -c 'Label."$(1)"' workloads/*/*_suite_test.go | grep -v ':0$$' | sort -t: -k2,2nr)))
 side_by_side := 2
@@ -24,13 +24,18 @@ unlimited := -timeout 0
 # collects less garbage, and writes no tables for debuggers, which the linker would drop.
 lean := -trimpath -gcflags=all=-dwarf=false
 as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) $(lean)"
-# Passes its input on, and has a line of its own whenever that is silent for ten seconds.
-ticking = while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; elif [ $$? -gt 128 ]; then echo "still at work after $$SECONDS s"; else break; fi; done
-# Makes the images beside the suites. The store is compiled before both, or both would compile it.
-prepare = $(TOOLS)/prepare host & go list -export -f '{{""}}' ./store/cmd/cartwheeld | $(ticking); $(TOOLS)/prepare store &
-play   = echo "$(1): building the tests of $(subst ./workloads/,,$(call suites,$(1))); runs begin when they are built"; \
-	export $(as_images); go build -ldflags=-s -buildvcs=false -o $(TOOLS)/ ./workloads/spec/tell ./workloads/spec/prepare | $(ticking); \
-	$(if $(filter-out docker,$(CLUSTER)),,$(prepare)) go test $(if $(filter k8s,$(CLUSTER)),-tags k8s) $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
+# Compiles what packages import, with a progress display: $(compile) WHAT PACKAGE...
+compile := internal/progress/compile.sh
+# Passes the output of "go test" on. When that is silent for ten seconds, it says how many packages are done.
+counting = { n=0; while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; case $$line in ok*|FAIL?*) n=$$((n + 1));; esac; elif [ $$? -gt 128 ]; then echo "testing: $$n of $$total packages done, $$SECONDS s"; else break; fi; done; }
+# Builds the images while the suites are compiled. The store is compiled first, or both would compile it.
+prepare = $(TOOLS)/prepare host & $(compile) "the store" ./store/cmd/cartwheeld; $(TOOLS)/prepare store &
+helpers := ./workloads/spec/tell ./workloads/spec/prepare
+tags = $(if $(filter k8s,$(CLUSTER)),-tags k8s)
+run_suites = echo "$(1): building the tests of $(subst ./workloads/,,$(call suites,$(1)))"; \
+	export $(as_images); $(compile) "the harness" $(helpers); go build -ldflags=-s -buildvcs=false -o $(TOOLS)/ $(helpers); \
+	$(if $(filter-out docker,$(CLUSTER)),,$(prepare)) $(compile) "the tests" -test $(tags) $(call suites,$(1)); \
+	go test $(tags) $(call suites,$(1)) -vet=off -json -p $(side_by_side) -count=1 $(unlimited) -ginkgo.timeout=0 -ginkgo.fail-on-empty -ginkgo.label-filter=$(1) -ginkgo.v -ginkgo.no-color | $(TOOLS)/tell
 # The race detector needs a C compiler; without one the tests still run.
 RACE  := $(if $(shell command -v gcc 2>/dev/null || command -v clang 2>/dev/null),-race,)
 # Version 2 is a plugin of the docker command, version 1 a command of its own.
@@ -38,11 +43,20 @@ compose = $(if $(shell docker compose version 2>/dev/null),docker compose,docker
 # Debian's packages, where this machine can install them; otherwise say what is missing.
 need = command -v $(1) >/dev/null || { test "$$(id -u)" = 0 && command -v apt-get >/dev/null && echo "installing $(2)" && { apt-get install -qq -y --no-install-recommends $(2) >/dev/null 2>&1 || { apt-get update -qq && apt-get install -qq -y --no-install-recommends $(2) >/dev/null; }; } || { echo "$(1) is missing: install the package $(2), for example with 'sudo apt-get install $(2)'" >&2; exit 1; }; }
 
+# The targets that people use first, in the order in which "make help" shows them.
+FIRST := test-partition test build install test-stores test-chaos test-sim mutants lint clean
+described = grep -hE '^$(1):.*\#\# ' $(MAKEFILE_LIST) | sed -E 's/:.*\#\# /\t/' | expand -t 18
+
 .PHONY: help
-help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
-	@echo
-	@echo "knobs: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=folder, for example: make test-partition SEED=7 TIME=2m"
+help: ## list the main targets
+	@for target in $(FIRST); do $(call described,'$$target'); done
+	@printf '\nVariables: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=folder\nExample:   make test-partition SEED=7 TIME=2m\n'
+	@printf '\nOther targets, which "make help-all" describes:\n'
+	@$(call described,[a-z-]+) | cut -d' ' -f1 | grep -vxF $(addprefix -e ,$(FIRST)) | xargs | fold -sw 96 | sed 's/^/  /'
+
+.PHONY: help-all
+help-all: ## list all targets
+	@$(call described,[a-z-]+)
 
 # The commit, for linked worktrees and submodules, where Go's toolchain does not find it.
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(if $(shell git status --porcelain 2>/dev/null), with changes)
@@ -70,7 +84,7 @@ image: build ## put cartwheel into the container image IMAGE, cartwheel by defau
 go:
 	@command -v go >/dev/null || { echo "Go is missing: see https://go.dev/doc/install; go.mod names the version" >&2; exit 1; }
 
-# Packages that play whole runs and commands, or compile the client of Kubernetes.
+# Packages that do whole runs and commands, or compile the client of Kubernetes.
 LONG := harness/suite harness/shrink/trial harness/cmd/cartwheel harness/cluster/k8s/...
 # Packages that gain nothing by the race detector, at ten times the work: pure ones, which start no goroutine, and whole runs on
 # the simulated cluster, whose parts are tested with it (store/node, harness/cluster/sim, harness/runner, and 'make test-ties').
@@ -80,19 +94,20 @@ SLOW := $(LONG) harness/compat harness/bridge/rules store/cmd/...
 # What it leaves to "make test-sim": the simulation, whole runs, and the tools that make many of them.
 RUNS := workloads/... harness/cluster/sim/... harness/suite harness/shrink/trial harness/lab/... harness/mutation/... \
 	internal/property harness/runner harness/target/columntest harness/target/dynamotest
-short = echo "building the tests; each package has a line when it is done"; \
-	$(as_images) go test -short -vet=off -timeout 15m $(1) | grep --line-buffered -v 'no test files' | $(ticking)
+short = export $(as_images); packages="$(1)"; $(compile) "the tests" -test $$packages; \
+	total=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}x{{end}}' $$packages | grep -c x); \
+	go test -short -vet=off -timeout 15m $$packages | grep --line-buffered -v 'no test files' | $(counting)
 
 .PHONY: test
-test: go ## the tests that need no Docker, but for the longest
+test: go ## run the unit tests; needs no Docker
 	@$(call short,$$(go list ./... | grep -vxF "$$(go list $(addprefix ./,$(SLOW) $(RUNS)))"))
 
 .PHONY: test-sim
-test-sim: go ## the simulated cluster, and whole runs of all workloads and faults on it
+test-sim: go ## run all workloads and faults in deterministic simulation; needs no Docker
 	@$(call short,$(addprefix ./,$(RUNS)))
 
 .PHONY: test-race
-test-race: go ## the longest of these tests, and those with goroutines again, under the race detector
+test-race: go ## run the slow tests, and those of concurrent code under the race detector
 	@test -n "$(RACE)" || echo "no C compiler: testing without the race detector ('apt-get install gcc' brings it)"
 	@plain="$$(go list $(addprefix ./,$(PLAIN)))" && rc=0; \
 	go test $(RACE) -timeout 15m $$(go list ./... | grep -vxF "$$plain") || rc=$$?; \
@@ -100,53 +115,53 @@ test-race: go ## the longest of these tests, and those with goroutines again, un
 
 .PHONY: test-partition
 test-partition: side_by_side := 3
-test-partition: go ## cut a five-node cluster apart under load and judge the store
-	@$(call play,partition)
+test-partition: go ## partition a five-node cluster of the reference store under load, and check it
+	@$(call run_suites,partition)
 
 .PHONY: test-pause
-test-pause: go ## freeze nodes under load and judge the store
-	@$(call play,pause)
+test-pause: go ## pause nodes under load and check the store
+	@$(call run_suites,pause)
 
 .PHONY: test-kill
-test-kill: go ## kill nodes under load, start them again and judge the store
-	@$(call play,kill)
+test-kill: go ## kill nodes under load, restart them and check the store
+	@$(call run_suites,kill)
 
 .PHONY: test-packet
-test-packet: go ## lose, delay, duplicate and reorder packets under load and judge the store
-	@$(call play,packet)
+test-packet: go ## lose, delay, duplicate and reorder packets under load and check the store
+	@$(call run_suites,packet)
 
 .PHONY: test-clock
-test-clock: go ## set clocks wrong under load and judge the store
-	@$(call play,clock)
+test-clock: go ## skew clocks under load and check the store
+	@$(call run_suites,clock)
 
 .PHONY: test-disk
-test-disk: go ## make disks slow, full or failing under load and judge the store
-	@$(call play,disk)
+test-disk: go ## make disks slow, full or failing under load and check the store
+	@$(call run_suites,disk)
 
 .PHONY: test-membership
-test-membership: go ## add, take away and replace nodes under load and judge the store
-	@$(call play,membership)
+test-membership: go ## add, remove and replace nodes under load and check the store
+	@$(call run_suites,membership)
 
 .PHONY: test-soak
 test-soak: export TIME := $(or $(TIME),3m)
-test-soak: go ## for long: a tour of the members from five to seven to four under partitions; many faults at once; all nodes die
-	@$(call play,soak)
+test-soak: go ## long runs: resize from five nodes to seven to four under partitions; many faults at once; kill all nodes
+	@$(call run_suites,soak)
 
 .PHONY: test-chaos
 test-chaos: side_by_side := 1
-test-chaos: go ## all faults at the same time
-	@rc=0; $(call play,chaos) || rc=$$?; go run ./harness/cmd/cartwheel coverage "$(RESULTS)"; exit $$rc
+test-chaos: go ## inject all kinds of faults at the same time
+	@rc=0; $(call run_suites,chaos) || rc=$$?; go run ./harness/cmd/cartwheel coverage "$(RESULTS)"; exit $$rc
 
 .PHONY: test-stores
-test-stores: go ## judge stores of others, all or STORES=etcd,nats: what is known of them must come out
-	@$(call play,stores)
+test-stores: go ## test third-party stores, all or STORES=etcd,nats, and expect their known results
+	@$(call run_suites,stores)
 
 .PHONY: coverage
-coverage: go ## which faults met which workloads, in all runs that are stored in RESULTS
+coverage: go ## show which faults were tested with which workloads, in the runs in RESULTS
 	go run ./harness/cmd/cartwheel coverage "$(RESULTS)"
 
 .PHONY: test-docker
-test-docker: go ## test the container backend itself: pods, cuts, pauses, clean-up
+test-docker: go ## test the container backend itself: pods, partitions, pauses, clean-up
 	CARTWHEEL_DOCKER=1 go test -v -count=1 -timeout 20m ./harness/cluster/docker
 
 .PHONY: test-kubernetes
@@ -167,10 +182,10 @@ bench-harness: go ## how fast a cluster starts and a fault is applied and verifi
 
 .PHONY: bench-sim
 bench-sim: build ## how many seeds a minute: 300 operations in 20 virtual seconds under NEMESIS, SEEDS of them
-	bin/cartwheel sim --seeds $(or $(SEEDS),300) --nemesis $(or $(NEMESIS),partition) --time 20s --rate 15 --workload cart,register --keep-going --allow-unknown
+	bin/cartwheel sim --figures --seeds $(or $(SEEDS),300) --nemesis $(or $(NEMESIS),partition) --time 20s --rate 15 --workload cart,register --keep-going --allow-unknown
 
 .PHONY: bench-hunt
-bench-hunt: build ## how much faster two workers play the SEEDS of a hunt than one
+bench-hunt: build ## how much faster two workers run the SEEDS of a hunt than one
 	@harness/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
 
 .PHONY: test-replay
@@ -204,13 +219,13 @@ bench-buffer: build ## how late puts are with the object buffer of the paper and
 		$(tuned) $(call bench,TestBenchBuffer)
 
 .PHONY: bench-builds
-bench-builds: build ## how fast builds of the daemon are beside each other, by turns: BUILDS="old/cartwheeld,bin/cartwheeld --group-commit 1ms"; TIME is that of one's load
+bench-builds: build ## how fast builds of the daemon are beside each other, interleaved: BUILDS="old/cartwheeld,bin/cartwheeld --group-commit 1ms"; TIME is that of one's load
 	@CARTWHEEL_BENCH_BUILDS="$(or $(BUILDS),$(error BUILDS is missing: command lines of daemons, with commas between them))" CARTWHEEL_BENCH_TIME=$(or $(TIME),10s) \
 		$(call bench,TestBenchBuilds)
 
 # The package's own service is neither needed nor left running; one that was there before stays as it is.
 .PHONY: bench-peer
-bench-peer: build ## how fast the store is beside etcd, both with three daemons on loopback, by turns; TIME is that of one load
+bench-peer: build ## how fast the store is beside etcd, both with three daemons on loopback, interleaved; TIME is that of one load
 	@had=$$(command -v etcd || true); $(call need,etcd,etcd-server); \
 	test -n "$$had" || { systemctl disable --now etcd || service etcd stop || true; } >/dev/null 2>&1
 	@CARTWHEEL_BENCH_PEER=$(CURDIR)/bin/cartwheeld CARTWHEEL_BENCH_TIME=$(or $(TIME),5s) \
@@ -221,7 +236,7 @@ bench-client: go ## how many operations a second client programs do, in Go and P
 	@CARTWHEEL_BENCH_CLIENT=$(or $(TIME),5s) go test ./harness/bridge -count=1 $(unlimited) -v -run 'TestBench$$' | grep -E '^(figure|FAIL|---|    )'
 
 .PHONY: bench-check
-bench-check: go ## how fast histories are judged: ten million operations, one hot key, registers beside Porcupine
+bench-check: go ## how fast histories are checked: ten million operations, one hot key, registers beside Porcupine
 	@for part in large hot causal zones; do \
 		CARTWHEEL_BENCH_CHECK=$$part GOMEMLIMIT=3500MiB go test ./harness/checker -count=1 -timeout 30m -v -run 'TestBench$$' | grep -E '^(figure|FAIL|---|    )' || exit 1; done
 
@@ -235,28 +250,28 @@ fuzz: go ## feed damaged bytes to all that is read from wires, disks and histori
 		go test "$$(dirname "$$file")" -run '^$$' -fuzz "^$${name#func }$$" -fuzztime $(or $(TIME),10s) || exit 1; done
 
 .PHONY: mutants
-mutants: build ## plant the bugs of the first gate; the harness must find each and raise no false alarm
+mutants: build ## mutation testing: seed known bugs in the store; the checkers must detect each
 	bin/cartwheel mutants --gate --cluster sim --results $(RESULTS) $(if $(SEED),--seed $(SEED))
 	@if [ "$(CLUSTER)" = sim ]; then exit 0; fi; \
 	if [ "$(CLUSTER)" != docker ] && ! bin/cartwheel doctor >/dev/null 2>&1; then \
-		echo "no Docker Engine answers: the bugs that are hunted in containers too were hunted in simulation only"; exit 0; fi; \
+		echo "no Docker Engine answers: the mutants were tested in simulation only"; exit 0; fi; \
 	bin/cartwheel mutants --cluster docker --results $(RESULTS) $(if $(SEED),--seed $(SEED))
 
 .PHONY: mutants-all
-mutants-all: build ## plant every bug of the catalogue, run the control a thousand times, write docs/DETECTION.md
+mutants-all: build ## seed every bug of the catalogue, run the control a thousand times, write docs/DETECTION.md
 	bin/cartwheel mutants --cluster sim --control $(or $(SEEDS),1000) --results $(RESULTS) --document docs/DETECTION.md
 
 .PHONY: anomalies
-anomalies: build ## repeat published anomalies of Dynamo-like stores and print their figures
+anomalies: build ## reproduce published anomalies of Dynamo-style stores and print their figures
 	bin/cartwheel anomaly --results $(RESULTS) $(if $(SEED),--seed $(SEED))
 
 .PHONY: paper
-paper: build ## repeat experiments of the Dynamo paper on paper and in simulation, beside the published figures
-	bin/cartwheel paper --results $(RESULTS) $(if $(SEED),--seed $(SEED))
+paper: build ## reproduce experiments of the Dynamo paper, beside the published figures
+	bin/cartwheel paper --figures --results $(RESULTS) $(if $(SEED),--seed $(SEED))
 
 .PHONY: lint
 lint: export GOGC := $(or $(GOGC),400)
-lint: go generated ## vet, staticcheck, gofumpt, errcheck, layer table, generated code current
+lint: go generated ## run vet, staticcheck, gofumpt and errcheck; check layers and generated code
 	go vet ./...
 	go tool staticcheck ./...
 	@out=$$(go tool gofumpt -l $$(git ls-files '*.go' ':!*.pb.go')); test -z "$$out" || { echo "gofumpt -w these:" >&2; echo "$$out" >&2; exit 1; }

@@ -34,6 +34,7 @@ var layers = map[string][]string{
 	"internal/yamlfile":  {},
 	"internal/campaign":  {},
 	"internal/junit":     {"harness"},
+	"internal/label":     {"harness"},
 	"internal/progress":  {"harness", "harness/runner", "harness/screen"},
 
 	"store":                 {},
@@ -111,7 +112,7 @@ var layers = map[string][]string{
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
 	"harness/runner": {
-		"harness/checker/story", "internal/junit",
+		"harness/checker/story", "internal/junit", "internal/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/secret",
 	},
@@ -204,7 +205,7 @@ var layers = map[string][]string{
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
-		"harness/hunt", "harness/checker/story", "internal/junit",
+		"harness/hunt", "harness/checker/story", "internal/junit", "internal/label",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
@@ -213,7 +214,7 @@ var layers = map[string][]string{
 	},
 	"harness/hunt": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/campaign",
-		"harness/shrink",
+		"harness/shrink", "internal/label",
 	},
 	"harness/screen": {},
 	"harness/shrink": {"harness", "harness/checker/story"},

@@ -70,6 +70,9 @@ type Anomaly struct {
 	// indices of a small set of operations in which the checker still finds it; empty if none was
 	// found
 	Core []int `json:"core,omitempty"`
+	// ids of the faults that were active during one of Ops; nil if the run had none, or if that is
+	// not known
+	Faults []string `json:"faults,omitzero"`
 }
 
 // An Event is something that must occur in a run, or its verdict is unknown. This keeps a run from
@@ -202,13 +205,15 @@ func (r Result) Word() string { return r.Plan.Word(r.Verdict) }
 // violation.
 func (p Plan) MustFind() bool { return p.Control || p.Mutant != "" }
 
-// WordFound is the verdict shown for the violation that a control run is expected to find.
+// WordFound is what earlier releases printed for an expected failure.
+//
+// Deprecated: use [Plan.Word].
 const WordFound = "found, as it must be"
 
-// Word returns a verdict for display. A violation in a control run is shown as [WordFound].
+// Word returns a verdict for display. A violation in a control run is an "expected failure".
 func (p Plan) Word(v Verdict) string {
 	if v == Invalid && p.MustFind() {
-		return WordFound
+		return "expected failure"
 	}
 	return string(v)
 }

@@ -17,7 +17,7 @@ var (
 	)
 )
 
-// makefile lists the targets that "make help" shows, and the variables that a user may set.
+// makefile lists the targets that "make help-all" shows, and the variables that a user may set.
 func makefile(t *testing.T, path string) []string {
 	t.Helper()
 	text, err := os.ReadFile(path)

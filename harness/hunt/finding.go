@@ -57,6 +57,9 @@ func FindingOf(res harness.Result, lines int) Finding {
 			// Where workloads share a run, their names come before those of their checkers.
 			f.Checker = c.Checker[strings.LastIndex(c.Checker, " ")+1:]
 			f.Anomaly = c.Anomalies[0].Kind
+			if story := c.Anomalies[0].Story; len(story) > 0 { // a search writes no report
+				f.Reasons = append(slices.Clone(f.Reasons), "for example: "+story[0])
+			}
 			break
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/label"
 )
 
 // Limits that keep a part small, however many seeds fail.
@@ -28,7 +29,10 @@ type Kind struct {
 
 // String names the kind in one line.
 func (k Kind) String() string {
-	words := []string{k.End, k.Checker, k.What}
+	words := []string{k.End, label.Checker(k.Checker), label.Kind(k.What)}
+	if k.End == "found" {
+		words[0] = harness.Plan{Control: true}.Word(harness.Invalid)
+	}
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), ": ")
 }
 

@@ -31,7 +31,7 @@ func folderOf(t *testing.T, plan Plan, do func(uint64) seeds.Outcome) string {
 
 func TestAnySplitGivesTheSameGroups(t *testing.T) {
 	want := []string{
-		"invalid: lost-writes: lost-write, 19 from 8",
+		"invalid: durability: lost write, 19 from 8",
 		"shape 0, 10 of 19 from 8",
 		"shape 1, 9 of 19 from 13",
 		"crashed: panic: index # ? in store/ring.(*Ring).Owner, 10 from 7",

@@ -1,7 +1,6 @@
 package hunt
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -105,7 +104,7 @@ func raise(counts *map[string]int, key string, by int) {
 func (t Tally) Word(v harness.Verdict) (verdict, failures string) {
 	failures = story.Count(t.Failures-t.Meant, "failure", "failures")
 	if t.Meant > 0 {
-		failures += fmt.Sprintf(", %d found", t.Meant)
+		failures += ", " + story.Count(t.Meant, "expected failure", "expected failures")
 	}
 	all := harness.Plan{Control: t.Meant == t.Failures}
 	return strings.ToUpper(all.Word(v)), failures

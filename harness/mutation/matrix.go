@@ -193,8 +193,6 @@ func (x Matrix) WriteText(w io.Writer) error {
 	fmt.Fprintf(&b, "control: %s, %d valid, %d unknown, %d invalid\n",
 		story.Count(len(x.Control), "run", "runs"), x.controls(harness.Valid),
 		x.controls(harness.Unknown), x.FalseAlarms())
-	fmt.Fprintf(&b, "figure mutants_killed_ratio %.4g 1\n", x.KilledRatio())
-	fmt.Fprintf(&b, "figure control_false_alarms %d 1\n", x.FalseAlarms())
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write matrix: %w", err)
 	}

@@ -285,7 +285,6 @@ func TestTheMatrixIsPrintedForPeopleAndMachines(t *testing.T) {
 		"M2      NO      1     0s      0s    lost-writes: lost-write  nobody                                               title M2\n",
 		"control: 1 run, 1 valid, 0 unknown, 0 invalid\n",
 		"M2 survived: Mechanism of M2.\n  lost-writes had to report \"lost-write\".\n  seed 1: unknown: it crashed (results/x)\n",
-		"figure mutants_killed_ratio 0.5 1\nfigure control_false_alarms 0 1\n",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("no %q in\n%s", want, text.String())

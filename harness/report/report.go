@@ -11,8 +11,8 @@ import (
 )
 
 // JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:
-// invalid is a failure, and unknown an error. The test "run" is an error if the run does not prove
-// enough.
+// invalid is a failure, and unknown an error. The test "run" is an error if the run is
+// inconclusive.
 func JUnit(w io.Writer, results []harness.Result) error {
 	return report.JUnit(w, results)
 }
@@ -23,7 +23,7 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 }
 
 // Summary writes results as Markdown, for the page of a CI job: the verdicts with their reasons,
-// and what [Text] tells, folded.
+// and the output of [Text], folded.
 func Summary(w io.Writer, results []harness.Result) error {
 	return report.Summary(w, results)
 }
@@ -36,7 +36,7 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 // A Figure is one thing by which runs are compared, as text.
 type Figure = report.Figure
 
-// Figures tells of a run what others can be compared with: its settings, and what came out. It has
+// Figures returns the settings and results by which a run is compared with others. It has
 // no figure for what is not known of the run.
 func Figures(res harness.Result) []Figure {
 	return report.Figures(res)
@@ -57,10 +57,10 @@ func Contrast(w io.Writer, a, b Side) error {
 	return report.Contrast(w, a, b)
 }
 
-// A CoverageRow tells how often a sort of fault met a workload.
+// A CoverageRow counts how often a kind of fault was injected under a workload.
 type CoverageRow = report.CoverageRow
 
-// Coverage counts the faults of runs by kind, name, workload, world and store.
+// Coverage counts the faults of runs by kind, name, workload, cluster and store.
 func Coverage(runs []harness.Result) []CoverageRow {
 	return report.Coverage(runs)
 }
@@ -79,7 +79,7 @@ func WriteHunt(dir string, r hunt.Result) error {
 	return report.WriteHunt(dir, r)
 }
 
-// HuntText tells the same in plain lines.
+// HuntText returns the result of a hunt as plain text.
 func HuntText(r hunt.Result) string {
 	return report.HuntText(r)
 }
@@ -95,7 +95,7 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 	return report.Write(dir, res, h)
 }
 
-// WriteFor makes the page of a history that no run of ours made in a folder of its own, which may
+// WriteFor makes the page of an imported history in a folder of its own, which may
 // be new, and beside it the history as it was understood.
 func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 	return report.WriteFor(dir, res, h)
@@ -121,13 +121,13 @@ func Handler(results string) (http.Handler, error) {
 	return report.Handler(results)
 }
 
-// Text tells the story of a run in plain lines, the verdict first and the page's path
+// Text prints the result of a run in plain lines, the verdict first and the page's path
 // last. The verdict is coloured if w is a terminal.
 func Text(w io.Writer, res harness.Result) error {
 	return report.Text(w, res)
 }
 
-// Plan tells what a run is about to do.
+// Plan prints what a run is about to do.
 func Plan(w io.Writer, p harness.Plan) error {
 	return report.Plan(w, p)
 }
@@ -137,7 +137,7 @@ func Fault(f harness.Fault) string {
 	return report.Fault(f)
 }
 
-// WriteStore makes a page in a run's folder that tells what a store promises with which setting,
+// WriteStore makes a page in a run's folder with a store's guarantees for each setting,
 // what others have found, and the commands that show it. The name is the store's on a command line,
 // quoted for a shell; without one there are no commands. A later [Write] links the page.
 func WriteStore(dir string, s target.Store, name string, terms harness.Terms) error {

@@ -163,6 +163,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", err))
 	} else {
 		res.Findings = findings(ctx, briefed(w.Checkers, p), h, budget)
+		noteActiveFaults(res, h)
 	}
 	if len(w.Checkers) == 0 {
 		doubts = append(doubts, "nothing was checked")

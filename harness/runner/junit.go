@@ -19,7 +19,7 @@ func JUnit(w io.Writer, res harness.Result) error {
 	s.Class, s.Timestamp = "cartwheel."+res.Plan.Suite, res.Started.UTC().Format("2006-01-02T15:04:05")
 	add := func(name string, v harness.Verdict, message string, details []string) {
 		if v == harness.Invalid && res.Found() {
-			v, message = harness.Valid, harness.WordFound+": "+message
+			v, message = harness.Valid, res.Word()+": "+message
 		}
 		s.Add(name, string(harness.Worst(v)), message, strings.Join(details, "\n")) // none is unknown
 	}

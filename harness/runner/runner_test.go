@@ -1069,7 +1069,7 @@ func TestJUnitCountsUnknownAsAnError(t *testing.T) {
 	}
 	res.Plan.Control = true
 	if err := runner.JUnit(&control, res); err != nil || strings.Contains(control.String(),
-		"<failure") || !strings.Contains(control.String(), harness.WordFound) {
+		"<failure") || !strings.Contains(control.String(), "expected failure") {
 		t.Errorf("%v; what a control run found is a failure:\n%s", err, control.String())
 	}
 }

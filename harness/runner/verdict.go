@@ -1,23 +1,25 @@
 package runner
 
 import (
-	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/label"
 )
 
 // decide returns the verdict and its reasons. The first reason is the headline. Any doubt makes a
 // run unknown that would be valid: see unproven, incomplete, idle and eventsOf for what raises one.
 func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
-	store, model := strings.TrimSpace(res.Plan.Target+" "+res.Plan.Terms.Version), res.Plan.Terms.Says
+	store, model := storeName(res.Plan), res.Plan.Terms.Says
 	var broken, unsure, checked []string
 	verdicts := make([]harness.Verdict, 0, len(res.Findings)+1)
 	for _, f := range res.Findings {
 		verdicts = append(verdicts, f.Verdict)
-		reason := f.Checker + ": " + f.Summary
+		what := label.Violation(f)
+		reason := label.Checker(f.Checker) + ": " + what
 		switch {
 		case f.Verdict == harness.Valid:
 			for _, p := range f.Properties {
@@ -28,12 +30,18 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 			}
 		case f.Verdict != harness.Invalid:
 			unsure = append(unsure, reason)
-		case model == "" || len(broken) > 0:
+		case len(broken) > 0:
 			broken = append(broken, reason)
-		case len(f.Properties) > 0:
-			broken = append(broken, fmt.Sprintf("%s violated %s: %s", store, model, f.Summary))
 		default:
-			broken = append(broken, store+": "+f.Summary)
+			violated := model
+			if model == "" || len(f.Properties) == 0 {
+				violated = label.Guarantee(f.Checker)
+			}
+			var remarks []string
+			if m := endsWithRemark.FindStringSubmatch(what); m != nil {
+				what, remarks = m[1], m[2:]
+			}
+			broken = append([]string{store + " violated " + violated + ": " + what}, remarks...)
 		}
 	}
 	if len(doubts) > 0 {
@@ -56,4 +64,18 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
 	return verdict, []string{why}
+}
+
+// endsWithRemark matches a summary with advice in parentheses, which a headline has no room for.
+var endsWithRemark = regexp.MustCompile(`^(.*) \(([^()]* [^()]*)\)$`)
+
+// storeName returns the subject of a headline.
+func storeName(p harness.Plan) string {
+	switch {
+	case p.Target == "":
+		return "the history"
+	case p.Target == "cartwheel" && p.Terms.Promise == "":
+		return "the reference store"
+	}
+	return strings.TrimSpace(p.Target + " " + p.Terms.Version)
 }

@@ -27,6 +27,7 @@ type Random struct {
 	Workers   int // default one for each core
 
 	Say, Print func(format string, args ...any) // a line of progress, and a line of results
+	Figure     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
 // Run prints the result of each mutant, and a summary.
@@ -91,7 +92,7 @@ func (r Random) summarize(t mechanical.Tally) {
 	for _, name := range t.LeftOut {
 		r.Print("left out, since it fails in a copy of the store without any bug: %s", name)
 	}
-	r.Print("figure random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
+	r.Figure("random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
 }
 
 // seedTrial has a worker run one seed of a hunt. Its report hashes all messages and answers.

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -162,7 +161,7 @@ func (s Seeded) try(ctx context.Context, c *program.Checkout, t mutation.Trial,
 func (s Seeded) report(t mutation.Trial, a mutation.Attempt) {
 	word := string(a.Verdict)
 	if a.Killed {
-		word = strings.ToUpper(harness.WordFound)
+		word = "KILLED"
 	}
 	s.Say("%-8s %s, %s, seed %d: %s (%v) %s", t.Mutant, t.Workload, t.Nemesis, t.Seed, word,
 		a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))

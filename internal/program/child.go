@@ -46,6 +46,7 @@ func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ...string,
 ) (harness.Verdict, error) {
 	child := Command(ctx, binary, args...)
+	child.Args[0] = os.Args[0] // command lines that it prints must not name a temporary build
 	child.Stdout, child.Stderr = out, stderr
 	// An interrupt from a terminal reaches the child directly. A second one would end it at once,
 	// so it gets none from here.

@@ -25,11 +25,11 @@ func (c call) overlaps(start, stop time.Duration) bool {
 	return c.inv.Time <= stop && c.end >= start
 }
 
-// A window is a fault with the time that it was in force.
+// A window is a fault with the time that it was active.
 type window struct {
 	harness.FaultRecord
 	Start, Stop time.Duration // since the run began
-	Struck      bool          // it was injected; otherwise Start and Stop are the plan's
+	Injected    bool          // it was injected; otherwise Start and Stop are the plan's
 }
 
 // An analysis is a result and its history, joined up for drawing.
@@ -42,6 +42,8 @@ type analysis struct {
 	windows []window
 	load    [2]time.Duration // start and end of the load
 	end     time.Duration    // last line of the history
+	// The store has siblings or contexts. Otherwise a report mentions neither.
+	versioned bool
 }
 
 func analyse(res harness.Result, ops []harness.Op) *analysis {
@@ -65,6 +67,9 @@ func analyse(res harness.Result, ops []harness.Op) *analysis {
 	a.index(a.calls)
 	a.index(a.finals)
 	a.bounds()
+	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(ops, func(op harness.Op) bool {
+		return len(op.Siblings) > 1 || len(op.Context) > 0 && res.Plan.Terms.Promise == ""
+	})
 	for _, f := range res.Faults {
 		a.windows = append(a.windows, a.window(f))
 	}
@@ -103,7 +108,7 @@ func (a *analysis) bounds() {
 func (a *analysis) began() time.Duration {
 	first := a.load[0]
 	for _, w := range a.windows {
-		if w.Struck {
+		if w.Injected {
 			first = min(first, w.Start)
 		}
 	}
@@ -118,7 +123,7 @@ func (a *analysis) began() time.Duration {
 func (a *analysis) busy() time.Duration {
 	t := a.load[1]
 	for _, w := range a.windows {
-		if w.Struck {
+		if w.Injected {
 			t = max(t, w.Stop)
 		}
 	}
@@ -128,14 +133,14 @@ func (a *analysis) busy() time.Duration {
 	return t
 }
 
-// window returns when a fault was in force. One that was never healed lasted to the
+// window returns when a fault was active. One that was never healed lasted to the
 // end of the load, as far as anybody knows.
 func (a *analysis) window(f harness.FaultRecord) window {
 	w := window{
 		FaultRecord: f, Start: f.Evidence.Injected, Stop: f.Evidence.Healed,
-		Struck: f.Evidence.Injected > 0,
+		Injected: f.Evidence.Injected > 0,
 	}
-	if !w.Struck {
+	if !w.Injected {
 		w.Start = a.load[0] + f.Fault.Start
 	}
 	if w.Stop <= w.Start {
@@ -147,10 +152,10 @@ func (a *analysis) window(f harness.FaultRecord) window {
 	return w
 }
 
-// within reports whether a call overlapped any fault that was in force.
+// within reports whether a call overlapped any fault that was active.
 func (a *analysis) within(c call) bool {
 	return slices.ContainsFunc(a.windows, func(w window) bool {
-		return w.Struck && c.overlaps(w.Start, w.Stop)
+		return w.Injected && c.overlaps(w.Start, w.Stop)
 	})
 }
 

@@ -69,7 +69,7 @@ func TestOverlappingFaultsGetRowsOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestFaultThatNeverStruckHasNoWindow(t *testing.T) {
+func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
 	a := analyse(harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{
 		ID:    "f1",
 		Start: 0, Stop: time.Hour,
@@ -81,8 +81,8 @@ func TestFaultThatNeverStruckHasNoWindow(t *testing.T) {
 	if got := a.availability(); len(got) != 2 || got[0].All.OK != 1 {
 		t.Errorf("got %+v, want the call outside faults and no row for f1", got)
 	}
-	if got := a.faultRows(); got[0].Actual != "never struck" || got[0].Proven {
-		t.Errorf("got %+v, want a fault that never struck", got[0])
+	if got := a.faultRows(); got[0].Actual != "never injected" || got[0].Proven {
+		t.Errorf("got %+v, want a fault that never injected", got[0])
 	}
 }
 
@@ -138,7 +138,7 @@ func TestWords(t *testing.T) {
 }
 
 // A run that never got to its faults must not look like one without any.
-func TestFaultsThatNeverStruckAreShown(t *testing.T) {
+func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 	res := harness.Result{Verdict: harness.Unknown, Plan: harness.Plan{Schedule: []harness.Fault{{
 		ID: "f1", Kind: "pause", Name: "one", Start: time.Second, Stop: 2 * time.Second,
 		Nodes: []harness.NodeID{"n1"},
@@ -147,12 +147,12 @@ func TestFaultsThatNeverStruckAreShown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(p.Faults) != 1 || p.Faults[0].Actual != "never struck" || p.Tiles[2].Value != "0 of 1" ||
+	if len(p.Faults) != 1 || p.Faults[0].Actual != "never injected" || p.Tiles[2].Value != "0 of 1" ||
 		p.Tiles[2].Class != "bad" {
 		t.Errorf("got %+v and %+v", p.Faults, p.Tiles)
 	}
 	var told strings.Builder
-	if err := Text(&told, res); err != nil || !strings.Contains(told.String(), "never struck") {
+	if err := Text(&told, res); err != nil || !strings.Contains(told.String(), "never injected") {
 		t.Errorf("%v, told\n%s", err, &told)
 	}
 }

@@ -6,24 +6,26 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/internal/junit"
+	"cartwheel/internal/label"
 	"cartwheel/internal/plaintext"
 )
 
 // JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:
-// invalid is a failure, and unknown an error. The test "run" is an error if the run does not prove
-// enough.
+// invalid is a failure, and unknown an error. The test "run" is an error if the run is
+// inconclusive.
 func JUnit(w io.Writer, results []harness.Result) error {
 	var suites []*junit.Suite
 	for _, res := range results {
 		s := junit.ForRun(title(res), res)
 		verdict := class(res, res.Verdict)
 		for _, f := range res.Findings {
-			s.Add(f.Checker, class(res, f.Verdict), f.Summary, findingText(res, f))
+			s.Add(f.Checker, class(res, f.Verdict), label.Summary(f), findingText(res, f))
 			if f.Verdict != harness.Valid {
 				verdict = string(harness.Valid) // the checker's test has failed already
 			}
@@ -42,7 +44,10 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		if r.Verdict == harness.Valid { // unknown seeds were allowed
 			class = string(harness.Valid)
 		}
-		s.Add(g.Kind.String(), class, p.Since(g), g.Says)
+		ids := slices.DeleteFunc([]string{g.End, g.Checker, g.What}, func(id string) bool {
+			return id == ""
+		})
+		s.Add(strings.Join(ids, ": "), class, p.Since(g), g.Says)
 	}
 	s.Add("all seeds", p.Class(), p.Headline(), HuntText(r))
 	return junit.WriteAll(w, s)
@@ -52,14 +57,14 @@ const huntTitle = "simulated seeds"
 
 func findingText(res harness.Result, f harness.Finding) string {
 	var b bytes.Buffer
-	t := &teller{w: bufio.NewWriter(&b)}
-	t.finding(f, class(res, f.Verdict), func(*harness.Anomaly) string { return "" })
+	t := &textWriter{w: bufio.NewWriter(&b)}
+	t.finding(res, f)
 	_ = t.w.Flush() // a buffer takes everything
 	return b.String()
 }
 
 // Summary writes results as Markdown, for the page of a CI job: the verdicts with their reasons,
-// and what [Text] tells, folded.
+// and the output of [Text], folded.
 func Summary(w io.Writer, results []harness.Result) error {
 	for _, res := range results {
 		var text strings.Builder
@@ -85,19 +90,19 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 	return summarize(w, huntTitle, strings.ToLower(p.Word()), reasons, HuntText(r)+"\n")
 }
 
-// summarize writes one verdict of a summary. The story ends with a newline.
-func summarize(w io.Writer, title, verdict string, reasons []string, story string) error {
+// summarize writes one verdict of a summary. The details end with a newline.
+func summarize(w io.Writer, title, verdict string, reasons []string, details string) error {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "### %s: %s\n\n", plaintext.Markdown(title), verdict)
 	for _, reason := range reasons {
 		fmt.Fprintf(&b, "- %s\n", plaintext.Markdown(strings.ReplaceAll(reason, "\n", " ")))
 	}
 	fence := "```"
-	for strings.Contains(story, fence) {
+	for strings.Contains(details, fence) {
 		fence += "`"
 	}
-	fmt.Fprintf(&b, "\n<details><summary>the whole story</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
-		fence, plaintext.Lines(story), fence)
+	fmt.Fprintf(&b, "\n<details><summary>details</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
+		fence, plaintext.Lines(details), fence)
 	if _, err := w.Write(b.Bytes()); err != nil {
 		return fmt.Errorf("write summary: %w", err)
 	}

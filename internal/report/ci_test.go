@@ -40,7 +40,7 @@ func TestJUnitFailsWhereTheRunDoes(t *testing.T) {
 		{"nothing was judged", harness.Result{
 			Verdict: harness.Unknown, Reasons: []string{"no engine"},
 		}, 0, 1, "no engine"},
-		{"found, as it must be", harness.Result{
+		{"expected failure", harness.Result{
 			Verdict: harness.Invalid, Findings: []harness.Finding{lost},
 			Plan: harness.Plan{Control: true},
 		}, 0, 0, "1 write was lost"},

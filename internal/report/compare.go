@@ -6,13 +6,13 @@ import (
 	"io"
 	"maps"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"cartwheel/harness"
+	"cartwheel/internal/label"
 	"cartwheel/internal/plaintext"
 )
 
@@ -23,8 +23,8 @@ type Figure struct {
 	Value string
 }
 
-// Figures tells of a run what others can be compared with: its settings, and what came out. It has
-// no figure for what is not known of the run.
+// Figures returns the settings and results by which a run is compared with others. It leaves out
+// what is not known.
 func Figures(res harness.Result) []Figure {
 	var all []Figure
 	add := func(group, name, value string) {
@@ -44,13 +44,13 @@ func Figures(res harness.Result) []Figure {
 		{"suite", p.Suite},
 		{"workload", p.Workload},
 		{"faults", p.Nemesis},
-		{"planted bug", p.Mutant},
-		{"store", p.Target},
+		{"seeded bug", p.Mutant},
+		{"store", storeName(p)},
 		{"cluster", p.World},
 		{"nodes", strconv.Itoa(len(p.Nodes))},
 		{"clients", strconv.Itoa(p.Concurrency)},
 		{"load", p.Time.String()},
-		{"operations a second", strconv.FormatFloat(p.Rate, 'g', -1, 64)},
+		{"operations per second", strconv.FormatFloat(p.Rate, 'g', -1, 64)},
 		{"seed", strconv.FormatUint(p.Seed, 10)},
 		{"schedule", strings.Join(faults, ", ")},
 	} {
@@ -60,16 +60,8 @@ func Figures(res harness.Result) []Figure {
 		of  string
 		all any
 	}{{"read", p.Read}, {"write", p.Write}, {"store", p.Store}} {
-		v := reflect.ValueOf(options.all)
-		for i := range v.NumField() {
-			name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
-			if name == "r" || name == "w" {
-				name = "quorum"
-			}
-			if !v.Field(i).IsZero() && name != "-" {
-				add("settings", options.of+" "+strings.ReplaceAll(name, "_", " "),
-					fmt.Sprint(v.Field(i).Interface()))
-			}
+		for _, field := range setFields(options.all) {
+			add("settings", options.of+" "+field.Name, field.Value)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
@@ -80,17 +72,17 @@ func Figures(res harness.Result) []Figure {
 	reason, _ := headline(res)
 	add("result", "why", brief(reason, res.Findings))
 	if planned := allFaults(res); len(planned) > 0 {
-		proven := 0
+		verified := 0
 		for _, f := range planned {
 			if f.Evidence.Proven() {
-				proven++
+				verified++
 			}
 		}
-		add("result", "faults proven", fmt.Sprintf("%d of %d", proven, len(planned)))
+		add("result", "faults verified", fmt.Sprintf("%d of %d", verified, len(planned)))
 	}
 	anomalies := anomaliesOf(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
-		add("anomalies", kind, thousands(anomalies[kind]))
+		add("anomalies", label.Kinds(kind), thousands(anomalies[kind]))
 	}
 	add("operations", "acknowledged", tally(res.Stats).share())
 	for _, where := range sidesOfFaults {
@@ -123,7 +115,7 @@ func anomaliesOf(res harness.Result) map[string]int {
 // sidesOfFaults are the parts of a run for which the checker "availability" counts outcomes.
 var sidesOfFaults = []string{"outside", "inside"}
 
-// outcomesOf tells how the operations outside or inside faults ended.
+// outcomesOf counts how the operations outside or inside faults ended.
 func outcomesOf(res harness.Result, where string) (t tally) {
 	for _, f := range res.Findings {
 		t.OK += int(f.Figures["ok/"+where])
@@ -136,7 +128,7 @@ func outcomesOf(res harness.Result, where string) (t tally) {
 // figureMax is the longest value that is shown, in characters.
 const figureMax = 160
 
-// share tells how many operations were acknowledged; nothing if there were none.
+// share says how many operations were acknowledged; nothing if there were none.
 func (t tally) share() string {
 	if t.Total() == 0 {
 		return ""
@@ -177,7 +169,7 @@ func compare(a, b harness.Result) (all []difference) {
 // in which they differ begins with ≠.
 func Compare(w io.Writer, a, b harness.Result) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintf(t, "\t%s\t%s\n", title(a), title(b)) // Flush tells errors
+	_, _ = fmt.Fprintf(t, "\t%s\t%s\n", title(a), title(b)) // Flush reports errors
 	if a.Dir != "" && b.Dir != "" {
 		_, _ = fmt.Fprintf(t, "  report\t%s\t%s\n", filepath.Join(a.Dir, IndexFile),
 			filepath.Join(b.Dir, IndexFile))

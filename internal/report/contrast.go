@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/label"
 	"cartwheel/internal/plaintext"
 )
 
@@ -27,7 +28,7 @@ func Contrast(w io.Writer, a, b Side) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, of func(Side) string) {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n", name, plaintext.Line(of(a)),
-			plaintext.Line(of(b))) // Flush tells errors
+			plaintext.Line(of(b))) // Flush reports errors
 	}
 	row("", func(s Side) string { return clip(s.Name, 60) })
 	if a.version() != "" || b.version() != "" {
@@ -41,7 +42,7 @@ func Contrast(w io.Writer, a, b Side) error {
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		row(kind, func(s Side) string { return s.appears(kind) })
+		row(label.Kinds(kind), func(s Side) string { return s.appears(kind) })
 	}
 	for _, where := range sidesOfFaults {
 		row("acknowledged "+where+" faults", func(s Side) string {
@@ -89,7 +90,7 @@ func (s Side) verdicts() string {
 	return strings.Join(words, ", ")
 }
 
-// appears tells in how many runs there was a kind of anomaly, and in which share of all such runs
+// appears says in how many runs there was a kind of anomaly, and in which share of all such runs
 // there is, with 95 % confidence.
 func (s Side) appears(kind string) string {
 	n := 0

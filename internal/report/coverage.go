@@ -10,28 +10,28 @@ import (
 	"cartwheel/harness"
 )
 
-// A CoverageRow tells how often a sort of fault met a workload.
+// A CoverageRow counts how often a kind of fault was injected under a workload.
 type CoverageRow struct {
 	Kind     string `json:"kind"`
 	Name     string `json:"name"` // whom or how; "*" where a whole kind was skipped
 	Workload string `json:"workload"`
 	World    string `json:"world"`
-	Store    string `json:"store,omitempty"` // if it is another than ours
-	// faults that are proven to have struck, held and healed
+	Store    string `json:"store,omitempty"` // empty for the reference store
+	// faults that were verified to be injected, active and healed
 	Installed int `json:"installed"`
-	// that are not proven, or were planned and never began
+	// that were not verified, or were planned and never began
 	Indeterminate int    `json:"indeterminate"`
 	Skipped       int    `json:"skipped"`       // runs that had to leave it out
 	Why           string `json:"why,omitempty"` // the last run had to leave it out
 }
 
-// Coverage counts the faults of runs by kind, name, workload, world and store.
+// Coverage counts the faults of runs by kind, name, workload, cluster and store.
 func Coverage(runs []harness.Result) []CoverageRow {
 	type slot struct{ kind, name, workload, world, store string }
 	rows := make(map[slot]*CoverageRow)
 	row := func(p harness.Plan, kind, name string) *CoverageRow {
 		s := slot{kind, name, p.Workload, p.World, ""}
-		if p.Terms.Promise != "" { // ours makes none: its workloads know
+		if p.Terms.Promise != "" { // a third-party store
 			s.store = p.Target
 		}
 		if rows[s] == nil {
@@ -71,7 +71,7 @@ func Coverage(runs []harness.Result) []CoverageRow {
 func WriteCoverage(w io.Writer, rows []CoverageRow) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t,
-		"fault\ttarget\tworkload\tworld\tstore\tinstalled\tindeterminate\tskipped\t")
+		"fault\ttarget\tworkload\tcluster\tstore\tinstalled\tindeterminate\tskipped\t")
 	var sum CoverageRow
 	for _, r := range rows {
 		sum.Installed += r.Installed

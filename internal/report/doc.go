@@ -1,14 +1,13 @@
-// Package report tells the story of a finished run, as one web page and as text for a
-// terminal or a log.
+// Package report presents a run as one web page, and as text for a terminal or a log.
 //
-// [Write] makes index.html, a single file that asks nothing of the network. It opens
-// with the verdict in sentences, then shows each finding with its proof in words,
-// in time (lanes) and in cause (the graph of the key's writes). Of a simulated run it shows
-// the messages behind the first anomaly. Then come plots with
-// fault bands, then the tables behind them. [Text] tells the same story in plain
-// lines. [Handler] shows a folder of results with an index of its runs.
+// [Write] makes index.html, a single file that loads nothing from the network. It has the verdict,
+// a timeline with the faults, and then the findings. Anomalies of one kind are grouped. Each
+// example has an explanation, a diagram of its operations over time and, for a store with contexts,
+// the causal graph of the key's writes. A simulated run also shows the messages around the first
+// anomaly. Plots and tables follow. [Text] prints the same in plain lines, and [Handler] serves a
+// results folder with an index of its runs.
 //
-// The package judges nothing: verdicts, stories and evidence are those of the
-// [harness.Result]; from the history it only counts and draws. Functions are safe for
-// concurrent use and change neither the result nor the history.
+// The package checks nothing: verdicts, explanations and evidence come from the [harness.Result],
+// and the history is only counted and drawn. Functions are safe for concurrent use and change
+// neither the result nor the history.
 package report

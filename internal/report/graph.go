@@ -63,7 +63,7 @@ func (a *analysis) graph(an harness.Anomaly) (template.HTML, string) {
 	caption := fmt.Sprintf("All %s of the key.", count(g.total, "write", "writes"))
 	if len(g.nodes) < g.total {
 		caption = fmt.Sprintf(
-			"%d of %s of the key: those of the proof and the nearest to them. A dotted arrow skips some.", len(g.nodes), count(g.total, "write", "writes"))
+			"%d of %s of the key: those of the evidence and their nearest neighbours. A dotted arrow skips some.", len(g.nodes), count(g.total, "write", "writes"))
 	}
 	return g.d.finish(width, height, "graph", "causal graph of key "+an.Key), caption
 }
@@ -294,7 +294,7 @@ func (g *graph) drawCopies(x float64) (bottom float64) {
 		heading = "writes"
 	}
 	g.d.text(8, 14, `class="small soft"`, heading)
-	g.d.text(x, 14, `class="small soft"`, "what the copies ended with")
+	g.d.text(x, 14, `class="small soft"`, "final state of the replicas")
 	if len(g.copies) == 0 {
 		g.d.text(x, y+16, `class="small"`, "(no final reads)")
 	}

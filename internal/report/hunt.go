@@ -31,7 +31,7 @@ func WriteHunt(dir string, r hunt.Result) error {
 	return replace(filepath.Join(dir, HuntFile), buf.Bytes())
 }
 
-// HuntText tells the same in plain lines.
+// HuntText returns the result of a hunt as plain text.
 func HuntText(r hunt.Result) string {
 	p := huntPage{r}
 	var b strings.Builder

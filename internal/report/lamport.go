@@ -73,7 +73,7 @@ var families = []struct{ what, class, label string }{
 	{trace.Client, "client", "client request"},
 	{trace.Forward, "client", ""},
 	{trace.Replicate, "replicate", "replication"},
-	{trace.Hint, "hint", "hint to a stand-in"},
+	{trace.Hint, "hint", "hint to a fallback node"},
 	{trace.HandOff, "handoff", "hand-off"},
 	{trace.Read, "read", "replica read"},
 	{trace.Repair, "repair", "read repair"},
@@ -97,7 +97,7 @@ func (a *analysis) lamport(lines []trace.Line, linked map[int]bool) *lamportView
 	l.lanesOf()
 	l.axis()
 	v := &lamportView{
-		Title: "The messages behind it", Why: focus.Why, Anomaly: len(l.proof) > 0,
+		Title: "Messages around the first anomaly", Why: focus.Why, Anomaly: len(l.proof) > 0,
 		Legend: l.legend(), Left: l.left(lines),
 	}
 	if !v.Anomaly {
@@ -162,7 +162,7 @@ func (l *lamport) collect(lines []trace.Line) {
 	l.arrows = append(l.arrows, noise...)
 	l.keepOps()
 	for _, w := range l.a.windows {
-		if w.Struck && w.Start <= to && w.Stop >= from {
+		if w.Injected && w.Start <= to && w.Stop >= from {
 			l.bands = append(l.bands, w)
 		}
 	}
@@ -332,7 +332,7 @@ func (l *lamport) left(lines []trace.Line) string {
 	}
 	for _, m := range lines {
 		if m.Event == trace.Left {
-			fmt.Fprintf(&b, "The file is cut: %s. ", m.Detail)
+			fmt.Fprintf(&b, "The file is truncated: %s. ", m.Detail)
 		}
 	}
 	return strings.TrimSpace(b.String())

@@ -19,7 +19,7 @@ const (
 	lamportNode    = 126.0
 	lamportWide    = 1030.0                // what fits the page
 	lamportLabel   = 13.0                  // height of a label
-	lamportPause   = 40 * time.Millisecond // a gap that is told in words
+	lamportPause   = 40 * time.Millisecond // a gap that gets a label
 	lamportHeadTop = 34.0
 	faultRunes     = 70 // of whom a fault hit
 	opTextRunes    = 15 // characters that fit beside an operation
@@ -190,7 +190,7 @@ func labelHeight(lane string) float64 {
 	return lamportLabel
 }
 
-// opening counts the faults that were in force before the picture begins.
+// opening counts the faults that were active before the picture begins.
 func (l *lamport) opening() int {
 	n := 0
 	for _, w := range l.bands {

@@ -70,7 +70,7 @@ func (l *lamport) drawRails() {
 	}
 }
 
-// drawTime writes instants into the gutter, where there is room, and tells long gaps.
+// drawTime writes instants into the gutter, where there is room, and labels long gaps.
 func (l *lamport) drawTime() {
 	free := 0.0
 	for i, s := range l.stops {
@@ -239,7 +239,7 @@ func anchor(side float64) string {
 	return ""
 }
 
-// arrowTip tells all that is known of a message.
+// arrowTip returns all that is known of a message.
 func (l *lamport) arrowTip(r arrow) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s → %s: %s %s", r.From, r.To, r.Method, r.Kind)

@@ -142,7 +142,7 @@ func TestTheMessagesBehindAnAnomalyAreDrawn(t *testing.T) {
 		"fault begins":               "f1 partition one-way begins: n1 ⇸ n3",
 		"fault ends":                 "f1 partition one-way ends",
 		"kill":                       `class="event kill"`,
-		"what was left out":          "The file is cut: 3 of 12 lines were left out.",
+		"what was left out":          "The file is truncated: 3 of 12 lines were left out.",
 		"file":                       `<a href="trace.jsonl">`,
 		"details without versions":   "c1 → n3: Get request; sent",
 	} {

@@ -90,7 +90,7 @@ func (a *analysis) lostWrite(an harness.Anomaly) *call {
 }
 
 // collect picks what is drawn: the calls of the proof, the nodes that they touch and
-// the faults in force meanwhile.
+// the faults active meanwhile.
 func (l *lanes) collect() {
 	seen := make(map[int]bool)
 	nodes := make(map[harness.NodeID]bool)
@@ -131,7 +131,7 @@ func (l *lanes) collect() {
 			func(n harness.NodeID) bool {
 				return nodes[n]
 			})
-		if w.Struck && near && w.Start <= last && w.Stop >= first {
+		if w.Injected && near && w.Start <= last && w.Stop >= first {
 			l.bands = append(l.bands, w)
 		}
 	}
@@ -369,7 +369,7 @@ func (l *lanes) drawFinals() {
 	}
 	x := l.width - laneFinal
 	l.d.line(x-14, l.top, x-14, l.nodeY(len(l.nodes)-1)+16, `class="divide"`)
-	l.d.text(x, l.nodeY(0)-26, `class="small"`, "final reads of the copies")
+	l.d.text(x, l.nodeY(0)-26, `class="small"`, "final reads")
 	drawn := make(map[harness.NodeID]bool)
 	for _, c := range slices.Backward(l.finals) { // the last round counts
 		i := slices.Index(l.nodes, c.inv.Node)

@@ -12,11 +12,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
+	"cartwheel/internal/label"
 )
 
 // Limits of a page, so that a long run still opens on a phone.
 const (
-	anomaliesMax  = 12      // pictured for each checker; the others are counted
+	anomaliesMax  = 12      // examples for each checker; the others are counted
 	opRowsMax     = 400     // raw operations shown
 	keyMatrixMax  = 24      // keys in the matrix of final states
 	embeddedMax   = 4 << 20 // bytes of a checker's picture to embed; a bigger one is linked
@@ -24,33 +25,35 @@ const (
 	probesNamed   = 4       // probes of one moment that are named; more are counted
 )
 
-// A page is everything that the template shows, ready made.
+// A page is the data of the template page.html.
 type page struct {
-	Res      harness.Result
-	Verdict  string // in words
-	Class    string // of the page and its verdict, see [class]
-	Headline string
-	Reasons  []string // after the headline
-	Started  string
-	Tiles    []tile
-	Findings []findingView
-	Pictures []picture
-	Figures  []figure
-	Latency  []latencyRow
-	Faults   []faultRow
-	Avail    []availabilityRow
-	Siblings []siblingRow
-	Matrix   *matrix
-	Ops      []opRow
-	OpsCut   bool
-	Trace    *lamportView
-	Playback *playback
-	Stats    tally
-	Schedule string
-	Phases   []phaseRow
-	Store    string   // the options of reads and writes
-	About    bool     // the folder has a page of the store
-	Beside   []string // files in the folder
+	Res       harness.Result
+	Verdict   string // in words
+	Class     string // of the page and its verdict, see [class]
+	Headline  string
+	Reasons   []string // after the headline
+	Started   string
+	Tiles     []tile
+	Findings  []findingView
+	Pictures  []picture
+	Timeline  *figure // the first plot, which comes before the findings
+	Figures   []figure
+	Versioned bool // see analysis.versioned
+	Latency   []latencyRow
+	Faults    []faultRow
+	Avail     []availabilityRow
+	Siblings  []siblingRow
+	Matrix    *matrix
+	Ops       []opRow
+	OpsCut    bool
+	Trace     *lamportView
+	Playback  *playback
+	Stats     tally
+	Schedule  string
+	Phases    []phaseRow
+	Store     string   // its settings
+	About     bool     // the folder has a page of the store
+	Beside    []string // files in the folder
 }
 
 // A tile is one figure under the headline.
@@ -58,13 +61,19 @@ type tile struct{ Value, Label, Class string }
 
 type findingView struct {
 	harness.Finding
-	Class     string
-	ID        string
-	Figures   []pair
-	Details   []pair // figures of single faults or keys
-	Counts    []pair
-	Anomalies []anomalyView
-	More      int // anomalies that are not shown
+	Name    string // of the checker, for display
+	Class   string
+	Word    string // of the verdict
+	ID      string
+	Figures []pair
+	Groups  []groupView
+}
+
+// A groupView shows the anomalies of one kind: the first example in full, the others folded.
+type groupView struct {
+	Kind, Title string
+	Examples    []anomalyView
+	More        int // anomalies that are only counted
 }
 
 // Calm reports whether there is nothing in the finding that a reader must see.
@@ -75,8 +84,8 @@ type pair struct{ Name, Value string }
 type anomalyView struct {
 	harness.Anomaly
 	Number  int
-	Title   string
-	Proof   []int // its operations, by their invocations
+	Active  string // see activeFaults
+	Proof   []int  // its operations, by their invocations
 	Lanes   template.HTML
 	Graph   template.HTML
 	Caption string // of the graph
@@ -85,9 +94,9 @@ type anomalyView struct {
 
 // A picture is an HTML page that a checker drew.
 type picture struct {
-	Checker, File string
-	Frame         template.HTMLAttr // srcdoc of the embedding, or empty
-	data          []byte
+	Checker, Name, File string
+	Frame               template.HTMLAttr // srcdoc of the embedding, or empty
+	data                []byte
 }
 
 type phaseRow struct{ Name, Window, Length string }
@@ -114,12 +123,18 @@ func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, err
 	if p.Figures, err = a.figures(); err != nil {
 		return nil, err
 	}
+	if len(p.Figures) > 0 {
+		p.Timeline, p.Figures = &p.Figures[0], p.Figures[1:]
+	}
 	schedule, err := json.MarshalIndent(res.Plan.Schedule, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("encode schedule: %w", err)
 	}
 	p.Schedule = string(schedule)
-	p.Latency, p.Avail, p.Siblings = a.latencyRows(), a.availability(), a.siblingRows()
+	p.Latency, p.Avail = a.latencyRows(), a.availability()
+	if p.Versioned = a.versioned; p.Versioned {
+		p.Siblings = a.siblingRows()
+	}
 	p.Matrix = a.matrix()
 	p.Findings = a.findings()
 	p.Pictures = pictures(res)
@@ -152,59 +167,27 @@ func headline(res harness.Result) (string, []string) {
 	}
 	switch res.Verdict {
 	case harness.Valid:
-		return "Every checker is content, every fault is proven and every required event was seen.",
-			nil
+		return "Every check passed, every fault was verified and every required event occurred.", nil
 	case harness.Invalid:
-		return "A checker found a broken promise.", nil
+		return "A checker found a violation.", nil
 	}
 	return "Nothing can be said about this run.", nil
 }
 
-// brief leaves out of a sentence the first anomaly's story, with which summaries end where there is
-// room for nothing else: the page tells it right below.
-func brief(sentence string, findings []harness.Finding) string {
+// brief removes the example from a reason. Those of runs that earlier releases stored have one.
+func brief(reason string, findings []harness.Finding) string {
 	for _, f := range findings {
-		if len(f.Anomalies) == 0 || len(f.Anomalies[0].Story) == 0 {
-			continue
-		}
-		if head, ends := strings.CutSuffix(sentence, ": "+f.Anomalies[0].Story[0]); ends {
-			return head
-		}
+		reason = label.WithoutExample(reason, f)
 	}
-	return sentence
-}
-
-func storeOptions(p harness.Plan) string {
-	if t := p.Terms; t.Promise != "" {
-		s := "promises " + string(t.Promise)
-		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
-			s += ", " + name + "=" + t.Settings[name]
-		}
-		return s
-	}
-	show := func(name string, n int, strict bool) string {
-		s := name + "=default"
-		if n > 0 {
-			s = fmt.Sprintf("%s=%d", name, n)
-		}
-		if strict {
-			s += " strict"
-		}
-		return s
-	}
-	s := show("R", p.Read.R, p.Read.Strict) + ", " + show("W", p.Write.W, p.Write.Strict)
-	if p.Read.Repair != "" {
-		s += ", repair " + p.Read.Repair
-	}
-	return s
+	return reason
 }
 
 func (a *analysis) tiles(p *page) []tile {
 	planned := allFaults(a.res)
-	proven := 0
+	verified := 0
 	for _, f := range planned {
 		if f.Evidence.Proven() {
-			proven++
+			verified++
 		}
 	}
 	anomalies := 0
@@ -228,8 +211,8 @@ func (a *analysis) tiles(p *page) []tile {
 	}
 	if len(planned) > 0 && !p.live() {
 		tiles = slices.Insert(tiles, 2, tile{
-			fmt.Sprintf("%d of %d", proven, len(planned)),
-			"faults proven", colour(proven == len(planned)),
+			fmt.Sprintf("%d of %d", verified, len(planned)),
+			"faults verified", colour(verified == len(planned)),
 		})
 	}
 	if len(p.Avail) > 1 && p.Avail[1].All.Total() > 0 {
@@ -244,47 +227,37 @@ func (a *analysis) tiles(p *page) []tile {
 	return tiles
 }
 
-// anomalyCount is how many anomalies a checker found; it lists only a few of each kind.
-func anomalyCount(f harness.Finding) int {
-	n := 0
-	for _, c := range f.Counts {
-		n += c
-	}
-	return max(n, len(f.Anomalies))
-}
-
-// findings shows the broken promises first, then what could not be judged.
+// findings lists violations first, then inconclusive checks.
 func (a *analysis) findings() []findingView {
 	rank := map[harness.Verdict]int{harness.Invalid: 0, harness.Unknown: 1, harness.Valid: 2}
 	out := make([]findingView, 0, len(a.res.Findings))
 	numbers := cores(a.res)
 	for _, f := range a.res.Findings {
-		v := findingView{Finding: f, Class: class(a.res, f.Verdict), ID: "finding-" + f.Checker}
-		v.Summary = brief(f.Summary, a.res.Findings)
+		v := findingView{
+			Finding: f, Name: label.Checker(f.Checker), Class: class(a.res, f.Verdict),
+			ID: "finding-" + f.Checker,
+		}
+		v.Summary, v.Word = label.Summary(f), classWord(v.Class)
 		for _, k := range slices.Sorted(maps.Keys(f.Figures)) {
-			p := pair{strings.ReplaceAll(k, "_", " "), figureText(f.Figures[k])}
-			if strings.Contains(k, "/") {
-				v.Details = append(v.Details, p)
-			} else {
-				v.Figures = append(v.Figures, p)
-			}
+			v.Figures = append(v.Figures, pair{strings.ReplaceAll(k, "_", " "), figureText(f.Figures[k])})
 		}
-		for _, k := range slices.Sorted(maps.Keys(f.Counts)) {
-			v.Counts = append(v.Counts, pair{k, thousands(f.Counts[k])})
-		}
-		for i, an := range f.Anomalies {
-			if i == anomaliesMax {
-				break
+		for _, g := range groupAnomalies(f) {
+			gv := groupView{Kind: g.kind, Title: g.title(), More: g.count - len(g.examples)}
+			for i, an := range g.examples {
+				av := anomalyView{
+					Anomaly: *an, Number: i + 1, Proof: a.proof(*an), Lanes: a.lanes(*an),
+					Active: activeFaults(a.res, an),
+				}
+				if a.versioned {
+					av.Graph, av.Caption = a.graph(*an)
+				}
+				if number := numbers[an]; number > 0 {
+					av.Core = a.core(*an, number)
+				}
+				gv.Examples = append(gv.Examples, av)
 			}
-			av := anomalyView{Anomaly: an, Number: i + 1, Title: strings.ReplaceAll(an.Kind, "-",
-				" "), Proof: a.proof(an), Lanes: a.lanes(an)}
-			av.Graph, av.Caption = a.graph(an)
-			if number := numbers[&f.Anomalies[i]]; number > 0 {
-				av.Core = a.core(an, number)
-			}
-			v.Anomalies = append(v.Anomalies, av)
+			v.Groups = append(v.Groups, gv)
 		}
-		v.More = anomalyCount(f) - len(v.Anomalies)
 		out = append(out, v)
 	}
 	slices.SortStableFunc(out, func(x, y findingView) int {
@@ -319,7 +292,7 @@ func pictures(res harness.Result) []picture {
 		if len(f.Picture) == 0 {
 			continue
 		}
-		pic := picture{Checker: f.Checker, File: "porcupine.html", data: f.Picture}
+		pic := picture{Checker: f.Checker, Name: label.Checker(f.Checker), File: "porcupine.html", data: f.Picture}
 		if len(out) > 0 {
 			pic.File = fmt.Sprintf("picture-%d.html", len(out)+1)
 		}

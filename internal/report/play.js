@@ -38,7 +38,7 @@
       marks.append(e);
     };
     for (const f of run.faults) if (f.from < run.end) mark(f.from, f.to, "fault " + f.kind, f.text);
-    for (const a of run.anomalies) mark(a.at, a.at, "anomaly", a.text.replaceAll("-", " "));
+    for (const a of run.anomalies) mark(a.at, a.at, "anomaly", a.text);
   }
 
   function draw() {
@@ -46,7 +46,7 @@
     const cut = new Set(), states = run.nodes.map(() => []);
     for (const f of faults) {
       for (const [from, to] of f.cut) cut.add(from + ">" + to);
-      const word = { kill: "dead", pause: "frozen", partition: "" }[f.kind];
+      const word = { kill: "dead", pause: "paused", partition: "" }[f.kind];
       for (const n of f.nodes) if (word !== "") states[n].push(word || f.kind);
     }
     stage.replaceChildren();

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/label"
 )
 
 const (
@@ -13,20 +14,20 @@ const (
 	ringNodesMax    = 40     // more have no room on the ring
 )
 
-// A playback is what a page needs to play a run, as JSON: the state of the cluster and the requests
-// of clients. Nodes are numbers in Nodes, and times are milliseconds.
+// A playback is what a page needs to animate a run, as JSON: the state of the cluster and the
+// requests of clients. Nodes are numbers in Nodes, and times are milliseconds.
 type playback struct {
 	Live      bool             `json:"live"` // the run is under way
 	SoFar     string           `json:"so_far,omitempty"`
 	Nodes     []harness.NodeID `json:"nodes"`
 	End       int64            `json:"end"`
 	Every     int              `json:"every"` // one in so many requests is here
-	Faults    []playedFault    `json:"faults"`
+	Faults    []playbackFault  `json:"faults"`
 	Calls     [][4]int64       `json:"calls"` // start, end, node; 0 ok, 1 failed, 2 unknown
-	Anomalies []playedMark     `json:"anomalies"`
+	Anomalies []playbackMark   `json:"anomalies"`
 }
 
-type playedFault struct {
+type playbackFault struct {
 	From  int64    `json:"from"`
 	To    int64    `json:"to"`
 	Text  string   `json:"text"`
@@ -35,7 +36,7 @@ type playedFault struct {
 	Cut   [][2]int `json:"cut"` // no message arrives from the first at the second
 }
 
-type playedMark struct {
+type playbackMark struct {
 	At   int64  `json:"at"`
 	Text string `json:"text"`
 }
@@ -43,14 +44,14 @@ type playedMark struct {
 // outcomesPlayed are the outcomes of requests, by their numbers in a playback.
 var outcomesPlayed = []harness.Kind{harness.OK, harness.Fail, harness.Info}
 
-// playback returns nil for a history that has nothing to play.
+// playback returns nil for a history that has nothing to animate.
 func (a *analysis) playback() *playback {
 	p := &playback{
 		Live:   len(a.res.Phases) == 0 && a.res.Plan.World != "",
 		SoFar:  a.res.SoFar,
 		Nodes:  slices.Clone(a.res.Plan.Nodes),
 		Every:  1 + len(a.calls)/playedMax,
-		Faults: []playedFault{}, Calls: [][4]int64{}, Anomalies: []playedMark{},
+		Faults: []playbackFault{}, Calls: [][4]int64{}, Anomalies: []playbackMark{},
 	}
 	number := func(n harness.NodeID) int {
 		i := slices.Index(p.Nodes, n)
@@ -74,10 +75,10 @@ func (a *analysis) playback() *playback {
 	}
 	for _, f := range allFaults(a.res) {
 		w := a.window(f)
-		if !w.Struck && !p.Live {
+		if !w.Injected && !p.Live {
 			continue
 		}
-		struck := playedFault{
+		struck := playbackFault{
 			From: at(w.Start), To: at(w.Stop), Text: Fault(f.Fault), Kind: f.Fault.Kind,
 			Nodes: []int{}, Cut: [][2]int{},
 		}
@@ -97,7 +98,10 @@ func (a *analysis) playback() *playback {
 	for _, f := range a.res.Findings {
 		for _, an := range f.Anomalies[:min(anomalyMarksMax, len(f.Anomalies))] {
 			if f.Verdict == harness.Invalid && len(an.Ops) > 0 && a.at[an.Ops[0]] != nil {
-				p.Anomalies = append(p.Anomalies, playedMark{at(a.at[an.Ops[0]].inv.Time), an.Kind})
+				p.Anomalies = append(p.Anomalies, playbackMark{
+					at(a.at[an.Ops[0]].inv.Time),
+					label.Kind(an.Kind),
+				})
 			}
 		}
 	}

@@ -79,7 +79,7 @@ func TestARunIsFollowedWhileItHappens(t *testing.T) {
 	}
 	w = httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/run/", nil))
-	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "The run, while it happens") {
+	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "Live view") {
 		t.Fatalf("got %d, %.300s", w.Code, w.Body)
 	}
 	if strings.Contains(w.Body.String(), "<b>0</b><span>operations") {

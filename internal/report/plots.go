@@ -45,7 +45,10 @@ func (a *analysis) figures() ([]figure, error) {
 	if len(a.calls) == 0 {
 		return nil, nil
 	}
-	sketches := []sketch{a.latencyPlot(), a.ratePlot(), a.siblingPlot()}
+	sketches := []sketch{a.latencyPlot(), a.ratePlot()}
+	if a.versioned {
+		sketches = append(sketches, a.siblingPlot())
+	}
 	if s, ok := a.visibilityPlot(); ok {
 		sketches = append(sketches, s)
 	}
@@ -97,7 +100,7 @@ func (a *analysis) latencyPlot() sketch {
 	p.Add(grid{}, a.bands())
 	s := sketch{
 		title: "Latency of every operation", plot: p,
-		caption: "One mark an operation, at its invocation.",
+		caption: "Each mark is one operation, at the time of its invocation. The outcome of an “info” operation is unknown.",
 	}
 	marks := map[harness.Kind]string{harness.OK: "◆", harness.Info: "▲", harness.Fail: "✕"}
 	for _, kind := range outcomes() {
@@ -117,7 +120,7 @@ func (a *analysis) ratePlot() sketch {
 	p.Add(grid{}, a.bands())
 	s := sketch{
 		title: "Rate by outcome", plot: p,
-		caption: fmt.Sprintf("Completions a second, in %s of the load.", b.each()),
+		caption: fmt.Sprintf("Completions per second, in %s of the load.", b.each()),
 	}
 	for _, kind := range outcomes() {
 		p.Add(steps{

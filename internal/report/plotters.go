@@ -28,7 +28,7 @@ type bands struct {
 func (a *analysis) bands() bands {
 	var struck []window
 	for _, w := range a.windows {
-		if w.Struck {
+		if w.Injected {
 			struck = append(struck, w)
 		}
 	}

@@ -63,7 +63,7 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 	return errors.Join(errs...)
 }
 
-// WriteFor makes the page of a history that no run of ours made in a folder of its own, which may
+// WriteFor makes the page of an imported history in a folder of its own, which may
 // be new, and beside it the history as it was understood.
 func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {

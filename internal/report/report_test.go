@@ -173,7 +173,7 @@ func TestPoorResultsStillHaveAPage(t *testing.T) {
 			"valid without reasons",
 			harness.Result{Verdict: harness.Valid},
 			f.lines,
-			"Every checker is content",
+			"Every check passed",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -201,6 +201,63 @@ func TestAStoryIsToldOnce(t *testing.T) {
 	}
 	if !strings.Contains(html, "<span>lost-writes: 1 lost-write in 2 writes</span>") {
 		t.Error("the headline lacks what was found")
+	}
+}
+
+func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
+	f := newFixture()
+	res := f.result()
+	stale := func(key string, faults ...string) harness.Anomaly {
+		return harness.Anomaly{
+			Kind: "stale-read", Key: key, Faults: append([]string{}, faults...),
+			Story: []string{"A read of " + key + " was stale.", "Details of " + key + "."},
+		}
+	}
+	res.Findings = []harness.Finding{{
+		Checker: "steady", Verdict: harness.Invalid, Summary: "7 stale-read in 9 gets",
+		Counts:    map[string]int{"stale-read": 7},
+		Anomalies: []harness.Anomaly{stale("a", "f3"), stale("b")},
+	}}
+	var text strings.Builder
+	if err := Text(&text, res); err != nil {
+		t.Fatal(err)
+	}
+	_, html := write(t, res, f.lines)
+	for got, wants := range map[string][]string{
+		text.String(): {
+			"faults:", "session guarantees: 7 stale reads in 9 gets",
+			"7 stale reads (stale-read), for example:", "Details of a.",
+			"involved: f3 (partition one-way, n2 ⇸ n1 n3)",
+			"A read of b was stale.\n     faults active during the operations involved: none",
+		},
+		html: {
+			`id="timeline"`, `id="findings"`, "<h4>7 stale reads", `<details class="example" open>`,
+			"involved: f3 (partition one-way", `<details class="example">`,
+			"involved: none", "5 more of this kind",
+		},
+	} {
+		for _, want := range wants {
+			var found bool
+			if _, got, found = strings.Cut(got, want); !found {
+				t.Fatalf("%q is missing or out of order", want)
+			}
+		}
+	}
+}
+
+func TestAStoreWithoutSiblingsHasNoWordOfThem(t *testing.T) {
+	f := newFixture()
+	res := f.result()
+	res.Plan.Terms.Promise, res.Events = "eventual", nil
+	res.Findings = res.Findings[1:2]
+	res.Findings[0].Anomalies[0].Story = []string{"It was lost."}
+	for i, op := range f.lines {
+		f.lines[i].Context, f.lines[i].Siblings = nil, op.Siblings[:min(1, len(op.Siblings))]
+	}
+	_, html := write(t, res, f.lines)
+	_, body, _ := strings.Cut(html, "</style>")
+	if got := regexp.MustCompile(`(?i).{0,40}(sibling|context)`).FindString(body); got != "" {
+		t.Errorf("the page says %q", got)
 	}
 }
 
@@ -242,8 +299,9 @@ func TestTextTellsTheSameStory(t *testing.T) {
 		t.Error("colours without a terminal")
 	}
 	for _, want := range []string{
-		"the two writes are concurrent", "1. lost-write eggs, key cart:17", "proof: operations ",
-		"NOT PROVEN", "n2->n1 was open during the fault", "444 packets dropped",
+		"the two writes are concurrent", "1 lost write (lost-write):\n  1. key cart:17, value eggs",
+		"evidence: operations ",
+		"NOT VERIFIED", "n2->n1 was open during the fault", "444 packets dropped",
 		"0  siblings were merged",
 		"repeat: cartwheel test",
 	} {
@@ -265,10 +323,10 @@ func TestAPlantedBugIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
-	if err != nil || !strings.Contains(string(page), "bug M48 planted in the store") {
+	if err != nil || !strings.Contains(string(page), "bug M48 seeded in the store") {
 		t.Errorf("%v; the page does not name the bug", err)
 	}
-	if !strings.Contains(told.String(), "bug M48 is planted in the store") {
+	if !strings.Contains(told.String(), "bug M48 is seeded in the store") {
 		t.Errorf("the text does not name the bug:\n%s", &told)
 	}
 }
@@ -282,13 +340,13 @@ func TestWhatHadToBeFoundIsNotCalledInvalid(t *testing.T) {
 	if err := errors.Join(Write(dir, res, nil), Text(&told, res)); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.HasPrefix(told.String(), "FOUND, AS IT MUST BE: An acknowledged write was lost") ||
+	if !strings.HasPrefix(told.String(), "EXPECTED FAILURE: An acknowledged write was lost") ||
 		strings.Contains(told.String(), "INVALID") {
 		t.Errorf("the text says\n%s", &told)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
 	if err != nil || !strings.Contains(string(page), `<body class="found">`) ||
-		!strings.Contains(string(page), `<b class="verdict">found, as it must be</b>`) ||
+		!strings.Contains(string(page), `<b class="verdict">expected failure</b>`) ||
 		strings.Contains(string(page), ">invalid<") {
 		t.Errorf("%v; the page calls it invalid", err)
 	}

@@ -51,13 +51,13 @@ func (a *analysis) faultRows() []faultRow {
 	for _, w := range windows {
 		row := faultRow{
 			FaultRecord: w.FaultRecord, Title: faultTitle(w.Fault), Target: faultTarget(w.Fault),
-			Planned: span(w.Fault.Start, w.Fault.Stop), Actual: "never struck",
+			Planned: span(w.Fault.Start, w.Fault.Stop), Actual: "never injected",
 			Proven: w.Evidence.Proven(),
 		}
 		switch {
-		case w.Struck && w.Evidence.Healed > 0:
+		case w.Injected && w.Evidence.Healed > 0:
 			row.Actual = span(w.Start, w.Stop)
-		case w.Struck:
+		case w.Injected:
 			row.Actual = fmt.Sprintf("%.2f s – never healed", w.Start.Seconds())
 		}
 		sums := map[string]*probeSum{

@@ -34,8 +34,7 @@ type listing struct {
 	Figures  []map[int]string // by run: the values of its figures, by their places in Names
 }
 
-// A section has the runs that were to show the same: that a promise holds, or that the harness
-// notices a broken one.
+// A section has the runs with the same expected verdict.
 type section struct {
 	Title, Doc string
 	Groups     []group
@@ -53,13 +52,8 @@ type share struct {
 	Runs  int
 }
 
-// Word explains the class where it is no verdict.
-func (s share) Word() string {
-	if s.Class == "found" {
-		return harness.WordFound
-	}
-	return s.Class
-}
+// Word is the display name of the class.
+func (s share) Word() string { return classWord(s.Class) }
 
 // A listed run is a line of it. It keeps little of the result: there may be thousands.
 type listed struct {
@@ -157,10 +151,10 @@ func list(root string, runs []listed, only string) listing {
 	l.Left = max(0, len(runs)-runsMax)
 	runs = runs[:len(runs)-l.Left]
 	sections := []section{
-		{Title: "Had to be valid", Doc: "The store had to keep its promise."},
+		{Title: "Tests", Doc: "The store is expected to satisfy its guarantees."},
 		{
-			Title: "Had to be found",
-			Doc:   "These runs break a promise on purpose, and prove that the harness notices.",
+			Title: "Controls",
+			Doc:   "These runs are expected to fail. They show that the checkers detect violations.",
 		},
 	}
 	places := map[[2]string]int{}
@@ -210,18 +204,29 @@ func countClass(runs []listed, class string) (n int) {
 	return n
 }
 
-// endings tells how runs ended.
+// endings counts runs by verdict.
 func endings(runs []listed) string {
 	var parts []string
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
 		if n := countClass(runs, c); n > 0 {
-			parts = append(parts, thousands(n)+" "+c)
+			parts = append(parts, thousands(n)+" "+classWord(c))
 		}
 	}
 	return count(len(runs), "run", "runs") + ": " + strings.Join(parts, ", ")
 }
 
-// When tells when a run began, in UTC as its folder's name does.
+// Store names the store and its version.
+func (r listed) Store() string { return storeName(r.Plan) }
+
+// Settings says how the store was configured. A run with a damaged verdict has none.
+func (r listed) Settings() string {
+	if r.Plan.Target == "" {
+		return ""
+	}
+	return clip(storeOptions(r.Plan), figureMax)
+}
+
+// When returns when a run began, in UTC as its folder's name does.
 func (r listed) When() string {
 	if r.Started.IsZero() {
 		return "?"
@@ -229,8 +234,8 @@ func (r listed) When() string {
 	return r.Started.UTC().Format(time.DateTime)
 }
 
-// ours is in each list of runs, which must not replace a page of somebody else.
-const ours = "<title>cartwheel: runs</title>"
+// indexTitle marks an index of runs. A page without it is not ours, and is never replaced.
+const indexTitle = "<title>cartwheel: runs</title>"
 
 // WriteIndex writes the list of all runs into their folder, as [IndexFile]. The page needs no
 // server. Programs that write it at the same time wait for each other, so that the last one lists
@@ -244,7 +249,7 @@ func WriteIndex(results string) (err error) {
 	// Some file systems have no locks; there the list may lack a run until the next one ends.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	file := filepath.Join(results, IndexFile)
-	if there, err := os.ReadFile(file); err == nil && !bytes.Contains(there, []byte(ours)) {
+	if old, err := os.ReadFile(file); err == nil && !bytes.Contains(old, []byte(indexTitle)) {
 		return nil
 	}
 	runs, err := runsIn(os.DirFS(results))

@@ -21,9 +21,9 @@
     make(row, "th");
     for (const box of chosen) {
       const cells = box.closest("tr").cells, th = make(row, "th"), link = make(th, "a");
-      link.textContent = cells[1].textContent + ", seed " + cells[3].textContent;
+      link.textContent = cells[1].textContent + ", seed " + cells[4].textContent;
       link.href = linkOf(box);
-      make(make(th, "div"), "span", cells[5].textContent).className = "soft";
+      make(make(th, "div"), "span", cells[6].textContent).className = "soft";
     }
   }
 

@@ -44,8 +44,8 @@ func TestTwoRunsAreComparedSideBySide(t *testing.T) {
 	}
 	got := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
-		"≠ workload cart cart-lww", "≠ verdict valid found, as it must be",
-		"≠ lost-write – " + thousands(1234), "≠ divergent – 1",
+		"≠ workload cart cart-lww", "≠ verdict valid expected failure",
+		"≠ lost writes – " + thousands(1234), "≠ divergent keys – 1",
 		"outside faults 90 of 100, 90.0% 90 of 100, 90.0%",
 		"inside faults 1 of 2, 50.0% 1 of 2, 50.0%",
 		"p50 1.00 ms 1.00 ms", "p99 1.00 s 1.00 s", "p99.9 60.00 s 60.00 s",
@@ -66,7 +66,11 @@ func TestTheListOfRunsNeedsNoServer(t *testing.T) {
 	evil := `</script><script>alert(1)</script>`
 	store(t, filepath.Join(dir, "a"), ofRun("cart", 1, false))
 	store(t, filepath.Join(dir, "b"), ofRun("cart-lww", 2, true))
-	store(t, filepath.Join(dir, "c"), ofRun(evil, 3, false))
+	other := ofRun(evil, 3, false)
+	other.Plan.Target, other.Plan.Terms = "olric", harness.Terms{
+		Promise: "eventual", Version: "0.7", Settings: map[string]string{"quorum": "2"},
+	}
+	store(t, filepath.Join(dir, "c"), other)
 	if err := WriteIndex(dir); err != nil {
 		t.Fatal(err)
 	}
@@ -77,8 +81,9 @@ func TestTheListOfRunsNeedsNoServer(t *testing.T) {
 	}
 	rest := page
 	for _, want := range []string{
-		"Had to be valid", `href="c/index.html"`, `href="a/index.html"`,
-		"Had to be found", `href="b/index.html"`, "found, as it must be", `["latency","p99.9"]`,
+		"<h2>Tests", `href="c/index.html"`, `olric 0.7<div class="soft">model eventual, quorum=2<`,
+		`href="a/index.html"`,
+		"<h2>Controls", `href="b/index.html"`, "expected failure", `["latency","p99.9"]`,
 	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {

@@ -15,6 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/label"
 	"cartwheel/internal/plaintext"
 )
 
@@ -69,7 +70,7 @@ func Handler(results string) (http.Handler, error) {
 	return mux, nil
 }
 
-// underWay reads what the history of a run tells so far, if the folder is that of a run that has no
+// underWay reads what the history of a run holds so far, if the folder is that of a run that has no
 // page yet.
 func underWay(results fs.FS, dir string) (res harness.Result, ops []harness.Op, ok bool) {
 	if _, err := fs.Stat(results, path.Join(dir, IndexFile)); dir == "" || err == nil {
@@ -140,6 +141,9 @@ func parse(name string) (*layout, error) {
 		"thousands": thousands,
 		"join":      strings.Join,
 		"clip":      clip,
+		"word":      classWord,
+		"checker":   label.Checker,
+		"kind":      label.Kind,
 	}).ParseFS(files, name)
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)

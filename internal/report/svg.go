@@ -51,7 +51,7 @@ func (d *drawing) close(linked bool) {
 	}
 }
 
-// finish returns the picture. The label tells it to who cannot see it.
+// finish returns the picture. The label describes it for screen readers.
 func (d *drawing) finish(w, h float64, class, label string) template.HTML {
 	const defs = `<defs><marker id="arrow" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto-start-reverse">` +
 		`<path d="M0,0.5 L8,4 L0,7.5 Z" class="tip"/></marker></defs>`

@@ -110,7 +110,7 @@ func (a *analysis) availability() []availabilityRow {
 	}
 	rows := []availabilityRow{outside, inside}
 	for _, w := range a.windows {
-		if !w.Struck {
+		if !w.Injected {
 			continue
 		}
 		row := availabilityRow{

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -13,33 +14,25 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/label"
 	"cartwheel/internal/plaintext"
 )
 
-// Text tells the story of a run in plain lines, the verdict first and the page's path
-// last. The verdict is coloured if w is a terminal.
+// Text prints the result of a run in plain lines: the verdict, the faults, the findings, and the
+// path of the page. The verdict is coloured if w is a terminal.
 func Text(w io.Writer, res harness.Result) error {
-	t := &teller{w: bufio.NewWriter(w), colour: terminal(w)}
+	t := &textWriter{w: bufio.NewWriter(w), colour: terminal(w)}
 	t.verdict(res)
-	numbers := cores(res)
-	for _, f := range res.Findings {
-		t.finding(f, class(res, f.Verdict), func(a *harness.Anomaly) (enough string) {
-			if n := numbers[a]; n > 0 {
-				enough = fmt.Sprintf("enough to show it: %d lines of the history", len(a.Core))
-				if res.Dir != "" {
-					enough += ", " + filepath.Join(res.Dir, coreFile(n))
-				}
-			}
-			return enough
-		})
-	}
 	t.faults(allFaults(res))
+	for _, f := range res.Findings {
+		t.finding(res, f)
+	}
 	t.events(res.Events)
 	if res.Plan.Repeat != "" {
-		t.say("repeat: %s", res.Plan.Repeat)
+		t.line("repeat: %s", res.Plan.Repeat)
 	}
 	if res.Dir != "" {
-		t.say("report: %s", filepath.Join(res.Dir, IndexFile))
+		t.line("report: %s", filepath.Join(res.Dir, IndexFile))
 	}
 	if err := t.w.Flush(); err != nil {
 		return fmt.Errorf("write report: %w", err)
@@ -52,22 +45,22 @@ func terminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// Plan tells what a run is about to do.
+// Plan prints what a run is about to do.
 func Plan(w io.Writer, p harness.Plan) error {
-	t := &teller{w: bufio.NewWriter(w)}
-	t.say("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s", p.Suite,
-		p.Workload, p.Nemesis, p.Seed, p.Target, p.World,
+	t := &textWriter{w: bufio.NewWriter(w)}
+	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s", p.Suite,
+		p.Workload, p.Nemesis, p.Seed, storeName(p), p.World,
 		count(len(p.Nodes), "node", "nodes"), count(p.Concurrency, "client", "clients"), p.Time,
 		storeOptions(p))
 	for _, f := range p.Schedule {
-		t.say("  %-4s %-26s %-16s %s", f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs",
+		t.line("  %-4s %-26s %-16s %s", f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs",
 			f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
 	}
 	if len(p.Schedule) == 0 {
-		t.say("  no faults planned")
+		t.line("  no faults planned")
 	}
 	if p.Repeat != "" {
-		t.say("repeat: %s", p.Repeat)
+		t.line("repeat: %s", p.Repeat)
 	}
 	if err := t.w.Flush(); err != nil {
 		return fmt.Errorf("write plan: %w", err)
@@ -75,14 +68,14 @@ func Plan(w io.Writer, p harness.Plan) error {
 	return nil
 }
 
-// A teller writes lines; bufio keeps the first error until the flush.
-type teller struct {
+// A textWriter writes lines; bufio keeps the first error until the flush.
+type textWriter struct {
 	w      *bufio.Writer
 	colour bool
 }
 
-// say writes one line, whatever characters the arguments contain.
-func (t *teller) say(format string, args ...any) {
+// line writes one line, whatever characters the arguments contain.
+func (t *textWriter) line(format string, args ...any) {
 	_, _ = fmt.Fprintln(t.w, plaintext.Line(fmt.Sprintf(format, args...)))
 }
 
@@ -96,7 +89,9 @@ func reasons(res harness.Result) (first string, more []string) {
 	all := append([]string{first}, more...)
 	for i, r := range all {
 		for _, f := range res.Findings {
-			r = strings.ReplaceAll(r, f.Summary, plaintext.Line(f.Summary))
+			for _, summary := range []string{f.Summary, label.Summary(f)} {
+				r = strings.ReplaceAll(r, summary, plaintext.Line(summary))
+			}
 		}
 		all[i] = plaintext.Indent(r, continued)
 	}
@@ -104,7 +99,7 @@ func reasons(res harness.Result) (first string, more []string) {
 }
 
 // word shows a verdict in capitals, in its colour on a terminal.
-func (t *teller) word(res harness.Result) string {
+func (t *textWriter) word(res harness.Result) string {
 	s := strings.ToUpper(res.Word())
 	if !t.colour {
 		return s
@@ -116,7 +111,7 @@ func (t *teller) word(res harness.Result) string {
 	return "\x1b[1;" + colour + "m" + s + "\x1b[0m"
 }
 
-func (t *teller) verdict(res harness.Result) {
+func (t *textWriter) verdict(res harness.Result) {
 	first, more := reasons(res)
 	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.word(res), first)
 	for _, r := range more {
@@ -125,61 +120,79 @@ func (t *teller) verdict(res harness.Result) {
 	p, s := res.Plan, res.Stats
 	switch {
 	case p.World == "" && p.Suite != "":
-		t.say("judged as %s: %s, %v", p.Suite, count(p.Concurrency, "client", "clients"), p.Time)
+		t.line("checked as %s: %s, %v", p.Suite, count(p.Concurrency, "client", "clients"), p.Time)
 	case p.Suite == "":
-		t.say("the plan is not known; the history shows %s, %s, load %v", count(len(p.Nodes),
+		t.line("the plan is not known; the history shows %s, %s, load %v", count(len(p.Nodes),
 			"node", "nodes"), count(p.Concurrency, "client", "clients"), p.Time)
 	default:
-		t.say("suite %s on %s, seed %d, %d nodes, %d clients, load %v, %s", p.Suite, p.World,
-			p.Seed, len(p.Nodes), p.Concurrency, p.Time, storeOptions(p))
+		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, p.World, p.Seed,
+			count(len(p.Nodes), "node", "nodes"), count(p.Concurrency, "client", "clients"), p.Time,
+			storeOptions(p))
 	}
 	if p.Mutant != "" {
-		t.say("bug %s is planted in the store", p.Mutant)
+		t.line("bug %s is seeded in the store", p.Mutant)
 	}
 	counts := tally{s.OK, s.Fail, s.Info}
-	t.say("operations: %d, %d ok, %d fail, %d info (%s acknowledged)", counts.Total(), s.OK, s.Fail,
+	t.line("operations: %d, %d ok, %d fail, %d info (%s acknowledged)", counts.Total(), s.OK, s.Fail,
 		s.Info, counts.Percent())
 }
 
-func (t *teller) finding(f harness.Finding, word string, enough func(*harness.Anomaly) string) {
-	t.say("%-8s %s: %s", strings.ToUpper(word), f.Checker, f.Summary)
-	for i, an := range f.Anomalies {
-		if i == anomaliesMax {
-			break
+// finding prints the result of one checker. Of each kind of anomaly it explains the first example
+// in full, and the others in one sentence.
+func (t *textWriter) finding(res harness.Result, f harness.Finding) {
+	word, _, _ := strings.Cut(classWord(class(res, f.Verdict)), " ") // "expected" fits the column
+	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker),
+		label.Summary(f))
+	numbers := cores(res)
+	for _, g := range groupAnomalies(f) {
+		heading := fmt.Sprintf("  %s (%s)", g.title(), g.kind)
+		if g.count > len(g.examples) {
+			heading += ", for example"
 		}
-		name := an.Kind
-		if an.Element != "" {
-			name += " " + story.Value(an.Element)
+		t.line("%s:", heading)
+		for i, an := range g.examples {
+			about := story.With("key ", an.Key)
+			if an.Element != "" {
+				about = strings.TrimPrefix(about+", value "+story.Value(an.Element), ", ")
+			}
+			t.line("  %d. %s", i+1, cmp.Or(about, label.Kind(g.kind)))
+			explanation := an.Story
+			if i > 0 {
+				explanation = explanation[:min(1, len(explanation))]
+			}
+			for _, s := range explanation {
+				t.line("     %s", s)
+			}
+			if active := activeFaults(res, an); active != "" {
+				t.line("     faults active during the operations involved: %s", active)
+			}
+			if i == 0 && len(an.Ops) > 0 {
+				t.line("     evidence: operations %s", strings.Trim(fmt.Sprint(an.Ops), "[]"))
+			}
+			if n := numbers[an]; i == 0 && n > 0 {
+				file := ""
+				if res.Dir != "" {
+					file = ", " + filepath.Join(res.Dir, coreFile(n))
+				}
+				t.line("     counterexample: %s of the history%s", count(len(an.Core), "line", "lines"),
+					file)
+			}
 		}
-		t.say("  %d. %s%s", i+1, name, story.With(", key ", an.Key))
-		for _, s := range an.Story {
-			t.say("     %s", s)
-		}
-		if len(an.Ops) > 0 {
-			t.say("     proof: operations %s", strings.Trim(fmt.Sprint(an.Ops), "[]"))
-		}
-		if line := enough(&f.Anomalies[i]); line != "" {
-			t.say("     %s", line)
-		}
-	}
-	if more := anomalyCount(f) - min(len(f.Anomalies), anomaliesMax); len(f.Anomalies) > 0 &&
-		more > 0 {
-		t.say("  and %d more", more)
 	}
 }
 
-func (t *teller) faults(faults []harness.FaultRecord) {
+func (t *textWriter) faults(faults []harness.FaultRecord) {
 	if len(faults) == 0 {
-		t.say("faults: none")
+		t.line("faults: none")
 		return
 	}
-	t.say("faults:")
+	t.line("faults:")
 	for _, f := range faults {
-		proof := "proven"
+		proof := "verified"
 		if !f.Evidence.Proven() {
-			proof = "NOT PROVEN"
+			proof = "NOT VERIFIED"
 		}
-		when := "never struck"
+		when := "never injected"
 		if f.Evidence.Injected > 0 {
 			when = fmt.Sprintf("%.2fs-%.2fs", f.Evidence.Injected.Seconds(),
 				f.Evidence.Healed.Seconds())
@@ -187,19 +200,19 @@ func (t *teller) faults(faults []harness.FaultRecord) {
 		if f.Evidence.Injected > 0 && f.Evidence.Healed == 0 {
 			when = fmt.Sprintf("%.2fs-(never healed)", f.Evidence.Injected.Seconds())
 		}
-		line := fmt.Sprintf("  %-4s %-26s %-16s %-10s %d ops", f.Fault.ID, faultTitle(f.Fault),
+		line := fmt.Sprintf("  %-4s %-26s %-16s %-12s %d ops", f.Fault.ID, faultTitle(f.Fault),
 			when, proof, f.Ops)
 		if f.Evidence.Dropped > 0 {
-			line += fmt.Sprintf(", %d packets dropped", f.Evidence.Dropped)
+			line += ", " + story.Count(int(f.Evidence.Dropped), "packet", "packets") + " dropped"
 		}
-		t.say("%s, %s", line, faultTarget(f.Fault))
+		t.line("%s, %s", line, faultTarget(f.Fault))
 		for _, p := range f.Evidence.Problems {
-			t.say("       %s", p)
+			t.line("       %s", p)
 		}
 	}
 }
 
-func (t *teller) events(events []harness.EventRecord) {
+func (t *textWriter) events(events []harness.EventRecord) {
 	if len(events) == 0 {
 		return
 	}
@@ -207,8 +220,8 @@ func (t *teller) events(events []harness.EventRecord) {
 	slices.SortStableFunc(sorted, func(a, b harness.EventRecord) int {
 		return min(a.Count, 1) - min(b.Count, 1)
 	})
-	t.say("events that had to happen:")
+	t.line("required events:")
 	for _, e := range sorted {
-		t.say("  %7d  %s", e.Count, e.Name)
+		t.line("  %7d  %s", e.Count, e.Name)
 	}
 }

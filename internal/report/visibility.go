@@ -70,7 +70,7 @@ func (a *analysis) visibilityPlot() (sketch, bool) {
 	return out, true
 }
 
-// longest tells milliseconds in a few characters.
+// longest formats milliseconds in a few characters.
 func longest(ms int) string {
 	if ms < 1000 {
 		return fmt.Sprintf("%d ms", ms)

@@ -12,13 +12,21 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// class is a verdict of a run, or of one of its checkers, by what it means to a reader: "found" is
-// a broken promise that the run was there to find.
+// class returns the verdict of a run or of one of its checkers, or "found" for an expected failure.
+// It names CSS classes and is the value of the index's filter.
 func class(res harness.Result, v harness.Verdict) string {
 	if v == harness.Invalid && res.Found() {
 		return "found"
 	}
 	return string(v)
+}
+
+// classWord returns how a class is shown to people.
+func classWord(class string) string {
+	if class == "found" {
+		return harness.Plan{Control: true}.Word(harness.Invalid)
+	}
+	return class
 }
 
 // percent shows a share so that 100% means all of it and 0% none.
@@ -84,7 +92,7 @@ func thousands(n int) string {
 	return out
 }
 
-// Fault says in words what a fault is and whom it hits: "partition halves, n1 n2 ⇹ n3 n4 n5".
+// Fault describes a fault and its targets: "partition halves, n1 n2 ⇹ n3 n4 n5".
 func Fault(f harness.Fault) string {
 	if whom := faultTarget(f); whom != "" {
 		return faultTitle(f) + ", " + whom
@@ -96,7 +104,7 @@ func faultTitle(f harness.Fault) string {
 	return strings.TrimSpace(f.Kind + " " + f.Name)
 }
 
-// allFaults lists the faults that struck and, after them, those that were planned only.
+// allFaults lists the faults that were injected and, after them, those that were planned only.
 func allFaults(res harness.Result) []harness.FaultRecord {
 	all := slices.Clone(res.Faults)
 	for _, f := range res.Plan.Schedule {
@@ -109,11 +117,11 @@ func allFaults(res harness.Result) []harness.FaultRecord {
 	return all
 }
 
-// targetMax bounds what is told of a fault's targets, in characters; a cluster of a
+// targetMax limits the description of a fault's targets, in characters; a cluster of a
 // hundred nodes has ten thousand links.
 const targetMax = 160
 
-// faultTarget says in words whom a fault hit, as it was resolved.
+// faultTarget describes the targets of a fault, as they were resolved.
 func faultTarget(f harness.Fault) string {
 	whom := faultNodes(f)
 	if f.Role == nil {
@@ -146,7 +154,7 @@ func faultNodes(f harness.Fault) string {
 	return clip(whom, targetMax)
 }
 
-// sides shows links that cut everything between two sets of nodes: "n1 n2 ⇹ n3 n4 n5",
+// sides shows links that block everything between two sets of nodes: "n1 n2 ⇹ n3 n4 n5",
 // or "n1 n2 ⇸ n3" if it is one way only. It is empty if the links are anything else.
 func sides(ls []harness.Link) string {
 	have := make(map[harness.Link]bool, len(ls))
@@ -201,7 +209,7 @@ func nodeList(nodes []harness.NodeID) string {
 	return strings.Join(s, " ")
 }
 
-// links shows cut links with both directions folded into one arrow and grouped by
+// links shows blocked links with both directions folded into one arrow and grouped by
 // their first node: "n1 ⇹ n3 n4; n2 → n5".
 func links(ls []harness.Link) string {
 	have := make(map[harness.Link]bool, len(ls))
@@ -250,8 +258,14 @@ func opLabel(op harness.Op) string {
 	return op.F
 }
 
-// valueLabel names a value as the checkers' explanations do.
-func valueLabel(value string) string { return story.Value(value) }
+// valueLabel names a value as the checkers' explanations do, and a set or list by its elements.
+func valueLabel(value string) string {
+	var v struct{ Items []string }
+	if strings.HasPrefix(value, `{"items":[`) && json.Unmarshal([]byte(value), &v) == nil {
+		return story.Value("[" + strings.Join(v.Items, ", ") + "]")
+	}
+	return story.Value(value)
+}
 
 // valueText shows a value in full: a cart of our workloads as its id and its items.
 func valueText(value string) string {

@@ -1,4 +1,6 @@
-// Package search has the campaigns over seeds in deterministic simulation. [Search.Run] is
+// Package search runs randomized searches over seeds in deterministic simulation.
+//
+// [Search.Run] is
 // "cartwheel sim", [Hunt.RunPart] is "cartwheel hunt", and [Search.Cover] is a search guided by
 // coverage. Seeds run in worker processes, whose side is [Search.Work].
 package search

@@ -44,7 +44,7 @@ func (s Search) run(ctx context.Context, order iter.Seq[uint64], observe func(se
 		},
 		Progress: func() {
 			_, failures := t.Word(harness.Unknown)
-			s.Say("  %d of %s, %.0f a minute, %s", t.Seeds, seedCount(s.Seeds),
+			s.Say("  %d of %s, %.0f per minute, %s", t.Seeds, seedCount(s.Seeds),
 				float64(t.Seeds)/time.Since(begin).Minutes(), failures)
 		},
 	}.Run(ctx)
@@ -53,7 +53,7 @@ func (s Search) run(ctx context.Context, order iter.Seq[uint64], observe func(se
 		Groups: all.Groups, Took: time.Since(begin),
 	}
 	if never := t.Never(s.rules()); len(never) > 0 {
-		r.Problems = []string{"it never happened in any seed, so the search proves little: " +
+		r.Problems = []string{"the search is inconclusive, because a required event occurred in no seed: " +
 			strings.Join(never, "; ")}
 	}
 	s.summarize(r, twice, childrenCPU()-cpu)
@@ -78,9 +78,9 @@ func (s Search) summarize(r *hunt.Result, twice int, cpu time.Duration) {
 	lo, hi := seeds.Interval(t.Failures, t.Seeds-t.Unknown)
 	took := max(r.Took, time.Millisecond)
 	s.Print("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
-	s.Print("figure sim_seeds_per_minute %.0f 1/min", float64(t.Seeds)/took.Minutes())
-	s.Print("figure sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/took.Seconds())
-	s.Print("figure sim_cpu_per_seed %.1f ms", cpu.Seconds()*1e3/float64(max(t.Seeds+twice, 1)))
+	s.Figure("sim_seeds_per_minute %.0f 1/min", float64(t.Seeds)/took.Minutes())
+	s.Figure("sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/took.Seconds())
+	s.Figure("sim_cpu_per_seed %.1f ms", cpu.Seconds()*1e3/float64(max(t.Seeds+twice, 1)))
 }
 
 // childrenCPU returns the CPU time of all child processes that have ended.

@@ -40,6 +40,7 @@ type Search struct {
 	ShrinkIn string // workers shrink their seeds, and keep their files in this folder
 
 	Say, Print func(format string, args ...any) // a line of progress, and a line of results
+	Figure     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
 // Check validates the tests of as many seeds as there are workloads.
@@ -95,9 +96,6 @@ func LimitFor(k suite.Knobs, usual time.Duration) time.Duration {
 func (s Search) repeat(seed uint64) string {
 	k := s.Test(seed)
 	k.Mutant, k.Overlay = s.Bug.Mutant, s.Bug.Overlay
-	if s.Ties && raceDetector() {
-		return strings.Replace(k.Command(), "bin/cartwheel", "bin/cartwheel-race", 1)
-	}
 	return k.Command()
 }
 

@@ -10,7 +10,7 @@
 // writes no results, because it prints a command that repeats each run. "make test-partition" runs
 // the specs with this label in containers.
 //
-// Each run tells its story a line at a time: seed, faults as they strike and heal, progress, the
+// Each run prints a line for each step: the seed, faults as they are injected and healed, the
 // verdict and the path of the report. The suite decides whether the verdict is the expected one. It
 // ends with a table. Command tell, below, shows several suites as one.
 package spec

@@ -16,8 +16,8 @@ import (
 	"cartwheel/workloads/spec/mark"
 )
 
-// Play does a run and returns its result. The environment sets the knobs' seed, cluster and
-// results folder. It also sets the length of the load, unless the knobs ask for a longer one.
+// Play runs a test and returns its result. The environment sets the seed, the cluster and the
+// results folder. It also sets the length of the load, unless k asks for a longer one.
 func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool),
 	k suite.Knobs,
 ) harness.Result {
@@ -40,7 +40,7 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 			" cannot be simulated, and there is no Docker Engine or none is wanted")
 	}
 	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
-	run := story{ginkgo.GinkgoWriter, k.Suite}
+	run := runLog{ginkgo.GinkgoWriter, k.Suite}
 	for line := range strings.Lines(strings.TrimSpace(warning)) {
 		run.say("%s", strings.TrimSpace(line))
 	}
@@ -53,31 +53,31 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
 	}
-	return untilProven(k, seeds, run, func(k suite.Knobs) harness.Result {
-		return playOnce(withKubernetes(ctx, lookup), k, run)
+	return untilConclusive(k, seeds, run, func(k suite.Knobs) harness.Result {
+		return runOnce(withKubernetes(ctx, lookup), k, run)
 	}, kinds...)
 }
 
 // seedsMax limits the runs of a spec.
 const seedsMax = 3
 
-// untilProven plays the next seed as long as a run lacks nothing but a required event, or a
+// untilConclusive runs the next seed as long as a run lacks nothing but a required event, or a
 // control lacks its anomalies. Some are a matter of chance, such as a put that is under way when a
-// cut begins. Every other result, and that of the last seed, stands.
-func untilProven(k suite.Knobs, seeds int, run story, play func(suite.Knobs) harness.Result,
+// partition begins. Every other result, and that of the last seed, stands.
+func untilConclusive(k suite.Knobs, seeds int, run runLog, play func(suite.Knobs) harness.Result,
 	kinds ...string,
 ) harness.Result {
 	res := play(k)
-	for ; (res.Thin || escaped(res, kinds)) && seeds > 1; seeds-- {
+	for ; (res.Thin || missedAnomalies(res, kinds)) && seeds > 1; seeds-- {
 		k.Seed++
-		run.say("the run proves too little: seed %d is next", k.Seed)
+		run.say("the run is inconclusive; trying seed %d", k.Seed)
 		res = play(k)
 	}
 	return res
 }
 
-// escaped reports whether a control has shown no anomaly, or only some of the kinds.
-func escaped(res harness.Result, kinds []string) bool {
+// missedAnomalies reports whether a control has shown no anomaly, or only some of the kinds.
+func missedAnomalies(res harness.Result, kinds []string) bool {
 	shown := 0
 	for _, f := range res.Findings {
 		if f.Verdict == harness.Valid {
@@ -94,8 +94,8 @@ func escaped(res harness.Result, kinds []string) bool {
 	return res.Plan.Control && res.Verdict != harness.Unknown && shown < max(len(kinds), 1)
 }
 
-// playOnce does a run and tells it.
-func playOnce(ctx context.Context, k suite.Knobs, run story) harness.Result {
+// runOnce runs a test and prints its progress and result.
+func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 	ginkgo.GinkgoHelper()
 	ginkgo.AddReportEntry("seed", k.Seed)
 	ginkgo.AddReportEntry("repeat", k.Command())
@@ -104,7 +104,7 @@ func playOnce(ctx context.Context, k suite.Knobs, run story) harness.Result {
 		Planned: func(p harness.Plan, _ string) {
 			run.say("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed,
 				len(p.Schedule))
-			told(report.Plan(ginkgo.GinkgoWriter, p))
+			mustPrint(report.Plan(ginkgo.GinkgoWriter, p))
 		},
 		Progress: run.follow(),
 	})
@@ -126,7 +126,7 @@ func playOnce(ctx context.Context, k suite.Knobs, run story) harness.Result {
 		if res.Dir != "" {
 			run.say("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
-		told(report.Text(ginkgo.GinkgoWriter, res))
+		mustPrint(report.Text(ginkgo.GinkgoWriter, res))
 	}
 	if err != nil { // the message alone: Gomega would print the structure of the error
 		ginkgo.Fail("the harness failed, which is no verdict: " + err.Error())
@@ -134,7 +134,7 @@ func playOnce(ctx context.Context, k suite.Knobs, run story) harness.Result {
 	return res
 }
 
-// cells describe a run of a store of others in the table: which store, and what was asked of it.
+// cells describe a run of a third-party store in the table: which store, and what was asked of it.
 func cells(p harness.Plan, settings string) string {
 	return strings.Join([]string{
 		strings.TrimSpace(p.Target + " " + p.Terms.Version), cmp.Or(settings, "-"), p.Nemesis,
@@ -170,28 +170,28 @@ func listed(r ginkgo.Report) string {
 		for _, e := range s.ReportEntries {
 			entries[e.Name] = e.StringRepresentation()
 		}
-		showed := entries["verdict"]
+		actual := entries["verdict"]
 		if s.Failed() {
-			showed = strings.TrimSpace("FAILED " + showed)
+			actual = strings.TrimSpace("FAILED " + actual)
 			fmt.Fprintf(&failures, "%s\n%s FAILED: %s\n", mark.Failed, mark.Failed, s.FullText())
 			why, _, _ := strings.Cut(s.FailureMessage(), "\nExpected\n    <harness.Verdict>")
 			for line := range strings.Lines(strings.TrimSpace(why)) {
 				fmt.Fprintf(&failures, "%s   %s\n", mark.Failed, strings.TrimRight(line, "\n"))
 			}
 		}
-		if showed == "" {
+		if actual == "" {
 			continue
 		}
-		had := "valid"
+		expected := "valid"
 		if _, control := entries["control"]; control {
-			had = cmp.Or(entries["expects"], "found")
+			expected = cmp.Or(entries["expects"], "failure")
 		}
 		run := cmp.Or(entries["run"], s.LeafNodeText)
 		if store := entries["store"]; store != "" {
 			head, run = mark.HeadOfStores, run+between+store
 		}
 		fmt.Fprintln(&rows, mark.Row, strings.Join([]string{
-			run, had, showed, cmp.Or(entries["report"], "-"),
+			run, expected, actual, cmp.Or(entries["report"], "-"),
 		}, between), mark.Row)
 	}
 	if rows.Len() == 0 {
@@ -200,8 +200,8 @@ func listed(r ginkgo.Report) string {
 	return "\n" + head + "\n" + rows.String() + failures.String()
 }
 
-// told fails the spec if err is not nil.
-func told(err error) {
+// mustPrint fails the spec if err is not nil.
+func mustPrint(err error) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 }

@@ -17,7 +17,7 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 		{
 			LeafNodeText: "cuts", State: types.SpecStatePassed,
 			ReportEntries: types.ReportEntries{
-				entry("run", "cart-lww"), entry("verdict", "found, as it must be"),
+				entry("run", "cart-lww"), entry("verdict", "expected failure"),
 				entry("control", ""), entry("report", "results/a/index.html"),
 			},
 		},
@@ -33,8 +33,8 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 		{LeafNodeText: "pauses", State: types.SpecStateSkipped},
 	}}
 	const want = `
-| run | had to be | was | report |
-| cart-lww | found | found, as it must be | results/a/index.html |
+| run | expected | actual | report |
+| cart-lww | failure | expected failure | results/a/index.html |
 | cart-kill | valid | FAILED invalid | results/b/index.html |
 !
 ! FAILED: kills
@@ -52,8 +52,8 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 	r.SpecReports[0].ReportEntries = append(r.SpecReports[0].ReportEntries,
 		entry("store", cells(other, "reads=any")), entry("expects", "lost-write"))
 	const stores = `
-| run | store | settings | faults | promised | had to be | was | report |
-| cart-lww | etcd 3.4 | reads=any | kill | linearizable | lost-write | found, as it must be | results/a/index.html |
+| run | store | settings | faults | model | expected | actual | report |
+| cart-lww | etcd 3.4 | reads=any | kill | linearizable | lost-write | expected failure | results/a/index.html |
 `
 	if got := listed(r); got != stores {
 		t.Errorf("got %q\nwant %q", got, stores)

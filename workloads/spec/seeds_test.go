@@ -19,7 +19,7 @@ func TestOnlyARunThatProvesTooLittleIsFollowedByTheNextSeed(t *testing.T) {
 		{thin, thin, thin},
 	} {
 		played := 0
-		got := untilProven(suite.Knobs{}, seedsMax, story{w: io.Discard},
+		got := untilConclusive(suite.Knobs{}, seedsMax, runLog{w: io.Discard},
 			func(k suite.Knobs) harness.Result { played++; return runs[k.Seed] })
 		if want := runs[len(runs)-1].Verdict; got.Verdict != want || played != len(runs) {
 			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, played, want, len(runs))
@@ -36,10 +36,10 @@ func TestAControlEscapesOnlyIfNothingElseIsWrong(t *testing.T) {
 				Verdict: harness.Invalid, Counts: map[string]int{string(kind): 1},
 			})
 		}
-		if got := escaped(res, []string{"a", "b"}); got != want {
+		if got := missedAnomalies(res, []string{"a", "b"}); got != want {
 			t.Errorf("with %q: %t", shown, got)
 		}
-		if got := escaped(res, nil); got != (shown == "") {
+		if got := missedAnomalies(res, nil); got != (shown == "") {
 			t.Errorf("with %q, and any kind wanted: %t", shown, got)
 		}
 	}

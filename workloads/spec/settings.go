@@ -64,14 +64,14 @@ func (s Settings) Settle(reach func(cluster string) error) (_ Settings, warning 
 	}
 	s.Cluster = "sim"
 	return s, `
-!!! NO DOCKER ENGINE ANSWERS: this run plays on the SIMULATED cluster, in one process and virtual time.
+!!! NO DOCKER ENGINE ANSWERS: this run uses the SIMULATED cluster, in one process and virtual time.
 !!! The store, the workload, the faults and the checkers are the same; processes, network and disks are not real.
 !!! "bin/cartwheel doctor" says how to get an engine; CLUSTER=docker fails without one, CLUSTER=sim says that this is meant.
 `
 }
 
 // Limit returns how long a run may take in total: building images the first time, the load,
-// settling, reading replicas and judging. Ginkgo needs it while it builds its tree, before the
+// convergence, final reads and checking. Ginkgo needs it while it builds its tree, before the
 // other settings are known.
 func Limit(lookup func(string) (string, bool)) time.Duration {
 	s, _ := Read(lookup, 0, "") // the run reports errors

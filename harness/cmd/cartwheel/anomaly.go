@@ -39,13 +39,13 @@ func (a *app) anomalyCommand() *cobra.Command {
 	var results string
 	c := &cobra.Command{
 		Use:   "anomaly [KA-ID...]",
-		Short: "Repeat published anomalies of Dynamo-like stores",
-		Long: `Repeats experiments with published results, all or those named, and prints the new numbers beside
+		Short: "Reproduce published anomalies of Dynamo-style stores",
+		Long: `Reproduces experiments with published results, all or those named, and prints the new numbers beside
 the published ones. Some experiments must lose data and others must not. Any other result is a
 failure.
 
 All experiments run on the simulated cluster. If an anomaly needs a certain bug, this bug is
-planted in the store.`,
+seeded in the store.`,
 		Example: `  cartwheel anomaly
   cartwheel anomaly KA-05 --runs 20`,
 		RunE: func(c *cobra.Command, ids []string) error {
@@ -106,7 +106,7 @@ func (l *lab) runAll(ctx context.Context, checkout *program.Checkout) (err error
 		}),
 		Tally: func(o observed) bool {
 			l.outcomes[o.scenario] = append(l.outcomes[o.scenario], o)
-			l.app.say("%-6s seed %d: %s", l.plans[o.scenario].ID, o.Seed, saidOf(o.Outcome))
+			l.app.say("%-6s seed %d: %s", l.plans[o.scenario].ID, o.Seed, describeOutcome(o.Outcome))
 			if len(o.Misses) > 0 {
 				l.app.verdict = harness.Invalid
 			}
@@ -162,7 +162,7 @@ func (l *lab) schedule(s anomaly.Scenario, dir string) (string, error) {
 	return name, os.WriteFile(name, text, 0o644)
 }
 
-func saidOf(o anomaly.Outcome) string {
+func describeOutcome(o anomaly.Outcome) string {
 	if len(o.Misses) == 0 {
 		return "as published"
 	}
@@ -188,11 +188,11 @@ func (l *lab) print() error {
 		})
 		with := ""
 		if s.Mutant != "" {
-			with = ", bug " + s.Mutant + " planted"
+			with = ", bug " + s.Mutant + " seeded"
 		}
-		l.app.tell("\n%s  %s\n  workload %s, nemesis %s%s", s.ID, s.Title, s.Workload, s.Nemesis,
+		l.app.print("\n%s  %s\n  workload %s, nemesis %s%s", s.ID, s.Title, s.Workload, s.Nemesis,
 			with)
-		l.app.tell("  published: %s", s.Published)
+		l.app.print("  published: %s", s.Published)
 		w := tabwriter.NewWriter(l.app.out, 0, 0, 2, ' ', 0)
 		counted := slices.ContainsFunc(l.outcomes[i], func(o observed) bool {
 			return o.Figures != anomaly.Figures{}
@@ -208,7 +208,7 @@ func (l *lab) print() error {
 				cells = fmt.Sprintf("%d\t%d\t%d\t%d\t%.1f %%\t%d\t%d", f.Attempted, f.Acknowledged,
 					f.Survivors, f.Lost, 100*f.LossRate(), f.Recovered, f.Siblings)
 			}
-			fmt.Fprintf(w, "  %d\t%s\t%s\n", o.Seed, cells, saidOf(o.Outcome))
+			fmt.Fprintf(w, "  %d\t%s\t%s\n", o.Seed, cells, describeOutcome(o.Outcome))
 		}
 		if err := w.Flush(); err != nil {
 			return fmt.Errorf("print figures: %w", err)

@@ -20,10 +20,10 @@ func (a *app) checkCommand() *cobra.Command {
 	var budget time.Duration
 	var memory int64
 	var page string
-	var m foreign
+	var m modelCheck
 	c := &cobra.Command{
 		Use:   "check FOLDER|FILE...",
-		Short: "Check a stored history again, or one from another tool",
+		Short: "Check a stored history again, or one from Jepsen or another tool",
 		Long: `Checks the history of a stored run again, with the checkers of this program. It changes no file,
 unless --report says where to write a new report.
 
@@ -53,7 +53,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			if memory <= 0 {
 				return fmt.Errorf("%w: --memory %d: want 1 MiB or more", errUsage, memory)
 			}
-			ctx := checker.WithMemory(searching(c.Context()), memory<<20)
+			ctx := checker.WithMemory(withChildSearch(c.Context()), memory<<20)
 			if m.model != "" {
 				m.budget, m.page = budget, page
 				return a.checkModel(ctx, m, args)
@@ -68,7 +68,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			a.verdict = res.Verdict
 			own := res.Dir
 			if res.Dir = page; page == "" { // a page in the folder would show the old verdict
-				return a.tellResult(res)
+				return a.printResult(res)
 			}
 			write := report.WriteFor
 			if same, err := sameFolder(own, page); err != nil || same {
@@ -77,7 +77,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			if err := write(page, res, h); err != nil {
 				return err
 			}
-			return a.tellResult(res)
+			return a.printResult(res)
 		},
 	}
 	c.Flags().StringVar(&workload, "workload", "", "use the checkers of this workload: "+
@@ -88,7 +88,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	c.Flags().StringVar(&page, "report", "",
 		"write a report (index.html and its files) into this folder, which may be the run's own")
 	c.Flags().StringVar(&m.model, "model", "",
-		"what the keys are, for a history from another tool; see above")
+		"data type and consistency model of a history from another tool; see above")
 	c.Flags().BoolVar(&m.json, "json", false,
 		"with --model: print the results as JSON, one object for each file")
 	c.Flags().BoolVar(&m.independent, "independent", false,

@@ -17,7 +17,7 @@ import (
 func (a *app) clientCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "client",
-		Short: "Check client programs for other stores, in any language",
+		Short: "Check a client program for your store, written in any language",
 		Args:  arguments(cobra.NoArgs),
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -33,7 +33,7 @@ func (a *app) clientCheckCommand() *cobra.Command {
 		Long: `Starts a client program several times, lets it work on a running store, and checks each rule
 of docs/CLIENTS.md. It uses new keys, and deletes them at the end.
 
-Exit codes: 0 the client follows all rules, 1 it breaks one, 254 wrong usage, or nothing listens at
+Exit codes: 0 the client follows all rules, 1 it violates one, 254 wrong usage, or nothing listens at
 the address of the store.`,
 		Example: `  cartwheel client check ./client.py --at n1=127.0.0.1:6379
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
@@ -101,13 +101,13 @@ func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello)
 		switch {
 		case r.Skipped:
 			skipped++
-			a.tell("skipped  %s\n           %s", r.Rule, r.Problem)
+			a.print("skipped  %s\n           %s", r.Rule, r.Problem)
 		case r.OK:
 			kept++
-			a.tell("ok       %s", r.Rule)
+			a.print("ok       %s", r.Rule)
 		default:
 			broken++
-			a.tell("BROKEN   %s\n           %s\n           %s", r.Rule, r.Problem, r.Remedy)
+			a.print("BROKEN   %s\n           %s\n           %s", r.Rule, r.Problem, r.Remedy)
 		}
 	})
 	if broken > 0 {
@@ -119,7 +119,7 @@ func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello)
 		return fmt.Errorf("%w: %v; start the store, and say with --at where it is", errUsage, err)
 	}
 	if err == nil {
-		a.tell("%d kept, %d broken, %d skipped", kept, broken, skipped)
+		a.print("%d kept, %d broken, %d skipped", kept, broken, skipped)
 	}
 	return err
 }

@@ -17,7 +17,7 @@ func (a *app) compareCommand() *cobra.Command {
 	var rounds int
 	c := &cobra.Command{
 		Use:   "compare {FOLDER FOLDER | 'STORE [FLAG...]' 'STORE [FLAG...]'}",
-		Short: "Compare two runs, two stores, or two ways to run a store",
+		Short: "Compare two runs, two stores, or two configurations of a store",
 		Long: `With the folders of two runs: prints the settings in which they differ and, side by side, their
 verdicts, anomalies by kind, acknowledged operations outside and inside faults, and latencies. The
 list of all runs, results/index.html, shows the same.
@@ -37,7 +37,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 			if isFolder(args[0]) && isFolder(args[1]) {
 				return a.compareRuns(args)
 			}
-			if err := meant(c.Flags(), "time", "nodes", "concurrency", "count"); err != nil {
+			if err := refuseZero(c.Flags(), "time", "nodes", "concurrency", "count"); err != nil {
 				return err
 			}
 			if !c.Flags().Changed("seed") {
@@ -45,7 +45,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 					return err
 				}
 			}
-			a.tell("SEED %d", k.Seed)
+			a.print("SEED %d", k.Seed)
 			return contrast{
 				app: a, ways: [2]string(args), common: given(c.Flags()), seed: k.Seed,
 				rounds: rounds,
@@ -53,8 +53,8 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 			}.run(c.Context())
 		},
 	}
-	knobFlags(c.Flags(), &k)
-	paceFlags(c.Flags(), &k)
+	runFlags(c.Flags(), &k)
+	timeoutFlags(c.Flags(), &k)
 	c.Flags().IntVar(&rounds, "count", 3, "runs of each store")
 	return c
 }

@@ -16,7 +16,7 @@ func TestTwoStoredRunsAreCompared(t *testing.T) {
 	}
 	code, out, stderr := cartwheel(nil, "compare", stale, filepath.Join(results, "latest"))
 	for _, want := range []string{
-		"≠ workload", "found, as it must be", "≠ not-linearizable", "outside faults", "p99.9",
+		"≠ workload", "expected failure", "≠ not-linearizable", "outside faults", "p99.9",
 	} {
 		if code != exitValid || !strings.Contains(out, want) {
 			t.Errorf("got exit code %d, want %q in\n%s\n%s", code, want, out, stderr)
@@ -37,7 +37,7 @@ func TestTwoWaysToRunAStoreAreCompared(t *testing.T) {
 		"--cluster", "sim", "--workload", "register", "--time", "10s", "--count", "2", "--seed", "5",
 		"--results", t.TempDir())
 	for _, want := range []string{
-		"2 valid", "2 found, as it must be", "in 0 of 2 runs", "in 2 of 2 runs", "p99.9",
+		"2 valid", "2 expected failure", "in 0 of 2 runs", "in 2 of 2 runs", "p99.9",
 	} {
 		if code != exitValid || !strings.Contains(out, want) {
 			t.Errorf("got exit code %d, want %q in\n%s\n%s", code, want, out, stderr)

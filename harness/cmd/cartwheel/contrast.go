@@ -61,7 +61,7 @@ func (c contrast) run(ctx context.Context) error {
 	err = campaign.Campaign[turn, turn]{
 		Tests: c.turns,
 		Pool: campaign.Workers(1, func(ctx context.Context, t turn) (_ turn, err error) {
-			c.tell("round %d of %d: %s", t.round+1, c.rounds, c.name(t.way))
+			c.print("round %d of %d: %s", t.round+1, c.rounds, c.name(t.way))
 			child := exec.CommandContext(ctx, self,
 				append(args[t.way], "--seed", fmt.Sprint(c.seed+uint64(t.round)))...)
 			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
@@ -73,7 +73,7 @@ func (c contrast) run(ctx context.Context) error {
 		}),
 		Tally: func(t turn) bool {
 			sides[t.way].Runs = append(sides[t.way].Runs, t.Result)
-			c.tell("  %s: %s", t.Word(), filepath.Join(t.Dir, report.IndexFile))
+			c.print("  %s: %s", t.Word(), filepath.Join(t.Dir, report.IndexFile))
 			return true
 		},
 	}.Run(ctx)
@@ -103,7 +103,7 @@ func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 		if revision == "" {
 			continue
 		}
-		c.tell("building the store of %s", revision)
+		c.print("building the store of %s", revision)
 		image, err := revisionImage(ctx, revision)
 		if err != nil {
 			return args, fmt.Errorf("%q: %w", c.name(i), err)
@@ -113,7 +113,8 @@ func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 	return args, nil
 }
 
-// arguments returns those of "test" for a way, and the revision of our own store if it names one.
+// arguments returns those of "test" for a way, and the revision of the reference store if it names
+// one.
 func (c contrast) arguments(way string) (args []string, revision string, err error) {
 	words, err := bridge.Split(way)
 	if err != nil {
@@ -130,7 +131,7 @@ func (c contrast) arguments(way string) (args []string, revision string, err err
 		return nil, "", fmt.Errorf("%w: %w", errUsage, err)
 	}
 	if rest := test.Flags().Args(); len(rest) > 0 {
-		return nil, "", fmt.Errorf("%w: what is %s?", errUsage, rest[0])
+		return nil, "", fmt.Errorf("%w: unexpected argument %s; only flags may follow the name of a store", errUsage, rest[0])
 	}
 	said := func(flag string) string { return test.Flags().Lookup(flag).Value.String() }
 	if revision != "" && (suite.Simulated(said("cluster")) ||
@@ -159,7 +160,7 @@ func (c contrast) arguments(way string) (args []string, revision string, err err
 // given lists the flags that were set, as arguments.
 func given(f *pflag.FlagSet) (args []string) {
 	f.Visit(func(g *pflag.Flag) {
-		if !slices.Contains([]string{"count", "seed", "results"}, g.Name) {
+		if !slices.Contains([]string{"count", "seed", "results", "figures"}, g.Name) {
 			args = append(args, "--"+g.Name+"="+g.Value.String())
 		}
 	})

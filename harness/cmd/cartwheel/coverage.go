@@ -18,11 +18,12 @@ func (a *app) coverageCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "coverage [FOLDER]",
 		Short: "Show which faults were tested with which workloads",
-		Long: `Reads all runs in a folder of results and prints a table of faults, workloads and worlds (docker,
-sim). For each combination it counts the faults that are proven to have struck (installed), those
-that are not (indeterminate), and the runs that had to leave the fault out (skipped). Rows of other
-stores have the store's name. The table is also written to coverage.txt and coverage.json in the
-folder.`,
+		Long: `Reads all runs in a results folder and prints a table of faults, workloads and clusters (docker,
+sim). For each combination it counts the faults that were verified (installed), those that were not
+(indeterminate), and the runs that had to leave the fault out (skipped). Rows of third-party stores
+have the store's name. The table is also written to coverage.txt and coverage.json in the folder.
+
+For the code coverage of the reference store, see "cartwheel hunt --coverage".`,
 		Args: arguments(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir := "results"

@@ -15,7 +15,7 @@ import (
 
 // errNotUsable means that this machine cannot run a cluster in containers.
 var errNotUsable = errors.New(
-	"no cluster of containers can run on this machine as it is; --cluster sim needs no engine")
+	"containers cannot run on this machine: fix the problems above, or use --cluster sim")
 
 func (a *app) doctorCommand() *cobra.Command {
 	var at attachment
@@ -71,9 +71,9 @@ func (a *app) imagesCommand() *cobra.Command {
 		Long:  `Builds the store's image, and that of the host containers if it does not exist yet. Both get the names that docker/compose.yaml uses.`,
 		Args:  arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if there, err := docker.HasHostImage(c.Context(), ""); err != nil {
+			if exists, err := docker.HasHostImage(c.Context(), ""); err != nil {
 				return err
-			} else if !there {
+			} else if !exists {
 				a.say("building the image of the nodes' hosts: this happens once and takes a minute or a few")
 			}
 			host, err := docker.HostImage(c.Context(), "", nil)
@@ -89,7 +89,7 @@ func (a *app) imagesCommand() *cobra.Command {
 				if err := docker.Tag(c.Context(), ref, name+":"+tag); err != nil {
 					return err
 				}
-				a.tell("%s:%s is %s", name, tag, ref)
+				a.print("%s:%s is %s", name, tag, ref)
 			}
 			return nil
 		},

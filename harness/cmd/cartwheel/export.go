@@ -26,7 +26,7 @@ refused.`,
 		Args:    arguments(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !asEDN {
-				return fmt.Errorf("%w: say what to write: --edn", errUsage)
+				return fmt.Errorf("%w: choose an output format: --edn", errUsage)
 			}
 			name := args[0]
 			if info, err := os.Stat(name); err == nil && info.IsDir() {
@@ -55,7 +55,7 @@ refused.`,
 			case c.Flags().Changed("key") && !keys[key]:
 				return fmt.Errorf("%w: no operation has the key %q", errUsage, key)
 			case !c.Flags().Changed("key") && len(keys) > 1 && !otherModel:
-				a.say("%d keys: Knossos judges one register, so give it one with --key", len(keys))
+				a.say("%d keys: Knossos checks one register, so give it one with --key", len(keys))
 			}
 			return edn.Write(a.out, h)
 		},

@@ -21,8 +21,8 @@ import (
 	"cartwheel/internal/search"
 )
 
-// hunting is a hunt, and where it runs.
-type hunting struct {
+// huntOptions say what a hunt searches, and where it runs.
+type huntOptions struct {
 	search.Hunt
 	split bool // this process runs one part, and another one merges
 
@@ -33,13 +33,13 @@ type hunting struct {
 }
 
 func (a *app) huntCommand() *cobra.Command {
-	var h hunting
+	var h huntOptions
 	s := &h.Search
 	var coverage bool
 	var cover search.Coverage
 	c := &cobra.Command{
 		Use:   "hunt",
-		Short: "Search for bugs with all workloads and faults, and show which code no run reaches",
+		Short: "Fuzz with all workloads and faults, group the failures, measure code coverage",
 		Long: `A randomized search: runs seeds as "cartwheel sim" does, with all workloads and all faults.
 It continues after a failure, groups the failures, and writes one page. If it is interrupted, the
 same command resumes it.
@@ -62,7 +62,8 @@ leaves these files in a new folder of the results:
   cartwheel hunt --coverage`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := errors.Join(a.prepareSearch(c.Flags(), s), h.settle(c.Flags())); err != nil {
+			if err := errors.Join(a.prepareSearch(c.Flags(), s),
+				h.validate(c.Flags())); err != nil {
 				return err
 			}
 			switch {
@@ -106,8 +107,8 @@ leaves these files in a new folder of the results:
 	return c
 }
 
-// settle refuses flags that do not go together, and sets defaults that depend on other flags.
-func (h *hunting) settle(f *pflag.FlagSet) error {
+// validate refuses flags that do not go together, and sets defaults that depend on other flags.
+func (h *huntOptions) validate(f *pflag.FlagSet) error {
 	coverage, _ := f.GetBool("coverage") // the flag exists
 	ofParts := []string{"part", "parts", "shrink", "folder", "on"}
 	h.split = f.Changed("part")
@@ -144,7 +145,7 @@ func (h *hunting) settle(f *pflag.FlagSet) error {
 }
 
 // huntHere runs one part on this machine. If that is the whole hunt, it gives the verdict, too.
-func (a *app) huntHere(ctx context.Context, h hunting) error {
+func (a *app) huntHere(ctx context.Context, h huntOptions) error {
 	p, err := h.RunPart(ctx)
 	if err := a.huntEnded(ctx, err); err != nil {
 		return err
@@ -152,9 +153,9 @@ func (a *app) huntHere(ctx context.Context, h hunting) error {
 	if !h.split {
 		return a.merge(h.Folder, h.UnknownOK)
 	}
-	a.tell("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s", p.Number, h.Parts,
+	a.print("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s", p.Number, h.Parts,
 		story.Count(p.Tally.Seeds, "seed", "seeds"), p.Tally.Failures,
-		cmp.Or(called(os.Args[0]), "cartwheel"), suite.Quoted(h.Folder))
+		cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(h.Folder))
 	return nil
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // huntOnKubernetes has pods run the parts, and merges them here.
-func (a *app) huntOnKubernetes(ctx context.Context, h hunting) error {
+func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	plan := h.Plan()
 	if err := plan.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
@@ -58,7 +58,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h hunting) error {
 }
 
 // huntInPod runs the part that the pod's index chooses among those of its Job, and prints it.
-func (a *app) huntInPod(ctx context.Context, h hunting) error {
+func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 	a.err = a.out // in a log, lines of two streams may overtake each other
 	numbers, err := hunt.ParseRanges(h.podOf)
 	if err != nil {
@@ -71,6 +71,7 @@ func (a *app) huntInPod(ctx context.Context, h hunting) error {
 			len(numbers)-1)
 	}
 	h.Part = numbers[index]
+	h.Knobs.Program = "cartwheel" // its path in the image is of no use to the reader
 	p, err := h.RunPart(ctx)
 	if err == nil {
 		_, err = a.out.Write(p.Encode())

@@ -17,7 +17,7 @@ func (a *app) mergeCommand() *cobra.Command {
 	var unknownOK bool
 	c := &cobra.Command{
 		Use:   "merge FOLDER",
-		Short: "Add up the parts of a hunt to one verdict and one page",
+		Short: "Merge the parts of a hunt into one verdict and one page",
 		Long: `Reads all files part-*.json in the folder and below it, also while they are running,
 and writes hunt.html. It names parts that are missing, unfinished, doubled, damaged, or of other
 flags or another build. With any of these the hunt is not valid.`,
@@ -43,10 +43,10 @@ func (a *app) merge(folder string, unknownOK bool) error {
 		return err
 	}
 	a.verdict = r.Verdict
-	a.tell("%s", report.HuntText(r))
+	a.print("%s", report.HuntText(r))
 	if err := report.WriteHunt(folder, r); err != nil {
 		return err
 	}
-	a.tell("report: %s", filepath.Join(folder, report.HuntFile))
+	a.print("report: %s", filepath.Join(folder, report.HuntFile))
 	return a.publishSeeds(&r)
 }

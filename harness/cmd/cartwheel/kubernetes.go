@@ -25,16 +25,16 @@ func (a *app) examineKubernetes(ctx context.Context, at attachment) error {
 	if set != "" {
 		name += "-attach"
 	}
-	a.tell("%s\n# context %q, namespace %q", k8s.Role(name, c.Namespace, rights), c.Context,
+	a.print("%s\n# context %q, namespace %q", k8s.Role(name, c.Namespace, rights), c.Context,
 		c.Namespace)
 	var unusable error
 	found := func(what string, err error) {
 		if err == nil {
-			a.tell("# ok       %s", what)
+			a.print("# ok       %s", what)
 			return
 		}
-		a.tell("# missing  %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "\n#   "))
-		unusable = errors.New("no run can play in this namespace as it is")
+		a.print("# missing  %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "\n#   "))
+		unusable = errors.New("tests cannot run in this namespace: provide what is marked as missing above")
 	}
 	for _, r := range rights {
 		lacks, err := r.Lacks(ctx, c)
@@ -44,22 +44,22 @@ func (a *app) examineKubernetes(ctx context.Context, at attachment) error {
 		case verbs == "":
 			found("rights on "+r.Name, nil)
 		case r.Only != "":
-			a.tell("# limited  rights on %s: no %s without %s", r.Name, r.Only, verbs)
+			a.print("# limited  rights on %s: no %s without %s", r.Name, r.Only, verbs)
 		default:
 			found("rights on "+r.Name, errors.New(verbs))
 		}
 	}
-	found("admission of pods that make faults", k8s.Admits(ctx, c, set != ""))
+	found("admission of pods that inject faults", k8s.Admits(ctx, c, set != ""))
 	found("a Docker Engine to build images", docker.Reachable(ctx))
 	_, err = c.Way()
-	found("a way for images", err)
+	found("a way to load images", err)
 	if set == "" {
 		return unusable
 	}
 	w, err := k8s.Find(ctx, c, set, at.port)
 	if found("the pods of "+set, err); err == nil {
 		for i, n := range suite.Nodes(len(w.Pods)) {
-			a.tell("#          %s is pod %s, container %s, port %d", n, w.Pods[i], w.Container, w.Port)
+			a.print("#          %s is pod %s, container %s, port %d", n, w.Pods[i], w.Container, w.Port)
 		}
 	}
 	return unusable
@@ -81,7 +81,7 @@ func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
 		return fmt.Errorf("clean the context %q: %w", c.Context, err)
 	}
 	forget()
-	a.tell("removed what runs left in the Kubernetes context %q: %s", c.Context,
+	a.print("removed what runs left in the Kubernetes context %q: %s", c.Context,
 		story.Count(n, "object", "objects"))
 	return nil
 }

@@ -1,4 +1,4 @@
-// Command cartwheel tests a store while faults strike, judges the recorded history, and explains
+// Command cartwheel tests a store under fault injection, checks the recorded history, and explains
 // what went wrong.
 package main
 

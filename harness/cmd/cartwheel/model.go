@@ -24,8 +24,8 @@ import (
 	"cartwheel/internal/plaintext"
 )
 
-// foreign says how to judge histories of other stores and tools.
-type foreign struct {
+// modelCheck says how to check histories from other tools.
+type modelCheck struct {
 	model       string
 	json        bool
 	independent bool
@@ -46,9 +46,9 @@ func modelHelp() string {
 	return b.String()
 }
 
-// checkModel judges each file. The verdict is the worst. A file that cannot be read is reported,
-// and the others are judged all the same.
-func (a *app) checkModel(ctx context.Context, o foreign, files []string) error {
+// checkModel checks each file. The verdict is the worst. A file that cannot be read is reported,
+// and the others are still checked.
+func (a *app) checkModel(ctx context.Context, o modelCheck, files []string) error {
 	m, err := checker.ModelNamed(o.model)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
@@ -65,7 +65,7 @@ func (a *app) checkModel(ctx context.Context, o foreign, files []string) error {
 	var verdicts []harness.Verdict
 	var errs []error
 	for _, name := range files {
-		res, err := o.judge(ctx, m, name)
+		res, err := o.check(ctx, m, name)
 		if err == nil {
 			verdicts = append(verdicts, res.Verdict)
 			err = a.printModel(o, name, len(files) > 1, res)
@@ -79,10 +79,12 @@ func (a *app) checkModel(ctx context.Context, o foreign, files []string) error {
 	return errors.Join(errs...)
 }
 
-// judge judges one file, and writes a report if one is wanted.
-func (o foreign) judge(ctx context.Context, m checker.Model, name string) (harness.Result, error) {
+// check checks one file, and writes a report if one is wanted.
+func (o modelCheck) check(ctx context.Context, m checker.Model, name string) (harness.Result,
+	error,
+) {
 	if s := o.stream(m, name); s != nil {
-		return o.judgeLong(ctx, m, s, name)
+		return o.checkStream(ctx, m, s, name)
 	}
 	h, notes, err := o.read(name)
 	if err == nil && len(h) == 0 {
@@ -116,7 +118,7 @@ func (o foreign) judge(ctx context.Context, m checker.Model, name string) (harne
 // prepare puts the lines in order, gives them times that fit that order and the names of our
 // functions, and shows them to back. It refuses a function that the model does not know: what is
 // left would get a verdict that means nothing.
-func (o foreign) prepare(m checker.Model, h []harness.Op, notes []string, back *readBack,
+func (o modelCheck) prepare(m checker.Model, h []harness.Op, notes []string, back *readBack,
 ) ([]harness.Op, []string, error) {
 	sorted, err := o.arrange(h)
 	if err != nil {
@@ -153,7 +155,7 @@ func (o foreign) prepare(m checker.Model, h []harness.Op, notes []string, back *
 	return h, slices.Concat(notes, o.clockNotes(&clock), processes.Notes()), nil
 }
 
-// synonyms are words of others for what clients do.
+// synonyms are other tools' names for operations.
 var synonyms = map[string]string{
 	"read": harness.Get, "r": harness.Get,
 	"write": harness.Put, "w": harness.Put, "set": harness.Put,
@@ -243,14 +245,14 @@ func unwritten(h []harness.Op) []string {
 var errNoOperations = errors.New(
 	"no operations in it: see docs/HISTORY.md for what a line must hold")
 
-// longBytes is the size from which a history is judged line by line. In memory it would take
+// longBytes is the size from which a history is checked line by line. In memory it would take
 // several times as much.
 const longBytes int64 = 256 << 20
 
 // stream returns a checker that reads a long history line by line. It returns nil if the history
 // should be read as a whole: it is short, not a regular file, not JSON lines, or the report or the
 // model needs all of it.
-func (o foreign) stream(m checker.Model, name string) *checker.Stream {
+func (o modelCheck) stream(m checker.Model, name string) *checker.Stream {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() || info.Size() < cmp.Or(o.long, longBytes) ||
 		o.page != "" || o.independent || o.initial != "" || o.order == orderTime {
@@ -274,7 +276,7 @@ func (o foreign) stream(m checker.Model, name string) *checker.Stream {
 	return s
 }
 
-func (o foreign) judgeLong(ctx context.Context, m checker.Model, s *checker.Stream,
+func (o modelCheck) checkStream(ctx context.Context, m checker.Model, s *checker.Stream,
 	name string,
 ) (harness.Result, error) {
 	var notes []string
@@ -323,12 +325,12 @@ func (o foreign) judgeLong(ctx context.Context, m checker.Model, s *checker.Stre
 }
 
 // read reads a history. It recognises the format by the content, not by the name.
-func (o foreign) read(name string) (h []harness.Op, notes []string, err error) {
-	in, shut, err := openHistory(name)
+func (o modelCheck) read(name string) (h []harness.Op, notes []string, err error) {
+	in, closeFile, err := openHistory(name)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { err = errors.Join(err, shut()) }()
+	defer func() { err = errors.Join(err, closeFile()) }()
 	head, err := in.Peek(edn.HeadBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, nil, err
@@ -359,7 +361,7 @@ func isJSON(head []byte) bool {
 	return len(head) == 0 || head[0] == '{' || head[0] == '['
 }
 
-func (a *app) printModel(o foreign, name string, many bool, res harness.Result) error {
+func (a *app) printModel(o modelCheck, name string, many bool, res harness.Result) error {
 	named := res
 	named.Plan.Suite = o.model + " of " + name
 	a.ci.results = append(a.ci.results, named)
@@ -380,7 +382,7 @@ func (a *app) printModel(o foreign, name string, many bool, res harness.Result) 
 		return nil
 	}
 	if many {
-		a.tell("== %s", plaintext.Line(name))
+		a.print("== %s", plaintext.Line(name))
 	}
 	return report.Text(a.out, res)
 }

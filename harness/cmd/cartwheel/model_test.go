@@ -224,11 +224,11 @@ func TestALongHistoryIsJudgedAsItGoesBy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := foreign{model: "mvr", budget: time.Minute, long: long}
+		o := modelCheck{model: "mvr", budget: time.Minute, long: long}
 		if s := o.stream(m, name); (s != nil) != (long == 1) {
 			t.Fatalf("from %d bytes on: got stream %v", long, s != nil)
 		}
-		res, err := o.judge(t.Context(), m, name)
+		res, err := o.check(t.Context(), m, name)
 		if err != nil {
 			t.Fatal(err)
 		}

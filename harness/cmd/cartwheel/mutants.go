@@ -19,7 +19,7 @@ import (
 
 func (a *app) mutantsCommand() *cobra.Command {
 	s := mutants.Seeded{Say: a.say}
-	random := mutants.Random{Say: a.say, Print: a.tell}
+	random := mutants.Random{Say: a.say, Print: a.print, Figure: a.figure}
 	var results, resume, document string
 	var gate, verbose bool
 	var budget budget
@@ -46,7 +46,7 @@ invalid, 2 the control has no verdict.`,
   cartwheel mutants --cluster docker
   cartwheel mutants --control 1000 --document docs/DETECTION.md
   cartwheel mutants --resume results/20260101T000000Z-mutants
-  cartwheel mutants --random 100                # which share of all possible bugs is found?`,
+  cartwheel mutants --random 100                # which share of random mutants is detected?`,
 		RunE: func(c *cobra.Command, ids []string) (err error) {
 			ctx := c.Context()
 			if random.Bugs != 0 {
@@ -80,7 +80,7 @@ invalid, 2 the control has no verdict.`,
 	f.IntVar(&s.Control, "control", 0, "least number of runs of the correct store")
 	f.IntVar(&s.Workers, "workers", 0,
 		"number of simulated runs at the same time (default: one for each core)")
-	f.IntVar(&random.Bugs, "random", 0, "test so many random mutants instead")
+	f.IntVar(&random.Bugs, "random", 0, "test this many random mutants instead")
 	f.DurationVar(&random.Each, "each", time.Minute,
 		"with --random: CPU time for the search of each bug")
 	f.BoolVar(&random.UnitTests, "unit-tests", false,
@@ -143,7 +143,10 @@ func (a *app) testMutants(ctx context.Context, s mutants.Seeded, document string
 		if a.verdict = x.Verdict(); ctx.Err() != nil {
 			a.verdict = harness.Unknown // mutants that were not tried are neither found nor missed
 		}
-		if err = errors.Join(err, x.WriteText(a.out)); err != nil || document == "" {
+		err = errors.Join(err, x.WriteText(a.out))
+		a.figure("mutants_killed_ratio %.4g 1", x.KilledRatio())
+		a.figure("control_false_alarms %d 1", x.FalseAlarms())
+		if err != nil || document == "" {
 			return err
 		}
 		return mutants.Document(x, checkout.Root, document, part)

@@ -14,7 +14,7 @@ func TestAPlantedBugIsFoundInTheSimulation(t *testing.T) {
 	}
 	var out, said bytes.Buffer
 	results := t.TempDir()
-	code := run(t.Context(), []string{"mutants", "--budget", "2x10s", "--results", results, "M14"},
+	code := run(t.Context(), []string{"mutants", "--figures", "--budget", "2x10s", "--results", results, "M14"},
 		func(string) (string, bool) { return "", false }, &out, &said)
 	if code != exitValid {
 		t.Fatalf("exit code %d, want %d\n%s%s", code, exitValid, out.String(), said.String())

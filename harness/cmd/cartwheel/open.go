@@ -19,15 +19,15 @@ import (
 	"cartwheel/harness/history/edn"
 )
 
-// historyNames are the files that a folder of ours or of Jepsen's keeps its history in, the best
+// historyNames are the files that may hold the history in a folder of cartwheel or Jepsen, the best
 // first.
 var historyNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json"}
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
 // and bzip2, and turns UTF-16, which some editors and shells write, into UTF-8.
-func openHistory(name string) (text *bufio.Reader, shut func() error, err error) {
+func openHistory(name string) (text *bufio.Reader, closeFile func() error, err error) {
 	in := os.Stdin
-	shut = func() error { return nil }
+	closeFile = func() error { return nil }
 	if name != "-" {
 		if name, err = historyIn(name); err != nil {
 			return nil, nil, err
@@ -35,16 +35,16 @@ func openHistory(name string) (text *bufio.Reader, shut func() error, err error)
 		if in, err = os.Open(name); err != nil {
 			return nil, nil, err
 		}
-		shut = in.Close
+		closeFile = in.Close
 	}
 	if info, unknown := in.Stat(); unknown == nil && info.Size() > historyMax {
-		return nil, nil, errors.Join(errTooLarge, shut())
+		return nil, nil, errors.Join(errTooLarge, closeFile())
 	}
 	unpacked, err := readable(in)
 	if err != nil {
-		return nil, nil, errors.Join(err, shut())
+		return nil, nil, errors.Join(err, closeFile())
 	}
-	return bufio.NewReaderSize(&capped{unpacked, historyMax}, edn.HeadBytes), shut, nil
+	return bufio.NewReaderSize(&capped{unpacked, historyMax}, edn.HeadBytes), closeFile, nil
 }
 
 // historyMax is the size in bytes of the largest history that is held in memory, after unpacking.
@@ -98,7 +98,7 @@ var unreadable = []struct{ begins, message string }{
 		"\x28\xb5\x2f\xfd",
 		"it is packed with zstd: pipe it through 'zstd -dc' and name - as the file",
 	},
-	{"JEPSEN", "it is Jepsen's binary format: judge history.edn or history.txt beside it"},
+	{"JEPSEN", "it is Jepsen's binary format: check history.edn or history.txt beside it"},
 }
 
 func readable(in io.Reader) (*bufio.Reader, error) {

@@ -18,7 +18,7 @@ const (
 )
 
 // arrange sorts a history by time if --order asks for that, and then returns a note.
-func (o foreign) arrange(h []harness.Op) (note string, err error) {
+func (o modelCheck) arrange(h []harness.Op) (note string, err error) {
 	var clock history.Clock
 	for _, op := range h {
 		clock.Set(&op)
@@ -77,7 +77,7 @@ func concatenated(h []harness.Op) bool {
 
 // clockNotes returns the notes of a clock that has seen all lines. They warn if the times
 // contradict the order of the lines, unless the user chose that order.
-func (o foreign) clockNotes(c *history.Clock) []string {
+func (o modelCheck) clockNotes(c *history.Clock) []string {
 	by, line := c.StepBack()
 	if by == 0 || o.order == orderLines {
 		return c.Notes()

@@ -20,8 +20,8 @@ func (a *app) paperCommand() *cobra.Command {
 	var results string
 	c := &cobra.Command{
 		Use:   "paper [FIGURE...]",
-		Short: "Repeat experiments of the Dynamo paper",
-		Long: "Repeats experiments of the Dynamo paper at a small scale, all or those named, and prints the\n" +
+		Short: "Reproduce experiments of the Dynamo paper",
+		Long: "Reproduces experiments of the Dynamo paper at a small scale, all or those named, and prints the\n" +
 			"results beside the published ones. They are computed or simulated, so a seed gives the same\n" +
 			"numbers on every machine. Charts are written as SVG.\n\nFigures:\n" +
 			listed(paper.Figures()),
@@ -51,7 +51,7 @@ func (a *app) paperCommand() *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.Uint64Var(&o.Seed, "seed", 1, "number from which everything random is drawn")
+	f.Uint64Var(&o.Seed, "seed", 1, "random seed")
 	f.IntVar(&o.Runs, "runs", 0,
 		"how often each random experiment is repeated, each time with another seed (default: depends on the figure)")
 	f.StringVar(&results, "results", "results", "folder for charts")
@@ -84,10 +84,10 @@ func chosen(all []paper.Figure, names []string) (out []paper.Figure, err error) 
 
 // show prints the results beside the published ones, and writes the charts.
 func (a *app) show(f paper.Figure, r paper.Result, dir string) error {
-	a.tell("\n%s  section %s: %s", f.Name, f.Section, f.Title)
-	a.tell("  published: %s", f.Published)
+	a.print("\n%s  section %s: %s", f.Name, f.Section, f.Title)
+	a.print("  published: %s", f.Published)
 	for _, t := range r.Tables {
-		a.tell("\n  %s", t.Title)
+		a.print("\n  %s", t.Title)
 		w := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
 		for _, row := range append([][]string{t.Head}, t.Rows...) {
 			fmt.Fprintln(w, "  "+strings.Join(row, "\t"))
@@ -96,12 +96,12 @@ func (a *app) show(f paper.Figure, r paper.Result, dir string) error {
 			return fmt.Errorf("print %s: %w", f.Name, err)
 		}
 	}
-	a.tell("")
+	a.print("")
 	for _, text := range r.Remarks {
-		a.tell("  %s", text)
+		a.print("  %s", text)
 	}
 	for _, n := range r.Numbers {
-		a.tell("figure %s %.4g %s", n.Name, n.Value, n.Unit)
+		a.figure("%s %.4g %s", n.Name, n.Value, n.Unit)
 	}
 	for _, c := range r.Charts {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -111,7 +111,7 @@ func (a *app) show(f paper.Figure, r paper.Result, dir string) error {
 		if err := draw(c, name); err != nil {
 			return err
 		}
-		a.tell("  chart: %s", name)
+		a.print("  chart: %s", name)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 func TestAFigureOfThePaperIsRepeated(t *testing.T) {
 	var out, said bytes.Buffer
 	dir := t.TempDir()
-	code := run(t.Context(), []string{"paper", "strategies", "--runs", "1", "--results", dir},
+	code := run(t.Context(), []string{"paper", "--figures", "strategies", "--runs", "1", "--results", dir},
 		func(string) (string, bool) {
 			return "", false
 		}, &out, &said)

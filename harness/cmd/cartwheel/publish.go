@@ -13,20 +13,20 @@ import (
 	"cartwheel/harness/report"
 )
 
-// publishing says which files results are written to for a CI system, beside standard output.
-type publishing struct {
+// ciOutput says which files results are written to for a CI system, beside standard output.
+type ciOutput struct {
 	junit, summary string
 	results        []harness.Result
 }
 
-func (p *publishing) flags(f *pflag.FlagSet) {
+func (p *ciOutput) flags(f *pflag.FlagSet) {
 	f.StringVar(&p.junit, "junit", "", "also write the results to this file, as JUnit's XML")
 	f.StringVar(&p.summary, "summary", "",
 		"also append the results to this file, as Markdown, such as \"$GITHUB_STEP_SUMMARY\"")
 }
 
 // arguments returns the flags again, for a child that does the work.
-func (p *publishing) arguments() (args []string) {
+func (p *ciOutput) arguments() (args []string) {
 	if p.junit != "" {
 		args = append(args, "--junit", p.junit)
 	}
@@ -36,8 +36,8 @@ func (p *publishing) arguments() (args []string) {
 	return args
 }
 
-// tellResult prints a result, and keeps it for publish.
-func (a *app) tellResult(res harness.Result) error {
+// printResult prints a result, and keeps it for publish.
+func (a *app) printResult(res harness.Result) error {
 	a.ci.results = append(a.ci.results, res)
 	return report.Text(a.out, res)
 }

@@ -34,7 +34,7 @@ type reader struct {
 	node    harness.NodeID
 }
 
-func (o foreign) newReadBack(m checker.Model) *readBack {
+func (o modelCheck) newReadBack(m checker.Model) *readBack {
 	return &readBack{
 		model: m, initial: o.initial, keys: map[string]*keyWrites{}, open: map[reader]int{},
 	}

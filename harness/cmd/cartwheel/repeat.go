@@ -19,14 +19,14 @@ import (
 // only sometimes.
 func (a *app) repeat(c *cobra.Command, k suite.Knobs, count int, verbose bool) error {
 	if suite.Exact(k.Cluster) {
-		return fmt.Errorf("%w: --count %d: on the %s cluster a seed is one history; \"cartwheel sim\" runs many seeds", errUsage, count, k.Cluster)
+		return fmt.Errorf("%w: --count %d: on the %s cluster a seed always gives the same history; \"cartwheel sim\" runs many seeds", errUsage, count, k.Cluster)
 	}
 	var verdicts []harness.Verdict
 	var errs []error
 	err := campaign.Campaign[int, harness.Verdict]{
 		Tests: campaign.Range(1, count),
 		Pool: campaign.Workers(1, func(_ context.Context, n int) (harness.Verdict, error) {
-			a.tell("run %d of %d", n, count)
+			a.print("run %d of %d", n, count)
 			err := a.test(c, k, verbose)
 			if a.verdict == "" { // the run did not start, and another would not either
 				return "", err
@@ -61,13 +61,13 @@ func (a *app) printRate(verdicts []harness.Verdict, planned int) {
 	}
 	known, failed, bad := len(verdicts)-counts[harness.Unknown], counts[harness.Invalid], "invalid"
 	if plan.MustFind() {
-		bad = "found"
+		bad = "failed as expected"
 	}
 	lo, hi := seeds.Interval(failed, known)
-	a.tell("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
+	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
 		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, bad)
-	a.tell("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), unknown ones left out", 100*lo, 100*hi)
+	a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), unknown ones left out", 100*lo, 100*hi)
 	if known > 0 {
-		a.tell("figure repro_rate %.4f 1", float64(failed)/float64(known))
+		a.figure("repro_rate %.4f 1", float64(failed)/float64(known))
 	}
 }

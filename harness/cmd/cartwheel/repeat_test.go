@@ -11,7 +11,7 @@ import (
 
 func TestARunIsRepeatedAndItsRateTold(t *testing.T) {
 	results := t.TempDir()
-	code, out, stderr := cartwheel(nil, "test", "--count", "2", "--cluster", "sim-ties",
+	code, out, stderr := cartwheel(nil, "test", "--figures", "--count", "2", "--cluster", "sim-ties",
 		"--workload", "register-weak",
 		"--nemesis", "partition", "--time", "12s", "--seed", "1", "--results", results)
 	if code != exitInvalid {
@@ -19,7 +19,7 @@ func TestARunIsRepeatedAndItsRateTold(t *testing.T) {
 	}
 	for _, want := range []string{
 		"run 2 of 2",
-		"FOUND, AS IT MUST BE: 2 of 2 runs: 0 valid, 0 unknown, 2 found", "between 34.2 % and 100.0 %",
+		"EXPECTED FAILURE: 2 of 2 runs: 0 valid, 0 unknown, 2 failed as expected", "between 34.2 % and 100.0 %",
 		"figure repro_rate 1.0000 1",
 	} {
 		if !strings.Contains(out, want) {
@@ -40,7 +40,7 @@ func TestARunIsRepeatedAndItsRateTold(t *testing.T) {
 
 func TestRunsOfWhichNothingIsKnownDoNotCount(t *testing.T) {
 	var b strings.Builder
-	a := &app{out: &b}
+	a := &app{out: &b, figures: true}
 	a.printRate([]harness.Verdict{harness.Valid, harness.Unknown, harness.Invalid, harness.Valid}, 4)
 	if want := "figure repro_rate 0.3333 1"; !strings.Contains(b.String(), want) ||
 		!strings.Contains(b.String(), "1 unknown") {

@@ -38,7 +38,7 @@ twice.
 
 A simulated run must give the same history again, byte for byte; otherwise the first different
 line is printed. A run in Docker repeats operations and faults, but not their timing, so only its
-verdict counts. If the run had a planted bug, name it with --mutant.
+verdict counts. If the run had a seeded bug, name it with --mutant.
 
 The exit code is the verdict of the new run, or 255 if a simulated run gave another history.`,
 		Example: `  cartwheel replay results/latest
@@ -59,8 +59,8 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 			if isSeed && (r.Cluster != "" && !suite.Simulated(r.Cluster) || r.Image != "") {
 				return fmt.Errorf("%w: a seed runs only on the simulated cluster", errUsage)
 			}
-			if store := otherStore(args[0]); p.Wanted() && !isSeed && store != "" {
-				return misplaced(p, store)
+			if store := thirdPartyStore(args[0]); p.Wanted() && !isSeed && store != "" {
+				return errNotReference(p, store)
 			}
 			if p.Wanted() && (isSeed || simulated(args[0], r.Cluster)) {
 				again := []string{
@@ -75,7 +75,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 			if isSeed {
 				return a.replaySeed(c.Context(), s, seed, r)
 			}
-			r.Path, r.Overlay, r.Program = args[0], p.Overlay, called(os.Args[0])
+			r.Path, r.Overlay, r.Program = args[0], p.Overlay, programName(os.Args[0])
 			return a.replay(c.Context(), r)
 		},
 	}
@@ -86,7 +86,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 		", ")+" (default: where it ran before)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")
 	f.StringVar(&r.Image, "image", "",
-		"container image of the store (default: built here, with the store of cartwheel)")
+		"container image of the store (default: the target's own)")
 	bugFlags(f, &p)
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	return c
@@ -120,18 +120,18 @@ func (a *app) replay(ctx context.Context, r suite.Replaying) error {
 	if err := report.Text(a.out, out.Result); err != nil {
 		return err
 	}
-	a.tell("stored: %s, seed %d, in the %s world", strings.ToUpper(out.Stored.Word(out.Verdict)),
+	a.print("stored: %s, seed %d, on the %s cluster", strings.ToUpper(out.Stored.Word(out.Verdict)),
 		out.Stored.Seed, out.Stored.World)
 	switch {
 	case out.Exact() || out.Inexact != "" && out.Difference == "":
-		a.tell("EQUAL: the history is the same byte for byte, %d lines", out.Lines)
+		a.print("EQUAL: the history is the same byte for byte, %d lines", out.Lines)
 	case out.Inexact != "":
-		a.tell("not compared: %s; the histories part at %s", out.Inexact, out.Difference)
+		a.print("not compared: %s; the histories diverge at %s", out.Inexact, out.Difference)
 	default:
-		a.tell("DIFFERENT at %s", out.Difference)
-		why := "two plays of this build differ as well: the simulation does not repeat itself, which is a bug of it or of the store"
+		a.print("DIFFERENT at %s", out.Difference)
+		why := "two runs of this build differ as well: the simulation is not deterministic, which is a bug in it or in the store"
 		if out.Repeats {
-			why = "this build repeats itself: another one made the folder, from other source or with a planted bug (--mutant, --overlay)"
+			why = "this build is deterministic, so another one made the folder, from other source or with a seeded bug (--mutant, --overlay)"
 		}
 		return fmt.Errorf("%w: %s", errDiffers, why)
 	}
@@ -146,15 +146,15 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 	if err := s.Check(0); err != nil {
 		return err
 	}
-	play := func(results string, procs int) (harness.Result, []byte, error) {
+	runOnce := func(results string, procs int) (harness.Result, []byte, error) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
 		k, h := s.Test(seed), r.Hooks
 		var got bytes.Buffer
-		k.Results, h.Journal = results, &got
+		k.Results, k.Program, h.Journal = results, programName(os.Args[0]), &got
 		res, err := suite.Run(ctx, k, h)
 		return res, got.Bytes(), err
 	}
-	res, first, err := play(r.Results, runtime.GOMAXPROCS(0))
+	res, first, err := runOnce(r.Results, runtime.GOMAXPROCS(0))
 	if err != nil {
 		a.verdict = res.Verdict
 		return err
@@ -162,21 +162,21 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 	if err := report.Text(a.out, res); err != nil {
 		return err
 	}
-	_, second, err := play("", 1+runtime.GOMAXPROCS(0)%4)
+	_, second, err := runOnce("", 1+runtime.GOMAXPROCS(0)%4)
 	if err != nil {
 		a.verdict = res.Verdict
 		return err
 	}
 	if !suite.Exact(s.Test(seed).Cluster) {
-		a.tell("not compared: with --ties things happen at once, and their order is not repeated")
+		a.print("not compared: with --ties things happen at once, and their order is not repeated")
 		a.verdict = res.Verdict
 		return nil
 	}
 	if d := suite.Difference(first, second); d != "" {
-		a.tell("DIFFERENT at %s", d)
-		return fmt.Errorf("%w: two plays of seed %d are not the same, which is a bug of the simulation or of the store", errDiffers, seed)
+		a.print("DIFFERENT at %s", d)
+		return fmt.Errorf("%w: two runs of seed %d are not the same, which is a bug in the simulation or in the store", errDiffers, seed)
 	}
-	a.tell("EQUAL: two plays gave the same history byte for byte, %d lines", bytes.Count(first,
+	a.print("EQUAL: two runs gave the same history byte for byte, %d lines", bytes.Count(first,
 		[]byte("\n")))
 	a.verdict = res.Verdict
 	return nil

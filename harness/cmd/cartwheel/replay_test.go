@@ -63,7 +63,7 @@ func TestAStoredRunIsPlayedAgain(t *testing.T) {
 				rewrite(t, dir, "verdict.json", `"world": "sim"`, `"world": "docker"`)
 			},
 			args: []string{"--cluster", "sim"},
-			code: exitInvalid, says: "stored: FOUND, AS IT MUST BE, seed 2, in the docker world",
+			code: exitInvalid, says: "stored: EXPECTED FAILURE, seed 2, on the docker cluster",
 		},
 		{
 			name: "cut short",

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// revisionImage builds the image of our own store as it is in a commit, tag or branch.
+// revisionImage builds the image of the reference store as it is in a commit, tag or branch.
 func revisionImage(ctx context.Context, revision string) (image string, err error) {
 	dir, err := os.MkdirTemp("", "cartwheel-revision-")
 	if err != nil {

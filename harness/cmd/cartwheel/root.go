@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/k8s/play"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/screen"
@@ -38,13 +39,17 @@ type app struct {
 	lookup  func(string) (string, bool) // reads environment variables
 	out     io.Writer
 	err     io.Writer
-	verdict harness.Verdict // set by commands that judge
-	ci      publishing      // set by those that also write results for CI systems
+	verdict harness.Verdict // set by commands that check a history
+	ci      ciOutput        // set by those that also write results for CI systems
 	k8s     play.Options    // set by those that use Kubernetes
+	figures bool            // print measurements for benchmarks
 }
 
 // errUsage marks wrong arguments.
 var errUsage = program.ErrUsage
+
+// withoutClass removes the texts of errors that only choose the exit code. The cause follows them.
+var withoutClass = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrKnobs.Error()+": ", "")
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so
 // even if the harness failed, too: a bug that was found matters more.
@@ -56,7 +61,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
 	if err != nil {
-		a.say("error: %s", plaintext.Indent(err.Error(), "  "))
+		a.say("error: %s", plaintext.Indent(withoutClass.Replace(err.Error()), "  "))
 	}
 	switch {
 	case a.verdict == harness.Invalid:
@@ -64,7 +69,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	case errors.Is(err, errUsage), errors.Is(err, suite.ErrKnobs),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
 		if takesRun(c) && errors.Is(err, fs.ErrNotExist) {
-			a.say("\"cartwheel test\" makes a run's folder below --results and prints its name; the newest is results/latest")
+			a.say("name a folder that \"cartwheel test\" has written; the newest is results/latest")
 		}
 		a.say("see: %s --help", c.CommandPath())
 		return exitUsage
@@ -86,22 +91,34 @@ func takesRun(c *cobra.Command) bool {
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "cartwheel",
-		Short: "Test a distributed store under faults",
-		Long: `Cartwheel tests a distributed store. It starts a cluster, lets clients write and read while
-faults strike, records every operation, and checks whether the store kept its promises.
+		Short: "Test a distributed store with fault injection",
+		Long: `Cartwheel is a Jepsen-style fault-injection harness. It starts a cluster, runs concurrent clients
+while it injects faults, records every operation, and checks the history against the store's
+consistency model.
 
-Begin with "cartwheel doctor" and "cartwheel test". Without Docker: "cartwheel test --cluster sim".
+Begin with "cartwheel doctor", "cartwheel targets" and "cartwheel test --target etcd". Without
+Docker, "cartwheel test --cluster sim" tests the reference store in deterministic simulation.
 
-Exit codes: 0 valid, 1 invalid (the store broke a promise), 2 unknown (the run does not prove
-enough), 254 wrong usage, 255 the harness itself failed.
+Which command answers which question:
+  COMMAND          STORE      RUNS                    QUESTION
+  test             any        one, real or simulated  does the store meet its guarantees?
+  sim              reference  many simulated seeds    does any seed fail? Stops at the first
+  hunt             reference  as sim, all workloads   which failures are there, and how often?
+  mutants          reference  with seeded bugs        do the checkers detect known bugs?
+  hunt --coverage  reference  as hunt                 which lines of the store does no run execute?
+  coverage         any        none; reads results     which faults were tested with which workloads?
+
+Exit codes: 0 valid, 1 invalid (the store violated a guarantee), 2 unknown (the run is inconclusive),
+254 wrong usage, 255 the harness itself failed.
 
 Every flag can also be set by an environment variable: --time by CARTWHEEL_TIME. With NO_COLOR or CI
-set, a terminal gets the same plain lines as a log.`,
+set, a terminal gets the same plain lines as a log. For benchmarks, --figures adds measurements as
+lines "figure NAME VALUE UNIT".`,
 		Version:      build.Version(),
 		SilenceUsage: true, SilenceErrors: true,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("%w: no command %q", errUsage, args[0])
+				return fmt.Errorf("%w: there is no command %q", errUsage, args[0])
 			}
 			return nil
 		},
@@ -112,6 +129,9 @@ set, a terminal gets the same plain lines as a log.`,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}
 	root.SetVersionTemplate(build.Template)
+	root.SetUsageFunc(usage)
+	root.PersistentFlags().BoolVar(&a.figures, "figures", false, "print measurements for benchmarks")
+	_ = root.PersistentFlags().MarkHidden("figures") // the help text above describes it
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
@@ -137,8 +157,8 @@ func arguments(check cobra.PositionalArgs) cobra.PositionalArgs {
 		case err == nil:
 			return nil
 		case some:
-			return fmt.Errorf("%w: %s takes %s, got %d arguments", errUsage, c.Name(), takes,
-				len(args))
+			return fmt.Errorf("%w: %s takes %s, got %s", errUsage, c.Name(), takes,
+				story.Count(len(args), "argument", "arguments"))
 		}
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
@@ -169,9 +189,16 @@ func (a *app) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(plaintext.Writer(a.err), format+"\n", args...)
 }
 
-// tell prints a result to standard output.
-func (a *app) tell(format string, args ...any) {
+// print writes a result to standard output.
+func (a *app) print(format string, args ...any) {
 	_, _ = fmt.Fprintf(plaintext.Writer(a.out), format+"\n", args...)
+}
+
+// figure prints a measurement as "figure NAME VALUE UNIT", if --figures is set.
+func (a *app) figure(format string, args ...any) {
+	if a.figures {
+		a.print("figure "+format, args...)
+	}
 }
 
 // logger returns the harness's logger, which writes to w.

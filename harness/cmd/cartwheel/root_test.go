@@ -105,7 +105,7 @@ func TestExitCodes(t *testing.T) {
 		{name: "no runs", args: []string{"test", "--count", "0"}, code: exitUsage, says: "--count"},
 		{
 			name: "one history again", args: []string{"test", "--count", "2", "--cluster", "sim"},
-			code: exitUsage, says: "a seed is one history",
+			code: exitUsage, says: "a seed always gives the same history",
 		},
 		{name: "no results", args: []string{"coverage", empty}, code: exitUsage, says: "coverage"},
 		{

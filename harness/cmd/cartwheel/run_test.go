@@ -91,7 +91,7 @@ func TestInterruptedRunIsUnknownAndToldAll(t *testing.T) {
 func verdictLine(out string) string {
 	for line := range strings.Lines(out) {
 		if word, _, ok := strings.Cut(line, ": "); ok && (word == "VALID" || word == "INVALID" ||
-			word == "UNKNOWN" || word == "FOUND, AS IT MUST BE") {
+			word == "UNKNOWN" || word == "EXPECTED FAILURE") {
 			return line
 		}
 	}

@@ -26,8 +26,8 @@ func (a *app) searchCommand() *cobra.Command {
 	}
 }
 
-// searching makes checkers run long searches in child processes of this program.
-func searching(ctx context.Context) context.Context {
+// withChildSearch makes checkers run long searches in child processes of this program.
+func withChildSearch(ctx context.Context) context.Context {
 	program, err := os.Executable()
 	if err != nil {
 		return ctx

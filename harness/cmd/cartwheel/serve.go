@@ -47,7 +47,7 @@ server. Only this machine can reach it; from another one, forward the port: ssh 
 				return fmt.Errorf("%w: %w: another --addr may be free, 127.0.0.1:0 is", errUsage,
 					err)
 			}
-			a.tell("http://%s/ shows %s; interrupt to end", l.Addr(), results)
+			a.print("http://%s/ shows %s; interrupt to end", l.Addr(), results)
 			return serve(c.Context(), l, handler)
 		},
 	}

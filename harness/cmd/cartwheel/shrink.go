@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
@@ -22,8 +23,9 @@ import (
 // liveBudget is the default time for a search on real machines, where each try takes a whole run.
 const liveBudget = 15 * time.Minute
 
-// otherStore returns the name of the store that a folder's run tested, or "" if it was ours.
-func otherStore(dir string) string {
+// thirdPartyStore returns the name of the store that a folder's run tested, or "" for the reference
+// store.
+func thirdPartyStore(dir string) string {
 	stored, _ := runner.Stored(dir) // the command that runs it reports errors
 	if stored.Plan.Terms.Promise == "" {
 		return ""
@@ -36,16 +38,16 @@ func (a *app) shrinkCommand() *cobra.Command {
 	var p program.Bug
 	c := &cobra.Command{
 		Use:   "shrink FOLDER",
-		Short: "Make a failing run as small as possible",
+		Short: "Shrink a failing run to a minimal counterexample",
 		Long: `Repeats a failing run on the simulated cluster with fewer faults, clients, keys, nodes and
 operations, while the same checker still reports the same kind of anomaly. It writes the smallest
 run into a new folder. Press Ctrl-C to end the search early and keep the smallest run so far.
 
 A simulated run is repeated exactly. A run in Docker is simulated with the same faults and
-operations and a few seeds, which may not show the anomaly again. If the run had a planted bug,
+operations and a few seeds, which may not show the anomaly again. If the run had a seeded bug,
 name it with --mutant.
 
-A run of another store (--target, --attach) is repeated on its real nodes, with fewer and shorter
+A run of a third-party store (--target, --attach) is repeated on its real nodes, with fewer and shorter
 faults and a shorter load. This takes minutes, because each try is a whole run and may be repeated.
 
 Exit codes: 0 the smaller run shows the anomaly, 2 the anomaly did not show again, 254 there is
@@ -55,10 +57,10 @@ nothing to shrink, 255 the harness itself failed.`,
   cartwheel shrink --budget 0s results/latest   # only repeat it`,
 		Args: arguments(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
-			s.Path, s.Program = args[0], called(os.Args[0])
-			if store := otherStore(s.Path); store != "" {
+			s.Path, s.Program = args[0], programName(os.Args[0])
+			if store := thirdPartyStore(s.Path); store != "" {
 				if p.Wanted() {
-					return misplaced(p, store)
+					return errNotReference(p, store)
 				}
 				if !c.Flags().Changed("budget") {
 					s.Budget = liveBudget
@@ -74,7 +76,7 @@ nothing to shrink, 255 the harness itself failed.`,
 	}
 	f := c.Flags()
 	f.DurationVar(&s.Budget, "budget", time.Minute, "time for the search, "+liveBudget.String()+
-		" for another store; 0s only repeats the run")
+		" for a third-party store; 0s only repeats the run")
 	f.StringVar(&s.Anomaly, "anomaly", "",
 		"kind of anomaly to look for (default: the first one in the report)")
 	f.StringVar(&s.Results, "results", "results", "folder for results")
@@ -112,7 +114,8 @@ func (a *app) shrink(ctx context.Context, s suite.Shrinking) error {
 	end := "the time is up: a larger --budget may shrink it further"
 	switch {
 	case out.Outcome.Minimal && out.Chances > 0:
-		end = fmt.Sprintf("no single part can be removed, tried %d times each", out.Chances)
+		end = fmt.Sprintf("no single part can be removed, tried %s each",
+			story.Count(out.Chances, "time", "times"))
 	case out.Outcome.Minimal:
 		end = "no single part can be removed"
 	case ctx.Err() != nil:

@@ -94,7 +94,7 @@ func (a *app) reportFailures(ctx context.Context, s search.Search, r *hunt.Resul
 		}
 		k := s.Test(g.First.Seed)
 		k.Overlay = s.Bug.Overlay
-		a.tell("\n%s, in seed %d:", g.Kind, k.Seed)
+		a.print("\n%s, in seed %d:", g.Kind, k.Seed)
 		args := slices.Concat(k.Arguments(), s.Bug.BuiltFlags(), []string{"--results", results})
 		_, err := program.Delegate(ctx, a.out, a.err, cmp.Or(s.Program, self), args...)
 		if err != nil {

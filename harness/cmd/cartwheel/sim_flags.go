@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -46,7 +47,7 @@ func searchFlags(c *cobra.Command, s *search.Search) {
 }
 
 func notSimulated(flag string) error {
-	return fmt.Errorf(`%s is for "cartwheel test": a simulation has no real nodes and no other store`,
+	return fmt.Errorf(`%s is for "cartwheel test": a simulation has no real nodes and no third-party store`,
 		flag)
 }
 
@@ -65,7 +66,8 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 		return fmt.Errorf("%w: %w", errUsage, notSimulated("--cluster "+cluster))
 	}
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.Flags, s.Say, s.Print = seedArgs(s.Settings), a.say, a.tell
+	s.Flags, s.Say, s.Print, s.Figure = seedArgs(s.Settings), a.say, a.print, a.figure
+	s.Knobs.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }
 
@@ -78,12 +80,12 @@ func seedFlags(f *pflag.FlagSet, s *search.Settings) []string {
 		"what clients do; seeds alternate among them: "+strings.Join(suite.Workloads(),
 			", ")+", several at once and with other quorums as in cart.r1.w3+register, or \"all\" that a correct store passes")
 	own.StringVar(&s.Knobs.Nemesis, "nemesis", "partition,pause",
-		"faults: "+strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
+		"faults to inject: "+strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
 	own.DurationVar(&s.Knobs.Time, "time", 20*time.Second, "length of the load, in virtual time")
-	own.Float64Var(&s.Knobs.Rate, "rate", 15, "operations a second of all clients together")
+	own.Float64Var(&s.Knobs.Rate, "rate", 15, "operations per second, of all clients together")
 	own.IntVar(&s.Knobs.Nodes, "nodes", 5, "number of nodes")
 	own.IntVar(&s.Knobs.Concurrency, "concurrency", 0,
-		"number of clients that work at the same time (default: twice the nodes)")
+		"number of concurrent clients (default: twice the nodes)")
 	storeFlags(own, &s.Knobs, true)
 	own.BoolVar(&s.GRPC, "grpc", false,
 		"use real gRPC over simulated sockets: slower, but it tests the store's network code, too")

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 func TestASearchRunsItsSeedsAndSumsUp(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	code, out, stderr := cartwheel(nil, "sim", "--seeds", "4", "--time", "20s", "--rate", "60",
-		"--nemesis", "partition", "--workers", "2", "--allow-unknown")
+		"--nemesis", "partition", "--workers", "2", "--allow-unknown", "--figures")
 	if code != exitValid || !strings.Contains(out, "VALID: 4 seeds") || !strings.Contains(out,
 		"figure sim_seeds_per_minute ") {
 		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
@@ -44,8 +44,9 @@ func TestASearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 		"sim", "--seeds", "40", "--rate", "100",
 		"--workers", "1", "--first", "7",
 	}, args...)...)
-	if code != exitInvalid || !strings.Contains(out, " FOUND, AS IT MUST BE: ") ||
-		!strings.Contains(out, "\nFOUND, AS IT MUST BE: ") || strings.Contains(out, "INVALID") ||
+	if code != exitInvalid || !strings.Contains(out, " EXPECTED FAILURE: ") ||
+		!strings.Contains(out, "\nEXPECTED FAILURE: ") || strings.Contains(out, "INVALID") ||
+		strings.Contains(out, "\nfigure ") ||
 		!strings.Contains(out, "not-linearizable") {
 		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
@@ -114,7 +115,7 @@ func TestASearchLeavesReportsAndResultsForCI(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"junit.xml":            `name="found: lost-writes: lost-write"`,
-		"job.md":               "- 2 of 2 seeds tried: 0 valid, 0 unknown, 0 failures, 2 found",
+		"job.md":               "- 2 of 2 seeds tried: 0 valid, 0 unknown, 0 failures, 2 expected failures",
 		"latest/index.html":    "lost-write",
 		"latest/schedule.json": "[]",
 	} {
@@ -131,7 +132,7 @@ func TestAHuntFindsAPlantedBug(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "hunt", "--mutant", "M14", "--workload", "cart", "--seeds",
 		"2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())
 	if code != exitInvalid || !strings.Contains(out, "--mutant M14\n") ||
-		!strings.Contains(out, "FOUND, AS IT MUST BE: 2 of 2 seeds") {
+		!strings.Contains(out, "EXPECTED FAILURE: 2 of 2 seeds") {
 		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	cartwheelstore "cartwheel/harness/target/cartwheel"
 	"cartwheel/internal/plaintext"
 )
 
@@ -52,10 +53,11 @@ func targetFlags(f *pflag.FlagSet, k *suite.Knobs) {
 		&k.Promises,
 		"promises",
 		"",
-		"what another store promises: "+strings.Join(promises,
-			", ")+" (default: what its description says)",
+		"the consistency model to check a third-party store against: "+strings.Join(promises,
+			", ")+" (default: the target's)",
 	)
-	f.Var((*list)(&k.Settings), "set", "setting of another store, as NAME=VALUE; may be repeated")
+	f.Var((*list)(&k.Settings), "set",
+		`setting of any store, the reference store too, as NAME=VALUE; may be repeated; "cartwheel targets NAME" lists them`)
 }
 
 // A list is a flag that may be repeated. It joins its values with commas.
@@ -74,7 +76,7 @@ func (l *list) Set(value string) error {
 func (a *app) targetsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "targets [NAME]",
-		Short: "List the stores that can be tested, or tell what is known of one",
+		Short: "List the stores that can be tested, or describe one",
 		Args:  arguments(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			var b strings.Builder
@@ -83,7 +85,7 @@ func (a *app) targetsCommand() *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("%w: %w", errUsage, err)
 				}
-				tellStore(&b, s, suite.Quoted(args[0]))
+				describeStore(&b, s, suite.Quoted(args[0]))
 			} else if err := listStores(&b); err != nil {
 				return err
 			}
@@ -100,7 +102,7 @@ func listStores(b *strings.Builder) error {
 	}
 	for _, s := range all {
 		fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
-		fmt.Fprintf(b, "  promises  %s\n", promised(s.Promise))
+		fmt.Fprintf(b, "  model     %s\n", describeModel(s.Promise))
 		if text := tried(s); text != "" {
 			fmt.Fprintf(b, "  tried     %s\n", text)
 		}
@@ -110,7 +112,7 @@ func listStores(b *strings.Builder) error {
 		}
 		fmt.Fprintf(b, "  try       %s\n\n", s.Trial(s.Name, ""))
 	}
-	b.WriteString("\"cartwheel targets NAME\" tells what is known of a store.\n" +
+	b.WriteString("\"cartwheel targets NAME\" describes a store.\n" +
 		"Yours: docs/YOUR-STORE.md shows how to test a store that is not here, in five minutes.\n")
 	return nil
 }
@@ -123,15 +125,15 @@ func tried(s target.Store) string {
 	return s.Tried
 }
 
-// tellStore writes the page of a store, which has this name on the command line.
-func tellStore(b *strings.Builder, s target.Store, name string) {
+// describeStore writes the page of a store, which has this name on the command line.
+func describeStore(b *strings.Builder, s target.Store, name string) {
 	fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
 	if text := tried(s); text != "" {
 		fmt.Fprintf(b, "\nTried\n  %s\n", text)
 	}
-	fmt.Fprintf(b, "\nPromises\n  %s\n", promised(s.Promise))
+	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Promise))
 	for _, w := range s.Weaker {
-		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, promised(w.Promise))
+		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, describeModel(w.Promise))
 	}
 	if len(s.Weaker) > 0 {
 		b.WriteString("  Runs expect the first. --promises NAME expects another.\n")
@@ -148,6 +150,10 @@ func tellStore(b *strings.Builder, s target.Store, name string) {
 			fmt.Fprintf(b, "    with --attach the default is %s\n", o.Attached)
 		}
 	}
+	if s.Name == target.OwnName {
+		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", columns(cartwheelstore.SettingNames()))
+		fmt.Fprintf(b, "\nWorkloads, which docs/WORKLOADS.md explains\n%s", columns(suite.Workloads()))
+	}
 	if len(s.Published) > 0 {
 		b.WriteString("\nPublished\n")
 	}
@@ -158,7 +164,7 @@ func tellStore(b *strings.Builder, s target.Store, name string) {
 		}
 	}
 	if len(s.Prepare) > 0 {
-		b.WriteString("\nNodes that run already need this once\n")
+		b.WriteString("\nWith --attach, run this once beforehand\n")
 	}
 	for _, command := range s.Prepare {
 		fmt.Fprintf(b, "  %s\n", strings.ReplaceAll(command, "\n", "\n  "))
@@ -166,14 +172,14 @@ func tellStore(b *strings.Builder, s target.Store, name string) {
 	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(places(s), ", "), s.Trial(name, ""))
 }
 
-// promised explains a promise.
-func promised(p harness.Promise) string {
+// describeModel explains a consistency model.
+func describeModel(p harness.Promise) string {
 	for _, c := range harness.Claims() {
 		if c.Promise == p {
 			return string(c.Promise) + ": " + c.Doc
 		}
 	}
-	return "as its workloads say, see docs/GUARANTEES.md"
+	return "depends on the workload, see docs/GUARANTEES.md"
 }
 
 // values shows how a setting is set.
@@ -184,10 +190,10 @@ func values(s target.Setting) string {
 // places lists where a store can run.
 func places(s target.Store) (all []string) {
 	if s.Pods != nil {
-		all = append(all, fmt.Sprintf("containers, %d of them", s.Nodes))
+		all = append(all, fmt.Sprintf("%d new containers", s.Nodes))
 	}
 	if s.Simulate != nil {
 		all = append(all, "simulation")
 	}
-	return append(all, "containers that run already (--attach)")
+	return append(all, "existing containers (--attach)")
 }

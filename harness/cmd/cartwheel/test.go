@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,23 +32,28 @@ func (a *app) testCommand() *cobra.Command {
 	var mutant string
 	c := &cobra.Command{
 		Use:   "test",
-		Short: "Test a store: run clients and faults, then give a verdict",
-		Long: `Starts a cluster and lets clients work on it while faults strike. Then it heals all faults,
-reads every replica, and checks the recorded history. It writes a report into results/latest.
+		Short: "Run a workload against a store, inject faults, and check the history",
+		Long: `Starts a cluster and runs concurrent clients against it (the workload) while the nemesis injects
+faults. Then it heals all faults, reads the final state from every node, and checks the recorded
+history against the store's consistency model. The report is written to results/latest.
 
-Press Ctrl-C once to end the load early: the command still heals and stops the cluster, and writes
-the report. Press it twice to quit at once; "cartwheel clean" then removes what is left.
+--target chooses the store: one that "cartwheel targets" lists, or your own, described in a YAML
+file (docs/YOUR-STORE.md). The default is the reference store, a Dynamo-style store that is part
+of this project.
 
-` + workloadsHelp(),
-		Example: `  cartwheel test --workload cart --nemesis partition --time 30s
-  cartwheel test --workload register --nemesis partition,pause --time 2m --seed 7
-  cartwheel test --schedule results/latest/schedule.json --seed 7   # the same faults again
+` + workloadsHelp() + `
 
-  cartwheel test --target etcd --workload register --nemesis partition,kill
+Press Ctrl-C once to end the load early: the command still heals the faults, stops the cluster and
+writes the report. Press it twice to quit at once; "cartwheel clean" then removes what is left.`,
+		Example: `  cartwheel test --target etcd --workload register --nemesis partition,kill
   cartwheel test --target ./my-store.yaml --workload set            # a store described in a file
   cartwheel test --attach my-compose-project --client ./client.py --nemesis partition,pause
   cartwheel test --attach k8s:shop/statefulset/etcd --target etcd --nemesis partition,kill
-  cartwheel test --nodes-at n1=10.0.0.1:6379,n2=10.0.0.2:6379 --target redis --nemesis none`,
+  cartwheel test --nodes-at n1=10.0.0.1:6379,n2=10.0.0.2:6379 --target redis --nemesis none
+
+  cartwheel test --workload cart --nemesis partition --time 30s     # the reference store
+  cartwheel test --cluster sim --workload register --seed 7         # simulated, without Docker
+  cartwheel test --schedule results/latest/schedule.json --seed 7   # the same faults again`,
 		Args: arguments(func(c *cobra.Command, args []string) error {
 			if len(args) == 1 && k.Capture == suite.CaptureAll {
 				return fmt.Errorf("write the filter after a =, as in --capture='%s'", args[0])
@@ -61,14 +65,14 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 			if c.Flags().Changed("capture") && k.Capture == "" {
 				return fmt.Errorf("%w: --capture= needs a filter: leave the = out to record all packets", errUsage)
 			}
-			if err := meant(c.Flags(), "time", "nodes", "concurrency", "read-quorum",
+			if err := refuseZero(c.Flags(), "time", "nodes", "concurrency", "read-quorum",
 				"write-quorum", "count", "startup", "timeout", "notice", "settle"); err != nil {
 				return err
 			}
-			if err := unsaid(c.Flags(), &k); err != nil {
+			if err := setDependentDefaults(c.Flags(), &k); err != nil {
 				return err
 			}
-			k.Program = called(os.Args[0])
+			k.Program = programName(os.Args[0])
 			if grpc {
 				if !suite.Simulated(k.Cluster) {
 					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway",
@@ -78,12 +82,12 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 			}
 			switch {
 			case count > 1 && mutant != "":
-				return fmt.Errorf("%w: --count and --mutant: \"cartwheel mutants\" repeats hunts",
+				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"",
 					errUsage)
 			case count > 1:
 				return a.repeat(c, k, count, verbose)
 			case mutant != "":
-				return a.testPlanted(c, k, mutant, verbose)
+				return a.testMutant(c, k, mutant, verbose)
 			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
 				return a.testSimulated(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
 			}
@@ -91,13 +95,13 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 		},
 	}
 	f := c.Flags()
-	knobFlags(f, &k)
+	runFlags(f, &k)
 	targetFlags(f, &k)
-	paceFlags(f, &k)
+	timeoutFlags(f, &k)
 	f.StringVar(&mutant, "mutant", "", mutantUsage)
 	builtFlags(f, &k)
 	f.IntVar(&count, "count", 1,
-		"repeat the run this often, and print how often it fails, with a 95 % confidence interval")
+		"repeat the run this many times, and print how often it fails, with a 95 % confidence interval")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
 	f.StringVar(&k.Capture, "capture", "",
 		"record the packets of every node for Wireshark; --capture='FILTER' limits them, in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'")
@@ -109,40 +113,38 @@ the report. Press it twice to quit at once; "cartwheel clean" then removes what 
 	return c
 }
 
-// workloadsHelp lists the workloads: first those that most people want, each with its question.
+// workloadsHelp lists the workloads that most people want.
 func workloadsHelp() string {
 	var b strings.Builder
-	b.WriteString("Workloads, by the question that they answer:\n")
+	b.WriteString("Workloads for third-party stores:\n" + columns(kv.Names()))
+	b.WriteString("\nWorkloads for the reference store:\n")
 	for _, q := range suite.Questions() {
 		fmt.Fprintf(&b, "  %-15s %s\n", q.Workload, q.Asks)
 	}
-	list := func(title string, names []string) {
-		b.WriteString("\n" + title)
-		for i, name := range names {
-			if i%6 == 0 {
-				b.WriteString("\n ")
-			}
-			b.WriteString(" " + name)
-		}
-		b.WriteString("\n")
-	}
-	list("Experiments, which docs/WORKLOADS.md explains:", suite.Experiments())
-	list("Workloads for other stores:", kv.Names())
-	return strings.TrimSpace(b.String())
+	b.WriteString(`"cartwheel targets cartwheel" lists its other workloads and its settings.`)
+	return b.String()
 }
 
-// called returns how a printed command line should call this program: as it was called now. For
-// temporary builds it returns "", which stands for the program that "make build" makes.
-func called(name string) string {
-	if strings.HasPrefix(name, filepath.Clean(os.TempDir())+"/") || strings.HasSuffix(name,
-		".test") {
+// columns lists names in indented lines.
+func columns(names []string) (text string) {
+	for line := range slices.Chunk(names, 6) {
+		text += "  " + strings.Join(line, "  ") + "\n"
+	}
+	return text
+}
+
+// programName returns how a printed command line should call this program: as it was called now.
+// For the temporary builds of "go run" and "go test" it returns "", which stands for the program
+// that "make build" makes.
+func programName(called string) string {
+	if strings.Contains(called, "/go-build") || strings.HasSuffix(called, ".test") {
 		return ""
 	}
-	return name
+	return called
 }
 
-// unsaid sets defaults that depend on other flags.
-func unsaid(f *pflag.FlagSet, k *suite.Knobs) (err error) {
+// setDependentDefaults sets defaults that depend on other flags.
+func setDependentDefaults(f *pflag.FlagSet, k *suite.Knobs) (err error) {
 	if k.NodesAt != "" && !f.Changed("nemesis") {
 		k.Nemesis = "none" // the harness cannot cause faults on these nodes
 	}
@@ -155,33 +157,33 @@ func unsaid(f *pflag.FlagSet, k *suite.Knobs) (err error) {
 	return err
 }
 
-// knobFlags adds the flags that describe a run.
-func knobFlags(f *pflag.FlagSet, k *suite.Knobs) {
+// runFlags adds the flags that describe a run.
+func runFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	f.SetNormalizeFunc(quorumFlags)
-	f.StringVar(&k.Workload, "workload", "", "what clients do (default cart, with other stores register); \"cartwheel test --help\" lists them")
-	f.StringVar(&k.Nemesis, "nemesis", "partition", "faults, separated by commas: "+
+	f.StringVar(&k.Workload, "workload", "", "what clients do (default register for third-party stores, cart for the reference store); \"cartwheel test --help\" lists them")
+	f.StringVar(&k.Nemesis, "nemesis", "partition", "faults to inject, separated by commas: "+
 		strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
-	f.StringVar(&k.Cluster, "cluster", "docker", "where the store runs: "+
-		strings.Join(suite.Clusters(), ", "))
+	f.StringVar(&k.Cluster, "cluster", "docker", "where the nodes run: "+
+		strings.Join(suite.Clusters(), ", ")+"; only the reference store can be simulated")
 	f.DurationVar(&k.Time, "time", 30*time.Second,
-		"length of the load; without this flag it grows if --notice needs more")
+		"how long clients run; without this flag it grows if --notice needs more")
 	f.Uint64Var(&k.Seed, "seed", 0,
-		"number from which operations and faults are drawn; the same seed repeats them (default: a new one, printed first)")
+		"random seed for operations and faults; the same seed repeats them (default: a new one, printed first)")
 	f.IntVar(&k.Nodes, "nodes", 0,
-		"number of nodes (default: 5, or what the store says)")
+		"number of nodes (default: 5, or as the target specifies)")
 	f.IntVar(&k.Concurrency, "concurrency", 0,
-		"number of clients that work at the same time (default: twice the nodes)")
+		"number of concurrent clients (default: twice the nodes)")
 	f.Float64Var(&k.Rate, "rate", 0,
-		"operations a second of all clients together (default: the workload's)")
+		"operations per second, of all clients together (default: the workload's)")
 	storeFlags(f, k, false)
 	f.StringVar(&k.Results, "results", "results", "folder for results")
 	f.StringVar(&k.Image, "image", "",
-		"container image of the store (default: built here, with the store of cartwheel)")
+		"container image of the store (default: the target's own)")
 	f.StringVar(&k.Overlay, "overlay", "", overlayUsage)
 }
 
-// paceFlags adds the flags that say how long to wait for a store, and for what.
-func paceFlags(f *pflag.FlagSet, k *suite.Knobs) {
+// timeoutFlags adds the flags that say how long to wait for a store, and for what.
+func timeoutFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	f.DurationVar(&k.Pace.Startup, "startup", 0,
 		"how long a node may take until it serves, at the start and after a restart (default: the store's, or 5m)")
 	f.DurationVar(&k.Pace.Timeout, "timeout", 0,
@@ -208,13 +210,13 @@ func storeFlags(f *pflag.FlagSet, k *suite.Knobs, vary bool) {
 	f.IntVarP(&k.W, "write-quorum", "w", 0,
 		"replicas that must store a write (W; default: the workload's)")
 	f.StringVar(&k.Quorum, "quorum", "",
-		"which nodes count for quorums: strict, only the key's owners; sloppy, also stand-ins for owners that are down (default: the workload's)")
+		"which nodes count for quorums: strict, only the key's owners; sloppy, also fallback nodes for owners that are down (default: the workload's)")
 	f.StringVar(&k.Repair, "repair", "",
 		"read repair: async, blocking, none, sampled (default: the workload's)")
 	f.BoolVar(&k.NoAntiEntropy, "no-anti-entropy", false,
 		"switch anti-entropy off: only hints and read repair bring replicas up to date")
 	f.IntVar(&k.HintRate, "hint-rate", 0,
-		"bytes of hints a second that a node sends to one owner (default: the workload's, or else the store's)")
+		"bytes of hints per second that a node sends to one owner (default: the workload's, or else the store's)")
 	f.Uint64Var(&k.HintBytes, "hint-bytes", 0,
 		"bytes of hints that a node stores for others (default: the workload's, or else the store's)")
 	f.StringVar(&k.Durability, "durability", "",
@@ -237,9 +239,9 @@ func quorumFlags(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(name)
 }
 
-// testPlanted runs a test with a bug in the store. In containers the bug is in the store's image.
+// testMutant runs a test with a bug in the store. In containers the bug is in the store's image.
 // In a simulation the store is part of this program, which is therefore built again.
-func (a *app) testPlanted(c *cobra.Command, k suite.Knobs, mutant string, verbose bool) error {
+func (a *app) testMutant(c *cobra.Command, k suite.Knobs, mutant string, verbose bool) error {
 	p := program.Bug{Mutant: mutant}
 	if k.Overlay != "" || k.Image != "" {
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
@@ -256,15 +258,15 @@ func (a *app) testPlanted(c *cobra.Command, k suite.Knobs, mutant string, verbos
 	})
 }
 
-// testSimulated has a build with a bug do a simulated run.
+// testSimulated runs a simulation in a build of this program that has the bug.
 func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p program.Bug, verbose bool) error {
 	return a.withBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
-// meant refuses flags that were set to 0. Internally 0 means "use the default", which nobody who
-// types 0 wants.
-func meant(flags *pflag.FlagSet, names ...string) error {
+// refuseZero refuses flags that were set to 0. Internally 0 means "use the default", which nobody
+// who types 0 wants.
+func refuseZero(flags *pflag.FlagSet, names ...string) error {
 	var errs []error
 	for _, name := range names {
 		f := flags.Lookup(name)
@@ -304,7 +306,7 @@ func (a *app) test(c *cobra.Command, k suite.Knobs, verbose bool) error {
 	if err != nil && len(res.Plan.Nodes) == 0 {
 		return err // there was no run
 	}
-	return errors.Join(err, printed, a.tellResult(res))
+	return errors.Join(err, printed, a.printResult(res))
 }
 
 func (a *app) plan(p harness.Plan, dir string) error {

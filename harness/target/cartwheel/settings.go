@@ -80,11 +80,8 @@ func Set(o *harness.StoreOptions, name, text string) error {
 	rows := table(o, new(storenode.Config))
 	i := slices.IndexFunc(rows, func(s setting) bool { return s.name == name })
 	if i < 0 {
-		var names []string
-		for _, s := range rows {
-			names = append(names, s.name)
-		}
-		return fmt.Errorf("cartwheel has no setting %q, only %s", name, strings.Join(names, ", "))
+		return fmt.Errorf("cartwheel has no setting %q, only %s", name,
+			strings.Join(SettingNames(), ", "))
 	}
 	err := value(rows[i].field).Set(strings.ReplaceAll(text, "+", ","))
 	switch {
@@ -103,6 +100,14 @@ func Set(o *harness.StoreOptions, name, text string) error {
 		return fmt.Errorf("%s %s: %w", strings.ReplaceAll(name, "-", " "), text, err)
 	}
 	return nil
+}
+
+// SettingNames lists the names that [Set] accepts.
+func SettingNames() (names []string) {
+	for _, s := range table(new(harness.StoreOptions), new(storenode.Config)) {
+		names = append(names, s.name)
+	}
+	return names
 }
 
 // Changed lists the settings, as NAME=VALUE, with which [Set] turns base into o.

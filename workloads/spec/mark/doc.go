@@ -1,5 +1,5 @@
-// Package mark has what suites and command tell agree on. It imports nothing, so that tell is built
-// in seconds and speaks while the suites are still being built.
+// Package mark has the markers in the output of suites that command tell recognises. It imports
+// nothing, so that tell does not depend on the suites.
 package mark
 
 // How the output of a suite is marked, for programs that show several suites as one.
@@ -10,7 +10,7 @@ const (
 	Failed   = "!" // before a line about a spec that failed
 
 	// Head is the first row of the table.
-	Head = "| run | had to be | was | report |"
-	// HeadOfStores is the first row of a table about stores of others.
-	HeadOfStores = "| run | store | settings | faults | promised | had to be | was | report |"
+	Head = "| run | expected | actual | report |"
+	// HeadOfStores is the first row of a table about third-party stores.
+	HeadOfStores = "| run | store | settings | faults | model | expected | actual | report |"
 )

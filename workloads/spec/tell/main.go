@@ -10,8 +10,8 @@ import (
 )
 
 func main() {
-	signal.Ignore(os.Interrupt) // the suites end by it, and how is to be told
-	t := newTeller(screen.New(screen.Plain(os.Stdout, os.LookupEnv)), time.Now)
+	signal.Ignore(os.Interrupt) // the suites end by it, and their output is still wanted
+	t := newMerger(screen.New(screen.Plain(os.Stdout, os.LookupEnv)), time.Now)
 	if err := t.read(os.Stdin); err != nil { // "go test" has the exit code
 		fmt.Fprintln(os.Stderr, "error:", err)
 	}

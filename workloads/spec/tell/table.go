@@ -12,8 +12,8 @@ import (
 	"cartwheel/workloads/spec/mark"
 )
 
-// A row is a run. Its first cell is the name, and the last ones are what it was to show and showed,
-// and the report. Those between, if any, say more about it.
+// A row is a run. Its first cell is the name, and the last ones are the expected and the actual
+// verdict, and the report. Those between, if any, say more about it.
 type row []string
 
 func rowOf(line string) row {
@@ -24,17 +24,17 @@ func rowOf(line string) row {
 	return r
 }
 
-func (r row) run() string    { return r[0] }
-func (r row) had() string    { return r[len(r)-3] }
-func (r row) was() string    { return r[len(r)-2] }
-func (r row) report() string { return r[len(r)-1] }
+func (r row) run() string      { return r[0] }
+func (r row) expected() string { return r[len(r)-3] }
+func (r row) actual() string   { return r[len(r)-2] }
+func (r row) report() string   { return r[len(r)-1] }
 
 // rank sorts runs by how much one wants to see them: those that failed, the main ones, controls.
 func (r row) rank() int {
 	switch {
-	case strings.HasPrefix(r.was(), "FAILED"):
+	case strings.HasPrefix(r.actual(), "FAILED"):
 		return 0
-	case r.had() != "valid":
+	case r.expected() != "valid":
 		return 2
 	}
 	return 1

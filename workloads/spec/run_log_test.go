@@ -9,12 +9,12 @@ import (
 	"cartwheel/harness/runner"
 )
 
-func TestAStoryNamesWhomAFaultHits(t *testing.T) {
+func TestTheLogNamesTheTargetsOfAFault(t *testing.T) {
 	cut := harness.Fault{ID: "f1", Kind: "partition", Name: "isolate", Links: []harness.Link{
 		{From: "n1", To: "n2"}, {From: "n2", To: "n1"},
 	}}
 	var told strings.Builder
-	tell := story{&told, "cart"}.follow()
+	tell := runLog{&told, "cart"}.follow()
 	load := func(at time.Duration, note string, active ...harness.Fault) {
 		tell(runner.Progress{
 			Phase: harness.Load, Elapsed: at, Remaining: 30*time.Second - at, OK: 7, Note: note,
@@ -27,9 +27,9 @@ func TestAStoryNamesWhomAFaultHits(t *testing.T) {
 	load(1500*time.Millisecond, "", cut) // too soon
 	load(2*time.Second, "f1 healed: partition isolate")
 	want := strings.Join([]string{
-		"| load began", "| f1 injected: partition isolate, n1 ⇹ n2",
+		"~ load began", "| f1 injected: partition isolate, n1 ⇹ n2",
 		"~ load 1s of 30s, 0 operations/s, 7 ok, 0 failed, 0 unknown; partition isolate, n1 ⇹ n2",
-		"| f1 healed: partition isolate",
+		"~ f1 healed: partition isolate",
 	}, "\n")
 	if got := strings.ReplaceAll(strings.TrimSpace(told.String()), "cart               ",
 		""); got != want {

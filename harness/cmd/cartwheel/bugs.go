@@ -29,9 +29,9 @@ func builtFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	_ = f.MarkHidden("built")
 }
 
-// misplaced returns the error for a bug in a third-party store.
-func misplaced(b program.Bug, store string) error {
-	return fmt.Errorf("%w: %s: bugs are planted in the store of this repository, and the run is of %s",
+// errNotReference returns the error for a bug in a third-party store.
+func errNotReference(b program.Bug, store string) error {
+	return fmt.Errorf("%w: %s: bugs can be seeded only in the reference store, but the run tested %s",
 		errUsage, b, store)
 }
 

@@ -27,13 +27,13 @@ func (e event) test() string { return e.Package + " " + e.Test }
 
 var (
 	// a run's line, as package spec writes it; Ginkgo indents it
-	told = regexp.MustCompile(`^ *([\w.-]+) +([|~]) (.*)$`)
+	runLine = regexp.MustCompile(`^ *([\w.-]+) +([|~]) (.*)$`)
 	// what stays for the end: the summaries of Ginkgo and of "go test"
 	summed = regexp.MustCompile(`^(Ran \d+ of \d+ Specs|SUCCESS!|FAIL! |ok  \t|FAIL\t)`)
 )
 
-// A teller shows the output of suites.
-type teller struct {
+// A merger shows the output of suites.
+type merger struct {
 	display *progress.Display
 	now     func() time.Time
 
@@ -42,26 +42,26 @@ type teller struct {
 	doing string          // what happens now
 	seen  map[string]bool // warnings, which each run has
 
-	begun   map[string]string   // lines that have no end yet, by package
-	kept    map[string][]string // output that matters if its test fails
-	head    row                 // of the table: the longest of all suites
-	rows    []row
-	failed  []string
-	blamed  map[string]bool // packages of which failed has something
-	summary []string
+	begun     map[string]string   // lines that have no end yet, by package
+	kept      map[string][]string // output that matters if its test fails
+	head      row                 // of the table: the longest of all suites
+	rows      []row
+	failed    []string
+	explained map[string]bool // packages of which failed has something
+	summary   []string
 }
 
-func newTeller(s *screen.Screen, now func() time.Time) *teller {
-	return &teller{
+func newMerger(s *screen.Screen, now func() time.Time) *merger {
+	return &merger{
 		display: progress.NewDisplay(s, now), now: now, last: now(), since: now(),
-		doing: "building the tests", head: rowOf(mark.Head),
+		doing: "linking the tests", head: rowOf(mark.Head),
 		seen: make(map[string]bool), begun: make(map[string]string),
-		kept: make(map[string][]string), blamed: make(map[string]bool),
+		kept: make(map[string][]string), explained: make(map[string]bool),
 	}
 }
 
 // read shows all that r has, and at its end the table and the summaries.
-func (t *teller) read(r io.Reader) error {
+func (t *merger) read(r io.Reader) error {
 	lines := make(chan string)
 	var broken error
 	var reading sync.WaitGroup
@@ -98,20 +98,24 @@ func (t *teller) read(r io.Reader) error {
 	}
 }
 
-// wait says what takes long where nothing else is said.
-func (t *teller) wait() {
-	if t.now().Sub(t.last) >= quietMax {
-		t.print(fmt.Sprintf("%s: %v so far", t.doing, t.now().Sub(t.since).Round(time.Second)))
+// wait prints the latest status if nothing else was printed for a while.
+func (t *merger) wait() {
+	switch age := t.now().Sub(t.since); {
+	case t.now().Sub(t.last) < quietMax:
+	case age < quietMax:
+		t.print(t.doing)
+	default:
+		t.print(fmt.Sprintf("%s: %v so far", t.doing, age.Round(time.Second)))
 	}
 }
 
-func (t *teller) print(line string) {
+func (t *merger) print(line string) {
 	t.last = t.now()
 	fmt.Fprintln(t.display, line)
 }
 
 // line takes a line of "go test -json". Others are shown as they are.
-func (t *teller) line(text string) {
+func (t *merger) line(text string) {
 	var e event
 	if json.Unmarshal([]byte(text), &e) != nil {
 		t.print(strings.TrimRight(text, "\n"))
@@ -128,7 +132,7 @@ func (t *teller) line(text string) {
 		}
 		t.begun[e.Package] = whole
 	case "fail":
-		if !t.blamed[e.Package] { // else it is told why
+		if !t.explained[e.Package] { // otherwise the suite has said why
 			for _, line := range t.kept[e.test()] {
 				t.print(line)
 			}
@@ -139,10 +143,11 @@ func (t *teller) line(text string) {
 	}
 }
 
-func (t *teller) output(e event, line string) {
-	switch m := told.FindStringSubmatch(line); {
+func (t *merger) output(e event, line string) {
+	switch m := runLine.FindStringSubmatch(line); {
 	case m != nil && m[2] == mark.Progress:
-		if text := fmt.Sprintf("%-18s  %s", m[1], m[3]); t.display.Status(m[1], text, text) {
+		t.doing, t.since = fmt.Sprintf("%-18s  %s", m[1], m[3]), t.now()
+		if t.display.Status(m[1], "", t.doing) {
 			t.last = t.now()
 		}
 	case m != nil:
@@ -150,7 +155,7 @@ func (t *teller) output(e event, line string) {
 	case summed.MatchString(line):
 		t.summary = append(t.summary, line)
 	case strings.HasPrefix(line, mark.Failed):
-		t.blamed[e.Package] = true
+		t.explained[e.Package] = true
 		t.failed = append(t.failed, strings.TrimPrefix(line[len(mark.Failed):], " "))
 	case line == mark.Head || line == mark.HeadOfStores:
 		if head := rowOf(line); len(head) > len(t.head) {
@@ -163,7 +168,7 @@ func (t *teller) output(e event, line string) {
 	}
 }
 
-func (t *teller) event(run, text string) {
+func (t *merger) event(run, text string) {
 	if strings.HasPrefix(text, "!!!") {
 		if !t.seen[text] {
 			t.seen[text] = true
@@ -171,9 +176,10 @@ func (t *teller) event(run, text string) {
 		}
 		return
 	}
-	if !strings.HasPrefix(text, "report: ") {
-		t.doing, t.since = run+": "+text, t.now()
+	if strings.HasPrefix(text, "report: ") {
+		return // the table has it
 	}
+	t.doing, t.since = fmt.Sprintf("%-18s  %s", run, text), t.now()
 	if verdict.MatchString(text) {
 		t.doing = "waiting for the next run"
 		t.display.Status(run, "")
@@ -182,10 +188,10 @@ func (t *teller) event(run, text string) {
 }
 
 // verdict finds the last event of a run.
-var verdict = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|FOUND, AS IT MUST BE): `)
+var verdict = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
 
 // end shows the table, why specs failed, and last the suites' own summaries.
-func (t *teller) end() {
+func (t *merger) end() {
 	t.display.Close()
 	if len(t.rows) > 0 {
 		t.print("\n" + table(t.head, t.rows))

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,7 +36,7 @@ func tell(t *testing.T, suites string) string {
 	t.Helper()
 	var out bytes.Buffer
 	now := func() time.Time { return time.Unix(0, 0) }
-	if err := newTeller(screen.New(&out), now).read(strings.NewReader(suites)); err != nil {
+	if err := newMerger(screen.New(&out), now).read(strings.NewReader(suites)); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()
@@ -54,22 +55,21 @@ Running Suite: a
   cart-lww           | load began
   cart-lww           ~ load 1s, 10 operations/s
   cart-lww           ~ load 2s, 10 operations/s
-  cart-lww           | FOUND, AS IT MUST BE: a write was lost
-| run | had to be | was | report |
-| cart-lww | found | found, as it must be | `+report("control")+` |
+  cart-lww           | EXPECTED FAILURE: a write was lost
+| run | expected | actual | report |
+| cart-lww | failure | expected failure | `+report("control")+` |
 Ran 1 of 2 Specs in 1.000 seconds
 SUCCESS! -- 1 Passed
 `)+said(t, "b", "TestB", `| cart | valid | valid | `+report("main")+` |
 Ran 1 of 1 Specs in 1.000 seconds
 `)+said(t, "b", "", "ok  \tb\t1.0s\n")+"not JSON\n")
 	want := `cart-lww            load began
-cart-lww            load 1s, 10 operations/s
-cart-lww            FOUND, AS IT MUST BE: a write was lost
+cart-lww            EXPECTED FAILURE: a write was lost
 not JSON
 
-run       had to be  was                   report
-cart      valid      valid                 ` + report("main") + `
-cart-lww  found      found, as it must be  ` + report("control") + `
+run       expected  actual            report
+cart      valid     valid             ` + report("main") + `
+cart-lww  failure   expected failure  ` + report("control") + `
 
 Ran 1 of 2 Specs in 1.000 seconds
 SUCCESS! -- 1 Passed
@@ -84,10 +84,24 @@ ok  	b	1.0s
 	}
 }
 
+func TestALogGetsProgressOnlyAfterSilence(t *testing.T) {
+	var out bytes.Buffer
+	now := time.Unix(0, 0)
+	m := newMerger(screen.New(&out), func() time.Time { return now })
+	for second := 1; second <= 25; second++ {
+		now = now.Add(time.Second)
+		m.output(event{}, fmt.Sprintf("cart ~ load %ds", second))
+		m.wait()
+	}
+	if got := strings.Join(strings.Fields(out.String()), " "); got != "cart load 10s cart load 20s" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestTheRunThatFailedComesFirst(t *testing.T) {
 	rows := []row{
 		{"a", "valid", "valid", ""},
-		{"b", "found", "found, as it must be", ""},
+		{"b", "found", "expected failure", ""},
 		{"c", "found", "FAILED valid", ""},
 	}
 	table(rowOf(mark.Head), rows)
@@ -101,9 +115,9 @@ func TestRunsOfOtherStoresSayMore(t *testing.T) {
 		rowOf("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
 		rowOf("| cart | valid | valid | - |"),
 	})
-	const want = `run   store     settings  faults  promised      had to be  was    report
-cart                                            valid      valid  -
-etcd  etcd 3.4  -         kill    linearizable  valid      valid  -`
+	const want = `run   store     settings  faults  model         expected  actual  report
+cart                                            valid     valid   -
+etcd  etcd 3.4  -         kill    linearizable  valid     valid   -`
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

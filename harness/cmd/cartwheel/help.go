@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// A helpGroup is a heading in the help, and the names of the commands or flags below it. A name
+// that ends with "-" is a prefix.
+type helpGroup struct{ title, names string }
+
+var commandGroups = []helpGroup{
+	{"Test a store", "test targets client doctor clean"},
+	{"Examine results", "serve check replay shrink compare coverage export"},
+	{"Develop the reference store (most need a checkout)", "sim hunt mutants anomaly paper images"},
+	{"Other", "version help"},
+}
+
+var flagGroups = []helpGroup{
+	{"Seeds", "seeds first workers limit keep-going allow-unknown"},
+	{"Store under test", "target set promises client attach nodes-at port image cluster nodes"},
+	{"Workload and faults", "workload nemesis time seed count concurrency rate schedule gaps"},
+	{"Results", "results junit summary capture keep verbose"},
+	{"Timeouts and readiness", "startup timeout notice settle ready quiescent"},
+	{"Distributed search", "part parts folder shrink on pods"},
+	{"Code coverage", "coverage unit-tests corpus"},
+	{"Kubernetes", "k8s-"},
+	{
+		"Reference store only", "read-quorum write-quorum quorum repair no-anti-entropy " +
+			"durability flush-after hint-rate hint-bytes vary grpc ties mutant overlay",
+	},
+	{"Other", "help"},
+}
+
+// helpWidth is the column at which descriptions of flags are wrapped.
+const helpWidth = 100
+
+// usage replaces Cobra's usage text by one that groups commands and flags by who needs them.
+func usage(c *cobra.Command) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Usage:\n  %s\n", c.UseLine())
+	if c.HasAvailableSubCommands() {
+		fmt.Fprintf(&b, "  %s [command]\n", c.CommandPath())
+	}
+	if c.HasExample() {
+		fmt.Fprintf(&b, "\nExamples:\n%s\n", c.Example)
+	}
+	if c.HasAvailableSubCommands() {
+		b.WriteString("\nAvailable Commands:\n" + commandHelp(c))
+	}
+	b.WriteString("\nFlags:\n" + flagHelp(c.Flags()))
+	if c.HasAvailableSubCommands() {
+		fmt.Fprintf(&b, "\nUse \"%s [command] --help\" for more about a command.\n", c.CommandPath())
+	}
+	_, err := fmt.Fprint(c.OutOrStderr(), b.String())
+	return err
+}
+
+func commandHelp(c *cobra.Command) (text string) {
+	line := func(sub *cobra.Command) string { return fmt.Sprintf("  %-9s %s\n", sub.Name(), sub.Short) }
+	if c.HasParent() {
+		for _, sub := range c.Commands() {
+			text += line(sub)
+		}
+		return text
+	}
+	for _, g := range commandGroups {
+		text += "\n " + g.title + "\n"
+		for name := range strings.FieldsSeq(g.names) {
+			if sub, _, err := c.Find([]string{name}); err == nil {
+				text += line(sub)
+			}
+		}
+	}
+	return text
+}
+
+// flagHelp groups the flags of commands that run tests. The others have few.
+func flagHelp(flags *pflag.FlagSet) (text string) {
+	if flags.Lookup("nemesis") == nil {
+		return wrapFlags(flags)
+	}
+	for _, g := range flagGroups {
+		group := pflag.NewFlagSet(g.title, pflag.ContinueOnError)
+		group.SortFlags = false
+		for name := range strings.FieldsSeq(g.names) {
+			flags.VisitAll(func(f *pflag.Flag) {
+				if f.Name == name || strings.HasSuffix(name, "-") && strings.HasPrefix(f.Name, name) {
+					group.AddFlag(f)
+				}
+			})
+		}
+		if group.HasAvailableFlags() {
+			text += "\n " + g.title + "\n" + wrapFlags(group)
+		}
+	}
+	return text
+}
+
+var splitDefault = regexp.MustCompile(` \(default\n( +)`)
+
+// wrapFlags describes flags, and keeps "(default VALUE)" on one line.
+func wrapFlags(flags *pflag.FlagSet) string {
+	return splitDefault.ReplaceAllString(flags.FlagUsagesWrapped(helpWidth), "\n$1(default ")
+}

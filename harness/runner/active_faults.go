@@ -1,0 +1,47 @@
+package runner
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/history"
+)
+
+// noteActiveFaults sets [harness.Anomaly.Faults] for all anomalies of a run with faults.
+func noteActiveFaults(res harness.Result, h []harness.Op) {
+	var anomalies []*harness.Anomaly
+	spans := map[int][2]time.Duration{} // from invocation to completion, by the index of either
+	for _, f := range res.Findings {
+		for i, a := range f.Anomalies {
+			for _, op := range a.Ops {
+				spans[op] = [2]time.Duration{-1, -1}
+			}
+			if len(a.Ops) > 0 {
+				anomalies = append(anomalies, &f.Anomalies[i])
+			}
+		}
+	}
+	if len(anomalies) == 0 || len(res.Faults) == 0 {
+		return
+	}
+	for _, p := range history.Pairs(h) {
+		invoke, completion := h[p.Invoke], h[max(p.Invoke, p.Completion)]
+		for _, op := range []int{invoke.Index, completion.Index} {
+			if _, wanted := spans[op]; wanted {
+				spans[op] = [2]time.Duration{invoke.Time, completion.Time}
+			}
+		}
+	}
+	for _, a := range anomalies {
+		a.Faults = []string{}
+		for _, f := range res.Faults {
+			from, to := f.Evidence.Injected, f.Evidence.Healed // 0: never
+			if from > 0 && slices.ContainsFunc(a.Ops, func(op int) bool {
+				return spans[op][1] >= from && (to == 0 || spans[op][0] <= to)
+			}) {
+				a.Faults = append(a.Faults, f.Fault.ID)
+			}
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package label
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"cartwheel/harness"
+)
+
+// Checker returns the display name of a checker. The id may begin with a workload, as in
+// "cart lost-writes", if a run has several.
+func Checker(id string) string {
+	workload, own := split(id)
+	name, known := checkers[own]
+	switch name = strings.TrimPrefix(name, "the "); {
+	case !known:
+		return id
+	case workload != "":
+		return name + " in " + workload
+	}
+	return name
+}
+
+// Guarantee returns what a store violates if this checker finds an anomaly.
+func Guarantee(checker string) string {
+	_, own := split(checker)
+	name, _, _ := strings.Cut(checkers[own], " (")
+	return cmp.Or(name, checker)
+}
+
+func split(id string) (workload, checker string) {
+	i := strings.LastIndexByte(id, ' ')
+	return id[:max(i, 0)], id[i+1:]
+}
+
+var ending = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
+
+// Kind returns the display name for one anomaly of a kind: "lost write".
+func Kind(id string) string { return noun(id, "$1") }
+
+// Kinds returns the plural of [Kind].
+func Kinds(id string) string { return noun(id, "$2") }
+
+func noun(id, form string) string { return cmp.Or(ending.ReplaceAllString(kinds[id], form), id) }
+
+// counted matches a count as checkers write it in a summary: "2 lost-write".
+var counted = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
+
+// Summary returns the summary of a finding with display names. It leaves out the first example,
+// which reports show in full.
+func Summary(f harness.Finding) string {
+	return counted.ReplaceAllStringFunc(WithoutExample(f.Summary, f), func(count string) string {
+		m := counted.FindStringSubmatch(count)
+		if m[1] == "1" {
+			return "1 " + Kind(m[2]) + m[3]
+		}
+		return m[1] + " " + Kinds(m[2]) + m[3]
+	})
+}
+
+// WithoutExample removes from a text the sentence about the finding's first anomaly.
+func WithoutExample(text string, f harness.Finding) string {
+	if len(f.Anomalies) == 0 || len(f.Anomalies[0].Story) == 0 {
+		return text
+	}
+	return strings.Replace(text, ": "+f.Anomalies[0].Story[0], "", 1)
+}
+
+// Violation states what a finding found and how much of it. It is the [Summary], except that plain
+// data loss is put as a share of what was acknowledged.
+func Violation(f harness.Finding) string {
+	acked := int(f.Figures["acknowledged"])
+	for _, loss := range [][2]string{{"lost-write", "writes"}, {"lost-element", "adds"}} {
+		n := f.Counts[loss[0]]
+		// Other summaries have more kinds, or a sentence of their own.
+		if acked < max(n, 2) || !strings.HasPrefix(f.Summary, fmt.Sprintf("%d %s in ", n, loss[0])) {
+			continue
+		}
+		verb := "were"
+		if n == 1 {
+			verb = "was"
+		}
+		return fmt.Sprintf("%d of %d acknowledged %s %s lost", n, acked, loss[1], verb)
+	}
+	return Summary(f)
+}

@@ -1,0 +1,56 @@
+package label
+
+import (
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+)
+
+func TestEveryCheckerHasADisplayName(t *testing.T) {
+	for _, id := range append(checker.Names(), "lasting", "steady", "liveness") {
+		if checkers[id] == "" {
+			t.Errorf("%s has no display name", id)
+		}
+	}
+}
+
+func TestNames(t *testing.T) {
+	for _, c := range [][2]string{
+		{Checker("steady"), "session guarantees"},
+		{Checker("siblings"), "bound on siblings"},
+		{Checker("cart lost-writes"), "durability in cart"},
+		{Checker("my own"), "my own"},
+		{Guarantee("register zones"), "linearizability"},
+		{Guarantee("mine"), "mine"},
+		{Kind(checker.FailedVisible), "read of a failed write"},
+		{Kinds(checker.FailedVisible), "reads of a failed write"},
+		{Kind(harness.Amnesia), "forgotten version history"},
+		{Kinds(harness.Amnesia), "forgotten version histories"},
+		{Kinds("odd(s)"), "odd(s)"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+}
+
+func TestViolation(t *testing.T) {
+	const example = "Key \"2 phantom,\" is gone."
+	for summary, want := range map[string]string{
+		"3 lost-write in 9 writes: " + example: "3 of 9 acknowledged writes were lost",
+		"3 lost-write, 1 resurrected in 9 writes: " + example + "; 2 keys unread": "3 lost writes, " +
+			"1 resurrected value in 9 writes; 2 keys unread",
+		"3 of 9 keys lost a write": "3 of 9 keys lost a write",
+		"measured: 4 stale-read":   "measured: 4 stale reads",
+	} {
+		got := Violation(harness.Finding{
+			Summary: summary, Counts: map[string]int{checker.LostWrite: 3},
+			Figures:   map[string]float64{"acknowledged": 9},
+			Anomalies: []harness.Anomaly{{Story: []string{example}}},
+		})
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

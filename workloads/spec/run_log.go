@@ -1,0 +1,41 @@
+package spec
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/progress"
+	"cartwheel/workloads/spec/mark"
+)
+
+// A runLog prints the events of a run while it happens, one line each.
+type runLog struct {
+	w   io.Writer
+	run string
+}
+
+func (s runLog) say(format string, args ...any) { s.line(mark.Event, format, args...) }
+
+func (s runLog) line(sign, format string, args ...any) {
+	_, _ = fmt.Fprintf(s.w, "%-18s %s %s\n", s.run, sign, fmt.Sprintf(format, args...))
+}
+
+// follow returns a callback that prints the progress of a run. Of its steps, only the injection of
+// a fault is an event that a log keeps.
+func (s runLog) follow() func(runner.Progress) {
+	status := func(line string, _ ...string) {
+		if line != "" {
+			s.line(mark.Progress, "%s", line)
+		}
+	}
+	return progress.Follow(report.Fault, func(note string) {
+		if strings.Contains(note, " injected: ") {
+			s.say("%s", note)
+		} else {
+			status(note)
+		}
+	}, status)
+}
