@@ -236,7 +236,7 @@ func TestAWorkloadThatAStoreCannotHaveIsRefused(t *testing.T) {
 		{"counter", harness.SiblingsKept, "get put", true, ""},
 		{"list-append", harness.SiblingsKept, "get append", true, "without siblings"},
 		{"bank", harness.Linearizable, "get put", false, `no workload "bank"`},
-		{"register", "forever", "get put", false, `no promise "forever"`},
+		{"register", "forever", "get put", false, `unknown consistency model "forever"`},
 	} {
 		able := harness.Abilities{Can: strings.Fields(c.can), Contexts: c.contexts}
 		w, err := New(c.workload, harness.Terms{Promise: c.promise, Abilities: able})
