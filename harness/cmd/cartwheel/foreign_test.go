@@ -79,7 +79,7 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 			code: exitInvalid,
 		},
 		{
-			name: "keys that nobody announced", code: exitValid, want: "judged by itself",
+			name: "keys that nobody announced", code: exitValid, want: "checked independently",
 			text: edns("0 invoke write [7 1]", "0 ok write [7 1]", "0 invoke write [8 2]",
 				"0 ok write [8 2]", "1 invoke read [7 nil]", "1 ok read [7 1]"),
 		},
@@ -155,7 +155,7 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 			text: one + edns("nil info start #{:n1}", ":admin info kill {[]}") + read1,
 		},
 		{
-			name: "tagged pairs", code: exitValid, want: "judged by itself",
+			name: "tagged pairs", code: exitValid, want: "checked independently",
 			text: edns("0 invoke write #pair [7 1]", "0 ok write #pair [7 1]",
 				"1 invoke read #pair [8 nil]", "1 ok read #pair [8 nil]",
 				"1 invoke read #pair [7 nil]", "1 ok read #pair [7 1]"),
