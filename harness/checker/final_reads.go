@@ -9,15 +9,18 @@ import (
 // WithFinalReads makes a checker include the final phase. A store that does not expose its replicas
 // is read through a client of each node at the end. Those are ordinary reads, so they count as the
 // gets of one more client.
-func WithFinalReads(c harness.Checker) harness.Checker { return finalReads{c, false} }
+func WithFinalReads(c harness.Checker) harness.Checker { return finalReads{Checker: c} }
 
 // OnlyFinalReads is [WithFinalReads] for stores that guarantee nothing about earlier reads. It
 // omits all other gets, and the final reads from before the nodes converged.
-func OnlyFinalReads(c harness.Checker) harness.Checker { return finalReads{c, true} }
+func OnlyFinalReads(c harness.Checker) harness.Checker {
+	return finalReads{Checker: c, only: true, last: true}
+}
 
 type finalReads struct {
 	harness.Checker
 	only bool // only what is read in the end counts
+	last bool // only each node's last final read of a key counts
 }
 
 func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
@@ -29,11 +32,14 @@ func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 			last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] = i
 		}
 	}
+	if len(last) == 0 && !s.only {
+		return s.Checker.Check(ctx, h)
+	}
 	out := make([]harness.Op, 0, len(h))
 	for i, op := range h {
 		switch {
 		case op.F == harness.ReplicaRead:
-			if s.only && last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] != i {
+			if s.last && last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] != i {
 				continue
 			}
 			// one after the other: one process does them

@@ -86,6 +86,11 @@ func judging(model string) []harness.Checker {
 			all = append(all, r.build())
 		}
 	}
+	// These know only gets, and would miss a loss that only the final reads show.
+	switch model {
+	case "register", "cas-register", "set", "counter", "list-append":
+		all[0] = finalReads{Checker: all[0], last: true}
+	}
 	return ShareIndex(Under(claims, all...)...)
 }
 

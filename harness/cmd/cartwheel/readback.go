@@ -44,7 +44,7 @@ func (o modelCheck) newReadBack(m checker.Model) *readBack {
 func (b *readBack) add(op harness.Op) {
 	reads := op.F == harness.Get || op.F == harness.CAS
 	if op.Process < 0 {
-		if reads = op.F == harness.ReplicaRead && readsReplicas(b.model); !reads {
+		if reads = op.F == harness.ReplicaRead && b.model.Name != "2-atomic-register"; !reads {
 			return
 		}
 	}
@@ -118,7 +118,3 @@ func (b *readBack) apply(res *harness.Result) {
 	res.Reasons[0] = "nothing that was written was ever read back or looked for: " + why
 }
 
-// readsReplicas reports whether the checkers of a model use the replica reads of the final phase.
-func readsReplicas(m checker.Model) bool {
-	return slices.Contains([]string{"mvr", "cart", "eventual-counter"}, m.Name)
-}
