@@ -69,7 +69,7 @@ func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 			}
 			for _, want := range []string{
 				"seed 41 " + c.says, "seed 42 " + c.says, c.shows,
-				"repeat with: bin/cartwheel test ", "2 failures",
+				"repeat with: " + bin + " test ", "2 failures",
 			} {
 				if !strings.Contains(string(out), want) {
 					t.Errorf("want %q in:\n%s", want, out)

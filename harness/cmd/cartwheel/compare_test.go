@@ -16,7 +16,7 @@ func TestTwoStoredRunsAreCompared(t *testing.T) {
 	}
 	code, out, stderr := cartwheel(nil, "compare", stale, filepath.Join(results, "latest"))
 	for _, want := range []string{
-		"≠ workload", "expected failure", "≠ not-linearizable", "outside faults", "p99.9",
+		"≠ workload", "expected failure", "≠ non-linearizable keys", "outside faults", "p99.9",
 	} {
 		if code != exitValid || !strings.Contains(out, want) {
 			t.Errorf("got exit code %d, want %q in\n%s\n%s", code, want, out, stderr)

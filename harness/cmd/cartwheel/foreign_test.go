@@ -167,7 +167,7 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 				"0 ok read [0 1 2]"),
 		},
 		{
-			name: "Jepsen's log", code: exitInvalid, want: "judged as register",
+			name: "Jepsen's log", code: exitInvalid, want: "checked as register",
 			text: "2023-01-01 12:00:00,123{GMT}\tINFO\t[main] jepsen.core: Test version 1\n" +
 				"2023-01-01 12:00:00,124{GMT}\tINFO\t[worker 0] jepsen.util: 0\t:invoke\t:write\t1\n" +
 				"2023-01-01 12:00:00,125{GMT}\tINFO\t[worker 0] jepsen.util: 0\t:ok\t:write\t1\n" +

@@ -26,10 +26,11 @@ type huntOptions struct {
 	search.Hunt
 	split bool // this process runs one part, and another one merges
 
-	on    string // "k8s", or empty for this machine
-	kube  kube.Options
-	pods  int
-	podOf string // the parts of the Job in which this process runs
+	on       string // "k8s", or empty for this machine
+	kube     kube.Options
+	pods     int
+	podOf    string // the parts of the Job in which this process runs
+	calledAs string // the name of the program that started the Job
 }
 
 func (a *app) huntCommand() *cobra.Command {
@@ -102,7 +103,9 @@ leaves these files in a new folder of the results:
 		"with --on k8s: most pods at the same time; each has one worker, or --workers")
 	h.kube.Flags(f)
 	f.StringVar(&h.podOf, "pod-of", "", "parts of the Job of this pod")
-	_ = f.MarkHidden("pod-of") // harmless to fail: the flag exists
+	f.StringVar(&h.calledAs, "called-as", "", "name of the program in the commands that a pod prints")
+	_ = f.MarkHidden("pod-of") // harmless to fail: the flags exist
+	_ = f.MarkHidden("called-as")
 	c.AddCommand(a.mergeCommand())
 	return c
 }

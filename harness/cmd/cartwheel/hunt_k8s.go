@@ -48,6 +48,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 			Args: append([]string{
 				"hunt", "--pod-of=" + hunt.Ranges(numbers), "--folder=" + job.Scratch,
 				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.Limit),
+				"--called-as=" + h.Knobs.Program,
 			}, plan.Args()...),
 		})
 	}
@@ -71,7 +72,7 @@ func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 			len(numbers)-1)
 	}
 	h.Part = numbers[index]
-	h.Knobs.Program = "cartwheel" // its path in the image is of no use to the reader
+	h.Knobs.Program = h.calledAs // its path in the image is of no use to the reader
 	p, err := h.RunPart(ctx)
 	if err == nil {
 		_, err = a.out.Write(p.Encode())

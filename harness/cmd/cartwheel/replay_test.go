@@ -143,7 +143,7 @@ func TestKnobsAreStoredWithTheRun(t *testing.T) {
 func TestASeedIsPlayedTwice(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "replay", "3", "--time", "5s", "--nemesis", "partition",
 		"--results", t.TempDir())
-	if code > exitUnknown || !strings.Contains(out, "EQUAL: two plays") {
+	if code > exitUnknown || !strings.Contains(out, "EQUAL: two runs") {
 		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
 }
