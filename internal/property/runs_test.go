@@ -168,14 +168,16 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 		},
 		{
 			name: "never recovers", pauses: three, rejects: down(23*s, time.Hour),
-			want: harness.Invalid, finds: "unrecovered", says: "fake: n1, n2, n3 never served again",
+			want: harness.Invalid, finds: "unrecovered",
+			says: "fake violated liveness: n1, n2, n3 never served again",
 		},
 		{
 			name: "one node never recovers", pauses: three, model: harness.Linearizable,
 			rejects: func(now time.Duration, n harness.NodeID, _ harness.Op) bool {
 				return n == "n1" && now > 23*s
 			},
-			want: harness.Invalid, finds: "unrecovered", says: "fake: n1 never served again",
+			want: harness.Invalid, finds: "unrecovered",
+			says: "fake violated liveness: n1 never served again",
 		},
 		{name: "recovers late", pauses: three, rejects: down(23*s, 33*s), want: harness.Valid},
 		{

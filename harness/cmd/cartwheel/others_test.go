@@ -43,12 +43,12 @@ func TestARunOfAnotherStoreIsGoodForAllCommands(t *testing.T) {
 		{
 			[]string{"shrink", "--mutant", "M48", latest},
 			exitUsage,
-			"in the store of this repository",
+			"only in the reference store",
 		},
 		{
 			[]string{"replay", "--mutant", "M48", latest},
 			exitUsage,
-			"in the store of this repository",
+			"only in the reference store",
 		},
 		{[]string{"replay", "--cluster", "sim", latest}, exitUsage, "not simulated"},
 		{

@@ -55,7 +55,7 @@ func TestRunAndCheckAgree(t *testing.T) {
 			}
 			tests, _ := os.ReadFile(junit)
 			if failed := bytes.Contains(tests, []byte("<failure")); len(tests) == 0 ||
-				failed != (c.name == "invalid") && !strings.Contains(out, "FOUND") {
+				failed != (c.name == "invalid") && !strings.Contains(out, "EXPECTED FAILURE") {
 				t.Errorf("got this report for CI:\n%s", tests)
 			}
 			if told, _ := os.ReadFile(summary); bytes.Count(told, []byte("### ")) != 2 {

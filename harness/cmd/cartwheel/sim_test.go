@@ -47,7 +47,7 @@ func TestASearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	if code != exitInvalid || !strings.Contains(out, " EXPECTED FAILURE: ") ||
 		!strings.Contains(out, "\nEXPECTED FAILURE: ") || strings.Contains(out, "INVALID") ||
 		strings.Contains(out, "\nfigure ") ||
-		!strings.Contains(out, "not-linearizable") {
+		!strings.Contains(out, "violated linearizability") {
 		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
 	_, repeat, found := strings.Cut(out, "repeat with: bin/cartwheel ")
