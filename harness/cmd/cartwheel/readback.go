@@ -117,4 +117,3 @@ func (b *readBack) apply(res *harness.Result) {
 	res.Verdict = harness.Unknown
 	res.Reasons[0] = "nothing that was written was ever read back or looked for: " + why
 }
-
