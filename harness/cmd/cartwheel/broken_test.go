@@ -22,7 +22,7 @@ func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const where = "\nfunc (h *Handoff) round(ctx context.Context, l *line) {\n"
+	const where = "\nfunc (h *Handoff) round(ctx context.Context, l *delivery) {\n"
 	source := filepath.Join(root, "store", "hint", "handoff.go")
 	whole, err := os.ReadFile(source)
 	if err != nil || strings.Count(string(whole), where) != 1 {
