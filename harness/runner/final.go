@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -10,8 +11,8 @@ import (
 
 // final reads every key on every replica, audits the nodes and writes the end of the history.
 func (r *run) final(ctx context.Context) error {
-	r.board.enter(harness.Final, r.finalLimit(), fmt.Sprintf("reading %d keys on their replicas",
-		len(r.keys)))
+	r.board.enter(harness.Final, cmp.Or(r.o.ConvergeLimit, r.o.FinalLimit),
+		fmt.Sprintf("reading %d keys on their replicas", len(r.keys)))
 	end := harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: EndOp,
 		Phase: harness.Final,
