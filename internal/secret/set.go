@@ -39,8 +39,8 @@ func (s Set) Load(lookup func(name string) (string, bool), texts ...string) erro
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("secrets are not stored with a run; supply them again: export %s=...",
-			strings.Join(missing, "=... "))
+		return fmt.Errorf("secrets are not stored with a run; supply them again: export %s",
+			strings.Join(missing, "=... ")+"=...")
 	}
 	return nil
 }
