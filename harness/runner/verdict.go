@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -37,11 +36,10 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 			if model == "" || len(f.Properties) == 0 {
 				violated = label.Guarantee(f.Checker)
 			}
-			var remarks []string
-			if m := endsWithRemark.FindStringSubmatch(what); m != nil {
-				what, remarks = m[1], m[2:]
+			what, remark := label.CutRemark(what) // a headline has no room for it
+			if broken = []string{store + " violated " + violated + ": " + what}; remark != "" {
+				broken = append(broken, remark)
 			}
-			broken = append([]string{store + " violated " + violated + ": " + what}, remarks...)
 		}
 	}
 	if len(doubts) > 0 {
@@ -65,9 +63,6 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	}
 	return verdict, []string{why}
 }
-
-// endsWithRemark matches a summary with advice in parentheses, which a headline has no room for.
-var endsWithRemark = regexp.MustCompile(`^(.*) \(([^()]* [^()]*)\)$`)
 
 // storeName returns the subject of a headline.
 func storeName(p harness.Plan) string {

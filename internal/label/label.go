@@ -82,7 +82,21 @@ func Violation(f harness.Finding) string {
 		if n == 1 {
 			verb = "was"
 		}
-		return fmt.Sprintf("%d of %d acknowledged %s %s lost", n, acked, loss[1], verb)
+		_, remark := CutRemark(WithoutExample(f.Summary, f))
+		if remark != "" {
+			remark = " (" + remark + ")"
+		}
+		return fmt.Sprintf("%d of %d acknowledged %s %s lost%s", n, acked, loss[1], verb, remark)
 	}
 	return Summary(f)
+}
+
+var endsWithRemark = regexp.MustCompile(`^(.*) \(([^()]* [^()]*)\)$`)
+
+// CutRemark splits advice in parentheses off the end of a summary.
+func CutRemark(summary string) (rest, remark string) {
+	if m := endsWithRemark.FindStringSubmatch(summary); m != nil {
+		return m[1], m[2]
+	}
+	return summary, ""
 }

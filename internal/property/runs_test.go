@@ -31,7 +31,7 @@ type scenario struct {
 	quiescent time.Duration                           // from when the store says so; 0: it cannot
 
 	want  harness.Verdict
-	says  string // in a reason or a finding
+	says  string // in a reason of the verdict, or in a valid finding
 	finds string // a kind of anomaly
 }
 
@@ -98,7 +98,9 @@ func runScenarios(t *testing.T, all []scenario) {
 					res := c.run(t, model)
 					said := strings.Join(res.Reasons, "\n")
 					for _, f := range res.Findings {
-						said += "\n" + f.Checker + ": " + f.Summary
+						if f.Verdict == harness.Valid {
+							said += "\n" + f.Checker + ": " + f.Summary
+						}
 					}
 					if res.Verdict != c.want || !strings.Contains(said, c.says) ||
 						c.finds != "" && !slices.Equal(kindsOf(res), []string{c.finds}) {

@@ -64,9 +64,9 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 			"with siblings needs clients whose answers carry contexts, and these have none")
 	}
 	verifying := []property.Check{
-		property.Verifies(checker.Sanity(), property.NoPhantoms, property.ExactSiblings),
 		property.Verifies(checker.LostWrites(), property.NoLostWrites),
 		property.Verifies(checker.Convergence(), property.Convergence),
+		property.Verifies(checker.Sanity(), property.NoPhantoms, property.ExactSiblings),
 		property.Verifies(checker.Siblings(), property.ExactSiblings),
 	}
 	for _, c := range merged {
