@@ -127,4 +127,3 @@ type StoreOptions struct {
 	// disks determine the number of partitions.
 	Release string `json:"release,omitempty"`
 }
-

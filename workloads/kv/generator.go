@@ -58,8 +58,10 @@ func operations(m model, p harness.Promise) func(harness.Setup) harness.Generato
 		case p == harness.EventuallyOne || p == harness.LastWriteWins:
 			most = opsFew
 		}
-		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, genState{model: m,
-			most: most})
+		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, genState{
+			model: m,
+			most:  most,
+		})
 	}
 }
 

@@ -84,7 +84,8 @@ func (t *Target) renew(ctx context.Context, c harness.Cluster, n harness.NodeID)
 
 // checkAccessControl calls all that only nodes and operators may, as somebody who is neither.
 func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster,
-	n harness.NodeID) error {
+	n harness.NodeID,
+) error {
 	r := rotator(c)
 	if r == nil {
 		return nil

@@ -12,7 +12,8 @@ import (
 
 // checkPage wants in a node's page of keys each record between its begin and its end.
 func (l *life) checkPage(v *servedCall, q *storepb.ReplicaListRequest,
-	a *storepb.ReplicaListReply) {
+	a *storepb.ReplicaListReply,
+) {
 	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
 	if after > prefix && !strings.HasPrefix(after, prefix) {
 		return // no key can be there
