@@ -226,7 +226,7 @@ func (d *Disk) renew(ctx context.Context, c harness.Killer, n harness.NodeID) er
 		return nil
 	}
 	if reg.isPaused(n) {
-		return errors.New("it is paused, so it cannot begin anew")
+		return errors.New("it is paused, so it cannot restart")
 	}
 	if err := terminate(ctx, c, n); err != nil {
 		return err

@@ -111,7 +111,7 @@ func (d *Disk) mend(ctx context.Context, e proof, c harness.Cluster, f harness.F
 		}
 		if err != nil {
 			e.problem("%s was not healed: %v", n, err)
-			errs = append(errs, fmt.Errorf("mend the disk of %s: %w", n, err))
+			errs = append(errs, fmt.Errorf("repair the disk of %s: %w", n, err))
 		}
 	}
 	if e.Injected > 0 && e.Hit == 0 {

@@ -66,7 +66,7 @@ var memberships = Kind{
 			"five members grow to seven, then shrink to four",
 			target{5, all.count}.fault(Tour, nil),
 		),
-		asked("while nodes are cut apart", oneOf(4).fault(amid+"leave", nil)),
+		asked("during a partition", oneOf(4).fault(amid+"leave", nil)),
 		asked("as a partition ends", oneOf(4).fault(late+"leave", nil)),
 		asked("a disk is lost, its machine stays", oneOf(4).fault(rebuild, nil)),
 		asked("", oneOf(4).fault(late+rebuild, nil)),

@@ -14,7 +14,7 @@ import (
 const (
 	// after a change of members without faults that keep nodes apart
 	undoMax = 12 * time.Second
-	// of a change of members that begins while nodes are cut apart
+	// of a change of members that begins during a partition
 	cutAhead = time.Second
 	// from the end of a partition to a change of members that is late
 	lateBy   = 100 * time.Millisecond
@@ -151,7 +151,7 @@ func startLateChanges(faults []harness.Fault) []harness.Fault {
 	return plan
 }
 
-// A change of members that is made while nodes are cut apart.
+// A change of members that is made during a partition.
 const (
 	amidMin = 18 * time.Second // it lasts at least so long
 	amidMax = 22 * time.Second // and less than this

@@ -207,7 +207,7 @@ func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault
 	pr, f := proof{e, now}, aimed(c, f)
 	net, ok := c.(harness.Partitioner)
 	if !ok {
-		return fmt.Errorf("heal %s: the cluster cannot mend links", f.ID)
+		return fmt.Errorf("heal %s: the cluster cannot heal links", f.ID)
 	}
 	if err := p.lock.hold(ctx, pr, healing, f); err != nil {
 		return err
@@ -220,7 +220,7 @@ func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault
 	}
 	if err := persist(ctx, func() error { return net.Mend(ctx, f.ID) }); err != nil {
 		pr.problem("it was not healed: %v", err)
-		return fmt.Errorf("mend links of %s: %w", f.ID, err)
+		return fmt.Errorf("heal the links of %s: %w", f.ID, err)
 	}
 	e.Healed = now()
 	delete(p.links, f.ID)

@@ -101,7 +101,7 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
 	}
 	finder, ok := r.o.Target.(harness.RoleFinder)
 	if !ok {
-		return fmt.Errorf("find the nodes to strike: target %s has no roles", r.rec.Plan.Target)
+		return fmt.Errorf("find the nodes for the fault: target %s has no roles", r.rec.Plan.Target)
 	}
 	role := *f.Role
 	for {
@@ -118,7 +118,7 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
 			return nil
 		}
 		if now := r.now(); now+lookEvery >= end || !r.until(ctx, now+lookEvery, over) {
-			return errors.Join(fmt.Errorf("find the nodes to strike: %w was %s in time", errNoNode,
+			return errors.Join(fmt.Errorf("find the nodes for the fault: %w was %s in time", errNoNode,
 				role.Name), err)
 		}
 	}

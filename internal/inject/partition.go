@@ -32,7 +32,7 @@ func (l *Links) Cut(ctx context.Context, fault string, links []harness.Link) (er
 
 // Mend heals the partition of one fault. It may be retried after an error.
 func (l *Links) Mend(ctx context.Context, fault string) (err error) {
-	defer annotate(&err, "mend %s", fault)
+	defer annotate(&err, "heal %s", fault)
 	return l.locked(ctx, func(s *nodeSet) error {
 		for link := range l.cuts[fault] {
 			l.dirty[filterNode(link)] = true

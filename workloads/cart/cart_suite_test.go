@@ -55,21 +55,21 @@ var _ = DescribeTable("an acknowledged add is never lost, and all replicas agree
 		})
 		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 	},
-	Entry("while the network is cut apart", Label("partition", "fault"), limit, "partition"),
-	Entry("while nodes are frozen", Label("pause", "fault"), limit, "pause"),
-	Entry("while nodes die and begin again", Label("kill", "fault"), limit, "kill"),
+	Entry("under partitions", Label("partition", "fault"), limit, "partition"),
+	Entry("under pauses", Label("pause", "fault"), limit, "pause"),
+	Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
 	Entry("while links lose, delay and reorder packets", Label("packet", "fault"), limit, "packet"),
-	Entry("while clocks are wrong", Label("clock", "fault"), limit, "clock"),
+	Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 	Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),
-	Entry("while machines are added, taken away and replaced", Label("membership", "fault"), limit,
+	Entry("under membership changes", Label("membership", "fault"), limit,
 		"membership"),
-	Entry("while that happens and the network is cut apart", Label("membership", "fault"), limit,
+	Entry("under membership changes and partitions", Label("membership", "fault"), limit,
 		"membership,partition"),
-	Entry("while all of that happens at once", Label("chaos", "fault"), limit, "all"),
+	Entry("under all faults at once", Label("chaos", "fault"), limit, "all"),
 )
 
 // What takes long: two minutes and a half in containers.
-var _ = It("that holds while five nodes become seven, then four, one of which is wiped and replaced, and the network is cut apart",
+var _ = It("that holds while five nodes become seven, then four, one of which is wiped and replaced, under partitions",
 	Label("soak", "fault"), limit, func(ctx SpecContext) {
 		nemesis := "membership=tour,partition"
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{

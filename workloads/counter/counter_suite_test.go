@@ -58,17 +58,17 @@ var _ = Describe("a counter on siblings", func() {
 			})
 			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 		},
-		Entry("while the network is cut apart", Label("partition", "fault"), limit, "partition"),
-		Entry("while nodes are frozen", Label("pause", "fault"), limit, "pause"),
-		Entry("while nodes die and begin again", Label("kill", "fault"), limit, "kill"),
+		Entry("under partitions", Label("partition", "fault"), limit, "partition"),
+		Entry("under pauses", Label("pause", "fault"), limit, "pause"),
+		Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
 		Entry("while links lose, delay and reorder packets", Label("packet", "fault"), limit,
 			"packet"),
-		Entry("while clocks are wrong", Label("clock", "fault"), limit, "clock"),
+		Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 		Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),
-		Entry("while the network is cut apart, nodes are frozen and nodes die",
+		Entry("under partitions, pauses and kills",
 			Label("soak", "fault"), limit, "partition,pause,kill"),
-		Entry("while all nodes die at once, again and again, and the network is cut apart",
+		Entry("under partitions, while all nodes are killed repeatedly",
 			Label("soak", "fault"), limit, "kill=all,partition"),
-		Entry("while all of that happens at once", Label("chaos", "fault"), limit, "all"),
+		Entry("under all faults at once", Label("chaos", "fault"), limit, "all"),
 	)
 })

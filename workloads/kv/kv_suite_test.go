@@ -19,7 +19,7 @@ import (
 
 func TestStores(t *testing.T) {
 	RegisterFailHandler(Fail)
-	RunSpecs(t, "stores of others")
+	RunSpecs(t, "third-party stores")
 }
 
 // Images are built first, and compiling Weaviate takes seven minutes of processor time.
@@ -121,7 +121,7 @@ func chosen(names string) (some []trial, err error) {
 	return some, nil
 }
 
-var _ = Describe("stores of others", Label("stores"), func() {
+var _ = Describe("third-party stores", Label("stores"), func() {
 	some, err := chosen(os.Getenv("STORES"))
 	if err != nil {
 		It("finds the stores that are chosen", func() { Fail(err.Error()) })

@@ -28,7 +28,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 var _ = Describe("the register", func() {
 	// The self-test of the checker: what R = W = 1 promises is neither linearizable nor fresh, and
 	// must be found not to be. Nothing else may be wrong with it.
-	It("finds that R = W = 1 makes none", Label("partition", "fault"), limit,
+	It("is not linearizable with R = W = 1", Label("partition", "fault"), limit,
 		func(ctx SpecContext) {
 			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    "register-weak",
@@ -59,16 +59,16 @@ var _ = Describe("the register", func() {
 			})
 			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 		},
-		Entry("while the network is cut apart", Label("partition", "fault"), limit, "partition"),
-		Entry("while nodes are frozen", Label("pause", "fault"), limit, "pause"),
-		Entry("while nodes die and begin again", Label("kill", "fault"), limit, "kill"),
+		Entry("under partitions", Label("partition", "fault"), limit, "partition"),
+		Entry("under pauses", Label("pause", "fault"), limit, "pause"),
+		Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
 		Entry("while links lose, delay and reorder packets", Label("packet", "fault"), limit,
 			"packet"),
-		Entry("while clocks are wrong", Label("clock", "fault"), limit, "clock"),
+		Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 		Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),
 		Entry("while a node leaves and others are heard but hear nobody", Label("membership",
 			"fault"), limit, "membership=amid-leave,partition=deaf"),
-		Entry("while all of that happens at once", Label("chaos", "fault"), limit, "all"),
+		Entry("under all faults at once", Label("chaos", "fault"), limit, "all"),
 	)
 
 	It("is one also where reads ask one owner and writes all, while members change",

@@ -60,9 +60,9 @@ var _ = Describe("a session", func() {
 			})
 			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 		},
-		Entry("while the network is cut apart", Label("partition", "fault"), limit, "session",
+		Entry("under partitions", Label("partition", "fault"), limit, "session",
 			"partition"),
-		Entry("while nodes are frozen", Label("pause", "fault"), limit, "session", "pause"),
+		Entry("under pauses", Label("pause", "fault"), limit, "session", "pause"),
 		Entry("where reads spare owners and links lose, delay and reorder packets",
 			Label("packet", "fault"), limit, "session-spared", "packet"),
 	)
@@ -76,6 +76,6 @@ var _ = Describe("a session", func() {
 			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 		},
 		Entry("contexts mixed up", Label("partition", "fault"), limit, "session-mixed"),
-		Entry("puts made again", Label("partition", "fault"), limit, "session-repeated"),
+		Entry("puts that are retried", Label("partition", "fault"), limit, "session-repeated"),
 	)
 })

@@ -33,7 +33,7 @@ var _ = DescribeTable(
 		})
 		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 	},
-	Entry("while the network is cut apart", Label("soak", "fault"), limit, "partition"),
-	Entry("while machines are added, taken away and replaced", Label("soak", "fault"), limit,
+	Entry("under partitions", Label("soak", "fault"), limit, "partition"),
+	Entry("under membership changes", Label("soak", "fault"), limit,
 		"membership"),
 )

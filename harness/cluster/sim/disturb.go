@@ -55,7 +55,7 @@ func (c *Cluster) Shaped(ctx context.Context, fault string) (map[harness.Link]ui
 	}
 	counts := net.Shaped(fault)
 	if counts == nil {
-		return nil, fmt.Errorf("count what %s has shaped: no such fault is in force", fault)
+		return nil, fmt.Errorf("count what %s has shaped: no such fault is active", fault)
 	}
 	return counts, nil
 }

@@ -29,7 +29,7 @@ func (c *Cluster) Mend(_ context.Context, fault string) error {
 	net := c.net
 	c.mu.Unlock()
 	if net == nil {
-		return fmt.Errorf("mend %s: %w", fault, ErrStopped)
+		return fmt.Errorf("heal %s: %w", fault, ErrStopped)
 	}
 	net.Mend(fault)
 	c.trace.event(trace.Line{Event: trace.Mend, Fault: fault})
@@ -46,7 +46,7 @@ func (c *Cluster) Dropped(_ context.Context, fault string) (map[harness.Link]uin
 	}
 	counts := net.Dropped(fault)
 	if counts == nil {
-		return nil, fmt.Errorf("count drops of %s: no such fault is in force", fault)
+		return nil, fmt.Errorf("count drops of %s: no such fault is active", fault)
 	}
 	return counts, nil
 }

@@ -171,7 +171,7 @@ func kept() []Scenario {
 		},
 		{
 			ID: "KA-27", Title: "hints alone bring every write to its owners",
-			Published: "none: suites of Scylla and Cassandra have a knob for hints and publish no figure",
+			Published: "none: suites of Scylla and Cassandra have a setting for hints and publish no figure",
 			Workload:  "cart-hints", Nemesis: "partition", Split: true, Verdict: harness.Valid,
 			Want: []Band{exactly("elements", "lost", 0)},
 		},

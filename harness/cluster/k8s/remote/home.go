@@ -40,7 +40,7 @@ func Serve(ctx context.Context, pod io.ReadWriteCloser, c Cluster, k suite.Knobs
 	}
 	server.ServeConn(watched{pod, lost})
 	if h.last.Result == nil {
-		return harness.Result{}, fmt.Errorf("lost the pod that plays the run: %w",
+		return harness.Result{}, fmt.Errorf("lost the pod that runs the test: %w",
 			context.Cause(connected))
 	}
 	res := *h.last.Result

@@ -122,7 +122,7 @@ func (l *life) checkFailure(v *servedCall, m store.Meta) {
 func (l *life) checkStandIns(v *servedCall, m *storepb.Meta) {
 	r := v.request
 	if r.strict && m.GetStandIns() > 0 {
-		l.violates(quorumsAreMet, "%v is strict, and used a stand-in", r)
+		l.violates(quorumsAreMet, "%v is strict, and used a fallback node", r)
 	}
 	for _, a := range m.GetReplies() {
 		owner := store.NodeID(a.GetForNode())

@@ -52,7 +52,7 @@ func (l *life) checkClosed(u storage.Unreadable, g gap) {
 func (l *life) checkAsked(u storage.Unreadable, g gap) {
 	for _, o := range g.under.Owners(u.Partition) {
 		if o != l.ID && l.link(o).compared[u.Partition] <= g.from {
-			l.violates(damageIsRepaired, "it takes damage in partition %d for mended, and has not asked %s",
+			l.violates(damageIsRepaired, "it takes damage in partition %d for repaired, and has not asked %s",
 				u.Partition, o)
 		}
 	}

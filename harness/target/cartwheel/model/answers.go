@@ -43,7 +43,7 @@ func (q quorum) wrong(m store.Meta, siblings int) string {
 		unless(owners >= q.owners && (q.mode != store.Strict || owners >= m.Need),
 			"too few owners have answered"),
 		unless(m.Owners <= owners && m.StandIns <= others && m.Owners+m.StandIns >= m.Need,
-			"owners and stand-ins are counted wrong"),
+			"owners and fallback nodes are counted wrong"),
 		unless(m.Degraded == (m.Owners < m.Need), "it is wrong about being degraded"),
 		unless(m.Siblings == siblings && (siblings == 0 || m.VectorEntries > 0),
 			"siblings are counted wrong"),
