@@ -33,7 +33,7 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 		{LeafNodeText: "pauses", State: types.SpecStateSkipped},
 	}}
 	const want = `
-| run | expected | actual | report |
+| run | had to be | was | report |
 | cart-lww | failure | expected failure | results/a/index.html |
 | cart-kill | valid | FAILED invalid | results/b/index.html |
 !
@@ -52,7 +52,7 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 	r.SpecReports[0].ReportEntries = append(r.SpecReports[0].ReportEntries,
 		entry("store", cells(other, "reads=any")), entry("expects", "lost-write"))
 	const stores = `
-| run | store | settings | faults | model | expected | actual | report |
+| run | store | settings | faults | promised | had to be | was | report |
 | cart-lww | etcd 3.4 | reads=any | kill | linearizable | lost-write | expected failure | results/a/index.html |
 `
 	if got := listed(r); got != stores {

@@ -77,7 +77,7 @@ func TestNothingStaysOfRealRunsKilledAtAnyMoment(t *testing.T) {
 			"RESULTS="+t.TempDir())
 		return cmd
 	}
-	for i := range 4 { // whom: the command line, or a suite; when: it begins, or its faults strike
+	for i := range 4 { // the command or a suite, killed as it starts or after the first fault
 		var cmd *exec.Cmd
 		if i%2 == 1 {
 			cmd = ran(filepath.Join(root, "workloads", "cart"), suite, "-ginkgo.label-filter=chaos",
@@ -89,10 +89,7 @@ func TestNothingStaysOfRealRunsKilledAtAnyMoment(t *testing.T) {
 		v := began(t, cmd)
 		words, most := "starting docker", 4*time.Second
 		if i >= 2 {
-			words, most = "struck", 10*time.Second
-			if i%2 == 1 { // a suite says whom, as well
-				words = "strikes"
-			}
+			words, most = " injected: ", 10*time.Second
 		}
 		v.await(t, words)
 		moment := time.Duration(r.Int64N(int64(most)))

@@ -9,8 +9,8 @@ const (
 	Row      = "|" // between the cells of the table of runs
 	Failed   = "!" // before a line about a spec that failed
 
-	// Head is the first row of the table.
-	Head = "| run | expected | actual | report |"
+	// Head is the first row of the table. Programs match its text, so it never changes.
+	Head = "| run | had to be | was | report |"
 	// HeadOfStores is the first row of a table about third-party stores.
-	HeadOfStores = "| run | store | settings | faults | model | expected | actual | report |"
+	HeadOfStores = "| run | store | settings | faults | promised | had to be | was | report |"
 )

@@ -54,7 +54,7 @@ type merger struct {
 func newMerger(s *screen.Screen, now func() time.Time) *merger {
 	return &merger{
 		display: progress.NewDisplay(s, now), now: now, last: now(), since: now(),
-		doing: "linking the tests", head: rowOf(mark.Head),
+		doing: "linking the tests", head: headOf(mark.Head),
 		seen: make(map[string]bool), begun: make(map[string]string),
 		kept: make(map[string][]string), explained: make(map[string]bool),
 	}
@@ -158,7 +158,7 @@ func (t *merger) output(e event, line string) {
 		t.explained[e.Package] = true
 		t.failed = append(t.failed, strings.TrimPrefix(line[len(mark.Failed):], " "))
 	case line == mark.Head || line == mark.HeadOfStores:
-		if head := rowOf(line); len(head) > len(t.head) {
+		if head := headOf(line); len(head) > len(t.head) {
 			t.head = head
 		}
 	case strings.HasPrefix(line, mark.Row+" "):

@@ -56,7 +56,7 @@ Running Suite: a
   cart-lww           ~ load 1s, 10 operations/s
   cart-lww           ~ load 2s, 10 operations/s
   cart-lww           | EXPECTED FAILURE: a write was lost
-| run | expected | actual | report |
+| run | had to be | was | report |
 | cart-lww | failure | expected failure | `+report("control")+` |
 Ran 1 of 2 Specs in 1.000 seconds
 SUCCESS! -- 1 Passed
@@ -104,14 +104,14 @@ func TestTheRunThatFailedComesFirst(t *testing.T) {
 		{"b", "found", "expected failure", ""},
 		{"c", "found", "FAILED valid", ""},
 	}
-	table(rowOf(mark.Head), rows)
+	table(headOf(mark.Head), rows)
 	if got := rows[0].run() + rows[1].run() + rows[2].run(); got != "cab" {
 		t.Errorf("got the order %s, want cab", got)
 	}
 }
 
 func TestRunsOfOtherStoresSayMore(t *testing.T) {
-	got := table(rowOf(mark.HeadOfStores), []row{
+	got := table(headOf(mark.HeadOfStores), []row{
 		rowOf("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
 		rowOf("| cart | valid | valid | - |"),
 	})

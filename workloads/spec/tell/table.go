@@ -24,6 +24,12 @@ func rowOf(line string) row {
 	return r
 }
 
+// headOf returns the column titles to show for the first row of a suite's table.
+func headOf(line string) row {
+	titles := strings.NewReplacer("promised", "model", "had to be", "expected", "was", "actual")
+	return rowOf(titles.Replace(line))
+}
+
 func (r row) run() string      { return r[0] }
 func (r row) expected() string { return r[len(r)-3] }
 func (r row) actual() string   { return r[len(r)-2] }
