@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
+	textunicode "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
 // normalize converts a file to UTF-8 with Unix line ends and without a byte order mark.
 func normalize(data []byte) (string, error) {
-	decoded, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data)
+	decoded, _, err := transform.Bytes(textunicode.BOMOverride(encoding.Nop.NewDecoder()), data)
 	if err != nil {
 		return "", fmt.Errorf("its encoding: %w", err)
 	}
@@ -25,14 +26,15 @@ func normalize(data []byte) (string, error) {
 		if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
 			return "", errorAt(n, "it is not in UTF-8: save it as UTF-8")
 		}
-		if c := control.FindString(line); c != "" {
-			return "", errorAt(n, "the control character %q: write it as an escape in double quotes", c)
+		for _, r := range line {
+			if unicode.IsControl(r) && r != '\t' && r != '\n' {
+				return "", errorAt(n, "the control character %q: write it as an escape in double quotes",
+					string(r))
+			}
 		}
 	}
 	return text, nil
 }
-
-var control = regexp.MustCompile(`[^\P{Cc}\t\n]`)
 
 // dash replaces a dash while the parser runs. It is a noncharacter, which Unicode reserves for such
 // use within a program.
