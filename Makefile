@@ -85,7 +85,7 @@ go:
 	@command -v go >/dev/null || { echo "Go is missing: see https://go.dev/doc/install; go.mod names the version" >&2; exit 1; }
 
 # Packages that do whole runs and commands, or compile the client of Kubernetes.
-LONG := harness/suite harness/shrink/trial harness/cmd/cartwheel harness/cluster/k8s/...
+LONG := harness/suite harness/shrink/trial harness/target/dynamotest harness/cmd/cartwheel harness/cluster/k8s/...
 # Packages that gain nothing by the race detector, at ten times the work: pure ones, which start no goroutine, and whole runs on
 # the simulated cluster, whose parts are tested with it (store/node, harness/cluster/sim, harness/runner, and 'make test-ties').
 PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy workloads/... internal/property $(LONG)
