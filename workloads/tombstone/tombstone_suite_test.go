@@ -23,17 +23,18 @@ var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
 
-// Tombstones are collected meanwhile: to see one go, and its key come again, takes a while.
+// A run has to collect a tombstone and then write its key again. Collection needs all nodes, so
+// under partitions it takes about 20 seconds, and a run of one minute often misses the event.
 var _ = DescribeTable(
 	"what was deleted stays so, and what is written anew stays, while tombstones are collected",
-	func(ctx SpecContext, nemesis string) {
+	func(ctx SpecContext, nemesis string, length time.Duration) {
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 			Suite:    spec.Suite("cart-deleted", nemesis),
-			Workload: "cart-deleted", Nemesis: nemesis, Time: 60 * time.Second,
+			Workload: "cart-deleted", Nemesis: nemesis, Time: length,
 		})
 		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 	},
-	Entry("under partitions", Label("soak", "fault"), limit, "partition"),
+	Entry("under partitions", Label("soak", "fault"), limit, "partition", 2*time.Minute),
 	Entry("under membership changes", Label("soak", "fault"), limit,
-		"membership"),
+		"membership", time.Minute),
 )
