@@ -25,7 +25,7 @@ unlimited := -timeout 0
 lean := -trimpath -gcflags=all=-dwarf=false
 as_images = GOGC=$${GOGC:-400} CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) $(lean)"
 # Compiles what packages import, with a progress display: $(compile) WHAT PACKAGE...
-compile := internal/progress/compile.sh
+compile := internal/report/progress/compile.sh
 # Passes the output of "go test" on. When that is silent for ten seconds, it says how many packages are done.
 counting = { n=0; while :; do if IFS= read -r -t 10 line; then printf '%s\n' "$$line"; case $$line in ok*|FAIL?*) n=$$((n + 1));; esac; elif [ $$? -gt 128 ]; then echo "testing: $$n of $$total packages done, $$SECONDS s"; else break; fi; done; }
 # Builds the images while the suites are compiled. The store is compiled first, or both would compile it.
@@ -89,12 +89,12 @@ go:
 LONG := harness/suite harness/shrink/trial harness/target/dynamotest harness/cmd/cartwheel harness/cluster/k8s/...
 # Packages that gain nothing by the race detector, at ten times the work: pure ones, which start no goroutine, and whole runs on
 # the simulated cluster, whose parts are tested with it (store/node, harness/cluster/sim, harness/runner, and 'make test-ties').
-PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy workloads/... internal/property $(LONG)
+PLAIN := store/version/... store/ring/... store/quorum store/merkle store/crdt harness/generator/... nemesis/grudge nemesis/schedule harness/lab/paper harness/lab/ancestor harness/lab/strategy workloads/... internal/checker/property $(LONG)
 # What "make test" leaves to "make test-race".
 SLOW := $(LONG) harness/compat harness/bridge/rules store/cmd/...
 # What it leaves to "make test-sim": the simulation, whole runs, and the tools that make many of them.
 RUNS := workloads/... harness/cluster/sim/... harness/suite harness/shrink/trial harness/lab/... harness/mutation/... \
-	internal/property harness/runner harness/target/columntest harness/target/dynamotest
+	internal/checker/property harness/runner harness/target/columntest harness/target/dynamotest
 short = export $(as_images); packages="$(1)"; $(compile) "the tests" -test $$packages; \
 	total=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}x{{end}}' $$packages | grep -c x); \
 	go test -short -vet=off -timeout 15m $$packages | grep --line-buffered -v 'no test files' | $(counting)
@@ -172,7 +172,7 @@ test-docker: go ## test the container backend itself: pods, partitions, pauses, 
 
 .PHONY: test-ssh
 test-ssh: go ## test faults over SSH, on containers with an SSH server and etcd; needs Docker on Linux
-	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 20m ./internal/ssh
+	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 20m ./internal/cluster/ssh
 
 .PHONY: test-kubernetes
 test-kubernetes: build ## test faults, clean-up and the store's manifests in the current Kubernetes context; needs kubectl and Docker
@@ -257,7 +257,7 @@ bench-check: go ## how fast histories are checked: ten million operations, one h
 
 .PHONY: fuzz-check
 fuzz-check: go ## compare fast checkers with slow ones and Porcupine on SEEDS random histories, a million by default
-	CARTWHEEL_FUZZ_CHECK=$(or $(SEEDS),1000000) go test ./harness/checker/... ./internal/isolation -count=1 $(unlimited) -v -run 'JudgesOf[A-Za-z]+Agree'
+	CARTWHEEL_FUZZ_CHECK=$(or $(SEEDS),1000000) go test ./harness/checker/... ./internal/checker/isolation -count=1 $(unlimited) -v -run 'JudgesOf[A-Za-z]+Agree'
 
 .PHONY: fuzz
 fuzz: go ## feed damaged bytes to all that is read from wires, disks and histories, TIME for each decoder

@@ -16,10 +16,10 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/custom"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/report"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/workload/custom"
 	"cartwheel/nemesis"
 )
 

@@ -26,17 +26,17 @@ import (
 // not here fails: place it before you write it.
 var layers = map[string][]string{
 	".": {
-		"harness", "harness/cluster/fixed", "internal/engine", "internal/report", "internal/thirdparty",
-		"harness/checker/finding", "harness/generator", "internal/custom", "nemesis",
+		"harness", "harness/cluster/fixed", "internal/engine", "internal/report", "internal/target/thirdparty",
+		"harness/checker/finding", "harness/generator", "internal/workload/custom", "nemesis",
 	},
 
-	"internal/plaintext": {},
-	"internal/secret":    {},
-	"internal/yamlfile":  {},
-	"internal/campaign":  {},
-	"internal/junit":     {"harness"},
-	"internal/label":     {"harness"},
-	"internal/progress":  {"harness", "harness/runner", "harness/screen"},
+	"internal/text/plaintext":  {},
+	"internal/text/secret":     {},
+	"internal/text/yamlfile":   {},
+	"internal/search/campaign": {},
+	"internal/report/junit":    {"harness"},
+	"internal/report/label":    {"harness"},
+	"internal/report/progress": {"harness", "harness/runner", "harness/screen"},
 
 	"store":                 {},
 	"store/version":         {"store"},
@@ -102,20 +102,20 @@ var layers = map[string][]string{
 	"store/metrics":          {"store", "store/coordinator", "store/transport"},
 	"store/node":             {"store/..."},
 	"store/machine":          {},
-	"store/cmd/cartwheeld":   {"store/...", "internal/yamlfile"},
+	"store/cmd/cartwheeld":   {"store/...", "internal/text/yamlfile"},
 	"store/cmd/cartwheelctl": {"store/..."},
 
 	"harness":                   {},
 	"harness/reach":             {},
 	"harness/history":           {"harness"},
-	"harness/history/edn":       {"harness", "harness/history", "internal/txn"},
+	"harness/history/edn":       {"harness", "harness/history", "internal/workload/txn"},
 	"harness/generator":         {"harness"},
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
 	"harness/runner": {
-		"harness/checker/story", "internal/junit", "internal/label",
+		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
-		"harness/generator", "internal/secret",
+		"harness/generator", "internal/text/secret",
 	},
 	"harness/checker":          {"harness", "harness/checker/..."},
 	"harness/checker/story":    {"harness"},
@@ -137,7 +137,7 @@ var layers = map[string][]string{
 	"harness/checker/register": {
 		"harness", "harness/checker/causality", "harness/checker/finding",
 		"harness/checker/index", "harness/checker/replica", "harness/checker/story",
-		"harness/checker/timeline", "harness/history", "internal/property",
+		"harness/checker/timeline", "harness/history", "internal/checker/property",
 	},
 	"harness/checker/datatype": {
 		"harness", "harness/checker/finding", "harness/checker/index",
@@ -159,14 +159,14 @@ var layers = map[string][]string{
 	"harness/cluster/fixed":       {"harness"},
 	"harness/cluster/docker": {
 		"docker", "harness", "harness/cluster/clustertest",
-		"harness/cluster/docker/pcap", "internal/inject",
+		"harness/cluster/docker/pcap", "internal/fault/inject",
 	},
-	"internal/inject":           {"harness", "harness/cluster/docker/shaper", "internal/vdso"},
-	"internal/ssh":              {"harness", "internal/inject"},
-	"internal/vdso":             {"harness"},
+	"internal/fault/inject":     {"harness", "harness/cluster/docker/shaper", "internal/fault/vdso"},
+	"internal/cluster/ssh":      {"harness", "internal/fault/inject"},
+	"internal/fault/vdso":       {"harness"},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
-	"harness/bridge/rules":      {"harness", "harness/bridge", "internal/txn"},
+	"harness/bridge/rules":      {"harness", "harness/bridge", "internal/workload/txn"},
 	"harness/trace":             {"harness"},
 	"harness/cluster/sim": {
 		"harness", "harness/cluster/...", "harness/runner",
@@ -176,30 +176,30 @@ var layers = map[string][]string{
 	"harness/cluster/sim/bubble": {},
 	"harness/cluster/sim/wire":   {"harness", "harness/cluster/sim/fate"},
 	"harness/cluster/sim/disk":   {"harness", "harness/cluster/sim/fate", "store/storage"},
-	"harness/cluster/sim/seeds":  {"internal/campaign"},
+	"harness/cluster/sim/seeds":  {"internal/search/campaign"},
 	"harness/cluster/sim/monitor": {
 		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
 	},
 	"harness/target": {
 		"harness", "harness/bridge", "harness/cluster/...",
-		"harness/target/...", "internal/yamlfile", "internal/engine", "internal/thirdparty",
-		"internal/sqlclient", "internal/ssh",
+		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
+		"internal/target/sqlclient", "internal/cluster/ssh",
 	},
-	"internal/isolation": {
+	"internal/checker/isolation": {
 		"harness", "harness/checker/finding", "harness/checker/story", "harness/history",
-		"internal/txn",
+		"internal/workload/txn",
 	},
 	"workloads/transaction": {
 		"harness", "harness/checker/...", "harness/generator", "harness/history",
-		"internal/isolation", "internal/property", "internal/txn", "internal/workload",
+		"internal/checker/isolation", "internal/checker/property", "internal/workload/txn", "internal/workload",
 	},
-	"internal/txn":       {"harness"},
-	"internal/sqlclient": {"harness", "internal/txn"},
+	"internal/workload/txn":     {"harness"},
+	"internal/target/sqlclient": {"harness", "internal/workload/txn"},
 
 	"harness/target/cartwheel/model": {"harness", "store/..."},
 
 	"harness/target/cartwheel":    {"harness", "harness/target/cartwheel/model", "store/..."},
-	"harness/target/etcd":         {"harness", "internal/txn"},
+	"harness/target/etcd":         {"harness", "internal/workload/txn"},
 	"harness/target/nats":         {"harness"},
 	"harness/target/redis":        {"harness"},
 	"harness/target/riak":         {"harness"},
@@ -212,8 +212,8 @@ var layers = map[string][]string{
 	"harness/target/cql":          {"harness"},
 	"harness/target/columntest":   {"harness"},
 	"harness/target/dynamotest":   {"harness"},
-	"harness/mutation":            {"harness", "harness/checker/story", "internal/campaign"},
-	"harness/mutation/mechanical": {"internal/campaign"},
+	"harness/mutation":            {"harness", "harness/checker/story", "internal/search/campaign"},
+	"harness/mutation/mechanical": {"internal/search/campaign"},
 	"harness/lab/ancestor":        {"store", "store/version"},
 	"harness/lab/strategy":        {"store", "store/ring"},
 	"harness/lab/bench":           {"store", "store/client", "store/rpc"},
@@ -221,7 +221,7 @@ var layers = map[string][]string{
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
-		"harness/hunt", "harness/checker/story", "internal/junit", "internal/label",
+		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
@@ -229,8 +229,8 @@ var layers = map[string][]string{
 		"harness/lab/strategy", "harness/lab/ancestor",
 	},
 	"harness/hunt": {
-		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/campaign",
-		"harness/shrink", "internal/label",
+		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/campaign",
+		"harness/shrink", "internal/report/label",
 	},
 	"harness/screen": {},
 	"harness/shrink": {"harness", "harness/checker/story"},
@@ -239,9 +239,9 @@ var layers = map[string][]string{
 		"harness/cluster/sim", "harness/target",
 	},
 	"harness/suite": {
-		"harness/...", "nemesis/...", "workloads/kv", "internal/secret", "internal/engine",
-		"internal/reference", "internal/thirdparty", "internal/custom", "internal/report",
-		"internal/ssh",
+		"harness/...", "nemesis/...", "workloads/kv", "internal/text/secret", "internal/engine",
+		"internal/target/reference", "internal/target/thirdparty", "internal/workload/custom", "internal/report",
+		"internal/cluster/ssh",
 	},
 	"harness/cmd/cartwheel": {
 		"harness/...", "nemesis/...", "workloads/...", "store/build", "store/manual",
@@ -254,7 +254,7 @@ var layers = map[string][]string{
 
 	"harness/cluster/k8s/job": {"harness/cluster/k8s/kube"},
 	"harness/cluster/k8s": {
-		"harness", "harness/cluster/docker", "harness/cluster/k8s/kube", "internal/inject",
+		"harness", "harness/cluster/docker", "harness/cluster/k8s/kube", "internal/fault/inject",
 	},
 	"harness/cluster/k8s/play": {
 		"harness", "harness/cluster/docker", "harness/cluster/k8s/...", "harness/suite", "nemesis",
@@ -268,43 +268,43 @@ var layers = map[string][]string{
 
 	"harness/cluster/docker/pcap":   {},
 	"harness/cluster/docker/shaper": {"harness"},
-	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "internal/vdso", "store/build"},
+	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "internal/fault/vdso", "store/build"},
 
-	"internal/runflags": {"harness", "harness/suite", "harness/target"},
-	"internal/findings": {
+	"internal/engine/runflags": {"harness", "harness/suite", "harness/target"},
+	"internal/search/findings": {
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
-		"internal/campaign", "internal/runflags",
+		"internal/search/campaign", "internal/engine/runflags",
 	},
-	"internal/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
+	"internal/search/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
 	"internal/search": {
 		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
-		"harness/shrink", "harness/suite", "internal/campaign", "internal/program", "store/build",
+		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
 		"harness/report", "harness/runner",
 	},
-	"internal/mutants": {
+	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",
-		"harness/mutation/...", "harness/suite", "internal/campaign", "internal/program",
+		"harness/mutation/...", "harness/suite", "internal/search/campaign", "internal/search/program",
 		"internal/search",
 	},
-	"internal/property": {
+	"internal/checker/property": {
 		"harness", "harness/checker/...", "harness/history",
-		"internal/isolation",
+		"internal/checker/isolation",
 	},
-	"internal/workload": {"harness", "harness/checker/availability", "internal/property"},
+	"internal/workload": {"harness", "harness/checker/availability", "internal/checker/property"},
 
 	"internal/engine": {
 		"harness", "harness/bridge", "harness/runner", "nemesis/...", "internal/report",
-		"internal/secret",
+		"internal/text/secret",
 	},
-	"internal/thirdparty": {
-		"harness", "harness/bridge", "workloads/kv", "internal/engine", "internal/secret",
-		"internal/custom",
+	"internal/target/thirdparty": {
+		"harness", "harness/bridge", "workloads/kv", "internal/engine", "internal/text/secret",
+		"internal/workload/custom",
 	},
-	"internal/custom": {
+	"internal/workload/custom": {
 		"harness", "harness/bridge", "harness/checker/...", "harness/generator", "harness/runner",
-		"internal/property", "internal/secret", "internal/workload",
+		"internal/checker/property", "internal/text/secret", "internal/workload",
 	},
-	"internal/reference": {
+	"internal/target/reference": {
 		"harness", "harness/checker", "harness/target/cartwheel", "nemesis", "workloads/...",
 		"internal/engine",
 	},
@@ -320,19 +320,19 @@ var layers = map[string][]string{
 	"workloads/counter":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/kv": {
 		"harness", "harness/generator", "harness/checker/...", "workloads/...",
-		"internal/property", "internal/workload",
+		"internal/checker/property", "internal/workload",
 	},
 	"workloads/library":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/register": {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/session":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/spec": {
 		"harness", "harness/report", "harness/runner", "harness/suite", "workloads/spec/mark",
-		"internal/progress",
+		"internal/report/progress",
 		"harness/cluster/k8s/play", // with the build tag k8s
 	},
 	"workloads/spec/mark":    {},
 	"workloads/spec/prepare": {"harness/cluster/docker"},
-	"workloads/spec/tell":    {"harness/runner", "harness/screen", "internal/progress", "workloads/spec/mark"},
+	"workloads/spec/tell":    {"harness/runner", "harness/screen", "internal/report/progress", "workloads/spec/mark"},
 	"workloads/together":     {"harness", "harness/generator", "harness/checker"},
 	"workloads/tombstone":    {},
 }
@@ -460,7 +460,7 @@ func TestTheCoreLinksNoStore(t *testing.T) {
 			t.Errorf("%s is not covered by this test", core)
 		}
 	}
-	stores := regexp.MustCompile(`^cartwheel/(store|harness/(target|suite)|internal/reference)\b|` +
+	stores := regexp.MustCompile(`^cartwheel/(store|harness/(target|suite)|internal/target/reference)\b|` +
 		`pebble|k8s\.io|docker|grpc|gocql|redigo|nats-io|tarantool|aws`)
 	for _, p := range deps {
 		if stores.MatchString(p) {
@@ -590,7 +590,7 @@ func refuse(from, name string, test bool) string {
 		return ""
 	case moved[to] != "":
 		return fmt.Sprintf("%s has moved to %s", to, moved[to])
-	case to == "internal/plaintext": // for every package that prints
+	case to == "internal/text/plaintext": // for every package that prints
 		return ""
 	case ours && under(from, "store") && !under(to, "store") && !under(to, "internal"):
 		return fmt.Sprintf("the store does not know that it is tested: %s imports %s", from, to)

@@ -29,7 +29,7 @@
 //     Shape.effects. The simulation offers it from here on.
 //  2. harness/cluster/sim/wire/shape.go: disturb decides what becomes of a packet. It may depend
 //     on the seed, the link and the time, but not on the order of packets of one instant.
-//  3. internal/inject/shape.go: losses has the packet filter's options, and lossy lists the
+//  3. internal/fault/inject/shape.go: losses has the packet filter's options, and lossy lists the
 //     name. What changes packets rather than loses them goes into
 //     harness/cluster/docker/shaper/fate.go instead.
 //  4. harness/cluster/clustertest/disturb.go: an example in shapesOf, with which the conformance

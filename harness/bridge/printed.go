@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Limits for passing on the standard error of a process, in bytes.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // ErrClaimed means that another process runs a part.

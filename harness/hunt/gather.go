@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // roundsMax is how often parts are sent away. Schedulers replace workers that die, but do not know

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/internal/label"
+	"cartwheel/internal/report/label"
 )
 
 // Limits that keep a part small, however many seeds fail.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // ErrNoParts means that a folder has no part that can be read.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // Why a part cannot be used.

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // Workers run seeds as [seeds.Run] does: they pass one outcome at a time to done, in any order, and

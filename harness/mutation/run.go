@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // Control is the Trial.Mutant of runs with the correct store.

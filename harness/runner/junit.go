@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/junit"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/report/junit"
+	"cartwheel/internal/text/plaintext"
 )
 
 // JUnit writes a result as JUnit XML for CI systems. Each checker is a test case, and so is the

@@ -14,7 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 )
 
 // Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in

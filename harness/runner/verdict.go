@@ -6,7 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/label"
+	"cartwheel/internal/report/label"
 )
 
 // decide returns the verdict and its reasons. The first reason is the headline. Any doubt makes a

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/term"
 
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // A Screen is a terminal, or a log.

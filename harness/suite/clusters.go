@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/cluster/ssh"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/ssh"
 )
 
 // tiesRound is what arrivals are rounded to where they are to meet: packets take half a

@@ -11,9 +11,9 @@ import (
 
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/plaintext"
-	"cartwheel/internal/reference"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/reference"
+	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/nemesis/schedule"
 )
 

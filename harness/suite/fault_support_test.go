@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
-	"cartwheel/internal/ssh"
+	"cartwheel/internal/cluster/ssh"
 	"cartwheel/nemesis"
 )
 

@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/report"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 	"cartwheel/nemesis"
 )
 

@@ -20,9 +20,9 @@ import (
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/reference"
-	"cartwheel/internal/secret"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/reference"
+	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/text/secret"
 )
 
 // A job is a test together with what no file can store.

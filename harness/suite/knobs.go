@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/reference"
+	"cartwheel/internal/target/reference"
 )
 
 // Knobs are the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a

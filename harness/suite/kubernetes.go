@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 )
 
 // WorldKubernetes names the cluster whose nodes are pods of Kubernetes.

@@ -6,7 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/reference"
+	"cartwheel/internal/target/reference"
 	"cartwheel/nemesis/schedule"
 )
 

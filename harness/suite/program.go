@@ -10,10 +10,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target"
-	"cartwheel/internal/custom"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/secret"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/text/secret"
+	"cartwheel/internal/workload/custom"
 )
 
 // isProgram reports whether the name of a workload is a command. Workloads of the reference store

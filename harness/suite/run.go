@@ -15,7 +15,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 	"cartwheel/workloads/kv"
 )
 

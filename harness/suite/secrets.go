@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 )
 
 // secrets returns the secrets to which the settings and commands refer, from the environment.

@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
+	"cartwheel/internal/cluster/ssh"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/ssh"
 )
 
 // hosts returns the cluster that --ssh names, still without the commands of its store.

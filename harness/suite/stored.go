@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/target"
-	"cartwheel/internal/custom"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/reference"
+	"cartwheel/internal/target/reference"
+	"cartwheel/internal/workload/custom"
 )
 
 // byFile reports whether a file describes the store, and not this program.

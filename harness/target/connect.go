@@ -3,7 +3,7 @@ package target
 import (
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/thirdparty"
 )
 
 type (

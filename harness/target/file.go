@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"cartwheel/harness/bridge"
-	"cartwheel/internal/yamlfile"
+	"cartwheel/internal/text/yamlfile"
 )
 
 // A file describes a store. docs/YOUR-STORE.md explains the fields.

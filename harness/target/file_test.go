@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"cartwheel/harness"
-	"cartwheel/internal/yamlfile"
+	"cartwheel/internal/text/yamlfile"
 )
 
 const whole = `name: shop

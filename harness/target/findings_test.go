@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target"
-	"cartwheel/internal/findings"
+	"cartwheel/internal/search/findings"
 )
 
 // inReadme are the findings that README.md shows.

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/target/swift"
 	"cartwheel/harness/target/tarantool"
 	"cartwheel/harness/target/weaviate"
-	"cartwheel/internal/sqlclient"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/sqlclient"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // protocols returns the built-in protocols, by the names that files use.

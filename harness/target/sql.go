@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"cartwheel/harness"
-	"cartwheel/internal/sqlclient"
-	"cartwheel/internal/thirdparty"
+	"cartwheel/internal/target/sqlclient"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // sqlProtocol returns the protocol of an SQL database.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/mod/module"
 
 	"cartwheel/harness"
-	"cartwheel/internal/yamlfile"
+	"cartwheel/internal/text/yamlfile"
 )
 
 // problems lists what is wrong with the fields of a file.

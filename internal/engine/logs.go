@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 )
 
 // clientsLog is where a run keeps what client programs print to standard error.

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/report"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/text/secret"
 )
 
 // Env is what a run needs and a test cannot hold. Only Store is required.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 func TestCallsAreCountedInsideAndOutsideFaults(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/label"
+	"cartwheel/internal/report/label"
 )
 
 // An anomalyGroup is all anomalies of one kind in a finding.

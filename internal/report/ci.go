@@ -11,9 +11,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
-	"cartwheel/internal/junit"
-	"cartwheel/internal/label"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/report/junit"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/text/plaintext"
 )
 
 // JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:

@@ -12,8 +12,8 @@ import (
 	"text/tabwriter"
 
 	"cartwheel/harness"
-	"cartwheel/internal/label"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/text/plaintext"
 )
 
 // A Figure is one thing by which runs are compared, as text.

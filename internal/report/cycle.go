@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Layout of a cycle, in pixels.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Limits and measures of a causal graph.

@@ -12,8 +12,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/label"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Limits that keep an issue short.

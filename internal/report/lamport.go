@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Limits of a Lamport diagram.

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // drawHead draws the names of the lanes, which stay in sight while the picture scrolls.

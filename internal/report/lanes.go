@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Limits and measures of a lane picture.

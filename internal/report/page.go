@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
-	"cartwheel/internal/label"
+	"cartwheel/internal/report/label"
 )
 
 // Limits of a page, so that a long run still opens on a phone.

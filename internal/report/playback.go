@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/label"
+	"cartwheel/internal/report/label"
 )
 
 const (

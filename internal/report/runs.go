@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 const (

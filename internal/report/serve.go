@@ -15,8 +15,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/label"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/text/plaintext"
 )
 
 // staleTime lets a browser ask each time whether a file has changed.

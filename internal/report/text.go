@@ -14,8 +14,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/label"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/text/plaintext"
 )
 
 // Text prints the result of a run in plain lines: the verdict, the faults, the findings, and the

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/reach"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/program"
 )
 
 // Coverage has the options of [Search.Cover].

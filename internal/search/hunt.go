@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"cartwheel/harness/hunt"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/program"
 	"cartwheel/store/build"
 )
 

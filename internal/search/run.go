@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/hunt"
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // Run runs the seeds, prints each failure at once, and prints a summary. After an error the result

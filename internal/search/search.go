@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/program"
 )
 
 // Settings decide which test a seed stands for.

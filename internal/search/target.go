@@ -19,8 +19,8 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/campaign"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/program"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
-	"cartwheel/internal/property"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/availability"
-	"cartwheel/internal/property"
+	"cartwheel/internal/checker/property"
 )
 
 // A Definition describes a workload for third-party stores.

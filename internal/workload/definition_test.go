@@ -140,7 +140,7 @@ func expect(t *testing.T, res harness.Result, want harness.Verdict, says string)
 }
 
 func TestWorkloadsWithCustomFunctions(t *testing.T) {
-	relay := bridgetest.Build(t, "../property/testdata/relay/main.go")
+	relay := bridgetest.Build(t, "../checker/property/testdata/relay/main.go")
 	t.Run("a correct bank", func(t *testing.T) {
 		store := new(fakeStore)
 		res, h := store.run(t, relay, define(t, bank, harness.Linearizable))

@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
-	"cartwheel/internal/property"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/property"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/counter"

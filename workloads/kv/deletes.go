@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/property"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
 

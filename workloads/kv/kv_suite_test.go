@@ -13,7 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/findings"
+	"cartwheel/internal/search/findings"
 	"cartwheel/workloads/spec"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/isolation"
+	"cartwheel/internal/checker/isolation"
 )
 
 // transactionTrials has each isolation level of a store twice: it satisfies that model, and

@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/progress"
+	"cartwheel/internal/report/progress"
 	"cartwheel/workloads/spec/mark"
 )
 

@@ -13,10 +13,10 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
-	"cartwheel/internal/isolation"
-	"cartwheel/internal/property"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
+	"cartwheel/internal/workload/txn"
 )
 
 // Bank is the workload whose transactions move money between accounts. A missing account holds 0

@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/history"
-	"cartwheel/internal/property"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/workload/txn"
 )
 
 // finalState checks the final reads of transactions as those of single keys.

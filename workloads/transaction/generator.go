@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 func TestWritesAreUniqueAndOnlyCommittedOnesUseUpKeys(t *testing.T) {

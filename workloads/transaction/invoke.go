@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 // A prefixer is the prefix that the keys of a run have in the store. Targets add it to Op.Keys, but

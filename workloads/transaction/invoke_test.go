@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 // answering is a client with one result for every transaction.

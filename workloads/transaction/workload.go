@@ -8,10 +8,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/isolation"
-	"cartwheel/internal/property"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
+	"cartwheel/internal/workload/txn"
 )
 
 // Transactions conflict only if they overlap, so they need more load than other workloads.

@@ -13,7 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 // A Result says whether a client follows a rule.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 // txnRules returns the rules for clients that do "txn". Such a client may have only lists or only

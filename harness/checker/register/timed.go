@@ -2,7 +2,7 @@ package register
 
 import (
 	"cartwheel/harness"
-	"cartwheel/internal/property"
+	"cartwheel/internal/checker/property"
 )
 
 // LastValue checks stores without contexts for lost writes: at the end every node must show a key's

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 // valueMax bounds a value in a sentence, in characters.

@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // guests is a cluster of third-party containers. Unlike our pods they lose their network when they

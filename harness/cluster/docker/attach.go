@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // An Attachment says which running containers are the nodes of a cluster.

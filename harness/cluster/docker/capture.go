@@ -17,7 +17,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker/pcap"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // Packets are recorded by tcpdump in a container of its own, which shares the pod's network: so it

@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // DiskFaults lists what can be done to disks here: only damage to files where processes may not

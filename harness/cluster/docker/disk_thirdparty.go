@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // Damage says how the files of a third-party store may be damaged.

@@ -15,7 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // needEngine skips tests that need a real engine, unless they were asked for.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/docker/docker/client"
 
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // A Check is one thing that [Examine] looked at.

@@ -14,7 +14,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // execute runs a command in a container and returns its output. It feeds it stdin and

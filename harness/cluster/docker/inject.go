@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // The fault tooling of a [Cluster], for nodes that run on another backend.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/client"
 
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // detectTimeout limits finding out what the kernel supports, including the build of the shaper.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // Options say what a [Cluster] runs.

@@ -16,7 +16,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // In a run with power loss, a node's data volume is ext4 on a loop device. One more container of

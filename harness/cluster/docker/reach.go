@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
 
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // locals are what this machine has to reach containers by.

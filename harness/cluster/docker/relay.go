@@ -11,7 +11,7 @@ import (
 	"github.com/docker/go-connections/nat"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // A relay is a container of ours by which clients reach nodes whose ports are not published and

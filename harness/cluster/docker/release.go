@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/client"
 
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // release restores the nodes that the inventory's sidecars are attached to, and removes the

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // ErrFixed means that the store under test does not say how a node joins.

@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // heard is what a chatter tells about the datagrams of one peer.

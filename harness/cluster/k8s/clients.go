@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // clients is the pod in which clients run. Their container may have any image, so our tools are in

@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // Options are what every cluster needs. All are required.

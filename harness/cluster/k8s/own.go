@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 // An Own cluster runs our store as a StatefulSet. Its data lasts as long as its pods. It needs

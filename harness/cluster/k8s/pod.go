@@ -12,7 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/inject"
+	"cartwheel/internal/fault/inject"
 )
 
 const (

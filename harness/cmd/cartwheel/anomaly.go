@@ -18,8 +18,8 @@ import (
 	"cartwheel/harness/lab/anomaly"
 	"cartwheel/harness/mutation"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/campaign"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/program"
 	"cartwheel/nemesis/schedule"
 )
 

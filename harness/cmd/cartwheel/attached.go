@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )

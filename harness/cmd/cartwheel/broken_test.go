@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/program"
 )
 
 // A node that panics or waits for a mutex for ever takes its worker process with it. The

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/program"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/search/program"
 )
 
 // bugFlags adds the flags that choose a bug for the store.

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 func (a *app) clientCommand() *cobra.Command {

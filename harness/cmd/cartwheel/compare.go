@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
 )
 
 func (a *app) compareCommand() *cobra.Command {

@@ -16,10 +16,10 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
-	"cartwheel/internal/campaign"
-	"cartwheel/internal/program"
-	"cartwheel/internal/runflags"
-	"cartwheel/internal/secret"
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/program"
+	"cartwheel/internal/text/secret"
 )
 
 // A contrast alternates two ways to run a store. A way is the store's name and flags of "test".

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/plaintext"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/text/plaintext"
 )
 
 // errNotUsable means that this machine cannot run a cluster in containers.

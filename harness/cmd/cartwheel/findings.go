@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/internal/findings"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/search/findings"
 )
 
 func (a *app) findingsCommand() *cobra.Command {

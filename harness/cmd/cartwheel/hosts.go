@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/plaintext"
-	"cartwheel/internal/ssh"
+	"cartwheel/internal/cluster/ssh"
+	"cartwheel/internal/text/plaintext"
 )
 
 // examineHosts prints what a run would do on hosts, and where.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
 )
 
 // cancelAt cancels a command when it prints a text.

@@ -21,8 +21,8 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/isolation"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/text/plaintext"
 )
 
 // modelCheck says how to check histories from other tools.

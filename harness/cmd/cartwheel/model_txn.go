@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/history/edn"
-	"cartwheel/internal/isolation"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/workload/txn"
 )
 
 // txnOptions are the flags of "check" for histories of transactions.

@@ -13,8 +13,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/mutants"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/mutants"
+	"cartwheel/internal/search/program"
 )
 
 func (a *app) mutantsCommand() *cobra.Command {

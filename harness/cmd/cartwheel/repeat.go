@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // repeat runs a test several times and prints how often it failed. On real machines a seed repeats

@@ -16,8 +16,8 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/program"
 	"cartwheel/internal/search"
+	"cartwheel/internal/search/program"
 )
 
 // errDiffers means that a simulated run gave another history than before.

@@ -19,9 +19,9 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/custom"
-	"cartwheel/internal/plaintext"
-	"cartwheel/internal/program"
+	"cartwheel/internal/search/program"
+	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/workload/custom"
 	"cartwheel/store/build"
 	"cartwheel/store/manual"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
 	"cartwheel/store/build"
 )
 

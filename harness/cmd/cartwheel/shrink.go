@@ -16,8 +16,8 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/program"
-	"cartwheel/internal/progress"
+	"cartwheel/internal/report/progress"
+	"cartwheel/internal/search/program"
 )
 
 // liveBudget is the default time for a search on real machines, where each try takes a whole run.

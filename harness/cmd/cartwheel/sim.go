@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/hunt"
-	"cartwheel/internal/program"
 	"cartwheel/internal/search"
+	"cartwheel/internal/search/program"
 )
 
 func (a *app) simCommand() *cobra.Command {

@@ -13,7 +13,7 @@ import (
 
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search"
 )
 

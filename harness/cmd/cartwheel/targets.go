@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	cartwheelstore "cartwheel/harness/target/cartwheel"
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 )
 
 func (a *app) targetsCommand() *cobra.Command {

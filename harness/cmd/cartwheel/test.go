@@ -17,10 +17,10 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/plaintext"
-	"cartwheel/internal/program"
-	"cartwheel/internal/progress"
-	"cartwheel/internal/runflags"
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/report/progress"
+	"cartwheel/internal/search/program"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/workloads/kv"
 )
 

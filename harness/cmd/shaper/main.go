@@ -21,7 +21,7 @@ import (
 	"syscall"
 
 	"cartwheel/harness/cluster/docker/shaper"
-	"cartwheel/internal/vdso"
+	"cartwheel/internal/fault/vdso"
 	"cartwheel/store/build"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 func TestTransactionsSurviveWritingAndReading(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // Options say how to hunt. All but Tests are required.

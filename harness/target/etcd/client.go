@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 // Abilities returns what clients can do.

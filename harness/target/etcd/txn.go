@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"cartwheel/harness"
-	"cartwheel/internal/txn"
+	"cartwheel/internal/workload/txn"
 )
 
 var errConflict = errors.New("a key changed during the transaction")

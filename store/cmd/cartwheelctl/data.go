@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )

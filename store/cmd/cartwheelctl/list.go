@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"cartwheel/internal/plaintext"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/build"
 	"cartwheel/store/client"

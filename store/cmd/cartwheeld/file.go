@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartwheel/internal/yamlfile"
+	"cartwheel/internal/text/yamlfile"
 	"cartwheel/store/spelling"
 )
 

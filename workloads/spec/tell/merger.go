@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness/screen"
-	"cartwheel/internal/progress"
+	"cartwheel/internal/report/progress"
 	"cartwheel/workloads/spec/mark"
 )
 

@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"time"
 
-	"cartwheel/internal/campaign"
+	"cartwheel/internal/search/campaign"
 )
 
 // Options say which seeds to run, and how. Command and Seeds are required.

@@ -1,0 +1,58 @@
+package property
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/internal/checker/isolation"
+)
+
+// curable are the kinds of anomalies that a store might have repaired, given more time.
+var curable = []string{
+	replica.LostWrite, replica.Resurrected, replica.BuriedWrite, replica.StaleReplica,
+	replica.Divergent, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
+}
+
+// allowForDelay qualifies an invalid finding that rests on the final reads alone. Eventual
+// consistency has no deadline, but a run has one. If the store was still at work by then, the
+// finding is unknown. If nothing but the deadline suggests that the store had finished, the
+// finding says so.
+func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
+	for kind := range f.Counts {
+		if !slices.Contains(curable, kind) {
+			return f
+		}
+	}
+	start := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
+	if start < 0 {
+		return f
+	}
+	waited := seconds(h[len(h)-1].Time - h[start].Time)
+	switch {
+	case slices.ContainsFunc(h[start:], stillAtWork):
+		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
+		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
+	case h[start].Action == harness.AskQuiescent:
+		f.Summary += fmt.Sprintf(" (after %s, and the store had reported that it was quiescent)",
+			waited)
+	default:
+		f.Summary += fmt.Sprintf(" (only a timer ended the wait, after %s: "+
+			"if the store needs longer to converge, raise --settle)", waited)
+	}
+	return f
+}
+
+// stillAtWork reports whether a line of the runner says that it stopped waiting too early: the
+// store was not quiescent, or keys were still converging.
+func stillAtWork(op harness.Op) bool {
+	return op.Phase == harness.Settle && op.Kind == harness.Info ||
+		slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {
+			return f.Kind == harness.Unfinished
+		})
+}
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }

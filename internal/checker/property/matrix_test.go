@@ -1,0 +1,228 @@
+package property_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"cartwheel/harness"
+	"cartwheel/harness/bridge/bridgetest"
+	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/generator"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/target"
+	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/workload/txn"
+	"cartwheel/workloads/kv"
+)
+
+// defects are the columns of the matrix.
+var defects = []defect{
+	none, dropsWrites, keepsNothing, staleReads, invents, appliesTwice, fallsBehind, diverges,
+	resurrects, hidesSuccess, isDown, forgetsDeletes, buriesWrites,
+}
+
+// matrix has the expected verdict for every workload, consistency model and defect: "." is valid,
+// "X" invalid and "?" unknown; "-" is not run, because the workload never deletes. A combination
+// without a row must be refused. The workload set/keys is set for clients without add; each of its
+// keys is written once.
+//
+// A defect is valid where the model allows it, or where it has no effect: applying a put or a
+// set's add twice, or dropping the later writes of a key that has only one.
+const matrix = `
+#                          none drops empty stale made twice lags split undo hides down undel bury
+register     linearizable   .    X     X     X     X    .     X    X     X    X     ?    -     -
+register     session        .    X     X     X     X    .     X    X     X    X     ?    -     -
+register     eventual       .    X     X     .     X    .     X    X     X    X     ?    -     -
+register     lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
+register     siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
+cas-register linearizable   .    X     X     X     X    .     X    X     X    X     ?    -     -
+delete       linearizable   .    X     X     X     X    .     X    X     X    X     ?    X     X
+delete       session        .    X     X     X     X    .     X    X     X    X     ?    X     X
+delete       eventual       .    X     X     .     X    .     X    X     X    X     ?    X     X
+delete       lww            .    .     X     .     X    .     X    X     .    X     ?    .     .
+delete       siblings       .    X     X     .     X    X     X    X     X    X     ?    X     X
+set          linearizable   .    X     X     X     X    .     X    X     .    X     ?    -     -
+set          session        .    X     X     X     X    .     X    X     .    X     ?    -     -
+set          eventual       .    X     X     .     X    .     X    X     .    X     ?    -     -
+set          lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
+set          siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
+set/keys     linearizable   .    .     X     X     X    .     X    X     .    X     ?    -     -
+set/keys     session        .    .     X     X     X    .     X    X     .    X     ?    -     -
+set/keys     eventual       .    .     X     .     X    .     X    X     .    X     ?    -     -
+set/keys     lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
+counter      linearizable   .    X     X     X     X    X     X    X     X    X     ?    -     -
+counter      session        .    X     X     X     X    X     X    X     X    X     ?    -     -
+counter      eventual       .    X     X     .     X    X     X    X     X    X     ?    -     -
+counter      lww            .    .     X     .     X    X     X    X     X    X     ?    -     -
+counter      siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
+list-append  linearizable   .    X     X     X     X    X     X    X     X    X     ?    -     -
+list-append  session        .    X     X     X     X    X     X    X     X    X     ?    -     -
+list-append  eventual       .    X     X     .     X    X     X    X     X    X     ?    -     -
+list-append  lww            .    .     X     .     X    X     X    X     X    X     ?    -     -
+cart         siblings       .    X     X     .     X    X     X    X     X    X     ?    X     X
+#
+txn-list-append strict-serializable .  X  X  X  X  X  X  X  X  X  ?  -  -
+txn-list-append serializable        .  X  X  X  X  X  X  X  X  X  ?  -  -
+txn-list-append snapshot-isolation  .  X  X  X  X  X  X  X  X  X  ?  -  -
+txn-list-append read-committed      .  X  X  X  X  X  X  X  X  X  ?  -  -
+txn-rw-register strict-serializable .  X  X  X  X  .  X  X  X  X  ?  -  -
+txn-rw-register serializable        .  X  X  X  X  .  X  X  X  X  ?  -  -
+txn-rw-register snapshot-isolation  .  X  X  X  X  .  X  X  X  X  ?  -  -
+txn-rw-register read-committed      .  X  X  .  X  .  X  X  X  X  ?  -  -
+bank            strict-serializable .  X  X  X  X  X  X  X  X  X  ?  -  -
+bank            serializable        .  X  X  X  X  X  X  X  X  X  ?  -  -
+bank            snapshot-isolation  .  X  X  X  X  X  X  X  X  X  ?  -  -
+`
+
+var marks = map[string]harness.Verdict{".": harness.Valid, "X": harness.Invalid, "?": harness.Unknown}
+
+// storeFor returns a correct store for a row of the matrix, and its terms.
+func storeFor(row string, model harness.Promise) (*fakeStore, harness.Terms) {
+	workload, keys := strings.CutSuffix(row, "/keys")
+	s := &fakeStore{
+		workload: workload, can: append(harness.Functions(), txn.Functions()...),
+		siblings: model == harness.SiblingsKept,
+	}
+	if keys {
+		s.can = []string{harness.Get, harness.Put}
+	}
+	return s, harness.Terms{
+		Promise: model, Abilities: harness.Abilities{Can: s.can, Contexts: s.siblings},
+	}
+}
+
+func rows() (all [][]string) {
+	for line := range strings.Lines(matrix) {
+		if fields := strings.Fields(line); len(fields) > 0 && fields[0] != "#" {
+			all = append(all, fields)
+		}
+	}
+	return all
+}
+
+// A new workload or model fails here until it has its rows.
+func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
+	for _, name := range kv.Names() {
+		for _, claim := range harness.Claims() {
+			_, terms := storeFor(name, claim.Promise)
+			w, err := kv.New(name, terms)
+			if err == nil && w.Terms.Promise != claim.Promise {
+				continue // another name for the model of a row
+			}
+			listed := slices.ContainsFunc(rows(), func(row []string) bool {
+				return row[0] == name && row[1] == string(claim.Promise)
+			})
+			if listed != (err == nil) {
+				t.Errorf("%s, %s: has a row: %t, but the error is %v", name, claim.Promise, listed, err)
+			}
+		}
+	}
+}
+
+func TestAModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
+	final := property.FinalState{Type: property.Set}
+	_, err := property.Select(harness.SessionOrder, []property.Check{
+		property.Verifies(property.Phantoms(property.Set, false), property.NoPhantoms),
+		property.Verifies(final.Lost(), property.NoLostWrites),
+		property.Verifies(final.Convergence(), property.Convergence),
+	})
+	if err == nil || !strings.Contains(err.Error(), "cannot check read-your-writes") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Every cell is a whole run, most through the client protocol. Its load is a number of operations,
+// not a time, so a slow machine changes no verdict.
+func TestDefectMatrix(t *testing.T) {
+	relay := bridgetest.Build(t, "testdata/relay/main.go")
+	var cells errgroup.Group
+	cells.SetLimit(8) // a run mostly waits
+	for _, row := range rows() {
+		for i, d := range defects {
+			if row[2+i] == "-" {
+				continue
+			}
+			cells.Go(func() error {
+				t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], d), func(t *testing.T) {
+					store, terms := storeFor(row[0], harness.Promise(row[1]))
+					store.defect = d
+					checkCell(t, runCell(t, relay, store, terms), d, marks[row[2+i]])
+				})
+				return nil
+			})
+		}
+	}
+	_ = cells.Wait()
+}
+
+func runCell(t *testing.T, relay string, store *fakeStore, terms harness.Terms) harness.Result {
+	w, err := kv.New(store.workload, terms)
+	if err != nil {
+		t.Fatal(err)
+	}
+	endless := w.Generator
+	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(300, endless(s)) }
+	address := store.serve(t)
+	described := target.Store{Name: "fake", Protocol: target.Program([]string{relay, address}, "")}
+	if slices.Contains(isolation.Models(), terms.Promise) &&
+		store.defect != none && store.defect != hidesSuccess {
+		// Processes take most of the time, and these defects add nothing to the protocol.
+		described.Protocol = target.Clients(terms.Abilities,
+			func(_ context.Context, h target.Hello) (harness.Client, error) {
+				return directClient{store: store, node: h.Node}, nil
+			})
+	}
+	res, err := runner.Run(t.Context(), runner.Options{
+		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
+		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
+		Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Cluster: fixed.New(map[harness.NodeID]string{"n1": address, "n2": address, "n3": address}),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return res
+}
+
+func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict) {
+	if res.Verdict != want {
+		t.Fatalf("got %s, want %s:\n%s", res.Verdict, want, strings.Join(res.Reasons, "\n"))
+	}
+	if want == harness.Valid && res.Plan.Workload != "bank" { // it checks only an invariant
+		for _, p := range property.Of(res.Plan.Terms.Promise) {
+			if !strings.Contains(res.Reasons[0], string(p)) {
+				t.Errorf("the verdict does not name %s: %s", p, res.Reasons[0])
+			}
+		}
+	}
+	// What some node shows is not lost, and what none shows is not merely stale.
+	lost := func(kind string) bool { return strings.HasPrefix(kind, "lost-") }
+	kinds := kindsOf(res)
+	// A transaction on a node that is behind really overwrites what it has not seen.
+	overwrites := res.Plan.Workload == "counter" || strings.HasPrefix(res.Plan.Workload, "txn-")
+	if d == fallsBehind && !overwrites && slices.ContainsFunc(kinds, lost) ||
+		d == keepsNothing && slices.Contains(kinds, "stale-replica") {
+		t.Errorf("found %v", kinds)
+	}
+	named := map[defect]string{forgetsDeletes: "resurrected", buriesWrites: "buried-write"}[d]
+	if res.Plan.Workload == "delete" && named != "" && want == harness.Invalid &&
+		!slices.Contains(kinds, named) {
+		t.Errorf("found %v, want %s", kinds, named)
+	}
+}
+
+func kindsOf(res harness.Result) []string {
+	found := make(map[string]int)
+	for _, f := range res.Findings {
+		maps.Copy(found, f.Counts)
+	}
+	return slices.Sorted(maps.Keys(found))
+}

@@ -1,0 +1,316 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/inject"
+)
+
+// World names this backend.
+const World = "ssh"
+
+// A Service holds the commands that control the store on one host. Each may be empty.
+type Service struct {
+	Find  []string // prints the ids of its processes, or nothing if it is down
+	Stop  []string // shuts it down, and keeps a service manager from restarting it
+	Start []string // starts it; may stay in the foreground
+	Logs  []string // prints its log
+}
+
+// Services returns the commands for a node. members has the addresses at which nodes reach each
+// other.
+type Services func(n harness.NodeID, members map[harness.NodeID]string) Service
+
+// Options say where a [Cluster] is.
+type Options struct {
+	Hosts  []Destination // at least one
+	Config string        // ssh's configuration file; default: the user's
+	Port   int           // on which the store serves clients; required without Addresses
+	// Addresses are where clients reach the nodes. Default: the host's name, and Port.
+	Addresses map[harness.NodeID]string
+	// Shaper returns that program for Linux on an architecture; required.
+	Shaper func(ctx context.Context, arch string) ([]byte, error)
+	Logger *slog.Logger // default discards
+}
+
+// A Cluster is a store that runs already, with one node on each host. Stop leaves it running,
+// without faults.
+type Cluster struct {
+	harness.Partitioner
+	harness.Shaper
+	links *inject.Links
+
+	opts     Options
+	services Services
+	survey   func() Survey // examines the hosts on the first call
+	now      atomic.Pointer[fleet]
+}
+
+var _ interface {
+	harness.Cluster
+	harness.Pauser
+	harness.Killer
+	harness.ClockSkewer
+	harness.LogFetcher
+	harness.Refuser
+} = (*Cluster)(nil)
+
+// New returns a cluster that is not started. It reads ssh's configuration, and connects to nothing.
+func New(ctx context.Context, o Options) (*Cluster, error) {
+	given := o.Addresses
+	o.Addresses = map[harness.NodeID]string{}
+	for _, d := range o.Hosts {
+		name, err := hostName(ctx, o.Config, d)
+		if err != nil {
+			return nil, fmt.Errorf("ssh %s: %w", d, err)
+		}
+		if given != nil && (given[d.Node] == "" || len(given) != len(o.Hosts)) {
+			return nil, errors.New("--ssh and --nodes-at must name the same nodes")
+		}
+		if _, port, err := net.SplitHostPort(given[d.Node]); err == nil && o.Port == 0 {
+			o.Port, _ = strconv.Atoi(port)
+		}
+		o.Addresses[d.Node] = cmp.Or(given[d.Node], net.JoinHostPort(name, strconv.Itoa(o.Port)))
+	}
+	if o.Port < 1 || o.Port > 65535 {
+		return nil, fmt.Errorf("port %d: say by --port or a target file where the store serves "+
+			"clients, 1 to 65535", o.Port)
+	}
+	c := &Cluster{opts: o}
+	c.Use(nil)
+	c.survey = sync.OnceValue(c.examine)
+	c.links = inject.NewLinks(inject.Options{
+		Members: c.Nodes(), Logger: o.Logger,
+		Shapes: func() []string { return c.survey().kernel.Shapes() },
+		Spared: func() []int { return c.survey().SSHPorts },
+	})
+	c.Partitioner, c.Shaper = c.links, c.links
+	return c, nil
+}
+
+// Use sets the commands of the store, or none if s is nil. Call it before all other methods but
+// Nodes and Address.
+func (c *Cluster) Use(s Services) {
+	if c.services = s; s == nil {
+		c.services = func(harness.NodeID, map[harness.NodeID]string) Service { return Service{} }
+	}
+}
+
+// World is "ssh".
+func (c *Cluster) World() string { return World }
+
+// Nodes are in the order of the options.
+func (c *Cluster) Nodes() (all []harness.NodeID) {
+	for _, d := range c.opts.Hosts {
+		all = append(all, d.Node)
+	}
+	return all
+}
+
+// Address is where clients reach the node.
+func (c *Cluster) Address(n harness.NodeID) string { return c.opts.Addresses[n] }
+
+// Inside is where other nodes reach the node, host:port. It is valid after Start.
+func (c *Cluster) Inside(n harness.NodeID) string {
+	if f := c.now.Load(); f != nil {
+		return f.members[n]
+	}
+	return ""
+}
+
+// A fleet is the connections to all hosts.
+type fleet struct {
+	hosts   []*host
+	members map[harness.NodeID]string
+	sockets string // a temporary folder
+}
+
+// each calls do for all hosts at once.
+func (f *fleet) each(do func(*host) error) error {
+	errs := make([]error, len(f.hosts))
+	var calls sync.WaitGroup
+	for i, h := range f.hosts {
+		calls.Go(func() {
+			if err := do(h); err != nil {
+				errs[i] = fmt.Errorf("%s (%s): %w", h.Node, h.Destination, err)
+			}
+		})
+	}
+	calls.Wait()
+	return errors.Join(errs...)
+}
+
+func (f *fleet) disconnect() error {
+	return errors.Join(f.each((*host).disconnect), os.RemoveAll(f.sockets))
+}
+
+// connect logs in to all hosts, and checks that the store runs on each.
+func (c *Cluster) connect(ctx context.Context) (*fleet, error) {
+	sockets, err := os.MkdirTemp("/tmp", "cartwheel-ssh-") // TMPDIR may be too long for a socket
+	if err != nil {
+		return nil, err
+	}
+	f := &fleet{sockets: sockets, members: map[harness.NodeID]string{}}
+	for i, d := range c.opts.Hosts {
+		f.hosts = append(f.hosts, &host{
+			Destination: d, config: c.opts.Config, socket: filepath.Join(sockets, strconv.Itoa(i)),
+		})
+	}
+	if err = f.each(func(h *host) error { return h.connect(ctx) }); err == nil {
+		err = locate(f.hosts, c.Address, c.opts.Port)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.disconnect())
+	}
+	for _, h := range f.hosts {
+		f.members[h.Node] = net.JoinHostPort(h.network.IP().String(), strconv.Itoa(c.opts.Port))
+	}
+	if err = f.each(func(h *host) error {
+		s := c.services(h.Node, f.members)
+		if len(s.Find) == 0 {
+			return nil
+		}
+		err := h.use(ctx, s)
+		if err == nil {
+			_, err = h.pids(ctx)
+		}
+		if errors.Is(err, inject.ErrNoProcess) {
+			return errors.New("the command ssh.find prints no process: start the store first")
+		}
+		return err
+	}); err != nil {
+		return nil, errors.Join(err, f.disconnect())
+	}
+	return f, nil
+}
+
+// Start connects to the hosts, and installs rules that only count probes so far.
+func (c *Cluster) Start(ctx context.Context) error {
+	if c.now.Load() != nil {
+		return errors.New("start: the cluster is running already")
+	}
+	found := c.survey()
+	if found.Err != nil {
+		return fmt.Errorf("start: %w", found.Err)
+	}
+	f, err := c.connect(ctx)
+	if err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
+	nodes := map[harness.NodeID]*inject.Node{}
+	for _, h := range f.hosts {
+		nodes[h.Node] = &h.network
+	}
+	where := func(n harness.NodeID) *inject.Location { return nodes[n].Location.Load() }
+	if err := f.each(func(h *host) (err error) {
+		if found.noShaper == nil {
+			err = h.upload(ctx, found.shapers[h.arch])
+		}
+		if err == nil && found.noRules == nil {
+			if err = h.noteRules(ctx); err == nil {
+				_, err = c.links.Install(ctx, h.Node, &h.network, where)
+			}
+		}
+		return err
+	}); err != nil {
+		return fmt.Errorf("start: %w", errors.Join(err, f.disconnect()))
+	}
+	c.links.Start(found.kernel.Backend, nodes)
+	c.now.Store(f)
+	return nil
+}
+
+// Stop has each host undo all faults, in its own time, whether or not ctx has ended.
+func (c *Cluster) Stop(ctx context.Context) error {
+	f := c.now.Swap(nil)
+	if f == nil {
+		return nil
+	}
+	if err := errors.Join(f.disconnect(), c.links.Stop(context.WithoutCancel(ctx))); err != nil {
+		return fmt.Errorf("stop: %w", err)
+	}
+	return nil
+}
+
+// on calls do for a node's host.
+func (c *Cluster) on(what string, n harness.NodeID, do func(*host) error) (err error) {
+	f, i := c.now.Load(), slices.Index(c.Nodes(), n)
+	switch {
+	case f == nil:
+		err = inject.ErrNotRunning
+	case i < 0:
+		err = errors.New("no such node")
+	default:
+		err = do(f.hosts[i])
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", what, n, err)
+	}
+	return nil
+}
+
+// Cut blocks links. It refuses those of clients where rules cannot recognize them.
+func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
+	for _, n := range inject.NodesOf(slices.DeleteFunc(slices.Clone(links),
+		func(l harness.Link) bool { return !l.OfClients() })) {
+		if err := c.on("cut clients off", n, func(h *host) error {
+			if len(h.network.Location.Load().Clients.Gateways) == 0 {
+				return errors.New("the SSH connection comes from a node, or not over IPv4")
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return c.links.Cut(ctx, fault, links)
+}
+
+// Exec runs a command on a node's host, and returns its output and its exit status.
+func (c *Cluster) Exec(ctx context.Context, n harness.NodeID, command []string,
+) (output string, status int, err error) {
+	err = c.on("run a command on", n, func(h *host) error {
+		shell := inject.NewShell(h.open, nil)
+		defer shell.Close()
+		output, err = shell.Run(ctx, "", append([]string{
+			"bash", "-c", `exec "$@" 2>&1 8<&-`, "command",
+		}, command...)...)
+		if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
+			output, status, err = exit.Stderr, exit.Status, nil
+		}
+		return err
+	})
+	return output, status, err
+}
+
+// Logs writes what the store's command for that prints.
+func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	output := "no log: the target file has no command ssh.logs\n"
+	err := c.on("logs of", n, func(*host) (err error) {
+		members := map[harness.NodeID]string{}
+		for _, m := range c.Nodes() {
+			members[m] = c.Inside(m)
+		}
+		if command := c.services(n, members).Logs; len(command) > 0 {
+			output, _, err = c.Exec(ctx, n, command)
+		}
+		return err
+	})
+	if err == nil {
+		_, err = io.Copy(w, strings.NewReader(output))
+	}
+	return err
+}

@@ -1,0 +1,233 @@
+package ssh
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/inject"
+)
+
+//go:embed host.sh
+var hostScript string
+
+const (
+	heartbeat    = 2 * time.Second // the guard waits ten times as long
+	connectLimit = time.Minute
+	undoLimit    = 90 * time.Second
+)
+
+// A host is a connection to one node's machine.
+type host struct {
+	Destination
+	config, socket string // of ssh
+
+	guard *session
+	facts
+	network inject.Node
+	store   inject.Shell // apart from that of the network, because its commands may take long
+	clock   *inject.Clock
+}
+
+// facts are what a host says about itself.
+type facts struct {
+	arch      string       // as Go names it
+	peer      netip.Addr   // where the SSH connection comes from
+	self      netip.Addr   // where it arrives
+	sshPort   int          // and at which port
+	addresses []netip.Addr // its IPv4 addresses
+}
+
+// parseFacts reads the guard's first line: the machine, $SSH_CONNECTION, and addresses.
+func parseFacts(line string) (f facts, err error) {
+	words := strings.Fields(line)
+	if len(words) < 5 {
+		return f, fmt.Errorf("unexpected answer %q", line)
+	}
+	if f.sshPort, err = strconv.Atoi(words[4]); err != nil {
+		return f, errors.New("its SSH server does not set SSH_CONNECTION, so faults could cut " +
+			"the connection")
+	}
+	f.arch = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[0])
+	f.peer, _ = netip.ParseAddr(words[1])
+	f.self, _ = netip.ParseAddr(words[3])
+	for _, word := range words[5:] {
+		if a, err := netip.ParseAddr(word); err == nil && a.Is4() {
+			f.addresses = append(f.addresses, a)
+		}
+	}
+	return f, nil
+}
+
+// connect starts the guard.
+func (h *host) connect(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, connectLimit)
+	defer cancel()
+	guard, line, err := h.start(ctx, true, "guard", inject.RemoveRulesScript())
+	if err != nil {
+		return err
+	}
+	h.guard = guard
+	guard.running.Go(func() {
+		for beat := time.Tick(heartbeat); ; {
+			select {
+			case <-beat:
+				_, _ = io.WriteString(guard, "\n")
+			case <-guard.ended:
+				return
+			}
+		}
+	})
+	h.network.Shell, h.store = inject.NewShell(h.open, nil), inject.NewShell(h.open, nil)
+	h.clock = inject.NewClock(h.openShaper, h.pids)
+	h.facts, err = parseFacts(line)
+	return err
+}
+
+// disconnect returns when the host has undone all faults.
+func (h *host) disconnect() error {
+	if h.guard == nil {
+		return nil
+	}
+	_ = h.guard.in.Close()
+	defer time.AfterFunc(undoLimit, func() { _ = h.guard.Close() }).Stop()
+	h.clock.Close()
+	line, _ := h.guard.line()
+	_ = h.guard.Close() // and with it the connection, so that no command keeps a shell busy
+	h.network.Shell.Close()
+	h.store.Close()
+	if line != "undone" {
+		return fmt.Errorf("it has not confirmed that all faults are undone: %w; "+
+			"'cartwheel doctor --ssh' tries again", h.guard.failure())
+	}
+	return nil
+}
+
+// lost says why the guard has ended, if it has.
+func (h *host) lost() error {
+	select {
+	case <-h.guard.ended:
+		return fmt.Errorf("the SSH connection was lost: %w", h.guard.failure())
+	default:
+		return nil
+	}
+}
+
+// open is the host's [inject.Opener].
+func (h *host) open(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+	if err := h.lost(); err != nil {
+		return nil, err
+	}
+	s, _, err := h.start(ctx, false, append([]string{"enter"}, command...)...)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (h *host) openShaper(ctx context.Context, args ...string) (io.ReadWriteCloser, error) {
+	const script = `touch "$CARTWHEEL_DIR/clock"; exec "$CARTWHEEL_SHAPER" "$@" 2>&1`
+	return h.open(ctx, append([]string{"bash", "-c", script, "shaper"}, args...)...)
+}
+
+// upload copies the shaper to the host, and tries to run it.
+func (h *host) upload(ctx context.Context, shaper []byte) error {
+	s, _, err := h.start(ctx, false, "enter", "bash", "-c", hostScript, "host.sh", "receive",
+		strconv.Itoa(len(shaper)))
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
+	_, _ = s.Write(shaper) // the answer tells
+	version, _ := s.line()
+	if _ = s.Close(); version == "" {
+		return fmt.Errorf("the shaper does not run in /var/tmp: %w", s.failure())
+	}
+	return nil
+}
+
+// do runs a command of host.sh, which use has stored on the host.
+func (h *host) do(ctx context.Context, args ...string) (string, error) {
+	out, err := h.store.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
+	if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
+		return "", errors.New(strings.TrimSpace(exit.Stderr))
+	}
+	return out, err
+}
+
+// use gives the host the commands of its store.
+func (h *host) use(ctx context.Context, s Service) error {
+	text := fmt.Sprintf("store_find() { command %s; }\n", quoted(s.Find))
+	if len(s.Stop) > 0 {
+		text += fmt.Sprintf("store_stop() { command %s; }\n", quoted(s.Stop))
+	}
+	if len(s.Start) > 0 {
+		text += fmt.Sprintf("store_start() { exec \"$@\" %s; }\n", quoted(s.Start))
+	}
+	_, err := h.store.Script(ctx,
+		`cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
+	return err
+}
+
+// pids lists the store's processes.
+func (h *host) pids(ctx context.Context) (pids []int, err error) {
+	out, err := h.do(ctx, "pids")
+	for _, word := range strings.Fields(out) {
+		if pid, err := strconv.Atoi(word); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	if err == nil && len(pids) == 0 {
+		err = inject.ErrNoProcess
+	}
+	return pids, err
+}
+
+// tryClock skews the clock of the shaper's own child, and of no other process.
+func (h *host) tryClock(ctx context.Context) error {
+	clock := inject.NewClock(func(ctx context.Context, args ...string) (io.ReadWriteCloser, error) {
+		return h.open(ctx, "bash", "-c", `exec "$CARTWHEEL_SHAPER" "$0" 2>&1`, args[0])
+	}, nil)
+	defer clock.Close()
+	return clock.Try(ctx)
+}
+
+// locate gives each host the addresses that no other one has, as a bridge for containers may. The
+// first is the one that SSH arrives at, if that is among them.
+func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error {
+	owners := map[netip.Addr]int{}
+	for _, h := range hosts {
+		for _, a := range h.addresses {
+			owners[a]++
+		}
+	}
+	for _, h := range hosts {
+		at := &inject.Location{Endpoint: endpoint(h.Node), Clients: inject.ClientPath{Port: port}}
+		for _, a := range h.addresses {
+			if owners[a] > 1 {
+				continue
+			}
+			if at.Addresses = append(at.Addresses, inject.Address{IP: a}); a == h.self {
+				last := len(at.Addresses) - 1
+				at.Addresses[0], at.Addresses[last] = at.Addresses[last], at.Addresses[0]
+			}
+		}
+		if len(at.Addresses) == 0 {
+			return fmt.Errorf("%s (%s) has no IPv4 address of its own, or neither ip nor hostname",
+				h.Node, h.Destination)
+		}
+		// Rules could not tell clients from a node that is also a jump host.
+		if h.peer.Is4() && !h.peer.IsLoopback() && owners[h.peer] == 0 {
+			at.Clients.Gateways = []netip.Addr{h.peer}
+		}
+		h.network.Location.Store(at)
+	}
+	return nil
+}

@@ -1,0 +1,324 @@
+package ssh_test
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/cluster/ssh"
+)
+
+const (
+	hostList   = "n1=tester@first,n2=root@second:2222,n3=third,n4=fourth"
+	targetFile = "testdata/etcd.yaml"
+)
+
+// setUp makes a container a host. Its argument is the SSH port.
+const setUp = `
+useradd -m -p '*' -s /bin/sh tester
+echo 'tester ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/tester
+echo 'echo "a login script prints this"' >/root/.bashrc
+mkdir -p /run/sshd
+echo "$HOST_KEY" >/etc/ssh/key && chmod 600 /etc/ssh/key
+echo "$USER_KEY" >/etc/ssh/authorized
+cat >/usr/local/bin/run-etcd <<'END'
+#!/bin/sh
+exec etcd --name="$1" --data-dir=/var/tmp/etcd --initial-cluster="$3" \
+	--listen-peer-urls="http://$2:2380" --initial-advertise-peer-urls="http://$2:2380" \
+	--listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls="http://$2:2379"
+END
+printf '%s\n' '#!/bin/sh' 'while :; do run-etcd "$@"; sleep 0.1; done' >/usr/local/bin/supervise
+chmod +x /usr/local/bin/*
+iptables -N MINE && iptables -I INPUT -j MINE
+exec /usr/sbin/sshd -De -p "$1" -h /etc/ssh/key -o AuthorizedKeysFile=/etc/ssh/authorized`
+
+// A lab has four containers with an SSH server and etcd. The second is reached as root on another
+// port, the others through sudo. Its keys and configuration are its own.
+type lab struct {
+	*testing.T
+	names  []string
+	config string
+	jump   string // a configuration in which the first host is the jump host of the third
+}
+
+func (l lab) run(command ...string) string {
+	l.Helper()
+	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+	if err != nil {
+		l.Fatalf("%s: %v\n%s", command[:2], err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (l lab) on(i int, script string) string {
+	l.Helper()
+	return l.run("docker", "exec", l.names[i], "bash", "-c", script)
+}
+
+func newLab(t *testing.T) lab {
+	if os.Getenv("CARTWHEEL_SSH") != "1" {
+		t.Skip("SKIPPED: needs a Docker Engine on this machine; 'make test-ssh' runs it")
+	}
+	image, err := docker.PackagesImage(t.Context(), docker.Build{}, "openssh-server", "sudo",
+		"iptables", "iproute2", "procps", "etcd-server", "etcd-client")
+	must(t, err)
+	name, dir := fmt.Sprintf("ssh-test-%d", os.Getpid()), t.TempDir()
+	labels, release, err := docker.Claim(t.Context(), name)
+	must(t, err)
+	t.Cleanup(release)
+	var labeled []string
+	for key, value := range labels {
+		labeled = append(labeled, "--label", key+"="+value)
+	}
+	l, keys := lab{T: t, config: filepath.Join(dir, "config")}, map[string]string{}
+	for _, key := range []string{"host", "user"} {
+		l.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(dir, key))
+		keys[key] = l.run("cat", filepath.Join(dir, key))
+		keys[key+".pub"] = l.run("cat", filepath.Join(dir, key+".pub"))
+	}
+	l.run(slices.Concat([]string{"docker", "network", "create"}, labeled, []string{name})...)
+	t.Cleanup(func() { l.run("docker", "network", "rm", name) })
+	var addresses, members []string
+	for i, port := range []string{"22", "2222", "22", "22"} {
+		node := fmt.Sprintf("%s-%d", name, i+1)
+		l.run(slices.Concat([]string{"docker", "run"}, labeled, []string{
+			"-d", "--init", "--name", node, "--network", name, "--cap-add=NET_ADMIN",
+			"--cap-add=SYS_PTRACE", "-e", "HOST_KEY=" + keys["host"],
+			"-e", "USER_KEY=" + keys["user.pub"], image, "bash", "-ec", setUp, "setup", port,
+		})...)
+		t.Cleanup(func() { l.run("docker", "rm", "-f", node) })
+		l.names = append(l.names, node)
+		addresses = append(addresses, l.on(i, "hostname -I"))
+		members = append(members, fmt.Sprintf("n%d=http://%s:2380", i+1, addresses[i]))
+	}
+	for i, node := range l.names {
+		l.await("the SSH server listens", func() bool {
+			return l.on(i, "ss -Hlt '( sport = 22 or sport = 2222 )'") != ""
+		})
+		l.run("docker", "exec", "-d", node, "run-etcd", fmt.Sprint("n", i+1), addresses[i],
+			strings.Join(members, ","))
+	}
+	must(t, os.WriteFile(filepath.Join(dir, "known"), []byte("lab "+keys["host.pub"]+"\n"), 0o600))
+	must(t, os.WriteFile(l.config, fmt.Appendf(nil, `
+Host first
+	HostName %s
+Host second
+	HostName %s
+Host third
+	HostName %s
+Host fourth
+	HostName %s
+Host *
+	User tester
+	IdentityFile %s/user
+	IdentitiesOnly yes
+	IdentityAgent none
+	HostKeyAlias lab
+	UserKnownHostsFile %[5]s/known
+	GlobalKnownHostsFile /dev/null
+	StrictHostKeyChecking yes
+	KexAlgorithms curve25519-sha256
+`, addresses[0], addresses[1], addresses[2], addresses[3], dir), 0o600))
+	l.jump = l.config + ".jump"
+	must(t, os.WriteFile(l.jump,
+		[]byte("Include "+l.config+"\nHost third\n\tProxyJump first\n"), 0o600))
+	l.awaitPristine()
+	return l
+}
+
+func must(t *testing.T, steps ...error) {
+	t.Helper()
+	if err := cmp.Or(steps...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (l lab) await(what string, is func() bool) {
+	l.Helper()
+	for limit := time.Now().Add(2 * time.Minute); !is(); time.Sleep(200 * time.Millisecond) {
+		if time.Now().After(limit) {
+			l.Fatalf("not in time: %s", what)
+		}
+	}
+}
+
+// faults prints what distinguishes a host from one that no run has used.
+const faults = `
+etcd=$(pgrep -x etcd) || echo dead
+ps -o stat= -C etcd | grep -q T && echo paused
+iptables-save | grep -q CARTWHEEL && echo rules
+iptables-save | grep -q -- '-j MINE' || echo own rules lost
+text() { # the first page of a process's vDSO, which has the entry points
+	dd if=/proc/$1/mem bs=4096 count=1 status=none \
+		skip=$((0x$(grep vdso /proc/$1/maps | cut -d- -f1) / 4096)) | md5sum
+}
+[ -z "$etcd" ] || [ "$(text $etcd)" = "$(text $$)" ] || echo skewed
+ls -d /run/cartwheel /var/tmp/cartwheel.* 2>/dev/null | grep -q . && echo files
+pgrep -x 'shaper|exe' >/dev/null && echo shaper
+true`
+
+func (l lab) faults(i int) string { return strings.Join(strings.Fields(l.on(i, faults)), " ") }
+
+func (l lab) awaitPristine() {
+	l.Helper()
+	for i := range l.names {
+		last := ""
+		l.await("the host is as it was found", func() bool {
+			if now := l.faults(i); now != last {
+				last = now
+				l.Logf("host %d has: %s", i+1, cmp.Or(now, "nothing"))
+			}
+			return last == ""
+		})
+	}
+}
+
+func cluster(t *testing.T, config string) *ssh.Cluster { return clusterOf(t, config, targetFile) }
+
+func clusterOf(t *testing.T, config, file string) *ssh.Cluster {
+	c, _, err := suite.Hosts(t.Context(), suite.Knobs{
+		SSH: hostList, SSHConfig: config, Target: file,
+	})
+	must(t, err)
+	return c.(*ssh.Cluster)
+}
+
+// TestHelperInjectsAndWaits is not a test: it is the harness that TestHosts kills.
+func TestHelperInjectsAndWaits(t *testing.T) {
+	config := os.Getenv("CARTWHEEL_TEST_SSH_CONFIG")
+	if config == "" {
+		t.Skip("runs as a child of TestHosts")
+	}
+	inject(t, cluster(t, config))
+	fmt.Println("injected")
+	_, _ = io.Copy(io.Discard, os.Stdin) // until killed
+}
+
+// inject cuts all links, and skews, pauses and kills one node each.
+func inject(t *testing.T, c *ssh.Cluster) {
+	ctx, all := t.Context(), clustertest.AllLinks(c.Nodes())
+	must(t, c.Start(ctx))
+	must(t, c.Cut(ctx, "f1", all), c.Shape(ctx, "f2", all, harness.Shape{Delay: time.Second}),
+		c.Cut(ctx, "f3", []harness.Link{{From: "n1", To: harness.Clients}}),
+		c.Skew(ctx, "n1", harness.Skew{Offset: time.Hour}),
+		c.Pause(ctx, "n2"), c.Skew(ctx, "n2", harness.Skew{Drift: 1}), c.Kill(ctx, "n3"))
+}
+
+func (l lab) expectInjected() {
+	l.Helper()
+	for i, want := range []string{
+		"rules skewed files shaper", "paused rules skewed files shaper", "dead rules files shaper",
+	} {
+		if got := l.faults(i); got != want {
+			l.Errorf("host %d has %q, want %q", i+1, got, want)
+		}
+	}
+}
+
+func TestHosts(t *testing.T) {
+	all := newLab(t)
+	step := func(name string, test func(*testing.T, lab)) {
+		t.Run(name, func(t *testing.T) {
+			l := lab{t, all.names, all.config, all.jump}
+			defer l.awaitPristine()
+			test(t, l)
+		})
+	}
+	step("etcd is valid under all faults", func(t *testing.T, l lab) {
+		res, err := suite.Run(t.Context(), suite.Knobs{
+			SSH: hostList, SSHConfig: l.jump, Target: targetFile, Results: t.TempDir(),
+			Nemesis: "partition,packet,pause,kill,clock,operator", Time: 40 * time.Second, Rate: 30,
+			Seed: 1,
+		}, suite.Hooks{})
+		if err != nil || res.Verdict != harness.Valid {
+			t.Errorf("got %s, %v: %s", res.Verdict, err, res.Reasons)
+		}
+	})
+	step("the harness is killed", func(t *testing.T, l lab) {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperInjectsAndWaits$")
+		child.Env = append(os.Environ(), "CARTWHEEL_TEST_SSH_CONFIG="+l.jump)
+		_, err := child.StdinPipe()
+		must(t, err)
+		out, err := child.StdoutPipe()
+		must(t, err, child.Start())
+		printed := bufio.NewReader(out)
+		if line, _ := printed.ReadString('\n'); line != "injected\n" {
+			rest, _ := io.ReadAll(printed)
+			t.Fatal(line, string(rest))
+		}
+		l.expectInjected()
+		if err := cluster(t, l.config).Survey().Err; err == nil ||
+			!strings.Contains(err.Error(), "another run") {
+			t.Errorf("a second run: got %v, want a refusal", err)
+		}
+		l.expectInjected()
+		must(t, child.Process.Kill())
+		_ = child.Wait()
+	})
+	step("the connections fall silent", func(t *testing.T, l lab) {
+		c := cluster(t, l.config)
+		inject(t, c)
+		const block = "iptables -t raw -%s PREROUTING -p tcp -m multiport --dports 22,2222 -j DROP"
+		for i := range l.names {
+			l.on(i, fmt.Sprintf(block, "I"))
+		}
+		l.awaitPristine()
+		for i := range l.names {
+			l.on(i, fmt.Sprintf(block, "D"))
+		}
+		if err := c.Pause(t.Context(), "n1"); err == nil {
+			t.Error("a fault was injected without a guard")
+		}
+		_ = c.Stop(context.Background()) // the hosts cannot confirm anything
+	})
+	step("the guards are killed", func(t *testing.T, l lab) {
+		c := cluster(t, l.config)
+		inject(t, c)
+		for i := range l.names {
+			l.on(i, `kill -9 $(</run/cartwheel/guard) $(pgrep -f 'shaper clock$') || true`)
+		}
+		if err := c.Stop(t.Context()); err == nil {
+			t.Error("the faults that are left were not reported")
+		}
+		must(t, cluster(t, l.config).Survey().Err)
+	})
+	step("mistakes are refused", func(t *testing.T, l lab) {
+		for want, find := range map[string]string{
+			"the SSH connection itself": "pgrep -x sshd", "start the store first": "true",
+			"must print process ids": "echo etcd", "did not run": "no-such-command",
+		} {
+			c := cluster(t, l.config)
+			c.Use(func(harness.NodeID, map[harness.NodeID]string) ssh.Service {
+				return ssh.Service{Find: strings.Fields(find)}
+			})
+			if err := c.Refuses("pause"); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("find %q: got %v, want %q", find, err, want)
+			}
+		}
+		strict := l.config + ".strict"
+		must(t, os.WriteFile(strict, []byte("HostKeyAlias unknown\nInclude "+l.config+"\n"), 0o600))
+		if err := cluster(t, strict).Survey().Err; err == nil ||
+			!strings.Contains(err.Error(), "Host key verification failed") {
+			t.Errorf("an unknown host key: got %v", err)
+		}
+	})
+	// This comes last, because it leaves nodes under the service manager.
+	step("the cluster conforms", func(t *testing.T, l lab) {
+		clustertest.Run(t, func() harness.Cluster {
+			return clusterOf(t, l.config, "testdata/supervised.yaml")
+		})
+	})
+}

@@ -1,0 +1,147 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/internal/fault/inject"
+)
+
+// surveyLimit includes building the shaper and copying it to the hosts.
+const surveyLimit = 5 * time.Minute
+
+// A Survey is what a first connection has found out about the hosts. It injects no fault into the
+// store, and leaves nothing behind.
+type Survey struct {
+	Err      error // why no run can start
+	Hosts    []Host
+	SSHPorts []int // TCP ports that no fault affects
+
+	kernel                     inject.Kernel     // what all hosts support
+	shapers                    map[string][]byte // by architecture
+	noRules, noShaper, noClock error
+}
+
+// A Host is one machine of a [Survey].
+type Host struct {
+	Destination
+	Addresses []netip.Addr // whose packets network faults affect
+	Processes []string     // of the store, each as its id and name
+	Service   Service
+}
+
+// Survey connects to the hosts, once.
+func (c *Cluster) Survey() Survey { return c.survey() }
+
+// Refuses says why the hosts cannot have faults of a kind, or returns nil.
+func (c *Cluster) Refuses(kind string) error {
+	if !slices.Contains([]string{"partition", "packet", "pause", "kill", "clock"}, kind) {
+		return nil
+	}
+	s := c.survey()
+	switch {
+	case s.Err != nil:
+		return s.Err
+	case kind == "partition" || kind == "packet":
+		return s.noRules
+	case len(s.Hosts[0].Service.Find) == 0:
+		return errors.New("the harness cannot find the store's processes: add the command " +
+			"ssh.find to a target file, see docs/SSH.md")
+	case kind == "kill" && len(s.Hosts[0].Service.Start) == 0:
+		return errors.New("the harness could not restart the store: add the command ssh.start " +
+			"to its target file, see docs/SSH.md")
+	case kind == "clock":
+		return s.noClock
+	}
+	return nil
+}
+
+func (c *Cluster) examine() (s Survey) {
+	ctx, cancel := context.WithTimeout(context.Background(), surveyLimit)
+	defer cancel()
+	f, err := c.connect(ctx)
+	if err != nil {
+		return Survey{Err: err}
+	}
+	// A lost connection, and not the host, may be why something has not worked.
+	defer func() { s.Err = errors.Join(f.each((*host).lost), f.disconnect()) }()
+	s.SSHPorts, s.shapers = []int{22}, map[string][]byte{}
+	for _, h := range f.hosts {
+		s.Hosts = append(s.Hosts, h.describe(ctx, c.services(h.Node, f.members)))
+		if !slices.Contains(s.SSHPorts, h.sshPort) {
+			s.SSHPorts = append(s.SSHPorts, h.sshPort)
+		}
+		if s.shapers[h.arch] == nil && s.noShaper == nil {
+			s.shapers[h.arch], s.noShaper = c.opts.Shaper(ctx, h.arch)
+		}
+	}
+	if s.noShaper == nil {
+		s.noShaper = f.each(func(h *host) error { return h.upload(ctx, s.shapers[h.arch]) })
+	}
+	if s.noClock = s.noShaper; s.noClock == nil {
+		s.noClock = f.each(func(h *host) error { return h.tryClock(ctx) })
+	}
+	if s.noClock != nil {
+		s.noClock = fmt.Errorf("clocks cannot be skewed: %w; see docs/CLOCKS.md for what that "+
+			"needs, or choose other faults", s.noClock)
+	}
+	if s.kernel, err = f.tryKernels(ctx, s.noShaper); err != nil {
+		s.noRules = fmt.Errorf("the packet filter does not work: %w; install iptables 1.8 or "+
+			"later, or choose other faults", err)
+	}
+	return s
+}
+
+func (h *host) describe(ctx context.Context, s Service) Host {
+	d := Host{Destination: h.Destination, Service: s}
+	for _, a := range h.network.Location.Load().Addresses {
+		d.Addresses = append(d.Addresses, a.IP)
+	}
+	if len(s.Find) == 0 {
+		return d
+	}
+	pids, _ := h.pids(ctx) // connect has checked that
+	for _, pid := range pids {
+		if name, err := h.store.Script(ctx, `cat "/proc/$1/comm"`, fmt.Sprint(pid)); err == nil {
+			d.Processes = append(d.Processes, fmt.Sprintf("%d %s", pid, name))
+		}
+	}
+	return d
+}
+
+// tryKernels returns the packet faults that all hosts support. The rules that it tries match an
+// address that is reserved for documentation.
+func (f *fleet) tryKernels(ctx context.Context, noShaper error) (all inject.Kernel, err error) {
+	var mu sync.Mutex
+	all = inject.Kernel{Loss: true, Queue: true}
+	err = f.each(func(h *host) error {
+		if err := h.noteRules(ctx); err != nil {
+			return err
+		}
+		k, err := inject.DetectKernel(ctx, h.network.Shell.Run, func() error {
+			_, err := h.network.Shell.Script(ctx, `"$CARTWHEEL_SHAPER" probe`)
+			return cmp.Or(noShaper, err)
+		})
+		mu.Lock()
+		defer mu.Unlock()
+		all.Backend = cmp.Or(all.Backend, k.Backend)
+		all.Loss, all.Queue = all.Loss && k.Loss, all.Queue && k.Queue
+		if err == nil && k.Backend != all.Backend {
+			err = fmt.Errorf("it has the backend %s, and another host %s", k.Backend, all.Backend)
+		}
+		return err
+	})
+	return all, err
+}
+
+// noteRules tells the guard that it will have to remove rules.
+func (h *host) noteRules(ctx context.Context) error {
+	_, err := h.network.Shell.Script(ctx, `touch "$CARTWHEEL_DIR/rules"`)
+	return err
+}

@@ -1,0 +1,186 @@
+package inject
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/vdso"
+)
+
+// ErrNoProcess means that a node is dead, so that it has no clock.
+var ErrNoProcess = errors.New("the node has no process")
+
+const (
+	// clockCheck is the pause between two checks of a skewed clock. They keep the skew alive, and
+	// restore it if the node has restarted by itself.
+	clockCheck = 250 * time.Millisecond
+	clockLimit = time.Minute // of one request, including the start of the program
+)
+
+// A Clock is the wall clock of one node's processes. A program beside the node skews it (see
+// package vdso), and corrects it when the connection ends.
+type Clock struct {
+	agent   *dialogue
+	roots   func(context.Context) ([]int, error)
+	wake    chan chan<- reading // asks for a request now
+	stop    context.CancelFunc
+	stopped <-chan struct{}
+	keeper  sync.WaitGroup
+
+	mu      sync.Mutex // guards what follows
+	request vdso.Request
+	since   time.Time
+}
+
+type reading struct {
+	offset time.Duration
+	err    error
+}
+
+// NewClock returns a clock that is correct. open starts the shaper with the given arguments. roots
+// finds the node's processes; it is nil if the shaper knows the node's container. Both return
+// [ErrNoProcess] for a dead node.
+func NewClock(open Opener, roots func(context.Context) ([]int, error)) *Clock {
+	ctx, stop := context.WithCancel(context.Background())
+	k := &Clock{
+		agent: newDialogue(open, "clock"), roots: roots,
+		wake: make(chan chan<- reading), stop: stop, stopped: ctx.Done(),
+	}
+	k.keeper.Go(func() { k.keep(ctx) })
+	return k
+}
+
+// Close ends the connection.
+func (k *Clock) Close() {
+	k.stop()
+	k.keeper.Wait()
+	k.agent.close()
+}
+
+// Skewed reports whether the clock has to be wrong.
+func (k *Clock) Skewed() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.request.Skew != harness.Skew{}
+}
+
+// Skew sets the skew of the node's present and future processes.
+func (k *Clock) Skew(ctx context.Context, s harness.Skew) error {
+	if err := s.Valid(); err != nil && s != (harness.Skew{}) {
+		return err
+	}
+	k.mu.Lock()
+	k.request, k.since = vdso.Request{Skew: s, ID: k.request.ID + 1}, time.Now()
+	k.mu.Unlock()
+	if _, err := k.Offset(ctx); !errors.Is(err, ErrNoProcess) {
+		return err
+	}
+	return nil
+}
+
+// Offset checks that every process has the skew, and measures it.
+func (k *Clock) Offset(ctx context.Context) (time.Duration, error) {
+	answer := make(chan reading, 1)
+	select {
+	case k.wake <- answer:
+	case <-k.stopped:
+		return 0, ErrNotRunning
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+	select {
+	case r := <-answer:
+		return r.offset, r.err
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+}
+
+// Try sets the clock back by an hour, verifies that, and corrects it.
+func (k *Clock) Try(ctx context.Context) error {
+	if err := k.Skew(ctx, harness.Skew{Offset: -time.Hour}); err != nil {
+		return err
+	}
+	got, err := k.Offset(ctx)
+	if err == nil && (got+time.Hour).Abs() > time.Second {
+		err = fmt.Errorf("a clock that was set back by an hour is off by %v", got)
+	}
+	return errors.Join(err, k.Skew(ctx, harness.Skew{}))
+}
+
+// keep sends all requests. They do not use the context of a caller, because giving up on one would
+// end the connection, and with it the fault.
+func (k *Clock) keep(ctx context.Context) {
+	for rest := clockCheck; ; {
+		var check <-chan time.Time
+		if k.Skewed() {
+			check = time.After(rest)
+		}
+		select {
+		case answer := <-k.wake:
+			answer <- k.read(ctx)
+		case <-check:
+			begun := time.Now()
+			k.read(ctx) // an error that persists is found by the next call of Offset
+			// On a slow machine or link, leave time for other requests.
+			rest = min(max(clockCheck, 2*time.Since(begun)), vdso.Silence/10)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (k *Clock) read(ctx context.Context) reading {
+	ctx, cancel := context.WithTimeout(ctx, clockLimit)
+	defer cancel()
+	reply, err := k.send(ctx)
+	if err != nil && !errors.Is(err, ErrNoProcess) { // the program may have ended with the node
+		reply, err = k.send(ctx)
+	}
+	if err == nil && reply.Error != "" {
+		err = errors.New(reply.Error)
+	}
+	return reading{reply.Offset, err}
+}
+
+func (k *Clock) send(ctx context.Context) (reply vdso.Reply, err error) {
+	var roots []int
+	var dead error
+	if k.roots != nil { // without roots the program still has to hear of a healing
+		if roots, dead = k.roots(ctx); dead != nil && !errors.Is(dead, ErrNoProcess) {
+			return reply, dead
+		}
+	}
+	// Start the program first, so that the age is right when it arrives.
+	if err := k.agent.call(ctx, "", func(*bufio.Reader) error { return nil }); err != nil {
+		return reply, err
+	}
+	k.mu.Lock()
+	q := k.request
+	if q.Roots = roots; q.ID > 0 {
+		q.Age = time.Since(k.since)
+	}
+	k.mu.Unlock()
+	request, err := json.Marshal(q)
+	if err != nil {
+		return reply, err
+	}
+	err = k.agent.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
+		line, err := output.ReadString('\n')
+		if err == nil && json.Unmarshal([]byte(line), &reply) != nil {
+			return errors.New(strings.TrimSpace(line)) // its last words
+		}
+		return err
+	})
+	if err != nil {
+		return reply, err
+	}
+	return reply, dead
+}

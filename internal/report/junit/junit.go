@@ -1,0 +1,86 @@
+package junit
+
+import (
+	"encoding/xml"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/jstemmer/go-junit-report/v2/junit"
+
+	"cartwheel/harness"
+	"cartwheel/internal/text/plaintext"
+)
+
+// A Suite is a list of test cases.
+type Suite struct {
+	junit.Testsuite
+	Class string // of the cases that are added
+}
+
+// New returns a suite that took so long.
+func New(name string, took time.Duration) *Suite {
+	return &Suite{junit.Testsuite{Name: name, Time: fmt.Sprintf("%.3f", took.Seconds())}, name}
+}
+
+// ForRun returns a suite with the times of a run, and the command that repeats it.
+func ForRun(name string, res harness.Result) *Suite {
+	var took time.Duration
+	for _, p := range res.Phases {
+		took = max(took, p.End)
+	}
+	s := New(name, took)
+	if res.Plan.Repeat != "" { // not in the name, by which CI systems know a test in all runs
+		s.AddProperty("repeat", plaintext.Line(res.Plan.Repeat))
+	}
+	if !res.Started.IsZero() {
+		s.SetTimestamp(res.Started)
+	}
+	return s
+}
+
+// Add adds a test case. It passes unless the verdict is "invalid" or "unknown".
+func (s *Suite) Add(name, verdict, message, details string) {
+	c := junit.Testcase{Classname: s.Class, Name: plaintext.Line(name)}
+	why := &junit.Result{
+		Message: plaintext.Line(message), Type: verdict, Data: plaintext.Lines(details),
+	}
+	switch harness.Verdict(verdict) {
+	case harness.Invalid:
+		c.Failure = why
+	case harness.Unknown:
+		c.Error = why
+	default:
+		c.SystemOut = &junit.Output{Data: why.Message}
+	}
+	s.AddTestcase(c)
+}
+
+// Write writes a document whose root is the suite.
+func (s *Suite) Write(w io.Writer) error { return write(w, "testsuite", s.Testsuite) }
+
+// WriteAll writes a document whose root is a list of suites.
+func WriteAll(w io.Writer, suites ...*Suite) error {
+	var all junit.Testsuites
+	for i, s := range suites {
+		s.ID = i
+		all.AddSuite(s.Testsuite)
+	}
+	return write(w, "testsuites", all)
+}
+
+func write(w io.Writer, root string, v any) error {
+	enc := xml.NewEncoder(w)
+	enc.Indent("", "\t")
+	_, err := io.WriteString(w, xml.Header)
+	if err == nil {
+		err = enc.EncodeElement(v, xml.StartElement{Name: xml.Name{Local: root}})
+	}
+	if err == nil {
+		_, err = io.WriteString(w, "\n")
+	}
+	if err != nil {
+		return fmt.Errorf("write JUnit: %w", err)
+	}
+	return nil
+}

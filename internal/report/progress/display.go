@@ -1,0 +1,81 @@
+package progress
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness/screen"
+	"cartwheel/internal/text/plaintext"
+)
+
+// LineEvery is the time between lines of progress if the output is not a terminal.
+const LineEvery = 5 * time.Second
+
+// A Display shows the status of runs. A terminal gets a block for each run, which stays below all
+// other output. A log gets a line every few seconds. It is safe for concurrent use.
+type Display struct {
+	now func() time.Time
+
+	mu     sync.Mutex
+	screen *screen.Screen
+	blocks map[string][]string  // by run; nil after Close
+	logged map[string]time.Time // by run: when its last line was printed
+}
+
+// NewDisplay returns an empty display.
+func NewDisplay(s *screen.Screen, now func() time.Time) *Display {
+	return &Display{
+		now: now, screen: s, blocks: map[string][]string{}, logged: map[string]time.Time{},
+	}
+}
+
+// Status replaces the block of a run, or prints its line if that is due and not empty. It reports
+// whether it showed anything.
+func (d *Display) Status(run, line string, block ...string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case d.blocks == nil:
+		return false
+	case d.screen.Width != nil:
+		d.blocks[run] = block
+		var lines []string
+		for _, run := range slices.Sorted(maps.Keys(d.blocks)) {
+			for _, l := range d.blocks[run] {
+				lines = append(lines, plaintext.Line(l))
+			}
+		}
+		d.screen.Draw(lines)
+	case line == "" || d.now().Sub(d.logged[run]) < LineEvery:
+		return false
+	default:
+		d.logged[run] = d.now()
+		d.screen.Print(plaintext.Line(line) + "\n")
+	}
+	return true
+}
+
+// Write prints whole lines above the blocks, as they are.
+func (d *Display) Write(lines []byte) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.screen.Print(string(lines))
+	return len(lines), nil
+}
+
+// Above removes the blocks while f writes to the same terminal.
+func (d *Display) Above(f func() error) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.screen.Above(f)
+}
+
+// Close removes the blocks. A later status is not shown.
+func (d *Display) Close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.screen.Draw(nil)
+	d.blocks = nil
+}

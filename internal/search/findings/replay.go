@@ -1,0 +1,98 @@
+package findings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/report"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/search/campaign"
+)
+
+// A Replay runs findings and their controls.
+type Replay struct {
+	Findings []Finding
+	Count    int    // runs of each finding, and of each control
+	Seed     uint64 // of the first of them; the next has the next seed
+	Workers  int    // findings at a time
+	Folder   string // gets a folder for each finding
+	Program  string // see suite.Knobs
+	Say      func(format string, args ...any)
+	// Done receives the row of each finding that has ended, one at a time.
+	Done func(Finding, Row) error
+}
+
+// An outcome is a finding's row, or why its runs did not take place.
+type outcome struct {
+	Finding
+	row Row
+	err error
+}
+
+// Run checks the flags of all findings, and then runs them. A store that cannot be built or started
+// does not keep the others from running.
+func (r Replay) Run(ctx context.Context) error {
+	tests := map[Finding][]suite.Knobs{} // the second is the control
+	for _, f := range r.Findings {
+		for _, control := range []bool{false, true} {
+			if control && !f.HasControl() {
+				continue
+			}
+			k, err := f.Knobs(control, r.Folder)
+			if err != nil {
+				return fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+			}
+			k.Results, k.Program = filepath.Join(r.Folder, f.Store+"-"+f.ID), r.Program
+			tests[f] = append(tests[f], k)
+		}
+	}
+	var errs []error
+	err := campaign.Campaign[Finding, outcome]{
+		Tests: slices.Values(r.Findings),
+		Pool: campaign.Workers(r.Workers, func(ctx context.Context, f Finding) (outcome, error) {
+			row, err := r.measure(ctx, f, tests[f])
+			return outcome{f, row, err}, context.Cause(ctx)
+		}),
+		Tally: func(o outcome) bool {
+			if o.err == nil {
+				o.err = r.Done(o.Finding, o.row)
+			}
+			if o.err != nil {
+				cause, _, _ := strings.Cut(o.err.Error(), "\n")
+				r.Say("  %s did not finish: %s", o.Name(), cause)
+				errs = append(errs, fmt.Errorf("%s: %w", o.Name(), o.err))
+			}
+			return true
+		},
+	}.Run(ctx)
+	return errors.Join(append(errs, err)...)
+}
+
+// measure alternates between a finding and its control, with the same seeds.
+func (r Replay) measure(ctx context.Context, f Finding, tests []suite.Knobs) (row Row, err error) {
+	for seed := range campaign.Range(r.Seed, r.Count) {
+		for i, k := range tests {
+			k.Seed = seed
+			r.Say("  %s, seed %d: starting", k.Suite, seed)
+			res, err := suite.Run(ctx, k, suite.Hooks{})
+			if ctx.Err() != nil || err != nil && res.Verdict != harness.Invalid {
+				return row, errors.Join(context.Cause(ctx), err)
+			}
+			tally, expected := &row.Test, f.ShownBy(res)
+			if i > 0 {
+				tally, expected = &row.Control, res.Verdict == harness.Valid
+			}
+			tally.Flags = f.Flags(i > 0)
+			tally.add(res, expected, time.Since(res.Started))
+			r.Say("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict,
+				filepath.Join(res.Dir, report.IndexFile))
+		}
+	}
+	return row, nil
+}

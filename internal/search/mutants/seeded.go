@@ -1,0 +1,201 @@
+package mutants
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/mutation"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/program"
+)
+
+// Files in the folder of results.
+const (
+	checkpointFile = "checkpoint.json"
+	matrixFile     = "matrix.json" // the result; earlier releases also used it as their checkpoint
+)
+
+// Seeded tests whether the harness finds bugs of the catalogue.
+type Seeded struct {
+	Mutants []mutation.Mutant
+	Cluster string
+	Seed    uint64
+	Runs    int           // most runs of each mutant
+	Time    time.Duration // of each load
+	Control int           // least number of runs of the correct store
+	Workers int           // simulated runs at the same time; default one for each core
+	Results string        // gets the matrix, and a folder for each run that is not valid
+	Resume  bool          // Results is the folder of an interrupted campaign
+	// Mutants were not chosen by the user, so a resumed campaign keeps those that it had.
+	Default bool
+	Logger  *slog.Logger
+	Say     func(format string, args ...any)
+}
+
+// Choose returns the mutants with these ids. Without ids it returns those of the gate if gate is
+// set, those marked for containers in Docker, and otherwise all.
+func Choose(ids []string, gate bool, cluster string) ([]mutation.Mutant, error) {
+	if len(ids) == 0 {
+		all, err := mutation.Catalogue()
+		return slices.DeleteFunc(all, func(m mutation.Mutant) bool {
+			return gate && !m.Gate || cluster == "docker" && !m.Docker
+		}), err
+	}
+	chosen, errs := make([]mutation.Mutant, len(ids)), make([]error, len(ids))
+	for i, id := range ids {
+		chosen[i], errs[i] = program.Mutant(id)
+	}
+	return chosen, errors.Join(errs...)
+}
+
+// Run tests the mutants and the control. After an error the matrix has the results so far, and no
+// rows if nothing was started.
+func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix, err error) {
+	source, err := mutation.SourceOf(c.Root)
+	if err != nil {
+		return x, err
+	}
+	stamp := func(x mutation.Matrix) mutation.Matrix {
+		x.Source, x.World, x.Runs, x.Time = source, s.Cluster, s.Runs, s.Time
+		return x
+	}
+	o := mutation.Options{
+		Root: c.Root, Dir: c.Dir, Mutants: s.Mutants, Seed: s.Seed, Runs: s.Runs,
+		Control: s.Control, Limit: s.Time + 8*time.Minute,
+		Try: func(ctx context.Context, t mutation.Trial) (harness.Result, error) {
+			return s.try(ctx, c, t)
+		},
+	}
+	if s.Cluster == "sim" { // containers need the whole machine
+		o.Workers = cmp.Or(max(s.Workers, 0), runtime.GOMAXPROCS(0))
+	}
+	if s.Resume {
+		if o.Before, err = s.load(source); err != nil {
+			return x, fmt.Errorf("%w: resume: %w", program.ErrUsage, err)
+		}
+		o.Mutants = s.resumed(o.Before)
+	}
+	checkpoint, err := campaign.Lock(filepath.Join(s.Results, checkpointFile))
+	if err != nil {
+		return x, err
+	}
+	defer func() { err = errors.Join(err, checkpoint.Close()) }()
+	s.Say("SEED %d", s.Seed)
+	s.Say("%s, at most %s of %v each; results in %s",
+		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"),
+		s.Time, s.Results)
+	var unsaved error
+	x, err = mutation.Run(ctx, o, func(x mutation.Matrix, t mutation.Trial, a mutation.Attempt) {
+		s.report(t, a)
+		unsaved = cmp.Or(unsaved, checkpoint.Save(stamp(x)))
+	})
+	if len(x.Mutants) == 0 {
+		return x, err
+	}
+	x = stamp(x)
+	var text bytes.Buffer
+	return x, errors.Join(err, unsaved, x.WriteJSON(&text),
+		checkpoint.WriteFile(filepath.Join(s.Results, matrixFile), text.Bytes()))
+}
+
+// resumed returns the mutants with which an interrupted campaign continues.
+func (s Seeded) resumed(before mutation.Matrix) []mutation.Mutant {
+	return slices.DeleteFunc(slices.Clone(s.Mutants), func(m mutation.Mutant) bool {
+		return s.Default && !slices.ContainsFunc(before.Mutants, func(r mutation.Row) bool {
+			return r.Mutant.ID == m.ID
+		})
+	})
+}
+
+// load reads the results of an interrupted campaign, which must have had the same code and
+// settings.
+func (s Seeded) load(source string) (x mutation.Matrix, err error) {
+	file, decode := filepath.Join(s.Results, checkpointFile), campaign.Decode
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		file, decode = filepath.Join(s.Results, matrixFile), json.Unmarshal
+	}
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return x, err
+	}
+	if err := decode(data, &x); err != nil {
+		return x, fmt.Errorf("%s: %w", file, err)
+	}
+	if x.Source != source || x.World != s.Cluster || x.Time != s.Time {
+		return x, fmt.Errorf(
+			"%s has results of other code, another cluster or another length of load: start again without --resume", file)
+	}
+	return x, nil
+}
+
+// try does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
+func (s Seeded) try(ctx context.Context, c *program.Checkout, t mutation.Trial,
+) (res harness.Result, err error) {
+	k := suite.Knobs{
+		Suite: t.Mutant, Workload: t.Workload, Nemesis: t.Nemesis, Cluster: s.Cluster, Seed: t.Seed,
+		Time: s.Time, Overlay: t.Overlay,
+		Results: filepath.Join(s.Results,
+			fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed)),
+	}
+	// An interrupted campaign may have left files there.
+	if err := errors.Join(os.RemoveAll(k.Results), os.MkdirAll(k.Results, 0o755)); err != nil {
+		return res, fmt.Errorf("results: %w", err)
+	}
+	if t.Overlay != "" {
+		k.Mutant = t.Mutant
+	}
+	if s.Cluster == "sim" {
+		res, err = c.Simulate(ctx, k)
+	} else {
+		res, err = suite.Run(ctx, k, suite.Hooks{Logger: s.Logger})
+	}
+	if err == nil && res.Verdict == harness.Valid { // a thousand of them would fill a disk
+		res.Dir, err = "", os.RemoveAll(k.Results)
+	}
+	return res, err
+}
+
+// report prints the result of one run.
+func (s Seeded) report(t mutation.Trial, a mutation.Attempt) {
+	word := string(a.Verdict)
+	if a.Killed {
+		word = "KILLED"
+	}
+	s.Say("%-8s %s, %s, seed %d: %s (%v) %s", t.Mutant, t.Workload, t.Nemesis, t.Seed, word,
+		a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))
+}
+
+// Document publishes a matrix: its data beside the catalogue, and a table in the named file. If it
+// covers only a part of the catalogue, the other rows stay as they are.
+func Document(x mutation.Matrix, root, name string, part bool) error {
+	file := filepath.Join(root, mutation.PublishedFile)
+	p := x.Publish()
+	if part {
+		before, err := mutation.Load(file)
+		if err != nil {
+			return err
+		}
+		if p, err = before.With(p); err != nil {
+			return err
+		}
+	}
+	text, err := p.Document()
+	if err != nil {
+		return err
+	}
+	return errors.Join(p.Save(file), os.WriteFile(name, text, 0o644))
+}

@@ -1,0 +1,190 @@
+package sqlclient
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/workload/txn"
+)
+
+// A Dialect is what differs between databases.
+type Dialect struct {
+	connector func(address string, settings map[string]string) (driver.Connector, error)
+	// Statements. Their parameters are: nothing; key; key; key and value; new value, key and old
+	// value.
+	create, get, delete, put, append, increment, cas string
+	// rolledBack reports whether an error proves that the transaction has no effect.
+	rolledBack func(error) bool
+	noTable    func(error) bool
+}
+
+// Abilities returns what clients can do.
+func Abilities() harness.Abilities {
+	return harness.Abilities{Can: append(harness.Functions(), txn.Functions()...)}
+}
+
+var levels = map[string]sql.IsolationLevel{
+	"serializable": sql.LevelSerializable, "repeatable-read": sql.LevelRepeatableRead,
+	"read-committed": sql.LevelReadCommitted, "read-uncommitted": sql.LevelReadUncommitted,
+}
+
+// New returns a client of the server at an address. It connects with the first operation. The
+// settings are "isolation", "user", "password", "database" and, for PostgreSQL, "sslmode". All are
+// optional.
+func New(d Dialect, address, workload string, settings map[string]string) (harness.Client, error) {
+	level, known := levels[cmp.Or(settings["isolation"], "serializable")]
+	if !known {
+		return nil, fmt.Errorf("setting isolation: %q is none of serializable, repeatable-read, "+
+			"read-committed, read-uncommitted", settings["isolation"])
+	}
+	connector, err := d.connector(address, settings)
+	if err != nil {
+		return nil, err
+	}
+	return &client{dialect: d, db: sql.OpenDB(connector), level: level, workload: workload}, nil
+}
+
+type client struct {
+	dialect  Dialect
+	db       *sql.DB
+	level    sql.IsolationLevel
+	workload string
+}
+
+// connected calls f with a connection. Unlike sql.DB, a sql.Conn never repeats a statement.
+func (c *client) connected(ctx context.Context, f func(*sql.Conn) error) error {
+	conn, err := c.db.Conn(ctx)
+	if err != nil {
+		return harness.NotDone(err)
+	}
+	defer func() { _ = conn.Close() }() // it fails only if the connection is already closed
+	if err = f(conn); c.dialect.rolledBack(err) || c.dialect.noTable(err) {
+		return harness.NotDone(err)
+	}
+	return err
+}
+
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (
+	r harness.Reading, err error,
+) {
+	var value string
+	err = c.connected(ctx, func(conn *sql.Conn) error {
+		err := conn.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
+		if c.dialect.noTable(err) {
+			if _, err = conn.ExecContext(ctx, c.dialect.create); err == nil {
+				err = conn.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
+			}
+		}
+		return err
+	})
+	if errors.Is(err, sql.ErrNoRows) {
+		return r, nil
+	} else if err != nil {
+		return r, err
+	}
+	if c.workload == "set" || c.workload == "list-append" {
+		value = `{"items":[` + strings.TrimPrefix(value, ",") + "]}"
+	}
+	return harness.Reading{Siblings: []harness.Sibling{{Value: value}}}, nil
+}
+
+// exec runs one statement, and returns the number of rows that it matched.
+func (c *client) exec(ctx context.Context, statement string, args ...any) (rows int64, err error) {
+	err = c.connected(ctx, func(conn *sql.Conn) error {
+		result, err := conn.ExecContext(ctx, statement, args...)
+		if err == nil {
+			rows, err = result.RowsAffected()
+		}
+		return err
+	})
+	return rows, err
+}
+
+func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
+	harness.Reading, error,
+) {
+	_, err := c.exec(ctx, c.dialect.put, key, value)
+	return harness.Reading{}, err
+}
+
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
+	harness.Reading, error,
+) {
+	_, err := c.exec(ctx, c.dialect.delete, key)
+	return harness.Reading{}, err
+}
+
+func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err error) {
+	switch {
+	case op.F == harness.CAS:
+		var rows int64
+		rows, err = c.exec(ctx, c.dialect.cas, op.Value, op.Key, op.Element)
+		if err == nil && rows == 0 {
+			err = harness.ErrOtherValue
+		}
+	case op.F == harness.Add && c.workload == "counter":
+		_, err = c.exec(ctx, c.dialect.increment, op.Key, op.Element)
+	case op.F == harness.Add || op.F == harness.Append:
+		element, _ := json.Marshal(op.Element) // a string always has an encoding
+		_, err = c.exec(ctx, c.dialect.append, op.Key, ","+string(element))
+	default:
+		err = c.connected(ctx, func(conn *sql.Conn) (err error) {
+			r.Result, err = c.transact(ctx, conn, op)
+			return err
+		})
+	}
+	return r, err
+}
+
+func (c *client) transact(ctx context.Context, conn *sql.Conn, op harness.Op) (
+	json.RawMessage, error,
+) {
+	tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: c.level})
+	if err != nil {
+		return nil, harness.NotDone(err)
+	}
+	result, err := txn.Execute(ctx, cells{tx, c.dialect}, op)
+	if err != nil {
+		if tx.Rollback() != nil { // the next BEGIN could commit what is left
+			_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // closes the connection
+		}
+		return nil, harness.NotDone(err)
+	}
+	if err := tx.Commit(); err != nil {
+		return nil, fmt.Errorf("commit: %w", err)
+	}
+	return result, nil
+}
+
+func (c *client) Close() error { return c.db.Close() }
+
+// cells implements [txn.Cells].
+type cells struct {
+	tx      *sql.Tx
+	dialect Dialect
+}
+
+func (c cells) Get(ctx context.Context, key string) (value string, err error) {
+	err = c.tx.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
+	if errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	return value, err
+}
+
+func (c cells) Put(ctx context.Context, key, value string) error {
+	_, err := c.tx.ExecContext(ctx, c.dialect.put, key, value)
+	return err
+}
+
+func (c cells) Append(ctx context.Context, key, text string) error {
+	_, err := c.tx.ExecContext(ctx, c.dialect.append, key, text)
+	return err
+}

@@ -1,0 +1,155 @@
+package custom
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/text/plaintext"
+)
+
+// Limits of what a finding keeps.
+const (
+	kindsMax = 20   // kinds of anomalies
+	opsMax   = 100  // operations of an anomaly
+	linesMax = 20   // of its story
+	textMax  = 1000 // bytes of such a line, a key or a summary
+)
+
+// identifier matches the names of workloads and of kinds of anomalies.
+var identifier = regexp.MustCompile(`^[\pL\pN][\pL\pN_ .-]{0,59}$`)
+
+// Checker makes a user's checker one of a run. guarantee is what it verifies; optional.
+func Checker(c harness.Checker, guarantee string) harness.Checker { return checker{c, guarantee} }
+
+type checker struct {
+	harness.Checker
+	guarantee string
+}
+
+// Brief keeps the runner from searching for a minimal counterexample. That would show parts of the
+// history to a checker that was written for whole ones. The operations that it names are the
+// evidence.
+func (c checker) Brief(harness.Plan) harness.Checker { return c }
+
+func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if why := unfinished(h); why != "" {
+		return finding.Unknown("not checked, because %s", why)
+	}
+	f, err := examined(c.Checker.Check(ctx, clientView(h)), h)
+	switch {
+	case err != nil:
+		return finding.Unknown("the checker %v", err)
+	case f.Verdict == harness.Invalid && slices.ContainsFunc(h, notQuiescent):
+		return finding.Unknown("%s, but the store had not finished", f.Summary)
+	case c.guarantee != "":
+		f.Properties = []string{c.guarantee}
+	}
+	f.Checker = c.Name()
+	return f
+}
+
+// clientView returns a copy of the operations of clients. Final reads have their own function.
+func clientView(h []harness.Op) (view []harness.Op) {
+	for _, op := range h {
+		if op.F == harness.ReplicaRead {
+			op.F, op.Action = cmp.Or(op.Action, harness.Get), ""
+		} else if op.Process < 0 {
+			continue
+		}
+		view = append(view, op)
+	}
+	return view
+}
+
+// unfinished says why the final state is missing from the history of a run. A history without
+// phases comes from elsewhere, and is taken as it is.
+func unfinished(h []harness.Op) string {
+	phased, ended, read := false, false, map[string]bool{}
+	for _, op := range h {
+		phased = phased || op.Phase == harness.Load
+		switch {
+		case op.Process != harness.FinalProcess || op.Kind == harness.Invoke:
+		case op.F == runner.EndOp:
+			ended = true
+		case op.F == harness.ReplicaRead:
+			read[op.Key] = read[op.Key] || op.Kind == harness.OK
+		}
+	}
+	if phased && !ended {
+		return "the run ended before its final reads"
+	}
+	for _, key := range slices.Sorted(maps.Keys(read)) {
+		if !read[key] {
+			return "no node answered the final read" + story.With(" of key ", key)
+		}
+	}
+	return ""
+}
+
+func notQuiescent(op harness.Op) bool {
+	return op.Phase == harness.Settle && op.Kind == harness.Info
+}
+
+// examined returns a user's finding as reports expect it: with counts, a summary and a few
+// examples of each kind. An error says why the finding cannot be believed.
+func examined(f harness.Finding, h []harness.Op) (harness.Finding, error) {
+	switch {
+	case f.Verdict == harness.Unknown:
+		why := cmp.Or(plaintext.Clip(f.Summary, 3*textMax), "no reason was given")
+		return finding.Unknown("%s", why), nil
+	case f.Verdict == harness.Valid && len(f.Anomalies) > 0:
+		return f, fmt.Errorf("called the history valid, and reported %s",
+			story.Count(len(f.Anomalies), "anomaly", "anomalies"))
+	case f.Verdict == harness.Valid:
+		f.Summary = cmp.Or(plaintext.Clip(f.Summary, textMax), "found no anomaly")
+		return f, nil
+	case f.Verdict != harness.Invalid:
+		return f, fmt.Errorf("gave the verdict %q", f.Verdict)
+	case len(f.Anomalies) == 0: // shrinking and grouping need a kind
+		f.Anomalies = []harness.Anomaly{{}}
+	}
+	exists := make(map[int]bool, len(h))
+	for _, op := range h {
+		exists[op.Index] = true
+	}
+	var kinds []string
+	for _, a := range f.Anomalies {
+		kind := cmp.Or(a.Kind, "violation")
+		if i := slices.IndexFunc(a.Ops, func(op int) bool { return !exists[op] }); i >= 0 {
+			return f, fmt.Errorf("cited operation %d, which is not in the history", a.Ops[i])
+		}
+		if !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+		if !identifier.MatchString(kind) || len(kinds) > kindsMax {
+			return f, fmt.Errorf("reported an anomaly of the kind %.80q: use at most %d kinds, "+
+				"with short names such as lost-message", kind, kindsMax)
+		}
+	}
+	found := finding.Collect(finding.Terms{}, kinds...)
+	for _, a := range f.Anomalies {
+		found.Add(cmp.Or(a.Kind, "violation"), 0, func() harness.Anomaly { return shortened(a) })
+	}
+	out := found.Finding("the history", nil, f.Figures)
+	out.Summary, out.Picture = cmp.Or(plaintext.Clip(f.Summary, textMax), out.Summary), f.Picture
+	return out, nil
+}
+
+func shortened(a harness.Anomaly) harness.Anomaly {
+	short := harness.Anomaly{
+		Key: plaintext.Clip(a.Key, textMax), Element: plaintext.Clip(a.Element, textMax),
+		Ops: slices.Clone(a.Ops[:min(len(a.Ops), opsMax)]),
+	}
+	for _, line := range a.Story[:min(len(a.Story), linesMax)] {
+		short.Story = append(short.Story, plaintext.Clip(line, textMax))
+	}
+	return short
+}

@@ -1,0 +1,101 @@
+package custom
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/availability"
+	"cartwheel/harness/generator"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/workload"
+)
+
+// defaultRate is the operations a second of all clients, unless the workload or the test has one.
+const defaultRate = 100
+
+// A Workload is what a user supplies. Name, Generator and Checker are required.
+type Workload struct {
+	Name      string   // clients are told it
+	Guarantee string   // what the checker verifies, for the verdict
+	Needs     []string // functions that clients must have
+	Rate      float64
+	// Generator need not limit its rate. If it is an io.Closer, the runner closes it after the
+	// load, and an error makes the run unknown.
+	Generator func(harness.Setup) harness.Generator
+	Final     func(key string) harness.Op // see [harness.Workload].FinalRead
+	Checker   harness.Checker
+}
+
+// New returns the workload for one run of a store.
+func (c Workload) New(t harness.Terms) (harness.Workload, error) {
+	if err := workload.Needs(t, c.Needs); err != nil {
+		return harness.Workload{}, fmt.Errorf("workload %s %w", c.Name, err)
+	}
+	t.Says = cmp.Or(c.Guarantee, "the guarantee of workload "+c.Name)
+	checker := Checker(c.Checker, t.Says)
+	w := harness.Workload{
+		Name: c.Name, Terms: t, FinalRead: c.Final,
+		Checkers: []harness.Checker{checker, property.Liveness(), availability.Outcomes()},
+		Generator: func(s harness.Setup) harness.Generator {
+			own := c.Generator(s)
+			return closing{generator.Stagger(cmp.Or(s.Rate, c.Rate, defaultRate), s.Seed, own), own}
+		},
+	}
+	if t.Promise != harness.Linearizable && t.Promise != harness.StrictSerializable {
+		w.Unsettled = (&settling{checker: c.Checker}).unsettled
+	}
+	w.Invoke = w.Perform
+	return w, nil
+}
+
+// closing passes Close through the rate limit.
+type closing struct {
+	harness.Generator
+	own harness.Generator
+}
+
+func (g closing) Close() error {
+	if c, ok := g.own.(interface{ Close() error }); ok {
+		return c.Close()
+	}
+	return nil
+}
+
+// settling decides when the final reads are over. Nodes may agree on an incomplete answer, and only
+// the user's checker can tell, so a violation stands only if it is still there at the deadline.
+type settling struct {
+	checker harness.Checker
+	history []harness.Op // the load, and all rounds of final reads so far
+}
+
+func (s *settling) unsettled(ctx context.Context, h []harness.Op) []string {
+	first := len(s.history) == 0
+	state, left := map[string]string{}, map[string]bool{}
+	for _, op := range h {
+		if first || op.F == harness.ReplicaRead {
+			s.history = append(s.history, op)
+		}
+		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
+			continue
+		}
+		if other, seen := state[op.Key]; op.Kind != harness.OK || seen && other != op.CopyState() {
+			left[op.Key] = true
+		}
+		state[op.Key] = op.CopyState()
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	if len(left) < len(state) &&
+		s.checker.Check(ctx, clientView(s.history)).Verdict == harness.Invalid {
+		return slices.Collect(maps.Keys(state))
+	}
+	return slices.Collect(maps.Keys(left))
+}
+
+// InGo ends the name of a workload whose checker is a Go value, so that nobody checks the stored
+// run as one of the built-in workload with that name.
+const InGo = " (Go)"
