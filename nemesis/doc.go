@@ -25,7 +25,7 @@
 //
 // The fault "nth", which drops every third packet, is an example. It consists of these parts:
 //
-//  1. harness/disturbance.go: a constant ShapeNth, a field Nth of [harness.Shape], and a line in
+//  1. harness/shape.go: a constant ShapeNth, a field Nth of [harness.Shape], and a line in
 //     Shape.effects. The simulation offers it from here on.
 //  2. harness/cluster/sim/wire/shape.go: disturb decides what becomes of a packet. It may depend
 //     on the seed, the link and the time, but not on the order of packets of one instant.

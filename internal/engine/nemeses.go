@@ -165,3 +165,18 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 	}
 	return append([]harness.Fault{}, faults...), list, nil // empty means no faults, nil new ones
 }
+
+// Scripts returns the nemesis for the scripts in a list of nemeses, or nil if there are none. Their
+// paths begin in dir.
+func Scripts(list, dir string) *nemesis.Script {
+	programs := make(map[string][]string)
+	for name, faults := range Listed(list) {
+		if nemesis.IsScript(name) {
+			programs[name] = faults
+		}
+	}
+	if len(programs) == 0 {
+		return nil
+	}
+	return &nemesis.Script{Programs: programs, Dir: dir}
+}

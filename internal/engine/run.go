@@ -198,3 +198,12 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 func Failed(err error) (harness.Result, error) {
 	return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 }
+
+// commandLimit returns how long a hook or a membership change may take: as long as a start of the
+// store, which also moves data. It is 0, the runner's default, for a store without such a time.
+func commandLimit(p harness.Pace) time.Duration {
+	if p.Startup == 0 {
+		return 0
+	}
+	return max(p.Startup, time.Minute+p.Notice)
+}

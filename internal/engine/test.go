@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -152,4 +153,15 @@ func Load(dir string) (t Test, err error) {
 		}
 	}
 	return t, err
+}
+
+// withUpgrade returns the test's list of nemeses. An upgrade needs the one that restarts nodes.
+func (t Test) withUpgrade() string {
+	switch {
+	case t.UpgradeFrom == "" || Includes(t.Nemesis, nemesis.KillKind):
+		return t.Nemesis
+	case t.Nemesis == NoNemesis:
+		return "kill=upgrade"
+	}
+	return t.Nemesis + ",kill=upgrade"
 }

@@ -1,0 +1,52 @@
+package checker
+
+import (
+	"context"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
+)
+
+// Outliving wraps a checker of responses so that it skips keys for which all replicas of an
+// acknowledged write were lost with their disks. Reads cannot return such a write, and no store
+// guarantees to survive that.
+func Outliving(c harness.Checker) harness.Checker {
+	if a, ok := c.(among); ok { // only its own keys decide whether anything is left to check
+		a.Checker = outliving{a.Checker}
+		return a
+	}
+	return outliving{c}
+}
+
+type outliving struct{ harness.Checker }
+
+func (o outliving) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if index.DisksLost(h) == 0 {
+		return o.Checker.Check(ctx, h)
+	}
+	if rewound(h) {
+		return Measured(onOldDisks, o.Checker).Check(ctx, h)
+	}
+	x, err := index.Build(ctx, h)
+	if err != nil {
+		return o.Checker.Check(ctx, h)
+	}
+	gone := map[string]bool{}
+	for _, k := range x.Keys {
+		for i := range k.Writes {
+			if k.Writes[i].Acked() && k.GoneWithDisks(&k.Writes[i]) {
+				gone[k.Name] = true
+			}
+		}
+	}
+	left := slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool { return gone[op.Key] })
+	read := func(op harness.Op) bool { return op.F == harness.Get && op.Kind == harness.OK }
+	if len(gone) > 0 && !slices.ContainsFunc(left, read) {
+		return Measured("survival of all copies", o.Checker).Check(ctx, h)
+	}
+	return alone(o.Checker).Check(ctx, left)
+}
+
+// Alone is the checker with an index of its own, see [ShareIndex].
+func (o outliving) Alone() harness.Checker { return outliving{alone(o.Checker)} }

@@ -1,0 +1,48 @@
+package checker
+
+import (
+	"context"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
+)
+
+// Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a
+// write can survive. Use it when responses do not name the nodes that stored a write. With W = 2, a
+// write survives the loss of one disk.
+func Surviving(c harness.Checker) harness.Checker { return surviving{c} }
+
+type surviving struct{ harness.Checker }
+
+func (s surviving) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if final, _ := s.Checker.(finalReads); rewound(h) && !final.only {
+		return Measured(onOldDisks, s.Checker).Check(ctx, h)
+	}
+	if index.DisksLost(h) > 1 {
+		return Measured("survival of several lost disks", s.Checker).Check(ctx, h)
+	}
+	return s.Checker.Check(ctx, h)
+}
+
+const onOldDisks = "recency on a disk that was rolled back"
+
+// rewound reports whether a node ran on an old copy of its disk. It then counts towards quorums
+// without what it has acknowledged, and cannot know that.
+func rewound(h []harness.Op) bool {
+	return slices.ContainsFunc(h, func(op harness.Op) bool {
+		return op.Fault != nil && op.Fault.RewindsDisk()
+	})
+}
+
+// rightClocks has a checker only measure what it finds if a fault has set clocks wrong.
+type rightClocks struct{ harness.Checker }
+
+func (c rightClocks) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if slices.ContainsFunc(h, func(op harness.Op) bool {
+		return op.Fault != nil && op.Fault.Skew != nil
+	}) {
+		return Measured("time by wrong clocks", c.Checker).Check(ctx, h)
+	}
+	return c.Checker.Check(ctx, h)
+}

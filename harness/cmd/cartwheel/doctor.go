@@ -1,0 +1,71 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/text/plaintext"
+)
+
+// errNotUsable means that this machine cannot run a cluster in containers.
+var errNotUsable = errors.New(
+	"containers cannot run on this machine: fix the problems above, or use --cluster sim")
+
+func (a *app) doctorCommand() *cobra.Command {
+	var at attachment
+	var hosts suite.Knobs
+	var kubernetes bool
+	c := &cobra.Command{
+		Use:   "doctor",
+		Short: "Check whether this machine and its Docker Engine can run tests",
+		Args:  arguments(cobra.NoArgs),
+		RunE: func(c *cobra.Command, _ []string) error {
+			if hosts.SSH+hosts.SSHConfig+hosts.Target != "" {
+				hosts.Port, hosts.Attach = at.port, strings.Join(at.to, ",")
+				return a.examineHosts(c.Context(), hosts)
+			}
+			if kubernetes || at.onKubernetes() {
+				return a.examineKubernetes(c.Context(), at)
+			}
+			r := docker.Examine(c.Context(), "")
+			var b strings.Builder
+			for _, check := range r.Checks {
+				fmt.Fprintf(&b, "%-8s %-16s %s\n", check.Level, check.Name, indent(check.Detail))
+				if check.Remedy != "" {
+					fmt.Fprintf(&b, "%-8s %-16s → %s\n", "", "", indent(check.Remedy))
+				}
+			}
+			if _, err := fmt.Fprint(a.out, plaintext.Lines(b.String())); err != nil {
+				return fmt.Errorf("print findings: %w", err)
+			}
+			if !r.Usable() {
+				return errNotUsable
+			}
+			if len(at.to) > 0 {
+				return a.examineAttached(c.Context(), at)
+			}
+			return nil
+		},
+	}
+	c.Flags().StringSliceVar(&at.to, "attach", nil,
+		"also print which faults are possible for containers that are running already: a compose project, PROJECT/SERVICE, a container's name, or a label KEY=VALUE")
+	c.Flags().IntVar(&at.port, "port", 0,
+		"with --attach or --ssh: port for clients on the nodes (default: the target's, or the only exposed one)")
+	runflags.SSH(c.Flags(), &hosts, "check hosts instead, and print what a run would do on them")
+	c.Flags().StringVar(&hosts.Target, "target", "", "with --ssh: the store or its target file")
+	c.Flags().BoolVar(&kubernetes, "k8s", false,
+		"check the current Kubernetes context instead, and print the role that --cluster k8s needs, or --attach k8s:NAMESPACE/statefulset/NAME")
+	a.k8s.Options.Flags(c.Flags())
+	return c
+}
+
+// indent aligns further lines of a text with its first one.
+func indent(s string) string {
+	return strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n"+strings.Repeat(" ", 26))
+}

@@ -1,0 +1,120 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// What a [DiskFault] can do. Each constant stands for one of its fields.
+const (
+	DiskSlow        = "slow"
+	DiskReadErrors  = "read-errors"
+	DiskWriteErrors = "write-errors"
+	DiskFull        = "full"
+	DiskReadOnly    = "read-only"
+	DiskBitFlips    = "bit-flips"
+	DiskRotten      = "rotten"
+	DiskRotting     = "rotting"
+	DiskTruncated   = "truncated"
+	DiskBadHints    = "bad-hints"
+	DiskBadRecords  = "bad-records"
+	DiskOld         = "old"
+	DiskEmpty       = "empty"
+)
+
+// A DiskFault describes the behaviour of a faulty disk. The zero DiskFault is a healthy disk.
+// Probabilities are from 0 to 1 and apply to each operation independently.
+type DiskFault struct {
+	Slow       time.Duration `json:"slow,omitempty"`        // added to the time of each operation
+	ReadErrors float64       `json:"read_errors,omitempty"` // chance that a read fails (EIO)
+	// chance that a write fails (EIO); it may have taken effect
+	WriteErrors float64 `json:"write_errors,omitempty"`
+	// the disk is full: writes fail (ENOSPC)
+	Full     bool `json:"full,omitempty"`
+	ReadOnly bool `json:"read_only,omitempty"` // all writes fail (EROFS)
+	// chance that a read returns data with one wrong bit
+	BitFlips float64 `json:"bit_flips,omitempty"`
+
+	// chance that a hint is stored with one wrong bit, permanently
+	BadHints   float64 `json:"bad_hints,omitempty"`
+	BadRecords float64 `json:"bad_records,omitempty"` // the same for a record
+
+	// Rotten and Truncated corrupt one file of a dead node, once. Rotten flips a bit at this
+	// position, given as a fraction of the file's length; 1 is the last byte.
+	Rotten float64 `json:"rotten,omitempty"`
+	// Rotting does the same as Rotten, while the node runs.
+	Rotting float64 `json:"rotting,omitempty"`
+	// Truncated removes this fraction of the file from its end; at 1 all of it.
+	Truncated float64 `json:"truncated,omitempty"`
+	// File chooses the file, in the order of names: from 0, the first, to 1, the last. A simulation
+	// counts the logs of a folder first.
+	File float64 `json:"file,omitempty"`
+
+	// Old copies the data directory, and puts the copy back when the fault is healed.
+	Old bool `json:"old,omitempty"`
+	// Empty deletes the data of a dead node. Nothing brings it back.
+	Empty bool `json:"empty,omitempty"`
+	// Stays leaves the damage in place when the fault is healed, unless the node has refused to run
+	// on it. The node need not serve from then on.
+	Stays bool `json:"stays,omitempty"`
+}
+
+// effects has a line for each thing that can be done to a disk.
+func (f DiskFault) effects() effects {
+	return effects{
+		{DiskSlow, f.Slow != 0, positive(DiskSlow, f.Slow)},
+		{DiskReadErrors, f.ReadErrors != 0, chance(DiskReadErrors, f.ReadErrors)},
+		{DiskWriteErrors, f.WriteErrors != 0, chance(DiskWriteErrors, f.WriteErrors)},
+		{DiskFull, f.Full, nil},
+		{DiskReadOnly, f.ReadOnly, nil},
+		{DiskBitFlips, f.BitFlips != 0, chance(DiskBitFlips, f.BitFlips)},
+		{DiskRotten, f.Rotten != 0, chance(DiskRotten, f.Rotten)},
+		{DiskRotting, f.Rotting != 0, chance(DiskRotting, f.Rotting)},
+		{DiskTruncated, f.Truncated != 0, chance(DiskTruncated, f.Truncated)},
+		{DiskBadHints, f.BadHints != 0, chance(DiskBadHints, f.BadHints)},
+		{DiskBadRecords, f.BadRecords != 0, chance(DiskBadRecords, f.BadRecords)},
+	}
+}
+
+// DiskFaultNames lists the Disk constants, except [DiskOld] and [DiskEmpty]: a store need not
+// survive those.
+func DiskFaultNames() []string { return DiskFault{}.effects().names(true) }
+
+// Does lists the fault's effects, as Disk constants.
+func (f DiskFault) Does() []string {
+	return append(f.effects(), effects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
+		names(false)
+}
+
+// AtRest reports whether the fault corrupts files of a stopped node.
+func (f DiskFault) AtRest() bool { return f.Rotten != 0 || f.Truncated != 0 || f.Empty }
+
+// HarmsFile reports whether the fault corrupts a file once. Such a fault can be healed only while
+// the node is stopped.
+func (f DiskFault) HarmsFile() bool { return f.AtRest() || f.Rotting != 0 || f.Old }
+
+// Damages reports whether the fault changes stored or returned data.
+func (f DiskFault) Damages() bool {
+	return f.BitFlips != 0 || f.BadHints != 0 || f.BadRecords != 0 || f.HarmsFile()
+}
+
+// Fails reports whether the fault does more than make operations slow.
+func (f DiskFault) Fails() bool { return f != DiskFault{Slow: f.Slow} }
+
+// Valid returns an error that lists the fault's problems, or nil. A fault without an effect is
+// invalid.
+func (f DiskFault) Valid() error {
+	errs := append(f.effects().wrong(), chance("file", f.File))
+	if len(f.Does()) == 0 {
+		errs = append(errs, errors.New("a disk fault that does nothing"))
+	}
+	if f.Stays && !f.HarmsFile() || !f.Stays && (f.Old || f.Empty) {
+		errs = append(errs, errors.New(`"stays" is for damage to files; "old" and "empty" need it`))
+	}
+	if f.HarmsFile() && len(f.Does()) > 1 {
+		errs = append(errs, fmt.Errorf("%v at once: damage to files is a fault of its own",
+			f.Does()))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,118 @@
+package harness
+
+import (
+	"time"
+)
+
+// A Plan is the configuration of a run.
+type Plan struct {
+	Suite       string        `json:"suite"`
+	Workload    string        `json:"workload"`
+	Nemesis     string        `json:"nemesis"`
+	World       string        `json:"world"`
+	Target      string        `json:"target"`
+	Seed        uint64        `json:"seed"`
+	Nodes       []NodeID      `json:"nodes"`
+	Concurrency int           `json:"concurrency"`
+	Time        time.Duration `json:"time"`
+	// operations a second; 0: the workload's default
+	Rate     float64      `json:"rate,omitempty"`
+	Read     ReadOptions  `json:"read"`
+	Write    WriteOptions `json:"write"`
+	Store    StoreOptions `json:"store,omitzero"`
+	Schedule []Fault      `json:"schedule"`
+	// faults that the nemesis causes elsewhere, but cannot cause here
+	Skipped []Skip `json:"skipped,omitempty"`
+	Terms   Terms  `json:"terms,omitzero"` // the guarantees of a third-party store
+	// the bug that is seeded in the store for mutation testing; empty: none
+	Mutant string `json:"mutant,omitempty"`
+	// a control run: clients rely on more than the store guarantees, and the checkers are expected
+	// to find a violation
+	Control bool   `json:"control,omitempty"`
+	Repeat  string `json:"repeat"` // the command that repeats the run
+}
+
+// Terms describe the guarantees and the configuration of a third-party store. They are empty for
+// the reference store, whose workloads define its guarantees; only Where is set if the run did not
+// start its nodes.
+type Terms struct {
+	Promise   Promise `json:"promise"` // what the store claims
+	Says      string  `json:"says"`    // as a phrase: "linearizability for registers"
+	Abilities         // what its clients can do
+	// of the store, if a run has started it from packages
+	Version string `json:"version,omitempty"`
+	// settings of the store or its clients
+	Settings map[string]string `json:"settings,omitempty"`
+	// all keys begin with it in the store, so that runs do not see each other's data
+	Prefix string `json:"prefix,omitempty"`
+	Where  Where  `json:"where,omitzero"` // which store it was, to repeat the run
+	Pace   Pace   `json:"pace,omitzero"`  // the times that the run allowed the store
+}
+
+// A Pace holds the time limits that a run allows a store. A zero field means the default.
+type Pace struct {
+	// until all nodes have noticed that another one is gone. Faults last longer.
+	Notice time.Duration `json:"notice,omitempty"`
+	// after the last fault, until the nodes have converged. It is a deadline.
+	Settle time.Duration `json:"settle,omitempty"`
+	// until a node serves, at the start and after a restart
+	Startup time.Duration `json:"startup,omitempty"`
+	Timeout time.Duration `json:"timeout,omitempty"` // of one operation
+	// how long the store keeps the tombstone of a deleted key; 0: not known
+	Tombstones time.Duration `json:"tombstones,omitempty"`
+}
+
+// Where says which store was tested and where it ran, in the terms of the command line.
+type Where struct {
+	// name of the store, or of a file that describes it
+	Target  string   `json:"target,omitempty"`
+	Client  string   `json:"client,omitempty"`   // the command of the client program
+	Attach  []string `json:"attach,omitempty"`   // containers that were running already
+	NodesAt string   `json:"nodes_at,omitempty"` // addresses of nodes that were running already
+	Port    int      `json:"port,omitempty"`     // port on which attached nodes serve clients
+	Dir     string   `json:"dir,omitempty"`      // the folder to which relative file names refer
+	// hosts on which nodes were running already, and the configuration file of ssh
+	SSH       string `json:"ssh,omitempty"`
+	SSHConfig string `json:"ssh_config,omitempty"`
+	// commands that were given in place of the store's own
+	Ready     string `json:"ready,omitempty"`
+	Quiescent string `json:"quiescent,omitempty"`
+	// the directory in attached containers whose files disk faults may destroy
+	AllowDamage string `json:"allow_damage,omitempty"`
+}
+
+// Abilities describe what the clients of a store support.
+type Abilities struct {
+	Can []string `json:"can,omitempty"` // of [Functions], and custom ones
+	// answers carry a token, and a put with it supersedes what the token covers
+	Contexts bool `json:"contexts,omitempty"`
+	// the store may store a write twice whose outcome is unknown
+	Doubles bool `json:"doubles,omitempty"`
+	// tombstones are collected: a delete that all nodes know of may leave nothing
+	Collects bool `json:"collects,omitempty"`
+}
+
+// A Skip is a group of faults that was skipped because the cluster or the target does not support
+// it.
+type Skip struct {
+	Kind string `json:"kind"`
+	Name string `json:"name,omitempty"` // empty: all faults of the kind
+	Why  string `json:"why"`
+}
+
+// MustFind reports whether this is a control run, in which the checkers are expected to find a
+// violation.
+func (p Plan) MustFind() bool { return p.Control || p.Mutant != "" }
+
+// WordFound is what earlier releases printed for an expected failure.
+//
+// Deprecated: use [Plan.Word].
+const WordFound = "found, as it must be"
+
+// Word returns a verdict for display. A violation in a control run is an "expected failure".
+func (p Plan) Word(v Verdict) string {
+	if v == Invalid && p.MustFind() {
+		return "expected failure"
+	}
+	return string(v)
+}

@@ -1,0 +1,69 @@
+package harness
+
+import (
+	"time"
+)
+
+// A Result is everything that is known about a finished run. verdict.json holds it.
+type Result struct {
+	Plan    Plan    `json:"plan"`
+	Verdict Verdict `json:"verdict"`
+	// why the verdict is so, in sentences; the first is the headline
+	Reasons  []string      `json:"reasons"`
+	Trouble  string        `json:"trouble,omitempty"` // why the run did not finish normally
+	Findings []Finding     `json:"findings"`
+	Faults   []FaultRecord `json:"faults"`
+	Events   []EventRecord `json:"events"`
+	Missing  []string      `json:"missing,omitempty"` // required events that did not happen
+	// the verdict is unknown only because required events are missing, or faults had nothing to
+	// affect
+	Thin    bool          `json:"thin,omitempty"`
+	Stats   Stats         `json:"stats"`
+	Latency Latency       `json:"latency,omitzero"`
+	Started time.Time     `json:"started"`
+	Phases  []PhaseRecord `json:"phases"`
+	Dir     string        `json:"-"` // results folder
+	// preliminary findings of a run that has not finished; not a verdict
+	SoFar string `json:"so_far,omitempty"`
+}
+
+// Found reports whether a control run found the violation that it was expected to find.
+func (r Result) Found() bool { return r.Verdict == Invalid && r.Plan.MustFind() }
+
+// Word returns the verdict for display; see [Plan.Word].
+func (r Result) Word() string { return r.Plan.Word(r.Verdict) }
+
+// A FaultRecord is a fault with its evidence.
+type FaultRecord struct {
+	Fault    Fault    `json:"fault"`
+	Evidence Evidence `json:"evidence"`
+	Ops      int      `json:"ops"` // operations that were under way during the fault
+}
+
+// An EventRecord says how often a required event happened.
+type EventRecord struct {
+	Name  string `json:"name"`
+	Count int    `json:"count"`
+}
+
+// A PhaseRecord says when a phase began and ended, since the beginning of the load.
+type PhaseRecord struct {
+	Phase Phase         `json:"phase"`
+	Start time.Duration `json:"start"`
+	End   time.Duration `json:"end"`
+}
+
+// Stats count the completed operations of clients.
+type Stats struct {
+	OK   int `json:"ok"`
+	Fail int `json:"fail"`
+	Info int `json:"info"`
+}
+
+// Latency holds latency percentiles of acknowledged client operations. It is zero if there were
+// none, or if the run was recorded before this field existed.
+type Latency struct {
+	P50  time.Duration `json:"p50"`
+	P99  time.Duration `json:"p99"`
+	P999 time.Duration `json:"p999"`
+}

@@ -1,0 +1,85 @@
+package harness
+
+import (
+	"errors"
+	"time"
+)
+
+// What a [Shape] can do to packets. Each constant stands for one of its fields.
+const (
+	ShapeDelay     = "delay"
+	ShapeJitter    = "jitter"
+	ShapeLoss      = "loss"
+	ShapeDuplicate = "duplicate"
+	ShapeReorder   = "reorder"
+	ShapeCorrupt   = "corrupt"
+	ShapeRate      = "rate"
+	ShapeNth       = "nth"
+)
+
+// A Shape describes how a degraded link treats packets. The zero Shape changes nothing.
+// Probabilities are from 0 to 1 and apply to each packet independently.
+type Shape struct {
+	Delay time.Duration `json:"delay,omitempty"` // added to the time that each packet takes
+	// a random extra delay of up to this, different for each packet
+	Jitter    time.Duration `json:"jitter,omitempty"`
+	Loss      float64       `json:"loss,omitempty"`      // chance that a packet is lost
+	Duplicate float64       `json:"duplicate,omitempty"` // chance that a packet arrives twice
+	// chance that later packets overtake a packet
+	Reorder float64 `json:"reorder,omitempty"`
+	// chance that a packet arrives with a flipped bit
+	Corrupt float64 `json:"corrupt,omitempty"`
+	Rate    int64   `json:"rate,omitempty"` // bytes a second at most; 0: no limit
+	Nth     int     `json:"nth,omitempty"`  // each packet of this number is lost: 3 is every third
+}
+
+// With approximates the combined effect of two shapings on a link: delays add up, probabilities are
+// independent, and the lower rate applies.
+//
+// Deprecated: clusters apply each shaping by itself, and none uses this. It does not know Nth.
+func (s Shape) With(o Shape) Shape {
+	either := func(a, b float64) float64 { return a + b - a*b }
+	sum := Shape{
+		Delay:     s.Delay + o.Delay,
+		Jitter:    s.Jitter + o.Jitter,
+		Loss:      either(s.Loss, o.Loss),
+		Duplicate: either(s.Duplicate, o.Duplicate),
+		Reorder:   either(s.Reorder, o.Reorder),
+		Corrupt:   either(s.Corrupt, o.Corrupt),
+		Rate:      max(s.Rate, o.Rate),
+	}
+	if s.Rate > 0 && o.Rate > 0 {
+		sum.Rate = min(s.Rate, o.Rate)
+	}
+	return sum
+}
+
+// effects has a line for each thing that can be done to packets.
+func (s Shape) effects() effects {
+	return effects{
+		{ShapeDelay, s.Delay != 0, positive(ShapeDelay, s.Delay)},
+		{ShapeJitter, s.Jitter != 0, positive(ShapeJitter, s.Jitter)},
+		{ShapeLoss, s.Loss != 0, chance(ShapeLoss, s.Loss)},
+		{ShapeDuplicate, s.Duplicate != 0, chance(ShapeDuplicate, s.Duplicate)},
+		{ShapeReorder, s.Reorder != 0, chance(ShapeReorder, s.Reorder)},
+		{ShapeCorrupt, s.Corrupt != 0, chance(ShapeCorrupt, s.Corrupt)},
+		{ShapeRate, s.Rate != 0, positive(ShapeRate, s.Rate)},
+		{ShapeNth, s.Nth != 0, positive(ShapeNth, s.Nth)},
+	}
+}
+
+// ShapeNames lists all Shape constants.
+func ShapeNames() []string { return Shape{}.effects().names(true) }
+
+// Does lists the shape's effects, as Shape constants.
+func (s Shape) Does() []string { return s.effects().names(false) }
+
+// Valid returns an error that lists the shape's problems, or nil. A shape without an effect is
+// invalid.
+func (s Shape) Valid() error {
+	errs := s.effects().wrong()
+	if s == (Shape{}) {
+		errs = append(errs, errors.New("a shape that does nothing"))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,57 @@
+package harness
+
+import (
+	"context"
+	"time"
+)
+
+// A Workload defines what clients do and how the history is checked. It does not depend on a target
+// or a cluster.
+type Workload struct {
+	Name      string
+	Doc       string // one sentence
+	Read      ReadOptions
+	Write     WriteOptions
+	Store     StoreOptions
+	Generator func(Setup) Generator
+	// Replay repeats the given steps, each at its time and in its thread. Contexts and values come
+	// from what the thread reads in the new run. It skips steps that make no sense without the
+	// steps that were removed. Optional: without it a run cannot be shrunk.
+	Replay func(Setup, []Step) Generator
+	// Invoke does one operation and returns its completion. It is called concurrently for
+	// different processes. ctx ends at the operation's deadline. Usually it is [Workload.Perform].
+	Invoke   func(ctx context.Context, c Client, op Op) Op
+	Checkers []Checker
+	// IfCollected replace the Checkers if another workload of the run has nodes collect tombstones.
+	// Optional: a workload needs them if its checkers expect a delete to leave something.
+	IfCollected []Checker
+	Events      []Event
+	// FinalRead returns the custom operation that reads a key at the end, through each node. It
+	// gets the key "" if operations had none. The history has it as a [ReplicaRead] whose Action is
+	// its function. Optional: by default the target reads each key.
+	FinalRead func(key string) Op
+	// Rest is the longest time for which the workload wants to leave a key alone; optional. The
+	// load should last twice as long.
+	Rest time.Duration
+	// LocalReads asks for a [GetLocal] on every node before each round of final reads of a key.
+	LocalReads bool
+	// Unsettled returns the keys of a history that have not converged by their last final reads.
+	// The runner reads these again until its deadline. Optional: the default is the keys on which
+	// the replicas disagree.
+	Unsettled func(ctx context.Context, h []Op) (keys []string)
+	Terms     Terms // for stores of others
+	// Control marks a workload that asks for more than the store guarantees. It tests the
+	// checkers, which must find it invalid.
+	Control bool
+}
+
+// A Setup is what a workload's generator may depend on.
+type Setup struct {
+	Nodes       []NodeID
+	Concurrency int           // client threads
+	Time        time.Duration // length of the load; the generator need not end by itself
+	// operations a second of all threads together; 0: the workload's default
+	Rate float64
+	// for random choices that do not use GenContext.Rand, such as gaps between operations
+	Seed uint64
+}
