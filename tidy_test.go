@@ -188,6 +188,10 @@ var layers = map[string][]string{
 		"harness", "harness/checker/finding", "harness/checker/story", "harness/history",
 		"internal/workload/txn",
 	},
+	"internal/checker/imported": {
+		"harness", "harness/checker", "harness/history/...", "harness/runner",
+		"internal/checker/isolation", "internal/workload/txn",
+	},
 	"workloads/transaction": {
 		"harness", "harness/checker/...", "harness/generator", "harness/history",
 		"internal/checker/isolation", "internal/checker/property", "internal/workload/txn", "internal/workload",

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
@@ -126,15 +125,4 @@ func (j job) arguments() []string {
 }
 
 // Quoted quotes a word for a shell.
-func Quoted(s string) string {
-	plain := func(r rune) bool {
-		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-_./:,=+@", r)
-	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
-		return s
-	}
-	if s != plaintext.Line(s) { // output escapes it; in this form bash and zsh undo that
-		return "$'" + plaintext.Line(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) + "'"
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
+func Quoted(s string) string { return plaintext.ShellWord(s) }

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/checker/imported"
 )
 
 func (a *app) checkCommand() *cobra.Command {
@@ -45,7 +46,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
   cartwheel check --model txn-list-append --promises snapshot-isolation history.edn
   jq -c .op log.json | cartwheel check --model register -`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 || m.model == "" && len(args) != 1 {
+			if len(args) == 0 || m.Model == "" && len(args) != 1 {
 				return fmt.Errorf("%w: check takes one run's folder or history file, such as results/latest, and more only with --model; got %d", errUsage, len(args))
 			}
 			return nil
@@ -57,14 +58,14 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			}
 			ctx := checker.WithMemory(withChildSearch(c.Context()), memory<<20)
 			if c.Flags().Changed("total") {
-				m.total = &total
+				m.Total = &total
 			}
-			if m.model == "" && m.txnOptions != (txnOptions{}) {
+			if m.Model == "" && (m.Isolation != "" || m.Total != nil || m.Overdrafts) {
 				return fmt.Errorf(
 					"%w: --promises, --total and --allow-negative-balances need --model", errUsage)
 			}
-			if m.model != "" {
-				m.budget, m.page = budget, page
+			if m.Model != "" {
+				m.Budget, m.page = budget, page
 				return a.checkModel(ctx, m, args)
 			}
 			res, h, err := suite.Judge(ctx, args[0], workload, budget)
@@ -97,22 +98,22 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"memory limit for the search on each register, in MiB")
 	c.Flags().StringVar(&page, "report", "",
 		"write a report (index.html and its files) into this folder, which may be the run's own")
-	c.Flags().StringVar(&m.model, "model", "",
+	c.Flags().StringVar(&m.Model, "model", "",
 		"data type and consistency model of a history from another tool; see above")
 	c.Flags().BoolVar(&m.json, "json", false,
 		"with --model: print the results as JSON, one object for each file")
-	c.Flags().BoolVar(&m.independent, "independent", false,
+	c.Flags().BoolVar(&m.Independent, "independent", false,
 		"with --model: EDN values are [key value] pairs")
-	c.Flags().StringVar(&m.initial, "initial", "",
+	c.Flags().StringVar(&m.Initial, "initial", "",
 		"with --model: the value that every register had before the history")
-	c.Flags().StringVar(&m.order, "order", orderAuto,
+	c.Flags().StringVar(&m.Order, "order", imported.OrderAuto,
 		"with --model: what gives the order of events: lines, time, or auto (time for concatenated logs, otherwise lines)")
-	c.Flags().StringVar(&m.promises, "promises", "",
+	c.Flags().StringVar(&m.Isolation, "promises", "",
 		"with --model: the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation or read-committed")
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")
-	c.Flags().BoolVar(&m.overdrafts, "allow-negative-balances", false,
+	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false,
 		"with --model bank: accounts may be overdrawn")
 	a.ci.flags(c.Flags())
 	return c

@@ -46,6 +46,20 @@ func Quote(s string) string {
 	return Line(strconv.Quote(s))
 }
 
+// ShellWord quotes a word for a shell, if it needs quotes.
+func ShellWord(s string) string {
+	plain := func(r rune) bool {
+		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-_./:,=+@", r)
+	}
+	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
+		return s
+	}
+	if s != Line(s) { // bash and zsh decode the escapes of Line within $'...'
+		return "$'" + Line(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) + "'"
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
 // Markdown escapes s for use within a line of GitHub Flavored Markdown.
 func Markdown(s string) string {
 	s = markdown.Replace(Line(s))

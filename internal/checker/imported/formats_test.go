@@ -1,4 +1,4 @@
-package main
+package imported
 
 import (
 	"bytes"
@@ -8,21 +8,12 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"cartwheel/harness"
 )
 
-// edns writes operations as Jepsen does: "0 invoke write 1" is one.
-func edns(ops ...string) string {
-	var b strings.Builder
-	for _, op := range ops {
-		f := strings.SplitN(op, " ", 4)
-		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " +
-			f[3] + "}\n")
-	}
-	return b.String()
-}
-
-// Histories as other tools write them and as people save them get the verdict of a clean one.
-func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
+// Each history has a convention of another tool, and is saved in every supported encoding.
+func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 	one := edns("0 invoke write 1", "0 ok write 1")
 	read1 := edns("1 invoke read nil", "1 ok read 1")
 	stale := one + edns("0 invoke write 2", "0 ok write 2") + read1
@@ -38,136 +29,133 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 {"process":1,"type":"invoke","f":"read","value":null},{"process":1,"type":"ok","f":"read","value":2}]`
 	for _, c := range []struct {
 		name, model, text string
-		args              []string
-		code              int
+		args              string
+		verdict           harness.Verdict
 		want              string
 	}{
 		{
-			name: "a cas that fails without a reason", model: "cas-register", code: exitValid,
+			name: "a cas that fails without a reason", model: "cas-register", verdict: valid,
 			text: one + edns("1 invoke cas [1 2]", "1 fail cas [1 2]") + read1,
 		},
 		{
-			name: "a cas that says why", model: "cas-register", code: exitInvalid,
+			name: "a cas that says why", model: "cas-register", verdict: invalid,
 			text: one + "{:process 1 :type :invoke :f :cas :value [1 2]}\n" +
 				"{:process 1 :type :fail :f :cas :value [1 2] :error :other-value}",
 		},
 		{
-			name: "a read that does not say what it saw", code: exitValid, want: "says nothing",
+			name: "a read that does not say what it saw", verdict: valid, want: "says nothing",
 			text: one + edns("1 invoke read nil", "1 ok read nil") + read1,
 		},
-		{name: "equal times", text: tie, code: exitInvalid, want: "not-linearizable"},
+		{name: "equal times", text: tie, verdict: invalid, want: "not-linearizable"},
 		{
-			name: "several lines an operation", code: exitInvalid,
+			name: "several lines an operation", verdict: invalid,
 			text: "[" + strings.ReplaceAll(stale, ", ", ",\n  ") + "]",
 		},
 		{
-			name: "several operations a line", code: exitInvalid,
+			name: "several operations a line", verdict: invalid,
 			text: "(" + strings.ReplaceAll(stale, "\n", " ") + ")",
 		},
 		{
-			name: "Jepsen's history.txt", code: exitInvalid,
+			name: "Jepsen's history.txt", verdict: invalid,
 			text: "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n:nemesis\t:info\t:start\tnil\n" +
 				"1\t:invoke\t:read\tnil\n1\t:ok\t:read\t2\n",
 		},
-		{name: "Jepsen's words in JSON", text: jepsenJSON, code: exitInvalid, want: "2"},
+		{name: "Jepsen's fields in JSON", text: jepsenJSON, verdict: invalid, want: "2"},
 		{
-			name: "an array of JSON", code: exitInvalid,
+			name: "an array of JSON", verdict: invalid,
 			text: "[\n" + strings.ReplaceAll(strings.TrimSpace(tie), "\n", ",\n") + "\n]",
 		},
 		{
 			name: "JSON on several lines", text: strings.ReplaceAll(tie, `,"`, ",\n  \""),
-			code: exitInvalid,
+			verdict: invalid,
 		},
 		{
-			name: "keys that nobody announced", code: exitValid, want: "checked independently",
+			name: "independent keys without the flag", verdict: valid, want: "checked independently",
 			text: edns("0 invoke write [7 1]", "0 ok write [7 1]", "0 invoke write [8 2]",
 				"0 ok write [8 2]", "1 invoke read [7 nil]", "1 ok read [7 1]"),
 		},
 		{
-			name: "vectors are values", code: exitValid,
+			name: "vectors are values", verdict: valid,
 			text: edns("0 invoke write [1 2]", "0 ok write [1 2]", "1 invoke read nil",
 				"1 ok read [1 2]"),
 		},
 		{
-			name: "sets have no order", code: exitValid,
+			name: "sets have no order", verdict: valid,
 			text: edns("0 invoke write #{1 2}", "0 ok write #{1 2}", "1 invoke read nil",
 				"1 ok read #{2 1}"),
 		},
 		{
-			name: "a register that began with 0", code: exitInvalid, want: "say --initial 0",
+			name: "a register that began with 0", verdict: invalid, want: "say --initial 0",
 			text: edns("1 invoke read nil", "1 ok read 0"),
 		},
 		{
-			name: "and says so", code: exitValid, args: []string{"--initial", "0"},
+			name: "the same with --initial", verdict: valid, args: "--initial 0",
 			text: edns("1 invoke read nil", "1 ok read 0") + one + read1,
 		},
 		{
-			name: "and is read later than a write", code: exitInvalid, args: []string{
-				"--initial",
-				"0",
-			},
+			name: "the initial value is read after a write", verdict: invalid, args: "--initial 0",
 			text: one + edns("1 invoke read nil", "1 ok read 0"),
 		},
 		{
-			name: "the file's own indices", code: exitInvalid, want: "operations 349 402",
+			name: "the file's own indices", verdict: invalid, want: "operations 349 402",
 			text: "{:index 349 :process 1 :type :invoke :f :read}{:index 402 :process 1 :type :ok :f :read :value 7}",
 		},
 		{
-			name: "a function that the model lacks", model: "set", code: exitUsage,
+			name: "a function that the model lacks", model: "set", verdict: refused,
 			want: `line 3: the model set has no "delete"`,
 			text: `{"index":0,"time":1,"process":0,"kind":"invoke","f":"add","element":"1"}
 {"index":1,"time":2,"process":0,"kind":"ok","f":"add","element":"1"}
 {"index":2,"time":3,"process":0,"kind":"invoke","f":"remove"}`,
 		},
 		{
-			name: "what Clojure prints beside the fields", code: exitInvalid,
+			name: "what Clojure prints beside the fields", verdict: invalid,
 			text: strings.Replace(stale, "}", ", :exception #object[java.lang.Error 0x1f \"}\"]}",
 				1),
 		},
 		{
-			name: "an empty string is a value", code: exitInvalid, want: `say --initial '""'`,
+			name: "an empty string is a value", verdict: invalid, want: `say --initial '""'`,
 			text: edns("1 invoke read nil", `1 ok read ""`),
 		},
 		{
-			name: "a write that got its value at the end", code: exitValid,
+			name: "a write that got its value at the end", verdict: valid,
 			text: edns("0 invoke write nil", "0 ok write 5", "1 invoke read nil", "1 ok read 5"),
 		},
 		{
-			name: "an outcome in place of a value", code: exitValid,
+			name: "an outcome in place of a value", verdict: valid,
 			text: edns("0 invoke write 1", "0 info write :timed-out", "1 invoke read nil",
 				"1 ok read 1"),
 		},
 		{
-			name: "a process that goes on after a timeout", code: exitInvalid, want: "new number",
+			name: "a process that goes on after a timeout", verdict: invalid, want: "new number",
 			text: edns("0 invoke write 1", "0 info write 1", "0 invoke write 2", "0 ok write 2",
 				"0 invoke read nil", "0 ok read 1", "0 invoke read nil", "0 ok read 2"),
 		},
 		{
-			name: "an :info of no operation", code: exitValid,
+			name: "an :info of no operation", verdict: valid,
 			text: one + edns("3 info crash nil") + read1,
 		},
 		{
-			name: "processes with names", code: exitInvalid, want: "numbers from 2 on",
+			name: "processes with names", verdict: invalid, want: "numbers from 2 on",
 			text: one + edns(":a invoke write 2", ":a ok write 2") + read1,
 		},
 		{
-			name: "what others than clients do", code: exitValid, want: "of no operation",
+			name: "processes that are not clients", verdict: valid, want: "of no operation",
 			text: one + edns("nil info start #{:n1}", ":admin info kill {[]}") + read1,
 		},
 		{
-			name: "tagged pairs", code: exitValid, want: "checked independently",
+			name: "tagged pairs", verdict: valid, want: "checked independently",
 			text: edns("0 invoke write #pair [7 1]", "0 ok write #pair [7 1]",
 				"1 invoke read #pair [8 nil]", "1 ok read #pair [8 nil]",
 				"1 invoke read #pair [7 nil]", "1 ok read #pair [7 1]"),
 		},
 		{
-			name: "pairs are keys only if all values are", code: exitInvalid, model: "set",
-			want: "lost-element", // as Jepsen's set-full has it
+			name: "pairs are keys only if all values are", verdict: invalid, model: "set",
+			want: "lost-element", // as in Jepsen's set-full
 			text: edns("0 invoke add [0 1]", "0 ok add [0 1]", "0 invoke read [0 nil]",
 				"0 ok read [0 1 2]"),
 		},
 		{
-			name: "Jepsen's log", code: exitInvalid, want: "checked as register",
+			name: "Jepsen's log", verdict: invalid, want: "checked as register",
 			text: "2023-01-01 12:00:00,123{GMT}\tINFO\t[main] jepsen.core: Test version 1\n" +
 				"2023-01-01 12:00:00,124{GMT}\tINFO\t[worker 0] jepsen.util: 0\t:invoke\t:write\t1\n" +
 				"2023-01-01 12:00:00,125{GMT}\tINFO\t[worker 0] jepsen.util: 0\t:ok\t:write\t1\n" +
@@ -175,39 +163,39 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 				"2023-01-01 12:00:00,127{GMT}\tINFO\t[worker 1] jepsen.util: 1\t:ok\t:read\t2\n",
 		},
 		{
-			name: "a log with spaces for tabs", code: exitInvalid, model: "cas-register",
+			name: "a log with spaces for tabs", verdict: invalid, model: "cas-register",
 			text: "INFO  jepsen.util - 0   :invoke :write  1\nINFO  jepsen.util - 0   :ok     :write  1\n" +
 				"INFO  jepsen.util - 1   :invoke :cas    [1 2]\n" +
 				"INFO  jepsen.util - 1   :info   :cas    :timed-out\n" +
 				"INFO  jepsen.util - 2   :invoke :read   nil\nINFO  jepsen.util - 2   :ok     :read   3\n",
 		},
 		{
-			name: "Elle's transactions in JSON", code: exitInvalid, model: "list-append",
+			name: "Elle's transactions in JSON", verdict: invalid, model: "list-append",
 			text: `{"type":"invoke","process":0,"value":[["append","x",2]]}
 {"type":"ok","process":0,"value":[["append","x",2]]}
 {"type":"invoke","process":0,"value":[["r","x",null]]}
 {"type":"ok","process":0,"value":[["r","x",[]]]}`,
 		},
 		{
-			name: "a counter that is only read", code: exitUnknown, model: "counter",
+			name: "a counter that is only read", verdict: unknown, model: "counter",
 			text: edns("0 invoke read nil", "0 ok read 0"),
 		},
 		{
-			name: "text that is appended", code: exitValid,
+			name: "text that is appended", verdict: valid,
 			text: edns("0 invoke get nil", `0 ok get ""`, `0 invoke put "a"`, `0 ok put "a"`,
 				`0 invoke append "b"`, `1 invoke append "c"`, `0 ok append "b"`, "2 invoke get nil",
 				`2 ok get "acb"`),
 		},
 		{
-			name: "text that is appended twice", code: exitInvalid, want: "appended b",
+			name: "text that is appended twice", verdict: invalid, want: "appended b",
 			text: edns(`0 invoke append "b"`, `0 ok append "b"`, "2 invoke get nil", `2 ok get "bb"`),
 		},
 		{
-			name: "lists taken for registers", code: exitUnknown, want: "model list-append",
+			name: "lists taken for registers", verdict: unknown, want: "model list-append",
 			text: edns("0 invoke append 1", "0 ok append 1", "2 invoke read nil", "2 ok read [1]"),
 		},
 		{
-			name: "a nemesis without a process in JSON", code: exitValid,
+			name: "a nemesis without a process in JSON", verdict: valid,
 			text: `{"process":null,"type":"info","f":"start"}
 {"process":1,"type":"invoke","f":"write","value":1}
 {"process":1,"type":"ok","f":"write","value":1}
@@ -215,68 +203,68 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 {"process":1,"type":"ok","f":"read","value":1}`,
 		},
 		{
-			name: "a set that shows a number", code: exitUnknown, model: "set",
+			name: "a set that shows a number", verdict: unknown, model: "set",
 			want: "op 3 shows 1, which is no list",
 			text: edns("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read 1"),
 		},
 		{
-			name: "a string that looks like a number", code: exitInvalid, want: `read the string "1", and 1 was`,
+			name: "a string that looks like a number", verdict: invalid, want: `read the string "1", and 1 was`,
 			text: one + edns("1 invoke read nil", `1 ok read "1"`), // as in Knossos
 		},
 		{
-			name: "the same in JSON", code: exitValid,
+			name: "the same in JSON", verdict: valid,
 			text: `{"process":0,"type":"invoke","f":"write","value":1.0}
 {"process":0.0,"type":"ok","f":"write","value":1}
 {"process":1,"type":"invoke","f":"read","value":null}
 {"process":1,"type":"ok","f":"read","value":"1"}`,
 		},
 		{
-			name: "one number written in two ways", code: exitValid,
+			name: "one number written in two ways", verdict: valid,
 			text: edns("0 invoke write 16", "0 ok write 16N", "1 invoke read nil", "1 ok read 0x10"),
 		},
 		{
-			name: "a set is no list", code: exitInvalid,
+			name: "a set is no list", verdict: invalid,
 			text: edns("0 invoke write #{1 2}", "0 ok write #{1 2}", "1 invoke read nil",
 				"1 ok read [1 2]"),
 		},
 		{
-			name: "a set of strings, and numbers that were added", code: exitInvalid, model: "set",
+			name: "a set of strings, and numbers that were added", verdict: invalid, model: "set",
 			want: "Add 1 (op 0) was acknowledged",
 			text: edns("0 invoke add 1", "0 ok add 1", "1 invoke read nil", `1 ok read #{"1"}`),
 		},
 		{
-			name: "a field that is there twice", code: exitUsage, want: ":process is set twice",
+			name: "a field that is there twice", verdict: refused, want: ":process is set twice",
 			text: "{:process 0, :type :invoke, :f :read, :process 1}",
 		},
 		{
-			name: "Jepsen's JSON that was cut short", code: exitUnknown, want: "line 3 is cut short",
+			name: "Jepsen's JSON that was cut short", verdict: unknown, want: "line 3 is cut short",
 			text: `{"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"write","value":1}
 {"process":0,"type":"inv`,
 		},
 		{
-			name: "an array that was cut short", code: exitUnknown, want: "line 3 is cut short",
+			name: "an array that was cut short", verdict: unknown, want: "line 3 is cut short",
 			text: `[{"index":0,"time":5,"process":0,"kind":"invoke","f":"write","value":"a"},
 {"index":1,"time":5,"process":0,"kind":"ok","f":"write","value":"a"},
 {"index":2,"time":5,`,
 		},
 		{
-			name: "what Jepsen prints to a terminal", code: exitInvalid,
+			name: "what Jepsen prints to a terminal", verdict: invalid,
 			text: "INFO [2020-01-01 00:00:00,001] jepsen worker 0 - jepsen.util 0\t:invoke\t:write\t1\n" +
 				"INFO [2020-01-01 00:00:00,002] jepsen worker 0 - jepsen.util 0\t:ok\t:write\t1\n" +
 				"INFO [2020-01-01 00:00:00,003] jepsen worker 1 - jepsen.util 1\t:invoke\t:read\tnil\n" +
 				"INFO [2020-01-01 00:00:00,004] jepsen worker 1 - jepsen.util 1\t:ok\t:read\t3\n",
 		},
 		{
-			name: "a table", code: exitUsage, want: "a table has to be converted first",
+			name: "a table", verdict: refused, want: "a table has to be converted first",
 			text: "process,type,f,value\n0,invoke,write,1\n",
 		},
 		{
-			name: "a set that nobody reads", code: exitUnknown, model: "set", want: "it needs reads",
+			name: "a set that nobody reads", verdict: unknown, model: "set", want: "it needs reads",
 			text: edns("0 invoke add 1", "0 ok add 1"),
 		},
 		{
-			name: "a zip archive", text: "PK\x03\x04....", code: exitUsage,
+			name: "a zip archive", text: "PK\x03\x04....", verdict: refused,
 			want: "zip archive",
 		},
 	} {
@@ -285,26 +273,22 @@ func TestForeignHabitsDoNotChangeTheVerdict(t *testing.T) {
 				c.model = "register"
 			}
 			for _, saved := range savedAs(t, c.text) {
-				var out bytes.Buffer
-				args := append([]string{"check", "--model", c.model, saved}, c.args...)
-				code := run(t.Context(), args, func(string) (string, bool) {
-					return "", false
-				}, &out, &out)
-				if code != c.code || !strings.Contains(out.String(), c.want) {
-					t.Errorf("%s: exit code %d, want %d and %q in\n%s", filepath.Base(saved), code,
-						c.code, c.want, out.String())
+				got, out := checkFile(t, saved, c.model+" "+c.args)
+				if got != c.verdict || !strings.Contains(out, c.want) {
+					t.Errorf("%s: got %s, want %s and %q in\n%s", filepath.Base(saved), got, c.verdict,
+						c.want, out)
 				}
 			}
 		})
 	}
 }
 
-// savedAs writes a text in the ways in which people and programs save it.
+// savedAs writes a text in several encodings, and returns the paths of the files.
 func savedAs(t *testing.T, text string) (names []string) {
 	t.Helper()
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
-	_, _ = z.Write([]byte(text)) // to memory
+	_, _ = z.Write([]byte(text)) // writing to a buffer cannot fail
 	_ = z.Close()
 	wide := []byte{0xff, 0xfe}
 	for _, u := range utf16.Encode([]rune(text)) {
@@ -333,42 +317,10 @@ func savedAs(t *testing.T, text string) (names []string) {
 	return names
 }
 
-// Only registers begin with a value, so only they are offered one.
-func TestNoOtherModelIsOfferedAnInitialValue(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "set")
+func TestOnlyRegistersHaveAnInitialValue(t *testing.T) {
 	text := edns("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read #{2}")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+	if got, out := checkText(t, text, "set"); got != invalid || strings.Contains(out, "--initial") {
+		t.Errorf("got %s:\n%s", got, out)
 	}
-	for _, c := range []struct {
-		args []string
-		code int
-	}{{nil, exitInvalid}, {[]string{"--initial", "2"}, exitUsage}} {
-		var out bytes.Buffer
-		code := run(t.Context(), append([]string{"check", "--model", "set", name}, c.args...),
-			func(string) (string, bool) { return "", false }, &out, &out)
-		if code != c.code || strings.Contains(out.String(), "say --initial") {
-			t.Errorf("%v: exit code %d, want %d\n%s", c.args, code, c.code, out.String())
-		}
-	}
-}
-
-// A file that cannot be read does not keep the others from being judged.
-func TestOneBadFileDoesNotEndABatch(t *testing.T) {
-	dir := t.TempDir()
-	good := filepath.Join(dir, "good")
-	if err := os.WriteFile(good, []byte(edns("0 invoke write 1", "0 ok write 1",
-		"0 invoke read nil", "0 ok read 1")), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var out bytes.Buffer
-	code := run(t.Context(), []string{
-		"check", "--model", "register", filepath.Join(dir, "none"),
-		good,
-	},
-		func(string) (string, bool) { return "", false }, &out, &out)
-	if all := out.String(); code != exitUsage || !strings.Contains(all, "VALID") ||
-		!strings.Contains(all, "no such file") {
-		t.Errorf("exit code %d\n%s", code, all)
-	}
+	expect(t, text, "set --initial 2", refused, "--initial is for registers")
 }

@@ -9,9 +9,8 @@ import (
 	"testing"
 )
 
-// Who gets no verdict learns which limit ended the search, and which flag moves it.
-func TestASearchThatEndsNamesTheFlagOfItsLimit(t *testing.T) {
-	// Any of many changes may have happened before any read.
+func TestASearchThatHitsALimitNamesTheFlagThatRaisesIt(t *testing.T) {
+	// Sixty indeterminate cas operations may each take effect before any of the reads.
 	text := edns("0 invoke write 0", "0 ok write 0")
 	for p := range 60 {
 		text += edns(fmt.Sprintf("%d invoke cas [%d %d]", p+1, p%7, (p/7+p+1)%7))

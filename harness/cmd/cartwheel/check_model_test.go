@@ -6,17 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"cartwheel/harness"
-	"cartwheel/harness/checker"
 )
 
-func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
+func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 	dir := t.TempDir()
 	put := func(name, text string) string {
 		t.Helper()
@@ -41,12 +35,12 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 			"{:process 1, :type :invoke, :f :read, :value nil}\n{:process 1, :type :ok, :f :read, :value 2}\n")
 	twice := put("twice", write+write)
 	huge := put("huge", write)
-	// the rest is one line without an end, and takes no room
+	// The rest of the file is one sparse line of a gigabyte.
 	if err := os.Truncate(huge, 1<<30); err != nil {
 		t.Fatal(err)
 	}
 	tooLarge := put("too-large", "{:process 0")
-	if err := os.Truncate(tooLarge, historyMax+1); err != nil {
+	if err := os.Truncate(tooLarge, 4<<30+1); err != nil {
 		t.Fatal(err)
 	}
 	page := filepath.Join(dir, "new", "page")
@@ -82,11 +76,11 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 			exitInvalid,
 			"adds up to 3",
 		},
-		{"from an editor that marks and ends lines its own way", []string{
+		{"a byte order mark and CRLF", []string{
 			"--model", "register",
 			put("dos", "\uFEFF"+strings.ReplaceAll(read, "\n", "\r\n")),
 		}, exitValid, "VALID"},
-		{"EDN from there", []string{
+		{"EDN with a byte order mark and CRLF", []string{
 			"--model", "cas-register",
 			put("dos.edn", "\uFEFF{:process 0, :type :invoke, :f :cas, :value [1 2]}\r\n{:process 0, :type :ok, :f :cas, :value [1 2]}\r\n"),
 		}, exitInvalid, "changed 1 to 2"},
@@ -126,18 +120,18 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 			exitUsage, "unpack gzip",
 		},
 		{
-			"a page",
+			"a report",
 			[]string{"--model", "register", "--report", page, stale},
 			exitInvalid,
 			"report: " + filepath.Join(page, "index.html"),
 		},
 		{
-			"a page of two",
+			"a report of two files",
 			[]string{"--model", "register", "--report", page, stale, good},
 			exitUsage,
 			"--report takes one history",
 		},
-		{"the core of that page", []string{"--model", "register", filepath.Join(page,
+		{"the counterexample of that report", []string{"--model", "register", filepath.Join(page,
 			"core-1.jsonl")}, exitInvalid, "not-linearizable"},
 		{
 			"unknown model",
@@ -154,7 +148,7 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 		{"too large", []string{"--model", "set", tooLarge}, exitUsage, "larger than 4 GiB"},
 		{"a folder", []string{"--model", "register", dir}, exitUsage, "history.jsonl"},
 		{
-			"nothing in it",
+			"an empty file",
 			[]string{"--model", "register", put("empty", "")},
 			exitUsage,
 			"no operations",
@@ -166,88 +160,38 @@ func TestHistoriesFromAnywhereAreJudged(t *testing.T) {
 			"line 1",
 		},
 		{
-			"keys of EDN for JSON",
+			"--independent with JSON lines",
 			[]string{"--model", "register", "--independent", good},
 			exitUsage,
-			"a JSON line says its key",
+			"JSON lines have a \"key\" field",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var out, said bytes.Buffer
+			var out, stderr bytes.Buffer
 			code := run(t.Context(), append([]string{"check"}, c.args...), func(string) (string,
 				bool,
 			) {
 				return "", false
-			}, &out, &said)
-			if all := out.String() + said.String(); code != c.code || !strings.Contains(all,
+			}, &out, &stderr)
+			if all := out.String() + stderr.String(); code != c.code || !strings.Contains(all,
 				c.want) {
 				t.Errorf("exit code %d, want %d and %q in\n%s", code, c.code, c.want, all)
 			}
 		})
 	}
 
-	var out, said bytes.Buffer
+	var out, stderr bytes.Buffer
 	run(t.Context(), []string{"check", "--model", "register", "--json", stale},
 		func(string) (string, bool) {
 			return "", false
-		}, &out, &said)
-	var told struct {
+		}, &out, &stderr)
+	var printed struct {
 		Verdict  string
 		Findings []struct{ Anomalies []struct{ Kind string } }
 	}
-	if err := json.Unmarshal(out.Bytes(), &told); err != nil || told.Verdict != "invalid" ||
-		len(told.Findings) != 1 || len(told.Findings[0].Anomalies) != 1 {
+	if err := json.Unmarshal(out.Bytes(), &printed); err != nil || printed.Verdict != "invalid" ||
+		len(printed.Findings) != 1 || len(printed.Findings[0].Anomalies) != 1 {
 		t.Errorf("got %s, %v", out.String(), err)
-	}
-}
-
-// A long history is judged as it goes by, with the same findings and stories.
-func TestALongHistoryIsJudgedAsItGoesBy(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "h.jsonl")
-	lines := []string{
-		`"process":0,"kind":"invoke","f":"put","key":"x","value":"a"`,
-		`"process":0,"kind":"ok","f":"put","key":"x","value":"a","siblings":[{"value":"a"}],"token":"AQ=="`,
-		`"process":0,"kind":"invoke","f":"get","key":"x"`,
-		`"process":0,"kind":"ok","f":"get","key":"x"`,
-		`"process":-2,"kind":"invoke","f":"replica-read","key":"x","node":"n1","phase":"final"`,
-		`"process":-2,"kind":"ok","f":"replica-read","key":"x","node":"n1","phase":"final"`,
-	}
-	for i, l := range lines {
-		lines[i] = fmt.Sprintf(`{"index":%d,"time":%d,%s}`, i, i+1, l)
-	}
-	judge := func(lines []string, long int64) harness.Result {
-		t.Helper()
-		if err := os.WriteFile(name, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		m, err := checker.ModelNamed("mvr")
-		if err != nil {
-			t.Fatal(err)
-		}
-		o := modelCheck{model: "mvr", budget: time.Minute, long: long}
-		if s := o.stream(m, name); (s != nil) != (long == 1) {
-			t.Fatalf("from %d bytes on: got stream %v", long, s != nil)
-		}
-		res, err := o.check(t.Context(), m, name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, f := range res.Findings {
-			for i := range f.Anomalies {
-				f.Anomalies[i].Core = nil // looked for only in a history that is held
-			}
-		}
-		return res
-	}
-	held, streamed := judge(lines, 1<<20), judge(lines, 1)
-	if held.Verdict != harness.Invalid || streamed.Verdict != held.Verdict ||
-		streamed.Stats != held.Stats || !reflect.DeepEqual(held.Findings, streamed.Findings) {
-		t.Errorf("held:     %+v\nstreamed: %+v", held, streamed)
-	}
-	spoiled := append(slices.Clone(lines), lines[0])
-	if res := judge(spoiled, 1); res.Verdict != harness.Unknown || !strings.Contains(res.Reasons[0],
-		"line 7: index 0 does not follow 5") {
-		t.Errorf("a malformed one: %s: %q", res.Verdict, res.Reasons)
 	}
 }
 
@@ -259,23 +203,96 @@ func TestAHistoryIsExportedForJepsen(t *testing.T) {
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var out, said bytes.Buffer
+	var out, stderr bytes.Buffer
 	code := run(t.Context(), []string{"export", "--edn", name}, func(string) (string, bool) {
 		return "", false
-	}, &out, &said)
+	}, &out, &stderr)
 	want := "{:process 0, :type :invoke, :f :write, :value 1, :time 1, :index 0}\n{:process 0, :type :info, :f :write, :value 1, :time 2, :index 1, :error \"timeout\"}\n"
 	if code != exitValid || out.String() != want {
-		t.Errorf("exit code %d\n%s%s", code, out.String(), said.String())
+		t.Errorf("exit code %d\n%s%s", code, out.String(), stderr.String())
 	}
 	for key, want := range map[string]int{"x": exitValid, "y": exitUsage} {
 		if code := run(t.Context(), []string{"export", "--edn", "--key", key, name},
-			func(string) (string, bool) { return "", false }, &out, &said); code != want {
+			func(string) (string, bool) { return "", false }, &out, &stderr); code != want {
 			t.Errorf("key %s: exit code %d, want %d", key, code, want)
 		}
 	}
 	if code := run(t.Context(), []string{"export", name}, func(string) (string, bool) {
 		return "", false
-	}, &out, &said); code != exitUsage {
+	}, &out, &stderr); code != exitUsage {
 		t.Errorf("without a format: exit code %d", code)
 	}
+}
+
+func TestACycleIsDrawnWithItsKeysAsText(t *testing.T) {
+	const writeSkew = `{:type :ok :value [[:r :x nil] [:append "<y>" 1]]}
+{:type :ok :value [[:r "<y>" []] [:append :x 1]]}`
+	dir := t.TempDir()
+	file := filepath.Join(dir, "history.edn")
+	if err := os.WriteFile(file, []byte(writeSkew), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	cartwheel(nil, "check", "--model", "list-append", "--report", dir, file)
+	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := string(page); strings.Count(text, `<g class="dependency rw">`) != 2 ||
+		!strings.Contains(text, ">append &lt;y&gt; 1</text>") || strings.Contains(text, "<y>") {
+		t.Error("the page lacks the two edges, or has a key as markup")
+	}
+}
+
+func TestOtherFilesAreCheckedIfOneCannotBeRead(t *testing.T) {
+	dir := t.TempDir()
+	good := filepath.Join(dir, "good")
+	if err := os.WriteFile(good, []byte(edns("0 invoke write 1", "0 ok write 1",
+		"0 invoke read nil", "0 ok read 1")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	code := run(t.Context(), []string{
+		"check", "--model", "register", filepath.Join(dir, "none"),
+		good,
+	},
+		func(string) (string, bool) { return "", false }, &out, &out)
+	if all := out.String(); code != exitUsage || !strings.Contains(all, "VALID") ||
+		!strings.Contains(all, "no such file") {
+		t.Errorf("exit code %d\n%s", code, all)
+	}
+}
+
+// edns formats operations such as "0 invoke write 1" as Jepsen's EDN.
+func edns(ops ...string) string {
+	var b strings.Builder
+	for _, op := range ops {
+		f := strings.SplitN(op, " ", 4)
+		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " +
+			f[3] + "}\n")
+	}
+	return b.String()
+}
+
+// jsonLines writes a history in our format: `5 0 invoke put "value":"a"` is a line at 5 s.
+func jsonLines(ops ...string) string {
+	var b strings.Builder
+	for i, op := range ops {
+		f := strings.SplitN(op, " ", 5)
+		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n", i,
+			f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
+	}
+	return b.String()
+}
+
+// checkText runs the command check on a history.
+func checkText(t *testing.T, text string, args ...string) (code int, output string) {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "history")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	code = run(t.Context(), append([]string{"check", name, "--model"}, args...),
+		func(string) (string, bool) { return "", false }, &out, &out)
+	return code, out.String()
 }

@@ -1,7 +1,6 @@
-package main
+package imported
 
 import (
-	"bytes"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -9,7 +8,7 @@ import (
 )
 
 // Porcupine's module has logs of a store that appends text, with their verdicts in their names.
-func TestPorcupinesStoreLogsAreJudgedRight(t *testing.T) {
+func TestPorcupinesStoreLogsGetTheirPublishedVerdicts(t *testing.T) {
 	dir, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}",
 		"github.com/anishathalye/porcupine").Output()
 	if err != nil {
@@ -20,15 +19,12 @@ func TestPorcupinesStoreLogsAreJudgedRight(t *testing.T) {
 		t.Fatalf("%d logs, %v", len(logs), err)
 	}
 	for _, name := range logs {
-		want := exitValid
+		want := valid
 		if strings.HasSuffix(name, "-bad.txt") {
-			want = exitInvalid
+			want = invalid
 		}
-		var out bytes.Buffer
-		code := run(t.Context(), []string{"check", "--model", "register", name},
-			func(string) (string, bool) { return "", false }, &out, &out)
-		if code != want {
-			t.Errorf("%s: exit code %d, want %d\n%s", filepath.Base(name), code, want, out.String())
+		if got, out := checkFile(t, name, "register"); got != want {
+			t.Errorf("%s: got %s, want %s\n%s", filepath.Base(name), got, want, out)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package imported
 
 import (
 	"encoding/json"
@@ -13,34 +13,35 @@ import (
 // passes a check of a history in which no read could have missed a write.
 type readBack struct {
 	model   checker.Model
-	initial string // of registers; reading it says nothing about a write
+	initial string // the initial value of registers; reading it does not test a write
 
 	keys  map[string]*keyWrites
-	open  map[reader]int // reads under way: the writes that were acknowledged when they began
-	reads int            // successful ones
+	open  map[reader]int // for each open read, the key's acknowledged writes when it began
+	reads int            // successful reads
 	shown bool           // a read returned something that was written
 }
 
 type keyWrites struct {
 	attempted bool
 	acked     int
-	covered   int // acknowledged before a successful read began
+	covered   int // writes that were acknowledged before a successful read began
 }
 
-// A reader does one read at a time. The final phase reads several replicas at once.
+// A reader identifies an open read. The process alone does not, because the final phase reads
+// several keys and replicas at once.
 type reader struct {
 	process int
 	key     string
 	node    harness.NodeID
 }
 
-func (o modelCheck) newReadBack(m checker.Model) *readBack {
+func (o Options) newReadBack(m checker.Model) *readBack {
 	return &readBack{
-		model: m, initial: o.initial, keys: map[string]*keyWrites{}, open: map[reader]int{},
+		model: m, initial: o.Initial, keys: map[string]*keyWrites{}, open: map[reader]int{},
 	}
 }
 
-// add takes the next line.
+// add records the next line of the history.
 func (b *readBack) add(op harness.Op) {
 	reads := op.F == harness.Get || op.F == harness.CAS
 	if op.Process < 0 {
@@ -91,8 +92,8 @@ func (b *readBack) showsWrite(op harness.Op) bool {
 	})
 }
 
-// apply makes a valid result unknown if no write was tested. Where every write leaves a trace, as
-// in a set, it notes how many were not.
+// apply makes a valid result unknown if no write was tested. For sets, lists and counters, where
+// every write remains visible, it also notes how many writes had no read after them.
 func (b *readBack) apply(res *harness.Result) {
 	if res.Verdict != harness.Valid {
 		return
@@ -115,5 +116,5 @@ func (b *readBack) apply(res *harness.Result) {
 		why = "no read succeeded"
 	}
 	res.Verdict = harness.Unknown
-	res.Reasons[0] = "nothing that was written was ever read back or looked for: " + why
+	res.Reasons[0] = "the history tests no write: " + why
 }

@@ -1,4 +1,4 @@
-package main
+package imported
 
 import (
 	"cmp"
@@ -13,44 +13,41 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// txnOptions are the flags of "check" for histories of transactions.
-type txnOptions struct {
-	promises   string // an isolation model; empty: the default of the data type
-	total      *int64 // of a bank; nil: that of the first read
-	overdrafts bool
-}
+// Models lists the models of single keys, and then those of transactions.
+func Models() []checker.Model { return append(checker.Models(), Options{}.txnModels()...) }
 
 // txnModels lists the models of transactions. The first two have the names of Maelstrom's
 // workloads.
-func (o modelCheck) txnModels() []checker.Model {
+func (o Options) txnModels() []checker.Model {
 	model := func(name, doc string, c harness.Checker, functions ...string) checker.Model {
 		return checker.Model{
 			Name: name, Doc: doc, Functions: functions,
 			Checkers: func() []harness.Checker { return []harness.Checker{c} },
 		}
 	}
-	wanted := cmp.Or(harness.Promise(o.promises), harness.StrictSerializable)
+	wanted := cmp.Or(harness.Promise(o.Isolation), harness.StrictSerializable)
 	return []checker.Model{
 		model("txn-list-append", "transactions read and append to lists; see --promises",
 			isolation.Checker(isolation.Options{Model: wanted}), txn.Txn),
 		model("txn-rw-register", "transactions read and write registers; also called rw-register",
 			isolation.Checker(isolation.Options{
-				Model: wanted, Registers: true, Initial: o.initial,
+				Model: wanted, Registers: true, Initial: o.Initial,
 			}), txn.Txn),
 		model("long-fork", "no two reads of registers see writes in opposite orders",
 			isolation.Checker(isolation.Options{
-				Model:     cmp.Or(harness.Promise(o.promises), harness.SnapshotIsolation),
+				Model:     cmp.Or(harness.Promise(o.Isolation), harness.SnapshotIsolation),
 				Registers: true, AssumeWrites: true,
 			}), txn.Txn),
 		model("bank", "transfers between accounts; every read of all accounts shows the same total",
-			isolation.Bank(isolation.BankOptions{Total: o.total, Overdrafts: o.overdrafts}),
+			isolation.Bank(isolation.BankOptions{Total: o.Total, Overdrafts: o.Overdrafts}),
 			txn.Transfer, txn.Balances),
 	}
 }
 
-// modelNamed finds a model of single keys or of transactions, and checks that the flags fit it.
-func (o modelCheck) modelNamed(name string) (m checker.Model, err error) {
-	if name == "rw-register" || name == "list-append" && o.promises != "" {
+// findModel returns the model that the options name, and checks that the other options fit it.
+func (o Options) findModel() (m checker.Model, err error) {
+	name := o.Model
+	if name == "rw-register" || name == "list-append" && o.Isolation != "" {
 		name = "txn-" + name
 	}
 	var names []string
@@ -65,13 +62,13 @@ func (o modelCheck) modelNamed(name string) (m checker.Model, err error) {
 		}
 	}
 	switch shape := shapeOf(m); {
-	case o.promises != "" && shape != edn.Transactions:
+	case o.Isolation != "" && shape != edn.Transactions:
 		err = fmt.Errorf("--promises is for transactions on lists and registers, not for %s",
 			m.Name)
-	case o.promises != "" && !slices.Contains(isolation.Models(), harness.Promise(o.promises)):
-		err = fmt.Errorf("--promises %q: want one of %s", o.promises,
+	case o.Isolation != "" && !slices.Contains(isolation.Models(), harness.Promise(o.Isolation)):
+		err = fmt.Errorf("--promises %q: want one of %s", o.Isolation,
 			strings.Trim(fmt.Sprint(isolation.Models()), "[]"))
-	case (o.total != nil || o.overdrafts) && shape != edn.Bank:
+	case (o.Total != nil || o.Overdrafts) && shape != edn.Bank:
 		err = fmt.Errorf("--total and --allow-negative-balances are for bank, not for %s", m.Name)
 	}
 	return m, err
@@ -91,16 +88,20 @@ func shapeOf(m checker.Model) edn.Shape {
 	return edn.SingleKeys
 }
 
+// isRegister reports whether each key holds one value, and may therefore have an initial value.
+func isRegister(m checker.Model) bool { return strings.HasSuffix(m.Name, "register") }
+
 // isTransactional reports whether a model's operations have several keys.
 func isTransactional(m checker.Model) bool {
 	return shapeOf(m) == edn.Transactions || shapeOf(m) == edn.Bank
 }
 
-// modelFor returns the model of a history that has been read for m.
-func (o modelCheck) modelFor(m checker.Model, h []harness.Op) checker.Model {
+// modelFor returns the model for a history. "list-append" becomes "txn-list-append" if the history
+// has transactions.
+func (c *Checker) modelFor(h []harness.Op) checker.Model {
 	isTxn := func(op harness.Op) bool { return op.F == txn.Txn }
-	if shapeOf(m) == edn.AnyShape && slices.ContainsFunc(h, isTxn) {
-		return o.txnModels()[0]
+	if shapeOf(c.model) == edn.AnyShape && slices.ContainsFunc(h, isTxn) {
+		return c.txnModels()[0]
 	}
-	return m
+	return c.model
 }

@@ -1,4 +1,4 @@
-package main
+package imported
 
 import (
 	"bufio"
@@ -15,16 +15,58 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
 )
 
-// historyNames are the files that may hold the history in a folder of cartwheel or Jepsen, the best
-// first.
+// read reads a history. It recognises the format by the content, not by the name.
+func (o Options) read(name string, shape edn.Shape) (h []harness.Op, notes []string, err error) {
+	in, closeFile, err := openHistory(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer func() { err = errors.Join(err, closeFile()) }()
+	head, err := in.Peek(edn.HeadBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, nil, err
+	}
+	switch {
+	case edn.Is(head):
+		return edn.Read(in, edn.Options{Independent: o.Independent, Shape: shape})
+	case edn.IsJSON(head):
+		return edn.ReadJSON(in, edn.Options{Independent: o.Independent, Shape: shape})
+	case o.Independent:
+		return nil, nil, errors.New("--independent is for EDN: JSON lines have a \"key\" field")
+	case !isJSON(head):
+		text := bytes.TrimSpace(head)
+		line := 1 + bytes.Count(head[:bytes.Index(head, text)], []byte("\n"))
+		return nil, nil, fmt.Errorf("line %d: neither JSON nor EDN, which docs/HISTORY.md describes, "+
+			"but %.40q; a table has to be converted first", line, text)
+	case !history.OnLines(head):
+		h, err = history.ReadValues(in)
+		notes, err = history.CutShort(err, len(h))
+		return h, notes, err
+	}
+	var size int64
+	if info, err := os.Stat(name); err == nil {
+		size = info.Size()
+	}
+	return history.ReadSized(in, size)
+}
+
+// isJSON reports whether a file is empty or begins like JSON.
+func isJSON(head []byte) bool {
+	head = bytes.TrimSpace(head)
+	return len(head) == 0 || head[0] == '{' || head[0] == '['
+}
+
+// historyNames are the files that may hold the history in a folder of cartwheel or Jepsen, in order
+// of preference.
 var historyNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json"}
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
-// and bzip2, and turns UTF-16, which some editors and shells write, into UTF-8.
+// and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
 func openHistory(name string) (text *bufio.Reader, closeFile func() error, err error) {
 	in := os.Stdin
 	closeFile = func() error { return nil }
@@ -37,10 +79,10 @@ func openHistory(name string) (text *bufio.Reader, closeFile func() error, err e
 		}
 		closeFile = in.Close
 	}
-	if info, unknown := in.Stat(); unknown == nil && info.Size() > historyMax {
+	if info, err := in.Stat(); err == nil && info.Size() > historyMax {
 		return nil, nil, errors.Join(errTooLarge, closeFile())
 	}
-	unpacked, err := readable(in)
+	unpacked, err := decode(in)
 	if err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
@@ -53,7 +95,7 @@ const historyMax int64 = 4 << 30
 var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key",
 	historyMax>>30)
 
-// capped fails once more than left bytes were read.
+// capped is a reader that fails with errTooLarge after a number of bytes.
 type capped struct {
 	in   io.Reader
 	left int64
@@ -87,10 +129,10 @@ func historyIn(name string) (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("it is a folder without a history.jsonl, history.edn or history.txt")
+	return "", errors.New("it is a folder without a history.jsonl, history.edn or history.txt")
 }
 
-// unreadable are files that begin like histories of others and have to be converted first.
+// unreadable lists the magic numbers of formats that the user must convert first.
 var unreadable = []struct{ begins, message string }{
 	{"PK\x03\x04", "it is a zip archive: unpack it first"},
 	{"\xfd7zXZ", "it is packed with xz: pipe it through 'xz -dc' and name - as the file"},
@@ -101,7 +143,8 @@ var unreadable = []struct{ begins, message string }{
 	{"JEPSEN", "it is Jepsen's binary format: check history.edn or history.txt beside it"},
 }
 
-func readable(in io.Reader) (*bufio.Reader, error) {
+// decode returns the text of a file in UTF-8, unpacked and without a byte order mark.
+func decode(in io.Reader) (*bufio.Reader, error) {
 	buffered := bufio.NewReaderSize(in, edn.HeadBytes)
 	head, err := buffered.Peek(8)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -116,9 +159,9 @@ func readable(in io.Reader) (*bufio.Reader, error) {
 		if err != nil {
 			return nil, fmt.Errorf("unpack gzip: %w", err)
 		}
-		return readable(unpacked)
+		return decode(unpacked)
 	case bytes.HasPrefix(head, []byte("BZh")):
-		return readable(bzip2.NewReader(buffered))
+		return decode(bzip2.NewReader(buffered))
 	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
 		utf16 := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder()
 		return bufio.NewReaderSize(transform.NewReader(buffered, utf16), edn.HeadBytes), nil
@@ -135,7 +178,7 @@ func readable(in io.Reader) (*bufio.Reader, error) {
 	return buffered, nil
 }
 
-// newlines reads text whose lines end as on old Macs, with a carriage return alone.
+// newlines is a reader that converts the line ends of old Macs, carriage returns, to newlines.
 type newlines struct{ in io.Reader }
 
 func (n newlines) Read(p []byte) (int, error) {

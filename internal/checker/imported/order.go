@@ -1,4 +1,4 @@
-package main
+package imported
 
 import (
 	"cmp"
@@ -10,29 +10,29 @@ import (
 	"cartwheel/harness/history"
 )
 
-// Values of --order: what says in which order the events of a history happened.
+// Values of [Options.Order], which says what determines the order of events.
 const (
-	orderAuto  = "auto" // the lines, unless they are the logs of several clients in a row
-	orderLines = "lines"
-	orderTime  = "time"
+	OrderAuto  = "auto" // the lines, unless the file is a concatenation of clients' logs
+	OrderLines = "lines"
+	OrderTime  = "time"
 )
 
-// arrange sorts a history by time if --order asks for that, and then returns a note.
-func (o modelCheck) arrange(h []harness.Op) (note string, err error) {
+// sortByTime sorts a history by time if Order requires it. It returns a note if it has sorted.
+func (o Options) sortByTime(h []harness.Op) (note string, err error) {
 	var clock history.Clock
 	for _, op := range h {
 		clock.Set(&op)
 	}
 	by, line := clock.StepBack()
-	if by == 0 || o.order == orderLines {
+	if by == 0 || o.Order == OrderLines {
 		return "", nil
 	}
 	back := slices.IndexFunc(h, stepsBack())
 	switch {
-	case o.order == orderTime && back >= 0:
+	case o.Order == OrderTime && back >= 0:
 		return "", fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
 			"cannot be used", h[back].Line, h[back].Process)
-	case o.order != orderTime && (back >= 0 || !concatenated(h)):
+	case o.Order != OrderTime && (back >= 0 || !concatenated(h)):
 		return "", nil
 	}
 	slices.SortStableFunc(h, func(a, b harness.Op) int { return cmp.Compare(a.Time, b.Time) })
@@ -44,8 +44,8 @@ func (o modelCheck) arrange(h []harness.Op) (note string, err error) {
 		"clients used one clock; --order lines keeps the order of the file", by, line), nil
 }
 
-// stepsBack returns a function that is given each line in turn, and reports whether it is earlier
-// than the last one of its client.
+// stepsBack returns a function to call with each line in turn. It reports whether the line's time
+// is before that of the previous line of the same client.
 func stepsBack() func(harness.Op) bool {
 	last := map[int]time.Duration{}
 	return func(op harness.Op) bool {
@@ -77,9 +77,9 @@ func concatenated(h []harness.Op) bool {
 
 // clockNotes returns the notes of a clock that has seen all lines. They warn if the times
 // contradict the order of the lines, unless the user chose that order.
-func (o modelCheck) clockNotes(c *history.Clock) []string {
+func (o Options) clockNotes(c *history.Clock) []string {
 	by, line := c.StepBack()
-	if by == 0 || o.order == orderLines {
+	if by == 0 || o.Order == OrderLines {
 		return c.Notes()
 	}
 	return append(c.Notes(), fmt.Sprintf("warning: time steps back by %v in line %d. The verdict "+

@@ -1,16 +1,12 @@
-package main
+package imported
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// Whatever the format, a complaint names the line of the file on which the operation begins, as an
-// editor counts it.
-func TestComplaintsNameTheLineOfTheFile(t *testing.T) {
+// In every format, an error names the line of the file on which the operation begins.
+func TestErrorsNameTheLineOfTheFile(t *testing.T) {
 	const (
 		own    = `{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","value":"1"}`
 		again  = `{"index":1,"time":2,"process":0,"kind":"invoke","f":"put","value":"2"}`
@@ -26,7 +22,7 @@ func TestComplaintsNameTheLineOfTheFile(t *testing.T) {
 		{"several lines an object", pretty(own) + "\n" + pretty(again), "line 7: " + twice + "1 "},
 		{"a function that the model lacks", "[\n\n" + own + ",\n" + queue + "]", "line 4: the model"},
 		{
-			"a field that there is not", "[" + own + ",\n" + `{"indx":1}` + "]",
+			"an unknown field", "[" + own + ",\n" + `{"indx":1}` + "]",
 			"line 2: not an operation",
 		},
 		{"Jepsen's JSON", "[" + jepsen + ",\n\n" + jepsen + "]", "line 3: " + twice + "1 "},
@@ -55,15 +51,9 @@ func TestComplaintsNameTheLineOfTheFile(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			name := filepath.Join(t.TempDir(), "h")
-			if err := os.WriteFile(name, []byte(c.text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			var out bytes.Buffer
-			code := run(t.Context(), []string{"check", "--model", "register", name},
-				func(string) (string, bool) { return "", false }, &out, &out)
-			if code == exitValid || code == exitInvalid || !strings.Contains(out.String(), c.want) {
-				t.Errorf("exit code %d, want %q in\n%s", code, c.want, out.String())
+			got, out := checkText(t, c.text, "register")
+			if got == valid || got == invalid || !strings.Contains(out, c.want) {
+				t.Errorf("got %s, want %q in\n%s", got, c.want, out)
 			}
 		})
 	}

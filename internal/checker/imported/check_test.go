@@ -1,0 +1,96 @@
+package imported
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/report"
+)
+
+// Outcomes of a check.
+const (
+	valid, invalid, unknown = harness.Valid, harness.Invalid, harness.Unknown
+
+	refused harness.Verdict = "refused" // New or Check returned an error
+)
+
+// checkFile checks a file, and returns the outcome with what the command would print. args are the
+// model and then flags of the command.
+func checkFile(t *testing.T, name, args string) (harness.Verdict, string) {
+	t.Helper()
+	words := strings.Fields(args)
+	o := Options{Model: words[0], Budget: time.Minute}
+	flags := flag.NewFlagSet("check", flag.ContinueOnError)
+	flags.StringVar(&o.Initial, "initial", "", "")
+	flags.StringVar(&o.Order, "order", "", "")
+	flags.StringVar(&o.Isolation, "promises", "", "")
+	flags.BoolVar(&o.Overdrafts, "allow-negative-balances", false, "")
+	flags.Func("total", "", func(s string) error {
+		total, err := strconv.ParseInt(s, 10, 64)
+		o.Total = &total
+		return err
+	})
+	if err := flags.Parse(words[1:]); err != nil {
+		t.Fatal(err)
+	}
+	c, err := New(o)
+	if err != nil {
+		return refused, err.Error()
+	}
+	res, _, err := c.Check(t.Context(), name)
+	if err != nil {
+		return refused, err.Error()
+	}
+	var out strings.Builder
+	if err := report.Text(&out, res); err != nil {
+		t.Fatal(err)
+	}
+	return res.Verdict, out.String()
+}
+
+// checkText is checkFile for the content of a file.
+func checkText(t *testing.T, text, args string) (harness.Verdict, string) {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "history")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return checkFile(t, name, args)
+}
+
+// expect fails the test unless a history has the outcome, and the output contains says.
+func expect(t *testing.T, text, args string, want harness.Verdict, says string) {
+	t.Helper()
+	if got, out := checkText(t, text, args); got != want || !strings.Contains(out, says) {
+		t.Errorf("--model %s: got %s, want %s and %q in\n%s\nfor\n%s", args, got, want, says, out, text)
+	}
+}
+
+// edns formats operations such as "0 invoke write 1" as Jepsen's EDN.
+func edns(ops ...string) string {
+	var b strings.Builder
+	for _, op := range ops {
+		f := strings.SplitN(op, " ", 4)
+		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " +
+			f[3] + "}\n")
+	}
+	return b.String()
+}
+
+// jsonLines writes a history in our format: `5 0 invoke put "value":"a"` is a line at 5 s.
+func jsonLines(ops ...string) string {
+	var b strings.Builder
+	for i, op := range ops {
+		f := strings.SplitN(op, " ", 5)
+		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n", i,
+			f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
+	}
+	return b.String()
+}

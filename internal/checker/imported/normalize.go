@@ -1,0 +1,105 @@
+package imported
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/harness/history"
+)
+
+// normalize puts the operations in order, and gives them increasing times and our function names.
+// It passes each operation to back, and returns notes on what it changed.
+func (o Options) normalize(m checker.Model, h []harness.Op, back *readBack,
+) (_ []harness.Op, notes []string, err error) {
+	sorted, err := o.sortByTime(h)
+	if err != nil {
+		return nil, nil, err
+	}
+	if sorted != "" {
+		notes = append(notes, sorted)
+	}
+	for i := range h {
+		if err := translate(m, &h[i]); err != nil {
+			return nil, nil, err
+		}
+		back.add(h[i])
+	}
+	first := 0
+	if o.Initial != "" && !isTransactional(m) {
+		puts := initialPuts(h, o.Initial)
+		h, first = slices.Concat(puts, h), len(puts)
+	}
+	var clock history.Clock
+	var processes history.Processes
+	for _, op := range h {
+		processes.Next = max(processes.Next, op.Process+1)
+	}
+	var before time.Duration
+	for i := range h {
+		tie := sorted != "" && i > first && h[i].Time == before
+		before = h[i].Time
+		if clock.Set(&h[i]); tie {
+			h[i].Time = h[i-1].Time // events with equal times stay concurrent after sorting
+		}
+		processes.Set(&h[i])
+	}
+	return h, slices.Concat(notes, o.clockNotes(&clock), processes.Notes()), nil
+}
+
+// synonyms maps other tools' function names to ours.
+var synonyms = map[string]string{
+	"read": harness.Get, "r": harness.Get,
+	"write": harness.Put, "w": harness.Put, "set": harness.Put,
+	"compare-and-set": harness.CAS, "compare-and-swap": harness.CAS,
+	"remove": harness.Delete, "del": harness.Delete,
+	"broadcast": harness.Add,
+}
+
+// translate rewrites an operation in our vocabulary. It refuses a function that the model lacks,
+// because the checkers would ignore it and their verdict would be meaningless.
+func translate(m checker.Model, op *harness.Op) error {
+	if f, ok := synonyms[op.F]; ok {
+		op.F = f
+	}
+	if (op.F == harness.Add || op.F == harness.Append) && op.Element == "" {
+		op.Element, op.Value = op.Value, ""
+	}
+	if !m.Unique && !isRegister(m) { // null is an empty set or list, or a count of 0
+		op.Siblings = slices.DeleteFunc(op.Siblings, func(s harness.Sibling) bool {
+			return s.Value == "" || s.Value == "null"
+		})
+	}
+	if op.Process < 0 || slices.Contains(m.Functions, op.F) {
+		return nil
+	}
+	return fmt.Errorf("line %d: the model %s has no %.60q, only %s", op.Line, m.Name, op.F,
+		strings.Join(m.Functions, ", "))
+}
+
+// initialPuts returns a put of the value to every key, to be placed before the history.
+func initialPuts(h []harness.Op, value string) (puts []harness.Op) {
+	var keys []string
+	known := map[string]bool{}
+	process := 0
+	for _, op := range h {
+		process = max(process, op.Process+1)
+		if op.Process >= 0 && !known[op.Key] {
+			known[op.Key] = true
+			keys = append(keys, op.Key)
+		}
+	}
+	for i, k := range keys {
+		put := harness.Op{
+			Index: h[0].Index - 2*(len(keys)-i), Time: h[0].Time, Process: process,
+			Kind: harness.Invoke, F: harness.Put, Key: k, Value: value, Phase: h[0].Phase,
+		}
+		done := put
+		done.Index, done.Kind = put.Index+1, harness.OK
+		puts = append(puts, put, done)
+	}
+	return puts
+}

@@ -1,0 +1,63 @@
+package imported
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+)
+
+func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "h.jsonl")
+	lines := []string{
+		`"process":0,"kind":"invoke","f":"put","key":"x","value":"a"`,
+		`"process":0,"kind":"ok","f":"put","key":"x","value":"a","siblings":[{"value":"a"}],"token":"AQ=="`,
+		`"process":0,"kind":"invoke","f":"get","key":"x"`,
+		`"process":0,"kind":"ok","f":"get","key":"x"`,
+		`"process":-2,"kind":"invoke","f":"replica-read","key":"x","node":"n1","phase":"final"`,
+		`"process":-2,"kind":"ok","f":"replica-read","key":"x","node":"n1","phase":"final"`,
+	}
+	for i, l := range lines {
+		lines[i] = fmt.Sprintf(`{"index":%d,"time":%d,%s}`, i, i+1, l)
+	}
+	check := func(lines []string, streamFrom int64) harness.Result {
+		t.Helper()
+		if err := os.WriteFile(name, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := New(Options{Model: "mvr", Budget: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.streamFrom = streamFrom
+		if s := c.stream(name); (s != nil) != (streamFrom == 1) {
+			t.Fatalf("from %d bytes on: got stream %v", streamFrom, s != nil)
+		}
+		res, _, err := c.Check(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range res.Findings {
+			for i := range f.Anomalies {
+				f.Anomalies[i].Core = nil // only a loaded history is searched for a core
+			}
+		}
+		return res
+	}
+	loaded, streamed := check(lines, 1<<20), check(lines, 1)
+	if loaded.Verdict != harness.Invalid || streamed.Verdict != loaded.Verdict ||
+		streamed.Stats != loaded.Stats || !reflect.DeepEqual(loaded.Findings, streamed.Findings) {
+		t.Errorf("loaded:   %+v\nstreamed: %+v", loaded, streamed)
+	}
+	malformed := append(slices.Clone(lines), lines[0])
+	if res := check(malformed, 1); res.Verdict != harness.Unknown || !strings.Contains(res.Reasons[0],
+		"line 7: index 0 does not follow 5") {
+		t.Errorf("a malformed one: %s: %q", res.Verdict, res.Reasons)
+	}
+}

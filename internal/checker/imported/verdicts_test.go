@@ -1,0 +1,88 @@
+package imported
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+func TestAVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
+	did := func(f, value string) string { return edns("0 invoke "+f+" "+value, "0 ok "+f+" "+value) }
+	read := func(value string) string { return edns("1 invoke read nil", "1 ok read "+value) }
+	final := func(process int, value string) string {
+		return edns(fmt.Sprint(process, " invoke read nil, :final? true"),
+			fmt.Sprint(process, " ok read ", value, ", :final? true"))
+	}
+	const a, untested = `"value":"a"`, "the history tests no write"
+	staleByTime := jsonLines("5 0 invoke get", "6 0 ok get", "1 1 invoke put "+a, "2 1 ok put "+a)
+	interleaved := jsonLines("5 0 invoke get", "1 1 invoke put "+a, "6 0 ok get", "2 1 ok put "+a,
+		"7 0 invoke get", `8 0 ok get "siblings":[{`+a+`}]`)
+	lagging := did("add", "3") + read("0")
+	for _, c := range []struct {
+		name, args, text string
+		verdict          harness.Verdict
+		want             string
+	}{
+		{"nil set", "set", did("add", "1") + read("[1]") + did("add", "2") + read("nil"), invalid, "2 lost"},
+		{"nil list", "list-append", did("append", "1") + read("[1]") + read("nil"), invalid, "stale-list"},
+		{"nil counter", "counter", did("add", "1") + read("1") + read("nil"), invalid, "count-behind"},
+		{"nil before the first add", "set", read("nil") + did("add", "1") + read("[1]"), valid, ""},
+		{
+			"nil in place of a pair", "set",
+			did("add", "[7 1]") + edns("1 invoke read [7 nil]", "1 ok read nil"), invalid, "key 7",
+		},
+		{"null in Jepsen's JSON", "set", `{"process":0,"type":"invoke","f":"add","value":1}
+{"process":0,"type":"ok","f":"add","value":1}
+{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"ok","f":"read","value":null}`, invalid, "1 lost"},
+		{"null in JSON lines", "set", jsonLines("1 0 invoke add "+a, "2 0 ok add "+a,
+			"3 0 invoke get", `4 0 ok get "siblings":[{"value":null}]`), invalid, "1 lost"},
+		{"a log that ends within a read", "set", "0\t:invoke\t:add\t1\n0\t:ok\t:add\t1\n" +
+			"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t#{1", unknown, "line 4 is cut short"},
+		{"a brace that swallows the rest", "set", did("add", "1") + read("[1]") +
+			strings.Replace(read("[]"), "}", "", 1), refused, "line 5: a bracket or a quote"},
+		{"a wrong last line is not cut short", "register", strings.TrimSpace(jsonLines(
+			"1 0 invoke get", `2 0 ok get "sibling":[]`)), refused, `no field "sibling"`},
+
+		{"set read too early", "set", read("[]") + did("add", "1"), unknown, untested},
+		{"list read too early", "list-append", read("[]") + did("append", "1"), unknown, untested},
+		{"counter read too early", "counter", read("0") + did("add", "1"), unknown, untested},
+		{"initial value only", "register --initial 0", read("0") + did("write", "1"), unknown, untested},
+		{"2-atomic read too early", "2-atomic-register", jsonLines("1 0 invoke get", "2 0 ok get",
+			"3 0 invoke put "+a, "4 0 ok put "+a), unknown, untested},
+		{"no read", "register", did("write", "1"), unknown, "no read succeeded"},
+		{"no write", "set", edns("0 invoke add 1", "0 info add 1") + read("[]"), unknown, "no write succ"},
+		{"another key is read", "set", did("add", "[7 1]") +
+			edns("1 invoke read [8 nil]", "1 ok read [8 []]"), unknown, untested},
+		{"a concurrent read misses it", "set", edns("0 invoke add 1", "1 invoke read nil",
+			"0 ok add 1", "1 ok read []"), unknown, untested},
+		{"a concurrent read shows it", "set", edns("0 invoke add 1") + read("[1]"), valid, ""},
+		{"a cas reads", "cas-register", did("write", "1") + did("cas", "[1 2]"), valid, ""},
+		{"some adds are not read", "set", did("add", "1") + read("[1]") + did("add", "2"), valid, "1 of 2"},
+
+		{"concatenated logs", "register", staleByTime, invalid, "time steps back by 5s in line 3"},
+		{"concatenated logs of a correct store", "register", jsonLines("5 0 invoke get",
+			`6 0 ok get "siblings":[{`+a+`}]`, "1 1 invoke put "+a, "2 1 ok put "+a), valid, "sorted by time"},
+		{"equal times are concurrent", "register", jsonLines("1 1 invoke put "+a, "2 1 ok put "+a,
+			"3 1 invoke get", `4 1 ok get "siblings":[{`+a+`}]`, "2 0 invoke get", "3 0 ok get"), valid, "sorted"},
+		{"the lines are trusted on request", "register --order lines", staleByTime, unknown, untested},
+		{"clocks that differ", "register", interleaved, valid, "warning: time steps back by 4s"},
+		{"the times are trusted on request", "register --order time", interleaved, invalid, "sorted"},
+		{
+			"a clock that was set", "register --order time", jsonLines("5 0 invoke get", "1 0 ok get"),
+			refused, "line 2: the time of process 0 steps back",
+		},
+
+		{"broadcast", "set", did("broadcast", "3") + read("[3]"), valid, ""},
+		{"a lost broadcast", "broadcast", did("broadcast", "3") + read("[]"), invalid, "lost-element"},
+		{"a counter that lags", "counter", lagging + final(1, "3"), invalid, "--model eventual-counter"},
+		{"and converges", "eventual-counter", lagging + final(1, "3"), valid, "1 final read"},
+		{"but not everywhere", "pn-counter", lagging + final(1, "0") + final(2, "3"), invalid, "lost-count"},
+		{"or without a final answer", "g-counter", lagging +
+			edns("1 invoke read nil, :final? true"), unknown, "needs a successful read"},
+	} {
+		t.Run(c.name, func(t *testing.T) { expect(t, c.text, c.args, c.verdict, c.want) })
+	}
+}
