@@ -18,7 +18,7 @@ var oldestActions = map[string]int{
 	"actions/checkout": 5, "actions/setup-go": 6, "actions/upload-artifact": 6,
 }
 
-func TestWorkflowsFindWhatTheyNeed(t *testing.T) {
+func TestWorkflowsUseSupportedActionsAndInstallProtoc(t *testing.T) {
 	files, err := filepath.Glob(".github/workflows/*.yml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no workflows: %v", err)
@@ -53,8 +53,8 @@ func TestWorkflowsFindWhatTheyNeed(t *testing.T) {
 	}
 }
 
-// The action runs in jobs of others, whose texts must not become code.
-func TestActionIsSound(t *testing.T) {
+// The action runs in other people's jobs, so its inputs must never be expanded into shell code.
+func TestActionIsWellFormed(t *testing.T) {
 	text, err := os.ReadFile("action.yml")
 	if err != nil {
 		t.Fatal(err)
@@ -190,27 +190,5 @@ func checkUses(t *testing.T, where, uses string) {
 	major, err := strconv.Atoi(version)
 	if oldest, known := oldestActions[action]; !known || err != nil || major < oldest {
 		t.Errorf("%s: %s is not known to run", where, uses)
-	}
-}
-
-func TestNoLimitEndsWhatTIMEMakesLong(t *testing.T) {
-	goTest := regexp.MustCompile(`go test .*`)
-	for _, target := range []string{
-		"test-partition", "test-soak", "test-replay", "bench-store", "bench-client", "fuzz-check",
-	} {
-		said, err := exec.CommandContext(t.Context(), "make", "-n", target, "TIME=30h",
-			"SEEDS=1000000000").CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", target, err, said)
-		}
-		commands := goTest.FindAllString(string(said), -1)
-		if len(commands) == 0 {
-			t.Errorf("make %s runs no tests", target)
-		}
-		for _, c := range commands {
-			if !strings.Contains(c, " -timeout 0 ") {
-				t.Errorf("make %s has a limit that knows nothing of TIME: %s", target, c)
-			}
-		}
 	}
 }

@@ -251,9 +251,10 @@ var layers = map[string][]string{
 		"internal/...",
 	},
 
-	"harness/compat":    {},
-	"harness/guide":     {},
-	"harness/packaging": {},
+	"harness/compat":            {},
+	"harness/guide":             {},
+	"harness/packaging/archive": {},
+	"harness/packaging":         {},
 
 	"harness/cluster/k8s/job": {"harness/cluster/k8s/kube"},
 	"harness/cluster/k8s": {
@@ -385,7 +386,9 @@ var bans = []ban{
 	{"runtime.NumCPU", []string{
 		"harness/lab/bench", "store/machine", // share out the processors themselves
 	}, "ask runtime.GOMAXPROCS(0), which also knows the limit of a container"},
-	{"os.Exit", []string{"store/cmd", "harness/cmd"}, "return an error; main exits"},
+	{"os.Exit", []string{
+		"store/cmd", "harness/cmd", "harness/packaging/archive", "workloads/spec/tell",
+	}, "return an error; main exits"},
 	{"os.Getenv", []string{
 		"store/cmd", "harness/cmd",
 		"harness/cluster/docker", // finds its engine as the docker command does

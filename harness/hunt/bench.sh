@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: bench.sh CARTWHEEL [FLAGS OF A HUNT]
-# Plays the same seeds as one part, and as two parts at the same time. Each part is a process with
+# Runs the same seeds as one part, and as two parts at the same time. Each part is a process with
 # one worker. The times include starting and merging.
 set -euo pipefail
 export LC_ALL=C

@@ -1,3 +1,3 @@
-// Package packaging has the scripts that install cartwheel and make its archives and packages, and
-// tests what they made.
+// Package packaging has the scripts that install cartwheel and build its archives, packages and
+// container image. Its test installs cartwheel in each way and runs it.
 package packaging

@@ -9,14 +9,14 @@ import (
 	"testing"
 )
 
-// A way is one to install cartwheel.
-type way struct {
+// A method is one way to install cartwheel.
+type method struct {
 	name    string
 	install string // for sh, at the root of the checkout; $into is an empty folder
 	bin     string // where the programs are then, below that folder
 }
 
-var ways = []way{
+var methods = []method{
 	{"go install", `GOBIN=$into go install -buildvcs=auto ./...`, ""},
 	{"make install", `make install DESTDIR=$into PREFIX=/usr`, "usr/bin"},
 	{"archive", `tar -xzf $made/*.tar.gz -C $into --strip-components=1`, "bin"},
@@ -32,8 +32,8 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 	made := t.TempDir()
 	command(t, "../..", nil, "sh", "-c", "make build && harness/packaging/dist.sh "+made+" "+runtime.GOOS+"/"+
 		runtime.GOARCH)
-	command(t, made, nil, "sha256sum", "-c", "SHA256SUMS")
-	for _, w := range ways {
+	command(t, made, nil, "sh", "-c", "sha256sum -c SHA256SUMS || shasum -a 256 -c SHA256SUMS")
+	for _, w := range methods {
 		t.Run(w.name, func(t *testing.T) {
 			if _, err := exec.LookPath("dpkg-deb"); strings.Contains(w.install, "dpkg") && err != nil {
 				t.Skip("SKIPPED: needs dpkg-deb")
@@ -46,27 +46,27 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 	}
 }
 
-// use runs the programs of a folder in another one. They must know their commit, unless Go's
-// toolchain alone has built them in a linked worktree, where it finds none.
+// use runs the programs in bin from the folder elsewhere. If commit is set, their version must name
+// a commit. "go install" finds none in a linked worktree.
 func use(t *testing.T, bin, elsewhere string, commit bool) {
 	t.Helper()
 	for _, program := range []string{"cartwheel", "cartwheeld", "cartwheelctl"} {
-		said := command(t, elsewhere, nil, filepath.Join(bin, program), "--version")
-		if !strings.HasPrefix(said, program+" ") || commit && strings.Contains(said, "no commit") {
-			t.Errorf("got version %q, want the commit in it", said)
+		output := command(t, elsewhere, nil, filepath.Join(bin, program), "--version")
+		if !strings.HasPrefix(output, program+" ") || commit && strings.Contains(output, "no commit") {
+			t.Errorf("got version %q, want the commit in it", output)
 		}
 	}
 	cartwheel := filepath.Join(bin, "cartwheel")
-	said := command(t, elsewhere, nil, cartwheel, "sim", "--seeds", "5", "--time", "10s",
+	output := command(t, elsewhere, nil, cartwheel, "sim", "--seeds", "5", "--time", "10s",
 		"--allow-unknown")
-	t.Logf("cartwheel sim:\n%s", said)
+	t.Logf("cartwheel sim:\n%s", output)
 	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
 		t.Log("CARTWHEEL_DOCKER=1 also runs it in containers")
 		return
 	}
-	said = command(t, elsewhere, nil, cartwheel, "test", "--nemesis", "pause", "--time", "10s", "--seed",
+	output = command(t, elsewhere, nil, cartwheel, "test", "--nemesis", "pause", "--time", "10s", "--seed",
 		"7")
-	t.Logf("cartwheel test:\n%s", said)
+	t.Logf("cartwheel test:\n%s", output)
 	if _, err := os.Stat(filepath.Join(elsewhere, "results", "latest", "index.html")); err != nil {
 		t.Error(err)
 	}

@@ -6,12 +6,12 @@ section: devel
 maintainer: The cartwheel project
 description: |
   tests a replicated store under faults
-  Cartwheel runs a store on several nodes, cuts their network, freezes and kills
-  them while clients work, and judges the recorded history. It comes with a
-  store to test: an implementation of Amazon's Dynamo.
+  Cartwheel runs clients against a cluster while it partitions the network and
+  pauses or kills nodes, and then checks the recorded history. It includes a
+  reference store: an implementation of Amazon's Dynamo.
 suggests:
   - docker.io
-  - mmdebstrap # makes images where no registry answers
+  - mmdebstrap # builds images if no registry is reachable
 contents:
   - {src: bin, dst: /usr/bin, type: tree}
   - {src: lib/cartwheel, dst: /usr/lib/cartwheel, type: tree}

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Makes an installation of cartwheel: the folders bin, lib and share below FOLDER.
 #   tree.sh SYSTEM MACHINE FOLDER ENGINE...
-# SYSTEM and MACHINE are Go's names for who runs the programs: linux or darwin, amd64 or arm64.
-# ENGINE is the machine of a Docker Engine, whose images need programs of its own.
+# SYSTEM and MACHINE are the target platform, as GOOS and GOARCH: linux or darwin, amd64 or arm64.
+# ENGINE is the GOARCH of a Docker Engine. The programs that go into images are built for each.
 # The native programs in bin/ write manuals and completions. LDFLAGS are more flags for the linker.
 set -eu
 system=$1 machine=$2 folder=$3
@@ -24,7 +24,7 @@ for engine; do
 	build linux "$engine" "$folder/lib/cartwheel/linux-$engine" \
 		./harness/cmd/shaper ./store/cmd/cartwheeld
 done
-# On Linux a node by hand is the same program.
+# On Linux, the daemon for images is also the native one.
 if [ -e "$folder/lib/cartwheel/$system-$machine/cartwheeld" ]; then
 	ln -sf "../lib/cartwheel/$system-$machine/cartwheeld" "$folder/bin/cartwheeld"
 fi

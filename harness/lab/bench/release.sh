@@ -3,16 +3,17 @@
 # Measures the harness against that of a revision, and against itself on ten times the input, and
 # prints Markdown tables. The two sides of a row alternate, and each figure is the median of ROUNDS
 # (default 3). It fails only if a command does.
-set -euo pipefail
+. internal/make/common.sh
+need /usr/bin/time time
 export LC_ALL=C
-new=$(realpath "$1") revision=$2 rounds=${3:-3}
+new=$(cd "$(dirname "$1")" && pwd)/$(basename "$1") revision=$2 rounds=${3:-3}
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
 mkdir "$dir/src"
 git archive "$revision" | tar -x -C "$dir/src"
 (cd "$dir/src" && CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false \
-	-o "$dir/old" ./harness/cmd/cartwheel)
+	-o "$dir/old" ./harness/cmd/cartwheel) || exit
 cd "$dir"
 ln -s "$new" new
 
@@ -51,6 +52,20 @@ history() {
 	}' >"$1.$2"
 }
 
+# measure FILE COMMAND... appends the command's user and system time in seconds and its peak memory
+# in KiB to a file. Its output goes to the file "log".
+measure() {
+	local file=$1
+	shift
+	if [ "$(uname)" != Darwin ]; then
+		/usr/bin/time -a -o "$file" -f '%U %S %M' "$@" >log 2>&1
+		return
+	fi
+	/usr/bin/time -l "$@" >log 2>&1 || return
+	awk '$2 == "real" && $4 == "user" { cpu = $3 " " $5 }
+		/maximum resident set size/ { print cpu, $1 / 1024 }' log >>"$file"
+}
+
 median() { sort -n | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
 
 # compare TITLE A B prints a row: the CPU time and peak memory of two command lines, and the ratios
@@ -63,7 +78,7 @@ compare() {
 			rm -rf results
 			status=0
 			# shellcheck disable=SC2086 # a command line
-			/usr/bin/time -a -o $side.times -f '%U %S %M' ${!side} >log 2>&1 || status=$?
+			measure $side.times ${!side} || status=$?
 			if [[ $status = 254 && ${!side} = ./old* ]]; then
 				return # the revision lacks this command
 			elif [ $status != 0 ]; then

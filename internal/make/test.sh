@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Usage: test.sh unit | sim | race [-race] | golden | fuzz TIME | image-flags ARGUMENTS OF GO TEST
+# Chooses the packages of a Make target, and runs "go test" on them.
+. internal/make/common.sh
+
+# Packages whose tests do whole runs and commands, or compile the Kubernetes client.
+long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest ./harness/cmd/cartwheel
+	./harness/cluster/k8s/..."
+# Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
+# no goroutine, and whole simulated runs, whose parts are tested with it (store/node,
+# harness/cluster/sim, harness/runner, and "make test-ties").
+no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./store/crdt
+	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
+	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... ./internal/checker/property $long"
+# Packages that "make test" leaves to "make test-race".
+slow="$long ./harness/compat ./harness/bridge/rules ./store/cmd/..."
+# Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
+simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
+	./harness/lab/... ./harness/mutation/... ./internal/checker/property ./harness/runner
+	./harness/target/columntest ./harness/target/dynamotest"
+
+all_except() {
+	local excluded
+	excluded=$(go list "$@") || return
+	go list ./... | grep -vxF "$excluded"
+}
+
+# short runs the short tests of packages. After ten silent seconds it says how many are done.
+short() {
+	use_image_flags
+	compile "the tests" -test "$@"
+	total=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}x{{end}}' "$@" | wc -w)
+	finished=0 printed=$SECONDS
+	follow show_line show_silence go test -short -vet=off -timeout 15m "$@"
+}
+
+show_line() {
+	case $1 in
+	'?'*'[no test files]') return 0 ;;
+	ok* | FAIL?*) finished=$((finished + 1)) ;;
+	esac
+	printf '%s\n' "$1"
+	printed=$SECONDS
+}
+
+show_silence() {
+	[ $((SECONDS - printed)) -lt 10 ] ||
+		show_line "testing: $finished of $((total)) packages done, $SECONDS s"
+}
+
+# shellcheck disable=SC2086 # one argument for each package
+case $1 in
+unit)
+	packages=$(all_except $slow $simulated)
+	short $packages
+	;;
+sim) short $simulated ;;
+race)
+	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
+	packages=$(all_except $no_race)
+	status=0
+	go test ${2:-} -timeout 15m $packages || status=$?
+	go test -timeout 15m $long || status=$?
+	exit $status
+	;;
+golden)
+	packages=$(grep -rlE --include='*_test.go' '"rewrite"|cockroachdb/datadriven"' \
+		./store ./harness ./internal | sed 's,/[^/]*$,,' | sort -u)
+	go test $packages -run 'Script|Golden' -rewrite
+	;;
+fuzz)
+	targets=$(grep -roE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sed 's/func //' | sort)
+	for target in $targets; do # FILE:NAME
+		go test "${target%/*}" -run '^$' -fuzz "^${target##*:}\$" -fuzztime "$2"
+	done
+	;;
+image-flags)
+	use_image_flags
+	go test "${@:2}"
+	;;
+*) die "test.sh: unknown mode $1" ;;
+esac
