@@ -89,7 +89,40 @@ func breaks(old []*types.Package, today map[string]*types.Package) (out []string
 			}
 		}
 	}
+	for p := range v.exposed {
+		for _, c := range apidiff.Changes(p, v.exposedOf(p)).Changes {
+			name, removed := strings.CutSuffix(c.Message, ": removed")
+			unexposed := removed && token.IsIdentifier(name) // exposedOf has left it out
+			if !c.Compatible && !unexposed {
+				out = append(out, fmt.Sprintf("exposed type of %s: %s", p.Path(), c.Message))
+			}
+		}
+	}
 	return out
+}
+
+// An internal type that a public package exposes may move, but must keep its fields and methods.
+func TestExposedInternalTypesAreCompared(t *testing.T) {
+	module := func(pkg, source string) []*types.Package {
+		return check(t, "package internal_"+pkg+"; "+source, "package a; import p "+
+			"\"cartwheel/internal/"+pkg+"\"; type T = p.T; func New() []*p.T { return nil }")
+	}
+	const source = "type T struct{ F U }; type U int; func (U) M() {}; type Hidden struct{ G int }"
+	for _, c := range []struct{ from, to, want string }{
+		{"", "", ""},
+		{"U", "Renamed", ""},
+		{"Hidden struct{ G", "Other struct{ H", ""},
+		{"F U", "G U", "T.F: removed"},
+		{"M()", "M(int)", "U.M: changed"},
+		{"U int", "U string", "U: changed"},
+	} {
+		now := module("moved", strings.ReplaceAll(source, c.from, c.to))[1]
+		got := strings.Join(breaks(module("old", source)[1:],
+			map[string]*types.Package{now.Path(): now}), "\n")
+		if c.want == "" && got != "" || !strings.Contains(got, c.want) {
+			t.Errorf("with %q as %q: got %q, want %q", c.from, c.to, got, c.want)
+		}
+	}
 }
 
 // Code moves all the time, and leaves aliases where it was. Each case is a module before and

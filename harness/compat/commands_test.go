@@ -65,10 +65,17 @@ func programs(t *testing.T) string {
 // returns what it printed and its exit code.
 func run(t *testing.T, folder string, env []string, program string, args ...string) (string, int) {
 	t.Helper()
+	return runIn(t, t.TempDir(), folder, env, program, args...)
+}
+
+// runIn is like run, with dir as the working directory.
+func runIn(t *testing.T, dir, folder string, env []string, program string, args ...string,
+) (string, int) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, filepath.Join(folder, program), args...)
-	cmd.Env, cmd.Dir = append(env, "HOME="+os.TempDir(), "PATH="+os.Getenv("PATH")), t.TempDir()
+	cmd.Env, cmd.Dir = append(env, "HOME="+os.TempDir(), "PATH="+os.Getenv("PATH")), dir
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	var exit *exec.ExitError

@@ -127,6 +127,7 @@ func members(v values) (out []store.Member) {
 
 func TestDataIsReadWhole(t *testing.T) {
 	eachRelease(t, "data.tar.gz", func(t *testing.T, path string) {
+		t.Parallel() // most of its time is spent waiting for the node that is down
 		dir := unpack(t, path)
 		var v values
 		text, err := os.ReadFile(filepath.Join(dir, "values.json"))

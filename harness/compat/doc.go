@@ -1,9 +1,10 @@
 // Package compat tests backward compatibility with earlier releases. docs/COMPATIBILITY.md defines
 // what is covered, and how a feature is deprecated.
 //
-// Each folder of testdata that is named after a commit is a release, in the words of its own
-// programs: its Go packages, commands and flags, services and metrics, what it has stored, and a
-// target file with a client that it has run. testdata/record/record.sh makes such a folder:
+// Each folder of testdata that is named after a commit holds what that release's own programs have
+// produced: its Go API, commands and flags, gRPC services, HTTP responses and metrics; data
+// directories, runs and hunt checkpoints; and a target file, clients, a workload program and a
+// fault script that it has run. testdata/record/record.sh creates such a folder:
 //
 //	harness/compat/testdata/record/record.sh COMMIT
 //

@@ -1,19 +1,13 @@
 package compat
 
 import (
-	"bytes"
 	"io"
 	"maps"
-	"net"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 )
 
 var (
@@ -37,38 +31,11 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	})
 }
 
-// metrics lists those of a node that has served a put and a get.
+// metrics lists the metrics of a node that has served a put and a get.
 func metrics(t *testing.T, folder string) []string {
 	t.Helper()
-	address, debug := free(t), free(t)
-	args := "--id n1 --replicas 1 --read-quorum 1 --write-quorum 1 --partitions 8" +
-		" --listen " + address + " --members n1=" + address + " --debug-listen " + debug
-	cmd := exec.Command(filepath.Join(folder, "cartwheeld"), strings.Fields(args)...)
-	cmd.Dir = t.TempDir() // where its data are by default
-	var log bytes.Buffer
-	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-			t.Error(err)
-		}
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("cartwheeld ended with %v:\n%s", err, log.String())
-		}
-	}()
-	ctl := func(args ...string) (string, int) {
-		return run(t, folder, []string{"CARTWHEELCTL_SERVER=" + address}, "cartwheelctl", args...)
-	}
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if _, code := ctl("put", "key", "value"); code == 0 {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("the node takes no put")
-		}
-	}
+	debug := freeAddress(t)
+	ctl := startDaemon(t, folder, "--debug-listen", debug)
 	if out, code := ctl("get", "key"); code != 0 || strings.TrimSpace(out) != "value" {
 		t.Errorf("get ends with %d: %s", code, out)
 	}
@@ -94,15 +61,4 @@ func metrics(t *testing.T, folder string) []string {
 		found[m[1]+"{"+strings.Join(labels, ",")+"}"] = true
 	}
 	return slices.Sorted(maps.Keys(found))
-}
-
-// free returns an address of this machine that nobody listens on.
-func free(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

@@ -73,7 +73,7 @@ func unpack(t *testing.T, archive string) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(path, data, 0o644); err != nil {
+		if err := os.WriteFile(path, data, 0o644|os.FileMode(h.Mode)&0o111); err != nil {
 			t.Fatal(err)
 		}
 	}

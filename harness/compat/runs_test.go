@@ -2,6 +2,8 @@ package compat
 
 import (
 	"bufio"
+	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -13,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"cartwheel/internal/engine"
 )
 
 // What testdata/record/runs.sh has stored is judged, exported, shown and played as it was.
@@ -24,11 +28,9 @@ func TestRunsAreRead(t *testing.T) {
 			t.Helper()
 			return run(t, folder, nil, "cartwheel", args...)
 		}
-		for _, line := range lines(t, filepath.Join(dir, "codes.txt")) {
-			name, text, _ := strings.Cut(line, " ")
-			want, err := strconv.Atoi(text)
-			if err != nil {
-				t.Fatal(err)
+		for name, want := range exitCodes(t, dir) {
+			if _, err := os.Stat(filepath.Join(dir, name, "test.json")); err == nil {
+				checkTestFile(t, filepath.Join(dir, name))
 			}
 			if out, code := cartwheel(t, "check", filepath.Join(dir, name)); code != want {
 				t.Errorf("check %s ends with %d, the run did with %d:\n%s", name, code, want, out)
@@ -59,6 +61,62 @@ func TestRunsAreRead(t *testing.T) {
 			t.Errorf("a stored schedule is played with %d:\n%s", code, out)
 		}
 		served(t, folder, dir)
+	})
+}
+
+// exitCodes reads codes.txt, which has the release's exit code for each folder beside it.
+func exitCodes(t *testing.T, dir string) map[string]int {
+	t.Helper()
+	codes := map[string]int{}
+	for _, line := range lines(t, filepath.Join(dir, "codes.txt")) {
+		name, text, _ := strings.Cut(line, " ")
+		code, err := strconv.Atoi(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		codes[name] = code
+	}
+	return codes
+}
+
+// checkTestFile checks that loading a run's test.json keeps every field and its value. The loader
+// ignores unknown fields, so a renamed one would silently change what replay and shrink run.
+func checkTestFile(t *testing.T, dir string) {
+	t.Helper()
+	test, err := engine.Load(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := json.Marshal(test)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, err := os.ReadFile(filepath.Join(dir, "test.json"))
+	var was, is any
+	if err := errors.Join(err, json.Unmarshal(stored, &was), json.Unmarshal(loaded, &is)); err != nil {
+		t.Fatal(err)
+	}
+	for _, field := range jsonFields(was, "") {
+		if !slices.Contains(jsonFields(is, ""), field) {
+			t.Errorf("test.json of %s has %s, but was loaded as %s", filepath.Base(dir), field, loaded)
+		}
+	}
+}
+
+// Merging the checkpoints that testdata/record/hunts.sh has stored gives the release's verdicts.
+func TestHuntCheckpointsAreRead(t *testing.T) {
+	eachRelease(t, "hunts.tar.gz", func(t *testing.T, path string) {
+		dir := unpack(t, path)
+		for name, want := range exitCodes(t, dir) {
+			out, code := runIn(t, dir, programs(t), nil, "cartwheel", "hunt", "merge", name)
+			if code != want {
+				t.Errorf("hunt merge %s exits with %d, want %d:\n%s", name, code, want, out)
+			}
+			// A failure keeps the command that reproduces it.
+			if want == 1 && !strings.Contains(out, "--workload register") {
+				t.Errorf("hunt merge %s shows no command for the failure:\n%s", name, out)
+			}
+		}
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 // The release has run testdata/record/target: a target file, and a client of protocol 1.
 func TestATargetFileAndItsClientWork(t *testing.T) {
+	t.Parallel()
 	eachRelease(t, "target.tar.gz", func(t *testing.T, path string) {
 		dir := unpack(t, path)
 		file := filepath.Join(dir, "store.yaml")

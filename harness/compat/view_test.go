@@ -18,6 +18,10 @@ type view struct {
 	pkgs   map[string]*types.Package // by path
 	types  map[*types.TypeName]*types.Named
 	params map[*types.TypeParam]*types.TypeParam
+
+	visited map[*types.TypeName]bool // types of the release that findExposed has seen
+	// today's types for those of the release's internal packages that programs can reach
+	exposed map[*types.Package][]*types.Named
 }
 
 // A home is where a release declared a type.
@@ -29,6 +33,16 @@ func newView(old []*types.Package, today map[string]*types.Package) *view {
 		map[string]*types.Package{},
 		map[*types.TypeName]*types.Named{},
 		map[*types.TypeParam]*types.TypeParam{},
+		map[*types.TypeName]bool{},
+		map[*types.Package][]*types.Named{},
+	}
+	for _, p := range old {
+		for _, name := range p.Scope().Names() {
+			if now := today[p.Path()]; now != nil && token.IsExported(name) &&
+				now.Scope().Lookup(name) != nil {
+				v.findExposed(p.Scope().Lookup(name).Type(), now.Scope().Lookup(name).Type())
+			}
+		}
 	}
 	for _, p := range old {
 		for _, name := range p.Scope().Names() {
@@ -251,7 +265,8 @@ func (v *view) parameters(list *types.TypeParamList) (out []*types.TypeParam) {
 	return out
 }
 
-// check returns packages of source text, each of which may import those before it.
+// check type-checks source texts as packages, each of which may import those before it. An
+// underscore in a package's name stands for a slash in its path.
 func check(t *testing.T, sources ...string) (out []*types.Package) {
 	t.Helper()
 	known := known{}
@@ -262,7 +277,7 @@ func check(t *testing.T, sources ...string) (out []*types.Package) {
 			t.Fatal(err)
 		}
 		p, err := (&types.Config{Importer: known}).Check(
-			"cartwheel/"+f.Name.Name,
+			"cartwheel/"+strings.ReplaceAll(f.Name.Name, "_", "/"),
 			fset,
 			[]*ast.File{f},
 			nil,

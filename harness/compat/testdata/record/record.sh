@@ -11,6 +11,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../../.."
 release=$here/../$commit
 work=$(mktemp -d)
+tests='Commands|Make|Metrics' # the tests that record their own data
 trap 'git worktree remove --force "$work/source"; rm -rf "$work"' EXIT
 
 git worktree add --quiet --detach "$work/source" "$commit"
@@ -35,7 +36,16 @@ if [ -e "$work/source/docs/CLIENTS.md" ]; then # the first release has no target
 	(cd "$work/target" && "$work/programs/cartwheel" $(cat arguments.txt) --target ./store.yaml)
 	pack "$here/target" "$release/target.tar.gz"
 fi
+if [ -e "$work/source/docs/OWN-WORKLOADS.md" ]; then # earlier releases have none of these
+	cp -r "$here/programs" "$work/own"
+	(cd "$work/own" && "$work/programs/cartwheel" $(cat arguments.txt) &&
+		mv "$(readlink -f results/latest)" run && rm -rf results calls notes run/*.html)
+	pack "$work/own" "$release/programs.tar.gz"
+	"$here/hunts.sh" "$work/programs" "$work/hunts"
+	pack "$work/hunts" "$release/hunts.tar.gz"
+	tests="$tests|HTTP"
+fi
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
-go test ./harness/compat -count=1 -run 'Commands|Make|Metrics' -record "$commit=$work/programs"
+go test ./harness/compat -vet=off -count=1 -run "$tests" -record "$commit=$work/programs"
 ls -l "$release"
