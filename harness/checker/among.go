@@ -9,31 +9,31 @@ import (
 
 // Among restricts a checker to some of the keys, and renames it.
 func Among(name string, keys func(key string) bool, c harness.Checker) harness.Checker {
-	return (&section{keys: keys}).judgedBy(name, c)
+	return (&section{keys: keys}).wrap(name, c)
 }
 
-// AllAmong applies [Among] to several checkers. The name is a prefix of theirs.
+// AllAmong applies [Among] to several checkers, and prefixes their names with name.
 func AllAmong(name string, keys func(key string) bool, checkers ...harness.Checker,
 ) []harness.Checker {
 	s, out := &section{keys: keys}, make([]harness.Checker, len(checkers))
 	for i, c := range checkers {
-		out[i] = s.judgedBy(name+" "+c.Name(), c)
+		out[i] = s.wrap(name+" "+c.Name(), c)
 	}
 	return out
 }
 
-// A section is what histories say of some keys. All its checkers get the same lines, so that they
-// can share an index.
+// A section filters histories by key. It caches the last result, so that all its checkers get the
+// same slice and can share an index.
 type section struct {
 	keys func(string) bool
 
-	mu    sync.Mutex // guards the rest: the last history, and what was cut out of it
+	mu    sync.Mutex // guards the fields below: the last history, and its filtered lines
 	first *harness.Op
 	lines int
 	cut   []harness.Op
 }
 
-func (s *section) judgedBy(name string, c harness.Checker) harness.Checker {
+func (s *section) wrap(name string, c harness.Checker) harness.Checker {
 	if _, ok := c.(harness.Briefed); ok {
 		return briefedAmong{among{c, name, s}}
 	}
@@ -71,12 +71,12 @@ func (a among) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// Alone is the checker with an index of its own, see [ShareIndex].
+// Alone returns a copy of the checker that builds its own index; see [ShareIndex].
 func (a among) Alone() harness.Checker {
 	return among{alone(a.Checker), a.name, &section{keys: a.section.keys}}
 }
 
-// briefedAmong has a checker that needs the plan.
+// briefedAmong is the [Among] wrapper for a checker that needs the run's plan.
 type briefedAmong struct{ among }
 
 func (a briefedAmong) Brief(p harness.Plan) harness.Checker {
@@ -84,7 +84,8 @@ func (a briefedAmong) Brief(p harness.Plan) harness.Checker {
 	return a.among
 }
 
-// alone keeps a checker from sharing the index of a part of a history, which no other one takes.
+// alone makes a checker build its own index. Use it for a filtered history: no other checker would
+// ask for that index, so it would never be released.
 func alone(c harness.Checker) harness.Checker {
 	if member, ok := c.(interface{ Alone() harness.Checker }); ok {
 		return member.Alone()

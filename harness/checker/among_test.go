@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/checker/checkertest"
 )
 
-func TestWhatWentWithDisksIsNotExpected(t *testing.T) {
+func TestWritesLostWithDisksAreExcused(t *testing.T) {
 	const (
 		lost  = "0 put x a ok sees=a token=A acks=n1,n2\n"
 		stale = "1 get x ok\n"
@@ -61,7 +61,7 @@ func TestWhatWentWithDisksIsNotExpected(t *testing.T) {
 	}
 }
 
-func TestElementsThatExpire(t *testing.T) {
+func TestExpiringContents(t *testing.T) {
 	const add = "0 into s 1 ok at=10ms\n"
 	for _, tt := range []struct {
 		name, read string
@@ -89,7 +89,7 @@ func TestElementsThatExpire(t *testing.T) {
 	}
 }
 
-func TestAmongJudgesSomeKeys(t *testing.T) {
+func TestAmongChecksOnlySelectedKeys(t *testing.T) {
 	h := checkertest.History(t, "0 into a 1 ok\n0 into b 1 ok\n1 get a ok holds=1\n1 get b ok holds=\n")
 	for key, want := range map[string]harness.Verdict{"a": harness.Valid, "b": harness.Invalid} {
 		c := Among("some", func(k string) bool { return strings.HasPrefix(k, key) }, Contents(true))

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A load is a history made as it goes by: clients read a key and write it with the
-// context of what they read, and at the end three copies of each key are read.
+// A load generates a history lazily. Clients read a key and write it back with the context that
+// they read. At the end, three replicas of each key are read.
 type load struct {
 	ops, keys, clients int
 	blind              float64 // share of puts without a context
@@ -30,7 +30,7 @@ type loadKey struct {
 
 type loadClient struct {
 	op   harness.Op
-	step int // 0: get, 1: its answer, 2: put, 3: its answer
+	step int // next line: 0 get, 1 its response, 2 put, 3 its response
 	at   *loadKey
 	seen []harness.Sibling
 }
@@ -67,7 +67,7 @@ func (l load) lines() iter.Seq[harness.Op] {
 				}
 				c.op.Siblings, c.op.Token = c.at.siblings, c.at.token
 			case 2:
-				token := c.op.Token // of this client's get just before
+				token := c.op.Token // from this client's preceding get
 				if r.Float64() < l.blind {
 					token, c.seen = nil, nil
 				}
@@ -101,7 +101,7 @@ func (l load) lines() iter.Seq[harness.Op] {
 	}
 }
 
-// put leaves the siblings that the writer had not seen, and its own.
+// put adds the new value, and removes the siblings that the writer had seen.
 func (k *loadKey) put(value string, seen []harness.Sibling, tokens *uint64) {
 	kept := make([]harness.Sibling, 0, len(k.siblings)+1)
 	for _, s := range k.siblings {
@@ -118,7 +118,7 @@ func (k *loadKey) put(value string, seen []harness.Sibling, tokens *uint64) {
 	k.token = strconv.AppendUint(nil, *tokens, 36)
 }
 
-// cpu is what this process has used of the processors.
+// cpu returns the CPU time that this process has used.
 func cpu() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -127,7 +127,7 @@ func cpu() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// peak is the most memory that this process ever had, in bytes.
+// peak returns the peak resident memory of this process, in bytes.
 func peak(t *testing.T) float64 {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -145,14 +145,14 @@ func figure(name string, value float64, unit string) {
 	fmt.Printf("figure %s %.4g %s\n", name, value, unit)
 }
 
-// defaultSet is what a workload of siblings is judged by.
+// defaultSet returns the checkers that a workload with siblings uses.
 func defaultSet() []harness.Checker {
 	return Under(Claims{Mode: WriteBack}, LostWrites(), Convergence(), Copies(), Sanity(),
 		Recency(), Sessions(), MVR(), Siblings())
 }
 
-// judgeLoad streams a load through the default set.
-func judgeLoad(t *testing.T, l load) (wall, used time.Duration) {
+// checkLoad streams a generated history through defaultSet, and returns the wall and CPU time.
+func checkLoad(t *testing.T, l load) (wall, used time.Duration) {
 	t.Helper()
 	s, err := NewStream(defaultSet()...)
 	if err != nil {
@@ -170,8 +170,8 @@ func judgeLoad(t *testing.T, l load) (wall, used time.Duration) {
 	return time.Since(began), cpu() - before
 }
 
-// TestBench prints how fast histories are judged, with what making them takes included.
-// It runs in a process of its own: make bench-check.
+// TestBench prints how fast histories are checked, including the time to generate them. It needs a
+// process of its own: make bench-check.
 func TestBench(t *testing.T) {
 	part := os.Getenv("CARTWHEEL_BENCH_CHECK")
 	ops, _ := strconv.Atoi(os.Getenv("CARTWHEEL_BENCH_OPS"))
@@ -183,16 +183,16 @@ func TestBench(t *testing.T) {
 		if ops > 0 {
 			l.ops = ops
 		}
-		wall, used := judgeLoad(t, l)
+		wall, used := checkLoad(t, l)
 		figure("check_10m_seconds", wall.Seconds(), "s")
 		figure("check_10m_cpu_seconds", used.Seconds(), "s")
 		figure("check_10m_peak_memory", peak(t)/1e9, "GB")
 		figure("check_ops_per_second", float64(l.ops)/wall.Seconds(), "1/s")
 	case "hot":
-		wall, used := judgeLoad(t, load{ops: 100_000, keys: 1, clients: 50, seed: 2})
+		wall, used := checkLoad(t, load{ops: 100_000, keys: 1, clients: 50, seed: 2})
 		figure("check_hot_key_seconds", wall.Seconds(), "s")
 		figure("check_hot_key_cpu_seconds", used.Seconds(), "s")
-		wall, used = judgeLoad(t, load{ops: 100_000, keys: 1, clients: 50, blind: 0.05, seed: 2})
+		wall, used = checkLoad(t, load{ops: 100_000, keys: 1, clients: 50, blind: 0.05, seed: 2})
 		figure("check_hot_key_blind_seconds", wall.Seconds(), "s")
 		figure("check_hot_key_blind_cpu_seconds", used.Seconds(), "s")
 		figure("check_hot_key_peak_memory", peak(t)/1e9, "GB")
@@ -214,7 +214,7 @@ func TestBench(t *testing.T) {
 	}
 }
 
-// benchZones judges one history of registers by zones and by Porcupine.
+// benchZones times the zone checker and Porcupine on the same register history.
 func benchZones(t *testing.T) {
 	var h []harness.Op
 	for op := range (load{ops: 1_000_000, keys: 1_000, clients: 50, seed: 4}).lines() {
@@ -222,7 +222,8 @@ func benchZones(t *testing.T) {
 			continue
 		}
 		if op.F == harness.Get && op.Kind == harness.OK && len(op.Siblings) > 0 {
-			op.Siblings = op.Siblings[len(op.Siblings)-1:] // the last write wins: a register
+			// Last write wins, which makes it a register.
+			op.Siblings = op.Siblings[len(op.Siblings)-1:]
 		}
 		h = append(h, op)
 	}

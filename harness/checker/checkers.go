@@ -113,7 +113,8 @@ type Search = register.Search
 // A SearchStep is an operation on a register.
 type SearchStep = register.SearchStep
 
-// An Answer says whether the operations can be ordered, or why that is not known.
+// An Answer is the result of a search: whether the operations are linearizable, or why that is
+// unknown.
 type Answer = register.Answer
 
 // A Searcher runs a search elsewhere, such as in a child process: [register.Searcher].

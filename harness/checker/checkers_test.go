@@ -28,7 +28,7 @@ func allCheckers() []harness.Checker {
 	return all
 }
 
-func TestACheckThatIsCutShortIsUnknown(t *testing.T) {
+func TestCanceledCheckIsUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
 	h := checkertest.Simulate(1, checkertest.Correct)
@@ -40,7 +40,7 @@ func TestACheckThatIsCutShortIsUnknown(t *testing.T) {
 	}
 }
 
-func TestNothingToJudgeIsUnknown(t *testing.T) {
+func TestEmptyHistoryIsUnknown(t *testing.T) {
 	for _, c := range allCheckers() {
 		if f := c.Check(t.Context(), nil); f.Verdict != harness.Unknown || f.Summary == "" ||
 			f.Checker != c.Name() {
@@ -49,7 +49,7 @@ func TestNothingToJudgeIsUnknown(t *testing.T) {
 	}
 }
 
-func TestValuesThatAreNotUniqueAreUnknown(t *testing.T) {
+func TestDuplicateValuesGiveUnknown(t *testing.T) {
 	h := checkertest.History(t, "0 put x a ok sees=a token=A\n1 get x ok sees=a")
 	again := slices.Concat(h, h[:2])
 	for i := range again {
@@ -63,7 +63,7 @@ func TestValuesThatAreNotUniqueAreUnknown(t *testing.T) {
 	}
 }
 
-func TestFindingsAreDeterministicAndTheHistoryIsLeftAlone(t *testing.T) {
+func TestChecksAreDeterministicAndDoNotModifyHistory(t *testing.T) {
 	for _, b := range []checkertest.Bug{
 		checkertest.Correct, checkertest.LastWins, checkertest.NoPruning,
 		checkertest.NoAntiEntropy,
@@ -111,16 +111,16 @@ func stories(f harness.Finding) []string {
 	return out
 }
 
-// TestEveryBugIsCaught plants a bug and wants the checker that is made for it to name it,
-// in at least half of the runs; a resurrection in some, since it takes a key whose last
-// word is a delete.
+// TestEveryBugIsCaught seeds bugs in a simulated store. The matching checker must report each in
+// at least half of the runs. Resurrections are rarer, because they need a key whose last write is
+// a delete.
 func TestEveryBugIsCaught(t *testing.T) {
 	const runs = 40
 	for _, c := range []struct {
 		bug     checkertest.Bug
 		checker harness.Checker
 		kind    string
-		least   int // runs
+		least   int // minimum number of runs that must report it
 	}{
 		{checkertest.NoPruning, Sanity(), FalseSibling, runs / 2},
 		{checkertest.NoContext, Sanity(), FalseSibling, runs / 2},
@@ -144,7 +144,8 @@ func TestEveryBugIsCaught(t *testing.T) {
 					func(a harness.Anomaly) bool {
 						return a.Kind == c.kind
 					}) {
-					t.Fatalf("seed %d: %d counted, but told: %+v", seed, f.Counts[c.kind],
+					t.Fatalf("seed %d: %d counted, but the examples are: %+v",
+						seed, f.Counts[c.kind],
 						f.Anomalies)
 				}
 				for _, a := range f.Anomalies {
@@ -160,9 +161,8 @@ func TestEveryBugIsCaught(t *testing.T) {
 	}
 }
 
-// TestKeysAreJudgedIndependently is a law: what is found in a history is what is found
-// in its keys one by one.
-func TestKeysAreJudgedIndependently(t *testing.T) {
+// The anomaly counts of a history equal the sum of the counts of its single-key histories.
+func TestKeysAreCheckedIndependently(t *testing.T) {
 	for seed := range uint64(10) {
 		for _, b := range []checkertest.Bug{
 			checkertest.NoPruning, checkertest.Forgets, checkertest.NoAntiEntropy,
@@ -187,9 +187,9 @@ func TestKeysAreJudgedIndependently(t *testing.T) {
 	}
 }
 
-// TestCheckersTogetherFindWhatEachFindsAlone also runs them side by side, several
-// histories at a time, for the race detector.
-func TestCheckersTogetherFindWhatEachFindsAlone(t *testing.T) {
+// The checkers run concurrently on several histories, so that the race detector covers the shared
+// index.
+func TestSharedIndexGivesSameFindings(t *testing.T) {
 	alone := []harness.Checker{Sanity(), Siblings(), Convergence(), LostWrites(), Elements()}
 	together := ShareIndex(alone...)
 	var wg sync.WaitGroup

@@ -15,31 +15,33 @@ const (
 	Strict    Mode = "strict"     // R+W > N, and only the key's owners count
 	Weak      Mode = "weak"       // R+W <= N, only owners count
 	Sloppy    Mode = "sloppy"     // fallback nodes count (section 4.6 of the paper); the usual mode
-	LWW       Mode = "lww"        // the last write wins: concurrent writes are thrown away
+	LWW       Mode = "lww"        // last write wins: concurrent writes are discarded
 )
 
-// Modes lists them in the order of the table.
+// Modes lists all modes, in the order of the columns of docs/GUARANTEES.md.
 var Modes = []Mode{WriteBack, Strict, Weak, Sloppy, LWW}
 
 // Claims are the guarantees that a workload checks for a store in a mode. The zero Claims are those
 // of sloppy quorums, which a Dynamo-style store gives under any request options.
 type Claims struct {
 	Mode     Mode
-	Sessions bool // clients keep what they have seen and ask again until they see that much
-	Repeats  bool // clients make a put again while its outcome is unknown
+	Sessions bool // clients retry a read until it includes all that they have seen
+	Repeats  bool // clients retry a put whose outcome is unknown
 	// Uncompared is set if nodes run no anti-entropy. A write whose coordinator failed midway, or
 	// whose hint was lost with a disk, may then stay on only some replicas, because no node knows
 	// which ones lack it.
 	Uncompared bool
-	// tombstones are collected: a delete that all replicas have heard of may leave nothing
+	// Collects is set if the store garbage-collects tombstones. A delete that has reached all
+	// replicas may then leave no trace.
 	Collects bool
-	// The store may store a write twice whose outcome is unknown. Such a write may be shown twice,
-	// or beside its successor, which has replaced only one of the two.
+	// Doubles is set if the store may apply an indeterminate write twice. A read may then return
+	// that write twice, or return it together with its successor, which replaced only one of the
+	// two copies.
 	Doubles bool
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
 
-	all bool // every row of the table, guaranteed or not: to see the explanations
+	all bool // treat every anomaly as a violation, so that tests see the explanations
 }
 
 // ClaimsOf returns the claims for requests to a store with the given number of replicas per key.
@@ -87,7 +89,7 @@ func Under(c Claims, checkers ...harness.Checker) []harness.Checker {
 	return out
 }
 
-// A claimant asserts what is claimed.
+// A claimant is a checker that can be told which guarantees to enforce.
 type claimant interface {
 	Under(finding.Terms) harness.Checker
 }

@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness/history"
 )
 
-// TestEveryAnomalyHasACore: what is left of a history is valid as a history, no larger than it
-// was, and the checker finds the same anomaly in it.
-func TestEveryAnomalyHasACore(t *testing.T) {
+// The minimal counterexample (core) of every anomaly must be a valid history, no larger than the
+// original, in which the checker finds the same anomaly.
+func TestEveryAnomalyHasMinimalCounterexample(t *testing.T) {
 	anomalies, before, after := 0, 0, 0
 	datadriven.Walk(t, "testdata/litmus", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -33,7 +33,7 @@ func TestEveryAnomalyHasACore(t *testing.T) {
 				}
 				c := Under(claims, checkerNamed(t, arg.Key))[0]
 				if _, ok := c.(harness.Briefed); ok || arg.Key == "progress" {
-					break // what it finds takes more than operations, and a core has no more
+					break // these checkers need more than the operations that a core contains
 				}
 				f := c.Check(t.Context(), h)
 				if f.Verdict != harness.Invalid {
@@ -45,7 +45,7 @@ func TestEveryAnomalyHasACore(t *testing.T) {
 						return !slices.Contains(left, op.Index)
 					})
 					if err := history.Validate(small); err != nil {
-						t.Errorf("%s: %s: the core of %s is no history: %v", d.Pos, c.Name(),
+						t.Errorf("%s: %s: the core of %s is invalid: %v", d.Pos, c.Name(),
 							a.Kind, err)
 					}
 					again := c.Check(t.Context(), small)
@@ -67,15 +67,15 @@ func TestEveryAnomalyHasACore(t *testing.T) {
 	t.Logf("%d anomalies: %d lines, %d in cores", anomalies, before, after)
 }
 
-// A core must not fail only because it lacks the write that a compare-and-set depends on.
-func TestACoreExplainsItsCompareAndSets(t *testing.T) {
+// A core must not be invalid merely because it omits the write that a compare-and-set depends on.
+func TestCounterexampleKeepsWritesThatCASNeeds(t *testing.T) {
 	m, err := ModelNamed("cas-register")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		name, history string
-		want          []int // invocations
+		want          []int // indexes of the invocations in the core
 	}{
 		{"a stale read", `
 			0 put x z ok

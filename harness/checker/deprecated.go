@@ -32,12 +32,12 @@ func Served(c harness.Checker) harness.Checker { return WithFinalReads(c) }
 // Deprecated: use [OnlyFinalReads].
 func InTheEnd(c harness.Checker) harness.Checker { return OnlyFinalReads(c) }
 
-// Collected is a delete whose tombstone was seen and is on no replica any more.
+// Collected is the event that a delete's tombstone was observed and later garbage-collected.
 //
 // Deprecated: use [TombstoneCollected].
 func Collected() harness.Event { return TombstoneCollected() }
 
-// Anew is a write to a key whose tombstone had been collected.
+// Anew is the event that a key was written after its tombstone had been garbage-collected.
 //
 // Deprecated: use [WrittenAfterCollection].
 func Anew() harness.Event { return WrittenAfterCollection() }

@@ -1,14 +1,15 @@
 // Package checker checks histories. It lists the checkers, and decides from a store's claims which
 // anomalies violate a guarantee. Other code imports this package rather than its subpackages.
 //
-// The checkers are in packages below, by the question that they ask:
+// The checkers are in subpackages, grouped by the question that they ask. The documentation of
+// each has a worked example.
 //
-//   - causality: does an answer agree with what its client and the writers could know?
-//   - replica: what has the store kept at the end?
+//   - causality: is a response consistent with what its client and the writers had seen?
+//   - replica: what do the replicas hold at the end?
 //   - register: did a key behave like one variable?
 //   - datatype: do sets, lists, counters and carts hold what was added?
-//   - availability: was every request served that had to be?
-//   - event: did the run contain what makes its verdict worth something?
+//   - availability: did the store serve every request that it had to serve?
+//   - event: did the run exercise the behavior that it is meant to test?
 //
 // They share four packages: index groups the history by key, timeline tracks the faults, finding
 // collects anomalies, and story formats their explanations.
@@ -27,21 +28,21 @@
 //
 // An acknowledged write must survive. An indeterminate write may take effect at any later time, or
 // never. Checkers take histories that history.Validate accepts. They keep no state, use a fixed
-// random seed, and read no clock except for the deadline of their context. A check that was
-// interrupted is unknown, and so is one that had nothing to check.
+// random seed, and read no clock except for the deadline of their context. The verdict is unknown
+// if a check was interrupted or had nothing to check.
 //
 // # How to add a checker
 //
-//  1. Write one file in the package that asks its question: the kinds of anomalies as constants,
-//     and a function that returns the checker. [index.NewChecker] makes one that checks an index,
-//     [finding.NewChecker] one that reads the lines.
-//  2. Add a line to the table in table.go: its name, the models that it belongs to, that function,
-//     and what a history must hold.
+//  1. Write one file in the subpackage that fits: the kinds of anomalies as constants, and a
+//     function that returns the checker. Use [index.NewChecker] if it needs the index,
+//     and [finding.NewChecker] if it reads the history directly.
+//  2. Add a row to the table in table.go: the checker's name, the models that it belongs to, that
+//     function, and what a history must contain.
 //  3. Add litmus histories to testdata/litmus: a valid one, and one for each kind of anomaly, each
-//     below a sentence that says why. 'make golden' writes the verdicts; read them. litmus_test.go
-//     fails as long as one is missing, or the checker's line in docs/CHECKERS.md.
+//     with a comment that explains its verdict. 'make golden' writes the verdicts; review them.
+//     litmus_test.go fails until these exist and docs/CHECKERS.md has a line for the checker.
 //  4. Export its function in checkers.go and its kinds in kinds.go, and add it to the Checkers of
 //     the workloads that it should check, for example in workloads/cart/workload.go. If the store
-//     guarantees the property only in some modes, promises.go gets a row. Without one every anomaly
-//     makes a run invalid.
+//     guarantees the property only in some modes, add a row to promises.go. Without a row, every
+//     anomaly makes a run invalid.
 package checker

@@ -5,34 +5,38 @@ import (
 	"cartwheel/harness/checker/event"
 )
 
-// Hinted is a write that a fallback node stored for an unreachable owner.
+// Hinted is the event that a fallback node stored a write for an unreachable owner.
 func Hinted() harness.Event { return event.Hinted() }
 
-// CutOff is a request that got no response because the client was partitioned from the node.
+// CutOff is the event that a request got no response because the client was partitioned from the
+// node.
 func CutOff() harness.Event { return event.CutOff() }
 
-// SiblingsMerged is an acknowledged put whose context covered two live siblings or more.
+// SiblingsMerged is the event that an acknowledged put replaced two or more live siblings.
 func SiblingsMerged() harness.Event { return event.SiblingsMerged() }
 
-// MinorityAck is a write that only the smaller side of a partition took and acknowledged.
+// MinorityAck is the event that the smaller side of a partition stored and acknowledged a write on
+// its own.
 func MinorityAck() harness.Event { return event.MinorityAck() }
 
-// Repaired is a replica that was updated by read repair.
+// Repaired is the event that read repair updated a replica.
 func Repaired() harness.Event { return event.Repaired() }
 
-// StaleRead is a get that lacks a write acknowledged before it was called.
+// StaleRead is the event that a get missed a write that was acknowledged before the get began.
 func StaleRead() harness.Event { return event.StaleRead() }
 
-// Branched is a get that showed two live siblings or more.
+// Branched is the event that a get returned two or more live siblings.
 func Branched() harness.Event { return event.Branched() }
 
-// Forwarded is a write that the contacted node forwarded to another coordinator.
+// Forwarded is the event that the contacted node forwarded a write to another coordinator.
 func Forwarded() harness.Event { return event.Forwarded() }
 
-// TombstoneCollected is a delete whose tombstone was seen and is on no replica any more.
+// TombstoneCollected is the event that a delete's tombstone was observed and later
+// garbage-collected.
 func TombstoneCollected() harness.Event { return event.TombstoneCollected() }
 
-// WrittenAfterCollection is a write to a key whose tombstone had been collected.
+// WrittenAfterCollection is the event that a key was written after its tombstone had been
+// garbage-collected.
 func WrittenAfterCollection() harness.Event { return event.WrittenAfterCollection() }
 
 // KeepsApart reports whether a plan keeps some nodes from communicating: [event.KeepsApart].

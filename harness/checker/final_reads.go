@@ -19,13 +19,13 @@ func OnlyFinalReads(c harness.Checker) harness.Checker {
 
 type finalReads struct {
 	harness.Checker
-	only bool // only what is read in the end counts
+	only bool // ignore all gets but the final reads
 	last bool // only each node's last final read of a key counts
 }
 
 func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	client := 0
-	last := make(map[string]int) // the last answer of each node for each key: where it is
+	last := make(map[string]int) // position of each node's last read of each key
 	for i, op := range h {
 		client = max(client, op.Process+1)
 		if op.F == harness.ReplicaRead {
@@ -42,10 +42,10 @@ func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 			if s.last && last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] != i {
 				continue
 			}
-			// one after the other: one process does them
+			// The final reads are sequential, so they can all belong to one new process.
 			op.F, op.Process, op.State = harness.Get, client, ""
 			if op.Kind == harness.Info {
-				op.Kind = harness.Fail // of a read they are the same
+				op.Kind = harness.Fail // a read has no effect, so indeterminate equals failed
 			}
 		case s.only && op.Process >= 0 && op.F == harness.Get:
 			continue
@@ -55,7 +55,7 @@ func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return s.Checker.Check(ctx, out)
 }
 
-// stage tells an invocation from a completion.
+// stage distinguishes invocations from completions, for use in map keys.
 func stage(op harness.Op) string {
 	if op.Kind == harness.Invoke {
 		return "begun"

@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness/checker/checkertest"
 )
 
-func TestModelsSeeALossThatOnlyTheFinalReadsShow(t *testing.T) {
+func TestModelsDetectLossInFinalReads(t *testing.T) {
 	for name, kept := range map[string]string{
 		"register": "1", "counter": "1", "set": `{"items":["1"]}`, "list-append": `{"items":["1"]}`,
 	} {
@@ -22,7 +22,7 @@ func TestModelsSeeALossThatOnlyTheFinalReadsShow(t *testing.T) {
 					h[i].Siblings = []harness.Sibling{{Value: kept}}
 				}
 			}
-			if f := judging(name)[0].Check(t.Context(), h); f.Verdict != want {
+			if f := checkersOf(name)[0].Check(t.Context(), h); f.Verdict != want {
 				t.Errorf("%s: got %s, want %s: %s", name, f.Verdict, want, f.Summary)
 			}
 		}

@@ -34,7 +34,7 @@ table, which is generated from their code (` + "`harness/checker/promises.go`" +
 
 `
 
-// TestGuaranteesGolden holds docs/GUARANTEES.md to the table; -rewrite writes it.
+// TestGuaranteesGolden compares docs/GUARANTEES.md with the table; -rewrite regenerates the file.
 func TestGuaranteesGolden(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(guaranteesHead)
@@ -76,7 +76,7 @@ func TestGuaranteesGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != b.String() {
-		t.Errorf("%s is not what the table says: run 'make golden' and read the difference",
+		t.Errorf("%s is out of date: run 'make golden' and review the diff",
 			guaranteesFile)
 	}
 }
@@ -91,9 +91,9 @@ func (p promise) in(m Mode) string {
 	return "measured"
 }
 
-// TestTheTableIsSound: every row names a checker that there is, every kind is in one row,
-// and a mode promises whatever a weaker one does.
-func TestTheTableIsSound(t *testing.T) {
+// Every row names an existing checker, every kind of anomaly is in one row only, and a mode
+// guarantees all that a weaker mode does.
+func TestGuaranteeTableIsConsistent(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, p := range promises {
 		if _, err := Named(p.checker); err != nil {

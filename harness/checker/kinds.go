@@ -8,9 +8,9 @@ import (
 	"cartwheel/harness/checker/replica"
 )
 
-// Kinds of anomalies. Each is explained where its checker is.
+// Kinds of anomalies. Each is documented in the package of its checker.
 const (
-	// What answers show and know of.
+	// Anomalies of responses and their causal history.
 	Phantom           = causality.Phantom
 	FailedVisible     = causality.FailedVisible
 	Future            = causality.Future
@@ -29,7 +29,7 @@ const (
 	IncomparableReads = causality.IncomparableReads
 	Inversion         = causality.Inversion
 
-	// What replicas keep.
+	// Anomalies of the replicas' final state.
 	Divergent      = replica.Divergent
 	MissingReplica = replica.MissingReplica
 	StaleReplica   = replica.StaleReplica
@@ -57,7 +57,7 @@ const (
 	CountBehind        = datatype.CountBehind
 	LostCount          = datatype.LostCount
 
-	// Requests.
+	// Availability and routing of requests.
 	Unavailable  = availability.Unavailable
 	AckedShort   = availability.AckedShort
 	Misrouted    = availability.Misrouted

@@ -20,10 +20,9 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// TestEveryRuleHasItsLitmus: the corpus finds each kind of anomaly in some history, has a
-// valid history for each checker, and gives a reason with each history; docs/CHECKERS.md
-// has a line for each checker.
-func TestEveryRuleHasItsLitmus(t *testing.T) {
+// The litmus files must contain an example of each kind of anomaly, a valid history for each
+// checker, and a comment above each history. docs/CHECKERS.md must have a line for each checker.
+func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 	files, err := filepath.Glob("testdata/litmus/*")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
@@ -37,13 +36,13 @@ func TestEveryRuleHasItsLitmus(t *testing.T) {
 		corpus += "\n" + string(b)
 		for i, part := range strings.Split(string(b), "\n\n") {
 			if !strings.HasPrefix(part, "#") && !strings.HasPrefix(part, "events") {
-				t.Errorf("%s, part %d: no sentence says why\n%s", name, i+1, part)
+				t.Errorf("%s, part %d: no comment explains the history\n%s", name, i+1, part)
 			}
 		}
 	}
 	kinds := kindsOfAnomalies(t)
 	for _, p := range promises {
-		kinds = append(kinds, p.kinds...) // those that nodes find in themselves
+		kinds = append(kinds, p.kinds...) // adds the kinds that node audits report
 	}
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
@@ -65,12 +64,12 @@ func TestEveryRuleHasItsLitmus(t *testing.T) {
 	}
 }
 
-// kindsOfAnomalies lists the constants of the packages that checkers are in.
+// kindsOfAnomalies collects the exported string constants of the checker packages.
 func kindsOfAnomalies(t *testing.T) (kinds []string) {
 	t.Helper()
 	others := []string{
 		Increment, Decrement, // actions
-		StaleSet, // of FreshSet, which has no name in the table
+		StaleSet, // reported by FreshSet, which is not in the table
 	}
 	files, err := filepath.Glob("*/*.go")
 	if err != nil {
@@ -117,13 +116,13 @@ func checkerNamed(t testing.TB, name string) harness.Checker {
 	return c
 }
 
-// scriptOptions are what stands beside the checkers' names in a script.
+// scriptOptions are the arguments of a check command that are not checker names.
 var scriptOptions = []string{
 	"figures", "mode", "clients-retry", "told", "asked", "strict", "world",
 	"collects", "uncompared", "through-nodes", "routed", "doubles",
 }
 
-// TestLitmusScripts judges small histories, one a rule, each with the reason for its verdict.
+// TestLitmusScripts checks the small histories in testdata/litmus. Each illustrates one rule.
 func TestLitmusScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/litmus", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -165,8 +164,8 @@ func TestLitmusScripts(t *testing.T) {
 	})
 }
 
-// planned reads what a run set out to do: asked=2 is R and W, of n1 to n5; strict quorums or not;
-// in a world.
+// planned builds a plan with nodes n1 to n5 from a script's arguments: asked=2 sets R and W,
+// strict selects strict quorums, and world names the backend.
 func planned(t *testing.T, d *datadriven.TestData) harness.Plan {
 	p := harness.Plan{World: "sim"}
 	for i := range 5 {

@@ -32,7 +32,7 @@ var functions = map[string][]string{
 	"cart":              {harness.Get, harness.Put, harness.Delete},
 }
 
-// Models lists what [ModelNamed] knows.
+// Models returns all models that [ModelNamed] accepts.
 func Models() []Model {
 	models := []Model{
 		{Name: "register", Doc: "keys are linearizable registers; values may repeat"},
@@ -69,16 +69,16 @@ func Models() []Model {
 	for i := range models {
 		name := models[i].Name
 		models[i].Functions = functions[name]
-		models[i].Checkers = func() []harness.Checker { return judging(name) }
+		models[i].Checkers = func() []harness.Checker { return checkersOf(name) }
 	}
 	return models
 }
 
-// judging returns the checkers that the table names for a model, with one index for all.
-func judging(model string) []harness.Checker {
+// checkersOf returns the checkers that the table lists for a model. They share one index.
+func checkersOf(model string) []harness.Checker {
 	claims := Claims{ThroughNodes: true}
 	if model == "2-atomic-register" {
-		claims.Mode = Strict // which guarantees it
+		claims.Mode = Strict // this mode guarantees 2-atomicity
 	}
 	var all []harness.Checker
 	for _, r := range table {
@@ -86,7 +86,8 @@ func judging(model string) []harness.Checker {
 			all = append(all, r.build())
 		}
 	}
-	// These know only gets, and would miss a loss that only the final reads show.
+	// These models' checkers read only gets, so they would miss a loss that appears only in the
+	// final reads.
 	switch model {
 	case "register", "cas-register", "set", "counter", "list-append":
 		all[0] = finalReads{Checker: all[0], last: true}
@@ -94,7 +95,7 @@ func judging(model string) []harness.Checker {
 	return ShareIndex(Under(claims, all...)...)
 }
 
-// maelstrom has the models of Maelstrom's workloads.
+// maelstrom maps the names of Maelstrom's workloads to models.
 var maelstrom = map[string]string{
 	"broadcast": "set", "g-set": "set", "lin-kv": "cas-register",
 	"g-counter": "eventual-counter", "pn-counter": "eventual-counter",

@@ -12,7 +12,7 @@ import (
 // acknowledged write were lost with their disks. Reads cannot return such a write, and no store
 // guarantees to survive that.
 func Outliving(c harness.Checker) harness.Checker {
-	if a, ok := c.(among); ok { // only its own keys decide whether anything is left to check
+	if a, ok := c.(among); ok { // decide by the wrapped checker's keys whether any read remains
 		a.Checker = outliving{a.Checker}
 		return a
 	}
@@ -48,5 +48,5 @@ func (o outliving) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return alone(o.Checker).Check(ctx, left)
 }
 
-// Alone is the checker with an index of its own, see [ShareIndex].
+// Alone returns a copy of the checker that builds its own index; see [ShareIndex].
 func (o outliving) Alone() harness.Checker { return outliving{alone(o.Checker)} }

@@ -4,28 +4,28 @@ import (
 	"cartwheel/harness"
 )
 
-// A promise is a row of the table: what a store may be held to, in which modes.
+// A promise is one row of the table of guarantees: a property, and the modes that guarantee it.
 type promise struct {
-	property   string // the property, in a clause
-	checker    string // who looks
+	property   string // description for docs/GUARANTEES.md
+	checker    string // name of the checker that checks it
 	kinds      []string
 	modes      map[Mode]bool
-	sessions   bool   // clients with sessions see to it in every mode
-	unrepeated bool   // only where clients make every write once
-	note       string // why not, or on what condition
+	sessions   bool   // guaranteed in every mode to clients that use sessions
+	unrepeated bool   // guaranteed only if clients never retry a write
+	note       string // conditions of the guarantee, or why it does not hold
 }
 
 var (
 	allModes = map[Mode]bool{WriteBack: true, Strict: true, Weak: true, Sloppy: true, LWW: true}
-	// all that keep concurrent writes
+	// siblingModes are the modes that keep concurrent writes.
 	siblingModes  = map[Mode]bool{WriteBack: true, Strict: true, Weak: true, Sloppy: true}
 	strictModes   = map[Mode]bool{WriteBack: true, Strict: true}
 	writeBackOnly = map[Mode]bool{WriteBack: true}
 )
 
-// promises is the table from which docs/GUARANTEES.md is made and by which every checker
-// decides what to assert. The reasons are those of section 4 of the paper, of Bailis and
-// others (PBS, 2012) and of Attiya, Bar-Noy and Dolev (1995) for writing back.
+// promises is the table of guarantees. It decides which anomalies are violations, and
+// docs/GUARANTEES.md is generated from it. Sources: section 4 of the Dynamo paper, Bailis and
+// others (PBS, 2012), and Attiya, Bar-Noy and Dolev (1995) for write-back reads.
 var promises = []promise{
 	{
 		property: "a read returns only values written before it, and none whose write definitely failed",

@@ -16,9 +16,9 @@ func streamed() []harness.Checker {
 	}
 }
 
-// TestAStreamFindsWhatAWholeHistoryShows: verdicts, counts and figures are the same, and
-// what is wrong has its story.
-func TestAStreamFindsWhatAWholeHistoryShows(t *testing.T) {
+// A stream must give the same verdicts, counts and figures as a check of the whole history, and
+// must explain its anomalies.
+func TestStreamMatchesWholeHistoryCheck(t *testing.T) {
 	for seed := range uint64(10) {
 		for _, b := range []checkertest.Bug{
 			checkertest.Correct, checkertest.NoPruning, checkertest.LastWins, checkertest.Forgets,
@@ -49,8 +49,8 @@ func TestAStreamFindsWhatAWholeHistoryShows(t *testing.T) {
 	}
 }
 
-func TestAStreamTakesOnlyCheckersOfAnIndex(t *testing.T) {
+func TestStreamRejectsCheckersWithoutIndex(t *testing.T) {
 	if _, err := NewStream(Sanity(), Zones()); err == nil {
-		t.Error("zones want all operations of a key at once, and were taken")
+		t.Error("NewStream accepted Zones, which needs the whole history")
 	}
 }

@@ -27,22 +27,23 @@ func (s surviving) Check(ctx context.Context, h []harness.Op) harness.Finding {
 
 const onOldDisks = "recency on a disk that was rolled back"
 
-// rewound reports whether a node ran on an old copy of its disk. It then counts towards quorums
-// without what it has acknowledged, and cannot know that.
+// rewound reports whether a node was restarted on an old copy of its disk. Such a node has lost
+// acknowledged writes without noticing, and still counts towards quorums.
 func rewound(h []harness.Op) bool {
 	return slices.ContainsFunc(h, func(op harness.Op) bool {
 		return op.Fault != nil && op.Fault.RewindsDisk()
 	})
 }
 
-// rightClocks has a checker only measure what it finds if a fault has set clocks wrong.
+// rightClocks wraps a checker that relies on accurate clocks. If a fault skewed a clock, its
+// anomalies are only measured.
 type rightClocks struct{ harness.Checker }
 
 func (c rightClocks) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if slices.ContainsFunc(h, func(op harness.Op) bool {
 		return op.Fault != nil && op.Fault.Skew != nil
 	}) {
-		return Measured("time by wrong clocks", c.Checker).Check(ctx, h)
+		return Measured("expiry under clock skew", c.Checker).Check(ctx, h)
 	}
 	return c.Checker.Check(ctx, h)
 }

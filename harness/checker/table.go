@@ -13,15 +13,15 @@ import (
 	"cartwheel/harness/checker/replica"
 )
 
-// A row is a checker that can be asked for by name.
+// A row registers a checker under its name.
 type row struct {
 	name   string
-	models string // the models that it checks, see [Models]; workloads choose theirs by themselves
+	models string // the [Models] that use it, separated by spaces; workloads do not use this
 	build  func() harness.Checker
-	needs  string // what a history must hold for the checker to have something to check
+	needs  string // what a history must contain for the checker to apply
 }
 
-// table lists the checkers. Those of a model run in this order.
+// table lists the checkers. The checkers of a model run in this order.
 var table = []row{
 	{"register", "register cas-register", register.Register, "gets and puts or compare-and-sets"},
 	{"set", "set", datatype.Set, "adds of unique elements, and gets"},
@@ -77,5 +77,5 @@ func Named(name string) (harness.Checker, error) {
 	return nil, fmt.Errorf("no checker %q: there are %s", name, strings.Join(Names(), ", "))
 }
 
-// unclaimed checks only what every Dynamo-style store guarantees.
+// unclaimed configures a checker to enforce only what every Dynamo-style store guarantees.
 func unclaimed(c harness.Checker) harness.Checker { return Under(Claims{}, c)[0] }

@@ -14,39 +14,42 @@ import (
 
 // Kinds of anomalies that [Availability] finds.
 const (
-	// a request failed although the node that it asked could reach enough others
+	// Unavailable is a request that failed although the contacted node could reach a quorum.
 	Unavailable = "unavailable"
-	// a strict request succeeded although too few of the key's owners could be reached
+	// AckedShort is a strict request that succeeded although too few of the key's owners were
+	// reachable.
 	AckedShort = "acked-short"
-	// long after the last change, a client that routes sent a write to a node that had to forward
-	// it
+	// Misrouted is a write that had to be forwarded, although its client uses client-side routing
+	// and had time to learn the layout.
 	Misrouted = "misrouted"
-	// a node fails every request while there is no fault and the others serve
+	// OutOfService is a node that fails every request without a fault, while the other nodes work.
 	OutOfService = "out-of-service"
-	// the store calls a request wrong that was not, or cannot read what it has stored
+	// Blamed is a valid request that the store rejected as invalid, or stored data that it could
+	// not read.
 	Blamed = "blamed"
-	// a request was slow, or went around an owner, and no fault made it
+	// Detour is a request that was slow, or bypassed an owner, without a fault that explains it.
 	Detour = "detour"
 )
 
-// Availability counts how operations ended, outside of all faults and inside each. For a fault that
-// splits the nodes it also counts each side. An operation counts to every fault that it overlapped.
+// Availability counts the outcomes of operations, outside of faults and during each fault. For a
+// partition it also counts each side separately. An operation counts towards every fault that it
+// overlapped.
 //
-// Once it knows the run's plan (see [harness.Briefed]) it also judges. From the evidence of the
-// faults it works out which nodes could reach each other.
+// Once it has the run's plan (see [harness.Briefed]), it also checks the following rules. It uses
+// the faults' evidence to determine which nodes could reach each other.
 //
-//   - A sloppy quorum must serve a request whose node reaches enough others (section 4.6 of the
-//     paper), once the nodes have had the time to notice the last change.
-//   - A strict quorum must not acknowledge a write that too few owners can have taken.
-//   - A client that routes by itself must have learned the layout.
-//   - No request may be refused for what is wrong with it, because none is wrong.
-//   - Without faults the owners serve every request, and soon.
+//   - With sloppy quorums, a request must succeed if its node reaches enough others (section 4.6
+//     of the paper) and the nodes have had time to detect the last change.
+//   - With strict quorums, a request must not succeed if too few owners were reachable.
+//   - A client with client-side routing must learn the current layout.
+//   - No request may be rejected as invalid, because the workloads send only valid ones.
+//   - Without faults, the owners serve every request promptly.
 //
-// Outside of simulation a machine may be slow. There only a node that never serves counts, and the
-// rest is measured.
+// Outside of simulation, a slow machine can make requests fail. Failed requests are then only
+// measured, unless a node serves none at all.
 func Availability() harness.Checker { return checker{} }
 
-// A checker judges by the plan that it was told; the zero value counts only.
+// A checker checks requests against the run's plan. Without a plan it only counts outcomes.
 type checker struct {
 	terms finding.Terms
 	plan  *harness.Plan
@@ -56,7 +59,7 @@ const name = "availability"
 
 func (c checker) Name() string { return name }
 
-// Brief tells what the run was to be.
+// Brief returns a copy of the checker that knows the run's plan.
 func (c checker) Brief(p harness.Plan) harness.Checker {
 	c.plan = &p
 	return c
@@ -73,7 +76,7 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		if c.plan == nil || counted.Verdict != harness.Valid {
 			return counted
 		}
-		f := c.judge(ctx, h, counted.Figures)
+		f := c.checkRequests(ctx, h, counted.Figures)
 		if f.Verdict == harness.Valid {
 			f.Summary = counted.Summary + "; " + f.Summary
 		}
@@ -81,8 +84,8 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	}).Check(ctx, h)
 }
 
-// Outcomes only counts, like [Availability] without a plan. It is for third-party stores, of which
-// the harness does not know which requests they must serve.
+// Outcomes only counts outcomes, like [Availability] without a plan. Use it for third-party
+// stores, since the harness does not know which requests they must serve.
 func Outcomes() harness.Checker { return finding.NewChecker(name, count) }
 
 func count(ctx context.Context, h []harness.Op) harness.Finding {
@@ -93,8 +96,9 @@ func count(ctx context.Context, h []harness.Op) harness.Finding {
 	return harness.Finding{Verdict: harness.Valid, Summary: summary, Figures: figures}
 }
 
-// judge looks for requests that should have been served, and for those that should not.
-func (c checker) judge(ctx context.Context, h []harness.Op,
+// checkRequests reports requests that failed but had to succeed, and those that succeeded but had
+// to fail.
+func (c checker) checkRequests(ctx context.Context, h []harness.Op,
 	figures map[string]float64,
 ) harness.Finding {
 	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted,
@@ -105,7 +109,7 @@ func (c checker) judge(ctx context.Context, h []harness.Op,
 			break
 		}
 		if r := newRequest(h, p); r.inv.Process >= 0 {
-			j.judge(r, found)
+			j.check(r, found)
 		}
 	}
 	j.findOutOfService(found)
@@ -145,7 +149,8 @@ func (o outcomes) into(figures map[string]float64, name string) {
 	figures["available/"+name] = o.share()
 }
 
-// countOutcomes counts how operations ended.
+// countOutcomes counts ok, failed and indeterminate operations, by fault and by side of a
+// partition.
 func countOutcomes(
 	ctx context.Context,
 	h []harness.Op,

@@ -17,7 +17,8 @@ import (
 
 // A request is one operation of a client.
 type request struct {
-	inv, done harness.Op // without a completion, done is indeterminate and never ended
+	// If the request never completed, done is a synthetic indeterminate completion.
+	inv, done harness.Op
 }
 
 func newRequest(h []harness.Op, p history.Pair) request {
@@ -31,14 +32,14 @@ func newRequest(h []harness.Op, p history.Pair) request {
 	return r
 }
 
-// A model is what a store owes to the clients of one run.
+// A model decides which requests of a run the store must serve.
 type model struct {
 	plan     harness.Plan
 	timeline *timeline.Timeline
-	owners   map[string][]harness.NodeID // by key; nil if members have changed
-	// by context: the last answer so far that gave it
+	owners   map[string][]harness.NodeID // by key; nil if the membership changed
+	// For each context, the latest response so far that returned it.
 	issued map[string]issuedContext
-	// by fault of a disk: when the first write failed that may have discovered it
+	// For each disk fault, the time of the first failed write, which may have revealed the fault.
 	firstFailures map[string]time.Duration
 	whileHealthy  map[harness.NodeID]*healthyOutcomes
 	opened        map[int]time.Duration // by process: when its first request began
@@ -46,15 +47,15 @@ type model struct {
 	seen, owed, unserved int
 }
 
-// An issuedContext is the answer that gave a client a context.
+// An issuedContext describes the response that returned a context.
 type issuedContext struct {
 	key  string
 	node harness.NodeID
-	from time.Duration // when its request was called
-	till time.Duration // when it came
+	from time.Duration // when the request was invoked
+	till time.Duration // when the response arrived
 }
 
-// healthyOutcomes count how requests to a node ended while there was no fault.
+// healthyOutcomes counts the outcomes of the requests to a node while no fault was active.
 type healthyOutcomes struct{ outcomes }
 
 func newModel(p harness.Plan, h []harness.Op) *model {
@@ -80,13 +81,13 @@ func newModel(p harness.Plan, h []harness.Op) *model {
 	if slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
 		return w.Fault.Kind == "membership"
 	}) {
-		m.owners = nil // those of the end need not be those of the time
+		m.owners = nil // the final owners may differ from those during the run
 	}
 	return m
 }
 
-// noteFirstFailure notes the first write that failed while a disk took no writes. Before it, no
-// node can know of the fault.
+// noteFirstFailure records the first failed write after each disk fault began. Until that write,
+// no node can have detected the fault.
 func (m *model) noteFirstFailure(op harness.Op) {
 	if !op.IsWrite() || op.Process < 0 || op.Kind == harness.Invoke || op.Kind == harness.OK {
 		return
@@ -101,18 +102,18 @@ func (m *model) noteFirstFailure(op harness.Op) {
 	}
 }
 
-// asked returns the options of a request.
-func (m *model) asked(op harness.Op) harness.Request {
+// optionsOf returns a request's own options, or else those of the plan.
+func (m *model) optionsOf(op harness.Op) harness.Request {
 	if op.Request != nil {
 		return *op.Request
 	}
 	return harness.Request{Read: m.plan.Read, Write: m.plan.Write}
 }
 
-// need returns how many nodes a request asks for, and whether only owners count. It is 0 if the
-// store decides that, or if the request has further conditions.
+// need returns a request's quorum size, and whether only owners count. The size is 0 if it is left
+// to the store's default, or if the request has further conditions.
 func (m *model) need(op harness.Op) (need int, strict bool) {
-	r, w := m.asked(op).Read, m.asked(op).Write
+	r, w := m.optionsOf(op).Read, m.optionsOf(op).Write
 	if op.IsWrite() {
 		if w.N != 0 || w.PW != 0 || w.DW != 0 || w.NodeConfirms != 0 ||
 			m.plan.Store.HintBytes != 0 {
@@ -127,21 +128,22 @@ func (m *model) need(op harness.Op) (need int, strict bool) {
 	return r.R, r.Strict
 }
 
-// mustServe reports whether a request reaches all the nodes that it needs.
+// mustServe reports whether a request can reach its quorum, and so must succeed.
 func (m *model) mustServe(op harness.Op, at *timeline.Reach) bool {
 	need, strict := m.need(op)
 	if need == 0 || !strict {
 		return need > 0 && at.MustServe(op.Node, need, op.IsWrite())
 	}
 	owners := m.owners[op.Key]
-	if !op.IsWrite() && m.asked(op).Read.Repair == "blocking" {
-		need = max(need, len(owners)-need+1) // every later read must meet one that has the result
+	if !op.IsWrite() && m.optionsOf(op).Read.Repair == "blocking" {
+		// The repaired replicas must intersect every later read quorum.
+		need = max(need, len(owners)-need+1)
 	}
 	return at.OwnersMustServe(op.Node, owners, need, op.IsWrite())
 }
 
-// judge looks at one request.
-func (m *model) judge(r request, c *finding.Collector) {
+// check applies all rules to one request.
+func (m *model) check(r request, c *finding.Collector) {
 	m.seen++
 	if _, known := m.opened[r.inv.Process]; !known {
 		m.opened[r.inv.Process] = r.inv.Time
@@ -151,31 +153,31 @@ func (m *model) judge(r request, c *finding.Collector) {
 	}
 	defer m.noteContext(r)
 	if r.done.Blamed && m.blameless(r) {
-		c.Add(Blamed, r.inv.Index, func() harness.Anomaly { return m.tellBlamed(r) })
+		c.Add(Blamed, r.inv.Index, func() harness.Anomaly { return m.explainBlamed(r) })
 	}
 	if m.plan.Store.RequestsMax > 0 {
-		return // any node may have refused it, and the history does not tell how busy they were
+		return // any node may have shed the request, and the history does not record load
 	}
 	need, strict := m.need(r.inv)
 	at := m.timeline.During(r.inv.Time, r.done.Time)
 	if m.misrouted(r) {
-		c.Add(Misrouted, r.inv.Index, func() harness.Anomaly { return m.tellMisrouted(r) })
+		c.Add(Misrouted, r.inv.Index, func() harness.Anomaly { return m.explainMisrouted(r) })
 	}
 	if how := m.detour(r, at); how != "" {
-		c.Add(Detour, r.inv.Index, func() harness.Anomaly { return m.tellDetour(r, how) })
+		c.Add(Detour, r.inv.Index, func() harness.Anomaly { return m.explainDetour(r, how) })
 	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {
-		return // it need not have asked the node that it names
+		return // the client may have contacted a node other than the recorded one
 	}
 	owners := m.owners[r.inv.Key]
 	if strict && r.done.Kind == harness.OK && need > 0 && len(owners) > 0 {
 		if most := at.MostOwners(r.inv.Node, owners); most < need {
 			c.Add(AckedShort, most-need, func() harness.Anomaly {
-				return m.tellShort(r, owners, most, need)
+				return m.explainShort(r, owners, most, need)
 			})
 		}
 	}
-	if at.Uncertain || m.asked(r.inv).MayBeFull || !m.decidable(r, at) {
+	if at.Uncertain || m.optionsOf(r.inv).MayBeFull || !m.decidable(r, at) {
 		return
 	}
 	if at == m.timeline.Healthy {
@@ -189,12 +191,13 @@ func (m *model) judge(r request, c *finding.Collector) {
 	}
 	m.unserved++
 	if harness.Simulated(m.plan.World) {
-		c.Add(Unavailable, r.inv.Index, func() harness.Anomaly { return m.tellUnserved(r, at) })
+		c.Add(Unavailable, r.inv.Index, func() harness.Anomaly { return m.explainUnserved(r, at) })
 	}
 }
 
-// blameless reports whether neither the client nor a disk can be the cause of an error that calls
-// something wrong. Some workloads mix contexts up on purpose.
+// blameless reports whether the store had no valid reason to reject the request as invalid or to
+// report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
+// mix up contexts on purpose.
 func (m *model) blameless(r request) bool {
 	if of, known := m.issued[string(r.inv.Context)]; len(r.inv.Context) > 0 &&
 		(!known || of.key != r.inv.Key) {
@@ -205,24 +208,25 @@ func (m *model) blameless(r request) bool {
 	})
 }
 
-// learnsLayout is how long a client that routes may use an old layout. It fetches the layout every
-// ten seconds (section 6.4 of the paper).
+// learnsLayout is how long a client with client-side routing may use an old layout. It fetches the
+// layout every ten seconds (section 6.4 of the paper).
 const learnsLayout = 12 * time.Second
 
-// misrouted reports whether a client that routes sent its write to a wrong node, although it had
-// the time to learn the layout and no fault kept it from the right node.
+// misrouted reports whether a client with client-side routing sent a write to the wrong node,
+// although it had time to learn the layout and no fault was active.
 func (m *model) misrouted(r request) bool {
 	knows := learnsLayout
-	if harness.Simulated(m.plan.World) { // it asks for the layout beside its first request
+	if harness.Simulated(m.plan.World) { // it fetches the layout during its first request
 		knows = m.opened[r.inv.Process] + calmTakes
 	}
 	return m.plan.Store.Routed && r.done.Meta != nil && r.done.Meta.Forwarded &&
-		r.inv.Time >= knows && m.asked(r.inv).Write.N == 0 && // a client routes to any owner
+		// With a smaller N, the client may pick a non-owner.
+		r.inv.Time >= knows && m.optionsOf(r.inv).Write.N == 0 &&
 		m.timeline.FaultFree(r.inv.Time-learnsLayout, r.done.Time)
 }
 
-// decidable reports whether the outcome of a request says something of the store: the nodes had the
-// time to notice the last change, and the store had no reason to refuse the request's context.
+// decidable reports whether the store can be held responsible for a request's outcome: the nodes
+// had time to detect the last change, and there was no reason to reject the request's context.
 func (m *model) decidable(r request, at *timeline.Reach) bool {
 	if len(r.inv.Context) == 0 {
 		return m.timeline.Stable(r.inv.Time, r.done.Time)
@@ -237,11 +241,10 @@ func (m *model) decidable(r request, at *timeline.Reach) bool {
 	return m.mustSatisfy(r, of, at)
 }
 
-// mustSatisfy reports whether the nodes that a session's read reaches must be able to show what
-// the session has seen. That is so if the session's last answer came from one of them, and they
-// have heard only each other since before that answer's request: then all that the answer showed
-// is still among them. Such a read asks every node that may answer, so it need not wait until the
-// nodes have noticed who is silent.
+// mustSatisfy reports whether the nodes that a session's read can reach must have all that the
+// session has seen. They must if the session's last response came from one of them, and they have
+// been an isolated group since before that request. Such a read asks every node that may respond,
+// so it needs no time for failure detection.
 func (m *model) mustSatisfy(r request, of issuedContext, at *timeline.Reach) bool {
 	return m.owners != nil && len(at.ReadOnly) == 0 && of.till <= r.inv.Time &&
 		m.timeline.Unchanged(
@@ -252,7 +255,7 @@ func (m *model) mustSatisfy(r request, of issuedContext, at *timeline.Reach) boo
 		of.node)
 }
 
-// noteContext notes the context that an answer gave.
+// noteContext records the context that a response returned.
 func (m *model) noteContext(r request) {
 	if r.done.Kind == harness.OK && len(r.done.Token) > 0 {
 		m.issued[string(r.done.Token)] = issuedContext{
@@ -264,8 +267,7 @@ func (m *model) noteContext(r request) {
 	}
 }
 
-// excused reports whether a write may have been the one that discovered that a disk takes no
-// writes.
+// excused reports whether a failed write may have been the one that revealed an unwritable disk.
 func (m *model) excused(r request, at *timeline.Reach) bool {
 	return r.inv.IsWrite() && len(at.ReadOnly) > 0 && slices.ContainsFunc(m.timeline.Windows,
 		func(w timeline.Window) bool {
@@ -274,7 +276,7 @@ func (m *model) excused(r request, at *timeline.Reach) bool {
 		})
 }
 
-// noteOutcome counts how a request ended while there was no fault.
+// noteOutcome counts the outcome of a request made while no fault was active.
 func (m *model) noteOutcome(r request) {
 	it := m.whileHealthy[r.inv.Node]
 	if it == nil {
@@ -284,14 +286,15 @@ func (m *model) noteOutcome(r request) {
 	it.add(r.done.Kind)
 }
 
-// A node is out of service if at least requestsMin requests to it all failed, while the other nodes
-// served at least the share servesMin of theirs.
+// A node is out of service if it got at least requestsMin requests and failed them all, while the
+// other nodes served at least the fraction servesMin of theirs.
 const (
 	requestsMin = 20
 	servesMin   = 0.5
 )
 
-// findOutOfService looks for nodes that serve nothing while there is no fault and the others serve.
+// findOutOfService reports nodes that served no request while no fault was active and the other
+// nodes worked.
 func (m *model) findOutOfService(c *finding.Collector) {
 	for _, n := range slices.Sorted(maps.Keys(m.whileHealthy)) {
 		var others outcomes
@@ -308,7 +311,8 @@ func (m *model) findOutOfService(c *finding.Collector) {
 		}
 		c.Add(OutOfService, -it.total(), func() harness.Anomaly {
 			return harness.Anomaly{Element: string(n), Ops: []int{}, Story: []string{fmt.Sprintf(
-				"While all was well %s failed each of %d requests, of which the other nodes served %d of %d.",
+				"Without any fault, %s failed all %d of its requests, "+
+					"while the other nodes served %d of %d.",
 				n,
 				it.total(),
 				others.ok,
@@ -318,8 +322,8 @@ func (m *model) findOutOfService(c *finding.Collector) {
 	}
 }
 
-func (m *model) tellUnserved(r request, at *timeline.Reach) harness.Anomaly {
-	why := "All was well"
+func (m *model) explainUnserved(r request, at *timeline.Reach) harness.Anomaly {
+	why := "No fault was active"
 	if in := m.timeline.InForce(r.inv.Time); at != m.timeline.Healthy {
 		why = fmt.Sprintf("The active faults were %s, which left %s in reach", strings.Join(in, ", "),
 			story.Nodes(at.HeardBy(r.inv.Node)))
@@ -337,10 +341,10 @@ func (m *model) tellUnserved(r request, at *timeline.Reach) harness.Anomaly {
 	return out
 }
 
-func (m *model) tellBlamed(r request) harness.Anomaly {
+func (m *model) explainBlamed(r request) harness.Anomaly {
 	out := m.anomaly(r)
 	out.Story = []string{
-		fmt.Sprintf("%s of key %s, called at %s, was refused at %s as wrong: %s.",
+		fmt.Sprintf("%s of key %s, called at %s, was rejected at %s as invalid: %s.",
 			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), ended(r.done.Time),
 			r.done.Error),
 		"Nothing was wrong with it, and no disk had a fault before.",
@@ -348,21 +352,21 @@ func (m *model) tellBlamed(r request) harness.Anomaly {
 	return out
 }
 
-func (m *model) tellMisrouted(r request) harness.Anomaly {
+func (m *model) explainMisrouted(r request) harness.Anomaly {
 	out := m.anomaly(r)
 	out.Story = []string{
 		fmt.Sprintf("%s of key %s, called at %s, was sent to a node that forwarded it to %s.",
 			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), r.done.Meta.Coordinator),
 		fmt.Sprintf(
-			"Its client routes by itself, and in the last %v there was no fault and no change: "+
-				"it goes by an outdated layout.",
+			"Its client uses client-side routing, and in the last %v there was no fault "+
+				"and no change: it uses an outdated layout.",
 			learnsLayout,
 		),
 	}
 	return out
 }
 
-func (m *model) tellShort(r request, owners []harness.NodeID, most, need int) harness.Anomaly {
+func (m *model) explainShort(r request, owners []harness.NodeID, most, need int) harness.Anomaly {
 	out := m.anomaly(r)
 	out.Story = []string{
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
@@ -381,7 +385,7 @@ func (m *model) anomaly(r request) harness.Anomaly {
 	return a
 }
 
-// ended tells when something ended.
+// ended formats the completion time of a request.
 func ended(at time.Duration) string {
 	if at == timeline.Forever {
 		return "no time"

@@ -8,9 +8,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// TestASessionIsOwedWhatItsSideHolds: a session's read has to succeed if its answer before came
-// from the side it is on, since that side came about.
-func TestASessionIsOwedWhatItsSideHolds(t *testing.T) {
+// During a partition, a session's read must succeed if the session's previous response came from
+// the same side, after the partition began.
+func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 	const s = time.Second
 	all := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	halves := harness.Fault{ID: "f1", Kind: "partition", Nodes: []harness.NodeID{"n1", "n2"}}
@@ -23,15 +23,15 @@ func TestASessionIsOwedWhatItsSideHolds(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		fault harness.Fault
-		node  harness.NodeID // that the session's answer came from
-		at    time.Duration  // when it was asked for
+		node  harness.NodeID // the source of the previous response
+		at    time.Duration  // when the previous request was invoked
 		want  bool
 	}{
-		{name: "of this side", fault: halves, node: "n2", at: 12 * s, want: true},
-		{name: "of this node", fault: halves, node: "n1", at: 11 * s, want: true},
-		{name: "of the other side", fault: halves, node: "n3", at: 12 * s},
-		{name: "of before", fault: halves, node: "n2", at: 9 * s},
-		{name: "of a side that others reach into", fault: leaky, node: "n1", at: 12 * s},
+		{name: "from this side", fault: halves, node: "n2", at: 12 * s, want: true},
+		{name: "from this node", fault: halves, node: "n1", at: 11 * s, want: true},
+		{name: "from the other side", fault: halves, node: "n3", at: 12 * s},
+		{name: "from before the partition", fault: halves, node: "n2", at: 9 * s},
+		{name: "from a side that is not isolated", fault: leaky, node: "n1", at: 12 * s},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := &model{
@@ -62,9 +62,8 @@ func TestASessionIsOwedWhatItsSideHolds(t *testing.T) {
 	}
 }
 
-// TestAClientThatRoutesHasToLearnTheLayout: a forwarded write counts where nothing has happened for
-// long.
-func TestAClientThatRoutesHasToLearnTheLayout(t *testing.T) {
+// A forwarded write is a violation only long after the last fault or membership change.
+func TestRoutingClientMustLearnLayout(t *testing.T) {
 	const s = time.Second
 	for _, c := range []struct {
 		name      string

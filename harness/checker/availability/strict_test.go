@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-func TestStrictRequestsAreOwedWhereEnoughOwnersAreReached(t *testing.T) {
+func TestStrictRequestMustSucceedWithEnoughOwners(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	oneDead := harness.Fault{Kind: "kill", Nodes: nodes[2:3]}
 	ownerAlone := harness.Fault{Kind: "partition", Links: []harness.Link{
@@ -22,8 +22,8 @@ func TestStrictRequestsAreOwedWhereEnoughOwnersAreReached(t *testing.T) {
 		want   bool
 	}{
 		{"two owners are left", oneDead, harness.Put, 2, 2, "", true},
-		{"a stand-in does not count", oneDead, harness.Put, 2, 3, "", false},
-		{"W is nothing to a read", oneDead, harness.Get, 2, 3, "blocking", true},
+		{"a fallback node does not count", oneDead, harness.Put, 2, 3, "", false},
+		{"W does not affect a read", oneDead, harness.Get, 2, 3, "blocking", true},
 		{"one owner answers", oneDead, harness.Get, 1, 1, "", true},
 		{"with R=1 all must be repaired", oneDead, harness.Get, 1, 1, "blocking", false},
 		{"n1 may coordinate", ownerAlone, harness.Put, 2, 2, "", false},
@@ -34,7 +34,7 @@ func TestStrictRequestsAreOwedWhereEnoughOwnersAreReached(t *testing.T) {
 		m.plan.Write = harness.WriteOptions{W: c.w, Strict: true}
 		at := timeline.ReachUnder(nodes, []harness.Fault{c.fault})
 		if got := m.mustServe(harness.Op{F: c.f, Key: "k", Node: "n4"}, at); got != c.want {
-			t.Errorf("%s: owed is %v", c.why, got)
+			t.Errorf("%s: mustServe is %v", c.why, got)
 		}
 	}
 }

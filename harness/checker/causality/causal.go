@@ -15,31 +15,32 @@ import (
 // CausalityBroken is the kind of anomaly that [Causal] finds.
 const CausalityBroken = "causality-broken"
 
-// causalCellsMax bounds the clocks of a history: operations times sessions, 512 MiB.
+// causalCellsMax limits the total size of the vector clocks (operations times sessions) to 512
+// MiB.
 const causalCellsMax = 128 << 20
 
 var errTooManySessions = errors.New(
-	"too many sessions and operations to follow what each could know of")
+	"too many sessions and operations to track causal dependencies")
 
-// Causal judges visibility over all keys at once: a client that sees a write must also see what
-// the writer could know of when it wrote (Ahamad and others, 1995). A writer knows of its own
-// acknowledged writes, of what it has read, and of all that the writers of that knew. A context
-// that one client hands to another counts as read. A write of unknown outcome must be seen only
-// once some client has read it. This holds wherever all four guarantees of [Sessions] hold and
-// clients talk only through the store. Dynamo does not promise it.
+// Causal checks causal consistency across all keys: a client that sees a write must also see that
+// write's causal dependencies (Ahamad and others, 1995). These are the writer's own acknowledged
+// writes, the writes that it has read, and their dependencies in turn. Using a context from
+// another client counts as a read. An indeterminate write becomes a dependency only once some
+// client has read it. The property holds if all four guarantees of [Sessions] hold and clients
+// communicate only through the store. Dynamo does not guarantee it.
 func Causal() harness.Checker { return index.NewChecker("causal", causal) }
 
 func causal(ctx context.Context, x *index.Index) harness.Finding {
 	s := newSweep(x)
 	c := x.Collect(CausalityBroken)
 	err := s.run(ctx, func(m missingWrite) {
-		c.Add(CausalityBroken, 0, func() harness.Anomaly { return m.tell(x) })
+		c.Add(CausalityBroken, 0, func() harness.Anomaly { return m.explain(x) })
 	})
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
 	if s.judged == 0 {
-		return finding.Unknown("no get whose past is known")
+		return finding.Unknown("no get with a known causal past")
 	}
 	figures := map[string]float64{
 		"reads": float64(s.judged), "unjudged": float64(s.open),
@@ -53,25 +54,25 @@ func causal(ctx context.Context, x *index.Index) harness.Finding {
 	)
 }
 
-// A sweep goes through a history in the order of its lines. A clock says for each session how
-// many of its operations one could know of.
+// A sweep processes a history in line order and tracks vector clocks. A clock holds, for each
+// session, the number of its operations that happened before a given point.
 type sweep struct {
 	x            *index.Index
 	at           []lineEffect // by line
 	sessions     map[int32]int32
-	now          []index.Vector          // by session: its clock
+	now          []index.Vector          // current clock of each session
 	known        []map[int32][]knowledge // by key and session
-	writes       [][]index.Vector        // by key and write: its clock
+	writes       [][]index.Vector        // clock of each write, by key
 	answers      []map[int32]index.Vector
 	cells        int
 	judged, open int
 }
 
-// A lineEffect is a write that is called or an answer that is given.
+// A lineEffect identifies the write that a history line invokes, or the response that it records.
 type lineEffect struct {
 	key    int32
-	number int32 // of the write, or of the answer
-	kind   int8  // 0: nothing of a client's
+	number int32 // position in Key.Writes or Key.Answers
+	kind   int8  // wrote, answered, or 0 for any other line
 }
 
 const (
@@ -79,19 +80,19 @@ const (
 	answered
 )
 
-// knowledge is what a session knew of a key from one of its operations on.
+// knowledge is the set of a key's writes that a session had observed as of its operation seq.
 type knowledge struct {
 	seq  int32
 	line int32
 	set  index.Vector
 }
 
-// A missingWrite is one that a get should know of and does not.
+// A missingWrite is a causal dependency that a get did not cover.
 type missingWrite struct {
 	k      *index.Key
 	answer int32
 	write  *index.Write
-	line   int32 // of the answer by which a client learnt of it
+	line   int32 // the response through which a client observed the write
 }
 
 func newSweep(x *index.Index) *sweep {
@@ -175,7 +176,7 @@ func (s *sweep) answer(h lineEffect, k *index.Key, line int32, found func(missin
 			s.open++
 		default:
 			s.judged++
-			s.judge(h, k, clock, found)
+			s.checkGet(h, k, clock, found)
 		}
 		clock = clock.With(q, clock.At(q)+1)
 	}
@@ -192,8 +193,10 @@ func (s *sweep) answer(h lineEffect, k *index.Key, line int32, found func(missin
 	of[q] = append(list, knowledge{clock.At(q), line, set})
 }
 
-// judge compares a get with all that its clock says it could know of on its key.
-func (s *sweep) judge(h lineEffect, k *index.Key, clock index.Vector, found func(missingWrite)) {
+// checkGet verifies that a get covers every write to its key that happened before it.
+func (s *sweep) checkGet(h lineEffect, k *index.Key, clock index.Vector,
+	found func(missingWrite),
+) {
 	a := &k.Answers[h.number]
 	of := s.known[h.key]
 	worst := missingWrite{}
@@ -214,7 +217,7 @@ func (s *sweep) judge(h lineEffect, k *index.Key, clock index.Vector, found func
 	}
 }
 
-func (m missingWrite) tell(x *index.Index) harness.Anomaly {
+func (m missingWrite) explain(x *index.Index) harness.Anomaly {
 	k, a := m.k, &m.k.Answers[m.answer]
 	put, get, learnt := k.Lines[m.write.Inv], k.Lines[a.Inv], k.Lines[m.line]
 	return harness.Anomaly{
@@ -224,7 +227,8 @@ func (m missingWrite) tell(x *index.Index) harness.Anomaly {
 		},
 		Story: append([]string{
 			fmt.Sprintf(
-				"%s of key %s does not know of %s, but could have heard of it: process %d knew at %s (op %d), and what it did since has reached process %d.",
+				"%s of key %s misses its causal dependency %s: process %d had seen that write "+
+					"at %s (op %d), and its later operations have reached process %d.",
 				story.Subject(get),
 				k.Name,
 				story.Op(put),

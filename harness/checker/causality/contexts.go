@@ -9,14 +9,14 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// ForeignContext is the kind of anomaly that [Contexts] finds: a write that was taken with a
-// context which had been issued for another key.
+// ForeignContext is the kind of anomaly that [Contexts] finds: the store accepted a write whose
+// context had been issued for another key.
 const ForeignContext = "foreign-context"
 
-// Contexts asks whether the store refused a write with the context of another key. Such a context
-// says nothing of this key, so the write would supersede versions that its client has never seen.
-// Other checkers cannot tell, since they do not know what such a context covers. It is for
-// workloads that mix contexts up on purpose.
+// Contexts checks that the store rejects a write with the context of another key. Such a write
+// could supersede versions that its client has never seen. Other checkers cannot detect this,
+// since they do not know what such a context covers. Use it in workloads that mix up contexts on
+// purpose.
 func Contexts() harness.Checker { return contextChecker{} }
 
 type contextChecker struct{}
@@ -34,7 +34,7 @@ func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding
 		return finding.Unknown("an empty history")
 	}
 	c := finding.Collect(finding.Terms{}, ForeignContext)
-	issued := map[string]harness.Op{} // the first answer that gave it
+	issued := map[string]harness.Op{} // maps a context to the first response that had it
 	offered := 0
 	for _, op := range h {
 		if ctx.Err() != nil {
@@ -51,7 +51,8 @@ func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding
 					return harness.Anomaly{
 						Key: op.Key, Ops: []int{from.Index, op.Index},
 						Story: []string{fmt.Sprintf(
-							"A %s of key %s was taken with the context that op %d had been given for key %s.",
+							"A %s of key %s was accepted with the context "+
+								"that op %d had received for key %s.",
 							op.F,
 							op.Key,
 							from.Index,

@@ -6,7 +6,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAContextOfAnotherKeyMustBeRefused(t *testing.T) {
+func TestContextOfAnotherKeyMustBeRejected(t *testing.T) {
 	put := func(i int, kind harness.Kind, key, past, token string) harness.Op {
 		return harness.Op{
 			Index: i, Kind: kind, F: harness.Put, Key: key, Context: []byte(past),
@@ -21,7 +21,7 @@ func TestAContextOfAnotherKeyMustBeRefused(t *testing.T) {
 	}{
 		{name: "its own", op: put(3, harness.OK, "a", "of a", "of a too"), want: harness.Valid},
 		{name: "refused", op: put(3, harness.Fail, "b", "of a", ""), want: harness.Valid},
-		{name: "of unknown fate", op: put(3, harness.Info, "b", "of a", ""), want: harness.Valid},
+		{name: "indeterminate", op: put(3, harness.Info, "b", "of a", ""), want: harness.Valid},
 		{name: "never issued", op: put(3, harness.OK, "b", "of c", "of b"), want: harness.Valid},
 		{name: "taken", op: put(3, harness.OK, "b", "of a", "of b"), want: harness.Invalid},
 	} {

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/history"
 )
 
-// TestFastAndSlowJudgesOfSiblingsAgree compares every checker of siblings with sets that
-// are written out, and linearizability with Porcupine, on random and spoiled histories.
+// The test compares every sibling checker with a naive implementation on explicit sets, and the
+// MVR checker with Porcupine. It uses random histories, some of them corrupted.
 func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 	kinds := make(map[string]int)
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))
@@ -31,7 +31,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 		}
 		if slices.ContainsFunc(x.Keys, func(k *index.Key) bool { return k.UnknownContexts > 0 }) {
 			kinds["a context from the future"]++
-			continue // exchanged reads: nobody had been given it yet, so nothing is decided
+			continue // swapping reads made a write use a context before it was issued
 		}
 		ref := newReference(h)
 		_, sane := ref.gets()
@@ -40,7 +40,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 			t.Fatalf("seed %d: %s, want sane %t\n%s", seed, f.Summary, sane, checkertest.Print(h))
 		}
 		if !sane {
-			continue // what such an answer admits to is not defined
+			continue // the covered set of a malformed response is undefined
 		}
 		got, want := make(map[string]int), ref.sessions()
 		for _, k := range x.Keys {
@@ -50,7 +50,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 					k.Name, legal, con == nil, checkertest.Print(h))
 			}
 			kinds["linearizable "+strconv.FormatBool(con == nil)]++
-			judgeSessions(k, func(b breach) { got[b.kind]++ })
+			checkSessions(k, func(b breach) { got[b.kind]++ })
 			findStale(k, new(pbs.Curve), func(staleness) { got[Stale]++ })
 		}
 		sweep := newSweep(x)

@@ -15,18 +15,20 @@ import (
 
 // Kinds of anomalies that [MVR] finds.
 const (
-	// of two gets, each knows of a write that the other does not
+	// IncomparableReads is a pair of gets of which each covers a write that the other lacks.
 	IncomparableReads = "incomparable-reads"
-	// an operation that must come first began after the other had ended
+	// Inversion is an operation that must be ordered before another, but began after that one had
+	// ended.
 	Inversion = "inversion"
 )
 
-// MVR tells whether each key is linearizable as a multi-value register: whether one order of its
-// operations respects real time and explains what every get showed. No quorum promises that for
-// siblings, so it is a measurement in every mode.
+// MVR checks whether each key is linearizable as a multi-value register: whether one order of its
+// operations respects real time and explains the siblings of every get. No quorum guarantees that,
+// so it is only measured in every mode.
 //
-// Such an order must put exactly the writes that a get covers before it. So the sets of all gets
-// must form a chain, and what remains to be found are pairs of operations in the wrong order.
+// In such an order, exactly the writes that a get covers come before it. So the covered sets of
+// all gets must be totally ordered by inclusion. That fixes the order, and it remains to find a
+// pair of operations that contradicts real time.
 func MVR() harness.Checker { return index.NewChecker("mvr", mvr) }
 
 func mvr(ctx context.Context, x *index.Index) harness.Finding {
@@ -47,11 +49,11 @@ func mvr(ctx context.Context, x *index.Index) harness.Finding {
 			if con.apart {
 				kind = IncomparableReads
 			}
-			c.Add(kind, 0, func() harness.Anomaly { return tellMVR(k, con) })
+			c.Add(kind, 0, func() harness.Anomaly { return explainMVR(k, con) })
 		}
 	}
 	if keys == 0 {
-		return finding.Unknown("no key whose reads are all understood")
+		return finding.Unknown("no key whose reads all have a known causal past")
 	}
 	broken := c.Counts[IncomparableReads] + c.Counts[Inversion]
 	figures := map[string]float64{
@@ -61,20 +63,21 @@ func mvr(ctx context.Context, x *index.Index) harness.Finding {
 	return c.Finding(story.Count(keys, "key", "keys"), nil, figures)
 }
 
-// A placed operation is a get or a write with its place in the order.
+// placed is a get or a write with its position (block) in the only possible order.
 type placed struct {
-	answer, write int32 // one of them is index.None
+	answer, write int32 // exactly one of them is index.None
 	inv, done     int32 // done is index.None if it never ended
 	block         int
 }
 
 // An mvrConflict is two operations that no order explains.
 type mvrConflict struct {
-	apart bool // two gets of which neither contains the other
+	apart bool // two gets, neither of which covers all that the other covers
 	a, b  placed
 }
 
-// linearizeSiblings judges a key. It is not ok if the pasts of some answers are not known.
+// linearizeSiblings returns a conflict if the key is not linearizable. ok is false if the key
+// cannot be checked, because the causal past of some response is unknown.
 func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 	if k.NoTombstones {
 		return nil, false
@@ -133,11 +136,12 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 		}
 		ops = append(ops, p)
 	}
-	return outOfTime(k, ops), true
+	return findInversion(k, ops), true
 }
 
-// outOfTime finds an operation that ended before one began which must come before it.
-func outOfTime(k *index.Key, ops []placed) *mvrConflict {
+// findInversion finds an operation that must be ordered before another, but began after that one
+// had ended.
+func findInversion(k *index.Key, ops []placed) *mvrConflict {
 	ended := slices.DeleteFunc(
 		slices.Clone(ops),
 		func(p placed) bool { return p.done == index.None },
@@ -159,7 +163,7 @@ func outOfTime(k *index.Key, ops []placed) *mvrConflict {
 	return nil
 }
 
-func tellMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
+func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 	out := harness.Anomaly{Key: k.Name}
 	for _, p := range []placed{con.a, con.b} {
 		out.Ops = append(out.Ops, k.Lines[p.inv].Index)
@@ -171,7 +175,8 @@ func tellMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 	if con.apart {
 		out.Story = []string{
 			fmt.Sprintf(
-				"No order of the operations on key %s explains %s and %s: each knows of a write that the other does not.",
+				"No order of the operations on key %s explains %s and %s: "+
+					"each covers a write that the other misses.",
 				k.Name,
 				story.Op(a),
 				story.Op(b),
@@ -183,7 +188,8 @@ func tellMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 		return out
 	}
 	out.Story = []string{fmt.Sprintf(
-		"%s of key %s ended at %s, before %s began at %s, but by what gets showed it must come after it.",
+		"%s of key %s ended at %s, before %s began at %s, "+
+			"but the results of the gets require the opposite order.",
 		story.Subject(
 			a,
 		),

@@ -18,23 +18,23 @@ import (
 // was acknowledged before the get was called.
 const Stale = "stale-read"
 
-// Recency compares each get with the writes acknowledged before it was called. Where quorums are
-// strict, R+W > N, the get must show or supersede all of them (section 4.5 of the paper).
-// Elsewhere it measures how far gets are behind: in seconds since the oldest acknowledgement that
-// a get misses, and in versions.
+// Recency compares each get with the writes acknowledged before it began. With strict quorums, R+W
+// > N, the get must return or supersede all of them (section 4.5 of the paper). In other modes it
+// measures how stale gets are, both in versions and in seconds since the oldest missed
+// acknowledgement.
 //
-// Among the figures is the share of gets that see the newest write, by the time since its
-// acknowledgement: the t-visibility of Bailis and others (PBS, VLDB 2012). If the store tells how
-// long its replicas took, the figures hold the prediction for the same gets, too. The lag of a
-// write is the time from its acknowledgement to the call of the last get that lacks it.
+// The figures include the share of gets that see the newest write, by the time since its
+// acknowledgement: the t-visibility of Bailis and others (PBS, VLDB 2012). If the store reports
+// replica latencies, they also include the predicted share. The lag of a write is the time from
+// its acknowledgement to the start of the last get that misses it.
 func Recency() harness.Checker { return index.NewChecker("recency", recency) }
 
-// A staleness is what one get lacks.
+// A staleness describes the acknowledged writes that one get missed.
 type staleness struct {
 	answer  int32
 	oldest  int32 // the missing write that was acknowledged first
 	age     time.Duration
-	missing []int32 // acknowledged writes, by chain
+	missing []int32 // positions in Key.Writes, ordered by chain
 }
 
 func recency(ctx context.Context, x *index.Index) harness.Finding {
@@ -44,7 +44,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 	var versions []int
 	curve := pbs.Curve{Predicted: pbs.Predict(x.Latencies, copiesPerKey(x))}
 	lagging := make(map[string]time.Duration) // the longest lag of a key
-	// of every acknowledged write
+	// lags has one entry for every acknowledged write.
 	var lags []time.Duration
 	for _, k := range x.Keys {
 		if ctx.Err() != nil {
@@ -56,7 +56,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 				lag[w] = k.Times[k.Answers[s.answer].Inv] - k.Times[k.Writes[w].Done]
 			}
 			ages, versions = append(ages, s.age), append(versions, len(s.missing))
-			c.Add(Stale, len(s.missing), func() harness.Anomaly { return tellStale(k, x, s) })
+			c.Add(Stale, len(s.missing), func() harness.Anomaly { return explainStale(k, x, s) })
 		})
 		reads, open = reads+n, open+skipped
 		for i := range k.Writes {
@@ -70,7 +70,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 		}
 	}
 	if reads == 0 {
-		return finding.Unknown("no get whose past is known")
+		return finding.Unknown("no get with a known causal past")
 	}
 	figures := map[string]float64{
 		"reads": float64(reads), "unjudged": float64(open),
@@ -95,11 +95,11 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 	return c.Finding(checked, nil, figures)
 }
 
-// findStale finds the gets of a key that lack an acknowledged write, and tells how many it
-// has judged and how many it could not.
+// findStale calls found for each get of a key that misses an acknowledged write. It returns the
+// numbers of gets that it checked and skipped.
 func findStale(k *index.Key, curve *pbs.Curve, found func(staleness)) (judged, open int) {
 	if k.NoTombstones {
-		return 0, 0 // a get that shows nothing may have seen a delete
+		return 0, 0 // without tombstones, an empty get may be due to a delete
 	}
 	var ends, gets []int32
 	for i := range k.Writes {
@@ -139,7 +139,7 @@ func findStale(k *index.Key, curve *pbs.Curve, found func(staleness)) (judged, o
 	return judged, open
 }
 
-// measureStaleness measures what an answer lacks of a set.
+// measureStaleness lists the writes in acked that get g missed, and finds the oldest.
 func measureStaleness(k *index.Key, g int32, acked index.Vector) staleness {
 	a := &k.Answers[g]
 	s := staleness{answer: g, oldest: index.None}
@@ -160,7 +160,7 @@ func measureStaleness(k *index.Key, g int32, acked index.Vector) staleness {
 	return s
 }
 
-func tellStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
+func explainStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
 	a, w := &k.Answers[s.answer], &k.Writes[s.oldest]
 	inv, done, put, acked := k.Lines[a.Inv], k.Lines[a.Done], k.Lines[w.Inv], k.Lines[w.Done]
 	out := harness.Anomaly{Key: k.Name, Element: story.Element(put), Ops: []int{
@@ -169,7 +169,7 @@ func tellStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
 	}}
 	out.Story = []string{
 		fmt.Sprintf(
-			"%s of key %s was called at %s and does not know of %s, acknowledged %.3f s earlier.",
+			"%s of key %s was called at %s and misses %s, acknowledged %.3f s earlier.",
 			story.Subject(inv),
 			k.Name,
 			story.Time(inv.Time),
@@ -185,7 +185,7 @@ func tellStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
 		out.Story = append(out.Story, fmt.Sprintf("Who stored %s: %s.", story.Title(put), t))
 	}
 	if t := story.Replies(done.Meta); t != "" {
-		out.Story = append(out.Story, fmt.Sprintf("Whom the get asked: %s.", t))
+		out.Story = append(out.Story, fmt.Sprintf("Replicas that the get asked: %s.", t))
 	}
 	out.Story = append(out.Story, x.FaultsDuring(put.Time, done.Time)...)
 	return out
@@ -200,7 +200,8 @@ func StaleReads(x *index.Index) int {
 	return n
 }
 
-// copiesPerKey is how many replicas most keys have, by the final reads; 0 if there are none.
+// copiesPerKey returns the most common number of replicas per key in the final reads, or 0 if
+// there are none.
 func copiesPerKey(x *index.Index) int {
 	var keys [bits.UintSize]int
 	for _, k := range x.Keys {

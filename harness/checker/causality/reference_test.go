@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// randomSiblings makes a small history of one or two keys on two replicas that exchange
-// their states now and then. A context lists the siblings that it covers, so that the
-// reference needs no look back for it. Half of the histories get two reads exchanged.
+// randomSiblings generates a small history of one or two keys on two replicas that are not always
+// in sync. A context lists the siblings that it covers, so that the reference implementation can
+// read them directly. In half of the histories, the results of two gets are swapped.
 func randomSiblings(r *rand.Rand, n int) []harness.Op {
 	type version struct {
 		id   string
@@ -36,7 +36,7 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 		}
 		replicas[at][key] = have
 	}
-	together := r.IntN(3) > 0 // an atomic store, or one whose replicas are apart
+	together := r.IntN(3) > 0 // if set, every write reaches both replicas at once
 	pasts := make(map[string]map[string]bool)
 	var h []harness.Op
 	var now time.Duration
@@ -48,7 +48,7 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 	}
 	processes := []int{0, 1, 2}
 	open := make(map[int]*pendingOp)
-	tokens := make(map[string][]string) // by key: contexts given so far
+	tokens := make(map[string][]string) // the contexts issued so far, by key
 	for writes := 0; n > 0 || len(open) > 0; {
 		lane := r.IntN(len(processes))
 		p := processes[lane]
@@ -121,7 +121,7 @@ func tokenOf(siblings []harness.Sibling) []byte {
 	return []byte(strings.Join(ids, " "))
 }
 
-// exchange swaps what two gets of a key showed.
+// exchange swaps the results of two gets of the same key.
 func exchange(r *rand.Rand, h []harness.Op) {
 	var gets []int
 	for i, op := range h {
@@ -138,12 +138,12 @@ func exchange(r *rand.Rand, h []harness.Op) {
 	a.Token, b.Token = b.Token, a.Token
 }
 
-// A reference judges a history by explicit sets, one definition after the other.
+// A reference is a naive checker that applies each definition literally, using explicit sets.
 type reference struct {
 	h    []harness.Op
-	done []int // of an invocation: its completion, or none
+	done []int // maps an invocation to its completion, or index.None
 	past map[string]map[string]bool
-	by   map[string]int // invocation by value
+	by   map[string]int // maps a value to the invocation that wrote it
 }
 
 func newReference(h []harness.Op) *reference {
@@ -174,8 +174,8 @@ func newReference(h []harness.Op) *reference {
 	return ref
 }
 
-// admits is D of a get.
-func (ref *reference) admits(get int) map[string]bool {
+// covered returns the writes that a get returned or superseded.
+func (ref *reference) covered(get int) map[string]bool {
 	d := make(map[string]bool)
 	for _, s := range ref.h[ref.done[get]].Siblings {
 		d[s.Value] = true
@@ -191,8 +191,8 @@ func (ref *reference) acked(i int) bool {
 		ref.h[ref.done[i]].Kind == harness.OK
 }
 
-// gets lists the gets that were answered, wellFormed those that show no successor beside
-// what it supersedes and nothing from the future.
+// gets returns all gets. wellFormed is false if one of them returned a future write, or a write
+// together with its successor.
 func (ref *reference) gets() (all []int, wellFormed bool) {
 	wellFormed = true
 	for i, op := range ref.h {
@@ -218,7 +218,7 @@ func (ref *reference) stale() int {
 	n := 0
 	gets, _ := ref.gets()
 	for _, g := range gets {
-		d := ref.admits(g)
+		d := ref.covered(g)
 		for i, op := range ref.h {
 			if op.Key == ref.h[g].Key && op.Kind == harness.Invoke && ref.acked(i) &&
 				ref.h[ref.done[i]].Time < ref.h[g].Time && !d[op.Value] {
@@ -230,7 +230,8 @@ func (ref *reference) stale() int {
 	return n
 }
 
-// order is what a session had written, acknowledged, or read of a key before a line.
+// order returns the acknowledged writes (own) and the reads (seen) of a session on a key, before a
+// given line.
 func (ref *reference) order(process int, key string, before int) (own, seen map[string]bool) {
 	own, seen = make(map[string]bool), make(map[string]bool)
 	for i, op := range ref.h[:before] {
@@ -245,7 +246,7 @@ func (ref *reference) order(process int, key string, before int) (own, seen map[
 			}
 		}
 		if op.F == harness.Get {
-			for u := range ref.admits(i) {
+			for u := range ref.covered(i) {
 				seen[u] = true
 			}
 		}
@@ -253,7 +254,7 @@ func (ref *reference) order(process int, key string, before int) (own, seen map[
 	return own, seen
 }
 
-// sessions counts the breaches of the four guarantees.
+// sessions counts the violations of each of the four session guarantees.
 func (ref *reference) sessions() map[string]int {
 	n := make(map[string]int)
 	gets, _ := ref.gets()
@@ -266,7 +267,7 @@ func (ref *reference) sessions() map[string]int {
 		return false
 	}
 	for _, g := range gets {
-		d, get := ref.admits(g), ref.h[g]
+		d, get := ref.covered(g), ref.h[g]
 		count := func(kind string, all map[string]bool) {
 			if lacks(d, all) {
 				n[kind]++
@@ -285,18 +286,19 @@ func (ref *reference) sessions() map[string]int {
 	return n
 }
 
-// causal counts the gets that lack what happened before them by the transitive closure
-// of session order, reading and handing on of contexts.
+// causal counts the gets that miss a write that happened before them. Happens-before is the
+// transitive closure of session order, reads-from, and passing contexts between clients.
 func (ref *reference) causal() int {
-	before := make(map[int]map[int]bool) // by invocation; closed
-	under := func(i, j int) {            // j and all before it are before i
+	before := make(map[int]map[int]bool) // predecessors of each invocation, transitively closed
+	under := func(i, j int) {            // records that j and its predecessors precede i
 		before[i][j] = true
 		for k := range before[j] {
 			before[i][k] = true
 		}
 	}
 	last := make(map[int]int)
-	// by key and context: the last get of a process, or of any as -1
+	// For each key and context, the last get that returned it to each process; -1 means any
+	// process.
 	given := make(map[string]map[int]int)
 	n := 0
 	for i, op := range ref.h {
@@ -327,7 +329,7 @@ func (ref *reference) causal() int {
 			given[name] = make(map[int]int)
 		}
 		given[name][op.Process], given[name][-1] = g, g
-		d, lacks := ref.admits(g), false
+		d, lacks := ref.covered(g), false
 		for j := range before[g] {
 			o := ref.h[j]
 			if o.Key != op.Key || ref.done[j] == index.None || ref.done[j] > i {
@@ -337,7 +339,7 @@ func (ref *reference) causal() int {
 				lacks = lacks || !d[o.Value]
 			}
 			if o.F == harness.Get {
-				for u := range ref.admits(j) {
+				for u := range ref.covered(j) {
 					lacks = lacks || !d[u]
 				}
 			}
@@ -368,7 +370,7 @@ func mvrModel(past map[string]map[string]bool) porcupine.Model {
 	}
 }
 
-// linearizable asks Porcupine about one key.
+// linearizable checks one key with Porcupine.
 func (ref *reference) linearizable(key string) bool {
 	var ops []porcupine.Operation
 	for i, op := range ref.h {

@@ -13,38 +13,39 @@ import (
 
 // Kinds of anomalies that [Sanity] finds.
 const (
-	Phantom          = "phantom"           // a value that nobody wrote
-	FailedVisible    = "failed-visible"    // a write that certainly failed
-	Future           = "future"            // a write that began after the answer
-	DuplicateSibling = "duplicate-sibling" // one write twice
-	FalseSibling     = "false-sibling"     // a write beside one that supersedes it
-	UnequalSiblings  = "unequal-siblings"  // one context, two sets of siblings
-	// an acknowledged put that its own answer neither shows nor supersedes
+	Phantom          = "phantom"           // a value that no client wrote
+	FailedVisible    = "failed-visible"    // a write that definitely failed
+	Future           = "future"            // a write that began after the response
+	DuplicateSibling = "duplicate-sibling" // the same write, twice
+	FalseSibling     = "false-sibling"     // a write together with its successor
+	UnequalSiblings  = "unequal-siblings"  // the same context with different siblings
+	// OwnWriteMissing is an acknowledged put that its own response neither contains nor
+	// supersedes.
 	OwnWriteMissing = "own-write-missing"
 )
 
-// Sanity judges every answer by itself. It must show only writes that were made before it and did
-// not certainly fail, each once, and none beside its successor (section 4.4 of the paper). Equal
-// contexts must come with equal siblings.
+// Sanity checks each response in isolation. A response may contain only writes that began before
+// it ended and did not definitely fail. It may contain each only once, and never together with its
+// successor (section 4.4 of the paper). Responses with equal contexts must have equal siblings.
 func Sanity() harness.Checker { return index.NewChecker("sanity", sanity) }
 
 func sanity(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Phantom, FailedVisible, Future, FalseSibling, UnequalSiblings, DuplicateSibling,
 		OwnWriteMissing)
-	answers, strange := 0, 0
+	answers, unknownContexts := 0, 0
 	for _, k := range x.Keys {
-		strange += k.UnknownContexts
-		first := make(map[int32]int32) // answer by context
+		unknownContexts += k.UnknownContexts
+		first := make(map[int32]int32) // maps a context to the first answer that had it
 		for i := range k.Answers {
 			a := &k.Answers[i]
 			if i%256 == 0 && ctx.Err() != nil {
-				break // the result is unknown, unless something was found
+				break // the verdict will be unknown, unless a violation was already found
 			}
 			answers++
-			judgeOrigins(k, c, a, x.Terms.Doubles)
-			judgeSuccessors(k, c, a, x.Terms.Doubles)
-			judgeOwnWrite(k, c, a)
-			judgeSameContext(k, c, first, int32(i))
+			checkOrigins(k, c, a, x.Terms.Doubles)
+			checkSuccessors(k, c, a, x.Terms.Doubles)
+			checkOwnWrite(k, c, a)
+			checkSameContext(k, c, first, int32(i))
 		}
 	}
 	if answers == 0 {
@@ -61,20 +62,22 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 	)
 	f := c.Finding(checked, nil, map[string]float64{
 		"answers":          float64(answers),
-		"unknown_contexts": float64(strange),
+		"unknown_contexts": float64(unknownContexts),
 	})
-	if strange > 0 {
-		f.Summary += "; skipped what " + story.Count(strange, "context", "contexts") +
+	if unknownContexts > 0 {
+		f.Summary += "; skipped what " + story.Count(unknownContexts, "context", "contexts") +
 			" of unknown origin may supersede"
 	}
 	return f
 }
 
-// doubled reports whether a write may be stored twice, under terms that allow it or do not.
+// doubled reports whether the store may have applied w twice: duplicates are allowed, and w was
+// not acknowledged.
 func doubled(w *index.Write, allowed bool) bool { return allowed && !w.Acked() }
 
-// judgeOrigins looks for siblings that cannot be there, or are there twice.
-func judgeOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
+// checkOrigins reports siblings that are duplicated, or that come from a nonexistent, failed or
+// future write.
+func checkOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
 	seen := k.Seen(a)
 	for n, s := range seen {
 		switch {
@@ -113,8 +116,8 @@ func judgeOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles b
 	}
 }
 
-// misplaced tells why the nth sibling of an answer cannot be there. The first verb of the
-// sentence why stands for the sibling.
+// misplaced explains why the nth sibling of an answer is invalid. why is a format string, whose
+// first verb receives the sibling.
 func misplaced(
 	k *index.Key,
 	a *index.Answer,
@@ -125,7 +128,7 @@ func misplaced(
 ) harness.Anomaly {
 	done := k.Lines[a.Done]
 	var shown harness.Sibling
-	if n < len(done.Siblings) { // a put's answer may name none; then it shows the put
+	if n < len(done.Siblings) { // a put's response may list no siblings
 		shown = done.Siblings[n]
 	}
 	value := story.Value(shown.Value)
@@ -145,9 +148,9 @@ func misplaced(
 
 func failedVisible(k *index.Key, a *index.Answer, n int, s int32) harness.Anomaly {
 	w := &k.Writes[s]
-	when := "had failed for certain"
+	when := "had definitely failed"
 	if w.Done > a.Done {
-		when = "is reported to have failed for certain later"
+		when = "was later reported to have definitely failed"
 	}
 	out := misplaced(
 		k,
@@ -163,8 +166,8 @@ func failedVisible(k *index.Key, a *index.Answer, n int, s int32) harness.Anomal
 	return out
 }
 
-// judgeSuccessors looks for a sibling beside one that supersedes it.
-func judgeSuccessors(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
+// checkSuccessors reports a sibling that another sibling of the same response supersedes.
+func checkSuccessors(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
 	seen := k.Seen(a)
 	if len(seen) < 2 {
 		return
@@ -182,7 +185,7 @@ func judgeSuccessors(k *index.Key, c *finding.Collector, a *index.Answer, double
 	}
 }
 
-// falseSibling proves that t supersedes s, step by step, down to a context that covers s.
+// falseSibling explains why write t supersedes write s, by following contexts from t back to s.
 func falseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anomaly {
 	old, next := k.Lines[k.Writes[s].Inv], k.Lines[k.Writes[t].Inv]
 	steps := []string{
@@ -212,8 +215,8 @@ func falseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anomaly {
 		k.TellAnswer(a)+".")}
 }
 
-// judgeOwnWrite looks for an acknowledged put that its own answer neither shows nor supersedes.
-func judgeOwnWrite(k *index.Key, c *finding.Collector, a *index.Answer) {
+// checkOwnWrite reports an acknowledged put that its own response neither contains nor supersedes.
+func checkOwnWrite(k *index.Key, c *finding.Collector, a *index.Answer) {
 	if a.Write == index.None || a.Incomplete || a.Shown == 0 && a.Token == 0 {
 		return
 	}
@@ -234,10 +237,10 @@ func judgeOwnWrite(k *index.Key, c *finding.Collector, a *index.Answer) {
 	})
 }
 
-// judgeSameContext compares answers with equal contexts. By the context the store itself says
-// what an answer covers, so equal contexts must come with equal siblings. To compare the sets
-// that the index has computed would add nothing, since they follow from the siblings.
-func judgeSameContext(k *index.Key, c *finding.Collector, first map[int32]int32, i int32) {
+// checkSameContext reports responses that have equal contexts but different siblings. A context is
+// the store's own summary of what a response covers, so it must determine the siblings. The
+// index's covered sets follow from the siblings and need no comparison.
+func checkSameContext(k *index.Key, c *finding.Collector, first map[int32]int32, i int32) {
 	a := &k.Answers[i]
 	if a.Token == 0 || a.Write != index.None && a.Set == 0 {
 		return

@@ -12,34 +12,37 @@ import (
 
 // Kinds of anomalies that [Sessions] finds.
 const (
-	OwnWriteUnread = "own-write-unread" // a get lacks an acknowledged write of its own session
-	ReadWentBack   = "read-went-back"   // a get lacks what an earlier get of its session showed
-	// a get shows a write, but not an acknowledged one before it of that session
+	OwnWriteUnread = "own-write-unread" // a get misses its own session's acknowledged write
+	ReadWentBack   = "read-went-back"   // a get misses a write that its session read earlier
+	// WriteOvertaken violates monotonic writes: a get returns a write, but misses an earlier
+	// acknowledged write of the same writer.
 	WriteOvertaken = "write-overtaken"
-	// a get shows a write, but not what its session had read before
+	// ReadOvertaken violates writes-follow-reads: a get returns a write, but misses a version that
+	// the writer had read before.
 	ReadOvertaken = "read-overtaken"
 )
 
-// Sessions judges the four guarantees of sessions of Terry and others (PDIS 1994), on
-// each key by itself: read your writes, monotonic reads, monotonic writes, writes follow
-// reads. A session is one process: its operations follow each other, whichever nodes
-// they ask. A process that ends in an unknown outcome ends its session.
+// Sessions checks the four session guarantees of Terry and others (PDIS 1994) for each key: read
+// your writes, monotonic reads, monotonic writes, and writes follow reads. A session is the
+// sequence of operations of one process, whichever nodes it contacts. An indeterminate operation
+// ends the process, and so its session.
 func Sessions() harness.Checker { return index.NewChecker("sessions", sessions) }
 
-// A session is what a process knows of one key: sets of writes, never changed once made.
+// A session holds the writes to one key that a process has made (own) and read (seen). The vectors
+// are shared, and must not be modified.
 type session struct {
-	own, seen         index.Vector
-	lastWrite, lastTo int32 // the acknowledged write and the get that were last to add something
+	own, seen          index.Vector
+	lastWrite, lastGet int32 // its latest acknowledged write, and its latest get
 }
 
-// A breach is a get that shows less than a session's order demands.
+// A breach is a get that violates a session guarantee.
 type breach struct {
 	kind   string
 	answer int32
 	lacks  index.Vector
-	// the write that the get shows, whose session knew of what is lacking; or index.None
+	// because is the returned write that depends on the missing writes, or index.None.
 	because int32
-	before  int32 // the answer that had shown what is lacking, or index.None
+	before  int32 // the earlier answer that covered the missing writes, or index.None
 }
 
 func sessions(ctx context.Context, x *index.Index) harness.Finding {
@@ -49,13 +52,13 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
-		n, skipped := judgeSessions(k, func(b breach) {
-			c.Add(b.kind, 0, func() harness.Anomaly { return tellBreach(k, x, b) })
+		n, skipped := checkSessions(k, func(b breach) {
+			c.Add(b.kind, 0, func() harness.Anomaly { return explainBreach(k, x, b) })
 		})
 		reads, open = reads+n, open+skipped
 	}
 	if reads == 0 {
-		return finding.Unknown("no get whose past is known")
+		return finding.Unknown("no get with a known causal past")
 	}
 	figures := map[string]float64{"reads": float64(reads), "unjudged": float64(open)}
 	return c.Finding(
@@ -65,9 +68,9 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 	)
 }
 
-// judgeSessions goes through a key in the order of its lines. It returns how many gets it has
-// judged, and how many it could not.
-func judgeSessions(k *index.Key, found func(breach)) (judged, open int) {
+// checkSessions checks the operations on one key in history order. It returns the numbers of gets
+// that it checked and skipped.
+func checkSessions(k *index.Key, found func(breach)) (judged, open int) {
 	if k.NoTombstones {
 		return 0, 0
 	}
@@ -79,7 +82,7 @@ func judgeSessions(k *index.Key, found func(breach)) (judged, open int) {
 		for ; next < len(k.Writes) && k.Writes[next].Inv < a.Done; next++ {
 			s, ok := state[k.Writes[next].Process]
 			if !ok {
-				s.lastWrite, s.lastTo = index.None, index.None
+				s.lastWrite, s.lastGet = index.None, index.None
 			}
 			begun[next] = s
 		}
@@ -88,7 +91,7 @@ func judgeSessions(k *index.Key, found func(breach)) (judged, open int) {
 		}
 		s, ok := state[a.Process]
 		if !ok {
-			s.lastWrite, s.lastTo = index.None, index.None
+			s.lastWrite, s.lastGet = index.None, index.None
 		}
 		switch {
 		case a.Write != index.None:
@@ -98,21 +101,21 @@ func judgeSessions(k *index.Key, found func(breach)) (judged, open int) {
 			continue
 		default:
 			judged++
-			judgeRead(k, int32(i), s, begun, found)
-			s.seen, s.lastTo = s.seen.Union(a.Covered), int32(i)
+			checkRead(k, int32(i), s, begun, found)
+			s.seen, s.lastGet = s.seen.Union(a.Covered), int32(i)
 		}
 		state[a.Process] = s
 	}
 	return judged, open
 }
 
-func judgeRead(k *index.Key, i int32, s session, begun []session, found func(breach)) {
+func checkRead(k *index.Key, i int32, s session, begun []session, found func(breach)) {
 	a := &k.Answers[i]
 	if !a.Covered.Covers(s.own) {
 		found(breach{OwnWriteUnread, i, s.own, index.None, index.None})
 	}
 	if !a.Covered.Covers(s.seen) {
-		found(breach{ReadWentBack, i, s.seen, index.None, s.lastTo})
+		found(breach{ReadWentBack, i, s.seen, index.None, s.lastGet})
 	}
 	for _, w := range k.Seen(a) {
 		if w < 0 || k.Writes[w].Inv > a.Done {
@@ -122,12 +125,12 @@ func judgeRead(k *index.Key, i int32, s session, begun []session, found func(bre
 			found(breach{WriteOvertaken, i, b.own, w, index.None})
 		}
 		if b := begun[w]; !a.Covered.Covers(b.seen) {
-			found(breach{ReadOvertaken, i, b.seen, w, b.lastTo})
+			found(breach{ReadOvertaken, i, b.seen, w, b.lastGet})
 		}
 	}
 }
 
-func tellBreach(k *index.Key, x *index.Index, b breach) harness.Anomaly {
+func explainBreach(k *index.Key, x *index.Index, b breach) harness.Anomaly {
 	a := &k.Answers[b.answer]
 	w := k.FirstMissing(a, b.lacks)
 	get, put := k.Lines[a.Inv], k.Lines[w.Inv]
@@ -152,7 +155,7 @@ func tellBreach(k *index.Key, x *index.Index, b breach) harness.Anomaly {
 		out.Story = append(
 			out.Story,
 			fmt.Sprintf(
-				"Process %d goes back in time: it has been shown %s, which %s does not know of any more.",
+				"Process %d goes back in time: it has already seen %s, which %s misses.",
 				get.Process,
 				story.Op(put),
 				story.Op(get),

@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// siblingBound returns how many siblings an answer shows, tombstones included, and how many it
-// may show: one for each chain of writes whose last write so far is not superseded by anything
-// shown. If no sibling is one too many by itself, it returns 0 for both.
+// siblingBound returns the number of siblings in an answer, including tombstones, and the maximum
+// that is possible. The maximum allows one sibling for each chain whose latest write is not
+// superseded by a sibling. It returns 0, 0 if no sibling is a phantom, a duplicate or superseded.
 //
 // Writes that the store may have stored twice do not count.
 func siblingBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int) {
@@ -37,14 +37,14 @@ func siblingBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int
 	return len(seen), bound
 }
 
-// supersededAmong reports whether one of the writes shown supersedes write s.
+// supersededAmong reports whether one of the writes in seen supersedes write s.
 func supersededAmong(k *index.Key, seen []int32, s int32) bool {
 	return slices.ContainsFunc(seen, func(t int32) bool {
 		return t >= 0 && k.Writes[t].Supersedes(&k.Writes[s])
 	})
 }
 
-// whyTooMany tells why a sibling is one too many; nothing if it is not.
+// whyTooMany returns the reason why sibling s should not be there, or "".
 func whyTooMany(k *index.Key, seen []int32, s int32) string {
 	switch {
 	case s < 0:
@@ -64,7 +64,7 @@ func whyTooMany(k *index.Key, seen []int32, s int32) string {
 	return ""
 }
 
-func tellTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Anomaly {
+func explainTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Anomaly {
 	out := harness.Anomaly{Key: k.Name, Ops: []int{k.Lines[a.Inv].Index, k.Lines[a.Done].Index}}
 	out.Story = []string{
 		fmt.Sprintf(

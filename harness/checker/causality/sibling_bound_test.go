@@ -11,9 +11,9 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// width is the greatest number of writes that can stand beside each other in an answer,
-// found by trying every set: called by its end and superseded neither by each other nor
-// by anything that it shows.
+// width returns the maximum number of siblings that a get could return, by trying every subset of
+// the writes. The writes must have begun before the get ended, and be superseded neither by each
+// other nor by a sibling of the get.
 func (ref *reference) width(get int) int {
 	shown := ref.h[ref.done[get]].Siblings
 	var writes []string
@@ -42,16 +42,16 @@ func (ref *reference) width(get int) int {
 	return most
 }
 
-// TestFastAndSlowJudgesOfCrowdsAgree compares the bound of siblings with the widest set of
-// concurrent writes. The chains may be more than that, so the bound may be too kind,
-// but never too strict; and it is mostly exact.
-func TestFastAndSlowJudgesOfCrowdsAgree(t *testing.T) {
+// The test compares siblingBound with the largest set of concurrent writes. There may be more
+// chains than that, so the bound may be too lenient. It must never be too strict, and must usually
+// be exact.
+func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 13))
 	right, kind, within := 0, 0, 0
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4
 	for range n {
 		h := randomSiblings(r, 4+r.IntN(7))
-		swell(r, h)
+		addOldSiblings(r, h)
 		x, err := index.Build(t.Context(), h)
 		if err != nil {
 			t.Fatal(err)
@@ -86,8 +86,8 @@ func TestFastAndSlowJudgesOfCrowdsAgree(t *testing.T) {
 	t.Logf("%d answers found with too many siblings, %d missed, %d right", right, kind, within)
 }
 
-// swell shows some older values again, in answers whose contexts nobody can use then.
-func swell(r *rand.Rand, h []harness.Op) {
+// addOldSiblings adds older values to some responses, and removes those responses' contexts.
+func addOldSiblings(r *rand.Rand, h []harness.Op) {
 	for i := range h {
 		if h[i].F != harness.Get || h[i].Kind != harness.OK || r.IntN(3) > 0 {
 			continue

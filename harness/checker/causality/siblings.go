@@ -11,16 +11,16 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// TooManySiblings is the kind of anomaly that [Siblings] finds: an answer shows more
-// siblings than there can be.
+// TooManySiblings is the kind of anomaly that [Siblings] finds: a response has more siblings than
+// there were concurrent writes.
 const TooManySiblings = "too-many-siblings"
 
-// Siblings counts the live siblings that gets showed. A store may show siblings (section 4.4 of
-// the paper), but no more than there were concurrent writers. If each of some writes carried a
-// context that covers the one before, a get shows at most one of them. It shows none if something
-// else that it shows covers the last of them. More siblings are an explosion that clients cannot
-// stop by merging what they see. Many siblings within the bound are worth a look, too: clients
-// write without reading.
+// Siblings checks that a get returns no more siblings than there were concurrent writers (section
+// 4.4 of the paper). From a chain of writes in which each supersedes the previous one, a get may
+// return at most one. It may return none if another sibling supersedes the end of the chain.
+// Anything more is a sibling explosion, which clients cannot stop by merging. The checker also
+// measures the number of live siblings: a high number within the bound means that clients write
+// without reading.
 func Siblings() harness.Checker { return index.NewChecker("siblings", siblings) }
 
 func siblings(ctx context.Context, x *index.Index) harness.Finding {
@@ -46,7 +46,7 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 			byKey[k.Name] = max(byKey[k.Name], n)
 			if shown, bound := siblingBound(k, a, x.Terms.Doubles); shown > bound {
 				c.Add(TooManySiblings, shown, func() harness.Anomaly {
-					return tellTooMany(k, a, shown, bound)
+					return explainTooMany(k, a, shown, bound)
 				})
 			}
 		}
@@ -60,7 +60,7 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 		"reads": float64(reads), "siblings_mean": mean, "siblings_max": float64(most),
 		"branched_reads": float64(branched),
 	})
-	// what was counted says more
+	// Replace the generic summary with the sibling statistics, which are more useful.
 	if rest, ok := strings.CutPrefix(f.Summary, "checked "+checked); ok {
 		f.Summary = fmt.Sprintf(
 			"%s showed %.2f siblings on average and %d at most; %d showed more than one%s", checked,

@@ -7,11 +7,11 @@ import (
 	"cartwheel/harness"
 )
 
-// FuzzVariable says how many random histories fast checkers are compared with slow ones on:
-// make fuzz-check sets it.
+// FuzzVariable is the environment variable that sets the number of random histories on which
+// checkers are compared with naive implementations. make fuzz-check sets it.
 const FuzzVariable = "CARTWHEEL_FUZZ_CHECK"
 
-// FuzzRuns reads that variable. Without it there are few enough for every run of the tests.
+// FuzzRuns parses the value of [FuzzVariable]. The default is small enough for ordinary test runs.
 func FuzzRuns(variable string) int {
 	if n, err := strconv.Atoi(variable); err == nil {
 		return n
@@ -19,7 +19,7 @@ func FuzzRuns(variable string) int {
 	return 20_000
 }
 
-// Print lists a history, a line each.
+// Print formats a history with one line per operation.
 func Print(h []harness.Op) string {
 	s := ""
 	for _, op := range h {

@@ -15,12 +15,13 @@ import (
 	"cartwheel/harness/history"
 )
 
-// History reads a short script, and fails the test if it is none.
+// History parses a script into a history, and fails the test if the script is invalid.
 //
-// A line is an event, a millisecond after the one before unless it says at=: "0 put x a", then
-// "0 ok sees=a token=t"; or both in one line. Siblings are values, or -name for a tombstone of that
-// write. "final n1 x sees=a" is a replica read, "fault f1 inject kind name nodes=.. cut=.." a line
-// of the nemesis. See invocation for the operations.
+// Each line is one event, a millisecond after the previous one unless it has at=. "0 put x a" is
+// an invocation by process 0, and "0 ok sees=a token=t" its completion; one line may hold both. A
+// sibling is a value, or -name for the tombstone of that write. "final n1 x sees=a" is a replica
+// read, and "fault f1 inject kind name nodes=.. cut=.." injects a fault. See invocation for all
+// operations.
 func History(t testing.TB, text string) []harness.Op {
 	t.Helper()
 	h, err := parseHistory(text)
@@ -150,11 +151,16 @@ func (p *parser) line(fields []string) error {
 	return nil
 }
 
-// invocation reads "get x", "put x a", "delete x", "add x a e" or "remove x a e"; "inc c v 1
-// up=s1:1" and "dec c v 1 up=s1:1 down=s1:1" of a counter on siblings, "tally c 3" of one that
-// the store keeps. "into s 1" adds to a set and "from s 1" removes; "append l 1" adds to a list.
-// Both are shown as holds=1,2. "cas x a b" sets b if the value is a. "episode e keys" is one of
-// that theme, whose model may find something wrong=.
+// invocation parses an operation, and returns the number of words that it consumed:
+//
+//	get x, put x a, delete x     plain operations on key x
+//	cas x a b                    set x to b if its value is a
+//	add x a e, remove x a e      write cart a, which adds or removes element e
+//	inc c v 1 up=s1:1            increment a sibling counter; dec also takes down=
+//	tally c 3                    add 3 to a native counter
+//	into s 1, from s 1, empty s  add to, remove from or clear a set, read as holds=1,2
+//	append l 1                   append to a list, read as holds=1,2
+//	episode e keys               a model-based test sequence; wrong= adds a mismatch
 func invocation(words []string, options map[string]string) (harness.Op, int, error) {
 	op := harness.Op{F: words[0], Context: []byte(options["ctx"])}
 	n := map[string]int{
@@ -194,8 +200,8 @@ func invocation(words []string, options map[string]string) (harness.Op, int, err
 	return op, n, nil
 }
 
-// CounterValue is what a client writes that keeps a counter on siblings: up and down are lists
-// like "s1:5,s2:1".
+// CounterValue returns the JSON value of a sibling counter. up and down are lists like
+// "s1:5,s2:1".
 func CounterValue(id, up, down string) string {
 	sums := func(list string) map[string]int {
 		m := map[string]int{}
@@ -212,7 +218,7 @@ func CounterValue(id, up, down string) string {
 	return string(b)
 }
 
-// CartValue is what a client writes that keeps a cart on siblings: items are a list like "a,b".
+// CartValue returns the JSON value of a cart. items is a list like "a,b".
 func CartValue(id, items string) string {
 	list := []string{}
 	if items != "" {
@@ -237,7 +243,7 @@ func (p *parser) complete(op harness.Op, kind string, options map[string]string)
 		if items, ok := options["holds"]; ok {
 			op.Siblings = append(op.Siblings, harness.Sibling{Value: CartValue("", items)})
 		}
-		// which says that the value was another
+		// A failed compare-and-set gets no error, which means that it found a different value.
 	} else if op.F != harness.CAS || op.Kind != harness.Fail {
 		op.Error = "refused"
 	}
@@ -261,7 +267,7 @@ func (p *parser) complete(op harness.Op, kind string, options map[string]string)
 	p.add(op)
 }
 
-// sibling finds a value by its id, where it has one.
+// sibling parses one sibling. It expands the id of a cart or counter to the full value.
 func (p *parser) sibling(key, s string) harness.Sibling {
 	if name, ok := strings.CutPrefix(s, "-"); ok {
 		return harness.Sibling{Tombstone: true, Write: name}
@@ -275,7 +281,7 @@ func (p *parser) sibling(key, s string) harness.Sibling {
 	return harness.Sibling{Value: s}
 }
 
-// fault reads "f1 inject kind name nodes=n1,n2 cut=n1-n3" and "f1 heal".
+// fault parses "f1 inject kind name nodes=n1,n2 cut=n1-n3" and "f1 heal".
 func (p *parser) fault(words []string, options map[string]string) error {
 	f := &harness.Fault{ID: words[1], Kind: "partition", Name: "halves"}
 	if len(words) > 4 {

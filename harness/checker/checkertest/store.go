@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// A Bug is how a simulated store is broken.
+// A Bug is a defect that can be seeded in the simulated store.
 type Bug string
 
 const (
@@ -27,8 +27,8 @@ const (
 	Reaps         Bug = "tombstones are forgotten while others lack them"
 )
 
-// A copyState is one replica's copy of a key, as explicit sets: everything it has heard
-// of, and what of that is not superseded.
+// A copyState is one replica of a key, as explicit sets: all writes that it has received (heard),
+// and those that are not superseded (siblings).
 type copyState struct {
 	heard    map[string]bool
 	siblings map[string]harness.Sibling
@@ -42,7 +42,8 @@ func (c copyState) clone() copyState {
 	return copyState{heard: maps.Clone(c.heard), siblings: maps.Clone(c.siblings)}
 }
 
-// merge adds o to c: a sibling stays if the other side has it, too, or never heard of it.
+// merge merges o into c. A sibling survives if the other replica also has it, or has never
+// received it.
 func (c *copyState) merge(o copyState, b Bug) {
 	if b == BlindReplace {
 		*c = o.clone()
@@ -72,7 +73,7 @@ func byAge(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// write adds a version that supersedes what its context has heard of.
+// write adds a version that supersedes the writes listed in its context.
 func (c *copyState) write(id string, s harness.Sibling, context []string, b Bug) {
 	if b == NoContext {
 		context = nil
@@ -90,7 +91,8 @@ func (c *copyState) write(id string, s harness.Sibling, context []string, b Bug)
 	}
 }
 
-// token lists what the copy has heard of: the oracle for D.
+// token lists the writes that the replica has received. Tests use it as the oracle for the index's
+// Covered sets.
 func (c copyState) token() []byte {
 	return []byte(strings.Join(slices.Sorted(maps.Keys(c.heard)), " "))
 }
@@ -116,7 +118,7 @@ type simulation struct {
 	h       []harness.Op
 	copies  map[string][]copyState
 	clients []*simClient
-	late    []func() // writes of unknown outcome that may still take effect
+	late    []func() // indeterminate writes that may still take effect
 	writes  int
 	time    time.Duration
 }
@@ -124,12 +126,12 @@ type simulation struct {
 type simClient struct {
 	process  int
 	op       *harness.Op // in flight
-	answer   *copyState  // it was executed
+	answer   *copyState  // the result, once the operation has been executed
 	unsure   bool
 	lastRead harness.Op
 }
 
-// Simulate returns a history of a store with a bug.
+// Simulate returns a random history of a store with the given bug.
 func Simulate(seed uint64, b Bug) []harness.Op {
 	s := &simulation{r: rand.New(rand.NewPCG(seed, 1)), b: b, copies: make(map[string][]copyState)}
 	for _, key := range []string{"c1", "c2"} {
@@ -201,7 +203,7 @@ func (s *simulation) step(c *simClient) {
 	}
 }
 
-// next reads, or writes what follows from the client's last read; sometimes blindly.
+// next chooses a get, or a write based on the client's last read. Some writes have no context.
 func (s *simulation) next(c *simClient) harness.Op {
 	read := c.lastRead
 	if read.Key == "" || s.r.IntN(3) == 0 {
@@ -231,7 +233,7 @@ func (s *simulation) next(c *simClient) harness.Op {
 
 func isLive(s harness.Sibling) bool { return !s.Tombstone }
 
-// inCart is the union of what siblings hold, sorted.
+// inCart returns the sorted union of the siblings' items.
 func inCart(siblings []harness.Sibling) []string {
 	all := make(map[string]bool)
 	for _, s := range siblings {
@@ -283,7 +285,7 @@ func (s *simulation) execute(op harness.Op) copyState {
 	return answer
 }
 
-// final lets the replicas compare until nothing changes, and reads them all.
+// final runs anti-entropy until the replicas converge, and then reads them all.
 func (s *simulation) final() {
 	for _, key := range slices.Sorted(maps.Keys(s.copies)) {
 		copies := s.copies[key]

@@ -14,7 +14,7 @@ import (
 
 const roleVariable = "CHILD_TEST_ROLE"
 
-// TestMain is the child, too: as it should be, or as it must not be.
+// TestMain also acts as the child process, which behaves or misbehaves as roleVariable selects.
 func TestMain(m *testing.M) {
 	switch role := os.Getenv(roleVariable); role {
 	case "":
@@ -59,7 +59,7 @@ func steps(last string) []checker.SearchStep {
 	}
 }
 
-func TestAChildAnswers(t *testing.T) {
+func TestChildReturnsSearchResult(t *testing.T) {
 	p := as(t, "serve")
 	for last, legal := range map[string]bool{"b": true, "a": false} {
 		a := p.Search(t.Context(), checker.Search{
@@ -72,7 +72,7 @@ func TestAChildAnswers(t *testing.T) {
 	}
 }
 
-func TestAChildThatDoesNotAnswerLeavesADoubt(t *testing.T) {
+func TestFailedChildGivesUnknownResult(t *testing.T) {
 	for role, want := range map[string]string{
 		"hang":   "was killed after its time",
 		"hog":    "was ended by its memory budget of 1024 MiB",
@@ -101,8 +101,8 @@ func TestAChildThatDoesNotAnswerLeavesADoubt(t *testing.T) {
 	}
 }
 
-// Writes that overlap in great number, and a read at the end of a value that was not the
-// last for certain: a search has to try all orders.
+// hard returns n concurrent writes followed by two reads that disagree on the last one. A search
+// has to try every order to refute it.
 func hard(n int) (h []harness.Op) {
 	line := func(op harness.Op) {
 		op.Index, op.Time = len(h), time.Duration(len(h))
@@ -124,7 +124,7 @@ func hard(n int) (h []harness.Op) {
 	return h
 }
 
-func TestOnlyALongSearchGoesToAChild(t *testing.T) {
+func TestOnlyLongSearchesRunInChild(t *testing.T) {
 	for _, tt := range []struct{ writes, asked int }{{3, 0}, {24, 1}} {
 		asked := 0
 		ctx := checker.WithSearcher(t.Context(), func(_ context.Context,

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// limit allows this process so many bytes of address space more than it has now: the
-// runtime reserves a good deal that it never touches.
+// limit caps the address space of this process at its current size plus more bytes. The limit is
+// relative because the Go runtime reserves much that it never uses.
 func limit(more int64) error {
 	data, err := os.ReadFile("/proc/self/statm")
 	if err != nil {

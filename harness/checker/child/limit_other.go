@@ -2,5 +2,5 @@
 
 package child
 
-// limit does nothing: GOMEMLIMIT and the search's own estimate are all there is.
+// limit does nothing on this platform. Only GOMEMLIMIT and the search's own estimate bound memory.
 func limit(int64) error { return nil }

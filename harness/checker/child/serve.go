@@ -10,15 +10,15 @@ import (
 	"cartwheel/harness/checker"
 )
 
-// slack is address space, in bytes, for what a program needs beside the search's own memory.
+// slack is the address space, in bytes, that the child gets in addition to the search's budget.
 const slack = 512 << 20
 
-// Serve reads one search, limits the memory of this process to its budget, and writes the
-// answer. The search ends early when in does.
+// Serve reads one search, limits the memory of this process to its budget, and writes the answer.
+// The search is canceled when in reaches its end.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	var s checker.Search
-	asked := json.NewDecoder(in)
-	if err := asked.Decode(&s); err != nil {
+	decoder := json.NewDecoder(in)
+	if err := decoder.Decode(&s); err != nil {
 		return fmt.Errorf("read search: %w", err)
 	}
 	if err := limit(s.Memory + slack); err != nil {
@@ -26,7 +26,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	// not waited for: a read of standard input cannot be called off, it ends with the process
+	// Nothing waits for this goroutine: a read of standard input cannot be canceled, so it ends
+	// with the process.
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		_, _ = io.Copy(io.Discard, in)

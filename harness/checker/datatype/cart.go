@@ -17,27 +17,28 @@ import (
 
 // Kinds of anomalies that [Elements] finds.
 const (
-	// added, acknowledged, not in the final cart, and nobody removed it
+	// LostElement is an element whose add was acknowledged, that no client removed, and that is
+	// missing at the end.
 	LostElement        = "lost-element"
-	UnexplainedElement = "unexplained-element" // in the final cart, and nobody added it
+	UnexplainedElement = "unexplained-element" // in the final cart, but never added
 )
 
-// Elements judges carts by what is in them. A client merges the siblings that it has read, adds
-// or removes one element, and says so in the put's Action and Element. Values are JSON with a
-// list of items. The final cart is the union of all copies' siblings.
+// Elements checks the final contents of carts. A client merges the siblings that it has read, adds
+// or removes one element, and records that in the put's Action and Element. Values are JSON with a
+// list of items. The final cart is the union of the siblings of all replicas.
 //
 // An acknowledged add is lost if its element is not in the final cart, unless a remove that had
-// seen it took effect. A concurrent version may bring a removed element back. The paper accepts
-// that (section 4.4), so it is counted and not judged. The figures are the usual ones of
-// partition tests: attempted, acknowledged, survivors, lost, recovered.
-func Elements() harness.Checker { return index.NewChecker("elements", judgeCarts) }
+// seen it took effect. A concurrent version may bring a removed element back. The Dynamo paper
+// accepts that (section 4.4), so it is only counted. The figures are the usual ones of partition
+// tests: attempted, acknowledged, survivors, lost, recovered.
+func Elements() harness.Checker { return index.NewChecker("elements", checkCarts) }
 
-// cartCounts are the figures of all carts.
+// cartCounts accumulates the figures over all carts.
 type cartCounts struct {
 	attempted, acked, survivors, lost, gone, removed, recovered, reappeared, unread int
 }
 
-func judgeCarts(ctx context.Context, x *index.Index) harness.Finding {
+func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostElement, UnexplainedElement)
 	var t cartCounts
 	moving := 0
@@ -48,9 +49,9 @@ func judgeCarts(ctx context.Context, x *index.Index) harness.Finding {
 		cart := newCart(k, x)
 		into := c
 		if x.Unrest != "" && !k.Stuck() {
-			into = x.Collect() // perhaps only late
+			into = x.Collect() // replicas are still changing, so only count the anomalies
 		}
-		cart.judge(into, &t)
+		cart.check(into, &t)
 		if into != c {
 			moving += into.Total()
 		}
@@ -96,11 +97,11 @@ func (t cartCounts) figures() map[string]float64 {
 type cart struct {
 	*index.Key
 	x       *index.Index
-	adds    map[string][]int // writes that added an element
-	removes map[string][]int // effective writes that removed one
+	adds    map[string][]int // for each element, the writes that added it
+	removes map[string][]int // the writes that may have removed it
 	final   map[string]bool
-	copies  []index.CopyRead // of the last round, those that could be read
-	whole   bool             // all of them could
+	copies  []index.CopyRead // the successful reads of the last round
+	whole   bool             // every read of the last round succeeded
 }
 
 func newCart(k *index.Key, x *index.Index) *cart {
@@ -130,7 +131,7 @@ func newCart(k *index.Key, x *index.Index) *cart {
 	return c
 }
 
-// items is the union of what live siblings hold.
+// items returns the sorted union of the items in the live siblings.
 func items(siblings []harness.Sibling) []string {
 	var all []string
 	for _, s := range siblings {
@@ -142,13 +143,13 @@ func items(siblings []harness.Sibling) []string {
 	return slices.Compact(all)
 }
 
-// itemsOf is what one value holds; nothing if it is no cart.
+// itemsOf returns the items in a value, or nil if the value is not a cart.
 func itemsOf(value string) []string {
 	items, _ := itemsIn(value)
 	return items
 }
 
-// itemsIn is what one value holds; ok is false if it has no list of items.
+// itemsIn returns the items in a value; ok is false if the value has no list of items.
 func itemsIn(value string) (items []string, ok bool) {
 	var v struct {
 		Items []string `json:"items"`
@@ -159,8 +160,8 @@ func itemsIn(value string) (items []string, ok bool) {
 	return v.Items, v.Items != nil || strings.Contains(value, `"items"`)
 }
 
-// judge finds the outcome of every added element, and the final elements that nobody added.
-func (c *cart) judge(found *finding.Collector, t *cartCounts) {
+// check classifies every added element, and reports final elements that were never added.
+func (c *cart) check(found *finding.Collector, t *cartCounts) {
 	if len(c.adds) == 0 {
 		return // not a cart
 	}
@@ -186,7 +187,7 @@ func (c *cart) judge(found *finding.Collector, t *cartCounts) {
 	}
 	for _, e := range slices.Sorted(maps.Keys(c.final)) {
 		if !slices.ContainsFunc(c.adds[e], func(i int) bool { return c.Writes[i].Effective() }) {
-			found.Add(UnexplainedElement, 0, func() harness.Anomaly { return c.tellUnexplained(e) })
+			found.Add(UnexplainedElement, 0, func() harness.Anomaly { return c.explainPhantom(e) })
 		}
 	}
 }
@@ -203,13 +204,12 @@ func (c *cart) outcome(found *finding.Collector, t *cartCounts, e string, add in
 		t.gone++
 	default:
 		t.lost++
-		found.Add(LostElement, 0, func() harness.Anomaly { return c.tellLost(e, add) })
+		found.Add(LostElement, 0, func() harness.Anomaly { return c.explainLost(e, add) })
 	}
 }
 
-// removed reports whether a remove that had seen the element took effect. A remove of unknown
-// outcome took effect if the final copies hold it. A remove whose context is unknown counts as
-// one that had seen the element.
+// removed reports whether a remove that had seen the element took effect, that is, whether a final
+// read covers it. A remove with an unknown context is assumed to have seen the element.
 func (c *cart) removed(e string) bool {
 	return slices.ContainsFunc(c.removes[e], func(r int) bool {
 		w := &c.Writes[r]
@@ -225,7 +225,7 @@ func (c *cart) removed(e string) bool {
 	})
 }
 
-// emptied reports whether a delete that took effect covered an add.
+// emptied reports whether a delete of the whole cart superseded an add and took effect.
 func (c *cart) emptied(add *index.Write) bool {
 	return slices.ContainsFunc(c.Deletes, func(i int32) bool {
 		d := &c.Writes[i]
@@ -238,7 +238,7 @@ func (c *cart) emptied(add *index.Write) bool {
 	})
 }
 
-func (c *cart) tellLost(e string, add int) harness.Anomaly {
+func (c *cart) explainLost(e string, add int) harness.Anomaly {
 	w := &c.Writes[add]
 	absent := make([]index.CopyRead, 0, len(c.copies))
 	for _, r := range c.copies {
@@ -255,7 +255,7 @@ func (c *cart) tellLost(e string, add int) harness.Anomaly {
 		a.Element = e
 		return a
 	}
-	// The write counts as superseded, but what superseded it does not hold its element.
+	// The write was superseded, but by a write that dropped its element.
 	inv := c.Lines[w.Inv]
 	a := harness.Anomaly{Key: c.Name, Element: e, Ops: []int{inv.Index, c.Lines[w.Done].Index}}
 	a.Story = append(
@@ -291,7 +291,7 @@ func (c *cart) tellLost(e string, add int) harness.Anomaly {
 	return a
 }
 
-func (c *cart) tellUnexplained(e string) harness.Anomaly {
+func (c *cart) explainPhantom(e string) harness.Anomaly {
 	a := harness.Anomaly{Key: c.Name, Element: e}
 	a.Story = append(
 		a.Story,

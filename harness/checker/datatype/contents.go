@@ -13,40 +13,41 @@ import (
 	"cartwheel/harness/history"
 )
 
-// ReturnedElement is an element that a set shows after its removal.
+// ReturnedElement is an element that a read returns after it was removed.
 const ReturnedElement = "returned-element"
 
-// Contents judges sets of which elements are removed, too ([harness.Add] and [harness.Remove]).
-// Each element is added once. A read shows no element that nobody added, and none twice. It lacks
-// none whose add was acknowledged before, unless a remove had begun.
+// Contents checks sets with both adds and removes ([harness.Add] and [harness.Remove]). Each
+// element is added once. A read must not return an element that was never added, or return one
+// twice. It must return every element whose add was acknowledged before the read, unless a remove
+// of it had begun.
 //
-// With fresh, an acknowledged remove has seen what was acknowledged before it, so later reads do
-// not show the element. Stores with sloppy quorums do not promise this: there a remove may miss
-// the element.
+// If fresh is set, an acknowledged remove must also take effect for every add that was
+// acknowledged before it, so that later reads omit the element. Stores with sloppy quorums do not
+// guarantee this, because the remove may miss the add.
 func Contents(fresh bool) harness.Checker {
 	return contentsFor(terms{fresh: fresh})
 }
 
-// ExpiringContents is [Contents] with fresh, for elements that remove themselves after a time.
+// ExpiringContents is [Contents] with fresh set, for elements that expire after ttl.
 func ExpiringContents(ttl time.Duration) harness.Checker {
 	return contentsFor(terms{fresh: true, ttl: ttl})
 }
 
-// terms are what [Contents] expects of a set.
+// terms configure the checks of [Contents].
 type terms struct {
-	fresh bool          // reads show no element after its removal
-	ttl   time.Duration // from an add to the removal of its element by itself; 0: never
+	fresh bool          // reads must omit removed elements
+	ttl   time.Duration // lifetime of an element; 0 means forever
 }
 
 func contentsFor(t terms) harness.Checker {
 	return finding.NewChecker("contents", func(ctx context.Context,
 		h []harness.Op,
 	) harness.Finding {
-		return judgeContents(ctx, h, t)
+		return checkContents(ctx, h, t)
 	})
 }
 
-func judgeContents(ctx context.Context, h []harness.Op, t terms) harness.Finding {
+func checkContents(ctx context.Context, h []harness.Op, t terms) harness.Finding {
 	keys, _, err := collections(h, harness.Add)
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -59,10 +60,10 @@ func judgeContents(ctx context.Context, h []harness.Op, t terms) harness.Finding
 		if ctx.Err() != nil {
 			break
 		}
-		k.judgeElements(c)
+		k.checkElements(c)
 		adds, removed, reads = adds+len(k.adds), removed+len(removes[k.key]), reads+len(k.reads)
 		for _, r := range k.reads {
-			k.judgeRead(c, r, removes[k.key], t)
+			k.checkRead(c, r, removes[k.key], t)
 		}
 	}
 	var doubts []string
@@ -76,8 +77,8 @@ func judgeContents(ctx context.Context, h []harness.Op, t terms) harness.Finding
 	})
 }
 
-// removesOf returns the removes that may have taken effect, by key and element. Those of everything
-// are under "".
+// removesOf returns the removes that may have taken effect, by key and element. Removes that clear
+// the whole set are listed under "".
 func removesOf(h []harness.Op) map[string]map[string][]addition {
 	out := map[string]map[string][]addition{}
 	for _, p := range history.Pairs(h) {
@@ -99,8 +100,8 @@ func removesOf(h []harness.Op) map[string]map[string][]addition {
 	return out
 }
 
-// judgeRead compares what a read shows with what was in the set.
-func (c *collection) judgeRead(found *finding.Collector, r wholeRead,
+// checkRead checks one read against the adds and removes of every element.
+func (c *collection) checkRead(found *finding.Collector, r wholeRead,
 	removes map[string][]addition, t terms,
 ) {
 	shown := map[string]int{}
@@ -115,17 +116,17 @@ func (c *collection) judgeRead(found *finding.Collector, r wholeRead,
 		switch {
 		case shown[e] == 0 && a.acked < r.inv.Time && !began:
 			found.Add(LostElement, 0, func() harness.Anomaly {
-				return c.tellElementOf(r, "lacked", a, fmt.Sprintf(
+				return c.explainElementOf(r, "lacked", a, fmt.Sprintf(
 					"which %s had added, acknowledged at %s, and no client had removed",
 					story.Op(*a.inv), story.Time(a.acked)))
 			})
 		case shown[e] > 1:
 			found.Add(TwiceElement, 0, func() harness.Anomaly {
-				return c.tellElementOf(r, "showed", a, "more often than it was added")
+				return c.explainElementOf(r, "showed", a, "more often than it was added")
 			})
 		case shown[e] == 1 && t.ttl > 0 && a.acked < r.inv.Time-t.ttl:
 			found.Add(ReturnedElement, 0, func() harness.Anomaly {
-				return c.tellElementOf(r, "showed", a, fmt.Sprintf(
+				return c.explainElementOf(r, "showed", a, fmt.Sprintf(
 					"which %s had added for %v, acknowledged at %s", story.Op(*a.inv), t.ttl,
 					story.Time(a.acked)))
 			})
@@ -136,7 +137,7 @@ func (c *collection) judgeRead(found *finding.Collector, r wholeRead,
 			if i >= 0 {
 				m := removes[i]
 				found.Add(ReturnedElement, 0, func() harness.Anomaly {
-					return c.tellElementOf(r, "showed", a, fmt.Sprintf(
+					return c.explainElementOf(r, "showed", a, fmt.Sprintf(
 						"which %s had removed, acknowledged at %s", story.Op(*m.inv),
 						story.Time(m.acked)), m.inv.Index)
 				})
@@ -145,8 +146,8 @@ func (c *collection) judgeRead(found *finding.Collector, r wholeRead,
 	}
 }
 
-// tellElementOf says what a read did with an element that was added.
-func (c *collection) tellElementOf(r wholeRead, did string, a addition, why string,
+// explainElementOf explains why a read was wrong to return, or to omit, an added element.
+func (c *collection) explainElementOf(r wholeRead, did string, a addition, why string,
 	more ...int,
 ) harness.Anomaly {
 	e := a.inv.Element

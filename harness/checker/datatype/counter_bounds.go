@@ -13,19 +13,20 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// sums are a counter that clients keep on siblings: what each session has added up itself.
+// sums is the value of a counter that clients build on siblings. It is a PN-counter, with each
+// session's total increments and decrements.
 type sums struct {
 	Up   map[string]int `json:"up"`
 	Down map[string]int `json:"down"`
 }
 
-// sumsOf reads the value of a counter.
+// sumsOf parses the value of a counter.
 func sumsOf(value string) (s sums, ok bool) {
 	ok = strings.HasPrefix(value, "{") && json.Unmarshal([]byte(value), &s) == nil
 	return s, ok
 }
 
-// merged takes the greater sum of each session. It changes neither.
+// merged returns the per-session maximum of s and o, without modifying either.
 func (s sums) merged(o sums) sums {
 	return sums{maxEach(s.Up, o.Up), maxEach(s.Down, o.Down)}
 }
@@ -40,7 +41,7 @@ func maxEach(a, b map[string]int) map[string]int {
 	return out
 }
 
-// within reports whether o has counted all that s has.
+// within reports whether o includes every increment and decrement of s.
 func (s sums) within(o sums) bool {
 	for who, n := range s.Up {
 		if o.Up[who] < n {
@@ -66,7 +67,7 @@ func (s sums) total() int {
 	return n
 }
 
-// countedBy is how much a write adds to a counter.
+// countedBy returns the signed amount that a write adds to a counter.
 func countedBy(action, element string) (by int, ok bool) {
 	by, err := strconv.Atoi(element)
 	switch {
@@ -80,20 +81,20 @@ func countedBy(action, element string) (by int, ok bool) {
 	return 0, false
 }
 
-// An increment adds something to a counter, perhaps less than nothing.
+// An increment adds a positive or negative amount to a counter.
 type increment struct {
 	by          int
-	call, acked time.Duration // acked is forever without an acknowledgement
-	failed      bool          // it certainly did nothing
+	call, acked time.Duration // acked is timeline.Forever if it was not acknowledged
+	failed      bool          // it definitely failed
 }
 
-// timedSums add up increments by the time of their calls and of their acknowledgements.
+// timedSums holds the prefix sums of increments, by invocation time and by acknowledgement time.
 type timedSums struct{ called, acked runningSum }
 
-// A runningSum is the sum up to each instant, positive and negative increments apart.
+// A runningSum holds prefix sums over time, separately for positive and negative increments.
 type runningSum struct {
 	at       []time.Duration
-	up, down []int // down counts positively
+	up, down []int // down holds absolute values
 }
 
 func newTimedSums(all []increment) timedSums {
@@ -126,17 +127,20 @@ func newRunningSum(all []increment, when func(increment) (time.Duration, bool)) 
 	return r
 }
 
-// before adds up what was strictly before an instant, or at it as well.
-func (r runningSum) before(at time.Duration, too bool) (up, down int) {
-	n := sort.Search(len(r.at), func(i int) bool { return r.at[i] > at || !too && r.at[i] == at })
+// before returns the sums of the increments before a time, including those at that time if
+// inclusive is set.
+func (r runningSum) before(at time.Duration, inclusive bool) (up, down int) {
+	n := sort.Search(len(r.at), func(i int) bool {
+		return r.at[i] > at || !inclusive && r.at[i] == at
+	})
 	return r.up[n], r.down[n]
 }
 
-// bounds are what a counter may show to a read: low to high if the read counts all that
-// was acknowledged before its call, least to most if it may miss any of it.
+// bounds are the values that a read of a counter may return. The range is low to high if the read
+// must include every increment acknowledged before it began, and least to most if it may be stale.
 type bounds struct {
 	least, low, high, most int
-	acked                  int // sum of what was acknowledged
+	acked                  int // sum of the acknowledged increments
 }
 
 func (t timedSums) bounds(call, ret time.Duration) bounds {

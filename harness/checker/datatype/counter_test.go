@@ -21,10 +21,10 @@ type countOp struct {
 	by        int
 	call, ret time.Duration
 	kind      harness.Kind
-	shown     []int // increments that a read counts
+	shown     []int // the increments that a read includes
 }
 
-// sum is what a read shows.
+// sum returns the count that a read returned.
 func (o countOp) sum(ops []countOp) (n int) {
 	for _, s := range o.shown {
 		n += ops[s].by
@@ -32,7 +32,8 @@ func (o countOp) sum(ops []countOp) (n int) {
 	return n
 }
 
-// randomCounter lets some clients count: a read shows any of the increments called by its end.
+// randomCounter generates a counter's history. Each read includes a random subset of the
+// increments invoked before it ended.
 func randomCounter(r *rand.Rand) []countOp {
 	var ops []countOp
 	free := [3]time.Duration{}
@@ -64,8 +65,8 @@ func randomCounter(r *rand.Rand) []countOp {
 	return ops
 }
 
-// explained decides by trying every choice whether a read of a counter may show a number:
-// with acknowledged ones demanded, or free to be missed.
+// explained decides by trying every subset of the increments whether a read may return number. If
+// demanded is set, the subset must include those acknowledged before the read.
 func explained(ops []countOp, read countOp, number int, demanded bool) bool {
 	sums := map[int]bool{0: true}
 	for _, inc := range ops {
@@ -84,8 +85,8 @@ func explained(ops []countOp, read countOp, number int, demanded bool) bool {
 	return sums[number]
 }
 
-// countLines writes the operations as a history: of a store that counts, or of siblings, of
-// which each increment makes one.
+// countLines converts the operations to a history of a native counter or, if siblings is set, of a
+// counter in which every increment creates a sibling.
 func countLines(ops []countOp, siblings bool) []harness.Op {
 	type line struct {
 		op harness.Op
@@ -137,8 +138,8 @@ func countLines(ops []countOp, siblings bool) []harness.Op {
 	return h
 }
 
-// TestFastAndSlowJudgesOfCountersAgree compares the bounds with trying every choice of what
-// a read may count, for counters of the store and for those kept on siblings.
+// The test compares the bounds with a brute-force search over subsets of the increments, for both
+// native and sibling counters.
 func TestFastAndSlowJudgesOfCountersAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 11))
 	seen := make(map[string]int)
@@ -177,8 +178,8 @@ func TestFastAndSlowJudgesOfCountersAgree(t *testing.T) {
 	t.Logf("%d histories: %v", n, seen)
 }
 
-// TestANumberIsShownOnlyIfSomeChoiceAddsUpToIt: the bounds are sharp for steps of one.
-func TestANumberIsShownOnlyIfSomeChoiceAddsUpToIt(t *testing.T) {
+// For increments of 1 and -1, a count is within the bounds exactly if some subset adds up to it.
+func TestCounterBoundsAreTightForUnitSteps(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 12))
 	for range 2000 {
 		ops := randomCounter(r)

@@ -13,13 +13,13 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// Episodes reports the answers that the model of a [harness.Episode] has found wrong. While a fault
-// sets a clock wrong, and while nodes may remember that clock, it leaves out the episodes that
-// go by time.
+// Episodes reports the responses that contradicted the model of a model-based test sequence
+// ([harness.Episode]). It skips time-dependent sequences that ran while a clock was skewed, or so
+// soon afterwards that nodes may still have used the skewed time.
 func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
 
-// clockMemory is how long a node of the reference store may go by what the clocks of its peers
-// showed, with a margin for its timers (docs/store/OPERATIONS.md#clocks).
+// clockMemory is how long a node of the reference store may keep using its peers' clock readings,
+// plus a margin for its timers (docs/store/OPERATIONS.md#clocks).
 const clockMemory = 12 * time.Second
 
 func episodes(_ context.Context, h []harness.Op) harness.Finding {
@@ -27,7 +27,7 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 	skews := slices.DeleteFunc(timeline.Windows(h), func(w timeline.Window) bool {
 		return w.Fault.Kind != "clock"
 	})
-	begun, played, whole := map[int]harness.Op{}, 0, 0
+	begun, ran, whole := map[int]harness.Op{}, 0, 0
 	for _, op := range h {
 		if op.F != harness.Episode {
 			continue
@@ -41,7 +41,7 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 		}) {
 			continue
 		}
-		if played++; op.Kind == harness.OK {
+		if ran++; op.Kind == harness.OK {
 			whole++
 		}
 		proof := []int{begun[op.Process].Index, op.Index}
@@ -57,9 +57,9 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 			})
 		}
 	}
-	if played == 0 {
+	if ran == 0 {
 		return finding.Unknown("no episode")
 	}
 	return c.Finding(fmt.Sprintf("%s, of which faults cut %d short",
-		story.Count(played, "episode", "episodes"), played-whole), nil, nil)
+		story.Count(ran, "episode", "episodes"), ran-whole), nil, nil)
 }

@@ -92,8 +92,8 @@ func finalGets(h []harness.Op) map[int]bool {
 	return finals
 }
 
-// checkFinal checks final reads, which are in the order of their calls. It returns how many were
-// wrong but perhaps only early: nobody marked them as final, and a later read was right.
+// checkFinal checks final reads, given in invocation order. It returns the number of wrong reads
+// that may just have been too early: they were not marked as final, and a later read was correct.
 func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 	found *finding.Collector,
 ) (unsettled int) {
@@ -115,7 +115,7 @@ func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 			kind = LostCount
 		}
 		found.Add(kind, r.inv.Index, func() harness.Anomaly {
-			a := t.tell(key, r, b)
+			a := t.explain(key, r, b)
 			if within {
 				a.Story = append(a.Story,
 					"No choice among the adds of unknown outcome gives this count.")

@@ -14,13 +14,13 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// List judges keys as lists to which elements are appended ([harness.Append]) and which
-// are read whole: all lists of a key are prefixes of one order, and each holds what was
-// acknowledged, or shown by another answer, before it was asked for. With unique elements
-// this decides linearizability.
-func List() harness.Checker { return finding.NewChecker("list-append", judgeLists) }
+// List checks keys that are lists, which clients append to ([harness.Append]) and read whole. All
+// reads of a key must be prefixes of one order. Each read must contain the elements that were
+// acknowledged, or returned by another read, before it began. With unique elements this is
+// equivalent to linearizability.
+func List() harness.Checker { return finding.NewChecker("list-append", checkLists) }
 
-func judgeLists(ctx context.Context, h []harness.Op) harness.Finding {
+func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 	keys, others, err := collections(h, harness.Append)
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -39,8 +39,8 @@ func judgeLists(ctx context.Context, h []harness.Op) harness.Finding {
 			break
 		}
 		appends, reads = appends+len(c.adds), reads+len(c.reads)
-		c.judgeElements(found)
-		c.judgeOrder(found)
+		c.checkElements(found)
+		c.checkOrder(found)
 	}
 	var doubts []string
 	if reads == 0 {
@@ -49,7 +49,7 @@ func judgeLists(ctx context.Context, h []harness.Op) harness.Finding {
 	if others > 0 {
 		doubts = append(
 			doubts,
-			story.Count(others, "write", "writes")+" did something else than append",
+			story.Count(others, "write", "writes")+" did something other than append",
 		)
 	}
 	return found.Finding(fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
@@ -57,11 +57,11 @@ func judgeLists(ctx context.Context, h []harness.Op) harness.Finding {
 		doubts, map[string]float64{"appends": float64(appends), "reads": float64(reads)})
 }
 
-// judgeOrder asks whether one order explains all lists, and whether they only grow in real time.
-// The longest list is that order. Every other list must be a beginning of it, so its length says
-// all. An element that no list shows can come last, unless it was acknowledged before a read
-// began.
-func (c *collection) judgeOrder(found *finding.Collector) {
+// checkOrder checks that one order explains all reads, and that the list only grows in real time.
+// The longest read defines the order. Every other read must be a prefix of it, so only its length
+// matters. An element that no read returned can be placed last, unless it was acknowledged before
+// a read began.
+func (c *collection) checkOrder(found *finding.Collector) {
 	if len(c.reads) == 0 {
 		return
 	}
@@ -73,22 +73,22 @@ func (c *collection) judgeOrder(found *finding.Collector) {
 		if at, ok := firstDifference(r.items, longest.items); !ok {
 			whole = false
 			found.Add(TwoOrders, len(r.items), func() harness.Anomaly {
-				return c.tellOrders(r, longest, at)
+				return c.explainOrders(r, longest, at)
 			})
 		}
 		if e, ok := repeated(r.items); ok {
 			whole = false
 			found.Add(TwiceElement, len(r.items), func() harness.Anomaly {
-				return c.tellElement(r, e, "twice")
+				return c.explainElement(r, e, "twice")
 			})
 		}
 	}
 	if whole {
-		c.judgeGrowth(found, longest.items)
+		c.checkGrowth(found, longest.items)
 	}
 }
 
-// A bound is the least length that a list must have from an instant on, and why.
+// A bound is the minimum length of the list from a given time on, with the reason.
 type bound struct {
 	from   time.Duration
 	length int
@@ -96,8 +96,9 @@ type bound struct {
 	ops    []int
 }
 
-// judgeGrowth looks for lists that lack what was acknowledged or shown before they were asked for.
-func (c *collection) judgeGrowth(found *finding.Collector, order []string) {
+// checkGrowth reports reads that lack an element which was acknowledged or returned before they
+// began.
+func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 	place := make(map[string]int, len(order))
 	for i, e := range order {
 		place[e] = i + 1
@@ -110,7 +111,7 @@ func (c *collection) judgeGrowth(found *finding.Collector, order []string) {
 		}
 		length, ok := place[e]
 		if !ok {
-			length = len(order) + 1 // behind all that was shown
+			length = len(order) + 1 // after all elements that reads returned
 		}
 		bounds = append(bounds, bound{a.acked, length, fmt.Sprintf("%s was acknowledged at %s",
 			story.Op(*a.inv), story.Time(a.acked)), []int{a.inv.Index, a.done}})
@@ -157,12 +158,12 @@ func (c *collection) judgeGrowth(found *finding.Collector, order []string) {
 			})
 		}
 	}
-	c.judgeRealTime(found, order)
+	c.checkRealTime(found, order)
 }
 
-// judgeRealTime looks for an append that ended before another began and yet comes after it. What
-// was acknowledged and no list shows comes last.
-func (c *collection) judgeRealTime(found *finding.Collector, order []string) {
+// checkRealTime reports an append that ended before another began, but follows it in the list.
+// Acknowledged elements that no read returned are placed last.
+func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 	shown := len(order)
 	seen := make(map[string]bool, shown)
 	for _, e := range order {
@@ -174,7 +175,7 @@ func (c *collection) judgeRealTime(found *finding.Collector, order []string) {
 			order = append(order, e)
 		}
 	}
-	latest := -1 // of what has been passed, the one that began last
+	latest := -1 // the element so far whose append began last
 	for i := range order {
 		a, ok := c.adds[order[i]]
 		if !ok {
@@ -203,7 +204,7 @@ func (c *collection) judgeRealTime(found *finding.Collector, order []string) {
 			})
 		}
 		if i >= shown {
-			continue // among themselves they can be ordered
+			continue // unread elements can be in any order among themselves
 		}
 		if latest < 0 || a.inv.Time > c.adds[order[latest]].inv.Time {
 			latest = i
@@ -211,7 +212,8 @@ func (c *collection) judgeRealTime(found *finding.Collector, order []string) {
 	}
 }
 
-// firstDifference reports whether a list is a beginning of another, and if not where they part.
+// firstDifference reports whether list is a prefix of longer, and if not, the first position where
+// they differ.
 func firstDifference(list, longer []string) (at int, prefix bool) {
 	for i, e := range list {
 		if i >= len(longer) || e != longer[i] {
@@ -232,7 +234,7 @@ func repeated(list []string) (string, bool) {
 	return "", false
 }
 
-func (c *collection) tellOrders(a, b wholeRead, at int) harness.Anomaly {
+func (c *collection) explainOrders(a, b wholeRead, at int) harness.Anomaly {
 	part := func(r wholeRead) string {
 		if at >= len(r.items) {
 			return "nothing more"

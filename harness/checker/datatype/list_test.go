@@ -17,8 +17,8 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A list is judged directly; Porcupine's search is the reference for small histories.
-func TestListsAgreeWithASearch(t *testing.T) {
+// The list checker needs no search. The test compares it with Porcupine on small histories.
+func TestListCheckerAgreesWithPorcupine(t *testing.T) {
 	seen := map[bool]int{}
 	for seed := range uint64(4000) {
 		h := randomLists(rand.New(rand.NewPCG(seed, 1)))
@@ -35,8 +35,8 @@ func TestListsAgreeWithASearch(t *testing.T) {
 			TwiceElement,
 		)
 		for _, c := range keys {
-			c.judgeElements(found)
-			c.judgeOrder(found)
+			c.checkElements(found)
+			c.checkOrder(found)
 		}
 		want := searchLists(h)
 		seen[want]++
@@ -53,8 +53,8 @@ func TestListsAgreeWithASearch(t *testing.T) {
 	}
 }
 
-// randomLists is a history of few clients on one list; some answers are of an older state,
-// some appends have no answer.
+// randomLists generates a history of a few clients on one list. Some reads are stale, and some
+// appends are indeterminate.
 func randomLists(r *rand.Rand) (h []harness.Op) {
 	var list []string
 	states := [][]string{nil}
@@ -180,7 +180,7 @@ func TestListsByOutcome(t *testing.T) {
 			kind: TwiceElement,
 		},
 		{
-			name: "nobody's", words: []string{"add 1", "read 1 9"}, verdict: harness.Invalid,
+			name: "never appended", words: []string{"add 1", "read 1 9"}, verdict: harness.Invalid,
 			kind: PhantomElement,
 		},
 	} {

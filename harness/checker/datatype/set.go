@@ -16,30 +16,32 @@ import (
 	"cartwheel/harness/history"
 )
 
-// Kinds of anomalies that [Set] and [List] find, beside [LostElement].
+// Kinds of anomalies that [Set] and [List] find, in addition to [LostElement].
 const (
-	// shown, and nobody added it or only one who certainly failed
+	// PhantomElement is an element that a read returned, but that was never added, or only by an
+	// add that definitely failed.
 	PhantomElement = "phantom-element"
-	FutureElement  = "future-element" // shown before its add began
-	TwiceElement   = "twice-element"  // shown twice in one answer
+	FutureElement  = "future-element" // returned before its add began
+	TwiceElement   = "twice-element"  // returned twice by one read
 	TwoOrders      = "two-orders"     // two lists, neither a prefix of the other
-	// a set lacks what was acknowledged, or shown, before it was asked for
+	// StaleSet is a read of a set that lacks an element acknowledged or returned before it began.
 	StaleSet = "stale-set"
-	// a list lacks what was acknowledged, or shown, before it was asked for
+	// StaleList is a read of a list that lacks an element acknowledged or returned before it
+	// began.
 	StaleList = "stale-list"
 )
 
-// Set judges keys as sets to which elements are added ([harness.Add], or a put whose
-// Action is "add") and which are read whole. An element is known once its add is
-// acknowledged or a read has shown it. It is lost if a read that began later lacks it and
-// no read that began after that one shows it again; if it comes back the read was stale,
-// which is counted and not judged. (The rules are those of Jepsen's set-full.)
-func Set() harness.Checker { return finding.NewChecker("set", judgeSets) }
+// Set checks keys that are sets, which clients add to ([harness.Add], or a put whose Action is
+// "add") and read whole. An element is known once its add is acknowledged or a read has returned
+// it. It is lost if a later read lacks it and no read after that returns it again. If it does
+// reappear, the read was stale, which is only counted. These are the rules of Jepsen's set-full
+// checker.
+func Set() harness.Checker { return finding.NewChecker("set", checkSets) }
 
-// FreshSet is [Set] for stores that promise linearizable sets: there a stale read is wrong, too.
+// FreshSet is [Set] for stores that guarantee linearizable sets: a stale read is a violation too.
 func FreshSet() harness.Checker {
 	return finding.NewChecker("set", func(ctx context.Context, h []harness.Op) harness.Finding {
-		return judgeSetsWith(ctx, h, true)
+		return checkSetsWith(ctx, h, true)
 	})
 }
 
@@ -47,15 +49,15 @@ func FreshSet() harness.Checker {
 type collection struct {
 	key   string
 	adds  map[string]addition
-	reads []wholeRead // by call
+	reads []wholeRead // in invocation order
 }
 
-// An addition is one element's add, or its removal.
+// An addition is the add or the remove of one element.
 type addition struct {
 	inv   *harness.Op
-	acked time.Duration // when its answer came; forever without one
-	done  int           // the answer's line
-	fail  bool          // it certainly did nothing
+	acked time.Duration // time of the acknowledgement, or timeline.Forever
+	done  int           // history index of the acknowledgement
+	fail  bool          // it definitely failed
 }
 
 func newAddition(inv *harness.Op, done harness.Op) addition {
@@ -72,11 +74,12 @@ func newAddition(inv *harness.Op, done harness.Op) addition {
 // A wholeRead is one read of all elements.
 type wholeRead struct {
 	inv, done harness.Op
-	items     []string // in the order shown
+	items     []string // in the order returned
 }
 
-// collections sorts out a history. It fails where an element is added twice, since nobody
-// can tell then which add an answer shows, and where a read shows something else than elements.
+// collections groups a history by key, and counts the writes that are not adds. It fails if an
+// element is added twice, since reads could not be attributed to either add. It also fails if a
+// read returns anything but a list of elements.
 func collections(h []harness.Op, add string) (out []*collection, removes int, err error) {
 	keys := map[string]*collection{}
 	for _, p := range history.Pairs(h) {
@@ -101,7 +104,8 @@ func collections(h []harness.Op, add string) (out []*collection, removes int, er
 			if done.Kind == harness.OK {
 				for _, s := range index.Live(done.Siblings) {
 					if _, ok := itemsIn(s.Value); !ok {
-						return nil, 0, fmt.Errorf("op %d shows %s, which is no list of strings: %s",
+						return nil, 0, fmt.Errorf(
+							"op %d shows %s, which is not a list of strings: %s",
 							done.Index, story.Value(s.Value), `want {"items":["1","2"]}`)
 					}
 				}
@@ -122,7 +126,7 @@ func collections(h []harness.Op, add string) (out []*collection, removes int, er
 	return out, removes, nil
 }
 
-// elementsShown is what live siblings hold, one after the other, in the order shown.
+// elementsShown concatenates the items of the live siblings, in the order returned.
 func elementsShown(siblings []harness.Sibling) []string {
 	var all []string
 	for _, s := range index.Live(siblings) {
@@ -131,11 +135,11 @@ func elementsShown(siblings []harness.Sibling) []string {
 	return all
 }
 
-func judgeSets(ctx context.Context, h []harness.Op) harness.Finding {
-	return judgeSetsWith(ctx, h, false)
+func checkSets(ctx context.Context, h []harness.Op) harness.Finding {
+	return checkSetsWith(ctx, h, false)
 }
 
-func judgeSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Finding {
+func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Finding {
 	keys, removes, err := collections(h, harness.Add)
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -149,8 +153,8 @@ func judgeSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 		if ctx.Err() != nil {
 			break
 		}
-		c.judgeElements(found)
-		c.judgeOutcomes(found, figures, fresh)
+		c.checkElements(found)
+		c.checkOutcomes(found, figures, fresh)
 	}
 	var doubts []string
 	if figures["reads"] == 0 {
@@ -159,7 +163,7 @@ func judgeSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 	if removes > 0 {
 		doubts = append(
 			doubts,
-			story.Count(removes, "write", "writes")+" did something else than add",
+			story.Count(removes, "write", "writes")+" did something other than add",
 		)
 	}
 	return found.Finding(fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s",
@@ -167,15 +171,16 @@ func judgeSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 		figures["reads"], story.Count(len(keys), "key", "keys")), doubts, figures)
 }
 
-// judgeElements looks for elements that nobody had added when they were shown.
-func (c *collection) judgeElements(found *finding.Collector) {
+// checkElements reports elements that a read returned before they were added, or that were never
+// added.
+func (c *collection) checkElements(found *finding.Collector) {
 	for _, r := range c.reads {
 		for _, e := range r.items {
 			a, ok := c.adds[e]
 			switch {
 			case !ok, a.fail:
 				found.Add(PhantomElement, 0, func() harness.Anomaly {
-					return c.tellElement(
+					return c.explainElement(
 						r,
 						e,
 						"which was never added, or only by an add that definitely failed",
@@ -183,7 +188,7 @@ func (c *collection) judgeElements(found *finding.Collector) {
 				})
 			case a.inv.Time > r.done.Time:
 				found.Add(FutureElement, 0, func() harness.Anomaly {
-					return c.tellElement(
+					return c.explainElement(
 						r,
 						e,
 						fmt.Sprintf("which %s began to add only at %s", story.Op(*a.inv),
@@ -196,7 +201,7 @@ func (c *collection) judgeElements(found *finding.Collector) {
 	}
 }
 
-func (c *collection) tellElement(r wholeRead, e, why string, more ...int) harness.Anomaly {
+func (c *collection) explainElement(r wholeRead, e, why string, more ...int) harness.Anomaly {
 	return harness.Anomaly{
 		Key: c.key, Element: e, Ops: append([]int{r.inv.Index, r.done.Index}, more...),
 		Story: []string{fmt.Sprintf("%s%s showed %s at %s, %s.", story.Subject(r.inv),
@@ -204,14 +209,14 @@ func (c *collection) tellElement(r wholeRead, e, why string, more ...int) harnes
 	}
 }
 
-// judgeOutcomes says what became of each element.
-func (c *collection) judgeOutcomes(
+// checkOutcomes classifies each element as stable, stale, lost or never read.
+func (c *collection) checkOutcomes(
 	found *finding.Collector,
 	figures map[string]float64,
 	fresh bool,
 ) {
 	figures["reads"] += float64(len(c.reads))
-	shown := map[string][]int{} // reads that show an element, by position
+	shown := map[string][]int{} // positions of the reads that returned each element
 	for i, r := range c.reads {
 		for _, e := range slices.Compact(slices.Sorted(slices.Values(r.items))) {
 			shown[e] = append(shown[e], i)
@@ -227,14 +232,14 @@ func (c *collection) judgeOutcomes(
 			known = min(known, c.reads[i].done.Time)
 		}
 		if a.fail || known == timeline.Forever {
-			continue // it may never have been there
+			continue // its add may never have taken effect
 		}
 		present, absent, lacking := c.sightings(shown[e], known)
 		switch {
 		case absent > present:
 			figures["lost"]++
 			found.Add(LostElement, 0, func() harness.Anomaly {
-				return c.tellLost(e, a, present, absent, lacking)
+				return c.explainLost(e, a, present, absent, lacking)
 			})
 		case present < 0:
 			figures["never_read"]++
@@ -245,16 +250,17 @@ func (c *collection) judgeOutcomes(
 			}
 			if lacking > 0 && fresh {
 				found.Add(StaleSet, 0, func() harness.Anomaly {
-					return c.tellStale(c.reads[absent], e, a, known)
+					return c.explainStale(c.reads[absent], e, a, known)
 				})
 			}
 		}
 	}
 }
 
-// sightings returns the last read that shows an element, the last that lacks it although it began
-// after the element was known, and the number of such reads. shown lists the reads that show it.
-// -1 stands for no read. The time it takes does not grow with the reads that lack the element.
+// sightings summarizes the reads of one element, given the positions (shown) of those that
+// returned it. present is the last of these. lacking is the number of reads that began after the
+// element was known and omitted it, and absent is the last of those. -1 means no such read. The
+// running time does not depend on the number of reads that omit the element.
 func (c *collection) sightings(shown []int, known time.Duration) (present, absent, lacking int) {
 	first := sort.Search(len(c.reads), func(i int) bool { return c.reads[i].inv.Time > known })
 	early, _ := slices.BinarySearch(shown, first)
@@ -271,7 +277,7 @@ func (c *collection) sightings(shown []int, known time.Duration) (present, absen
 	return present, absent, lacking
 }
 
-func (c *collection) tellStale(r wholeRead, e string, a addition,
+func (c *collection) explainStale(r wholeRead, e string, a addition,
 	known time.Duration,
 ) harness.Anomaly {
 	return harness.Anomaly{
@@ -285,7 +291,8 @@ func (c *collection) tellStale(r wholeRead, e string, a addition,
 	}
 }
 
-func (c *collection) tellLost(e string, a addition, present, absent, lacking int) harness.Anomaly {
+func (c *collection) explainLost(e string, a addition, present, absent, lacking int,
+) harness.Anomaly {
 	an := harness.Anomaly{Key: c.key, Element: e, Ops: []int{a.inv.Index}}
 	if a.done != index.None {
 		an.Ops = append(an.Ops, a.done)

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/checker/checkertest"
 )
 
-// plainHistory writes a history of one operation after the other from words: "add 1" was
-// acknowledged, "add? 1" had no answer, "add! 1" certainly failed, "read 1 2" showed these.
+// plainHistory builds a sequential history. "add 1" is an acknowledged add, "add? 1" an
+// indeterminate one, "add! 1" a failed one, and "read 1 2" a read that returned 1 and 2.
 func plainHistory(t *testing.T, f string, words ...string) (h []harness.Op) {
 	t.Helper()
 	for i, w := range words {
@@ -105,14 +105,14 @@ func TestSetsByOutcome(t *testing.T) {
 			}
 			if c.verdict == harness.Invalid && (len(f.Anomalies) == 0 ||
 				len(f.Anomalies[0].Story) == 0) {
-				t.Error("it does not tell why")
+				t.Error("the anomaly has no explanation")
 			}
 		})
 	}
 }
 
-// randomSets is a history of few clients on one set; some answers lack what was added, and
-// some adds have no answer.
+// randomSets generates a history of a few clients on one set. Some reads omit elements, and some
+// adds are indeterminate.
 func randomSets(r *rand.Rand) (h []harness.Op) {
 	busy := map[int]harness.Op{}
 	processes := []int{0, 1, 2}
@@ -151,8 +151,8 @@ func randomSets(r *rand.Rand) (h []harness.Op) {
 	return h
 }
 
-// lostElements lists what a set has lost by the words of the rule: an element is known from an
-// instant on, a read that was called later lacks it, and so does every read called after that.
+// lostElements applies the definition of a lost element literally: after the element became known,
+// some read lacks it, and so does every read invoked later.
 func lostElements(h []harness.Op) (lost []string) {
 	type read struct {
 		call  time.Duration

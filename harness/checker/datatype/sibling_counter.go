@@ -15,9 +15,9 @@ import (
 
 // Kinds of anomalies that [SiblingCounter] finds.
 const (
-	ImpossibleCount = "impossible-count" // more than was ever attempted, or less
+	ImpossibleCount = "impossible-count" // outside the range of all attempted increments
 	CountBehind     = "count-behind"     // a read lacks increments acknowledged before it began
-	LostCount       = "lost-count"       // a final copy lacks acknowledged increments
+	LostCount       = "lost-count"       // a replica lacks acknowledged increments at the end
 )
 
 // Actions of puts that [SiblingCounter] understands.
@@ -26,28 +26,27 @@ const (
 	Decrement = "decrement"
 )
 
-// SiblingCounter judges counters that an application keeps on siblings (the paper's section
-// 4.4: the client merges): each put has an Action, "increment" or "decrement", and as its
-// Element by how much. Its value is what the writer knows of every session's own sums,
+// SiblingCounter checks counters that an application builds on siblings, which its clients merge
+// (section 4.4 of the paper). Each put has the Action "increment" or "decrement", and the amount
+// as its Element. Its value holds every session's totals, as far as the writer knows them:
 //
 //	{"id":"v7","up":{"s1":5,"s2":1},"down":{"s2":2}}
 //
-// so that siblings are merged by taking the greater of each, and the sum of all is the
-// count. A count is at least what was acknowledged before it was asked for and at most
-// what had been attempted by the time of the answer, and at the end every copy holds what
-// was acknowledged; only increments of unknown outcome may count or not. Decrements
-// count the other way round.
-func SiblingCounter() harness.Checker { return index.NewChecker("counter", judgeCounters) }
+// Clients merge siblings by taking the maximum of each total, and the count is the sum. A read
+// must count at least the increments acknowledged before it began, and at most those attempted
+// before it ended. At the end, every replica must count all acknowledged increments; indeterminate
+// ones are optional. For decrements the bounds are reversed.
+func SiblingCounter() harness.Checker { return index.NewChecker("counter", checkCounters) }
 
-// siblingCounterCounts are the figures of all counters.
+// siblingCounterCounts accumulates the figures over all counters.
 type siblingCounterCounts struct {
 	keys, reads, unjudged, finals, unread, moving int
 	attempted, acknowledged, open                 int // increments and decrements
-	// sums over keys: the count at the end, and what may count or not
+	// Summed over all keys: the final count, and its uncertainty from indeterminate increments.
 	final, slack int
 }
 
-func judgeCounters(ctx context.Context, x *index.Index) harness.Finding {
+func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostCount, ImpossibleCount, CountBehind)
 	var t siblingCounterCounts
 	for _, k := range x.Keys {
@@ -56,8 +55,8 @@ func judgeCounters(ctx context.Context, x *index.Index) harness.Finding {
 		}
 		if n := newSiblingCounter(k); len(n.increments) > 0 {
 			t.keys++
-			n.judgeReads(x, c, &t)
-			n.judgeFinal(x, c, &t)
+			n.checkReads(x, c, &t)
+			n.checkFinal(x, c, &t)
 		}
 	}
 	var doubts []string
@@ -95,12 +94,12 @@ func (t siblingCounterCounts) figures() map[string]float64 {
 	}
 }
 
-// A siblingCounter is a key that is counted on.
+// A siblingCounter is a key that holds a counter.
 type siblingCounter struct {
 	*index.Key
 	tab        timedSums
 	increments []increment
-	writes     []int32 // of each increment
+	writes     []int32 // the write of each increment
 }
 
 func newSiblingCounter(k *index.Key) *siblingCounter {
@@ -126,8 +125,8 @@ func newSiblingCounter(k *index.Key) *siblingCounter {
 	return n
 }
 
-// shows is what an answer's siblings hold, merged; not ok if one is no value that
-// somebody wrote.
+// shows merges the siblings of an answer. ok is false if one of them is a tombstone, cannot be
+// attributed to a write, or is not a counter.
 func (n *siblingCounter) shows(a *index.Answer) (s sums, ok bool) {
 	for _, w := range n.Seen(a) {
 		if w < 0 || n.Key.Writes[w].Tombstone {
@@ -142,7 +141,9 @@ func (n *siblingCounter) shows(a *index.Answer) (s sums, ok bool) {
 	return s, true
 }
 
-func (n *siblingCounter) judgeReads(x *index.Index, c *finding.Collector, t *siblingCounterCounts) {
+func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector,
+	t *siblingCounterCounts,
+) {
 	for _, inc := range n.increments {
 		t.attempted++
 		switch {
@@ -166,20 +167,22 @@ func (n *siblingCounter) judgeReads(x *index.Index, c *finding.Collector, t *sib
 		b := n.tab.bounds(n.Times[a.Inv], n.Times[a.Done])
 		switch v := s.total(); {
 		case v < b.least || v > b.most:
-			c.Add(ImpossibleCount, 0, func() harness.Anomaly { return n.tellRead(x, a, v, b) })
+			c.Add(ImpossibleCount, 0, func() harness.Anomaly { return n.explainRead(x, a, v, b) })
 		case v < b.low || v > b.high:
 			c.Add(CountBehind, max(b.low-v, v-b.high), func() harness.Anomaly {
-				return n.tellRead(x, a, v, b)
+				return n.explainRead(x, a, v, b)
 			})
 		}
 	}
 }
 
-func (n *siblingCounter) judgeFinal(x *index.Index, c *finding.Collector, t *siblingCounterCounts) {
+func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector,
+	t *siblingCounterCounts,
+) {
 	b := n.tab.bounds(timeline.Forever, timeline.Forever)
 	last := n.FinalReads()
 	whole, late := len(last) > 0, false
-	var short []func() harness.Anomaly // of copies that lack increments
+	var short []func() harness.Anomaly // one for each replica that lacks increments
 	answered := 0
 	for i, r := range last {
 		if r.Answer == index.None {
@@ -199,21 +202,21 @@ func (n *siblingCounter) judgeFinal(x *index.Index, c *finding.Collector, t *sib
 		switch {
 		case v >= b.low && v <= b.high:
 		case v < b.least || v > b.most:
-			c.Add(ImpossibleCount, 0, func() harness.Anomaly { return n.tellFinal(x, r, s, b) })
+			c.Add(ImpossibleCount, 0, func() harness.Anomaly { return n.explainFinal(x, r, s, b) })
 		case x.Unrest != "" && !n.Stuck():
 			late = true
 		default:
-			short = append(short, func() harness.Anomaly { return n.tellFinal(x, r, s, b) })
+			short = append(short, func() harness.Anomaly { return n.explainFinal(x, r, s, b) })
 		}
 	}
-	if x.Terms.ThroughNodes { // once, and only if no node has the whole count
+	if x.Terms.ThroughNodes { // report it once, and only if no node has the full count
 		if len(short) < answered {
 			short = nil
 		}
 		short = short[:min(1, len(short))]
 	}
-	for _, tell := range short {
-		c.Add(LostCount, len(n.increments), tell)
+	for _, explain := range short {
+		c.Add(LostCount, len(n.increments), explain)
 	}
 	if !whole {
 		t.unread++
@@ -223,10 +226,10 @@ func (n *siblingCounter) judgeFinal(x *index.Index, c *finding.Collector, t *sib
 	}
 }
 
-// toldMax is how many increments a story names.
-const toldMax = 5
+// explainedMax is the number of increments that an explanation lists.
+const explainedMax = 5
 
-func (n *siblingCounter) tellRead(
+func (n *siblingCounter) explainRead(
 	x *index.Index,
 	a *index.Answer,
 	v int,
@@ -239,7 +242,7 @@ func (n *siblingCounter) tellRead(
 			n.Name, story.Time(inv.Time), v, story.Time(done.Time), b),
 	}
 	if v >= b.least && v <= b.most {
-		n.name(&out, a.Covered, func(i int32) bool {
+		n.listMissing(&out, a.Covered, func(i int32) bool {
 			return n.Times[n.Key.Writes[i].Done] < inv.Time
 		})
 	}
@@ -247,7 +250,7 @@ func (n *siblingCounter) tellRead(
 	return out
 }
 
-func (n *siblingCounter) tellFinal(
+func (n *siblingCounter) explainFinal(
 	x *index.Index,
 	r index.CopyRead,
 	s sums,
@@ -258,7 +261,7 @@ func (n *siblingCounter) tellFinal(
 	out.Story = []string{fmt.Sprintf(
 		"At the end, the copy of counter %s at %s shows %d (op %d); %s.", n.Name, r.Node, s.total(),
 		n.Lines[a.Inv].Index, b)}
-	n.name(&out, a.Covered, func(i int32) bool {
+	n.listMissing(&out, a.Covered, func(i int32) bool {
 		v, ok := sumsOf(n.Changes[i].Value)
 		return ok && !v.within(s)
 	})
@@ -269,21 +272,24 @@ func (n *siblingCounter) tellFinal(
 	return out
 }
 
-// name tells the acknowledged increments that an answer does not admit to, and that are such.
-func (n *siblingCounter) name(out *harness.Anomaly, down index.Vector, such func(int32) bool) {
+// listMissing adds to an explanation the acknowledged increments that are not in covered and that
+// satisfy match.
+func (n *siblingCounter) listMissing(out *harness.Anomaly, covered index.Vector,
+	match func(int32) bool,
+) {
 	missing := slices.DeleteFunc(slices.Clone(n.writes), func(i int32) bool {
 		w := &n.Key.Writes[i]
-		return !w.Acked() || w.In(down) || !such(i)
+		return !w.Acked() || w.In(covered) || !match(i)
 	})
 	for i, m := range missing {
 		inv, done := n.Lines[n.Key.Writes[m].Inv], n.Lines[n.Key.Writes[m].Done]
-		if i == toldMax {
-			out.Story = append(out.Story, fmt.Sprintf("There are %d more that it knows nothing of.",
+		if i == explainedMax {
+			out.Story = append(out.Story, fmt.Sprintf("It misses %d more increments.",
 				len(missing)-i))
 			break
 		}
 		out.Ops = append(out.Ops, inv.Index, done.Index)
-		out.Story = append(out.Story, fmt.Sprintf("It knows nothing of %s, acknowledged at %s.",
+		out.Story = append(out.Story, fmt.Sprintf("It misses %s, acknowledged at %s.",
 			story.Op(inv), story.Time(done.Time)))
 		if out.Element == "" {
 			out.Element = story.Value(inv.Value)

@@ -16,16 +16,16 @@ import (
 	"cartwheel/harness/history"
 )
 
-// StoreCounter judges counters of stores that have them: [harness.Add] adds its Element, a whole
-// number, and a get shows the count as its one value, or nothing for 0. A count is at least
-// what was acknowledged before the get was called and at most what had been attempted by its
-// end, as for [SiblingCounter]. (The bounds are those of Jepsen's counter.)
-func StoreCounter() harness.Checker { return finding.NewChecker("tally", judgeStoreCounters) }
+// StoreCounter checks a store's native counters. [harness.Add] adds its Element, an integer. A get
+// returns the count as its only value, or no value for 0. As for [SiblingCounter], a read must
+// count at least the increments acknowledged before it began, and at most those attempted before
+// it ended. These are the bounds of Jepsen's counter checker.
+func StoreCounter() harness.Checker { return finding.NewChecker("tally", checkStoreCounters) }
 
-// A storeCounter key has been added to and read.
+// A storeCounter holds the increments and reads of one key.
 type storeCounter struct {
 	increments []increment
-	lines      []*harness.Op // of each increment
+	lines      []*harness.Op // the invocation of each increment
 	reads      []storeCounterRead
 }
 
@@ -34,7 +34,7 @@ type storeCounterRead struct {
 	count     int
 }
 
-func judgeStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
+func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, ImpossibleCount, CountBehind)
 	keys, err := storeCounters(h)
 	if err != nil {
@@ -52,10 +52,12 @@ func judgeStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 			b := all.bounds(r.inv.Time, r.done.Time)
 			switch {
 			case r.count < b.least || r.count > b.most:
-				found.Add(ImpossibleCount, 0, func() harness.Anomaly { return t.tell(key, r, b) })
+				found.Add(ImpossibleCount, 0, func() harness.Anomaly {
+					return t.explain(key, r, b)
+				})
 			case r.count < b.low || r.count > b.high:
 				found.Add(CountBehind, max(b.low-r.count, r.count-b.high), func() harness.Anomaly {
-					return t.tell(key, r, b)
+					return t.explain(key, r, b)
 				})
 			}
 		}
@@ -69,7 +71,7 @@ func judgeStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 
-// storeCounters sorts out a history. It fails where something is no number.
+// storeCounters groups a history by key. It fails if an amount or a count is not an integer.
 func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 	keys := make(map[string]*storeCounter)
 	never := &harness.Op{Kind: harness.Info, Time: timeline.Forever}
@@ -90,7 +92,7 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 		case inv.F == harness.Add:
 			by, err := strconv.Atoi(inv.Element)
 			if err != nil {
-				return nil, fmt.Errorf("op %d adds %q, which is no whole number", inv.Index,
+				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index,
 					inv.Element)
 			}
 			i := increment{
@@ -102,14 +104,14 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 			}
 			t.increments, t.lines = append(t.increments, i), append(t.lines, inv)
 		case inv.F != harness.Get:
-			return nil, fmt.Errorf("op %d is a %s: a counter is added to and read", inv.Index,
+			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index,
 				inv.F)
 		case done.Kind == harness.OK:
 			r := storeCounterRead{inv: inv, done: done}
 			if shown := index.Live(done.Siblings); len(shown) > 0 {
 				n, err := strconv.Atoi(shown[0].Value)
 				if err != nil || len(shown) > 1 {
-					return nil, fmt.Errorf("op %d shows %s, which is no whole number", done.Index,
+					return nil, fmt.Errorf("op %d shows %s, which is not an integer", done.Index,
 						story.Siblings(done.Siblings))
 				}
 				r.count = n
@@ -120,9 +122,9 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 	return keys, nil
 }
 
-// tell names the increments that were acknowledged last before the read was called, or
-// attempted last before it ended.
-func (t *storeCounter) tell(key string, r storeCounterRead, b bounds) harness.Anomaly {
+// explain describes a read that is out of bounds. It names the last increment acknowledged before
+// the read began or, for an impossible count, the last one attempted before it ended.
+func (t *storeCounter) explain(key string, r storeCounterRead, b bounds) harness.Anomaly {
 	out := harness.Anomaly{Key: key, Element: strconv.Itoa(r.count), Ops: []int{
 		r.inv.Index,
 		r.done.Index,
@@ -130,7 +132,7 @@ func (t *storeCounter) tell(key string, r storeCounterRead, b bounds) harness.An
 	out.Story = []string{fmt.Sprintf("%s%s, called at %s, showed %d at %s; %s.",
 		story.Subject(*r.inv), story.With(" of counter ", key), story.Time(r.inv.Time), r.count,
 		story.Time(r.done.Time), b)}
-	tell := func(last int, what string, at func(increment) time.Duration) {
+	explain := func(last int, what string, at func(increment) time.Duration) {
 		if last != index.None {
 			inv := t.lines[last]
 			out.Ops = append(out.Ops, inv.Index)
@@ -149,9 +151,9 @@ func (t *storeCounter) tell(key string, r storeCounterRead, b bounds) harness.An
 		}
 	}
 	if r.count < b.least || r.count > b.most {
-		tell(called, "attempted", func(i increment) time.Duration { return i.call })
+		explain(called, "attempted", func(i increment) time.Duration { return i.call })
 	} else {
-		tell(acked, "acknowledged", func(i increment) time.Duration { return i.acked })
+		explain(acked, "acknowledged", func(i increment) time.Duration { return i.acked })
 	}
 	return out
 }

@@ -7,8 +7,9 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// TombstoneCollected is an acknowledged delete whose tombstone was seen and of which no replica
-// knows at the end. If the store had not collected it, [replica.LostWrites] would find it lost.
+// TombstoneCollected is the event that the tombstone of an acknowledged delete was observed, and
+// is on no replica at the end. In a store that does not garbage-collect tombstones,
+// [replica.LostWrites] reports such a delete as lost.
 func TombstoneCollected() harness.Event {
 	return harness.Event{
 		Name: "a tombstone was collected",
@@ -21,8 +22,9 @@ func TombstoneCollected() harness.Event {
 	}
 }
 
-// WrittenAfterCollection is an acknowledged write to a key whose tombstone had been collected, by a
-// client that had seen neither the tombstone nor a value: the key began anew.
+// WrittenAfterCollection is the event that a key was written again after its tombstone had been
+// garbage-collected. The write must be acknowledged, and its client must have seen neither the
+// tombstone nor a value.
 func WrittenAfterCollection() harness.Event {
 	return harness.Event{
 		Name: "a key was written anew after its tombstone was collected",
@@ -42,7 +44,7 @@ func countInKeys(x *index.Index, n func(*index.Key) int) (all int) {
 	return all
 }
 
-// collectedDeletes counts the deletes of a key that are known to have been collected.
+// collectedDeletes counts the deletes of a key whose tombstones are known to have been collected.
 func collectedDeletes(k *index.Key) (n int) {
 	for i := range k.Writes {
 		if wasCollected(k, &k.Writes[i]) {
@@ -52,9 +54,9 @@ func collectedDeletes(k *index.Key) (n int) {
 	return n
 }
 
-// writtenAfterCollection counts the writes that began after such a delete without knowing of it,
-// and that every replica holds or has superseded at the end. The read before them had shown
-// nothing, not even a tombstone.
+// writtenAfterCollection counts the acknowledged puts that began after a collected delete and that
+// every replica covers at the end. A put counts only if its context came from an empty response,
+// or if it had none.
 func writtenAfterCollection(k *index.Key) (n int) {
 	for i := range k.Writes {
 		w := &k.Writes[i]
@@ -73,8 +75,8 @@ func writtenAfterCollection(k *index.Key) (n int) {
 	return n
 }
 
-// wasCollected reports whether a write is an acknowledged delete whose tombstone was seen, and
-// final reads of all replicas show nothing of it.
+// wasCollected reports whether w is an acknowledged delete whose tombstone was observed, and that
+// none of the final reads covers.
 func wasCollected(k *index.Key, w *index.Write) bool {
 	if !w.Tombstone || !w.TombstoneKnown || !w.Acked() || len(k.FinalReads()) == 0 {
 		return false

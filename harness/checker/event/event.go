@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness/history"
 )
 
-// Hinted is a write that a stand-in took for an owner that could not be reached
-// (section 4.6 of the paper).
+// Hinted is the event that a fallback node stored a write for an unreachable owner (section 4.6 of
+// the paper).
 func Hinted() harness.Event {
 	return harness.Event{
 		Name: "a write was hinted",
@@ -33,9 +33,9 @@ func Hinted() harness.Event {
 	}
 }
 
-// KeepsApart reports whether a plan is bound to keep some nodes from hearing each other for longer
-// than a request waits. Partitions do, and so do kills and pauses that spare a node. Bad links and
-// bad disks need not, and wrong clocks never do.
+// KeepsApart reports whether a plan is certain to keep some nodes from communicating for longer
+// than a request's timeout. Partitions do, and so do kills and pauses that leave a node running.
+// Degraded links and disk faults may not, and clock skew never does.
 func KeepsApart(p harness.Plan) bool {
 	return slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
 		return PartitionsNodes(f) || (f.Kind == "pause" || f.EndsProcesses()) &&
@@ -43,11 +43,12 @@ func KeepsApart(p harness.Plan) bool {
 	})
 }
 
-// PartitionsNodes reports whether a fault is a partition that keeps nodes from hearing each other.
+// PartitionsNodes reports whether a fault is a partition between nodes, rather than between
+// clients and nodes.
 func PartitionsNodes(f harness.Fault) bool { return f.Kind == "partition" && !f.OfClients() }
 
-// CutOff is a request that a client sent to a node from which it was cut off, and that got no
-// answer: it shows that the cut met live requests.
+// CutOff is the event that a request failed while its client was partitioned from the node. It
+// shows that the partition affected real requests.
 func CutOff() harness.Event {
 	return harness.Event{
 		Name: "a client cut off from a node got no answer of it",
@@ -69,8 +70,8 @@ func CutOff() harness.Event {
 	}
 }
 
-// SiblingsMerged is an acknowledged put whose context came from an answer with two live
-// siblings or more: a client reconciled what had branched (section 4.4).
+// SiblingsMerged is the event that a client reconciled concurrent versions (section 4.4): an
+// acknowledged put used the context of a response with two or more live siblings.
 func SiblingsMerged() harness.Event {
 	return harness.Event{
 		Name: "branched versions were merged",
@@ -92,11 +93,10 @@ func SiblingsMerged() harness.Event {
 	}
 }
 
-// MinorityAck is a write that a node on the smaller side of a partition acknowledged while the
-// partition was in force, and that only this side stored: the store stayed writeable (section
-// 2.3). It need not happen if another fault strikes a node of that side meanwhile. It need not
-// happen on a tour of the members either, since that adds nodes all the time, and they may hear
-// both sides.
+// MinorityAck is the event that the smaller side of an active partition stored and acknowledged a
+// write on its own. It shows that the store stayed writeable (section 2.3). The event is not
+// required if another fault affects that side at the same time. Nor is it required during a
+// membership tour, which keeps adding nodes that may reach both sides.
 func MinorityAck() harness.Event {
 	return harness.Event{
 		Name: "a cut-off minority acknowledged a write",
@@ -128,13 +128,13 @@ func MinorityAck() harness.Event {
 	}
 }
 
-// lateMost is how much later than planned a fault of another kind may end on a busy machine.
+// lateMost is how much later than planned a fault may end on a busy machine.
 const lateMost = 10 * time.Second
 
-// disturbs reports whether fault g may be in force during fault f, and strikes one of the nodes or
-// changes the members.
+// disturbs reports whether fault g may overlap fault f, and either affects one of the nodes or
+// changes the membership.
 func disturbs(g, f harness.Fault, nodes []harness.NodeID) bool {
-	struck := slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
+	affected := slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
 		return slices.Contains(g.Nodes, n) || slices.ContainsFunc(g.Links,
 			func(l harness.Link) bool {
 				return l.From == n || l.To == n
@@ -142,20 +142,20 @@ func disturbs(g, f harness.Fault, nodes []harness.NodeID) bool {
 	})
 	late := lateMost
 	if g.Kind == f.Kind {
-		late = 0 // they wait for each other
+		late = 0 // faults of one kind run one after the other
 	}
-	return g.Start < f.Stop+late && f.Start < g.Stop+late && (struck || g.Role != nil ||
+	return g.Start < f.Stop+late && f.Start < g.Stop+late && (affected || g.Role != nil ||
 		g.Kind == "membership")
 }
 
-// storedBy reports whether a write is known to be stored by these nodes only.
+// storedBy reports whether no node outside nodes is known to have stored the write.
 func storedBy(done harness.Op, nodes []harness.NodeID) bool {
 	return done.Meta == nil || !slices.ContainsFunc(done.Meta.Replies, func(r harness.Reply) bool {
 		return r.State == "ok" && !slices.Contains(nodes, r.Node)
 	})
 }
 
-// Repaired is a replica that a read brought up to date (section 5).
+// Repaired is the event that read repair updated a replica (section 5).
 func Repaired() harness.Event {
 	return harness.Event{
 		Name: "a read repaired a replica",
@@ -171,8 +171,9 @@ func Repaired() harness.Event {
 	}
 }
 
-// StaleRead is a get that lacks a write acknowledged before it was called. Strict quorums
-// must not show one. A run with R = W = 1 that shows none has tested nothing.
+// StaleRead is the event that a get missed a write that was acknowledged before the get began. It
+// must not occur with strict quorums. A run with R = W = 1 needs it, to show that the test can
+// detect stale reads.
 func StaleRead() harness.Event {
 	return harness.Event{
 		Name: "a read missed an acknowledged write",
@@ -182,7 +183,7 @@ func StaleRead() harness.Event {
 	}
 }
 
-// Branched is a get that showed two live siblings or more.
+// Branched is the event that a get returned two or more live siblings.
 func Branched() harness.Event {
 	return harness.Event{
 		Name: "a read showed siblings",
@@ -196,7 +197,7 @@ func Branched() harness.Event {
 	}
 }
 
-// Forwarded is a write that a node forwarded to another, which coordinated it.
+// Forwarded is the event that the contacted node forwarded a write to another coordinator.
 func Forwarded() harness.Event {
 	return harness.Event{
 		Name: "a write was forwarded",
@@ -208,29 +209,29 @@ func Forwarded() harness.Event {
 	}
 }
 
-// countCompletions counts the completions of clients for which so holds.
-func countCompletions(h []harness.Op, so func(harness.Op) bool) int {
+// countCompletions counts the client completions that satisfy match.
+func countCompletions(h []harness.Op, match func(harness.Op) bool) int {
 	n := 0
 	for _, op := range h {
-		if op.Process >= 0 && op.Kind != harness.Invoke && so(op) {
+		if op.Process >= 0 && op.Kind != harness.Invoke && match(op) {
 			n++
 		}
 	}
 	return n
 }
 
-// countPairs counts the completed operations of clients for which so holds.
-func countPairs(h []harness.Op, so func(inv, done harness.Op) bool) int {
+// countPairs counts the completed client operations that satisfy match.
+func countPairs(h []harness.Op, match func(inv, done harness.Op) bool) int {
 	n := 0
 	for _, p := range history.Pairs(h) {
-		if h[p.Invoke].Process >= 0 && p.Completion >= 0 && so(h[p.Invoke], h[p.Completion]) {
+		if h[p.Invoke].Process >= 0 && p.Completion >= 0 && match(h[p.Invoke], h[p.Completion]) {
 			n++
 		}
 	}
 	return n
 }
 
-// countInIndex counts in the index of a history. A history that cannot be indexed shows no event.
+// countInIndex applies n to the index of a history. It returns 0 if the history cannot be indexed.
 func countInIndex(h []harness.Op, n func(*index.Index) int) int {
 	x, err := index.Build(context.Background(), h)
 	if err != nil {

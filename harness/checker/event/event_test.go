@@ -8,9 +8,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// TestEventsAreWantedOnlyWhereAPlanCanBringThemAbout guards both sides: an event that is
-// never wanted proves nothing, one that cannot happen makes every run unknown.
-func TestEventsAreWantedOnlyWhereAPlanCanBringThemAbout(t *testing.T) {
+// Both mistakes matter: an event that is never required tests nothing, and requiring an impossible
+// one makes every run unknown.
+func TestEventsAreRequiredOnlyWhenPlanCanCauseThem(t *testing.T) {
 	all := []harness.NodeID{"n1", "n2", "n3"}
 	split := harness.Fault{ID: "f1", Kind: "partition", Nodes: all[:1], Links: []harness.Link{
 		{From: "n1", To: "n2"},
@@ -20,7 +20,7 @@ func TestEventsAreWantedOnlyWhereAPlanCanBringThemAbout(t *testing.T) {
 	}}
 	oneWay, named := split, split
 	oneWay.Links = split.Links[:2]
-	named.Nodes = all[1:] // the larger side is named: the smaller is still n1
+	named.Nodes = all[1:] // the fault names the larger side; the minority is still n1
 	pause := harness.Fault{ID: "f1", Kind: "pause", Nodes: all[:1], Stop: time.Second}
 	plan := func(change func(*harness.Plan), faults ...harness.Fault) harness.Plan {
 		p := harness.Plan{Nodes: all, Concurrency: 5, Schedule: faults}
@@ -59,7 +59,7 @@ func TestEventsAreWantedOnlyWhereAPlanCanBringThemAbout(t *testing.T) {
 	}
 }
 
-func TestStoresOwnAccountOfAWriteIsRead(t *testing.T) {
+func TestEventsAreCountedFromResponseMetadata(t *testing.T) {
 	op := harness.Op{Kind: harness.OK, F: harness.Put, Key: "x", Value: "a"}
 	get := harness.Op{Kind: harness.OK, F: harness.Get, Key: "x"}
 	for _, c := range []struct {
@@ -69,14 +69,14 @@ func TestStoresOwnAccountOfAWriteIsRead(t *testing.T) {
 		meta  *harness.Meta
 		want  int
 	}{
-		{"no account", Hinted(), op, nil, 0},
+		{"no metadata", Hinted(), op, nil, 0},
 		{"hints counted", Hinted(), op, &harness.Meta{Hinted: 1}, 1},
 		{
-			"a stand-in took it", Hinted(), op,
+			"a fallback node stored it", Hinted(), op,
 			&harness.Meta{Replies: []harness.Reply{{Node: "n4", For: "n1", State: "ok"}}}, 1,
 		},
 		{
-			"a stand-in failed", Hinted(), op,
+			"a fallback node failed", Hinted(), op,
 			&harness.Meta{Replies: []harness.Reply{{Node: "n4", For: "n1", State: "failed"}}}, 0,
 		},
 		{
@@ -102,8 +102,8 @@ func TestStoresOwnAccountOfAWriteIsRead(t *testing.T) {
 	}
 }
 
-// Where all nodes die at once nobody is left who would be kept from another.
-func TestOnlyFaultsOfSomeKeepNodesApart(t *testing.T) {
+// A fault that stops all nodes at once leaves no running node that could miss another.
+func TestKeepsApartNeedsRunningNode(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3"}
 	for _, c := range []struct {
 		fault harness.Fault
@@ -127,10 +127,10 @@ func TestOnlyFaultsOfSomeKeepNodesApart(t *testing.T) {
 	}
 }
 
-// A heal looks before it undoes anything whether the fault is still in force, which takes seconds
-// on a busy machine; what a minority acknowledges meanwhile counts as long as every look says that
-// it is.
-func TestACutIsInForceUntilItsHealHasLastSeenIt(t *testing.T) {
+// Before a partition is healed, probes check that it is still active, which takes seconds on a
+// busy machine. Writes that the minority acknowledges meanwhile count, provided that every probe
+// confirmed the partition.
+func TestPartitionIsActiveUntilLastConfirmingProbe(t *testing.T) {
 	split := harness.Fault{
 		ID: "f1", Kind: "partition", Nodes: []harness.NodeID{"n1"},
 		Links: []harness.Link{
@@ -148,13 +148,13 @@ func TestACutIsInForceUntilItsHealHasLastSeenIt(t *testing.T) {
 		probes []harness.Probe
 		want   int
 	}{
-		{"seen by its heal", []harness.Probe{
+		{"confirmed while healing", []harness.Probe{
 			look(2, true), look(9, true),
 			{When: "after", Time: 11 * time.Second},
 		}, 2},
-		{"seen before its heal only", []harness.Probe{look(2, true)}, 1},
-		{"open when its heal looked", []harness.Probe{look(2, true), look(9, false)}, 1},
-		{"a look that came too late", []harness.Probe{look(20, true)}, 2},
+		{"confirmed only before healing", []harness.Probe{look(2, true)}, 1},
+		{"already gone when probed", []harness.Probe{look(2, true), look(9, false)}, 1},
+		{"a probe after the heal", []harness.Probe{look(20, true)}, 2},
 	} {
 		h := []harness.Op{
 			{
@@ -190,7 +190,7 @@ func TestACutIsInForceUntilItsHealHasLastSeenIt(t *testing.T) {
 		}
 		put(0, "n1", 2, 3)
 		put(1, "n1", 7, 8)
-		put(2, "n1", 8, 13) // it may have been healed by then
+		put(2, "n1", 8, 13) // ends after the partition may have been healed
 		put(3, "n2", 2, 3)
 		if got := MinorityAck().Count(h); got != c.want {
 			t.Errorf("%s: counted %d, want %d", c.name, got, c.want)

@@ -18,17 +18,17 @@ type Collector struct {
 	Mute   bool           // there are no history lines to build explanations from: only count
 	Counts map[string]int // by kind
 
-	kinds []string // worst first
+	kinds []string // most severe first
 	terms Terms
 	best  map[string][]example
 }
 
 type example struct {
-	rank int // the smaller the better
+	rank int // lower ranks make better examples
 	tell func() harness.Anomaly
 }
 
-// Collect begins a collection under some terms. It reports kinds in the order given.
+// Collect returns a new collector for the given terms. It reports kinds in the order given.
 func Collect(t Terms, kinds ...string) *Collector {
 	return &Collector{
 		kinds: kinds, terms: t, Counts: make(map[string]int),
@@ -36,7 +36,8 @@ func Collect(t Terms, kinds ...string) *Collector {
 	}
 }
 
-// Add counts an anomaly. Of a kind, those with the lowest rank become examples.
+// Add counts an anomaly. The [ExamplesMax] anomalies of each kind with the lowest rank become
+// examples, and tell is called only for those.
 func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
 	c.Counts[kind]++
 	if c.Mute {
@@ -47,7 +48,7 @@ func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
 }
 
-// Total counts what was found and should not have been.
+// Total returns the number of anomalies that violate a guarantee.
 func (c *Collector) Total() int {
 	n := 0
 	for kind, k := range c.Counts {
@@ -58,7 +59,7 @@ func (c *Collector) Total() int {
 	return n
 }
 
-// anomalies tells the examples, kind by kind.
+// anomalies builds the explanations of the examples, ordered by kind.
 func (c *Collector) anomalies() []harness.Anomaly {
 	var out []harness.Anomaly
 	for _, kind := range c.kinds {
@@ -129,7 +130,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 	return f
 }
 
-// Unknown is the result of a check that was not made.
+// Unknown returns the finding of a check that could not be completed, with the reason.
 func Unknown(format string, args ...any) harness.Finding {
 	return harness.Finding{Verdict: harness.Unknown, Summary: fmt.Sprintf(format, args...)}
 }

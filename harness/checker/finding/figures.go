@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// greatestMax is how many keys have a figure of their own.
+// greatestMax is the number of keys for which per-key figures are reported.
 const greatestMax = 10
 
-// Greatest lists the keys with the greatest figures, the greatest first.
+// Greatest returns the ten keys with the greatest values, in descending order of value.
 func Greatest[T cmp.Ordered](by map[string]T) []string {
 	keys := slices.Sorted(maps.Keys(by))
 	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(by[b], by[a]) })
 	return keys[:min(len(keys), greatestMax)]
 }
 
-// Percentiles adds the figures NAME_p50, NAME_p99 and NAME_max of what was measured, if
-// anything was. It sorts what it is given.
+// Percentiles adds the figures NAME_p50, NAME_p99 and NAME_max, unless measured is empty. It sorts
+// measured in place.
 func Percentiles[T cmp.Ordered](figures map[string]float64, name string, measured []T,
 	value func(T) float64,
 ) {

@@ -1,16 +1,16 @@
 package finding
 
-// Terms are what a checker holds a store to. The zero value holds it to everything.
+// Terms tell a checker which guarantees to enforce. The zero value enforces all of them.
 type Terms struct {
-	// Promised tells whether an anomaly of this kind breaks a promise. If it does not, it is
-	// counted and never judged. Without the function every anomaly breaks one.
+	// Promised reports whether an anomaly of this kind violates a guarantee. Other kinds are
+	// counted but do not affect the verdict. If it is nil, every anomaly is a violation.
 	Promised func(kind string) bool
-	// Uncompared says that nodes do not compare what they hold: a write that was cut short may stay
-	// on some replicas only.
+	// Uncompared is set if nodes run no anti-entropy, so an interrupted write may stay on only
+	// some replicas.
 	Uncompared bool
-	// Collects says that the store collects tombstones: a delete may leave nothing.
+	// Collects is set if the store garbage-collects tombstones, so a delete may leave no trace.
 	Collects bool
-	// Doubles says that the store may store a write of unknown outcome twice.
+	// Doubles is set if the store may apply an indeterminate write twice.
 	Doubles bool
 	// ThroughNodes says that final reads are client reads through each node, not reads of a node's
 	// own copy. A write then counts as lost only if no node shows it, and a key is reported as
@@ -18,5 +18,5 @@ type Terms struct {
 	ThroughNodes bool
 }
 
-// breaks reports whether an anomaly of this kind breaks a promise.
+// breaks reports whether an anomaly of this kind violates a guarantee.
 func (t Terms) breaks(kind string) bool { return t.Promised == nil || t.Promised(kind) }

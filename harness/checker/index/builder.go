@@ -13,13 +13,13 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A builder makes an index of lines that come by in order. Keys are dealt out to as many
-// shards as there are processors; each looks at every line and keeps what is its own.
+// A builder builds an index from lines that arrive in order. Keys are hashed to one shard per
+// processor. Every shard scans all lines and keeps those of its own keys.
 type builder struct {
 	shards  []*shard
 	x       *Index
 	lines   int32
-	nemesis []harness.Op // the nemesis's lines
+	nemesis []harness.Op
 	unrest  string
 }
 
@@ -31,7 +31,7 @@ func newBuilder() *builder {
 	return b
 }
 
-// add takes the next lines. They may be changed afterwards.
+// add processes the next lines. The caller may reuse the slice afterwards.
 func (b *builder) add(h []harness.Op) {
 	b.x.Times = slices.Grow(b.x.Times, len(h))
 	for i := range h {
@@ -62,7 +62,7 @@ func (b *builder) add(h []harness.Op) {
 	b.lines += int32(len(h))
 }
 
-// index finishes the index: keys are linked side by side.
+// index finishes the index, computing the causal pasts of all keys in parallel.
 func (b *builder) index(ctx context.Context) (*Index, error) {
 	first := b.shards[0]
 	for _, s := range b.shards {
@@ -99,8 +99,8 @@ func (b *builder) index(ctx context.Context) (*Index, error) {
 // linesAtOnce is how many lines of a long history are handed to the shards at a time.
 const linesAtOnce = 1 << 16
 
-// Build sorts out a history. It fails when its context is over or when the history
-// cannot be decided by values.
+// Build indexes a history. It fails if ctx is done, or if reads cannot be attributed to writes, as
+// when two writes have the same value.
 func Build(ctx context.Context, h []harness.Op) (*Index, error) {
 	b := newBuilder()
 	b.x.Lines = h
@@ -113,7 +113,7 @@ func Build(ctx context.Context, h []harness.Op) (*Index, error) {
 	return b.index(ctx)
 }
 
-// eachKey does something with every key, the longest first, on all processors.
+// eachKey calls do for every key in parallel, starting with the keys that have the most responses.
 func eachKey(keys []*Key, do func(i int, k *Key)) {
 	order := make([]int, len(keys))
 	for i := range order {

@@ -7,14 +7,14 @@ import (
 	"cartwheel/harness/checker/finding"
 )
 
-// Collect begins a collection under the terms of the check that looks.
+// Collect returns a new collector that uses the terms of the current checker.
 func (x *Index) Collect(kinds ...string) *finding.Collector {
 	c := finding.Collect(x.Terms, kinds...)
 	c.Mute = x.Lines == nil
 	return c
 }
 
-// A Checker judges a history by its index.
+// A Checker checks a history through its index.
 type Checker struct {
 	name   string
 	terms  finding.Terms
@@ -22,10 +22,10 @@ type Checker struct {
 	judge  func(context.Context, *Index) harness.Finding
 }
 
-// Name is the checker's name in the table.
+// Name returns the name under which the checker is registered.
 func (c *Checker) Name() string { return c.name }
 
-// Check builds the index, or takes a shared one, and judges it.
+// Check builds the index, or reuses a shared one, and checks it.
 func (c *Checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	f := c.check(ctx, h)
 	f.Checker = c.name
@@ -45,14 +45,14 @@ func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// Under returns the checker holding a store to terms.
+// Under returns a copy of the checker that enforces the given terms.
 func (c *Checker) Under(t finding.Terms) harness.Checker {
 	held := *c
 	held.terms = t
 	return &held
 }
 
-// NewChecker makes a checker of a function that judges an index.
+// NewChecker turns a function that checks an index into a checker.
 func NewChecker(name string, judge func(context.Context, *Index) harness.Finding) harness.Checker {
 	return &Checker{name: name, source: Build, judge: judge}
 }

@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness/checker/finding"
 )
 
-// collectedKeys are the keys of an index as they look where tombstones are collected. They are made
-// once, for all checkers that ask.
+// collectedKeys caches the keys of an index as adjusted by withTombstonesCollected. All checkers
+// share it.
 type collectedKeys struct {
 	once sync.Once
 	keys []*Key
@@ -30,13 +30,14 @@ func (x *Index) under(t finding.Terms) Index {
 	return view
 }
 
-// withTombstonesCollected returns the key with answers that cover what may have been collected. A
-// store collects a tombstone once every replica has it, and then nothing is left of the delete or
-// of what it covered. So an answer counts as knowing every delete that was called before the
-// answer ended and may have taken effect. The exception is an answer that shows something which
-// the delete had removed: a replica that knew the delete would not show that.
+// withTombstonesCollected returns a copy of the key for a store that garbage-collects tombstones.
+// Once every replica has a tombstone, the store removes it, and no trace remains of the delete or
+// of the values that it replaced. So a response is assumed to cover every delete that was invoked
+// before the response and may have taken effect. The exception is a response that contains a value
+// which the delete removed: a replica that had seen the delete would not return it.
 //
-// What writes supersede stays the same, since a context covers only what its answer showed.
+// The causal pasts of writes do not change, since a context covers only what its response
+// contained.
 func (k *Key) withTombstonesCollected() *Key {
 	out := *k
 	out.TombstonesCollected, out.NoTombstones = true, false
@@ -46,7 +47,7 @@ func (k *Key) withTombstonesCollected() *Key {
 		for _, n := range k.Deletes {
 			d := &k.Writes[n]
 			if d.Inv > a.Done {
-				break // they are in the order of their calls
+				break // deletes are sorted by invocation
 			}
 			back := slices.ContainsFunc(k.Seen(a), func(s int32) bool {
 				return s >= 0 && d.Supersedes(&k.Writes[s])

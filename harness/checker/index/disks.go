@@ -8,24 +8,24 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A lostDisk was lost for good, with all that was on it.
+// A lostDisk records a fault that permanently destroyed data on some nodes.
 type lostDisk struct {
-	fault string // id
+	fault string // ID of the fault
 	nodes []harness.NodeID
-	until time.Duration // at the latest
-	// only a part was lost, in damaged files, and the other owners restore it
+	until time.Duration // latest time at which the data was lost
+	// part is set if only some files were damaged. The other owners can restore their contents.
 	part bool
-	// from when on a fault of another kind may have kept them from that
+	// hindered is the earliest time at which another kind of fault may have prevented that repair.
 	hindered time.Duration
 }
 
-// lostDuring has the action of a fault during which the data is lost.
+// lostDuring maps each type of disk loss to the fault action that destroys the data.
 var lostDuring = map[harness.DiskLoss]string{
 	harness.LostAtInject: timeline.Inject, harness.LostAtHeal: timeline.Heal,
 }
 
-// lostDisks lists the disks on which faults destroyed data. A fault that failed half way counts,
-// since nobody knows how far it came.
+// lostDisks lists the disks on which faults destroyed data. A fault that failed midway counts too,
+// since it may already have done the damage.
 func lostDisks(h []harness.Op) (out []lostDisk) {
 	for _, op := range h {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
@@ -59,7 +59,7 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 	return out
 }
 
-// DisksLost returns on how many nodes a disk was lost or had damaged files.
+// DisksLost returns the number of nodes that lost a disk or had files damaged.
 func DisksLost(h []harness.Op) int {
 	nodes := map[harness.NodeID]bool{}
 	for _, d := range lostDisks(h) {
@@ -70,29 +70,30 @@ func DisksLost(h []harness.Op) int {
 	return len(nodes)
 }
 
-// A storedCopy is a copy that an acknowledgement counted. A node that stored it in place of an
-// owner names that owner.
+// A storedCopy is a replica that counted towards a write's quorum. If the node was a fallback,
+// owner is the node that it substituted for.
 type storedCopy struct{ node, owner harness.NodeID }
 
-// An account is what an acknowledgement tells of who stored a write.
-type account struct {
+// A placement lists the nodes that coordinated and stored a write, according to its
+// acknowledgement.
+type placement struct {
 	coordinator harness.NodeID
 	copies      []storedCopy
 }
 
-// accounts are those of a shard's writes, each once: many writes have the same.
-type accounts struct {
+// placements interns the placements of a shard's writes, since many writes have the same one.
+type placements struct {
 	ids  map[string]int32
-	sets []account // the first is of writes of which nothing is known
-	name []byte    // scratch
+	sets []placement // sets[0] is for writes whose placement is unknown
+	name []byte      // scratch buffer
 }
 
-func newAccounts() *accounts {
-	return &accounts{ids: make(map[string]int32), sets: make([]account, 1)}
+func newPlacements() *placements {
+	return &placements{ids: make(map[string]int32), sets: make([]placement, 1)}
 }
 
-// of returns the number of the account that an acknowledgement tells of; 0 if it tells of none.
-func (h *accounts) of(m *harness.Meta) int32 {
+// of returns the number of the placement that an acknowledgement reports, or 0 if it reports none.
+func (h *placements) of(m *harness.Meta) int32 {
 	if m == nil {
 		return 0
 	}
@@ -108,7 +109,7 @@ func (h *accounts) of(m *harness.Meta) int32 {
 	}
 	id, known := h.ids[string(h.name)]
 	if !known {
-		set := account{coordinator: m.Coordinator}
+		set := placement{coordinator: m.Coordinator}
 		for _, r := range m.Replies {
 			if onDisk(m, r) {
 				set.copies = append(set.copies, storedCopy{r.Node, r.For})
@@ -124,17 +125,17 @@ func onDisk(m *harness.Meta, r harness.Reply) bool {
 	return r.State == "ok" && (!m.Buffered || r.Node == m.Coordinator)
 }
 
-// GoneWithDisks reports whether all copies that a write's acknowledgement counted were on disks
-// that were lost later. A store promises to survive the loss of W-1 disks and no more. A hint
-// moves to its owner's disk at a time that nobody knows, so it is gone with either disk. Damage to
-// files takes one copy at most: the others restore it, unless their disks are lost as a whole, or
-// another fault hinders them until the next copy is damaged.
+// GoneWithDisks reports whether every copy that counted towards a write's quorum was on a disk
+// that was later lost. A store guarantees to survive the loss of only W-1 disks. A hint moves to
+// its owner at an unknown time, so it counts as lost with either node's disk. File damage excuses
+// the loss of at most one copy, because the other replicas restore it. It excuses more only if
+// another fault prevented that repair until the next copy was damaged.
 func (k *Key) GoneWithDisks(w *Write) bool {
-	if len(k.lost) == 0 || w.account == 0 {
+	if len(k.lost) == 0 || w.placement == 0 {
 		return false
 	}
 	damaged, first, last := 0, timeline.Forever, time.Duration(0)
-	for _, c := range k.accounts.sets[w.account].copies {
+	for _, c := range k.placements.sets[w.placement].copies {
 		gone, whole := false, false
 		for _, d := range k.lost {
 			if k.Times[w.Inv] <= d.until && (slices.Contains(d.nodes, c.node) ||
@@ -153,7 +154,7 @@ func (k *Key) GoneWithDisks(w *Write) bool {
 	return damaged <= 1 || first <= last && k.vanished(w)
 }
 
-// vanished reports whether a key was read at the end, and no copy had a write.
+// vanished reports whether the key has final reads and none of them covers the write.
 func (k *Key) vanished(w *Write) bool {
 	last := k.FinalReads()
 	return len(last) > 0 && !slices.ContainsFunc(last, func(r CopyRead) bool {
@@ -161,48 +162,48 @@ func (k *Key) vanished(w *Write) bool {
 	})
 }
 
-// NodesFailed reports whether a node may have failed in the middle of a write: it was killed, lost
-// its disk, or had a bad one.
+// NodesFailed reports whether a node may have failed in the middle of a write, because it was
+// killed or had a disk fault.
 func (x *Index) NodesFailed() bool {
 	return len(x.lostDisks) > 0 || slices.ContainsFunc(x.Faults, func(w timeline.Window) bool {
 		return w.Fault.EndsProcesses() || w.Fault.Kind == "disk"
 	})
 }
 
-// handsOn is how long a coordinator may take to hand a write on to all owners or their stand-ins:
-// several time-outs of a second, one after the other.
-const handsOn = 5 * time.Second
+// handOffTime is how long a coordinator may take to send a write to all owners or their fallback
+// nodes. It allows for several consecutive timeouts of one second.
+const handOffTime = 5 * time.Second
 
-// HandOffCutShort reports whether a write may have missed some owners for good. That is so if its
-// coordinator was killed before it had the time to hand the write on (a coordinator that is told to
-// end does so first), if bad disks kept every node that had the write from storing a hint, or if a
-// disk was lost later that may have held the only hint.
+// HandOffCutShort reports whether a write may have permanently missed some owners. There are three
+// cases: its coordinator was killed before it could send the write to all of them (on SIGTERM it
+// finishes first); disk faults kept every node that had the write from storing a hint; or a disk
+// that may have held the only hint was lost later.
 func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
-	if w.account == 0 {
+	if w.placement == 0 {
 		return false
 	}
-	from, to := k.Times[w.Inv], k.Times[w.Done]+handsOn
-	struck := func(n harness.NodeID, by func(timeline.Window) bool) bool {
+	from, to := k.Times[w.Inv], k.Times[w.Done]+handOffTime
+	affected := func(n harness.NodeID, by func(timeline.Window) bool) bool {
 		return slices.ContainsFunc(x.Faults, func(v timeline.Window) bool {
 			return slices.Contains(v.Fault.Nodes, n) && v.Begun <= to && by(v)
 		})
 	}
-	told := k.accounts.sets[w.account]
-	return struck(told.coordinator, func(v timeline.Window) bool {
-		if d := v.Fault.Disk; d != nil && d.HarmsFile() { // its heal kills the node
+	told := k.placements.sets[w.placement]
+	return affected(told.coordinator, func(v timeline.Window) bool {
+		if d := v.Fault.Disk; d != nil && d.HarmsFile() { // healing this fault kills the node
 			return from <= v.To
 		}
 		return v.Fault.EndsProcesses() && v.Fault.Signal != "TERM" && from <= v.From
 	}) || !slices.ContainsFunc(told.copies, func(c storedCopy) bool {
-		return !struck(
+		return !affected(
 			c.node,
 			func(v timeline.Window) bool { return v.Fault.FailsDiskIO() && from <= v.To },
 		)
 	}) || slices.ContainsFunc(k.lost, func(d lostDisk) bool { return from <= d.until })
 }
 
-// DifferByUnfinished reports whether the copies differ only by writes that their coordinators may
-// not have handed on: writes of unknown outcome, and those that were cut short.
+// DifferByUnfinished reports whether the replicas differ only in writes that may not have reached
+// every owner: indeterminate writes, and those for which [Key.HandOffCutShort] is true.
 func (k *Key) DifferByUnfinished(x *Index, read []CopyRead) bool {
 	for i := range k.Writes {
 		w := &k.Writes[i]

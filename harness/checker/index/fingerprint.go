@@ -4,8 +4,8 @@ import (
 	"hash/maphash"
 )
 
-// A fingerprint stands for a value or a context, so that these need not be kept: two
-// that differ are told apart but for one chance in 10^38. The seeds decide nothing else.
+// A fingerprint is a 128-bit hash that replaces a value or a context, to save memory. The chance
+// of a collision is one in 10^38, so the random seeds do not affect results.
 type fingerprint [2]uint64
 
 var fingerprintSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}

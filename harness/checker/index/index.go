@@ -11,63 +11,64 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// cellsMax bounds the vectors of one key: 256 million entries, 1 GiB. Only very many
-// writes without a context on one key come near it: each is a chain of its own.
+// cellsMax limits the total size of one key's vectors to 256 million entries (1 GiB). Only a key
+// with very many blind writes approaches it, since each such write starts a new chain.
 const cellsMax = 256 << 20
 
 var errTooWide = errors.New("too many concurrent writes to compare")
 
-// None stands for no position: a write, an answer or a line that there is not.
+// None is the position of a write, answer or line that does not exist.
 const None = -1
 
-// Doubtful stands for a sibling that may be one of several writes.
+// Doubtful marks a sibling that could belong to more than one write.
 const Doubtful = -2
 
-// An Index is a history sorted out: what each write superseded, what each answer shows.
-// It is read-only once it is built. Apart from Lines it keeps only numbers and the values of
-// carts, a few hundred bytes an operation.
+// An Index holds the causal structure of a history: what each write supersedes, and which writes
+// each response contains. It is read-only once built. Apart from Lines it keeps only numbers and
+// the values of carts, a few hundred bytes per operation.
 type Index struct {
-	Lines     []harness.Op    // to tell stories from; nil if the history came as a stream
-	Times     []time.Duration // of the lines
+	Lines     []harness.Op    // for explanations; nil if the history was streamed
+	Times     []time.Duration // time of each line
 	Keys      []*Key          // sorted by key
 	Faults    []timeline.Window
 	lostDisks []lostDisk
-	Audits    []harness.Op   // completions
-	Unrest    string         // why the cluster said that it was not quiet; empty if it did not
-	Latencies *pbs.Latencies // how long replicas took
-	Terms     finding.Terms  // of the checker that looks
-	// The keys as they look where tombstones are collected, once a checker has asked.
+	Audits    []harness.Op   // completions of the nodes' audits
+	Unrest    string         // why the cluster did not become quiescent; empty if it did
+	Latencies *pbs.Latencies // response times of the replicas
+	Terms     finding.Terms  // the guarantees that the current checker enforces
+	// Built on first use, for checkers that allow for garbage-collected tombstones.
 	collected *collectedKeys
 }
 
-// A Key is all that happened to one key. An int32 that stands for a write is a position in Writes,
-// one that stands for an answer a position in Answers. Inv and Done are positions in Lines.
+// A Key holds all operations on one key. Writes and answers are referred to by their int32
+// positions in Writes and Answers. Inv and Done are positions in Lines.
 type Key struct {
 	Name    string
 	Lines   []harness.Op
 	Times   []time.Duration
 	Writes  []Write      // in call order
 	Answers []Answer     // in order of completion
-	Rounds  [][]CopyRead // of final reads
+	Rounds  [][]CopyRead // the final reads, round by round
 
 	Chains          [][]int32 // the writes of each chain
 	cells           int
 	lost            []lostDisk
-	accounts        *accounts // who stored what, see Write.account
-	UnknownContexts int       // contexts that no earlier answer gave
-	NoTombstones    bool      // deletes took effect, but no answer ever showed a tombstone
-	// Tombstones are collected, so an answer covers deletes of which nothing is left.
+	placements      *placements // which nodes stored each write; see Write.placement
+	UnknownContexts int         // number of writes whose context came from no earlier response
+	NoTombstones    bool        // deletes took effect, but no answer ever showed a tombstone
+	// TombstonesCollected is set if answers also cover deletes whose tombstones may have been
+	// garbage-collected.
 	TombstonesCollected bool
 
-	Sights  []int32          // writes shown, answer by answer: see Seen
-	names   []string         // of tombstones
-	Deletes []int32          // writes that are tombstones
-	byWrite map[string]int   // tombstones by the name of the write
-	Changes map[int32]Change // what writes with an Action did
+	Sights  []int32          // the writes that each answer contains, concatenated; see Seen
+	names   []string         // names of the tombstones that responses contained
+	Deletes []int32          // positions of the deletes in Writes
+	byWrite map[string]int   // maps a tombstone's name to its delete
+	Changes map[int32]Change // by write, for the writes that have an Action
 	build   *keyBuild        // nil once the index is built
 }
 
-// outcome is the kind of a completion, in a byte.
+// outcome is the result of a write, stored in one byte.
 type outcome uint8
 
 const (
@@ -80,29 +81,29 @@ const (
 type Write struct {
 	Inv, Done      int32 // Done is None without a completion
 	Process        int32
-	From           int32 // the answer whose context it carried, or None
-	Chain, Pos     int32 // its place: see Vector
-	account        int32 // number of what its acknowledgement says of who stored it; 0: nothing
+	From           int32 // the answer that supplied its context, or None
+	Chain, Pos     int32 // its chain and its position there; see Vector
+	placement      int32 // number of its placement; 0 if unknown
 	outcome        outcome
 	Tombstone      bool
-	Incomplete     bool   // a part of its past is not known
-	TombstoneKnown bool   // it is a delete, and the index can tell its tombstones from others
-	Covered        Vector // the write and its past: all that it supersedes
+	Incomplete     bool   // part of its causal past is unknown
+	TombstoneKnown bool   // it is a delete whose tombstone could be identified
+	Covered        Vector // the write itself and all that it supersedes
 }
 
-// An Answer is what a completion showed.
+// An Answer is a successful response to a read or a write.
 type Answer struct {
 	Inv, Done  int32
 	Process    int32
-	Write      int32  // the write that it answers; None for a read
-	first      int32  // where its part of Sights begins
-	Shown      int32  // how many siblings it shows
-	Token      int32  // number of its context among the key's; 0 without one
-	Set        uint64 // fingerprint of its siblings, whatever their order
-	Live       int32  // siblings that are no tombstones
-	Replica    bool   // one node's own copy, not a client's view
-	Incomplete bool   // a part of what it covers is not known
-	Covered    Vector // what it shows, with the pasts of that
+	Write      int32  // the write that it acknowledges; None for a read
+	first      int32  // offset of its siblings in Key.Sights
+	Shown      int32  // number of siblings
+	Token      int32  // number of its context within the key; 0 if it has none
+	Set        uint64 // order-independent hash of its siblings
+	Live       int32  // number of siblings that are not tombstones
+	Replica    bool   // it is a direct read of one replica, not a client read
+	Incomplete bool   // part of its causal past is unknown
+	Covered    Vector // its siblings and all that they supersede
 }
 
 // A Change is what a write did to a cart or a counter: its Action, Element and Value.
@@ -117,27 +118,26 @@ type CopyRead struct {
 	Siblings  []harness.Sibling
 }
 
-// Holds reports whether the answer shows or supersedes w, as far as is known.
+// Holds reports whether the answer is known to contain or supersede w.
 func (a *Answer) Holds(w *Write) bool { return w.In(a.Covered) }
 
-// IsGet reports whether the answer is what a get showed to a client.
+// IsGet reports whether the answer is the response to a client's get.
 func (a *Answer) IsGet() bool { return a.Write == None && !a.Replica }
 
-// Supersedes reports whether the past of w contains u, as far as is known.
+// Supersedes reports whether u is known to be in the causal past of w.
 func (w *Write) Supersedes(u *Write) bool { return w != u && u.In(w.Covered) }
 
-// In reports whether a set contains the write.
+// In reports whether the set v contains the write.
 func (w *Write) In(v Vector) bool { return v.At(w.Chain) >= w.Pos }
 
 // Acked reports whether the store acknowledged the write.
 func (w *Write) Acked() bool { return w.outcome == acknowledged }
 
-// Effective reports whether the write may have taken effect: all but those that failed for
-// certain.
+// Effective reports whether the write may have taken effect, that is, did not definitely fail.
 func (w *Write) Effective() bool { return w.outcome != failed }
 
-// Seen lists the writes that an answer shows. None stands for a sibling that nobody wrote, Doubtful
-// for one that may be one of several writes.
+// Seen returns the write behind each sibling of an answer. An entry is None if no write produced
+// the sibling, and Doubtful if several could have.
 func (k *Key) Seen(a *Answer) []int32 { return k.Sights[a.first : a.first+a.Shown] }
 
 // FinalReads returns the last round of the final reads.
@@ -148,8 +148,8 @@ func (k *Key) FinalReads() []CopyRead {
 	return k.Rounds[len(k.Rounds)-1]
 }
 
-// Stuck reports whether the copies stayed the same over several rounds of final reads. Then what
-// they lack is lost and not late.
+// Stuck reports whether the replicas did not change over several rounds of final reads. A write
+// that they lack is then lost rather than delayed.
 func (k *Key) Stuck() bool {
 	if len(k.Rounds) < 2 {
 		return false
@@ -174,7 +174,7 @@ func (k *Key) Deleted(w *Write, acked bool) bool {
 	return false
 }
 
-// Live lists the siblings that are no tombstones.
+// Live returns the siblings that are not tombstones.
 func Live(siblings []harness.Sibling) []harness.Sibling {
 	return slices.DeleteFunc(slices.Clone(siblings), func(s harness.Sibling) bool {
 		return s.Tombstone

@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// TestIndexAgreesWithExplicitSets compares D of every answer with what the simulated
-// replicas had heard of, which their tokens list.
+// TestIndexAgreesWithExplicitSets compares the Covered set of every answer with the writes that
+// the simulated replica had received, which its token lists.
 func TestIndexAgreesWithExplicitSets(t *testing.T) {
 	compared := 0
 	for seed := range uint64(80) {
@@ -22,7 +22,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, k := range x.Keys {
-			names := make(map[int]string) // deletes by their tombstones
+			names := make(map[int]string) // maps a delete to its tombstone's name
 			for name, w := range k.byWrite {
 				names[w] = name
 			}
@@ -37,7 +37,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 					if got, want := a.Holds(w), slices.Contains(heard, id); got != want &&
 						!a.Incomplete {
 						t.Fatalf(
-							"seed %d, key %s, answer %d (op %d), write %s: in D %t, heard of %t",
+							"seed %d, key %s, answer %d (op %d), write %s: covered %t, received %t",
 							seed,
 							k.Name,
 							i,
@@ -57,7 +57,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 	}
 }
 
-func TestAnIndexIsBuiltOnceAndLetGo(t *testing.T) {
+func TestSharedIndexIsBuiltOnceAndReleased(t *testing.T) {
 	h := checkertest.Simulate(1, checkertest.Correct)
 	s := &shared{members: 2, indices: make(map[*harness.Op]*sharing)}
 	a, b := s.member(0), s.member(1)
@@ -72,15 +72,15 @@ func TestAnIndexIsBuiltOnceAndLetGo(t *testing.T) {
 		t.Error("the index is kept although both members had it")
 	}
 	if y, _ := a(t.Context(), h); x == y {
-		t.Error("a second judgement got the index of the first")
+		t.Error("a second check got the index of the first")
 	}
 	cut, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
 	s = &shared{members: 2, indices: make(map[*harness.Op]*sharing)}
 	if _, err := s.member(0)(cut, h); err == nil {
-		t.Error("a context that was over gave an index")
+		t.Error("Build succeeded with a canceled context")
 	}
 	if _, err := s.member(1)(t.Context(), h); err != nil {
-		t.Errorf("one member's budget was over, and another got: %v", err)
+		t.Errorf("one checker's canceled context made another fail: %v", err)
 	}
 }

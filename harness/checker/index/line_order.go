@@ -6,23 +6,23 @@ import (
 	"cartwheel/harness"
 )
 
-// A lineOrder is the order in which a shard takes lines: those of one key mostly follow each
-// other, so that what is kept of it is still near the processor. Lines of a key keep their order.
+// A lineOrder groups a shard's lines by a hash of their key, for cache locality. The lines of one
+// key stay in order.
 type lineOrder struct {
-	bucket []uint16 // by line; 0: another shard's
-	next   []int32  // by bucket: where its next line goes
+	bucket []uint16 // bucket of each line; 0 if the line belongs to another shard
+	next   []int32  // for each bucket, the next free position in order
 	order  []int32
 }
 
-// bucketsMax bounds the buckets; there is one for so many lines.
+// There is one bucket for every bucketLines lines, up to bucketsMax.
 const (
 	bucketsMax  = 1 << 13
 	bucketLines = 8
 )
 
-var shardSeed = maphash.MakeSeed() // who does the work, and in which order, decides nothing
+var shardSeed = maphash.MakeSeed() // random: the sharding does not affect results
 
-// lines returns the positions of the lines of a shard, of so many, in its order.
+// lines returns the positions in h of one shard's lines, grouped by bucket.
 func (d *lineOrder) lines(h []harness.Op, shard, shards uint64) []int32 {
 	buckets := uint64(min(len(h)/bucketLines+1, bucketsMax))
 	d.bucket = append(d.bucket[:0], make([]uint16, len(h))...)

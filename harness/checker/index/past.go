@@ -4,8 +4,7 @@ import (
 	"context"
 )
 
-// linkPasts finds out what every answer shows, what every write supersedes, and lays the
-// writes out in chains.
+// linkPasts computes the causal past of every write and answer, and assigns the writes to chains.
 func (k *Key) linkPasts(ctx context.Context) error {
 	k.identifySights()
 	k.build = nil
@@ -17,7 +16,7 @@ func (k *Key) linkPasts(ctx context.Context) error {
 			return err
 		}
 	}
-	first := make(map[int32]int32) // answer by its context
+	first := make(map[int32]int32) // maps a context to an earlier answer that had it
 	for i := range k.Answers {
 		if i%256 == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -44,13 +43,14 @@ func (k *Key) linkPasts(ctx context.Context) error {
 	return nil
 }
 
-// coverShown computes what an answer admits to. It leaves out writes from limit on, whose
-// past is not laid out yet, and reports whether it met one.
+// coverShown sets a.Covered to the answer's siblings and their causal pasts. Writes from position
+// limit on have no past yet; if the answer contains one, coverShown leaves a.Covered unset and
+// returns true.
 func (k *Key) coverShown(a *Answer, limit int32) (later bool) {
 	var down Vector
 	for _, s := range k.Seen(a) {
 		switch {
-		case s < 0: // nobody knows what that one superseded
+		case s < 0: // an unidentified sibling has an unknown past
 			a.Incomplete = true
 		case s >= limit:
 			later = true
@@ -65,10 +65,9 @@ func (k *Key) coverShown(a *Answer, limit int32) (later bool) {
 	return later
 }
 
-// lastOfChain is the last write of a chain.
 func (k *Key) lastOfChain(chain int32) int32 { return k.Chains[chain][len(k.Chains[chain])-1] }
 
-// placeInChain gives write i its past and its place.
+// placeInChain computes the causal past of write i, and appends the write to a chain.
 func (k *Key) placeInChain(i int32) error {
 	w := &k.Writes[i]
 	var direct []int32
@@ -76,7 +75,7 @@ func (k *Key) placeInChain(i int32) error {
 		from := &k.Answers[w.From]
 		direct = k.Seen(from)
 		if from.Covered == nil && k.coverShown(from, i) {
-			w.Incomplete = true // it showed what was not written yet
+			w.Incomplete = true // its context came from a response with a future write
 			for _, s := range direct {
 				if s >= 0 && s < i {
 					w.Covered = w.Covered.Union(k.Writes[s].Covered)

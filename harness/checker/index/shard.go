@@ -9,31 +9,32 @@ import (
 	"cartwheel/harness/checker/pbs"
 )
 
-// keyBuild is what a key needs only while the index is built.
+// keyBuild holds the state of a key that is needed only while the index is built.
 type keyBuild struct {
-	byValue map[fingerprint]int32 // the write of a value
-	byToken map[fingerprint]int32 // the number of a context
-	latest  []int32               // by number of a context: the last answer that gave it
-	before  []int32               // by answer: the one before it with the same context
+	byValue map[fingerprint]int32 // maps a value to its write
+	byToken map[fingerprint]int32 // maps a context to its number
+	latest  []int32               // for each context, the last answer that had it
+	before  []int32               // for each answer, the previous one with the same context
 	early   []earlySight
-	name    map[string]int32 // the number of a tombstone's name
-	open    []pending        // one for each busy process
+	name    map[string]int32 // maps a tombstone's name to its number
+	open    []pending        // operations in progress
 
-	// The next line mostly has the same context or value as the one before. To compare them saves a
-	// look into a map.
+	// The most recent context and value. The next line usually repeats them, which saves a map
+	// lookup.
 	recentToken  fingerprint
 	recentNumber int32
 	recentValue  fingerprint
 	recentWrite  int32
 }
 
-// An earlySight is a value that an answer showed before anybody wrote it.
+// An earlySight is a value that appeared in a response before any write of it was invoked.
 type earlySight struct {
 	sight int32
 	value fingerprint
 }
 
-// sightName encodes a tombstone among the sights until it is known whose it is.
+// sightName encodes a tombstone's name as a negative entry of Key.Sights, until the tombstone is
+// attributed to a delete.
 func sightName(name int32) int32 { return Doubtful - 1 - name }
 
 func newKey(key string) *Key {
@@ -46,19 +47,19 @@ func newKey(key string) *Key {
 	}
 }
 
-// A shard sorts the lines of some of the keys. Those of one key must come in order.
+// A shard indexes the lines of a subset of the keys. The lines of one key must arrive in order.
 type shard struct {
-	keys      map[string]*Key
-	recent    *Key // of the line before
-	final     map[copyName]pending
-	latencies pbs.Latencies
-	accounts  *accounts
-	err       error // why the history cannot be judged, by the first line that says so
-	errLine   int32
-	order     lineOrder
+	keys       map[string]*Key
+	recent     *Key // the key of the previous line
+	final      map[copyName]pending
+	latencies  pbs.Latencies
+	placements *placements
+	err        error // the error on the earliest line that makes the history uncheckable
+	errLine    int32
+	order      lineOrder
 }
 
-// fail notes what keeps the history from being judged.
+// fail records err, unless an earlier line already has an error.
 func (s *shard) fail(line int32, err error) {
 	if err != nil && (s.err == nil || line < s.errLine) {
 		s.err, s.errLine = err, line
@@ -75,14 +76,14 @@ type pending struct {
 	k       *Key
 	inv     int32
 	process int
-	write   int32 // none: a get
-	round   int   // of a replica read
+	write   int32 // None for a get
+	round   int   // for a replica read, its round
 }
 
 func newShard() *shard {
 	return &shard{
 		keys: make(map[string]*Key), final: make(map[copyName]pending),
-		accounts: newAccounts(),
+		placements: newPlacements(),
 	}
 }
 
@@ -93,14 +94,14 @@ func (s *shard) key(name string) *Key {
 	k := s.keys[name]
 	if k == nil {
 		k = newKey(name)
-		k.accounts = s.accounts
+		k.placements = s.placements
 		s.keys[name] = k
 	}
 	s.recent = k
 	return k
 }
 
-// line takes a line of one of the shard's keys.
+// line processes one history line of one of the shard's keys.
 func (s *shard) line(line int32, op *harness.Op) {
 	switch {
 	case op.F == harness.ReplicaRead:
@@ -121,7 +122,7 @@ func (s *shard) line(line int32, op *harness.Op) {
 	}
 }
 
-// completed takes a process's operation out of those that are open.
+// completed removes and returns the pending operation of a process.
 func (k *Key) completed(process int) (p pending, ok bool) {
 	open := k.build.open
 	i := slices.IndexFunc(open, func(p pending) bool { return p.process == process })
@@ -140,7 +141,7 @@ func (s *shard) completion(line int32, op *harness.Op, p pending) {
 		w.Done = line
 		switch op.Kind {
 		case harness.OK:
-			w.outcome, w.account = acknowledged, s.accounts.of(op.Meta)
+			w.outcome, w.placement = acknowledged, s.placements.of(op.Meta)
 		case harness.Fail:
 			w.outcome = failed
 		}
@@ -154,7 +155,8 @@ func (s *shard) completion(line int32, op *harness.Op, p pending) {
 	}
 }
 
-// invoked files a put or delete. What its context is was answered before.
+// invoked records the invocation of a put or delete. The response that supplied its context has
+// already been recorded.
 func (k *Key) invoked(line int32, op *harness.Op) error {
 	n := int32(len(k.Writes))
 	w := Write{
@@ -192,7 +194,7 @@ func (k *Key) invoked(line int32, op *harness.Op) error {
 	return nil
 }
 
-// named files the name that a delete's client gave it.
+// named records the name that the client gave to a delete.
 func (k *Key) named(n int32, name string) error {
 	if other, ok := k.byWrite[name]; ok {
 		return fmt.Errorf(
@@ -207,12 +209,13 @@ func (k *Key) named(n int32, name string) error {
 	return nil
 }
 
-// sourcesMax bounds the look back for the answer that gave a context. All that gave it
-// show the same, or a store is wrong in a way that is found elsewhere.
+// sourcesMax limits the backward search for the response that supplied a context. Any response
+// with that context will do, since all must have the same siblings; the sanity checker verifies
+// that.
 const sourcesMax = 1000
 
-// source finds the answer whose context a write carries: the last one that its own
-// process was given before, or else anybody was.
+// source finds the answer that supplied a write's context: the latest one to the same process, or
+// else the latest one to any process.
 func (k *Key) source(op *harness.Op) int32 {
 	latest := k.build.latest[k.number(op.Context, false)]
 	for a, n := latest, 0; a != None && n < sourcesMax; a, n = k.build.before[a], n+1 {
@@ -223,8 +226,8 @@ func (k *Key) source(op *harness.Op) int32 {
 	return latest
 }
 
-// number returns the number of a context among the key's: 0 for one that is not known
-// and not to be made known.
+// number returns the number of a context within the key. An unknown context gets a new number if
+// add is set, and 0 otherwise.
 func (k *Key) number(token []byte, add bool) int32 {
 	s := k.build
 	f := fingerprintOfBytes(token)
@@ -243,7 +246,7 @@ func (k *Key) number(token []byte, add bool) int32 {
 	return n
 }
 
-// answered files what a completion showed.
+// answered records a response, and returns its position in k.Answers.
 func (k *Key) answered(a Answer, op *harness.Op) int32 {
 	n := int32(len(k.Answers))
 	before := int32(None)
@@ -255,7 +258,7 @@ func (k *Key) answered(a Answer, op *harness.Op) int32 {
 	k.build.before = append(k.build.before, before)
 	a.first = int32(len(k.Sights))
 	if a.Write != None && len(op.Siblings) == 0 && len(op.Token) > 0 && op.F == harness.Put {
-		// The store says nothing of what the context covers beyond the write itself.
+		// The response lists no siblings, so its context is only known to cover the write itself.
 		k.Sights, a.Incomplete = append(k.Sights, a.Write), true
 	}
 	for i := range op.Siblings {
@@ -275,7 +278,8 @@ func (k *Key) answered(a Answer, op *harness.Op) int32 {
 	return n
 }
 
-// sight finds the write behind a sibling, as far as that is known by now.
+// sight returns the write that produced a sibling, if it is known yet, and the sibling's
+// fingerprint.
 func (k *Key) sight(s *harness.Sibling) (int32, fingerprint) {
 	value := fingerprintOf(s.Value)
 	if s.Tombstone {
@@ -303,7 +307,7 @@ func (k *Key) sight(s *harness.Sibling) (int32, fingerprint) {
 	return w, value
 }
 
-// replica files a node's own copy. A node that is read again begins a new round.
+// replica records a final read of one replica. A second read of the same node starts a new round.
 func (s *shard) replica(line int32, op *harness.Op) {
 	name := copyName{op.Node, op.Key}
 	if op.Kind == harness.Invoke {

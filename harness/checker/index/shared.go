@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Share returns the same checkers, those of this package sharing one index of each
-// history. An index is let go when every one of them has had it.
+// Share returns the checkers, with the index-based ones changed to share one index per history. An
+// index is released once all of them have used it.
 func Share(checkers ...harness.Checker) []harness.Checker {
 	s := &shared{indices: make(map[*harness.Op]*sharing)}
 	out := make([]harness.Checker, len(checkers))
@@ -24,15 +24,16 @@ func Share(checkers ...harness.Checker) []harness.Checker {
 	return out
 }
 
-// Alone returns the checker as it is without others: what it is asked about the part of a
-// history concerns nobody else, and is not to be kept for them.
+// Alone returns a copy of the checker that builds its own index. Use it to check part of a
+// history, whose index no other checker needs.
 func (c *Checker) Alone() harness.Checker {
 	alone := *c
 	alone.source = Build
 	return &alone
 }
 
-// shared keeps the indices of histories that are being judged, by their first line.
+// shared caches the indexes of the histories being checked, keyed by the address of their first
+// line.
 type shared struct {
 	members int
 	mu      sync.Mutex
@@ -41,7 +42,7 @@ type shared struct {
 
 type sharing struct {
 	lines int
-	had   map[int]bool // members that took it
+	had   map[int]bool // the checkers that have used this index
 	once  sync.Once
 	x     *Index
 	err   error
@@ -55,13 +56,14 @@ func (s *shared) member(id int) func(context.Context, []harness.Op) (*Index, err
 		it := s.take(id, h)
 		it.once.Do(func() { it.x, it.err = Build(ctx, h) })
 		if it.err != nil && ctx.Err() == nil {
-			return Build(ctx, h) // it was the other's budget that was over
+			return Build(ctx, h) // the shared build failed, perhaps on another checker's deadline
 		}
 		return it.x, it.err
 	}
 }
 
-// take returns the entry of a history. A member that comes a second time judges anew.
+// take returns the cache entry of a history. A checker that asks a second time is starting a new
+// check, and gets a new entry.
 func (s *shared) take(id int, h []harness.Op) *sharing {
 	s.mu.Lock()
 	defer s.mu.Unlock()

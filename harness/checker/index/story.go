@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-const FaultsMax = 4 // faults told in a story
+const FaultsMax = 4 // maximum number of faults that an explanation lists
 
-// FaultsDuring names the faults of a stretch of time.
+// FaultsDuring returns a sentence for each fault that was active in a time interval.
 func (x *Index) FaultsDuring(from, to time.Duration) []string {
 	var out []string
 	for _, f := range x.Faults {
@@ -25,14 +25,14 @@ func (x *Index) FaultsDuring(from, to time.Duration) []string {
 	return out
 }
 
-// TellAnswer tells what an answer showed, as the beginning of most stories.
+// TellAnswer describes a response and its siblings, for use in explanations.
 func (k *Key) TellAnswer(a *Answer) string {
 	inv, done := k.Lines[a.Inv], k.Lines[a.Done]
 	return fmt.Sprintf("%s of key %s ended at %s and showed %s", story.Subject(inv), k.Name,
 		story.Time(done.Time), story.Siblings(done.Siblings))
 }
 
-// FirstMissing returns a write of a set that an answer lacks: the first that was called.
+// FirstMissing returns the earliest invoked write in all that the answer does not cover.
 func (k *Key) FirstMissing(a *Answer, all Vector) *Write {
 	first := int32(None)
 	for c, n := range all {

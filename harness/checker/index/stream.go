@@ -10,21 +10,21 @@ import (
 	"cartwheel/harness/checker/finding"
 )
 
-// A Stream judges a history that goes by line by line and is never held as a whole: it
-// keeps a few hundred bytes an operation, and the values of carts. It is used by one
-// goroutine. The history must be one that history.Validate accepts.
+// A Stream checks a history line by line, without holding it in memory. It keeps a few hundred
+// bytes per operation, plus the values of carts. It is not safe for concurrent use. The history
+// must be one that history.Validate accepts.
 type Stream struct {
 	checks  []*Checker
 	builder *builder
 	part    []harness.Op // being filled
-	spare   []harness.Op // being sorted, or empty
+	spare   []harness.Op // being indexed, or empty
 	sorted  sync.WaitGroup
 	index   *Index
 	err     error
 }
 
-// NewStream makes a stream for checkers that judge by an index of their own: an error
-// names one that needs the whole history at once.
+// NewStream returns a stream for index-based checkers. It returns an error for a checker that
+// needs the whole history at once.
 func NewStream(checkers ...harness.Checker) (*Stream, error) {
 	s := &Stream{builder: newBuilder()}
 	for _, c := range checkers {
@@ -45,7 +45,7 @@ func (s *Stream) Add(op harness.Op) {
 	}
 }
 
-// flush hands the lines over and lets the caller go on while they are sorted.
+// flush indexes the buffered lines in the background.
 func (s *Stream) flush() {
 	s.sorted.Wait()
 	full := s.part
@@ -53,10 +53,10 @@ func (s *Stream) flush() {
 	s.sorted.Go(func() { s.builder.add(full) })
 }
 
-// Judge returns a finding for each checker, in their order. If something is wrong and
-// again is not nil, it goes through the history a second time to tell the stories of the
-// keys concerned; without it only the counts are known. Lines that come later are not
-// judged. What only several keys together show is counted without a story.
+// Judge returns a finding for each checker, in order. Lines added later are not checked. If there
+// are violations and again is not nil, Judge rereads the history from again to explain them;
+// otherwise it reports only counts. An anomaly that involves several keys is counted but not
+// explained.
 func (s *Stream) Judge(ctx context.Context, again iter.Seq[harness.Op]) []harness.Finding {
 	s.flush()
 	s.sorted.Wait()
@@ -78,12 +78,12 @@ func (s *Stream) Judge(ctx context.Context, again iter.Seq[harness.Op]) []harnes
 	close(next)
 	wg.Wait()
 	if again != nil && s.err == nil {
-		s.tell(ctx, again, out)
+		s.explain(ctx, again, out)
 	}
 	return out
 }
 
-// checksAtOnce is how many checkers judge side by side.
+// checksAtOnce is the number of checkers that run concurrently.
 const checksAtOnce = 2
 
 func (s *Stream) judge(ctx context.Context, c *Checker) harness.Finding {
@@ -92,13 +92,13 @@ func (s *Stream) judge(ctx context.Context, c *Checker) harness.Finding {
 	return ready.Check(ctx, nil)
 }
 
-// tell replaces findings that have no stories by those of the first keys concerned, with
-// the counts of all.
-func (s *Stream) tell(ctx context.Context, again iter.Seq[harness.Op], out []harness.Finding) {
+// explain adds explanations to invalid findings, by checking the first few affected keys again
+// with their history lines. The counts still cover all keys.
+func (s *Stream) explain(ctx context.Context, again iter.Seq[harness.Op], out []harness.Finding) {
 	wanted := make(map[string]bool)
 	for i, f := range out {
 		if f.Verdict == harness.Invalid {
-			s.concerned(ctx, s.checks[i], wanted)
+			s.affectedKeys(ctx, s.checks[i], wanted)
 		}
 	}
 	if len(wanted) == 0 {
@@ -123,8 +123,8 @@ func (s *Stream) tell(ctx context.Context, again iter.Seq[harness.Op], out []har
 	}
 }
 
-// concerned adds the first keys in which a check finds something.
-func (s *Stream) concerned(ctx context.Context, c *Checker, wanted map[string]bool) {
+// affectedKeys adds to wanted the first few keys for which the checker reports a violation.
+func (s *Stream) affectedKeys(ctx context.Context, c *Checker, wanted map[string]bool) {
 	found := 0
 	view := s.index.under(c.terms)
 	for _, k := range view.Keys {

@@ -4,9 +4,9 @@ import (
 	"slices"
 )
 
-// identifySights finds the write behind every sibling of every answer. Values are unique, so
-// they name puts. A delete has no value: its tombstone is known by the name of the
-// write, which the delete's client chose, or else the store.
+// identifySights attributes every sibling of every answer to a write. A value identifies its put,
+// since values are unique. A tombstone has no value, so it is identified by its write name, which
+// the client or else the store chose.
 func (k *Key) identifySights() {
 	for _, e := range k.build.early {
 		if w, ok := k.build.byValue[e.value]; ok {
@@ -39,23 +39,23 @@ func (k *Key) identifySights() {
 // nameOf decodes what sightName encoded.
 func (k *Key) nameOf(sight int32) string { return k.names[Doubtful-1-sight] }
 
-// tombstoneNames is what is known of a key's tombstones while they are being named.
+// tombstoneNames is the working state for attributing a key's tombstones to deletes.
 type tombstoneNames struct {
 	deletes []int
 	taken   map[int]bool
-	own     map[int][]string // of an acknowledged delete: names in its answer
-	first   map[string]int32 // line that first shows a name
+	own     map[int][]string // for each acknowledged delete, the tombstones in its response
+	first   map[string]int32 // for each tombstone, the first line that contains it
 }
 
-// nameTombstones attributes the names of tombstones to deletes. A delete's own answer
-// shows its tombstone, perhaps beside others; a tombstone that was seen before a
-// delete was called is another's. What stays ambiguous is doubtful.
+// nameTombstones attributes tombstones to deletes. A delete's response contains its own tombstone,
+// and possibly others. A tombstone that was seen before a delete was invoked cannot be that
+// delete's. Tombstones that remain ambiguous are marked Doubtful.
 func (k *Key) nameTombstones() {
 	t := tombstoneNames{
 		taken: make(map[int]bool), own: make(map[int][]string),
 		first: make(map[string]int32),
 	}
-	for _, d := range k.byWrite { // what the client has named itself
+	for _, d := range k.byWrite { // deletes that their clients named
 		t.taken[d] = true
 	}
 	for i := range k.Answers {
@@ -76,7 +76,7 @@ func (k *Key) nameTombstones() {
 	for _, d := range k.Deletes {
 		t.deletes = append(t.deletes, int(d))
 	}
-	for _, d := range t.deletes { // the usual case: its answer shows one tombstone that is new
+	for _, d := range t.deletes { // the usual case: the response has exactly one new tombstone
 		fresh := slices.DeleteFunc(slices.Clone(t.own[d]), func(n string) bool {
 			return t.first[n] < k.Writes[d].Inv
 		})
@@ -106,12 +106,12 @@ func (k *Key) nameTombstones() {
 	}
 }
 
-// onlyCandidate returns the one delete that a tombstone's name can belong to: the delete whose
-// own answer leaves no other choice, or else the last candidate there is.
+// onlyCandidate returns the only delete that can have produced a tombstone, or None. That is a
+// delete whose response has no other unattributed tombstone, or else the only remaining candidate.
 func (k *Key) onlyCandidate(name string, t tombstoneNames) int {
 	failed := func(d int) bool { return !k.Writes[d].Effective() }
 	if name == "" && len(slices.DeleteFunc(slices.Clone(t.deletes), failed)) > 1 {
-		return None // a store that names no writes; one delete would explain it
+		return None // the store does not name writes, and there are several deletes
 	}
 	for _, d := range t.deletes {
 		if t.taken[d] || t.first[name] < k.Writes[d].Inv {
@@ -132,9 +132,9 @@ func (k *Key) onlyCandidate(name string, t tombstoneNames) int {
 	return None
 }
 
-// candidates are the deletes that may have made a tombstone; failed ones only where
-// nothing else explains it. A delete whose own answer shows tombstones, but not this
-// one, is none.
+// candidates returns the deletes that may have produced a tombstone. It excludes deletes whose
+// response lists only other tombstones. Failed deletes are returned only if there is no other
+// candidate.
 func (k *Key) candidates(name string, t tombstoneNames, own map[int][]string) []int {
 	var effective, failed []int
 	for _, d := range t.deletes {

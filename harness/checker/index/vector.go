@@ -1,12 +1,12 @@
 package index
 
-// A Vector is a set of a key's writes that holds the past of each of its members. The
-// writes of a key are dealt into chains, each totally ordered by "supersedes", so that
-// such a set is a prefix of every chain: v[c] is its length in chain c, and chains
-// beyond the vector's end have none.
+// A Vector is a causally closed set of a key's writes, stored like a version vector. The writes
+// are divided into chains, in which each write supersedes the previous one. A closed set contains
+// a prefix of every chain, and v[c] is the length of that prefix in chain c. Entries beyond the
+// end of the vector are zero.
 type Vector []int32
 
-// At is how many writes of a chain the set holds.
+// At returns the number of writes of a chain that the set contains.
 func (v Vector) At(chain int32) int32 {
 	if int(chain) < len(v) {
 		return v[chain]
@@ -14,7 +14,7 @@ func (v Vector) At(chain int32) int32 {
 	return 0
 }
 
-// Join adds all of u to v, in v's own memory where that suffices. It never takes u's.
+// Join returns the union of v and u. It may modify v, and the result never aliases u.
 func (v Vector) Join(u Vector) Vector {
 	if len(v) < len(u) {
 		grown := make(Vector, len(u))
@@ -27,8 +27,8 @@ func (v Vector) Join(u Vector) Vector {
 	return v
 }
 
-// Union returns v with all of u and changes neither: it is one of them where that
-// suffices. Most answers show what an earlier one showed, so most vectors are shared.
+// Union returns the union of v and u without modifying either. If one contains the other, it
+// returns that one. Most responses repeat an earlier one, so most vectors are shared.
 func (v Vector) Union(u Vector) Vector {
 	switch {
 	case v.Covers(u):
@@ -41,7 +41,8 @@ func (v Vector) Union(u Vector) Vector {
 	return joined.Join(u)
 }
 
-// With returns v with the write at a position of a chain, whose past v holds already.
+// With returns a copy of v that includes the write at a position of a chain. The write's causal
+// past must already be in v.
 func (v Vector) With(chain, pos int32) Vector {
 	grown := make(Vector, max(len(v), int(chain)+1))
 	copy(grown, v)

@@ -6,22 +6,23 @@ import (
 	"time"
 )
 
-// A Curve is a curve: of gets that began so long after the newest acknowledgement,
-// how many saw that write, and how many should have by a prediction. Steps double from one
-// millisecond on.
+// A Curve measures the share of gets that see the newest write, by the time since that write was
+// acknowledged, and the share that the model predicts. Its buckets double in width, starting at
+// one millisecond.
 type Curve struct {
 	steps     [stepsMax]step
-	Predicted *Prediction // nil: by none
+	Predicted *Prediction // nil: no prediction
 }
 
 type step struct {
 	seen, all int
-	predicted float64 // sum of chances
+	predicted float64 // sum of the predicted probabilities
 }
 
 const stepsMax = 20 // up to nine minutes
 
-// Add takes note of a get that began so long after the newest acknowledgement.
+// Add records a get that began after this delay since the newest acknowledgement, and whether it
+// saw that write.
 func (v *Curve) Add(after time.Duration, seen bool) {
 	p := &v.steps[min(bits.Len64(uint64(after/time.Millisecond)), stepsMax-1)]
 	p.all++
@@ -33,9 +34,9 @@ func (v *Curve) Add(after time.Duration, seen bool) {
 	}
 }
 
-// Into names the points of the curve by the end of their step, for example
-// "visible_within/4ms", and tells how many gets each stands on. A prediction is told
-// for the same gets, with the quorums and copies that it was made for.
+// Into adds the curve to figures. Each point is named by the upper bound of its bucket, for
+// example "visible_within/4ms", and comes with its number of gets. If there is a prediction, Into
+// also adds its points and the N, R and W that it assumes.
 func (v *Curve) Into(figures map[string]float64) {
 	for step, p := range v.steps {
 		if p.all == 0 {

@@ -11,30 +11,30 @@ import (
 )
 
 const (
-	delaySteps   = 8                  // a power of two of microseconds is divided into so many
+	delaySteps   = 8                  // buckets for each doubling of the latency
 	delayBuckets = 32 * delaySteps    // up to 36 minutes
-	answersMax   = 16                 // replicas that answer a request and are told apart
+	answersMax   = 16                 // limit on the number of replies counted per request
 	trials       = 10_000             // standard error of a point of the curve: at most 0.5 %
-	seed         = 0x9e3779b97f4a7c15 // any: the same history gives the same curve
-	// of gets, and of puts: fewer say little of how long they take
+	seed         = 0x9e3779b97f4a7c15 // arbitrary, but fixed so that curves are repeatable
+	// A prediction needs at least this many replies to gets, and as many to puts.
 	repliesMin = 100
 )
 
-// delays are the times that replicas took to answer one sort of request. A request is over
-// with its quorum, so the slower replicas were not waited for: of them it is known only that
-// they took longer than the last one that was.
+// delays is a histogram of replica latencies for one type of request. A request ends when it has a
+// quorum, so the latencies of the slower replicas are censored: we know only that they exceed that
+// of the last reply.
 type delays struct {
-	took    [delayBuckets]int // answers
-	over    [delayBuckets]int // requests, by their last answer
-	others  [delayBuckets]int // answers to those
-	quorums [answersMax]int   // requests, by how many answers they took
+	took    [delayBuckets]int // replies, by latency
+	over    [delayBuckets]int // requests, by the latency of their last reply
+	others  [delayBuckets]int // total replies to the requests counted in over
+	quorums [answersMax]int   // requests, by their number of replies
 	replies int
 }
 
-// A Latencies is how long replicas took to serve a history's gets and writes.
+// Latencies records how long replicas took to serve the gets and writes of a history.
 type Latencies struct{ reads, writes delays }
 
-// Add takes note of a completion, where the store tells who answered.
+// Add records the replica latencies of a completion, if the store reported them.
 func (s *Latencies) Add(op *harness.Op) {
 	switch {
 	case op.Meta == nil:
@@ -45,13 +45,13 @@ func (s *Latencies) Add(op *harness.Op) {
 	}
 }
 
-// Merge adds what others have noted.
+// Merge adds the latencies recorded in o.
 func (s *Latencies) Merge(o *Latencies) {
 	s.reads.merge(&o.reads)
 	s.writes.merge(&o.writes)
 }
 
-// add takes note of who answered a request.
+// add records the replies to one request.
 func (d *delays) add(replies []harness.Reply) {
 	n, last := 0, time.Duration(0)
 	for _, r := range replies {
@@ -84,7 +84,7 @@ func (d *delays) merge(o *delays) {
 	d.replies += o.replies
 }
 
-// quorum is how many answers most requests took.
+// quorum returns the most common number of replies to a request.
 func (d *delays) quorum() int {
 	most := 0
 	for n, requests := range d.quorums {
@@ -100,7 +100,7 @@ func delayBucket(d time.Duration) int {
 	return min(max(0, int(math.Log2(max(us, 1))*delaySteps)), delayBuckets-1)
 }
 
-// delayOf is the middle of each bucket.
+// delayOf holds the midpoint of each bucket.
 var delayOf = func() (middle [delayBuckets]time.Duration) {
 	for i := range middle {
 		middle[i] = time.Duration(math.Exp2((float64(i)+0.5)/delaySteps) * float64(
@@ -109,10 +109,9 @@ var delayOf = func() (middle [delayBuckets]time.Duration) {
 	return middle
 }()
 
-// distribution is the share of replicas that have answered within each bucket, had all
-// n been waited for: the estimate of Kaplan and Meier (JASA 1958), which counts a replica
-// that was not waited for among those who may still answer until then, and not after.
-// What is beyond the longest wait is taken to answer then.
+// distribution estimates the cumulative distribution of latencies over all n replicas, with the
+// Kaplan-Meier estimator (JASA 1958). A replica that did not reply is censored at the time when
+// its request ended. The remaining probability is assigned to the longest observed latency.
 func (d *delays) distribution(n int) (cumulative [delayBuckets]float64) {
 	risk := 0
 	for i := range d.took {
@@ -133,17 +132,18 @@ func (d *delays) distribution(n int) (cumulative [delayBuckets]float64) {
 	return cumulative
 }
 
-// A Prediction predicts t-visibility from how long replicas take to answer: the WARS model of
-// Bailis and others (PBS, VLDB 2012), by Monte Carlo. A message is taken to need half of
-// the time there and half of it back, and replicas are taken to be alike and to be up: what a
-// measured curve lacks of the predicted one is not explained by latency.
+// A Prediction predicts t-visibility from replica latencies, by Monte Carlo simulation of the WARS
+// model of Bailis and others (PBS, VLDB 2012). It assumes that a message takes half of the round
+// trip in each direction, and that all replicas are up and equally fast. If the measured curve is
+// below the prediction, latency alone does not explain the staleness.
 type Prediction struct {
 	n, r, w int
-	// of each trial: when the write was visible, after its acknowledgement; sorted
+	// For each trial, the delay from the acknowledgement until the write was visible; sorted.
 	visible []time.Duration
 }
 
-// Predict returns nil where too little is known.
+// Predict returns the prediction for n replicas. It returns nil if there are too few replies, or
+// if a quorum exceeds n.
 func Predict(s *Latencies, n int) *Prediction {
 	p := &Prediction{n: n, r: s.reads.quorum(), w: s.writes.quorum()}
 	if s.reads.replies < repliesMin || s.writes.replies < repliesMin || p.r > n || p.w > n {
@@ -175,7 +175,7 @@ func Predict(s *Latencies, n int) *Prediction {
 	return p
 }
 
-// after is the chance that a get called so long after a write's acknowledgement sees it.
+// after returns the probability that a get sees a write that was acknowledged t earlier.
 func (p *Prediction) after(t time.Duration) float64 {
 	n := sort.Search(len(p.visible), func(i int) bool { return p.visible[i] > t })
 	return float64(n) / float64(len(p.visible))

@@ -10,10 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-// TestPredictionSeesThroughWhatWasNotWaitedFor draws the delays of all replicas, shows
-// only those of each quorum, and compares the prediction made of these with what the
-// whole truth says, computed apart.
-func TestPredictionSeesThroughWhatWasNotWaitedFor(t *testing.T) {
+// The test draws latencies for all replicas, but records only those within each quorum. The
+// prediction from these must match a separate computation that uses all latencies.
+func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 	for _, c := range []struct{ n, r, w int }{
 		{3, 1, 1},
 		{3, 1, 2},
@@ -46,7 +45,7 @@ func TestPredictionSeesThroughWhatWasNotWaitedFor(t *testing.T) {
 			inTime := slices.Sorted(slices.Values(rs))[c.r-1]
 			for _, wait := range waits {
 				for i := range ws {
-					// The request reaches the replica at half of its time, and the write has, too.
+					// Reads and writes reach a replica after half of their round trip.
 					if rs[i] <= inTime && ws[i]/2 <= acked+wait+rs[i]/2 {
 						truth[wait]++
 						break
@@ -71,15 +70,15 @@ func TestPredictionSeesThroughWhatWasNotWaitedFor(t *testing.T) {
 			}
 		}
 		if c.r+c.w > c.n && p.after(0) != 1 {
-			t.Errorf("%+v: quorums meet, but visible at once only to %.3f", c, p.after(0))
+			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f", c, p.after(0))
 		}
 		if c.r+c.w <= c.n && p.after(0) > 0.99 {
-			t.Errorf("%+v: visible at once to %.3f: nothing to see", c, p.after(0))
+			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.after(0))
 		}
 	}
 }
 
-// observe shows the fastest answers of a request.
+// observe records only the fastest replies to a request, as many as its quorum.
 func observe(d *delays, all []time.Duration, quorum int) {
 	var replies []harness.Reply
 	for _, rtt := range slices.Sorted(slices.Values(all))[:quorum] {
@@ -88,7 +87,7 @@ func observe(d *delays, all []time.Duration, quorum int) {
 	d.add(replies)
 }
 
-func TestTooFewAnswersPredictNothing(t *testing.T) {
+func TestNoPredictionFromTooFewReplies(t *testing.T) {
 	var s Latencies
 	for range 10 {
 		observe(&s.reads, []time.Duration{time.Millisecond}, 1)

@@ -18,16 +18,16 @@ import (
 	"cartwheel/harness/history"
 )
 
-// Register judges each key as a linearizable register whose values may repeat, and which clients
-// may compare and set, or append text to. Where values are unique and are only written, zones
-// decide. Otherwise only a search can tell. It is bounded by the time of the context and by memory,
-// never by the number of operations.
+// Register checks that each key is a linearizable register. Values may repeat, and clients may use
+// compare-and-set or append text. If values are unique and only puts write them, the zone check
+// decides. Otherwise it searches for an order. The search is limited by the context's deadline and
+// by memory, never by the number of operations.
 //
-// A compare-and-set that failed without an error found another value. One that failed with an
-// error tells nothing.
+// A compare-and-set that failed without an error found a different value. One that failed with an
+// error is ignored.
 func Register() harness.Checker { return casRegister{Linearizable(Budget{}).(linearizable)} }
 
-// shortPictureTime bounds the picture of a register that was judged at once.
+// shortPictureTime limits the time for visualizing a register whose verdict needed no search.
 const shortPictureTime = 200 * time.Millisecond
 
 type casRegister struct{ linearizable }
@@ -36,21 +36,21 @@ func (casRegister) Name() string { return "register" }
 
 func (c casRegister) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	c.budget = c.budget.in(ctx)
-	f := c.judge(ctx, h)
+	f := c.checkRegisters(ctx, h)
 	f.Checker = c.Name()
 	return f
 }
 
-func (c casRegister) judge(ctx context.Context, h []harness.Op) harness.Finding {
+func (c casRegister) checkRegisters(ctx context.Context, h []harness.Op) harness.Finding {
 	var keys []*casKey
-	plain := onlyUniquePuts(h) // this saves sorting a long history twice
+	plain := onlyUniquePuts(h) // a quick test that avoids grouping a long history twice
 	if !plain {
 		keys, plain = casOps(h)
 	}
 	if plain {
-		return c.linearizable.judge(ctx, h, byZones, shortPictureTime)
+		return c.checkWith(ctx, h, byZones, shortPictureTime)
 	}
-	c.judgeKeys(ctx, keys)
+	c.checkKeys(ctx, keys)
 	found := finding.Collect(finding.Terms{}, NotLinearizable)
 	var doubts []string
 	total := 0
@@ -65,7 +65,7 @@ func (c casRegister) judge(ctx context.Context, h []harness.Op) harness.Finding 
 				return k.conflict.anomaly(k.name)
 			})
 		case !k.legal:
-			found.Add(NotLinearizable, len(k.ops), func() harness.Anomaly { return k.tell(ctx) })
+			found.Add(NotLinearizable, len(k.ops), func() harness.Anomaly { return k.explain(ctx) })
 		}
 	}
 	if total == 0 {
@@ -76,8 +76,8 @@ func (c casRegister) judge(ctx context.Context, h []harness.Op) harness.Finding 
 		map[string]float64{"operations": float64(total), "keys": float64(len(keys))})
 }
 
-// onlyUniquePuts reports whether nothing compares or appends, and no two puts of a key have the
-// same value, whatever their outcome.
+// onlyUniquePuts reports whether the history has no compare-and-sets or appends, and no two puts
+// to a key have the same value, whatever their outcome.
 func onlyUniquePuts(h []harness.Op) bool {
 	written := make(map[string]map[string]struct{})
 	for i := range h {
@@ -98,15 +98,16 @@ func onlyUniquePuts(h []harness.Op) bool {
 	return true
 }
 
-// firstTime is what each key gets before any gets more. Nearly all need less.
+// firstTime is each key's time limit in the first round of searches. Nearly all keys need less.
 const firstTime = 100 * time.Millisecond
 
-// judgeKeys judges every key: first for a moment, then each gets its share of the time, and what is
-// left is for those that need more. A key that fails decides the verdict and ends that.
-func (c casRegister) judgeKeys(ctx context.Context, keys []*casKey) {
+// checkKeys searches all keys in up to three rounds. The first round is brief. In the second, each
+// undecided key gets an equal share of the time, and the third divides what is left. A violation
+// on any key decides the verdict and ends the search.
+func (c casRegister) checkKeys(ctx context.Context, keys []*casKey) {
 	end := time.Now().Add(c.budget.Time)
 	if deadline, ok := ctx.Deadline(); ok {
-		// what was found must still be told
+		// Reserve a tenth of the time for explaining violations.
 		end = deadline.Add(-time.Until(deadline) / 10)
 	}
 	var failed atomic.Bool
@@ -121,7 +122,7 @@ func (c casRegister) judgeKeys(ctx context.Context, keys []*casKey) {
 				share = min(share, firstTime)
 			}
 			k := keys[i]
-			k.judge(within, limit{until: time.Now().Add(share), memory: c.budget.Memory})
+			k.check(within, limit{until: time.Now().Add(share), memory: c.budget.Memory})
 			if k.doubt == "" && !k.legal {
 				if failed.Store(true); round > 0 {
 					stop()
@@ -142,23 +143,23 @@ func (c casRegister) judgeKeys(ctx context.Context, keys []*casKey) {
 	}
 }
 
-// A casKey is a key with the operations on it, in the order of their calls.
+// A casKey is a key with its operations, in invocation order.
 type casKey struct {
 	name  string
 	ops   []casOp
-	plain bool // values are unique and nothing is compared
+	plain bool // values are unique, and there is no compare-and-set or append
 
-	lacks string // an operation that the model does not have
+	lacks string // describes an operation that the model does not support
 	ruling
 	legal bool
-	proof []int // of its operations, if they were enough without a search
-	part  part  // that has no order, if there is one
-	last  int   // the operation that no order explains
+	proof []int // positions in ops of a counterexample, if known
+	part  part  // a non-linearizable part, if the search found one
+	last  int   // the operation that the search could not get past
 	took  time.Duration
-	late  bool // time ran out
+	late  bool // the search timed out
 }
 
-func (k *casKey) judge(ctx context.Context, l limit) {
+func (k *casKey) check(ctx context.Context, l limit) {
 	began := time.Now()
 	if k.ruling = (ruling{doubt: k.lacks}); k.lacks != "" {
 		return
@@ -169,7 +170,7 @@ func (k *casKey) judge(ctx context.Context, l limit) {
 		return
 	}
 	if k.text() {
-		k.judgeText(ctx, l)
+		k.checkText(ctx, l)
 		return
 	}
 	q := newOrdering(stepsOf(k.ops))
@@ -186,12 +187,14 @@ func (k *casKey) judge(ctx context.Context, l limit) {
 	}
 }
 
-// firstTries is after how many tries a search pauses. Nearly all need fewer.
+// firstTries is the number of states after which a search first pauses. Nearly all searches need
+// fewer.
 const firstTries = 1 << 13
 
-// search looks for an order of all operations. If that takes long, it looks at times whether those
-// around the one that no try has passed have none: then it need not try what was long before.
-// Porcupine tries other orders first and sometimes has more luck, so it gets a chance beside.
+// search looks for a linearization of all operations. A long search pauses periodically to test
+// only the operations near the point where it is stuck. If those have no linearization, there is
+// no need to backtrack over earlier ones. Porcupine runs concurrently, because it tries orders in
+// a different sequence and sometimes finishes first.
 func (k *casKey) search(ctx context.Context, q *ordering, l limit) searchResult {
 	l.tries = firstTries
 	s := q.search(ctx, false, l)
@@ -200,14 +203,14 @@ func (k *casKey) search(ctx context.Context, q *ordering, l limit) searchResult 
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	var luck Answer
-	var beside sync.WaitGroup
-	beside.Go(func() {
-		luck = Search{
+	var fromPorcupine Answer
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		fromPorcupine = Search{
 			Steps: stepsOf(k.ops), Time: max(time.Until(l.until), time.Millisecond),
 			Memory: l.memory / 2,
 		}.answerAnywhere(ctx)
-		if luck.Doubt == "" {
+		if fromPorcupine.Doubt == "" {
 			stop()
 		}
 	})
@@ -219,18 +222,18 @@ func (k *casKey) search(ctx context.Context, q *ordering, l limit) searchResult 
 			break
 		}
 		l.tries *= 2
-		s = q.goOn(ctx, l)
+		s = q.resume(ctx, l)
 	}
 	if s.doubt == "" {
 		stop()
 	}
-	if beside.Wait(); s.doubt != "" && luck.Doubt == "" {
-		return searchResult{legal: luck.Legal, last: q.lastEnd()}
+	if wg.Wait(); s.doubt != "" && fromPorcupine.Doubt == "" {
+		return searchResult{legal: fromPorcupine.Legal, last: q.lastEnd()}
 	}
 	return s
 }
 
-// registerOps are operations of which none compares.
+// registerOps converts gets and puts for the zone check. ops must contain no compare-and-set.
 func registerOps(ops []casOp) []registerOp {
 	out := make([]registerOp, len(ops))
 	for i, o := range ops {
@@ -242,15 +245,15 @@ func registerOps(ops []casOp) []registerOp {
 	return out
 }
 
-// A casOp is an operation on a register, with its lines.
+// A casOp is an operation on a register, with references to its history lines.
 type casOp struct {
 	SearchStep
 	inv  *harness.Op
-	done int // index of its completion, or none
+	done int // index of its completion, or index.None
 }
 
-// casOps sorts out the operations on every register, by name. plain: all keys are, or a read
-// showed siblings, of which zones can tell.
+// casOps groups the operations by key, and sorts the keys by name. plain is true if the zone check
+// can decide: all keys have unique values, or some read returned siblings.
 func casOps(h []harness.Op) (sorted []*casKey, plain bool) {
 	keys := make(map[string]*casKey)
 	for _, p := range history.Pairs(h) {
@@ -290,7 +293,7 @@ func casOps(h []harness.Op) (sorted []*casKey, plain bool) {
 		case inv.F == harness.Delete && kind != harness.Fail:
 			k.lacks = fmt.Sprintf("op %d is a delete, which this model lacks", inv.Index)
 		default:
-			continue // it did nothing, or nobody knows what it saw
+			continue // it had no effect, or its result is unknown
 		}
 		keys[inv.Key] = k
 		k.ops = append(k.ops, o)
@@ -312,18 +315,19 @@ func stepsOf(ops []casOp) []SearchStep {
 	return steps
 }
 
-// toldMax is how many operations of a proof are told, if it could not be made short.
-const toldMax = 40
+// explainedMax is the number of operations that an explanation lists, if the counterexample is
+// long.
+const explainedMax = 40
 
-// tell shows the few operations of a key that have no order. If they alone have unique values, the
-// zones know why.
-func (k *casKey) tell(ctx context.Context) harness.Anomaly {
+// explain describes a small non-linearizable subset of the key's operations. If the values in the
+// subset are unique, it uses the zone check's explanation.
+func (k *casKey) explain(ctx context.Context) harness.Anomaly {
 	if k.proof == nil {
 		k.proof = k.shrink(ctx)
 	}
-	if len(k.proof) == 1 { // of a value that was written later, or never
+	if len(k.proof) == 1 { // a read of a value that was written later, or never
 		if i := slices.IndexFunc(k.ops, func(o casOp) bool {
-			return !o.looks() && o.Value == k.ops[k.proof[0]].Value
+			return !o.readOnly() && o.Value == k.ops[k.proof[0]].Value
 		}); i > k.proof[0] {
 			k.proof = append(k.proof, i)
 		}
@@ -341,22 +345,23 @@ func (k *casKey) tell(ctx context.Context) harness.Anomaly {
 	a.Story = append(a.Story, fmt.Sprintf(
 		"No order of the operations%s explains what they saw; these %d of %d are enough to show it.",
 		onKey(k.name), len(few), len(k.ops)))
-	if len(few) > toldMax {
-		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", toldMax))
+	if len(few) > explainedMax {
+		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", explainedMax))
 	}
 	for i, o := range few {
 		a.Ops = append(a.Ops, o.inv.Index)
 		if o.done != index.None {
 			a.Ops = append(a.Ops, o.done)
 		}
-		if i >= len(few)-toldMax {
-			a.Story = append(a.Story, o.told())
+		if i >= len(few)-explainedMax {
+			a.Story = append(a.Story, o.describe())
 		}
 	}
 	return a
 }
 
-// unique reports whether no value was written twice and nothing was compared, as zones want it.
+// unique reports whether the zone check applies: no value is written twice, and there is no
+// compare-and-set or append.
 func unique(ops []casOp) bool {
 	written := map[string]bool{"": true}
 	for _, o := range ops {
@@ -370,7 +375,7 @@ func unique(ops []casOp) bool {
 	return true
 }
 
-func (o casOp) told() string {
+func (o casOp) describe() string {
 	what := map[bool]string{false: "", true: ", outcome unknown"}[o.Unknown]
 	span := fmt.Sprintf("from %s to %s", story.Time(o.Call), story.Time(o.Return))
 	if o.Return == timeline.Forever {

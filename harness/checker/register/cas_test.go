@@ -37,7 +37,7 @@ func numbered(h []harness.Op) []harness.Op {
 	return h
 }
 
-// repeated are writes of few values, each of which is read.
+// repeated returns n operations that alternately write and read five recurring values.
 func repeated(n int) (steps []SearchStep) {
 	for i := range n / 2 {
 		v := fmt.Sprint(i % 5)
@@ -47,7 +47,7 @@ func repeated(n int) (steps []SearchStep) {
 	return steps
 }
 
-func TestRegistersOfAnyLengthHaveAVerdict(t *testing.T) {
+func TestLongRegisterHistoriesGetVerdict(t *testing.T) {
 	var unique []SearchStep
 	for i := range 5000 {
 		unique = append(unique, SearchStep{F: harness.Put, Value: fmt.Sprint(i)})
@@ -59,7 +59,7 @@ func TestRegistersOfAnyLengthHaveAVerdict(t *testing.T) {
 		h     []harness.Op
 		want  harness.Verdict
 		says  string
-		proof int // lines
+		proof int // number of history lines in the counterexample
 	}{
 		{name: "unique values", h: lines("x", unique...), want: harness.Valid},
 		{name: "repeated values", h: lines("x", repeated(5000)...), want: harness.Valid},
@@ -100,8 +100,8 @@ func TestRegistersOfAnyLengthHaveAVerdict(t *testing.T) {
 	}
 }
 
-// hardSteps have no order that is found soon: many outcomes are unknown, and the last reads need
-// some of them.
+// hardSteps returns operations that are slow to search: many writes are indeterminate, and the
+// last reads depend on some of them.
 func hardSteps() []SearchStep {
 	steps := randomSteps(rand.New(rand.NewPCG(0, 1)), shape{
 		clients: 20, ops: 2000, values: 5, cas: 30, pending: 3, missed: true,
@@ -116,7 +116,7 @@ func hardSteps() []SearchStep {
 	return steps
 }
 
-func TestASearchNamesTheLimitThatEndedIt(t *testing.T) {
+func TestSearchReportsExceededLimit(t *testing.T) {
 	for says, l := range map[string]limit{
 		"ran out of its time of":          {until: time.Now(), memory: 1 << 30},
 		"ran out of its memory of 1 MiB":  {until: time.Now().Add(time.Minute), memory: 1 << 20},
@@ -127,21 +127,21 @@ func TestASearchNamesTheLimitThatEndedIt(t *testing.T) {
 			cancel()
 		}
 		k := keyOf(hardSteps())
-		if k.judge(ctx, l); !strings.Contains(k.doubt, says) {
+		if k.check(ctx, l); !strings.Contains(k.doubt, says) {
 			t.Errorf("got %q, want %q", k.doubt, says)
 		}
 		cancel()
 	}
 }
 
-// A key that takes all the time there is leaves the others enough.
-func TestAHardKeyKeepsNoVerdictFromOthers(t *testing.T) {
+// A key whose search uses up the time budget must not keep other keys from being checked.
+func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 	steps := hardSteps()
 	keys := []*casKey{keyOf(steps), keyOf(steps), keyOf(steps)}
 	easy, _ := casOps(numbered(lines("x", repeated(10)...)))
 	keys = append(keys, easy...)
 	c := casRegister{linearizable{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
-	c.judgeKeys(context.WithoutCancel(t.Context()), keys)
+	c.checkKeys(context.WithoutCancel(t.Context()), keys)
 	if last := keys[3]; !last.legal || last.doubt != "" || !keys[0].late {
 		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt,
 			keys[0].late)

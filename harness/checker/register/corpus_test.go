@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 )
 
-// corpus is the folder of histories with known verdicts that come with Porcupine's module.
+// corpus returns the folder of histories with known verdicts in Porcupine's module.
 func corpus(t testing.TB) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}",
@@ -24,8 +24,8 @@ func corpus(t testing.TB) string {
 	return filepath.Join(strings.TrimSpace(string(out)), "test_data")
 }
 
-// etcdLog reads a log of Jepsen's etcd test: process, type, function and value, or an error where
-// one is known.
+// etcdLog parses a log of Jepsen's etcd test. Each line has a process, a type, a function, and a
+// value or an error.
 func etcdLog(t testing.TB, name string) (h []harness.Op) {
 	t.Helper()
 	f, err := os.Open(name)

@@ -12,13 +12,13 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A Budget bounds searches, which are exponential at their worst. [Linearizable] has a verdict
-// without them. [Register] takes the time of its context if that has a deadline, and needs no
-// limit on the number of operations.
+// A Budget limits searches, which take exponential time in the worst case. [Linearizable] reaches
+// a verdict even if its search exceeds the budget. [Register] uses its context's deadline, if
+// there is one, instead of Time, and does not limit the number of operations that it searches.
 type Budget struct {
-	Time   time.Duration // a key's; default 10s
-	Memory int64         // of a key's search, in bytes, as estimated; default 1 GiB
-	Ops    int           // on a key that Porcupine searches or draws; default 2000
+	Time   time.Duration // per key; default 10s
+	Memory int64         // estimated bytes per key; default 1 GiB
+	Ops    int           // most operations on a key that Porcupine searches or draws; default 2000
 }
 
 func (b Budget) withDefaults() Budget {
@@ -41,7 +41,7 @@ func WithMemory(ctx context.Context, bytes int64) context.Context {
 	return context.WithValue(ctx, memoryKey{}, bytes)
 }
 
-// in is the budget with the memory that a context sets.
+// in returns the budget with the memory limit from [WithMemory], if ctx has one.
 func (b Budget) in(ctx context.Context) Budget {
 	if bytes, ok := ctx.Value(memoryKey{}).(int64); ok {
 		b.Memory = bytes
@@ -49,14 +49,15 @@ func (b Budget) in(ctx context.Context) Budget {
 	return b
 }
 
-// searchesMax is how many keys are searched at the same time. Each search needs memory.
+// searchesMax is the number of keys that are searched concurrently. It limits memory use.
 const searchesMax = 2
 
-// Linearizable judges each key as a linearizable register, by zones. It is for workloads with one
-// writer a key, and strict quorums whose reads write back. There a key has one live version at a
-// time, so an answer that shows two is a violation, too. The zones name the operations that
-// contradict each other. Porcupine judges again what it can within the budget: if it disagrees,
-// the verdict on the key is unknown. The picture is Porcupine's, of the first key that failed.
+// Linearizable checks that each key is a linearizable register. It is for workloads with one
+// writer per key, strict quorums and write-back reads. A key then has one live version at a time,
+// so a response with two is also a violation. The zone check decides, and identifies the
+// conflicting operations. Porcupine double-checks the keys that fit the budget; if it disagrees,
+// the key's verdict is unknown. The finding includes Porcupine's visualization of the first key
+// that failed.
 func Linearizable(b Budget) harness.Checker { return linearizable{b.withDefaults()} }
 
 type linearizable struct{ budget Budget }
@@ -70,18 +71,20 @@ func (l linearizable) Check(ctx context.Context, h []harness.Op) harness.Finding
 	return f
 }
 
-// A ruling is the result for one register: a conflict, a doubt or neither.
+// A ruling is the result for one register: a conflict, a reason why it is unknown, or neither if
+// the register is linearizable.
 type ruling struct {
 	conflict *conflict
 	doubt    string
 }
 
 func (l linearizable) check(ctx context.Context, h []harness.Op) harness.Finding {
-	return l.judge(ctx, h, func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
+	return l.checkWith(ctx, h, func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
 }
 
-// judge rules on every register and draws the first that failed, if there is time for a picture.
-func (l linearizable) judge(ctx context.Context, h []harness.Op, rule func(*register) ruling,
+// checkWith applies rule to every register. If picture is positive, it spends up to that long on
+// visualizing the first register that failed.
+func (l linearizable) checkWith(ctx context.Context, h []harness.Op, rule func(*register) ruling,
 	picture time.Duration,
 ) harness.Finding {
 	rs, err := registers(ctx, h)
@@ -109,7 +112,7 @@ func (l linearizable) judge(ctx context.Context, h []harness.Op, rule func(*regi
 	return f
 }
 
-// forAll calls a function with 0 to n-1, two at a time.
+// forAll calls a function with 0 to n-1, on searchesMax goroutines.
 func forAll(n int, call func(int)) {
 	next := make(chan int)
 	var wg sync.WaitGroup
@@ -127,7 +130,7 @@ func forAll(n int, call func(int)) {
 	wg.Wait()
 }
 
-// byZones is the ruling of the zones alone.
+// byZones decides a register by the zone check alone.
 func byZones(r *register) ruling { return ruling{conflict: zones(r.ops)} }
 
 func (l linearizable) ruleOne(ctx context.Context, r *register) ruling {
@@ -136,8 +139,8 @@ func (l linearizable) ruleOne(ctx context.Context, r *register) ruling {
 	return reconcile(con, legal, doubt)
 }
 
-// reconcile joins the result of the zones, which is exact, with that of the search. A doubt is why
-// the search has none, and changes nothing.
+// reconcile combines the result of the zone check, which is exact, with that of Porcupine's
+// search. If doubt is set, the search did not finish and is ignored.
 func reconcile(con *conflict, legal bool, doubt string) ruling {
 	if doubt == "" && legal != (con == nil) {
 		return ruling{doubt: fmt.Sprintf(

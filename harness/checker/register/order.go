@@ -12,55 +12,54 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// An ordering looks for an order of the operations on one register that explains what they saw. It
-// goes through the calls and ends in order of time, as Lowe's just-in-time linearization does
-// (Testing for linearizability, 2017), and decides only at the end of an operation that has not
-// yet taken effect what must have happened by then. Four things keep it from trying every order,
-// which a search for any data type has to do:
+// An ordering searches for a linearization of the operations on one register. It uses Lowe's
+// just-in-time linearization (Testing for linearizability, 2017): it processes invocations and
+// completions in time order, and branches only at the completion of an operation that has not yet
+// taken effect. Four rules that are specific to registers prune the search:
 //
-//   - An operation that only looks takes effect as soon as it can: that hinders no other.
-//   - Of operations with the same effect, the one that ends first goes first.
-//   - A write of unknown outcome happens only right before an operation that needs its value.
-//   - A value is not replaced while somebody must still see it and nobody can write it again.
+//   - A read-only operation takes effect as early as possible, since it cannot block another.
+//   - Among operations with the same effect, the one that ends first takes effect first.
+//   - An indeterminate write takes effect only just before an operation that needs its value.
+//   - A value is not overwritten if an operation still needs it and no write can restore it.
 type ordering struct {
 	effects []effect
 	events  []event
 	values  []valueUse
 	classes []optionalClass
-	lastNot int32 // the last end of an operation that wants any value but one
+	lastNot int32 // last completion of a compare-and-set that missed
 
 	slots, doneWords, width int
 
-	at       int32   // events before this one are taken into account in running
-	running  []int32 // operation in each slot, or nobody
+	at       int32   // running reflects the events before this one
+	running  []int32 // the operation in each slot, or nobody
 	stack    []uint64
 	seen     seenStates
 	wanted   []int32
 	isWanted []bool
 	options  []option
-	tried    []bool // by kind of effect
-	stuck    int32  // the last event that some try came to, and did not pass
+	tried    []bool // indexed by effect.kind
+	stuck    int32  // the furthest event that the search has reached but not passed
 }
 
-// nobody is no operation, anything no certain value.
+// nobody stands for no operation, and anything for no particular value.
 const (
 	nobody   int32 = -1
 	anything int32 = -1
 )
 
-// An effect is what an operation needs and does.
+// An effect is an operation's precondition and the value that it writes.
 type effect struct {
-	needs    int32 // value that it must find, or anything
-	not      bool  // it must find any other value
-	sets     int32 // value that it leaves; anything if it changes nothing
-	kind     int32 // number of all operations with this effect
-	optional bool  // it may never happen, or at any later time
-	call     int32 // its events
-	end      int32 // math.MaxInt32 if it is optional
+	needs    int32 // the value that the register must hold, or anything
+	not      bool  // inverts needs: the register must hold any other value
+	sets     int32 // the value that it writes; anything if it is read-only
+	kind     int32 // shared by all operations with the same effect
+	optional bool  // indeterminate: it may take effect at any later time, or never
+	call     int32 // position of its invocation in events
+	end      int32 // position of its completion; math.MaxInt32 if it is optional
 	slot     int32
 }
 
-func (o *effect) looks() bool { return o.sets == anything }
+func (o *effect) readOnly() bool { return o.sets == anything }
 
 func (o *effect) possible(state int32) bool {
 	return o.needs == anything || (o.needs == state) != o.not
@@ -71,29 +70,29 @@ type event struct {
 	end bool
 }
 
-// A valueUse says when a value is written and needed, by events.
+// A valueUse records when a value is written and needed, as positions in events.
 type valueUse struct {
-	written  []int32 // calls of writes that must happen
-	needed   []int32 // calls of operations that need it
-	deadline []int32 // the first end of those from here on
-	last     int32   // the last end of any that need it
-	optional []int32 // classes that write it
+	written  []int32 // invocations of the non-optional writes of it
+	needed   []int32 // invocations of the operations that need it
+	deadline []int32 // deadline[i] is the earliest completion among needed[i:]
+	last     int32   // the last completion of an operation that needs it
+	optional []int32 // the optional classes that write it
 }
 
-// An optionalClass has the optional operations with the same effect.
+// An optionalClass groups the optional operations that have the same effect.
 type optionalClass struct {
 	needs, sets int32
 	calls       []int32
-	bit         int // of the first
+	bit         int // state bit of its first operation
 }
 
-// An option is an operation that could be next.
+// An option is an operation that could take effect next.
 type option struct {
-	op, class int32 // one of them is nobody
-	rank      int32 // the least is tried first
+	op, class int32 // exactly one of them is nobody
+	rank      int32 // the lowest rank is tried first
 }
 
-// newOrdering takes steps in any order.
+// newOrdering prepares a search. The steps may be in any order.
 func newOrdering(steps []SearchStep) *ordering {
 	q := &ordering{effects: make([]effect, len(steps)), lastNot: -1}
 	ids, kinds := map[string]int32{"": 0}, map[effect]int32{}
@@ -126,15 +125,15 @@ func newOrdering(steps []SearchStep) *ordering {
 		q.effects[i] = o
 	}
 	q.tried = make([]bool, len(kinds))
-	q.values = make([]valueUse, len(ids)+1) // the last is any value that no operation names
+	q.values = make([]valueUse, len(ids)+1) // plus one for a value that no operation uses
 	q.isWanted = make([]bool, len(q.values))
 	q.sort(steps)
-	q.sum()
+	q.indexValues()
 	return q
 }
 
-// sort puts calls and ends in order. Intervals are closed: what begins when another ends is
-// concurrent with it.
+// sort orders invocations and completions by time, and assigns slots. Intervals are closed: an
+// operation that begins when another ends is concurrent with it.
 func (q *ordering) sort(steps []SearchStep) {
 	for i := range steps {
 		q.events = append(q.events, event{op: int32(i)})
@@ -171,8 +170,8 @@ func (q *ordering) sort(steps []SearchStep) {
 	}
 }
 
-// sum notes when values are written and needed.
-func (q *ordering) sum() {
+// indexValues records when each value is written and needed, and sizes the search state.
+func (q *ordering) indexValues() {
 	classes := map[int32]int32{}
 	for _, e := range q.events {
 		o := &q.effects[e.op]
@@ -191,7 +190,7 @@ func (q *ordering) sum() {
 			q.lastNot = max(q.lastNot, o.end)
 		}
 		switch {
-		case o.looks():
+		case o.readOnly():
 		case !o.optional:
 			q.values[o.sets].written = append(q.values[o.sets].written, o.call)
 		default:
@@ -224,8 +223,8 @@ func (q *ordering) sum() {
 	q.seen = seenStates{width: q.width, base: 1 + q.doneWords}
 }
 
-// A state of the search is a few words: the next event and the register's value, a bit for each
-// slot whose operation has taken effect, and a bit for each optional operation that has.
+// A state of the search is packed into a few words. It holds the next event, the register's value,
+// and a bit for each slot and each optional operation, set if the operation has taken effect.
 type state []uint64
 
 func pack(at, value int32) uint64 { return uint64(at)<<32 | uint64(uint32(value)) }
@@ -243,23 +242,23 @@ func (q *ordering) used(s state, bit int) bool {
 // A limit bounds a search.
 type limit struct {
 	until  time.Time
-	memory int64 // bytes
+	memory int64 // pause after this many states; 0 for never
 	tries  int   // after which it pauses; 0 for none
 }
 
-// A searchResult is the result of a search. If there is no order, the operations that were called
-// before the end of the last one have none either.
+// A searchResult is the result of a search. If there is no linearization, then the operations
+// invoked before last completed have none either.
 type searchResult struct {
 	legal bool
 	doubt string // why there is no result
-	late  bool   // that is that time ran out
-	last  int32  // the operation that no try could explain
+	late  bool   // the reason is a timeout
+	last  int32  // the operation that the search could not get past
 
 	paused bool // there is no result yet
 }
 
-// search looks for an order from the beginning. The register is empty at first, or, if open is
-// set, holds any value.
+// search starts a search for a linearization. The register is initially empty, or, if open is set,
+// may hold any value.
 func (q *ordering) search(ctx context.Context, open bool, l limit) searchResult {
 	first := make(state, q.width)
 	q.stack = append(q.stack, first...)
@@ -269,11 +268,11 @@ func (q *ordering) search(ctx context.Context, open bool, l limit) searchResult 
 			q.stack = append(q.stack, first...)
 		}
 	}
-	return q.goOn(ctx, l)
+	return q.resume(ctx, l)
 }
 
-// goOn continues a search that has paused.
-func (q *ordering) goOn(ctx context.Context, l limit) searchResult {
+// resume continues a paused search.
+func (q *ordering) resume(ctx context.Context, l limit) searchResult {
 	s := make(state, q.width)
 	for tries := 0; len(q.stack) > 0; tries++ {
 		if tries == l.tries && tries > 0 {
@@ -303,7 +302,7 @@ func (q *ordering) goOn(ctx context.Context, l limit) searchResult {
 	return searchResult{last: q.events[q.stuck].op}
 }
 
-// lastEnd is the last operation to end.
+// lastEnd returns the operation that completes last.
 func (q *ordering) lastEnd() int32 {
 	for _, e := range slices.Backward(q.events) {
 		if e.end {
@@ -313,8 +312,8 @@ func (q *ordering) lastEnd() int32 {
 	return 0
 }
 
-// follow goes on from a state until there is something to choose. It reports whether it came to
-// the end of the history.
+// follow advances from a state to the next branching point, and pushes the successor states. It
+// reports whether it reached the end of the history.
 func (q *ordering) follow(s state) bool {
 	value := s.value()
 	q.goTo(int32(s[0] >> 32))
@@ -325,7 +324,7 @@ func (q *ordering) follow(s state) bool {
 		case o.optional:
 		case !e.end:
 			q.running[o.slot] = e.op
-			if o.looks() && o.possible(value) {
+			if o.readOnly() && o.possible(value) {
 				q.finish(s, o.slot)
 			}
 		case q.done(s, o.slot):
@@ -343,7 +342,7 @@ func (q *ordering) follow(s state) bool {
 	return true
 }
 
-// goTo brings running to another event, which is near most of the time.
+// goTo rewinds running to an earlier event, which is usually close by.
 func (q *ordering) goTo(at int32) {
 	for ; q.at > at; q.at-- {
 		e := q.events[q.at-1]
@@ -355,7 +354,7 @@ func (q *ordering) goTo(at int32) {
 	}
 }
 
-// branch pushes every state that could be next, the most likely last.
+// branch pushes all successor states, with the most promising one on top.
 func (q *ordering) branch(s state) {
 	value, ending := s.value(), &q.effects[q.events[q.at].op]
 	q.options = q.options[:0]
@@ -364,7 +363,7 @@ func (q *ordering) branch(s state) {
 			continue
 		}
 		o := &q.effects[i]
-		if o.looks() || q.done(s, o.slot) || !o.possible(value) {
+		if o.readOnly() || q.done(s, o.slot) || !o.possible(value) {
 			continue
 		}
 		rank := o.end
@@ -383,7 +382,8 @@ func (q *ordering) branch(s state) {
 	}
 }
 
-// offer keeps the first to end of operations with the same effect.
+// offer adds an option. Among operations with the same effect, it keeps only the one that ends
+// first.
 func (q *ordering) offer(o option) {
 	kind := q.effects[o.op].kind
 	if !q.tried[kind] {
@@ -398,7 +398,7 @@ func (q *ordering) offer(o option) {
 	}
 }
 
-// offerOptional adds optional operations that lead to a value for which another operation waits.
+// offerOptional adds the optional operations that produce a value which a running operation needs.
 func (q *ordering) offerOptional(s state) {
 	if len(q.classes) == 0 {
 		return
@@ -415,7 +415,7 @@ func (q *ordering) offerOptional(s state) {
 			continue
 		}
 		if o := &q.effects[i]; o.not {
-			all = true // any value but this one will do
+			all = true // a missed compare-and-set accepts any other value
 		} else if o.needs != anything {
 			want(o.needs)
 		}
@@ -445,7 +445,8 @@ func (q *ordering) offerOptional(s state) {
 	q.wanted = q.wanted[:0]
 }
 
-// next is the bit of the first operation of a class that was called and is unused, or negative.
+// next returns the state bit of the first operation in a class that has been invoked but has not
+// taken effect, or -1.
 func (q *ordering) next(s state, c *optionalClass) int {
 	for i, call := range c.calls {
 		if call > q.at {
@@ -458,7 +459,8 @@ func (q *ordering) next(s state, c *optionalClass) int {
 	return -1
 }
 
-// push lets an operation take effect, unless that leaves another one without the value it needs.
+// push pushes the state in which an operation has taken effect, unless that overwrites a value
+// which another operation still needs.
 func (q *ordering) push(s state, next option) {
 	from := len(q.stack)
 	q.stack = append(q.stack, s...)
@@ -484,17 +486,17 @@ func (q *ordering) push(s state, next option) {
 			continue
 		}
 		o := &q.effects[i]
-		// A write that nobody needs any more can have come right before this one.
-		hidden := blind && !o.looks() && o.needs == anything && q.lastNot < q.at &&
+		// A write whose value is never needed again can be ordered just before this one.
+		hidden := blind && !o.readOnly() && o.needs == anything && q.lastNot < q.at &&
 			q.values[o.sets].last < q.at
-		if hidden || o.looks() && o.possible(value) {
+		if hidden || o.readOnly() && o.possible(value) {
 			q.finish(t, o.slot)
 		}
 	}
 }
 
-// starves reports whether an operation must find a value that was just replaced, and that nobody
-// can write again in time.
+// starves reports whether an operation still needs a value that was just overwritten, and no write
+// can restore it in time.
 func (q *ordering) starves(s state, value int32) bool {
 	v := &q.values[value]
 	if len(v.optional) > 0 {

@@ -14,15 +14,15 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A shape says what random operations on a register are like.
+// A shape holds the parameters for generating random operations on a register.
 type shape struct {
 	clients, ops, values int
-	cas, pending         int // out of 100 operations
+	cas, pending         int // percentages of compare-and-sets and indeterminate writes
 	missed               bool
 }
 
-// randomSteps makes operations that take effect at some instant of their intervals. If wrong, one
-// of the last reads shows another value.
+// randomSteps generates a linearizable history. If wrong is set, the last read then gets a random
+// value.
 func randomSteps(r *rand.Rand, c shape, wrong bool) []SearchStep {
 	type effect struct {
 		at time.Duration
@@ -78,8 +78,7 @@ func randomSteps(r *rand.Rand, c shape, wrong bool) []SearchStep {
 	return steps
 }
 
-// TestJudgesOfRepeatedValuesAgree compares the search for an order with Porcupine's, which knows
-// nothing of registers.
+// The test compares the specialized register search with Porcupine's generic one.
 func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	verdicts := map[bool]int{}
@@ -96,7 +95,7 @@ func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 		}
 		got := newOrdering(steps).search(t.Context(), false, generous())
 		if got.doubt != "" || got.legal != want.Legal {
-			t.Fatalf("got %+v, Porcupine says %t of %+v\n%s", got, want.Legal, c, told(steps))
+			t.Fatalf("got %+v, Porcupine says %t of %+v\n%s", got, want.Legal, c, describe(steps))
 		}
 		verdicts[got.legal]++
 	}
@@ -105,8 +104,7 @@ func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 	}
 }
 
-// TestJudgesOfProofsAgree holds the operations of a proof to what it says: alone they have no
-// order.
+// Each counterexample must be non-linearizable on its own, according to Porcupine.
 func TestJudgesOfProofsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	wrong, searched, shown := 0, 0, 0
@@ -116,14 +114,14 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 			cas: r.IntN(3) * 25, pending: r.IntN(2) * 5, missed: r.IntN(2) == 0,
 		}, true)
 		k := keyOf(steps)
-		if k.judge(t.Context(), generous()); k.legal {
+		if k.check(t.Context(), generous()); k.legal {
 			continue
 		}
 		wrong++
 		if k.proof == nil {
 			searched++
 		}
-		k.tell(t.Context())
+		k.explain(t.Context())
 		shown += len(k.proof)
 		var proof []SearchStep
 		for _, i := range k.proof {
@@ -131,7 +129,7 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 		}
 		alone := Search{Steps: proof, Time: time.Minute, Memory: 1 << 30}.Answer(t.Context())
 		if alone.Doubt != "" || alone.Legal {
-			t.Fatalf("the proof alone: %+v\n%s\nof\n%s", alone, told(proof), told(steps))
+			t.Fatalf("the proof alone: %+v\n%s\nof\n%s", alone, describe(proof), describe(steps))
 		}
 	}
 	if searched < wrong/20 || shown > 10*wrong {
@@ -139,8 +137,8 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 	}
 }
 
-// TestJudgesOfPartsAgree leaves out parts of histories that have an order, as a proof does: what
-// is left must have one, too.
+// Shrinking must not introduce violations: the subsets that it takes from a linearizable history
+// must be linearizable.
 func TestJudgesOfPartsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	for range checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4 {
@@ -167,7 +165,7 @@ func TestJudgesOfPartsAgree(t *testing.T) {
 		for range 4 {
 			if s.fail(few, from) {
 				t.Fatalf("%v from %v to %v have no order, the whole has one\n%s", few, from, s.to,
-					told(steps))
+					describe(steps))
 			}
 			if len(few) > 1 {
 				at := r.IntN(len(few))
@@ -179,15 +177,15 @@ func TestJudgesOfPartsAgree(t *testing.T) {
 
 func generous() limit { return limit{until: time.Now().Add(time.Minute), memory: 1 << 30} }
 
-func told(steps []SearchStep) (out string) {
+func describe(steps []SearchStep) (out string) {
 	for _, s := range steps {
 		out += fmt.Sprintf("%+v\n", s)
 	}
 	return out
 }
 
-// BenchmarkAgainstPorcupine prints how much time Porcupine takes for each unit that a verdict
-// takes here, and how much for each unit of a verdict with its proof.
+// BenchmarkAgainstPorcupine reports the speedup over Porcupine, for the verdict alone and for the
+// verdict with its counterexample.
 func BenchmarkAgainstPorcupine(b *testing.B) {
 	logs, err := filepath.Glob(filepath.Join(corpus(b), "jepsen", "etcd_*.log"))
 	if err != nil || len(logs) == 0 {
@@ -225,10 +223,10 @@ func compare(b *testing.B, steps func(int) []SearchStep) {
 	for i := range b.N {
 		steps := steps(i)
 		k := keyOf(steps)
-		k.judge(b.Context(), generous())
+		k.check(b.Context(), generous())
 		began := time.Now()
 		if verdicts += k.took; k.doubt == "" && !k.legal {
-			k.tell(b.Context())
+			k.explain(b.Context())
 		}
 		proofs += time.Since(began)
 		began = time.Now()
@@ -242,7 +240,7 @@ func compare(b *testing.B, steps func(int) []SearchStep) {
 	b.ReportMetric(float64(theirs)/float64(verdicts+proofs), "with-proof")
 }
 
-// keyOf is a key with some operations, each of which is its own line.
+// keyOf returns a key with the given operations. Operation i gets history index i.
 func keyOf(steps []SearchStep) *casKey {
 	k := &casKey{name: "x"}
 	for i, s := range steps {

@@ -17,15 +17,15 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A step of the search keeps a copy of the set of operations done, a bit each, and
-// some bytes around it.
+// stepOverhead is the estimated size of one step of Porcupine's search in bytes, not counting its
+// bitset of linearized operations.
 const stepOverhead = 160
 
-// meter stops a search that is over its budget by letting no step succeed any more,
-// which ends it at once; its result then means nothing. Porcupine has no such limit.
+// A meter adds a memory limit to Porcupine, which has none. Once the budget is exceeded, it makes
+// every step fail. That ends the search quickly, and its result must be ignored.
 type meter struct {
 	ctx    context.Context
-	step   int64 // bytes that a successful step may keep
+	step   int64 // estimated bytes that each successful step retains
 	left   atomic.Int64
 	reason atomic.Pointer[string]
 }
@@ -54,9 +54,10 @@ func (m *meter) afford() bool {
 	return true
 }
 
-var registerSeed = maphash.MakeSeed() // of hashes that decide nothing
+var registerSeed = maphash.MakeSeed() // random: the hashes do not affect results
 
-// registerModel is a register of unique values. Only in a search does it take a meter.
+// registerModel is Porcupine's model of a register with unique values. m may be nil if the model
+// is only used for drawing.
 func registerModel(m *meter) porcupine.Model {
 	step := func(_ context.Context, state, input, _ any) (bool, any) {
 		o := input.(registerOp)
@@ -78,7 +79,7 @@ func registerModel(m *meter) porcupine.Model {
 		Hash:  func(state any) uint64 { return maphash.String(registerSeed, state.(string)) },
 		DescribeOperation: func(input, _ any) string {
 			o := input.(registerOp)
-			return o.told()
+			return o.describe()
 		},
 		// Porcupine's page inserts a state as HTML, and operations and annotations as text.
 		DescribeState: func(state any) string {
@@ -87,7 +88,7 @@ func registerModel(m *meter) porcupine.Model {
 	}
 }
 
-// clientNumbers number processes from 0, as Porcupine wants its clients.
+// clientNumbers maps processes to consecutive numbers from 0, as Porcupine requires.
 type clientNumbers map[int]int
 
 func (l clientNumbers) of(process int) int {
@@ -97,7 +98,7 @@ func (l clientNumbers) of(process int) int {
 	return l[process]
 }
 
-// operations hands a register's operations over, under clients numbered from 0.
+// operations converts a register's operations to Porcupine's format.
 func operations(ops []registerOp) []porcupine.Operation {
 	out := make([]porcupine.Operation, len(ops))
 	lanes := clientNumbers{}
@@ -110,7 +111,7 @@ func operations(ops []registerOp) []porcupine.Operation {
 	return out
 }
 
-// steps are a register's operations as a search takes them.
+// steps converts a register's operations to the input of a [Search].
 func (r *register) steps() []SearchStep {
 	ops := withoutPending(r.ops)
 	out := make([]SearchStep, len(ops))
@@ -126,11 +127,12 @@ func (r *register) steps() []SearchStep {
 	return out
 }
 
-// pictureTime bounds the longer search that a picture needs: it looks for all longest
-// partial orders. What it has not found by then is left out of the picture.
+// pictureTime limits the search for a visualization, which is slower because it collects all
+// longest partial linearizations. Those not found in time are omitted.
 const pictureTime = 3 * time.Second
 
-// picture draws one register with the faults above it; nothing if that takes too much.
+// picture returns Porcupine's HTML visualization of a register, annotated with the faults. It
+// returns nil if the register exceeds the budget.
 func (l linearizable) picture(ctx context.Context, r *register, faults []timeline.Window,
 	limit time.Duration,
 ) []byte {
@@ -138,7 +140,7 @@ func (l linearizable) picture(ctx context.Context, r *register, faults []timelin
 	if len(ops) == 0 || len(ops) > l.budget.Ops || ctx.Err() != nil {
 		return nil
 	}
-	m := newMeter(ctx, 8*len(ops), l.budget.Memory) // a partial order takes a word an operation
+	m := newMeter(ctx, 8*len(ops), l.budget.Memory) // partial linearizations take 8 bytes per op
 	_, info := porcupine.CheckOperationsVerbose(registerModel(m), operations(ops),
 		min(limit, l.budget.Time))
 	var notes []porcupine.Annotation
@@ -160,7 +162,7 @@ func (l linearizable) picture(ctx context.Context, r *register, faults []timelin
 	info.AddAnnotations(notes)
 	var page bytes.Buffer
 	if err := porcupine.Visualize(registerModel(nil), info, &page); err != nil {
-		return nil // the verdict needs no picture
+		return nil // the visualization is optional
 	}
 	return page.Bytes()
 }

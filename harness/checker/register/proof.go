@@ -13,23 +13,24 @@ import (
 // beforeAll is earlier than every operation.
 const beforeAll = time.Duration(math.MinInt64)
 
-// A shrinking looks for few operations of a key that have no order. Those that were called before
-// a certain time may be left out: the register then holds any value at first.
+// A shrinking searches for a small non-linearizable subset of a key's operations. It may drop the
+// operations invoked before some time; the register may then start with any value.
 type shrinking struct {
 	ctx   context.Context
 	limit limit
 	ops   []casOp
-	to    time.Duration // the end of the operation that no order explains
+	to    time.Duration // completion of the operation that the search could not get past
 }
 
-// A part are the operations of a key that matter between two instants, and have no order. Before
-// them the register held any value.
+// A part is a non-linearizable subset of a key's operations, starting at time from. At that time
+// the register may hold any value.
 type part struct {
 	ops  []int
 	from time.Duration
 }
 
-// until returns what to shrink: all that was called before an operation ended.
+// until returns the starting point for shrinking: all operations invoked before operation last
+// completed.
 func (k *casKey) until(ctx context.Context, last int, l limit) (*shrinking, part) {
 	s := &shrinking{ctx: ctx, limit: l, ops: k.ops, to: k.ops[last].Return}
 	all := part{from: beforeAll}
@@ -41,11 +42,11 @@ func (k *casKey) until(ctx context.Context, last int, l limit) (*shrinking, part
 	return s, all
 }
 
-// end returns the last operations if they have no order, whatever was before. It takes more and
-// more of them.
+// end looks for a suffix of the operations that is non-linearizable from any initial value. It
+// doubles the suffix's length until it finds one.
 func (s *shrinking) end(all part) (part, bool) {
 	for n := 2; n < len(all.ops); n *= 2 {
-		// By the order of their calls, so that few are still running.
+		// Cut at an invocation, so that few operations span the cut.
 		from := s.ops[all.ops[len(all.ops)-n]].Call
 		if s.fail(all.ops, from) {
 			return part{s.since(all.ops, from), from}, true
@@ -54,11 +55,11 @@ func (s *shrinking) end(all part) (part, bool) {
 	return all, false
 }
 
-// shrinkTime is what a proof may always take. Nearly all need a few milliseconds.
+// shrinkTime is the minimum time allowed for shrinking. It nearly always takes a few milliseconds.
 const shrinkTime = 100 * time.Millisecond
 
-// shrink returns operations that have no order and are enough to show it. It takes no longer than
-// the search did that found that there is none, unless that was very short.
+// shrink returns a small non-linearizable subset of the operations. It takes no longer than the
+// original search did, or shrinkTime if that is more.
 func (k *casKey) shrink(ctx context.Context) []int {
 	s, all := k.until(ctx, k.last, limit{
 		until: time.Now().Add(max(k.took, shrinkTime)), memory: 256 << 20,
@@ -71,16 +72,16 @@ func (k *casKey) shrink(ctx context.Context) []int {
 	return k.withBeginning(few.ops, all.ops, few.from)
 }
 
-// since returns the operations that matter from an instant on.
+// since returns those of the operations that are relevant from the given time on.
 func (s *shrinking) since(some []int, from time.Duration) []int {
 	return slices.DeleteFunc(slices.Clone(some), func(i int) bool {
 		o := s.ops[i]
-		return o.Return < from || o.looks() && (o.Call < from || o.Return > s.to)
+		return o.Return < from || o.readOnly() && (o.Call < from || o.Return > s.to)
 	})
 }
 
-// fail reports whether some operations certainly have no order from an instant until the end. What
-// was running at either may have taken effect outside or not at all.
+// fail reports whether the operations are definitely non-linearizable between from and s.to. An
+// operation that spans either bound is treated as indeterminate.
 func (s *shrinking) fail(some []int, from time.Duration) bool {
 	if s.ctx.Err() != nil || time.Now().After(s.limit.until) {
 		return false
@@ -97,7 +98,8 @@ func (s *shrinking) fail(some []int, from time.Duration) bool {
 	return found.doubt == "" && !found.paused && !found.legal
 }
 
-// reduce leaves out what it can, first half of the operations at a time, at last single ones.
+// reduce removes as many operations as it can by delta debugging: first halves, finally single
+// operations.
 func (s *shrinking) reduce(few []int, from time.Duration) []int {
 	for size := (len(few) + 1) / 2; size > 0; {
 		smaller := false
@@ -118,8 +120,8 @@ func (s *shrinking) reduce(few []int, from time.Duration) []int {
 	return few
 }
 
-// without leaves operations out, but no write whose value another one needs: that would have no
-// order for want of the write.
+// without removes few[from:to], but keeps the writes whose values a remaining operation needs.
+// Otherwise the rest would be non-linearizable merely because a write is missing.
 func (s *shrinking) without(few []int, from, to int) []int {
 	needed, all := make(map[string]bool), false
 	for i, op := range few {
@@ -132,7 +134,7 @@ func (s *shrinking) without(few []int, from, to int) []int {
 		more = false
 		for i, op := range few {
 			o := s.ops[op]
-			if !keep[i] && (i < from || i >= to || !o.looks() && (all || needed[o.Value])) {
+			if !keep[i] && (i < from || i >= to || !o.readOnly() && (all || needed[o.Value])) {
 				keep[i], more = true, true
 				all = s.need(needed, op) || all
 			}
@@ -147,7 +149,8 @@ func (s *shrinking) without(few []int, from, to int) []int {
 	return rest
 }
 
-// need notes the value that an operation needs, and reports whether it needs any but one.
+// need adds to values the value that an operation requires. It returns true for a missed
+// compare-and-set, which accepts all values but one.
 func (s *shrinking) need(values map[string]bool, op int) (other bool) {
 	switch o := s.ops[op]; {
 	case o.F == harness.Get:
@@ -160,8 +163,8 @@ func (s *shrinking) need(values map[string]bool, op int) (other bool) {
 	return false
 }
 
-// withBeginning adds the last writes before an instant of those values that are needed after it
-// and not written there. With them the operations have no order even in a register that was empty.
+// withBeginning adds, for each value that few needs but does not write, its last write before
+// from. The result is non-linearizable even for a register that starts empty.
 func (k *casKey) withBeginning(few, all []int, from time.Duration) []int {
 	s := &shrinking{ops: k.ops}
 	needed := make(map[string]bool)
@@ -169,13 +172,13 @@ func (k *casKey) withBeginning(few, all []int, from time.Duration) []int {
 		s.need(needed, i)
 	}
 	for _, i := range few {
-		if o := k.ops[i]; !o.looks() {
+		if o := k.ops[i]; !o.readOnly() {
 			delete(needed, o.Value)
 		}
 	}
 	out := slices.Clone(few)
 	for _, i := range slices.Backward(all) {
-		if o := k.ops[i]; !o.looks() && o.Return < from && needed[o.Value] {
+		if o := k.ops[i]; !o.readOnly() && o.Return < from && needed[o.Value] {
 			delete(needed, o.Value)
 			out = append(out, i)
 		}
@@ -184,5 +187,5 @@ func (k *casKey) withBeginning(few, all []int, from time.Duration) []int {
 	return out
 }
 
-// looks reports whether an operation changes nothing.
-func (o casOp) looks() bool { return o.F == harness.Get || o.Missed }
+// readOnly reports whether an operation leaves the register unchanged.
+func (o casOp) readOnly() bool { return o.F == harness.Get || o.Missed }

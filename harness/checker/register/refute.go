@@ -1,20 +1,22 @@
 package register
 
-// refuted finds an operation that certainly saw a wrong value, without a search: one that nobody
-// had written yet, or one whose every write had ended before another began, which itself had ended
-// when the operation was called. It returns the few that prove it, or nil.
+// refuted finds obvious violations without a search, and returns the operations that prove one, or
+// nil. An operation is refuted if it saw a value that had not been written yet. It is also refuted
+// if the value was definitely overwritten: another write began after all writes of the value had
+// ended, and ended before the operation began.
 func (q *ordering) refuted() []int32 {
 	type written struct {
-		end int32 // the last of all writes of the value so far
-		by  int32 // the one that was called last
+		end int32 // latest completion among the value's writes so far
+		by  int32 // the value's most recently invoked write
 	}
 	values := make([]written, len(q.values))
 	for i := range values {
 		values[i] = written{nobody, nobody}
 	}
-	// Of the writes that have ended, the one that was called last, and the last of another value.
+	// Among the completed writes: the one invoked last, and the last one with a different value.
 	newest := [2]int32{nobody, nobody}
-	over := make([]int32, len(q.effects)) // which of those had replaced the value that it needs
+	// For each operation, the completed write that overwrote its value.
+	over := make([]int32, len(q.effects))
 	for _, e := range q.events {
 		o := &q.effects[e.op]
 		needs := o.needs != anything && !o.not && !o.optional
@@ -24,7 +26,7 @@ func (q *ordering) refuted() []int32 {
 				q.effects[newest[0]].sets == o.needs {
 				over[e.op] = newest[1]
 			}
-			if !o.looks() {
+			if !o.readOnly() {
 				values[o.sets] = written{max(o.end, values[o.sets].end), e.op}
 			}
 			continue
@@ -40,14 +42,14 @@ func (q *ordering) refuted() []int32 {
 				return []int32{w.by, x, e.op}
 			}
 		}
-		if !o.looks() {
+		if !o.readOnly() {
 			newest = q.newer(newest, e.op)
 		}
 	}
 	return nil
 }
 
-// newer adds a write that has ended.
+// newer updates the pair of newest writes with one that has just completed.
 func (q *ordering) newer(newest [2]int32, op int32) [2]int32 {
 	o := &q.effects[op]
 	for i, n := range newest {

@@ -14,27 +14,27 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A register is a key with a single value, which is empty at first.
+// A register is a key with a single value, which is initially empty.
 type register struct {
 	key    string
 	ops    []registerOp      // in call order
 	broken []harness.Anomaly // reads that showed siblings
-	doubt  string            // why it cannot be judged
+	doubt  string            // why it cannot be checked
 }
 
 // A registerOp is a write or a read of a register. Its interval is closed.
 type registerOp struct {
 	process   int
 	write     bool
-	value     string // written or read; empty is the initial value
+	value     string // the value written or read; empty for the initial value
 	call      time.Duration
 	ret       time.Duration // timeline.Forever for a write that may take effect at any later time
-	inv, done int           // numbers of its lines; done may be index.None
+	inv, done int           // indexes of its history lines; done may be index.None
 	line      *harness.Op   // its invocation
 }
 
-// registers takes every key that clients used as a register, sorted by key. Writes that
-// certainly failed and reads without an answer are left out.
+// registers converts a history to one register per key, sorted by key. It omits writes that
+// definitely failed and reads that did not succeed.
 func registers(ctx context.Context, h []harness.Op) ([]*register, error) {
 	keys := make(map[string]*register)
 	written := make(map[string]map[string]int)
@@ -112,8 +112,8 @@ func siblingsIn(inv, done harness.Op) harness.Anomaly {
 	}
 }
 
-// validate returns why the operations of a register are no history. Porcupine does not check
-// that: it would give such operations a verdict, perhaps a wrong one.
+// validate returns an error if the register's operations are not a well-formed history. Porcupine
+// does not check that, and could return a wrong verdict.
 func (r *register) validate() error {
 	busy := make(map[int]registerOp)
 	for i, o := range r.ops {
@@ -132,10 +132,10 @@ func (r *register) validate() error {
 	return nil
 }
 
-// withoutPending gives every write an end. A write of unknown outcome whose value nobody read is
-// left out, since it can come last in any order. One that was read took effect before the first
-// such read ended. This changes no verdict for registers with unique values, and the search need
-// not try such writes at every place.
+// withoutPending gives every write a completion time, which makes the search much smaller. An
+// indeterminate write that was never read is dropped, since it can always be ordered last. One
+// that was read must have taken effect before the first such read ended. If values are unique,
+// this does not change the verdict.
 func withoutPending(ops []registerOp) []registerOp {
 	first := make(map[string]time.Duration)
 	for _, o := range ops {

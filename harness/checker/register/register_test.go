@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// possible decides linearizability by trying every order: operations may come next while
-// no other one left ended before they began.
+// possible decides linearizability by trying every order. An operation may come next if no other
+// remaining one ended before it began.
 func possible(ops []registerOp, value string) bool {
 	done := true
 	for i, o := range ops {
@@ -37,11 +37,10 @@ func possible(ops []registerOp, value string) bool {
 			return true
 		}
 	}
-	return done // only writes that need not have happened are left
+	return done // only indeterminate writes remain
 }
 
-// randomRegister makes a history in which every operation takes effect at some instant
-// of its interval, and then perhaps swaps what two reads returned.
+// randomRegister generates a linearizable history, and sometimes swaps the results of two reads.
 func randomRegister(r *rand.Rand, n int) *register {
 	reg := &register{key: "x"}
 	type effect struct {
@@ -65,7 +64,7 @@ func randomRegister(r *rand.Rand, n int) *register {
 			if r.IntN(5) == 0 {
 				o.ret = timeline.Forever
 				at += time.Duration(r.IntN(20))
-				o.process = 100 + i // its process is gone
+				o.process = 100 + i // an indeterminate write ends its process
 				if r.IntN(3) == 0 {
 					at = timeline.Forever
 				}
@@ -95,8 +94,8 @@ func randomRegister(r *rand.Rand, n int) *register {
 	return reg
 }
 
-// TestThreeJudgesOfRegistersAgree compares zones and Porcupine with trying every order,
-// and checks that a longer interval never makes an operation harder to explain.
+// The test compares the zone check and Porcupine with a brute-force search. It also checks that
+// lengthening an operation never introduces a violation.
 func TestThreeJudgesOfRegistersAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	l := linearizable{Budget{}.withDefaults()}
@@ -131,8 +130,8 @@ func TestThreeJudgesOfRegistersAgree(t *testing.T) {
 	}
 }
 
-// TestLongHistoriesAgree compares the two that can judge longer histories.
-func TestLongHistoriesAgree(t *testing.T) {
+// The test compares the zone check with Porcupine on histories too long for brute force.
+func TestZonesAndPorcupineAgreeOnLongHistories(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	l := linearizable{Budget{}.withDefaults()}
 	for range 300 {
@@ -170,8 +169,8 @@ func TestDisagreementIsUnknown(t *testing.T) {
 	}
 }
 
-// wide is a history that is hard to search: many writes side by side, of which reads
-// see the values in an order that only the last makes impossible for zones to miss.
+// wide returns a history that is slow to search: many concurrent writes, followed by a read. If
+// stale is set, a second read contradicts the first.
 func wide(clients int, stale bool) string {
 	var b strings.Builder
 	for i := range clients {
@@ -187,8 +186,8 @@ func wide(clients int, stale bool) string {
 	return b.String()
 }
 
-// Zones are exact: what Porcupine cannot judge again has a verdict all the same.
-func TestNoBudgetKeepsAVerdictAway(t *testing.T) {
+// The zone check is exact, so there is a verdict even if Porcupine's search exceeds its budget.
+func TestVerdictDoesNotDependOnBudget(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		budget Budget
@@ -215,7 +214,7 @@ func TestNoBudgetKeepsAVerdictAway(t *testing.T) {
 	}
 }
 
-func TestPictureShowsTheFailedKeyUnderItsFaults(t *testing.T) {
+func TestPictureShowsFailedKeyAndFaults(t *testing.T) {
 	f := Linearizable(Budget{}).Check(t.Context(), checkertest.History(t, `
 		fault f7 inject partition halves nodes=n1 cut=n1-n2
 		0 put x a ok sees=a token=A
@@ -229,7 +228,7 @@ func TestPictureShowsTheFailedKeyUnderItsFaults(t *testing.T) {
 		}
 	}
 	if bytes.Contains(f.Picture, []byte("put c")) {
-		t.Error("the picture shows a key that is well")
+		t.Error("the picture shows a key without a violation")
 	}
 	if f := Linearizable(Budget{}).Check(t.Context(),
 		checkertest.History(t, "0 put x a ok sees=a")); f.Picture != nil {

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A Search is a question to Porcupine as data, so that another process can answer it: are
-// these operations those of a linearizable register?
+// A Search asks Porcupine whether operations on a register are linearizable. It is serializable,
+// so that another process can run it.
 type Search struct {
 	Steps  []SearchStep  `json:"steps"`
 	Time   time.Duration `json:"time"`   // budget in nanoseconds
@@ -24,15 +24,17 @@ type SearchStep struct {
 	Process int    `json:"process"`
 	F       string `json:"f"`             // get, put, append or cas
 	Old     string `json:"old,omitempty"` // cas: the value that it expects
-	// read, written, appended, or set by a cas; empty is the initial value
+	// Value is the value that was read, written, appended, or set by a cas. Empty is the initial
+	// value.
 	Value   string        `json:"value,omitempty"`
-	Missed  bool          `json:"missed,omitempty"`  // cas: the value was another
-	Unknown bool          `json:"unknown,omitempty"` // cas: nobody knows what the value was
+	Missed  bool          `json:"missed,omitempty"`  // cas: it found a different value
+	Unknown bool          `json:"unknown,omitempty"` // cas: its outcome is unknown
 	Call    time.Duration `json:"call"`
 	Return  time.Duration `json:"return"`
 }
 
-// step is the register: what an operation does to a value, and whether it can happen there.
+// step is the register's sequential model. It reports whether the operation is legal on a value,
+// and returns the next value.
 func (o SearchStep) step(value string) (bool, string) {
 	switch {
 	case o.F == harness.Get:
@@ -41,7 +43,7 @@ func (o SearchStep) step(value string) (bool, string) {
 		return true, o.Value
 	case o.F == harness.Append:
 		return true, value + o.Value
-	case o.Unknown: // it may have found another value
+	case o.Unknown: // the comparison may have failed
 		if value == o.Old {
 			return true, o.Value
 		}
@@ -52,28 +54,29 @@ func (o SearchStep) step(value string) (bool, string) {
 	return value == o.Old, o.Value
 }
 
-// An Answer says whether the operations can be ordered, or in Doubt why that is not known.
+// An Answer is the result of a search: whether the operations are linearizable, or in Doubt why
+// that is unknown.
 type Answer struct {
 	Legal bool   `json:"legal"`
 	Doubt string `json:"doubt,omitempty"`
 
-	outOfMemory bool // the doubt is that memory ran out
+	outOfMemory bool // the search ran out of memory
 }
 
-// A Searcher answers a search somewhere else. It keeps to the budget, and may be asked
-// from several goroutines at once.
+// A Searcher runs a search elsewhere, such as in a child process. It must respect the search's
+// budget, and be safe for concurrent use.
 type Searcher func(context.Context, Search) Answer
 
 type searcherKey struct{}
 
-// WithSearcher lets s make the searches that [Linearizable] cannot finish in a little memory.
-// Without it this process makes them until their budget is over, and can only estimate their
-// memory. The operating system can hold a process of its own to the budget.
+// WithSearcher delegates to s the searches that need more than a little memory. Without it, all
+// searches run in this process, which can only estimate their memory use. For a separate process,
+// the operating system can enforce the limit.
 func WithSearcher(ctx context.Context, s Searcher) context.Context {
 	return context.WithValue(ctx, searcherKey{}, s)
 }
 
-// Answer makes the search in this process, until its budget or ctx is over.
+// Answer runs the search in this process, until it exceeds its budget or ctx is done.
 func (s Search) Answer(ctx context.Context) Answer {
 	m := newMeter(ctx, len(s.Steps), s.Memory)
 	ops := make([]porcupine.Operation, len(s.Steps))
@@ -104,11 +107,12 @@ func (s Search) Answer(ctx context.Context) Answer {
 	return Answer{Legal: result == porcupine.Ok}
 }
 
-// localMemory is how many bytes a search may keep in this process. Nearly all need far less.
+// localMemory is the number of bytes that a search may use in this process if there is a Searcher.
+// Nearly all searches need far less.
 const localMemory = 32 << 20
 
-// answerAnywhere makes the search in this process. If that runs out of memory, the searcher of the
-// context begins it again.
+// answerAnywhere runs the search in this process. If that exceeds localMemory, it restarts the
+// search with the context's Searcher.
 func (s Search) answerAnywhere(ctx context.Context) Answer {
 	elsewhere, ok := ctx.Value(searcherKey{}).(Searcher)
 	if !ok || s.Memory <= localMemory {
@@ -122,14 +126,15 @@ func (s Search) answerAnywhere(ctx context.Context) Answer {
 	return elsewhere(ctx, s)
 }
 
-// search asks Porcupine within what is left of the budget. A doubt says why there is no answer.
+// search runs Porcupine within the remaining budget. If there is no result, doubt gives the
+// reason.
 func (l linearizable) search(ctx context.Context, steps []SearchStep) (legal bool, doubt string) {
 	n := len(steps)
 	if n > l.budget.Ops {
-		return false, fmt.Sprintf("%d operations, a search is made for %d at most", n, l.budget.Ops)
+		return false, fmt.Sprintf("%d operations, the search is limited to %d", n, l.budget.Ops)
 	}
-	// Every operation that fits clones a bit for each: n*n/8, and three times that with
-	// what the collector has not yet taken back.
+	// Each linearized operation clones a bitset of n bits, which makes n*n/8 bytes. Triple that
+	// for garbage that has not been collected yet.
 	if need := int64(n) * int64(n) / 8 * 3; need > l.budget.Memory {
 		return false, fmt.Sprintf("%d operations need about %d MiB, the budget is %d MiB", n,
 			need>>20, l.budget.Memory>>20)

@@ -2,13 +2,13 @@ package register
 
 import "math/bits"
 
-// seenStates are the states from which a search has gone on. One that has used fewer optional
-// operations, and is the same otherwise, stands for all that have used more.
+// seenStates is a hash set of the states that a search has expanded. A state subsumes those that
+// differ from it only by having used more optional operations.
 type seenStates struct {
-	width, base int // words of a state, and those that must be the same
+	width, base int // words per state, and how many of them must match exactly
 	count       int
 	chunks      [][]uint64
-	next        []int32 // the state after this one in its bucket, from 1; 0 is the end
+	next        []int32 // hash chain: 1-based index of the next state, or 0 at the end
 	buckets     []int32
 }
 
@@ -33,14 +33,14 @@ func (m *seenStates) bucket(s state) int {
 	return int(h & uint64(len(m.buckets)-1))
 }
 
-// add keeps a state. It returns false if there is one that stands for it.
+// add inserts a state. It returns false if an existing state subsumes it.
 func (m *seenStates) add(s state) bool {
 	if m.count >= len(m.buckets) {
 		m.grow()
 	}
 	b := m.bucket(s)
 	for i := m.buckets[b]; i != 0; i = m.next[i-1] {
-		if m.standsFor(m.at(i-1), s) {
+		if m.subsumes(m.at(i-1), s) {
 			return false
 		}
 	}
@@ -54,7 +54,7 @@ func (m *seenStates) add(s state) bool {
 	return true
 }
 
-func (m *seenStates) standsFor(old, s state) bool {
+func (m *seenStates) subsumes(old, s state) bool {
 	for i, w := range old {
 		if i < m.base && w != s[i] || w&^s[i] != 0 {
 			return false

@@ -13,21 +13,22 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// NotTwoAtomic is the kind of anomaly that [Staleness] finds: reads that no order of the
-// writes explains by showing the newest value or the one before.
+// NotTwoAtomic is the kind of anomaly that [Staleness] finds: there is no order of the writes in
+// which every read returns the newest value or the previous one.
 const NotTwoAtomic = "not-2-atomic"
 
-// Staleness judges by how much each key, taken as a register, falls short of a
-// linearizable one: in versions, whether it is 2-atomic (k-atomic for k = 2; Golab,
-// Hurwitz and Li, SSS 2013), and in seconds, by the least Delta and Gamma that explain it
-// (Golab, Li and Shah, PODC 2011; Golab and others, ICDCS 2014). Strict quorums promise
-// 2-atomicity where a key has one writer: a read meets the last acknowledged write, and at
-// most one more is under way (Lamport's regular register, 1986). Seconds are measured, as is
-// for each read by how much it was certainly behind. It wants no contexts: where
-// there are any, and siblings, [causality.Recency] is exact.
-func Staleness() harness.Checker { return index.NewChecker("staleness", judgeStaleness) }
+// Staleness measures how far each key is from being a linearizable register. In versions, it
+// checks whether the key is 2-atomic (k-atomic for k = 2; Golab, Hurwitz and Li, SSS 2013). In
+// seconds, it computes the smallest Delta and Gamma (Golab, Li and Shah, PODC 2011; Golab and
+// others, ICDCS 2014), and a lower bound on the staleness of each read.
+//
+// Only 2-atomicity can be a violation. Strict quorums guarantee it if a key has one writer,
+// because a read sees the last acknowledged write and at most one more is in progress (Lamport's
+// regular register, 1986). The checker needs no contexts. For histories with contexts and
+// siblings, use [causality.Recency], which is exact.
+func Staleness() harness.Checker { return index.NewChecker("staleness", checkStaleness) }
 
-// registerCounts are the figures of all registers.
+// registerCounts accumulates the figures over all registers.
 type registerCounts struct {
 	keys, reads, behind, atomic, two, more int
 	delta, gamma                           time.Duration
@@ -35,7 +36,7 @@ type registerCounts struct {
 	versions                               []int
 }
 
-func judgeStaleness(ctx context.Context, x *index.Index) harness.Finding {
+func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(NotTwoAtomic)
 	var t registerCounts
 	var doubts []string
@@ -46,7 +47,7 @@ func judgeStaleness(ctx context.Context, x *index.Index) harness.Finding {
 		}
 		v, why := newVersioned(k)
 		if why != "" {
-			doubts = append(doubts, fmt.Sprintf("key %s is no register: %s", k.Name, why))
+			doubts = append(doubts, fmt.Sprintf("key %s is not a register: %s", k.Name, why))
 			continue
 		}
 		delta := t.add(v)
@@ -59,7 +60,7 @@ func judgeStaleness(ctx context.Context, x *index.Index) harness.Finding {
 		default:
 			t.more++
 			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly {
-				return tellTwoAtomic(k, x, v)
+				return explainTwoAtomic(k, x, v)
 			})
 		}
 		worst[k.Name] = delta.Seconds()
@@ -68,7 +69,7 @@ func judgeStaleness(ctx context.Context, x *index.Index) harness.Finding {
 		return finding.Unknown("no get of a register")
 	}
 	if len(doubts) > finding.ExamplesMax {
-		doubts = append(doubts[:finding.ExamplesMax], fmt.Sprintf("and %d keys more",
+		doubts = append(doubts[:finding.ExamplesMax], fmt.Sprintf("and %d more keys",
 			len(doubts)-finding.ExamplesMax))
 	}
 	figures := t.figures()
@@ -116,8 +117,8 @@ func (t *registerCounts) figures() map[string]float64 {
 	return f
 }
 
-// tellTwoAtomic tells a smallest part of the register that is not 2-atomic by itself.
-func tellTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomaly {
+// explainTwoAtomic describes a minimal subset of the register's operations that is not 2-atomic.
+func explainTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomaly {
 	part := v.smallest()
 	out := harness.Anomaly{Key: k.Name}
 	out.Story = append(
@@ -164,8 +165,8 @@ func tellTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomaly {
 	return out
 }
 
-// smallest takes away reads, and writes with their reads, while what is left is not
-// 2-atomic: neither can make it so. First in large parts, then one by one.
+// smallest removes reads, and then writes with their reads, as long as the rest is not 2-atomic.
+// Such removals cannot introduce a violation. It tries large chunks first, then single operations.
 func (v *versioned) smallest() *versioned {
 	keep := v
 	for size := len(v.reads); size > 0; size /= 2 {
@@ -191,7 +192,7 @@ func (v *versioned) smallest() *versioned {
 	return keep
 }
 
-// without leaves out the writes from one number to before another, with their reads.
+// without returns a copy without writes[from:to] and their reads.
 func (v *versioned) without(from, to int) *versioned {
 	out := &versioned{writes: slices.Delete(slices.Clone(v.writes), from, to)}
 	for _, r := range v.reads {

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// within decides by trying every order whether each read can show one of the k newest
-// values. Newest first; the initial value is empty.
+// within decides k-atomicity by trying every order. newest holds the k most recent values, newest
+// first; the initial value is empty.
 func within(ops []registerOp, newest []string, k int) bool {
 	done := true
 	for i, o := range ops {
@@ -40,7 +40,7 @@ func within(ops []registerOp, newest []string, k int) bool {
 	return done
 }
 
-// earlier moves the calls of reads.
+// earlier moves the invocation of every read back in time.
 func earlier(ops []registerOp, by time.Duration) []registerOp {
 	out := slices.Clone(ops)
 	for i := range out {
@@ -51,7 +51,7 @@ func earlier(ops []registerOp, by time.Duration) []registerOp {
 	return out
 }
 
-// lines writes a register's operations as a history.
+// lines converts a register's operations to a history.
 func (r *register) lines() []harness.Op {
 	type line struct {
 		op harness.Op
@@ -74,7 +74,7 @@ func (r *register) lines() []harness.Op {
 		}
 		lines = append(lines, line{done, o.ret})
 	}
-	// What is called and what ends in one instant is concurrent.
+	// At equal times, invocations come first, so that the operations are concurrent.
 	slices.SortStableFunc(lines, func(a, b line) int {
 		if a.at != b.at {
 			return int(a.at - b.at)
@@ -89,15 +89,15 @@ func (r *register) lines() []harness.Op {
 	return h
 }
 
-// TestFastAndSlowJudgesOfStalenessAgree compares 2-atomicity and Delta with trying all orders
-// of small registers, in which reads may be several versions behind.
+// The test compares 2-atomicity and Delta with a brute-force search, on small registers whose
+// reads may be several versions behind.
 func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 9))
 	seen := make(map[string]int)
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))
 	for range n {
 		reg := randomRegister(r, 3+r.IntN(6))
-		age(r, reg)
+		makeStale(r, reg)
 		x, err := index.Build(t.Context(), reg.lines())
 		if err != nil {
 			t.Fatal(err)
@@ -150,8 +150,8 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 	t.Logf("%d histories: %v", n, seen)
 }
 
-// age lets some reads show an older value, if any had been written by then.
-func age(r *rand.Rand, reg *register) {
+// makeStale changes some reads to return a random value that had been written by then.
+func makeStale(r *rand.Rand, reg *register) {
 	for i := range reg.ops {
 		o := &reg.ops[i]
 		if o.write || r.IntN(3) > 0 {

@@ -11,15 +11,15 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// text reports whether clients append text to a key. What that makes depends on the value before,
-// so neither zones nor our own search can judge it; Porcupine can.
+// text reports whether clients append text to the key. The result of an append depends on the
+// previous value, so only Porcupine can check such a key.
 func (k *casKey) text() bool {
 	return slices.ContainsFunc(k.ops, func(o casOp) bool { return o.F == harness.Append })
 }
 
-// judgeText looks for an order of operations of which some append text. If there is none, the
-// proof ends with the first operation that no order explains.
-func (k *casKey) judgeText(ctx context.Context, l limit) {
+// checkText searches for a linearization of operations that include appends. If there is none, the
+// counterexample is the shortest non-linearizable prefix.
+func (k *casKey) checkText(ctx context.Context, l limit) {
 	if slices.ContainsFunc(k.ops, func(o casOp) bool {
 		return o.F == harness.Get && strings.HasPrefix(o.Value, `{"items":`)
 	}) {
@@ -46,20 +46,20 @@ func (k *casKey) judgeText(ctx context.Context, l limit) {
 		return !a.Legal && a.Doubt == ""
 	})
 	for i, o := range k.ops {
-		if o.Call <= ends[first] && (!o.looks() || o.Return <= ends[first]) {
+		if o.Call <= ends[first] && (!o.readOnly() || o.Return <= ends[first]) {
 			k.proof = append(k.proof, i)
 		}
 	}
 }
 
-// searchText asks Porcupine for an order of what was called and seen until an instant.
+// searchText runs Porcupine on the history up to the given time.
 func (k *casKey) searchText(ctx context.Context, l limit, until time.Duration) Answer {
 	var steps []SearchStep
 	for _, o := range k.ops {
-		if o.Return > until { // it may come last
+		if o.Return > until { // still running at that time, so indeterminate
 			o.Return, o.Unknown = timeline.Forever, true
 		}
-		if o.Call <= until && (!o.looks() || o.Return <= until) {
+		if o.Call <= until && (!o.readOnly() || o.Return <= until) {
 			steps = append(steps, o.SearchStep)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// LastValue checks stores without contexts for lost writes: at the end every node must show a key's
-// last acknowledged write, or one that was concurrent with it. Only times are known, so a value is
-// too old if its write ended before an acknowledged one began. Values must be unique.
+// LastValue checks stores without contexts for lost writes: at the end every node must return a
+// key's last acknowledged write, or one that was concurrent with it. It uses only real-time order:
+// a value is too old if its write ended before an acknowledged write began. Values must be unique.
 func LastValue() harness.Checker {
 	final := property.FinalState{Type: property.Register}
 	return property.FirstViolation(final.Lost(), final.Convergence())

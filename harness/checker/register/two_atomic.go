@@ -8,13 +8,12 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// twoAtomic decides whether some order of the writes that respects real time explains
-// every read with the newest write before it or the one before that (2-atomicity). It
-// builds the order from its end, as the limited backtracking of Golab, Hurwitz and Li
-// (SSS 2013) does: a read that began after the last write ended must have shown that one
-// or the one before, which decides what comes before. Where nothing decides, the writes
-// that could come last are tried one after the other; a try that fails is undone, one
-// that comes to a point where nothing is left to decide is kept for good.
+// twoAtomic reports whether the register is 2-atomic: whether some order that respects real time
+// lets every read return the latest or the second-latest write. It builds the order backwards, by
+// the limited backtracking of Golab, Hurwitz and Li (SSS 2013). A read that began after the last
+// write ended must have returned that write or its predecessor, which determines the predecessor.
+// If no read does so, each write that could come last is tried in turn. A failed attempt is
+// undone. An attempt that satisfies all its constraints is final.
 func (v *versioned) twoAtomic() bool {
 	b := newOrderFromEnd(v)
 	for b.left > 0 {
@@ -25,12 +24,12 @@ func (v *versioned) twoAtomic() bool {
 	return true
 }
 
-// orderFromEnd is an order that is built from its end: what has no place in it yet.
+// orderFromEnd holds the writes and reads that twoAtomic has not placed yet.
 type orderFromEnd struct {
 	v                   *versioned
 	left                int
-	byCall, byEnd       *removableOrder // of writes
-	reads               *removableOrder // by call
+	byCall, byEnd       *removableOrder // the writes, sorted by invocation and by completion
+	reads               *removableOrder // sorted by invocation
 	of                  [][]int32
 	placedNow, takenNow []int32
 }
@@ -54,8 +53,8 @@ func newOrderFromEnd(v *versioned) *orderFromEnd {
 	return b
 }
 
-// candidates are the writes that could come last among those left: no other began after
-// they ended. It is empty when no write is left.
+// candidates returns the remaining writes that could come last, because no other remaining write
+// began after they ended.
 func (b *orderFromEnd) candidates() []int32 {
 	var out []int32
 	last := b.byCall.last()
@@ -69,7 +68,8 @@ func (b *orderFromEnd) candidates() []int32 {
 	return out
 }
 
-// epoch puts a write last, then whatever that demands. It undoes all if that fails.
+// epoch places write w last, followed by the chain of predecessors that this forces. On failure it
+// undoes all of these.
 func (b *orderFromEnd) epoch(w int32) bool {
 	b.placedNow, b.takenNow = b.placedNow[:0], b.takenNow[:0]
 	for w != index.None {
@@ -83,8 +83,8 @@ func (b *orderFromEnd) epoch(w int32) bool {
 	return true
 }
 
-// place puts a write last and returns the one that must come right before it, or none
-// if nothing is said of that.
+// place puts write w last among the remaining writes. It returns the write that must directly
+// precede w, or index.None if there is no such constraint.
 func (b *orderFromEnd) place(w int32) (before int32, ok bool) {
 	end := b.v.writes[w].ret
 	if last := b.byCall.last(); b.v.writes[last].call > end {
@@ -128,10 +128,10 @@ func (b *orderFromEnd) undo() {
 	}
 }
 
-// A linked order is a doubly linked list of 0 to n-1, sorted. What is removed can be put
-// back in the opposite order, since it remembers its neighbours.
+// A removableOrder is a sorted, doubly linked list of the numbers 0 to n-1. Removed entries keep
+// their links, so they can be restored in reverse order (dancing links).
 type removableOrder struct {
-	prev, next []int32 // entry n is both ends
+	prev, next []int32 // entry n is the sentinel
 	out        []bool
 }
 
@@ -150,10 +150,10 @@ func newRemovableOrder(n int, key func(int32) time.Duration) *removableOrder {
 	return l
 }
 
-// last is the last that is left, or none.
+// last returns the last remaining entry, or index.None.
 func (l *removableOrder) last() int32 { return l.before(int32(len(l.out))) }
 
-// before is the one before i that is left, or none.
+// before returns the remaining entry before i, or index.None.
 func (l *removableOrder) before(i int32) int32 {
 	if p := l.prev[i]; int(p) < len(l.out) {
 		return p

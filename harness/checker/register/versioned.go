@@ -10,37 +10,37 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A versioned register is a key of which every get showed one write, or nothing: its
-// operations by number instead of by value. Write 0 is the initial value.
+// A versioned is a register whose reads refer to writes by number instead of by value. Every get
+// returned at most one write. Write 0 is the initial value.
 type versioned struct {
 	writes []writeInterval
-	reads  []versionRead // in order of their calls
+	reads  []versionRead // in invocation order
 }
 
-// A writeInterval is a write's interval. It ends no later than the first read of the write,
-// since that read could not have seen it before it took effect.
+// A writeInterval is the time in which a write took effect. It ends no later than the first read
+// of the write ended.
 type writeInterval struct {
-	write     int32 // position among the key's; none for the initial value
+	write     int32 // position in Key.Writes; index.None for the initial value
 	call, ret time.Duration
 }
 
-// A versionRead is a read that showed write number of.
+// A versionRead is a read. The field of is the number of the write that it returned.
 type versionRead struct {
-	answer    int32 // position among the key's
+	answer    int32 // position in Key.Answers
 	of        int32
 	call, ret time.Duration
 }
 
-// newVersioned takes the key as a register; why tells what keeps it from being one. Writes
-// that certainly failed are left out, and those of unknown outcome that nobody read.
+// newVersioned converts a key to a register, or returns why that is impossible. It omits writes
+// that definitely failed, and indeterminate writes that were never read.
 func newVersioned(k *index.Key) (v *versioned, why string) {
 	if k.NoTombstones ||
 		k.TombstonesCollected && slices.ContainsFunc(k.Deletes, func(d int32) bool {
 			return k.Writes[d].Effective()
 		}) {
-		return nil, "its deletes leave nothing that reads could show"
+		return nil, "its deletes leave no tombstones that reads could return"
 	}
-	first := make([]time.Duration, len(k.Writes)) // end of a write's first read
+	first := make([]time.Duration, len(k.Writes)) // when each write's first read ended
 	for i := range first {
 		first[i] = timeline.Forever
 	}
@@ -95,15 +95,15 @@ func newVersioned(k *index.Key) (v *versioned, why string) {
 	return v, ""
 }
 
-// delta is the least time by which all reads must be thought to have begun earlier for
-// the register to be linearizable (the Delta of Golab, Li and Shah, PODC 2011), gamma
-// the one by which values are out of order, whoever is to blame (Golab and others, ICDCS
-// 2014). Both are 0 if it is linearizable as it is.
+// delta returns two measures of staleness, both 0 for a linearizable register. Delta is the least
+// time by which the starts of all reads must be moved back to make the register linearizable
+// (Golab, Li and Shah, PODC 2011). Gamma moves the starts of writes as well (Golab and others,
+// ICDCS 2014).
 func (v *versioned) delta() (delta, gamma time.Duration) {
 	type zone struct {
-		f       time.Duration // first end
-		written time.Duration // call of the write
-		read    time.Duration // last call of a read; beginning if there was none
+		f       time.Duration // earliest completion
+		written time.Duration // invocation of the write
+		read    time.Duration // latest invocation of a read; beginning if there is none
 	}
 	zones := make([]zone, len(v.writes))
 	for i, w := range v.writes {
@@ -138,7 +138,7 @@ func (v *versioned) delta() (delta, gamma time.Duration) {
 	})
 }
 
-// leastTime finds the shortest time that is enough, if whatever is longer is, too.
+// leastTime finds the shortest duration that satisfies enough, which must be monotonic.
 func leastTime(enough func(time.Duration) bool) time.Duration {
 	if enough(0) {
 		return 0
@@ -152,18 +152,19 @@ func leastTime(enough func(time.Duration) bool) time.Duration {
 	}))
 }
 
-// lagMax bounds the versions that are counted for one read.
+// lagMax limits the number of missed versions that are counted for one read.
 const lagMax = 1000
 
-// lags tells for each read how many writes certainly took effect between the one that it
-// showed and its call, up to [lagMax], and for how long the first of them had been done.
-func (v *versioned) lags(tell func(versions int, age time.Duration)) {
+// lags calls report for each read. versions is the number of writes, up to [lagMax], that
+// definitely took effect after the write it returned and before it began. age is the time from the
+// earliest completion of those to the start of the read.
+func (v *versioned) lags(report func(versions int, age time.Duration)) {
 	writes := slices.Clone(v.writes)
 	slices.SortStableFunc(
 		writes,
 		func(a, b writeInterval) int { return cmp.Compare(a.call, b.call) },
 	)
-	first := make([]time.Duration, len(writes)+1) // earliest end of a write from here on
+	first := make([]time.Duration, len(writes)+1) // first[i] is the earliest end among writes[i:]
 	first[len(writes)] = timeline.Forever
 	for i := len(writes) - 1; i >= 0; i-- {
 		first[i] = min(first[i+1], writes[i].ret)
@@ -172,7 +173,7 @@ func (v *versioned) lags(tell func(versions int, age time.Duration)) {
 		end := v.writes[r.of].ret
 		next := sort.Search(len(writes), func(i int) bool { return writes[i].call > end })
 		if first[next] >= r.call {
-			tell(0, 0)
+			report(0, 0)
 			continue
 		}
 		n := 0
@@ -181,6 +182,6 @@ func (v *versioned) lags(tell func(versions int, age time.Duration)) {
 				n++
 			}
 		}
-		tell(n, r.call-first[next])
+		report(n, r.call-first[next])
 	}
 }

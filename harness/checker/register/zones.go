@@ -23,9 +23,9 @@ const (
 // beginning is when the initial value was written.
 const beginning = time.Duration(-1 << 62)
 
-// Zones judges each key as a linearizable register by the zones of its values alone. It
-// takes O(n log n) where [Linearizable] searches, for histories too long to search, and
-// wants unique values.
+// Zones checks that each key is a linearizable register by the zone check alone. It takes O(n log
+// n) time, so it suits histories that are too long for the search of [Linearizable]. Values must
+// be unique.
 func Zones() harness.Checker { return zoneChecker{} }
 
 type zoneChecker struct{}
@@ -33,14 +33,14 @@ type zoneChecker struct{}
 func (zoneChecker) Name() string { return "zones" }
 
 func (zoneChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := linearizable{}.judge(ctx, h, byZones, 0)
+	f := linearizable{}.checkWith(ctx, h, byZones, 0)
 	f.Checker = "zones"
 	return f
 }
 
-// registersFinding sums up what is known of every register. The figure gamma_seconds_max
-// is the Gamma of Golab and others (ICDCS 2014): by how much time the worst pair of values
-// is out of order, 0 for linearizable histories.
+// registersFinding combines the results of all registers. The figure gamma_seconds_max is the
+// Gamma of Golab and others (ICDCS 2014): the time by which the worst pair of values is out of
+// order. It is 0 for linearizable histories.
 func registersFinding(rs []*register, rulings []ruling) harness.Finding {
 	c := finding.Collect(finding.Terms{}, SiblingsInRegister, NotLinearizable)
 	ops, doubts, gamma := 0, []string{}, time.Duration(0)
@@ -68,10 +68,10 @@ func registersFinding(rs []*register, rulings []ruling) harness.Finding {
 		})
 }
 
-// doubtsShown leaves out most of many.
+// doubtsShown keeps the first three doubts, and replaces the rest by a count.
 func doubtsShown(doubts []string) []string {
 	if len(doubts) > 3 {
-		return append(doubts[:3], fmt.Sprintf("and %d keys more", len(doubts)-3))
+		return append(doubts[:3], fmt.Sprintf("and %d more keys", len(doubts)-3))
 	}
 	return doubts
 }
@@ -82,29 +82,29 @@ func (r *register) addBroken(c *finding.Collector) {
 	}
 }
 
-// A cluster is a value's write with all reads of it. Every such operation lies around
-// one stretch of time in which the register must have held the value: some of it before
-// the first end, some after the last call.
+// A cluster is the write of a value together with all reads of it. f is the earliest completion
+// among these operations, and s the latest invocation. The register must have held the value at
+// some time up to f, and at some time from s on. The interval between them is the value's zone.
 type cluster struct {
 	value string
 	write *registerOp // nil: the initial value
-	first *registerOp // the one that ended first
-	last  *registerOp // the one that was called last
+	first *registerOp // the operation that ended first
+	last  *registerOp // the operation that was invoked last
 	f, s  time.Duration
 }
 
-// A conflict proves that a register is not linearizable, with the fewest operations.
+// A conflict is a minimal proof that a register is not linearizable.
 type conflict struct {
-	read *registerOp   // of a value that was not written before it ended; alone or with its write
-	a, b *cluster      // or two values, each of which must come before the other
-	gap  time.Duration // by how much they are out of order
+	read *registerOp   // a read of a value not yet written; a is its later write, if any
+	a, b *cluster      // or else two values, each of which must precede the other
+	gap  time.Duration // the time by which they are out of order
 }
 
-// zones returns nil if the operations are linearizable: no read returns a value that
-// was not written, and no two clusters each have an operation that ended before one of
-// the other's began. (If clusters are ordered by such pairs of operations, then on any
-// cycle the one whose first end is earliest reaches every other in one step; so where
-// there is a cycle there is one of two.)
+// zones returns a conflict, or nil if the operations are linearizable. They are linearizable if
+// every read returns a value that was written, and no two clusters must each precede the other.
+// One cluster must precede another if one of its operations ended before one of the other's began.
+// Checking pairs is enough: in any longer cycle, the cluster with the earliest completion precedes
+// all the others, and so forms a cycle of two.
 func zones(ops []registerOp) *conflict {
 	clusters, con := clustered(ops)
 	if con != nil {
@@ -117,7 +117,7 @@ func zones(ops []registerOp) *conflict {
 	}
 	var worst *conflict
 	collisions(f, s, func(i, j int) bool {
-		// Of all pairs tell the one that is wrong by the most time.
+		// Report the pair that is out of order by the most time.
 		a, b := clusters[i], clusters[j]
 		if gap := min(b.s-a.f, a.s-b.f); worst == nil || gap > worst.gap {
 			worst = &conflict{a: a, b: b, gap: gap}
@@ -127,11 +127,11 @@ func zones(ops []registerOp) *conflict {
 	return worst
 }
 
-// collisions looks for pairs of clusters each of which must come before the other, given
-// the first end f and the last call s of each, in the order of f. For every cluster it
-// finds one such pair if there is any, until found returns false.
+// collisions finds pairs of clusters that must each precede the other. f and s hold each cluster's
+// earliest completion and latest invocation, sorted by f. It calls found with at most one pair per
+// cluster, until found returns false.
 func collisions(f, s []time.Duration, found func(i, j int) bool) {
-	latest := make([]int, len(f)) // of clusters up to here, the one with the greatest s
+	latest := make([]int, len(f)) // latest[j] has the greatest s among clusters 0 to j
 	for j := range f {
 		latest[j] = j
 		if j > 0 && s[latest[j-1]] >= s[j] {
@@ -139,7 +139,7 @@ func collisions(f, s []time.Duration, found func(i, j int) bool) {
 		}
 	}
 	for j := range f {
-		before := j // clusters that may have ended first
+		before := j // number of clusters that may have to precede j
 		if s[j] <= f[j] {
 			before = sort.Search(len(f), func(i int) bool { return f[i] >= s[j] })
 		}
@@ -152,8 +152,8 @@ func collisions(f, s []time.Duration, found func(i, j int) bool) {
 	}
 }
 
-// clustered sorts operations by value. A read of a value that was not written before the
-// read ended is a conflict at once.
+// clustered groups operations by value. It returns a conflict instead if a read returned a value
+// that was not written before the read ended.
 func clustered(ops []registerOp) ([]*cluster, *conflict) {
 	by := map[string]*cluster{"": {f: beginning, s: beginning}}
 	order := []*cluster{by[""]}
@@ -183,14 +183,13 @@ func clustered(ops []registerOp) ([]*cluster, *conflict) {
 			c.s, c.last = o.call, o
 		}
 	}
-	// Without reads, the initial value constrains nothing; a pending write that nobody
-	// read neither.
+	// The initial value and indeterminate writes impose no constraint unless they were read.
 	return slices.DeleteFunc(order, func(c *cluster) bool {
 		return c.last == nil || c.f == timeline.Forever
 	}), nil
 }
 
-// ops lists the operations of the proof, by their lines' numbers.
+// ops returns the history indexes of the operations in the conflict.
 func (c *conflict) ops() []int {
 	var out []int
 	for _, o := range c.operations() {
@@ -226,18 +225,18 @@ func (c *conflict) anomaly(key string) harness.Anomaly {
 	case c.read != nil && c.a == nil:
 		a.Element = c.read.value
 		a.Story = []string{fmt.Sprintf(
-			"%s showed %s, which was not written, or only by a put that failed for certain.",
-			story.Capital(c.read.told()), story.Value(c.read.value))}
+			"%s showed %s, which was not written, or only by a put that definitely failed.",
+			story.Capital(c.read.describe()), story.Value(c.read.value))}
 	case c.read != nil:
 		a.Element = c.read.value
 		a.Story = []string{fmt.Sprintf(
 			"%s showed %s and ended at %s, before %s began at %s.",
 			story.Capital(
-				c.read.told(),
+				c.read.describe(),
 			),
 			story.Value(c.read.value),
 			story.Time(c.read.ret),
-			c.a.write.told(),
+			c.a.write.describe(),
 			story.Time(c.a.write.call),
 		)}
 	default:
@@ -258,18 +257,18 @@ func (c *cluster) name() string {
 	return story.Value(c.value)
 }
 
-// before tells why the register held c's value before d's.
+// before explains why the register must have held c's value before d's.
 func (c *cluster) before(d *cluster) string {
 	why := "The initial value was there from the beginning"
 	if c.first != nil && c.f > beginning {
-		why = fmt.Sprintf("%s ended at %s", story.Capital(c.first.told()), story.Time(c.f))
+		why = fmt.Sprintf("%s ended at %s", story.Capital(c.first.describe()), story.Time(c.f))
 	}
-	return fmt.Sprintf("%s, before %s began at %s, so %s comes before %s.", why, d.last.told(),
+	return fmt.Sprintf("%s, before %s began at %s, so %s comes before %s.", why, d.last.describe(),
 		story.Time(d.s), c.name(), d.name())
 }
 
-// told names an operation with its effect.
-func (o *registerOp) told() string {
+// describe formats an operation with its value.
+func (o *registerOp) describe() string {
 	if o.write {
 		return fmt.Sprintf("%s (op %d)", story.Title(*o.line), o.inv)
 	}
@@ -280,5 +279,5 @@ func (o *registerOp) told() string {
 	return fmt.Sprintf("get -> %s (op %d)", value, o.inv)
 }
 
-// onKey names a key in a sentence. A history from elsewhere may have one without a name.
+// onKey returns " on key K", or "" for the unnamed key of an imported history.
 func onKey(key string) string { return story.With(" on key ", key) }

@@ -12,15 +12,15 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// Audits reports what nodes found wrong with themselves at the end of a run, which no answer to a
-// client shows. With a wrong hash tree a node takes replicas that differ for equal (section 4.7
-// of the paper), and a promise breaks only much later. The same goes for a layout that puts two
-// replicas on one node, or that some nodes do not know.
+// Audits reports the invariant violations that nodes found in their own state at the end of a run.
+// Clients cannot observe these until much later. For example, a wrong hash tree makes a node treat
+// different replicas as equal (section 4.7 of the paper). Other examples are a layout that puts
+// two replicas on one node, or that has not reached every node.
 //
-// A record that stays damaged is a flaw as well, since other owners should restore it. But if
-// faults have damaged the bytes of several nodes, all copies of the record may have been among
-// them. Then the verdict is unknown, also for a difference between copies that comes back however
-// often it is repaired.
+// A record that stays corrupted is also a violation, since other owners should restore it. But if
+// faults corrupted the disks of several nodes, every copy of the record may be affected. The
+// verdict is then unknown, both for such a record and for a difference between replicas that
+// recurs after every repair.
 func Audits() harness.Checker { return index.NewChecker("audits", audits) }
 
 func audits(_ context.Context, x *index.Index) harness.Finding {
@@ -32,11 +32,11 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 		harness.WrongAnswer, harness.LostCopy, harness.Neglected, harness.Needless)
 	nodes := 0
 	var doubts []string
-	bad := damagers(x.Faults)
+	bad := corruptedNodes(x.Faults)
 	for _, op := range x.Audits {
 		if op.Kind == harness.OK {
 			nodes++
-		} else { // what it found until then is true nevertheless
+		} else { // violations found before the audit failed still count
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
 		}
 		for _, flaw := range op.Flaws {
@@ -48,12 +48,12 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 			}
 			if flaw.Kind == harness.EndlessRepair && len(bad) > 1 {
 				doubts = append(doubts,
-					fmt.Sprintf("%s has met %s, and faults have damaged bytes of several owners",
+					fmt.Sprintf("%s reports %s, and faults have damaged bytes of several owners",
 						op.Node, flaw.What))
 				continue
 			}
 			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly {
-				text := fmt.Sprintf("After the run %s found in itself: %s.", op.Node, flaw.What)
+				text := fmt.Sprintf("The audit of %s after the run found: %s.", op.Node, flaw.What)
 				switch flaw.Kind {
 				case harness.LostCopy, harness.Neglected, harness.Needless:
 					text = fmt.Sprintf("The monitor saw %s.", flaw.What)
@@ -78,14 +78,14 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 		map[string]float64{"audited": float64(nodes)})
 }
 
-// mayBeBeyondRepair reports whether a node's flaw is a damaged record whose other copies may be
-// damaged, too. bad are the nodes whose bytes faults have damaged.
+// mayBeBeyondRepair reports whether f is a corrupted record on node n whose other copies may be
+// corrupted too. bad lists the nodes whose disks were corrupted by faults.
 func mayBeBeyondRepair(f harness.Flaw, n harness.NodeID, bad []harness.NodeID) bool {
 	return f.Kind == harness.DamagedRecord && len(bad) > 1 && slices.Contains(bad, n)
 }
 
-// damagers lists the nodes whose bytes a fault has damaged, each once.
-func damagers(faults []timeline.Window) (out []harness.NodeID) {
+// corruptedNodes returns the distinct nodes whose disks a fault has corrupted.
+func corruptedNodes(faults []timeline.Window) (out []harness.NodeID) {
 	for _, w := range faults {
 		for _, n := range w.Fault.Nodes {
 			if w.Fault.Disk != nil && w.Fault.Disk.Damages() && !slices.Contains(out, n) {

@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness/checker/checkertest"
 )
 
-func TestAuditsReportWhatNodesFoundInThemselves(t *testing.T) {
+func TestAuditsReportInvariantViolations(t *testing.T) {
 	drift := harness.Flaw{Kind: harness.TreeDrift, Count: 2, What: "2 leaves that are wrong"}
 	damaged := harness.Flaw{Kind: harness.DamagedRecord, Count: 1, What: "1 damaged record of 3"}
 	one := []harness.Op{{Node: "n1", Kind: harness.OK, Flaws: []harness.Flaw{damaged}}}
@@ -19,7 +19,7 @@ func TestAuditsReportWhatNodesFoundInThemselves(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		audits []harness.Op
-		bad    []harness.NodeID // whose disks had wrong bits
+		bad    []harness.NodeID // nodes with corrupted disks
 		want   harness.Verdict
 		says   string
 	}{
@@ -32,7 +32,7 @@ func TestAuditsReportWhatNodesFoundInThemselves(t *testing.T) {
 				{Node: "n1", Kind: harness.OK},
 				{Node: "n2", Kind: harness.OK, Flaws: []harness.Flaw{drift}},
 			}, want: harness.Invalid,
-			says: "n2 found in itself: 2 leaves that are wrong",
+			says: "n2 after the run found: 2 leaves that are wrong",
 		},
 		{
 			name: "a named invariant", audits: []harness.Op{{

@@ -17,16 +17,16 @@ import (
 // Kinds of anomalies that [Convergence] finds.
 const (
 	Divergent      = "divergent"       // copies of a key differ
-	MissingReplica = "missing-replica" // a replica has nothing of a key that others hold
-	// some nodes show all acknowledged writes of a key, and others do not
+	MissingReplica = "missing-replica" // a replica lacks a key that others hold
+	// StaleReplica is a key for which some nodes return all acknowledged writes, and others do
+	// not.
 	StaleReplica = "stale-replica"
 )
 
-// Convergence judges the last round of the final phase's reads: after all faults are
-// healed and the cluster has become quiet, every replica of a key holds the same
-// (section 4.7 of the paper). Copies that differ in a cluster that was not quiet, and
-// that still changed from round to round, may only be late: they are unknown. How long
-// after the faults and its last write each key was found converged is a figure.
+// Convergence checks that all replicas of a key are equal in the last round of final reads, after
+// all faults are healed and the cluster is quiescent (section 4.7 of the paper). If the cluster
+// was not quiescent and the replicas still changed between rounds, a difference may only be a
+// delay, and the verdict is unknown. The figures report how long keys took to converge.
 func Convergence() harness.Checker { return index.NewChecker("convergence", convergence) }
 
 func convergence(ctx context.Context, x *index.Index) harness.Finding {
@@ -63,7 +63,9 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 			half++
 		default:
 			if kind := difference(k, x, read, odd); kind != "" {
-				c.Add(kind, len(read), func() harness.Anomaly { return tellDivergent(k, x, read) })
+				c.Add(kind, len(read), func() harness.Anomaly {
+					return explainDivergent(k, x, read)
+				})
 			}
 		}
 	}
@@ -88,7 +90,7 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if half > 0 {
 		checked += fmt.Sprintf(
-			", %s with a write on some replicas alone that its coordinator may not have handed on",
+			", %s with a write on only some replicas, whose coordinator may have failed",
 			story.Count(half, "key", "keys"))
 		figures["half_written"] = float64(half)
 	}
@@ -120,9 +122,9 @@ func difference(k *index.Key, x *index.Index, read []index.CopyRead, odd int) st
 	return Divergent
 }
 
-// convergedAfter is how long a key's replicas may have differed: from the end of the last fault, or
-// of the key's last write if that was later, to the look that found them equal. Copies are
-// first looked at when the cluster is quiet, so it is an upper bound.
+// convergedAfter returns the time from the last heal, or from the key's last write if that is
+// later, to the final read that found the replicas equal. It is an upper bound, because replicas
+// are first read when the cluster is quiescent.
 func convergedAfter(k *index.Key, x *index.Index) time.Duration {
 	var since time.Duration
 	for _, w := range x.Faults {
@@ -137,7 +139,8 @@ func convergedAfter(k *index.Key, x *index.Index) time.Duration {
 	return max(0, k.Times[last[len(last)-1].Done]-since)
 }
 
-// settledAt returns how long after the load the final reads first showed all keys as they ended.
+// settledAt returns the time from the end of the load until the final reads first returned the
+// final state of every key.
 func settledAt(x *index.Index) time.Duration {
 	var loadEnd, at time.Duration
 	for _, op := range x.Lines {
@@ -157,7 +160,8 @@ func settledAt(x *index.Index) time.Duration {
 	return at - loadEnd
 }
 
-// convergenceFigures makes the figures of convergence: how long keys took, and which took longest.
+// convergenceFigures returns percentiles of the time to converge, and the times of the slowest
+// keys.
 func convergenceFigures(agreed map[string]time.Duration, copies, keys int) map[string]float64 {
 	figures := map[string]float64{"copies": float64(copies), "keys": float64(keys)}
 	for _, key := range finding.Greatest(agreed) {
@@ -168,7 +172,7 @@ func convergenceFigures(agreed map[string]time.Duration, copies, keys int) map[s
 	return figures
 }
 
-// firstDifferent is the first copy that differs from the first one, or none.
+// firstDifferent returns the position of the first copy that differs from read[0], or index.None.
 func firstDifferent(read []index.CopyRead) int {
 	for i := range read {
 		if read[i].State != read[0].State || siblingSet(read[i]) != siblingSet(read[0]) {
@@ -180,10 +184,10 @@ func firstDifferent(read []index.CopyRead) int {
 
 func siblingSet(r index.CopyRead) string { return harness.SiblingSet(r.Siblings) }
 
-// isEmpty reports whether a replica has nothing where a copy would be.
+// isEmpty reports whether a replica has no data for the key.
 func isEmpty(r index.CopyRead) bool { return len(r.Siblings) == 0 }
 
-func tellDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harness.Anomaly {
+func explainDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harness.Anomaly {
 	a := harness.Anomaly{Key: k.Name}
 	byState := make(map[string][]harness.NodeID)
 	var states []string

@@ -10,13 +10,12 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// CopyWentBack is the kind of anomaly that [Copies] finds: a node's own copy that lacks
-// what the same node's copy covered before.
+// CopyWentBack is the kind of anomaly that [Copies] finds: a replica no longer covers a write that
+// it covered in an earlier read.
 const CopyWentBack = "copy-went-back"
 
-// Copies compares every node's own copy of a key with that node's copy before. Versions are
-// merged and superseded, so a copy must cover all that it covered before. It takes all replica
-// reads of a run, of which the final phase makes several rounds.
+// Copies checks that no replica regresses between rounds of final reads. Versions are only merged
+// or superseded, so a replica must still cover every write that it covered before.
 func Copies() harness.Checker { return index.NewChecker("copies", copies) }
 
 func copies(ctx context.Context, x *index.Index) harness.Finding {
@@ -44,25 +43,25 @@ func copies(ctx context.Context, x *index.Index) harness.Finding {
 				compared++
 				if !k.Answers[now.Answer].Covered.Covers(k.Answers[was.Answer].Covered) {
 					c.Add(CopyWentBack, 0, func() harness.Anomaly {
-						return tellWentBack(k, was, now)
+						return explainWentBack(k, was, now)
 					})
 				}
 			}
 		}
 	}
 	if probes == 0 {
-		return finding.Unknown("no copy was read whose past is known")
+		return finding.Unknown("no replica read with a known causal past")
 	}
 	figures := map[string]float64{"copies": float64(probes), "compared": float64(compared)}
 	return c.Finding(
-		story.Count(probes, "copy", "copies")+fmt.Sprintf(", %d of them with one before",
-			compared),
+		story.Count(probes, "copy", "copies")+
+			fmt.Sprintf(", %d of them compared with an earlier read", compared),
 		nil,
 		figures,
 	)
 }
 
-func tellWentBack(k *index.Key, was, now index.CopyRead) harness.Anomaly {
+func explainWentBack(k *index.Key, was, now index.CopyRead) harness.Anomaly {
 	w := k.FirstMissing(&k.Answers[now.Answer], k.Answers[was.Answer].Covered)
 	put := k.Lines[w.Inv]
 	return harness.Anomaly{
@@ -72,7 +71,7 @@ func tellWentBack(k *index.Key, was, now index.CopyRead) harness.Anomaly {
 			k.Lines[now.Done].Index,
 		},
 		Story: []string{
-			fmt.Sprintf("The copy of key %s at %s knew of %s and does not any more.", k.Name,
+			fmt.Sprintf("The copy of key %s at %s covered %s and no longer does.", k.Name,
 				now.Node, story.Op(put)),
 			k.TellAnswer(&k.Answers[was.Answer]) + ".", k.TellAnswer(&k.Answers[now.Answer]) + ".",
 		},

@@ -12,26 +12,28 @@ import (
 
 // Kinds of anomalies that [LostWrites] finds.
 const (
-	// acknowledged, and at the end neither present nor superseded by what is
+	// LostWrite is an acknowledged write that is neither present nor superseded at the end.
 	LostWrite   = "lost-write"
-	Resurrected = "resurrected" // at the end, a write that an acknowledged delete had removed
-	// a lost put of a third-party store whose key ends deleted, by a delete from before the put
+	Resurrected = "resurrected" // a value that is back after an acknowledged delete
+	// BuriedWrite is a lost put in a third-party store, where the key ends up empty and an earlier
+	// delete appears to have won over the put.
 	BuriedWrite = "buried-write"
 )
 
-// LostWrites judges acknowledged puts and deletes by the replicas' copies at the end. Every copy
-// must show each of them or a successor. A write of unknown outcome is an excuse for the loss of
-// what it supersedes only if it is there itself.
+// LostWrites checks acknowledged puts and deletes against the final reads. Every replica must hold
+// each of them or a successor. An indeterminate write counts as a successor only if the replica
+// actually holds it.
 //
-// A delete whose tombstone cannot be told from others is judged by what came back. If answers
-// never show tombstones, a delete that may have taken effect is an excuse for what it covers.
+// If a delete's tombstone cannot be identified, the checker only verifies that the deleted values
+// did not reappear. If the store never returns tombstones, any delete that may have taken effect
+// excuses the absence of the values that it supersedes.
 func LostWrites() harness.Checker { return index.NewChecker("lost-writes", lostWrites) }
 
 // A Loss is an acknowledged write that some final copies lack.
 type Loss struct {
 	Write    int
 	Absent   []index.CopyRead // the copies that certainly lack it
-	Returned int              // of a delete: a write that it removed and that is back; or None
+	Returned int              // for a delete, a deleted write that reappeared; else None
 }
 
 // partial reports whether some node still shows the write.
@@ -96,7 +98,7 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 				kind = BuriedWrite
 			}
 			if k.Writes[l.Write].In(older) {
-				rank = 1 // its successor's loss is the better story
+				rank = 1 // prefer the loss of its successor as the example
 			}
 			c.Add(kind, rank, func() harness.Anomaly { return TellLoss(k, x, l) })
 		}
@@ -117,17 +119,18 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if t.half > 0 {
 		checked += fmt.Sprintf(
-			", %d on some replicas alone because what was left to hand on went with a node", t.half)
+			", %d on only some replicas because a node failed before handing them off", t.half)
 		figures["half_written"] = float64(t.half)
 	}
 	return c.Finding(checked, t.doubts(x), figures)
 }
 
-// lossCounts counts acknowledged writes, and those that could not be judged.
+// lossCounts counts acknowledged writes, and those that were excused or could not be checked.
 type lossCounts struct {
 	acked, open, unread, moving int
-	gone                        int // lost, and so were the disks of all copies that counted
-	// on some replicas alone, because what was left to hand on went with a node and nobody compares
+	gone                        int // lost together with the disks of its whole quorum
+	// On only some replicas, because a node failed before handing it off and there is no
+	// anti-entropy.
 	half int
 }
 
@@ -199,8 +202,8 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 	return out
 }
 
-// returnedAfter returns a write that an answer shows although w is a delete that removed it
-// and the answer does not hold w. With doubles set, a write of unknown outcome may return.
+// returnedAfter returns a write that delete w removed, if the answer contains that write and does
+// not cover w; otherwise None. If doubles is set, indeterminate writes may reappear.
 func returnedAfter(k *index.Key, w *index.Write, a *index.Answer, doubles bool) int {
 	if !w.Tombstone || a.Holds(w) {
 		return index.None
@@ -213,7 +216,7 @@ func returnedAfter(k *index.Key, w *index.Write, a *index.Answer, doubles bool) 
 	return index.None
 }
 
-// supersededBy returns what the given writes supersede: all of their pasts together.
+// supersededBy returns the union of the causal pasts of the given writes.
 func supersededBy(k *index.Key, writes []int) index.Vector {
 	var v index.Vector
 	for _, i := range writes {

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	expectedMax        = 8 // writes named that should be there
-	storySuccessorsMax = 2 // versions told that took a lost write's place
+	expectedMax        = 8 // maximum number of expected writes in an explanation
+	storySuccessorsMax = 2 // maximum number of surviving writes that are explained
 )
 
-// TellLoss tells a loss with its proof: what is lost, who stored it, what every replica holds at
-// the end, why that is wrong, when the write was last seen and first missed, and which faults lay
+// TellLoss explains a lost write: which nodes stored it, what every replica holds at the end, why
+// that is wrong, when the write was last seen and first missed, and which faults were active in
 // between.
 func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	w := &k.Writes[l.Write]
@@ -68,18 +68,18 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		a.Story = append(a.Story, fmt.Sprintf("%s holds %s at the end (op %d).", r.Node,
 			story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
 	}
-	tellSuccessors(k, &a, l)
-	tellLastSeen(k, &a, x, l)
+	explainSuccessors(k, &a, l)
+	explainLastSeen(k, &a, x, l)
 	return a
 }
 
-// tellSuccessors follows the contexts of what is there instead. Its writers had not seen the lost
-// write, so the lost write should stand beside it.
-func tellSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
+// explainSuccessors describes the contexts of the writes that survived. Their writers had not seen
+// the lost write, so it should have remained as their sibling.
+func explainSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
 	lost := &k.Writes[l.Write]
 	shown := k.Seen(&k.Answers[l.Absent[0].Answer])
 	told, unseen := 0, writeName(k, lost)
-	if lost.Tombstone { // the answers may show others
+	if lost.Tombstone { // the responses may contain other tombstones
 		unseen = "the lost tombstone"
 	}
 	for _, s := range shown {
@@ -119,8 +119,8 @@ func tellSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
 	)
 }
 
-// expectedWrites names the writes that should be there at the end: those acknowledged, or
-// shown by anybody, that no other such write supersedes.
+// expectedWrites returns the writes that should be present at the end: all that were acknowledged
+// or observed, except those that another such write supersedes.
 func expectedWrites(k *index.Key) []string {
 	must := make(map[int]bool)
 	for i := range k.Writes {
@@ -154,9 +154,9 @@ func writeName(k *index.Key, w *index.Write) string {
 	return story.Value(k.Lines[w.Inv].Value)
 }
 
-// tellLastSeen narrows the loss down to the time between the last answer that held the
-// write and the next one that did not, and names the faults of that time.
-func tellLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
+// explainLastSeen finds the last response that covered the lost write and the next one that did
+// not, and lists the faults between them.
+func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	w := &k.Writes[l.Write]
 	from, to := k.Lines[w.Inv].Time, k.Lines[l.Absent[0].Done].Time
 	lastSeen, missed := index.None, index.None
@@ -171,13 +171,13 @@ func tellLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 		from, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
 		if int(seen.Write) == l.Write {
-			a.Story = append(a.Story, "Only its own answer ever held it.")
+			a.Story = append(a.Story, "Only its own response contained it.")
 		} else {
-			a.Story = append(a.Story, fmt.Sprintf("It was last held by the answer of %s, at %s.",
+			a.Story = append(a.Story, fmt.Sprintf("It was last seen in the response to %s, at %s.",
 				story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time)))
 		}
 	} else {
-		a.Story = append(a.Story, "No answer ever held it.")
+		a.Story = append(a.Story, "No response contained it.")
 	}
 	for i := range k.Answers {
 		r := &k.Answers[i]
@@ -191,14 +191,15 @@ func tellLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 		to = k.Lines[r.Done].Time
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
 		a.Story = append(a.Story,
-			fmt.Sprintf("The first answer after that to lack it was that of %s, at %s: %s.",
+			fmt.Sprintf("The first later response without it was that to %s, at %s: %s.",
 				story.Op(k.Lines[r.Inv]), story.Time(to), story.Siblings(k.Lines[r.Done].Siblings)))
 	}
-	a.Story = append(a.Story, tellFaults(k, x, w, from, to)...)
+	a.Story = append(a.Story, explainFaults(k, x, w, from, to)...)
 }
 
-// tellFaults names the faults during a write, and those of the time in which it vanished.
-func tellFaults(k *index.Key, x *index.Index, w *index.Write, from, to time.Duration) []string {
+// explainFaults lists the faults that were active during a write, or in the interval in which it
+// vanished.
+func explainFaults(k *index.Key, x *index.Index, w *index.Write, from, to time.Duration) []string {
 	var out []string
 	told := 0
 	for _, f := range x.Faults {
@@ -224,7 +225,7 @@ func tellFaults(k *index.Key, x *index.Index, w *index.Write, from, to time.Dura
 	return out
 }
 
-// provesLoss reports whether an answer is one of the copies that prove a loss.
+// provesLoss reports whether an answer is one of the final reads that lack the write.
 func provesLoss(k *index.Key, l Loss, a *index.Answer) bool {
 	return slices.ContainsFunc(l.Absent, func(r index.CopyRead) bool { return r.Done == a.Done })
 }

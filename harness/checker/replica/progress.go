@@ -12,10 +12,10 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// Progress judges whether the store has finished what it had to do after the last fault: deliver
-// hints, make replicas equal, complete a change of members, collect tombstones. The run waits for
-// this until a time limit. If the store could not even be asked, the run is unknown. So it is if
-// faults may have damaged several copies of a record, which then never become equal.
+// Progress checks that the store finishes its background work within a time limit after the last
+// fault: delivering hints, converging replicas, completing membership changes and collecting
+// tombstones. The verdict is unknown if the store's status could not be queried. It is also
+// unknown if faults may have corrupted several copies of a record, since those can never converge.
 func Progress() harness.Checker { return finding.NewChecker("progress", progress) }
 
 func progress(_ context.Context, h []harness.Op) harness.Finding {
@@ -52,7 +52,7 @@ func progress(_ context.Context, h []harness.Op) harness.Finding {
 
 // damageRemains reports whether an audit has found a record that may be beyond repair.
 func damageRemains(h []harness.Op) bool {
-	bad := damagers(timeline.Windows(h))
+	bad := corruptedNodes(timeline.Windows(h))
 	return slices.ContainsFunc(h, func(op harness.Op) bool {
 		return slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {
 			return mayBeBeyondRepair(f, op.Node, bad)

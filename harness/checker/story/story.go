@@ -14,14 +14,14 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// valueMax bounds a value in a sentence, in characters.
+// valueMax is the maximum length of a formatted value, in characters.
 const valueMax = 60
 
-// Time tells a time since the run began.
+// Time formats an offset from the start of the run.
 func Time(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
 
-// With tells a name after some words, and nothing if there is no name: a history from elsewhere may
-// have one key, which it does not name.
+// With returns words followed by the quoted name, or "" if name is empty. An imported history may
+// have a single key without a name.
 func With(words, name string) string {
 	if name == "" {
 		return ""
@@ -29,7 +29,7 @@ func With(words, name string) string {
 	return words + plaintext.Quote(name)
 }
 
-// Count tells a number with its noun.
+// Count formats a number with the singular or plural noun.
 func Count(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -54,7 +54,7 @@ func Value(value string) string {
 	return fmt.Sprintf("%s#%08x", plaintext.Quote(head), crc32.ChecksumIEEE([]byte(value)))
 }
 
-// Title names an operation by what it means: "add e17", "put v3", "get".
+// Title returns a short description of an operation: "add e17", "put v3", "get".
 func Title(op harness.Op) string {
 	switch {
 	case op.Action != "" && op.Element != "":
@@ -69,7 +69,7 @@ func Title(op harness.Op) string {
 	return op.F
 }
 
-// Element names what a write is about.
+// Element returns the element that a write adds or removes, or else its value.
 func Element(op harness.Op) string {
 	if op.Element != "" {
 		return op.Element
@@ -77,7 +77,7 @@ func Element(op harness.Op) string {
 	return op.Value
 }
 
-// Siblings tells what an answer showed.
+// Siblings formats the siblings of a response.
 func Siblings(siblings []harness.Sibling) string {
 	if len(siblings) == 0 {
 		return "nothing"
@@ -94,7 +94,7 @@ func Siblings(siblings []harness.Sibling) string {
 	return "{" + strings.Join(out, ", ") + "}"
 }
 
-// Op tells an operation in full: what it was, its number and the node that it asked.
+// Op formats an operation with its index and the node that it was sent to: "put v3 (op 7 at n1)".
 func Op(inv harness.Op) string {
 	s := fmt.Sprintf("%s (op %d", Title(inv), inv.Index)
 	if inv.Node != "" {
@@ -103,10 +103,10 @@ func Op(inv harness.Op) string {
 	return s + ")"
 }
 
-// Subject is an operation in full as the beginning of a sentence.
+// Subject is [Op] with a capital first letter, for the start of a sentence.
 func Subject(inv harness.Op) string { return Capital(Op(inv)) }
 
-// Nodes lists nodes.
+// Nodes joins node names with commas.
 func Nodes(ns []harness.NodeID) string {
 	s := make([]string, len(ns))
 	for i, n := range ns {
@@ -115,7 +115,7 @@ func Nodes(ns []harness.NodeID) string {
 	return strings.Join(s, ", ")
 }
 
-// Links tells cut links, those of one node together: "n1->n3,n4 n2->n4".
+// Links formats blocked links, grouped by sender: "n1->n3,n4 n2->n4".
 func Links(ls []harness.Link) string {
 	to := make(map[harness.NodeID][]string)
 	for _, l := range ls {
@@ -128,7 +128,8 @@ func Links(ls []harness.Link) string {
 	return strings.Join(out, " ")
 }
 
-// Replies tells which replicas did what for a request; nothing if the store did not say.
+// Replies formats how each replica responded to a request. It returns "" if the store did not
+// report that.
 func Replies(m *harness.Meta) string {
 	if m == nil || len(m.Replies) == 0 {
 		return ""
@@ -152,7 +153,7 @@ func Replies(m *harness.Meta) string {
 	return s
 }
 
-// Capital begins a sentence.
+// Capital converts the first letter to upper case.
 func Capital(s string) string {
 	if s == "" {
 		return s

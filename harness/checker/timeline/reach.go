@@ -6,17 +6,18 @@ import (
 	"cartwheel/harness"
 )
 
-// A Reach says which nodes could reach each other while certain faults were in force.
+// A Reach describes which nodes could reach each other while certain faults were active.
 type Reach struct {
 	nodes    []harness.NodeID
 	down     map[harness.NodeID]bool // dead or paused
-	ReadOnly map[harness.NodeID]bool // the disk takes no writes: the node hands them on
-	cut      map[harness.Link]bool   // also of [harness.Clients]
-	// Under one of the faults nobody can say which requests must be served.
+	ReadOnly map[harness.NodeID]bool // nodes that cannot write to disk, and forward writes
+	cut      map[harness.Link]bool   // blocked links, including those of [harness.Clients]
+	// Uncertain is set if one of the faults makes it impossible to say which requests must
+	// succeed.
 	Uncertain bool
 }
 
-// ReachUnder works out what faults leave of the cluster.
+// ReachUnder computes the connectivity of the cluster under a set of faults.
 func ReachUnder(nodes []harness.NodeID, faults []harness.Fault) *Reach {
 	r := &Reach{
 		nodes: nodes, down: map[harness.NodeID]bool{}, ReadOnly: map[harness.NodeID]bool{},
@@ -31,12 +32,12 @@ func ReachUnder(nodes []harness.NodeID, faults []harness.Fault) *Reach {
 		case f.Kind == "disk" && f.Disk != nil && (f.Disk.Full || f.Disk.ReadOnly):
 			mark(r.ReadOnly, f.Nodes)
 		case f.Kind == "operator":
-			if f.Name == harness.TaskDrain { // it still serves other nodes
+			if f.Name == harness.TaskDrain { // a drained node still serves other nodes
 				for _, n := range f.Nodes {
 					r.cut[harness.Link{From: harness.Clients, To: n}] = true
 				}
 			}
-		default: // bad links, and disks that fail now and then, cost some requests and not others
+		default: // degraded links and flaky disks fail requests unpredictably
 			r.Uncertain = true
 		}
 	}
@@ -49,7 +50,8 @@ func mark(set map[harness.NodeID]bool, nodes []harness.NodeID) {
 	}
 }
 
-// partition cuts the links that a partition names, or else all between its nodes and the others.
+// partition blocks the links that a fault lists. If it lists none, it blocks all links between the
+// fault's nodes and the others.
 func (r *Reach) partition(f harness.Fault) {
 	for _, l := range f.Links {
 		r.cut[l] = true
@@ -67,14 +69,14 @@ func (r *Reach) partition(f harness.Fault) {
 	}
 }
 
-// serving reports whether clients can reach the node and it answers.
+// serving reports whether the node is up and clients can reach it.
 func (r *Reach) serving(
 	n harness.NodeID,
 ) bool {
 	return !r.down[n] && r.connected(harness.Clients, n)
 }
 
-// Hears reports whether node a gets answers from node b.
+// Hears reports whether node a can get responses from node b.
 func (r *Reach) Hears(a, b harness.NodeID) bool {
 	return a == b || !r.down[a] && !r.down[b] && r.connected(a, b)
 }
@@ -83,7 +85,7 @@ func (r *Reach) connected(a, b harness.NodeID) bool {
 	return !r.cut[harness.Link{From: a, To: b}] && !r.cut[harness.Link{From: b, To: a}]
 }
 
-// HeardBy lists the nodes that a node gets answers from, itself among them.
+// HeardBy returns the nodes that n can get responses from, including n.
 func (r *Reach) HeardBy(n harness.NodeID) (out []harness.NodeID) {
 	for _, m := range r.nodes {
 		if r.Hears(n, m) {
@@ -93,7 +95,8 @@ func (r *Reach) HeardBy(n harness.NodeID) (out []harness.NodeID) {
 	return out
 }
 
-// Isolated reports whether a node and those that it hears form a group that hears nobody else.
+// Isolated reports whether n and the nodes that it reaches form a fully connected group that
+// reaches no other node.
 func (r *Reach) Isolated(n harness.NodeID) bool {
 	among := r.HeardBy(n)
 	return !slices.ContainsFunc(among, func(m harness.NodeID) bool {
@@ -101,7 +104,7 @@ func (r *Reach) Isolated(n harness.NodeID) bool {
 	})
 }
 
-// writable leaves out the nodes whose disks take no writes.
+// writable returns those of the nodes that can write to disk.
 func (r *Reach) writable(nodes []harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(
 		slices.Clone(nodes),
@@ -109,14 +112,14 @@ func (r *Reach) writable(nodes []harness.NodeID) []harness.NodeID {
 	)
 }
 
-// MustServe reports whether a sloppy request that needs so many nodes must succeed at node n: every
-// node that may come to coordinate the request hears enough others.
+// MustServe reports whether a sloppy-quorum request to node n must succeed. It must if every
+// possible coordinator reaches at least need nodes.
 func (r *Reach) MustServe(n harness.NodeID, need int, write bool) bool {
 	if !r.serving(n) {
 		return false
 	}
 	if !write {
-		others := r.writable(r.HeardBy(n)) // the others treat a node that cannot write as down
+		others := r.writable(r.HeardBy(n)) // other nodes treat a node that cannot write as down
 		if !slices.Contains(others, n) {
 			others = append(others, n)
 		}
@@ -128,8 +131,8 @@ func (r *Reach) MustServe(n harness.NodeID, need int, write bool) bool {
 	})
 }
 
-// MostOwners returns how many of a key's owners a request at node n can have reached at most. Any
-// node that n hears may have coordinated it.
+// MostOwners returns the maximum number of a key's owners that a request to node n can have
+// reached. Any node that n reaches may have coordinated the request.
 func (r *Reach) MostOwners(n harness.NodeID, owners []harness.NodeID) (most int) {
 	for _, d := range r.HeardBy(n) {
 		heard := 0
@@ -143,8 +146,8 @@ func (r *Reach) MostOwners(n harness.NodeID, owners []harness.NodeID) (most int)
 	return most
 }
 
-// OwnersMustServe is MustServe for a strict request, which only a key's owners serve: whichever
-// coordinates it hears enough of them. It says no where a disk takes no writes.
+// OwnersMustServe is MustServe for strict quorums: every possible coordinator must reach at least
+// need of the key's owners. It returns false if any node cannot write to disk.
 func (r *Reach) OwnersMustServe(n harness.NodeID, owners []harness.NodeID, need int,
 	write bool,
 ) bool {
@@ -160,7 +163,7 @@ func (r *Reach) OwnersMustServe(n harness.NodeID, owners []harness.NodeID, need 
 	})
 }
 
-// among lists those of some nodes that a node hears.
+// among returns those of the nodes that n can reach.
 func (r *Reach) among(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(slices.Clone(nodes), func(o harness.NodeID) bool {
 		return !r.Hears(n, o)

@@ -8,10 +8,10 @@ import (
 	"cartwheel/harness"
 )
 
-// copiesOfAKey is N of the reference below.
+// copiesOfAKey is the replication factor N of the brute-force model below.
 const copiesOfAKey = 3
 
-// permutations lists all orders of the nodes: all preference lists that there may be.
+// permutations returns all orders of the nodes, that is, all possible preference lists.
 func permutations(nodes []harness.NodeID) (out [][]harness.NodeID) {
 	if len(nodes) == 0 {
 		return [][]harness.NodeID{nil}
@@ -24,8 +24,9 @@ func permutations(nodes []harness.NodeID) (out [][]harness.NodeID) {
 	return out
 }
 
-// storing is how many distinct nodes store a put that d coordinates, once everybody knows whom it
-// hears: an owner or the next node of the list for each place, and d itself.
+// storing returns the number of distinct nodes that store a put coordinated by d, assuming
+// accurate failure detection. These are d itself and, for each owner, that owner or the next
+// fallback node.
 func storing(r *Reach, d harness.NodeID, list []harness.NodeID) int {
 	stored := map[harness.NodeID]bool{d: true}
 	spare := list[copiesOfAKey:]
@@ -43,9 +44,8 @@ func storing(r *Reach, d harness.NodeID, list []harness.NodeID) int {
 	return len(stored)
 }
 
-// mustServe says whether a put that a client sends to n reaches so many nodes whatever the
-// preference list is, and whoever of the first healthy ones coordinates it (section 4.6 of the
-// paper).
+// mustServe reports whether a put sent to n reaches need nodes for every preference list,
+// whichever of the first healthy nodes coordinates it (section 4.6 of the paper).
 func mustServe(r *Reach, n harness.NodeID, need int) bool {
 	for _, list := range permutations(r.nodes) {
 		var may []harness.NodeID
@@ -66,13 +66,13 @@ func mustServe(r *Reach, n harness.NodeID, need int) bool {
 	return true
 }
 
-// TestWhoeverMustBeServedIsServedInEveryPlacement compares with every preference list and every
-// coordinator. The rule may be too kind, since a node that coordinates itself needs nobody who
-// does, never too strict.
-func TestWhoeverMustBeServedIsServedInEveryPlacement(t *testing.T) {
+// The test compares MustServe with a brute-force search over all preference lists and
+// coordinators. MustServe must never be stricter. It may be more lenient, because it also
+// considers other coordinators when the contacted node coordinates itself.
+func TestMustServeHoldsForEveryPreferenceList(t *testing.T) {
 	all := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	rnd := rand.New(rand.NewPCG(1, 2))
-	owed, kind := 0, 0
+	required, lenient := 0, 0
 	for range 400 {
 		var faults []harness.Fault
 		for range 1 + rnd.IntN(3) {
@@ -108,12 +108,13 @@ func TestWhoeverMustBeServedIsServedInEveryPlacement(t *testing.T) {
 			t.Errorf("%+v: a put that needs %d nodes must be served at %s, but a placement cannot",
 				faults, need, n)
 		case got:
-			owed++
+			required++
 		case want:
-			kind++
+			lenient++
 		}
 	}
-	if owed < 100 || kind > owed {
-		t.Errorf("%d had to be served, %d more were let off: the rule finds nothing", owed, kind)
+	if required < 100 || lenient > required {
+		t.Errorf("%d had to be served, %d more were excused: the rule is too lenient",
+			required, lenient)
 	}
 }

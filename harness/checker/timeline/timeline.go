@@ -8,15 +8,15 @@ import (
 	"cartwheel/harness"
 )
 
-// A Timeline tells which faults were in force when.
+// A Timeline records when each fault was active.
 type Timeline struct {
 	Nodes   []harness.NodeID
 	Windows []Window
-	Reaches map[string]*Reach // by the faults in force
-	Healthy *Reach            // without any
+	Reaches map[string]*Reach // cache, keyed by the set of active faults
+	Healthy *Reach            // connectivity without faults
 }
 
-// New makes the timeline of a history's faults, of a cluster of these nodes.
+// New returns the timeline of the faults in a history, for a cluster of the given nodes.
 func New(nodes []harness.NodeID, h []harness.Op) *Timeline {
 	return &Timeline{
 		Nodes: nodes, Windows: Windows(h), Reaches: map[string]*Reach{},
@@ -24,25 +24,24 @@ func New(nodes []harness.NodeID, h []harness.Op) *Timeline {
 	}
 }
 
-// How long nodes may take to notice a change.
+// Upper bounds on the time that failure detection takes.
 const (
-	// detectsSilence covers two time-outs, or two probes, after the last answer of a silent node.
+	// detectsSilence is the time to detect an unresponsive node: two timeouts or two probes.
 	detectsSilence = 4 * time.Second
-	// detectsAnswers is for a probe of a node that answers again, and for one that was started to
-	// be ready.
+	// detectsAnswers is the time to detect that a node responds again, or has finished starting.
 	detectsAnswers = 2 * time.Second
 )
 
-// Stable reports whether nothing changed during a stretch of time, nor so shortly before it that
-// nodes may not have noticed.
+// Stable reports whether no fault began or ended in the interval, or so shortly before it that
+// nodes may not have detected the change.
 func (t *Timeline) Stable(
 	from, to time.Duration,
 ) bool {
 	return t.Unchanged(from, to, detectsSilence)
 }
 
-// Unchanged reports whether nothing changed during a stretch of time, no fault began within
-// sinceFault before it, and nodes have noticed who answers again.
+// Unchanged is Stable with a custom margin: no fault may have begun within sinceFault before the
+// interval.
 func (t *Timeline) Unchanged(from, to, sinceFault time.Duration) bool {
 	return !slices.ContainsFunc(t.Windows, func(v Window) bool {
 		if !v.costsRequests() {
@@ -54,18 +53,17 @@ func (t *Timeline) Unchanged(from, to, sinceFault time.Duration) bool {
 	})
 }
 
-// FaultFree reports whether no fault overlaps a stretch of time.
+// FaultFree reports whether no fault overlaps the interval.
 func (t *Timeline) FaultFree(from, to time.Duration) bool {
 	return !slices.ContainsFunc(t.Windows, func(v Window) bool {
 		return v.Begun <= to && from < v.To
 	})
 }
 
-// During returns which nodes could reach each other at some time of a stretch. Only faults that
-// were in force all the time count.
+// During returns the connectivity under the faults that were active throughout the interval.
 func (t *Timeline) During(from, to time.Duration) *Reach {
 	var faults []harness.Fault
-	name, strange := "", false
+	name, uncertain := "", false
 	for _, v := range t.Windows {
 		if !v.costsRequests() || v.From > from || to > v.HeldTill {
 			continue
@@ -77,7 +75,7 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 				return slices.Contains(again, n)
 			})
 			name += fmt.Sprint(again)
-			strange = true
+			uncertain = true
 		}
 		faults = append(faults, f)
 	}
@@ -86,16 +84,16 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 	}
 	if t.Reaches[name] == nil {
 		t.Reaches[name] = ReachUnder(t.Nodes, faults)
-		t.Reaches[name].Uncertain = t.Reaches[name].Uncertain || strange
+		t.Reaches[name].Uncertain = t.Reaches[name].Uncertain || uncertain
 	}
 	return t.Reaches[name]
 }
 
-// restarts are the kinds of faults that may start a node anew.
+// restarts are the kinds of faults that may restart a node.
 var restarts = []string{"kill", "power", "disk", "membership"}
 
-// restarted lists the nodes of a pause that another fault may have started anew by some time: the
-// process that runs there since is not the one that was frozen.
+// restarted returns the nodes of a pause that another fault may have restarted before until. The
+// new process on such a node is not paused.
 func (t *Timeline) restarted(pause Window, until time.Duration) (out []harness.NodeID) {
 	if pause.Fault.Kind != "pause" {
 		return nil
@@ -110,7 +108,7 @@ func (t *Timeline) restarted(pause Window, until time.Duration) (out []harness.N
 	})
 }
 
-// InForce describes the faults that were in force at a time.
+// InForce describes the faults that were active at a time.
 func (t *Timeline) InForce(at time.Duration) (out []string) {
 	for _, v := range t.Windows {
 		if v.From <= at && at <= v.HeldTill {

@@ -10,9 +10,8 @@ import (
 	"cartwheel/harness"
 )
 
-// TestNothingIsOwedWhileThingsChange: an operation counts that began some time after the last
-// change and ended before the next one.
-func TestNothingIsOwedWhileThingsChange(t *testing.T) {
+// An interval is stable if it begins long enough after the last change and ends before the next.
+func TestStableExcludesTimeAroundChanges(t *testing.T) {
 	const s = time.Second
 	w := &Timeline{Windows: []Window{{Fault: harness.Fault{
 		Kind:  "pause",
@@ -39,9 +38,9 @@ func TestNothingIsOwedWhileThingsChange(t *testing.T) {
 	}
 }
 
-// A node that was killed while it was paused is started as another process, which nobody has
-// frozen: it may answer, and nobody knows since when.
-func TestAKillEndsAPause(t *testing.T) {
+// A node that is killed while paused restarts as a new, unpaused process. It may then respond,
+// from an unknown time on.
+func TestKillEndsPause(t *testing.T) {
 	const s = time.Second
 	nodes := []harness.NodeID{"n1", "n2", "n3"}
 	w := &Timeline{
@@ -58,21 +57,21 @@ func TestAKillEndsAPause(t *testing.T) {
 		},
 	}
 	for _, c := range []struct {
-		at      time.Duration
-		down    string
-		strange bool
+		at        time.Duration
+		down      string
+		uncertain bool
 	}{
 		{at: 12 * s, down: "[n1 n2]"},
-		{at: 15 * s, down: "[n1]", strange: true},
-		{at: 18 * s, down: "[n1 n2 n3]", strange: true},
-		{at: 25 * s, down: "[n1]", strange: true},
+		{at: 15 * s, down: "[n1]", uncertain: true},
+		{at: 18 * s, down: "[n1 n2 n3]", uncertain: true},
+		{at: 25 * s, down: "[n1]", uncertain: true},
 		{at: 40 * s, down: "[]"},
 	} {
 		r := w.During(c.at, c.at)
 		if got := fmt.Sprint(slices.Sorted(maps.Keys(r.down))); got != c.down ||
-			r.Uncertain != c.strange {
-			t.Errorf("at %v: down %s, strange %t; want %s, %t", c.at, got, r.Uncertain, c.down,
-				c.strange)
+			r.Uncertain != c.uncertain {
+			t.Errorf("at %v: down %s, uncertain %t; want %s, %t", c.at, got, r.Uncertain, c.down,
+				c.uncertain)
 		}
 	}
 }

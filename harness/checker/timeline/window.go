@@ -13,23 +13,24 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// Forever is the end of what never ended.
+// Forever is the end time of a fault that was never healed.
 const Forever = time.Duration(math.MaxInt64)
 
-// The two sides of a fault, as Op.Action of the nemesis's lines tells them.
+// The values of Op.Action in the nemesis's history lines.
 const (
 	Inject = "inject"
 	Heal   = "heal"
 )
 
-// A Window is the time in which a fault was in force.
+// A Window is the interval in which a fault was active.
 type Window struct {
 	Fault harness.Fault
 	Begun time.Duration // when the nemesis began to inject it
-	From  time.Duration // when all of it was in force
-	// until when all of it was in force: its heal began, or last saw it so
+	From  time.Duration // when it was fully active
+	// HeldTill is the last time at which the fault is known to have been fully active: when
+	// healing began, or a later probe that confirmed it.
 	HeldTill time.Duration
-	To       time.Duration // when it was undone
+	To       time.Duration // when it was healed
 }
 
 // Windows lists the faults that were injected, in order.
@@ -67,9 +68,9 @@ func Windows(h []harness.Op) []Window {
 	return out
 }
 
-// stillHeld returns when the heal of a fault last saw all of it in force, before it undid
-// anything, or 0 if it did not look or saw a part undone. On a busy machine the look takes
-// seconds.
+// stillHeld returns the time of the last probe that confirmed the fault before it was healed. It
+// returns 0 if there was no probe, or if one found the fault partly gone. On a busy machine,
+// probing takes seconds.
 func stillHeld(e harness.Evidence) (at time.Duration) {
 	for _, p := range e.Probes {
 		if p.When == "during" && p.Got != p.Want {
@@ -82,10 +83,10 @@ func stillHeld(e harness.Evidence) (at time.Duration) {
 	return min(at, e.Healed)
 }
 
-// Overlaps reports whether the fault was in force at some time of a stretch.
+// Overlaps reports whether the fault was active at any time in the interval.
 func (w Window) Overlaps(from, to time.Duration) bool { return w.From <= to && from <= w.To }
 
-// String says what the fault did, to whom and when.
+// String describes the fault, the affected nodes and links, and its times.
 func (w Window) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s (%s", w.Fault.ID, strings.TrimSpace(w.Fault.Kind+" "+w.Fault.Name))
@@ -102,8 +103,8 @@ func (w Window) String() string {
 	return b.String()
 }
 
-// Minority returns the smaller side of a fault that splits the nodes in two which do
-// not hear each other either way; none for any other fault.
+// Minority returns the smaller side of a fault that splits the cluster in two and blocks both
+// directions. It returns nil for any other fault.
 func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
 	if len(f.Nodes) == 0 || len(f.Links) == 0 {
 		return nil
@@ -131,8 +132,8 @@ func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
 	return rest
 }
 
-// InitialNodes lists the nodes that clients asked or that faults name, sorted: those that the
-// cluster began with.
+// InitialNodes returns the sorted nodes that clients contacted or that faults name. These are the
+// nodes that the cluster started with.
 func InitialNodes(h []harness.Op) []harness.NodeID {
 	bare := make([]harness.Op, len(h))
 	for i, op := range h {
@@ -165,10 +166,10 @@ func NodesOf(h []harness.Op) []harness.NodeID {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// costsRequests reports whether a fault may cost requests: nobody waits by the clocks that a
-// fault sets wrong.
+// costsRequests reports whether a fault can make requests fail. Clock skew cannot, because
+// timeouts do not use the wall clock.
 func (v Window) costsRequests() bool { return v.Fault.Kind != "clock" }
 
-// outlastsHeal reports whether a fault may have effects after it was undone: damaged bytes that no
-// node has found yet.
+// outlastsHeal reports whether a fault can have effects after it is healed, as corrupted bytes do
+// until a node finds them.
 func (v Window) outlastsHeal() bool { return v.Fault.Disk != nil && v.Fault.Disk.Damages() }
