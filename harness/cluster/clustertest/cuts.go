@@ -15,7 +15,7 @@ func testCuts(t step, c harness.Cluster, p harness.Partitioner) {
 	t.run("clients are cut off from nodes that hear each other", func(t step) {
 		testClients(t, c, p)
 	})
-	t.run("a fault cut again closes more", func(t step) {
+	t.run("a second cut for a fault adds links", func(t step) {
 		nodes := c.Nodes()
 		first, second := between(nodes[:1], nodes[1:2]), between(nodes[1:2], nodes[:1])
 		cut(t, p, "twice", first)
@@ -24,7 +24,7 @@ func testCuts(t step, c harness.Cluster, p harness.Partitioner) {
 		mend(t, p, "twice")
 		expectCut(t, c, p, "after the heal", nil)
 	})
-	t.run("probing some links tells of those", func(t step) {
+	t.run("probing some links reports only those", func(t step) {
 		some := AllLinks(c.Nodes())[:2]
 		got, err := p.Probe(t.Context(), some)
 		if want := map[harness.Link]bool{some[0]: true, some[1]: true}; err != nil ||
@@ -67,12 +67,12 @@ func testCuts(t step, c harness.Cluster, p harness.Partitioner) {
 	})
 }
 
-// testShapes cuts the cluster in every way that a nemesis does. Each cut must close its
-// links and no other, discard what the nodes send over them, and heal.
+// testShapes tries every shape of partition that a nemesis uses. Each must block exactly its
+// links, drop the nodes' packets on them, and heal.
 func testShapes(t step, c harness.Cluster, p harness.Partitioner) {
 	n := c.Nodes()
 	last := len(n) - 1
-	var ring []harness.Link // everyone hears only from the two neighbours
+	var ring []harness.Link // leaves each node connected only to its two neighbors
 	for _, l := range AllLinks(n) {
 		apart := (slices.Index(n, l.From) - slices.Index(n, l.To) + len(n)) % len(n)
 		if apart != 1 && apart != last {
@@ -95,9 +95,9 @@ func testShapes(t step, c harness.Cluster, p harness.Partitioner) {
 		t.run(shape.name, func(t step) {
 			cut(t, p, "f1", shape.links)
 			expectCut(t, c, p, "during the cut", shape.links)
-			// Nodes may stop sending to one that never answers, so not every link need have
-			// lost something; but none that is open may have.
-			await(t, "a packet of the nodes' own is discarded", func() bool {
+			// Nodes may stop sending to an unresponsive peer, so some blocked links may have no
+			// drops. Open links must have none.
+			await(t, "a packet of the nodes is dropped", func() bool {
 				return total(dropped(t, p, "f1", shape.links)) > 0
 			})
 			mend(t, p, "f1")
@@ -106,7 +106,8 @@ func testShapes(t step, c harness.Cluster, p harness.Partitioner) {
 	}
 }
 
-// testClients cuts links of clients: either way, one way, and two faults at once.
+// testClients blocks links between clients and nodes: in both directions, in one, and with two
+// overlapping faults.
 func testClients(t step, c harness.Cluster, p harness.Partitioner) {
 	n, clients := c.Nodes(), []harness.NodeID{harness.Clients}
 	all := append(AllLinks(n), both(clients, n)...)
@@ -129,7 +130,7 @@ func testOverlap(t step, c harness.Cluster, p harness.Partitioner) {
 	cut(t, p, "f1", []harness.Link{ab, ba})
 	cut(t, p, "f2", []harness.Link{ab, ca})
 	expectCut(t, c, p, "under both", []harness.Link{ab, ba, ca})
-	// Each fault must be able to show that it bit, also where the other bites as well.
+	// Each fault must count its own drops, even on a link that the other fault blocks too.
 	await(t, "both faults discard packets", func() bool {
 		return total(dropped(t, p, "f1", []harness.Link{ab, ba})) > 0 &&
 			total(dropped(t, p, "f2", []harness.Link{ab, ca})) > 0
@@ -165,7 +166,7 @@ func mend(t step, p harness.Partitioner, fault string) {
 	}
 }
 
-// dropped asks for a fault's counts, which must be for its links and no others.
+// dropped returns a fault's drop counts, and checks that they cover exactly its links.
 func dropped(t step, p harness.Partitioner, fault string,
 	links []harness.Link,
 ) map[harness.Link]uint64 {

@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 )
 
-// shapesOf has one shape for each name, mild enough that the nodes go on talking.
+// shapesOf has an example of each kind of shaping, mild enough that nodes keep communicating.
 var shapesOf = map[string]harness.Shape{
 	harness.ShapeDelay:     {Delay: 20 * time.Millisecond},
 	harness.ShapeJitter:    {Jitter: 20 * time.Millisecond},
@@ -20,7 +20,7 @@ var shapesOf = map[string]harness.Shape{
 	harness.ShapeNth:       {Nth: 3},
 }
 
-// shapings drives a cluster's links.
+// shapings wraps a Shaper with test helpers.
 type shapings struct {
 	step
 	harness.Shaper
@@ -40,7 +40,7 @@ func (s shapings) unshape(fault string) {
 	}
 }
 
-// shaped asks for a fault's counts, which must be for its links and no others.
+// shaped returns the total of a fault's counts, and checks that they cover exactly its links.
 func (s shapings) shaped(fault string, links []harness.Link) uint64 {
 	s.Helper()
 	got, err := s.Shaped(s.Context(), fault)
@@ -68,7 +68,7 @@ func testShaping(t step, c harness.Cluster, s harness.Shaper) {
 		if slices.ContainsFunc(how.Does(), func(d string) bool {
 			return !slices.Contains(s.Shapes(), d)
 		}) {
-			continue // it needs something that this cluster has not
+			continue // the example needs a kind of shaping that this cluster lacks
 		}
 		t.run(name, func(t step) {
 			s := shapings{t, s}
@@ -85,7 +85,7 @@ func testShaping(t step, c harness.Cluster, s harness.Shaper) {
 	}
 	how := shapesOf[s.Shapes()[0]]
 	t.run("overlapping", func(t step) { testShapingsTogether(shapings{t, s}, links, how) })
-	t.run("what cannot be is refused", func(t step) {
+	t.run("invalid shapings are refused", func(t step) {
 		testShapingsRefused(shapings{t, s}, links, how)
 	})
 	if p, ok := c.(harness.Partitioner); ok {
@@ -102,8 +102,8 @@ func testShapingsTogether(s shapings, links []harness.Link, how harness.Shape) {
 	})
 	s.unshape("f1")
 	before := s.shaped("f2", one)
-	await(s.step, "the other goes on", func() bool { return s.shaped("f2", one) > before })
-	s.shape("f2", links[1:2], how) // instead of before
+	await(s.step, "the other still acts", func() bool { return s.shaped("f2", one) > before })
+	s.shape("f2", links[1:2], how) // replaces f2's earlier shaping
 	s.shaped("f2", links[1:2])
 	s.unshape("f2")
 }
@@ -128,7 +128,7 @@ func testShapingsRefused(s shapings, links []harness.Link, how harness.Shape) {
 	}
 }
 
-// clockSlack is what a look at a clock may take.
+// clockSlack is the tolerance for the time that reading a node's clock takes.
 const clockSlack = 2 * time.Second
 
 func testClocks(t step, c harness.Cluster, k harness.ClockSkewer) {
@@ -151,7 +151,7 @@ func testClocks(t step, c harness.Cluster, k harness.ClockSkewer) {
 	skew(ids[0], harness.Skew{Offset: time.Hour})
 	off("ahead", ids[0], time.Hour)
 	off("beside one that is ahead", ids[1], 0)
-	skew(ids[0], harness.Skew{Offset: -time.Hour}) // instead of before
+	skew(ids[0], harness.Skew{Offset: -time.Hour}) // replaces the earlier skew
 	off("behind", ids[0], -time.Hour)
 	if killer, ok := c.(harness.Killer); ok {
 		if err := killer.Kill(ctx, ids[0]); err != nil {
@@ -198,7 +198,8 @@ var diskFaultsOf = map[string]harness.DiskFault{
 	harness.DiskTruncated:   {Truncated: 0.5},
 }
 
-// testDisks tells nothing of what a bad disk does: the suite's nodes need not use theirs.
+// testDisks tests only the disk fault API, not the faults' effects, because the nodes need not use
+// their disks.
 func testDisks(t step, c harness.Cluster, d harness.DiskFaulter) {
 	ctx, n := t.Context(), c.Nodes()[0]
 	undisturb := func() {
@@ -242,7 +243,7 @@ func testDisks(t step, c harness.Cluster, d harness.DiskFaulter) {
 			t.Errorf("%s: got no error, want one", what)
 		}
 	}
-	if k, ok := c.(harness.Killer); ok { // what has failed may have been given up
+	if k, ok := c.(harness.Killer); ok { // restart the node, which may have given up on its disk
 		if err := k.Kill(ctx, n); err != nil {
 			t.Fatalf("kill %s: %v", n, err)
 		}

@@ -6,7 +6,7 @@ import (
 	"cartwheel/harness"
 )
 
-// nodes does things to nodes and looks at one state of theirs.
+// nodes applies operations to nodes, and checks one boolean state of each.
 type nodes struct {
 	step
 	c    harness.Cluster
@@ -15,7 +15,7 @@ type nodes struct {
 	not  map[harness.NodeID]bool // the nodes that are not in the state
 }
 
-// check wants every node in the state but those that are known not to be.
+// check verifies that exactly the nodes outside n.not are in the state.
 func (n nodes) check(when string) {
 	n.Helper()
 	for _, id := range n.c.Nodes() {
@@ -84,7 +84,7 @@ func testKills(t step, c harness.Cluster, k harness.Killer) {
 	}
 }
 
-// testKillsOfPaused: a frozen process can be killed, and there its pause ends.
+// testKillsOfPaused checks that a paused process can be killed, and that the kill ends the pause.
 func testKillsOfPaused(t step, c harness.Cluster, k harness.Killer, p harness.Pauser) {
 	id := c.Nodes()[1]
 	n := nodes{step: t, c: c, what: "alive", look: k.Alive, not: map[harness.NodeID]bool{}}
@@ -97,7 +97,7 @@ func testKillsOfPaused(t step, c harness.Cluster, k harness.Killer, p harness.Pa
 	n.do("pause", p.Pause, id)
 	n.check("while one is paused")
 	if err := k.Terminate(t.Context(), id); err == nil {
-		t.Errorf("a paused node was asked to end without an error: it cannot have heard")
+		t.Errorf("terminating a paused node gave no error")
 	}
 	paused("after it was asked to end", true)
 	n.do("kill", k.Kill, id)
@@ -115,7 +115,7 @@ func testKillsOfPaused(t step, c harness.Cluster, k harness.Killer, p harness.Pa
 	paused("after its restart", false)
 }
 
-// testKillsOfCutOff: the rules of a network outlive the processes in it.
+// testKillsOfCutOff checks that a partition persists when its nodes are killed and restarted.
 func testKillsOfCutOff(t step, c harness.Cluster, k harness.Killer, p harness.Partitioner) {
 	ids := c.Nodes()
 	links := between(ids[:1], ids[1:])

@@ -6,7 +6,7 @@ import (
 	"cartwheel/harness"
 )
 
-// spare is a name that no cluster of the suite begins with.
+// spare is a node name that no cluster under test has initially.
 const spare = harness.NodeID("n99")
 
 func testMachines(t step, c harness.Cluster, r harness.Resizer) {
@@ -32,7 +32,7 @@ func testMachines(t step, c harness.Cluster, r harness.Resizer) {
 	if err := r.Add(ctx, first[0]); err == nil {
 		t.Errorf("a machine was added under the name of another")
 	}
-	for range 2 { // a name may come again once its machine is gone
+	for range 2 { // a name can be reused after its machine is removed
 		if err := r.Add(ctx, spare); err != nil {
 			t.Fatalf("add a machine: %v", err)
 		}
@@ -60,7 +60,7 @@ func testMachines(t step, c harness.Cluster, r harness.Resizer) {
 	testWipes(t, c, r, alive)
 }
 
-// testWipes empties the disk of a node; only of a dead one.
+// testWipes checks that a node's disk can be wiped, but only while the node is dead.
 func testWipes(t step, c harness.Cluster, r harness.Resizer, alive func(string, harness.NodeID,
 	bool),
 ) {

@@ -12,12 +12,12 @@ import (
 	"cartwheel/harness"
 )
 
-// Patience is how long the suite waits for something that must happen.
+// Patience is how long the suite waits for an expected condition.
 const Patience = 30 * time.Second
 
-// Run tests a backend. Fresh returns a cluster of at least four nodes that is not started;
-// it is called once. The suite starts and stops it. It uses no subtests, so that it can run
-// inside a synctest bubble; what fails is named in the message.
+// Run tests a backend. It calls fresh once, which must return a stopped cluster of at least four
+// nodes; the suite starts and stops it. Run uses no subtests, so that it works inside a synctest
+// bubble. Failure messages name the step instead.
 func Run(tb testing.TB, fresh func() harness.Cluster) {
 	t, c := step{TB: tb}, fresh()
 	ctx := t.Context()
@@ -78,19 +78,19 @@ func (s step) run(name string, f func(step)) {
 	f(step{TB: s.TB, name: name})
 }
 
-// Errorf names the step.
+// Errorf reports a failure, prefixed with the step's name.
 func (s step) Errorf(format string, args ...any) {
 	s.Helper()
 	s.TB.Errorf("%s: %s", s.name, fmt.Sprintf(format, args...))
 }
 
-// Fatalf names the step and ends the whole suite.
+// Fatalf is like Errorf, but ends the whole suite.
 func (s step) Fatalf(format string, args ...any) {
 	s.Helper()
 	s.TB.Fatalf("%s: %s", s.name, fmt.Sprintf(format, args...))
 }
 
-// testStop stops the cluster, twice, with a context that has ended.
+// testStop stops the cluster twice, with a canceled context.
 func testStop(t step, c harness.Cluster) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -111,7 +111,7 @@ func AllLinks(nodes []harness.NodeID) []harness.Link {
 	return between(nodes, nodes)
 }
 
-// between lists the links from any of some nodes to any of others.
+// between returns all links from a node in from to a node in to.
 func between(from, to []harness.NodeID) (links []harness.Link) {
 	for _, f := range from {
 		for _, t := range to {
@@ -123,7 +123,7 @@ func between(from, to []harness.NodeID) (links []harness.Link) {
 	return links
 }
 
-// both lists the links between two groups, either way.
+// both returns the links between two groups, in both directions.
 func both(a, b []harness.NodeID) []harness.Link {
 	return append(between(a, b), between(b, a)...)
 }
@@ -175,7 +175,7 @@ func testPauses(t step, c harness.Cluster, p harness.Pauser) {
 	want[nodes[1]] = true
 	check("after pausing a second")
 	if cutter, ok := c.(harness.Partitioner); ok {
-		// A frozen node's network is up: faults of both kinds may overlap.
+		// A paused node's network stays up, so a pause and a partition can overlap.
 		links := between(nodes[1:2], nodes[:1])
 		if err := cutter.Cut(ctx, "frozen", links); err != nil {
 			t.Fatalf("cut a link of paused nodes: %v", err)
@@ -210,14 +210,14 @@ func testLogs(t step, c harness.Cluster, l harness.LogFetcher) {
 	}
 }
 
-// expectCut probes every link of the cluster: those given must be closed and all
-// others open.
+// expectCut probes every link of the cluster. The links in cut must be blocked, and all others
+// open.
 func expectCut(t step, c harness.Cluster, p harness.Partitioner, when string, cut []harness.Link) {
 	t.Helper()
 	expectCutOf(t, AllLinks(c.Nodes()), p, when, cut)
 }
 
-// expectCutOf is expectCut for a choice of links.
+// expectCutOf is like expectCut, but probes only the links in all.
 func expectCutOf(t step, all []harness.Link, p harness.Partitioner, when string,
 	cut []harness.Link,
 ) {
@@ -225,7 +225,7 @@ func expectCutOf(t step, all []harness.Link, p harness.Partitioner, when string,
 	expectCutBut(t, "", all, p, when, cut)
 }
 
-// expectCutBut is expectCutOf, but links of a dead node may be left out.
+// expectCutBut is like expectCutOf, but lets the probe omit the links of a dead node.
 func expectCutBut(t step, dead harness.NodeID, all []harness.Link, p harness.Partitioner,
 	when string, cut []harness.Link,
 ) {
@@ -258,7 +258,7 @@ func expectCutBut(t step, dead harness.NodeID, all []harness.Link, p harness.Par
 	}
 }
 
-// await waits until something has happened.
+// await polls a condition, and fails the test if it does not hold within Patience.
 func await(t step, what string, happened func() bool) {
 	t.Helper()
 	for left := Patience; left > 0; left -= 50 * time.Millisecond {

@@ -17,8 +17,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A fake keeps the whole contract in memory, save for the bug that it is given. Every
-// look at a fault's counts finds that another packet was discarded on each of its links.
+// A fake is an in-memory cluster that is correct except for one given bug. Each query of a fault's
+// counts increments them, to simulate traffic.
 type fake struct {
 	bug string
 
@@ -40,7 +40,7 @@ type skewed struct {
 	since time.Time
 }
 
-// bugs are ways to be wrong, each with the words by which the suite must complain.
+// bugs maps each seeded bug to text that the suite's failure message must contain.
 var bugs = map[string]string{
 	"a cut works both ways":            "is open: got false",
 	"a cut does nothing":               "is open: got true",
@@ -70,7 +70,7 @@ var bugs = map[string]string{
 	"a restart heals cuts":             "after the sender's restart",
 	"the new process is mute":          "did not happen within",
 	"the dead can be paused":           "a dead node was paused",
-	"the paused hear":                  "cannot have heard",
+	"paused nodes can be terminated":   "terminating a paused node",
 	"a pause outlives a kill":          "after its kill",
 	"a resumption wakes the dead":      "after the resumption of a dead node",
 	"unknown nodes can be killed":      "an unknown node was killed",
@@ -304,7 +304,7 @@ func (f *fake) Terminate(ctx context.Context, n harness.NodeID) error {
 	switch {
 	case f.bug == "terminating does nothing":
 		return f.check(ctx, nil)
-	case f.paused[n] && f.bug != "the paused hear":
+	case f.paused[n] && f.bug != "paused nodes can be terminated":
 		return errors.New("is paused")
 	}
 	return f.Kill(ctx, n)
@@ -464,7 +464,7 @@ func TestSuitePassesAClusterWithoutBugs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { Run(t, func() harness.Cluster { return newFake("") }) })
 }
 
-// A recorder takes the suite's complaints instead of failing the test.
+// A recorder collects the suite's failures instead of failing the test.
 type recorder struct {
 	testing.TB
 	complaints []string
@@ -479,7 +479,7 @@ func (r *recorder) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-func TestSuiteCatches(t *testing.T) {
+func TestSuiteCatchesSeededBugs(t *testing.T) {
 	for bug, words := range bugs {
 		t.Run(bug, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

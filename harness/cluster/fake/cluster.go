@@ -11,38 +11,38 @@ import (
 	"cartwheel/harness"
 )
 
-// Defects are switches that break a part of the contract. They may be changed at any
-// time through [Cluster.Break].
+// Defects are switches that make the cluster violate its contract. [Cluster.Break] can change them
+// at any time.
 type Defects struct {
 	Start         error // Start returns it
-	Cut           error // Cut does half of its work and returns it
-	CutIdle       bool  // Cut says yes and does nothing
+	Cut           error // Cut blocks half of the links and returns it
+	CutIdle       bool  // Cut succeeds without any effect
 	CutLeaks      bool  // the first link of every cut stays open
 	CutTooMuch    bool  // Cut blocks every link of the cluster
-	CutUncounted  bool  // Dropped knows of nothing
-	Mend          int   // so many calls of Mend fail first
-	MendIdle      bool  // Mend says yes and does nothing
-	PauseIdle     bool  // Pause says yes and does nothing
+	CutUncounted  bool  // Dropped returns no counts
+	Mend          int   // this many calls of Mend fail first
+	MendIdle      bool  // Mend succeeds without any effect
+	PauseIdle     bool  // Pause succeeds without any effect
 	PauseAll      bool  // Pause pauses every node
-	ResumeIdle    bool  // Resume says yes and does nothing
-	KillIdle      bool  // Kill and Terminate say yes and do nothing
+	ResumeIdle    bool  // Resume succeeds without any effect
+	KillIdle      bool  // Kill and Terminate succeed without any effect
 	KillAll       bool  // Kill and Terminate end every node
-	RestartIdle   bool  // Restart says yes and does nothing
-	Restart       int   // so many calls of Restart fail first
-	ShapeIdle     bool  // Shape says yes and does nothing
-	ShapeLeaks    bool  // the first link that is to be shaped is not
-	UnshapeIdle   bool  // Unshape says yes and does nothing
-	SkewIdle      bool  // Skew says yes and does nothing
-	Offset        int   // so many calls of Offset fail first
-	UndisturbIdle bool  // Undisturb says yes and does nothing
+	RestartIdle   bool  // Restart succeeds without any effect
+	Restart       int   // this many calls of Restart fail first
+	ShapeIdle     bool  // Shape succeeds without any effect
+	ShapeLeaks    bool  // Shape skips the first link
+	UnshapeIdle   bool  // Unshape succeeds without any effect
+	SkewIdle      bool  // Skew succeeds without any effect
+	Offset        int   // this many calls of Offset fail first
+	UndisturbIdle bool  // Undisturb succeeds without any effect
 	Probe         error // Probe returns it
-	Homeless      bool  // dead nodes have no network: Probe leaves out their links, as it may
+	Homeless      bool  // Probe omits the links of dead nodes, which is allowed
 }
 
 // ErrStopped is returned by methods that need running nodes.
 var ErrStopped = errors.New("fake: cluster is not running")
 
-// Cluster is the fake. It is safe for concurrent use.
+// Cluster is the fake cluster. It is safe for concurrent use.
 type Cluster struct {
 	nodes []harness.NodeID
 
@@ -50,17 +50,17 @@ type Cluster struct {
 	defects Defects
 	running bool
 	starts  int
-	cuts    map[string]map[harness.Link]*uint64 // by fault, with dropped packets
+	cuts    map[string]map[harness.Link]*uint64 // dropped packets, by fault and link
 	paused  map[harness.NodeID]bool
 	dead    map[harness.NodeID]bool
 	spares  []harness.NodeID
 	wiped   map[harness.NodeID]bool
-	kept    map[harness.NodeID]bool // images of disks
-	rewound []harness.NodeID        // nodes that were given theirs
+	kept    map[harness.NodeID]bool // nodes that have a disk snapshot
+	rewound []harness.NodeID        // nodes whose snapshot was restored
 	disturbed
 }
 
-// New makes a cluster of n nodes, n1 and so on, not started.
+// New returns a stopped cluster of n nodes, named n1, n2 and so on.
 func New(n int) *Cluster {
 	c := &Cluster{
 		cuts:   make(map[string]map[harness.Link]*uint64),
@@ -90,10 +90,10 @@ func (c *Cluster) World() string { return "fake" }
 // Nodes lists n1, n2 and so on.
 func (c *Cluster) Nodes() []harness.NodeID { return slices.Clone(c.nodes) }
 
-// Address makes one up.
+// Address returns a dummy address.
 func (c *Cluster) Address(n harness.NodeID) string { return string(n) + ":1" }
 
-// Start makes the nodes run.
+// Start marks the cluster as running.
 func (c *Cluster) Start(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,7 +108,7 @@ func (c *Cluster) Start(context.Context) error {
 	return nil
 }
 
-// Stop ends the nodes, also when its context has ended.
+// Stop marks the cluster as stopped, even if its context is done.
 func (c *Cluster) Stop(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,15 +116,15 @@ func (c *Cluster) Stop(context.Context) error {
 	return nil
 }
 
-// Running reports whether nodes run, and how often they were started.
+// Running reports whether the cluster is running, and how often it was started.
 func (c *Cluster) Running() (running bool, starts int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.running, c.starts
 }
 
-// Healthy reports that no link is cut or shaped, no node paused or dead, no clock
-// wrong, no disk bad and no machine added.
+// Healthy reports whether all faults are healed: no link is blocked or shaped, no node is paused
+// or dead, no clock is skewed, no disk is faulty, and no added machine remains.
 func (c *Cluster) Healthy() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -136,7 +136,7 @@ func (c *Cluster) Healthy() bool {
 	return len(c.cuts) == 0 && len(c.dead) == 0 && len(c.spares) == 0 && c.well()
 }
 
-// Send reports whether a packet arrives; one that a cut discards is counted.
+// Send simulates a packet, and reports whether it arrives. The faults on its link count it.
 func (c *Cluster) Send(from, to harness.NodeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,7 +150,7 @@ func (c *Cluster) Send(from, to harness.NodeID) bool {
 	}
 	for _, dropped := range c.blocking(harness.Link{From: from, To: to}) {
 		*dropped++
-		return false // the first rule takes it
+		return false // only the first matching rule counts it
 	}
 	return true
 }
@@ -210,7 +210,7 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 	return c.defects.Cut
 }
 
-// linked refuses links that do not exist. Machines that were added have links as the others do.
+// linked returns an error if a link does not exist. Added machines have links too.
 func (c *Cluster) linked(links []harness.Link) error {
 	for _, l := range links {
 		if l.From == l.To || !c.known(l.From) && l.From != harness.Clients || !c.known(l.To) &&

@@ -12,9 +12,8 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// The suite wants nodes that talk to each other and write to their disks, which those of
-// the fake do not do by themselves.
-func TestTheClusterKeepsTheContract(t *testing.T) {
+// The conformance suite needs network traffic and disk writes, so the test generates them.
+func TestClusterConformance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := fake.New(5)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -29,7 +28,7 @@ func TestTheClusterKeepsTheContract(t *testing.T) {
 				for _, n := range c.Nodes() {
 					c.Use(n)
 				}
-				time.Sleep(100 * time.Millisecond) // of the bubble
+				time.Sleep(100 * time.Millisecond) // virtual time
 			}
 		})
 		clustertest.Run(t, func() harness.Cluster { return c })

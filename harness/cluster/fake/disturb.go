@@ -11,11 +11,11 @@ import (
 	"cartwheel/harness"
 )
 
-// A disturbed cluster's state besides cuts, pauses and kills.
+// disturbed holds the active link, clock and disk faults.
 type disturbed struct {
-	shaped map[string]map[harness.Link]uint64 // by fault, with packets hit
+	shaped map[string]map[harness.Link]uint64 // affected packets, by fault and link
 	skews  map[harness.NodeID]skew
-	disks  map[harness.NodeID]*uint64 // bad ones, with operations hit
+	disks  map[harness.NodeID]*uint64 // affected operations of each faulty disk
 }
 
 type skew struct {
@@ -35,7 +35,7 @@ func (d disturbed) well() bool {
 	return len(d.shaped) == 0 && len(d.skews) == 0 && len(d.disks) == 0
 }
 
-// Use lets a node write to its disk once, which a bad one counts.
+// Use simulates one write to a node's disk. An active disk fault counts it.
 func (c *Cluster) Use(n harness.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -44,7 +44,7 @@ func (c *Cluster) Use(n harness.NodeID) {
 	}
 }
 
-// Shapes implements [harness.Shaper]: it can make packets late or lose them.
+// Shapes implements [harness.Shaper]. The fake supports delay and loss.
 func (c *Cluster) Shapes() []string { return []string{harness.ShapeDelay, harness.ShapeLoss} }
 
 // Shape implements [harness.Shaper].

@@ -55,7 +55,7 @@ func (c *Cluster) Wipe(_ context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// wipedSince reports whether a node's disk was emptied since the last such question.
+// wipedSince reports whether a node's disk was wiped since the last call.
 func (c *Cluster) wipedSince(n harness.NodeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +83,7 @@ func (c *Cluster) Rewind(_ context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// Rewound lists the nodes that were given an old disk.
+// Rewound lists the nodes whose disk snapshot was restored.
 func (c *Cluster) Rewound() []harness.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,19 +11,19 @@ import (
 	"cartwheel/harness"
 )
 
-// A Store is a target whose members can change, for a [Cluster]: it keeps no data. Its
-// fields are the ways in which a real one can fail; they may be set before it is used.
+// A Store is a fake target for a [Cluster]. It supports membership changes, but stores no data.
+// Its exported fields simulate ways in which a real store can fail; set them before use.
 type Store struct {
-	Idle    bool             // it takes changes on and makes none
-	Deaf    []harness.NodeID // they never hear of a change
-	Endless bool             // data is moved for ever
-	Refuse  int              // so many changes are refused first
-	Moves   time.Duration    // how long data is moved after a change
+	Idle    bool             // it accepts changes, but never applies them
+	Deaf    []harness.NodeID // nodes that never learn of a change
+	Endless bool             // data transfers never finish
+	Refuse  int              // this many changes are rejected first
+	Moves   time.Duration    // how long the data transfer after a change takes
 
 	mu      sync.Mutex
-	members []harness.NodeID                    // sorted; nil: those that the cluster began with
-	before  map[harness.NodeID][]harness.NodeID // what the deaf still believe
-	// how often a machine's node was replaced by one on the same machine
+	members []harness.NodeID                    // sorted; nil means the cluster's initial nodes
+	before  map[harness.NodeID][]harness.NodeID // the stale views of the Deaf nodes
+	// For each machine, how often its node was replaced in place.
 	lives    map[harness.NodeID]int
 	replaced []harness.NodeID
 	changed  time.Time
@@ -32,16 +32,16 @@ type Store struct {
 // Name is "fake".
 func (s *Store) Name() string { return "fake" }
 
-// Open refuses: there is nothing to read or write.
+// Open always fails, because the store holds no data.
 func (s *Store) Open(context.Context, harness.Cluster, harness.NodeID) (harness.Client, error) {
 	return nil, errors.New("fake: the store keeps nothing")
 }
 
-// Ready is content with every node.
+// Ready reports every node as ready.
 func (s *Store) Ready(context.Context, harness.Cluster, harness.NodeID) error { return nil }
 
-// Join implements [harness.MemberChanger]. A node that was replaced does not get its place back
-// until it has lost its disk.
+// Join implements [harness.MemberChanger]. A node that was replaced can rejoin only after its disk
+// has been wiped.
 func (s *Store) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	if f, ok := c.(*Cluster); ok && s.former(n) {
 		if f.wipedSince(n) {
@@ -58,10 +58,10 @@ func (s *Store) Leave(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 	return s.change(ctx, c, n, "")
 }
 
-// Replace implements [harness.MemberChanger]. The node that is gone must be dead, or have lost its
-// disk since: that is what the change is for.
+// Replace implements [harness.MemberChanger]. The node to be replaced must be dead or have been
+// wiped, as in a real replacement.
 func (s *Store) Replace(ctx context.Context, c harness.Cluster, gone, by harness.NodeID) error {
-	keeps := false // its disk
+	keeps := false // the replaced node still has its disk
 	if f, ok := c.(*Cluster); ok && !f.wipedSince(gone) {
 		keeps = true
 		if alive, err := f.Alive(ctx, gone); err != nil || alive {

@@ -8,10 +8,10 @@ import (
 	"cartwheel/harness"
 )
 
-// World is where such nodes are, as runs tell it.
+// World is the name of this backend in the results of runs.
 const World = "elsewhere"
 
-// A Cluster has nodes at addresses.
+// A Cluster is a fixed set of nodes with known addresses.
 type Cluster struct{ at map[harness.NodeID]string }
 
 // New returns a cluster of nodes at HOST:PORT.
@@ -20,14 +20,14 @@ func New(at map[harness.NodeID]string) *Cluster { return &Cluster{maps.Clone(at)
 // World returns "elsewhere".
 func (*Cluster) World() string { return World }
 
-// Nodes are in the order of their names.
+// Nodes returns the nodes, sorted by name.
 func (c *Cluster) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(c.at)) }
 
-// Address is the node's.
+// Address returns the node's HOST:PORT.
 func (c *Cluster) Address(n harness.NodeID) string { return c.at[n] }
 
-// Start does nothing: the nodes run.
+// Start does nothing, because the nodes are already running.
 func (*Cluster) Start(context.Context) error { return nil }
 
-// Stop does nothing: the nodes run on.
+// Stop does nothing, and leaves the nodes running.
 func (*Cluster) Stop(context.Context) error { return nil }

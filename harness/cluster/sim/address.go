@@ -8,14 +8,14 @@ import (
 	"cartwheel/harness"
 )
 
-// nowhere is the name of no machine. Calls to an address that nobody has go there.
+// nowhere is a node ID that does not exist. Calls to an abandoned address go there.
 const nowhere harness.NodeID = "nowhere"
 
-// moves count the changes of a machine's address. Each gives it the next port.
+// moves counts the changes of a machine's address. Each change uses the next port.
 type moves struct{ begun, finished int }
 
-// AddAddress gives a machine a second address at which nodes reach it, unless it has two already.
-// It returns the newer one.
+// AddAddress gives a machine a second address at which other nodes can reach it, unless it already
+// has two. It returns the newer address.
 func (c *Cluster) AddAddress(n harness.NodeID) string {
 	c.mu.Lock()
 	if v := c.nodes[n]; v != nil {
@@ -25,7 +25,7 @@ func (c *Cluster) AddAddress(n harness.NodeID) string {
 	return c.newestAddress(n)
 }
 
-// DropAddress takes the older of two addresses from a machine.
+// DropAddress removes the older of a machine's two addresses.
 func (c *Cluster) DropAddress(n harness.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -50,7 +50,7 @@ func (c *Cluster) newestAddress(n harness.NodeID) string {
 // resolve returns the machine at an address, or false if no machine has ever had that port.
 func (c *Cluster) resolve(address string) (harness.NodeID, bool) {
 	host, digits, _ := strings.Cut(address, ":")
-	port, _ := strconv.Atoi(digits) // 0 is no machine's
+	port, _ := strconv.Atoi(digits) // port 0 matches no machine
 	m := c.movesOf(harness.NodeID(host))
 	if port < Port+m.finished {
 		return nowhere, port >= Port

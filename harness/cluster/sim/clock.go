@@ -7,14 +7,14 @@ import (
 	"cartwheel/harness"
 )
 
-// A wallClock is a machine's, which faults set wrong. Its zero value is right.
+// A wallClock is a machine's clock, which faults can skew. The zero value is accurate.
 type wallClock struct {
-	mu    sync.Mutex // held for moments only
+	mu    sync.Mutex // never held while waiting
 	skew  harness.Skew
-	since time.Time // of the skew
+	since time.Time // when the skew began
 }
 
-// Now tells the time as the clock has it.
+// Now returns the current time, including the skew.
 func (c *wallClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -22,7 +22,7 @@ func (c *wallClock) Now() time.Time {
 	return now.Add(c.skew.At(now.Sub(c.since)))
 }
 
-// set makes the clock wrong from now on.
+// set applies a skew from now on.
 func (c *wallClock) set(s harness.Skew) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

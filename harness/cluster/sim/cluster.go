@@ -18,29 +18,30 @@ import (
 	"cartwheel/harness/cluster/sim/wire"
 )
 
-// ErrStopped is what a cluster answers that does not run.
+// ErrStopped is returned by operations on a cluster that is not running.
 var ErrStopped = errors.New("the cluster is not running")
 
-// A Cluster is a simulated one. It is safe for concurrent use. Used in a bubble, it
-// must have been made there.
+// A Cluster is a simulated cluster. It is safe for concurrent use. To use it in a synctest bubble,
+// create it in that bubble.
 type Cluster struct {
 	opts    Options
 	ids     []harness.NodeID
 	begin   time.Time
 	trace   *recorder // nil: nothing is recorded
-	calls   *calls    // with gRPC itself, what is recorded of it
-	secrets *secrets  // nil: connections are plain
+	calls   *calls    // records the calls if Options.GRPC is set
+	secrets *secrets  // nil: no TLS
 
-	// change is held while nodes start and stop, which takes time, so it is a channel.
+	// change is the lock for starting and stopping nodes. It is a channel because those take
+	// virtual time.
 	change chan struct{}
-	dying  sync.WaitGroup // lives that were killed and are not yet closed
+	dying  sync.WaitGroup // killed processes that are still being closed
 
-	mu    sync.Mutex                        // held for moments only
+	mu    sync.Mutex                        // never held while waiting
 	net   *wire.Net                         // nil: not running
-	conns map[harness.Link]*grpc.ClientConn // of clients, with real gRPC; the cluster closes them
+	conns map[harness.Link]*grpc.ClientConn // clients' gRPC connections, closed by Stop
 	nodes map[harness.NodeID]*machine
-	added []harness.NodeID // machines beside ids, in the order of their making
-	tally wire.Tally       // of networks that were stopped
+	added []harness.NodeID // machines added after Start, in order
+	tally wire.Tally       // accumulated over earlier runs of the network
 }
 
 var (
@@ -55,7 +56,7 @@ var (
 	_ harness.Resizer     = (*Cluster)(nil)
 )
 
-// New makes a cluster that is not started.
+// New returns a cluster that has not been started.
 func New(o Options) (*Cluster, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -68,7 +69,7 @@ func New(o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// World is "sim", or the name of the tier.
+// World returns the name of the backend: [World], [WorldGRPC] or [WorldTies].
 func (c *Cluster) World() string {
 	switch {
 	case c.opts.GRPC:
@@ -82,11 +83,11 @@ func (c *Cluster) World() string {
 // Nodes lists n1, n2 and so on.
 func (c *Cluster) Nodes() []harness.NodeID { return slices.Clone(c.ids) }
 
-// Address names the node; only [Cluster.Conn] reaches it.
+// Address returns the node's simulated address. Use [Cluster.Conn] to connect to it.
 func (c *Cluster) Address(n harness.NodeID) string { return fmt.Sprintf("%s:%d", n, Port) }
 
-// Conn returns a client's connection to a node, which need not be up. Clients with
-// one number share their link to the node.
+// Conn returns a client's connection to a node, which need not be up. Calls with the same client
+// number share one link to the node.
 func (c *Cluster) Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, error) {
 	net, _, err := c.find(n)
 	if err != nil {
@@ -99,11 +100,12 @@ func (c *Cluster) Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, 
 	return net.Dial(from, n), nil
 }
 
-// clientName is what the network calls a client.
+// clientName returns a client's ID in the simulated network.
 func clientName(client int) harness.NodeID { return harness.NodeID("c" + strconv.Itoa(client)) }
 
-// partitionGroup returns the link end that an id belongs to: all clients form one group. Clients
-// with negative numbers are the harness's own, and no partition affects them.
+// partitionGroup returns [harness.Clients] for a client, so that partitions treat all clients as
+// one group, and "" otherwise. Clients with negative numbers belong to the harness, and no
+// partition affects them.
 func partitionGroup(id harness.NodeID) harness.NodeID {
 	if digits, client := strings.CutPrefix(string(id), "c"); client && !strings.HasPrefix(digits,
 		"-") {
@@ -112,7 +114,7 @@ func partitionGroup(id harness.NodeID) harness.NodeID {
 	return ""
 }
 
-// Start makes a network, empty disks and a first life on each.
+// Start creates the network and empty disks, and starts every node.
 func (c *Cluster) Start(ctx context.Context) error {
 	defer c.lock()()
 	if err := ctx.Err(); err != nil {
@@ -148,8 +150,8 @@ func (c *Cluster) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends all nodes, joins their goroutines and forgets their disks. It takes as long
-// as the nodes do, whatever ctx says: what is left running would spoil the next run.
+// Stop stops all nodes, waits for their goroutines and discards their disks. It ignores its
+// context, because anything left running would interfere with the next run.
 func (c *Cluster) Stop(context.Context) error {
 	defer c.lock()()
 	return c.stop()
@@ -159,7 +161,7 @@ func (c *Cluster) stop() error {
 	c.mu.Lock()
 	net, nodes, conns := c.net, c.nodes, c.conns
 	ids := append(slices.Clone(c.ids), c.added...)
-	c.net, c.conns, c.added = nil, nil, nil // from here on nothing else gets through
+	c.net, c.conns, c.added = nil, nil, nil // later operations fail with ErrStopped
 	c.mu.Unlock()
 	if net == nil {
 		return nil
@@ -186,8 +188,8 @@ func (c *Cluster) stop() error {
 	return errors.Join(errs...)
 }
 
-// Tally sums up every packet since the cluster was made. Two runs that did the same
-// have the same.
+// Tally returns a count and a checksum of all packets since the cluster was created. Identical
+// runs have equal tallies.
 func (c *Cluster) Tally() wire.Tally {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -200,7 +202,8 @@ func (c *Cluster) Tally() wire.Tally {
 	return t
 }
 
-// Logs writes what a node has logged in all its lives, the oldest lines missing if it was much.
+// Logs writes a node's log, across restarts. The oldest lines are dropped beyond
+// Options.LogBytesMax.
 func (c *Cluster) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
 	c.mu.Lock()
 	v := c.nodes[n]
@@ -214,7 +217,7 @@ func (c *Cluster) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
 	return nil
 }
 
-// lock serialises whatever starts and stops nodes.
+// lock serializes the operations that start and stop nodes.
 func (c *Cluster) lock() (unlock func()) {
 	c.change <- struct{}{}
 	return func() { <-c.change }

@@ -22,7 +22,7 @@ import (
 	"cartwheel/harness/cluster/sim/wire"
 )
 
-func TestTheClusterKeepsTheContract(t *testing.T) {
+func TestClusterConformance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clustertest.Run(t, func() harness.Cluster {
 			c, err := New(Options{Seed: 1, Open: openToy})
@@ -32,7 +32,7 @@ func TestTheClusterKeepsTheContract(t *testing.T) {
 	})
 }
 
-// inBubble runs a test on a started cluster of three toys.
+// inBubble runs a test on a started cluster of three toy nodes.
 func inBubble(t *testing.T, o Options, f func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -61,7 +61,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestAKilledNodeKeepsWhatItSynced(t *testing.T) {
+func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, c *Cluster) {
 		ctx := t.Context()
 		must(t, put(c, "n1", "safe", "1", true))
@@ -103,7 +103,7 @@ func TestAKillEndsAPause(t *testing.T) {
 	})
 }
 
-func TestFaultsOfDisksLinksAndClocksReachTheirNode(t *testing.T) {
+func TestDiskLinkAndClockFaultsTakeEffect(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, c *Cluster) {
 		ctx := t.Context()
 		must(t, c.Disturb(ctx, "n1", harness.DiskFault{WriteErrors: 1}))
@@ -123,7 +123,7 @@ func TestFaultsOfDisksLinksAndClocksReachTheirNode(t *testing.T) {
 		early := time.Now().Add(-time.Hour).Format("2006-01-02T15")
 		if n := strings.Count(log.String(), "msg=opened"); n != 2 || !strings.Contains(log.String(),
 			early) {
-			t.Errorf("got %d lives, want 2, the second an hour behind:\n%s", n, &log)
+			t.Errorf("got %d starts, want 2, the second an hour behind:\n%s", n, &log)
 		}
 
 		links := []harness.Link{{From: "n2", To: "n3"}}
@@ -136,10 +136,10 @@ func TestFaultsOfDisksLinksAndClocksReachTheirNode(t *testing.T) {
 	})
 }
 
-func TestWhatDoesNotRunRefuses(t *testing.T) {
+func TestStoppedClusterRejectsOperations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if _, err := New(Options{Nodes: -1}); err == nil {
-			t.Error("a cluster of nothing was made")
+			t.Error("New accepted invalid options")
 		}
 		c, err := New(Options{Open: openToy})
 		must(t, err)
@@ -159,7 +159,7 @@ func TestWhatDoesNotRunRefuses(t *testing.T) {
 	})
 }
 
-func TestAFailedStartLeavesNothingBehind(t *testing.T) {
+func TestFailedStartLeaksNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := New(Options{Open: func(s Seams) (Process, error) {
 			if s.ID == "n3" {
@@ -195,8 +195,9 @@ func TestLogsKeepTheNewestLines(t *testing.T) {
 	})
 }
 
-// liveThrough is a run under all faults; what it returns must depend on the seed alone.
-func liveThrough(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
+// runUnderFaults runs clients during a partition, a kill and a pause. Its results must depend only
+// on the seed.
+func runUnderFaults(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
 	inBubble(t, Options{Seed: seed, Nodes: 5}, func(t *testing.T, c *Cluster) {
 		ctx, begin := t.Context(), time.Now()
 		both := []harness.Link{
@@ -239,11 +240,11 @@ func liveThrough(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
 	return seen, tally
 }
 
-func TestOneSeedIsOneLife(t *testing.T) {
+func TestSameSeedGivesSameRun(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	sums := map[uint64]bool{}
 	for seed := range uint64(2) {
-		seen, tally := liveThrough(t, seed)
+		seen, tally := runUnderFaults(t, seed)
 		if !strings.Contains(seen, "Unavailable") || !strings.Contains(seen, "DeadlineExceeded") ||
 			tally.Packets < 1000 {
 			t.Errorf("seed %d: too little happened in %d packets", seed, tally.Packets)
@@ -251,12 +252,12 @@ func TestOneSeedIsOneLife(t *testing.T) {
 		sums[tally.Sum] = true
 		for _, procs := range []int{1, 8} {
 			runtime.GOMAXPROCS(procs)
-			if again, sum := liveThrough(t, seed); again != seen || sum != tally {
+			if again, sum := runUnderFaults(t, seed); again != seen || sum != tally {
 				t.Errorf("seed %d at GOMAXPROCS %d: %+v, then %+v", seed, procs, tally, sum)
 			}
 		}
 	}
 	if len(sums) != 2 {
-		t.Errorf("2 seeds lived %d lives", len(sums))
+		t.Errorf("2 seeds gave %d distinct runs", len(sums))
 	}
 }

@@ -14,12 +14,12 @@ import (
 	"cartwheel/store/version"
 )
 
-// tracedValueBytesMax is how long a value may be to be part of a trace. Of a longer one the
-// write's name remains, by which the history has it.
+// tracedValueBytesMax is the longest value that a trace includes. Longer values are omitted; look
+// them up in the history by write ID.
 const tracedValueBytesMax = 200
 
-// readRequest reads what a request says. What cannot be read is left out: a trace is
-// for people.
+// readRequest decodes a request into a trace line. It ignores decoding errors, since traces are
+// only for debugging.
 func readRequest(m wire.Message) trace.Line {
 	l := trace.Line{Method: path.Base(m.Method)}
 	read := func(p proto.Message) bool { return proto.Unmarshal(m.Body, p) == nil }
@@ -79,7 +79,7 @@ func deleteLine(l *trace.Line, r *storepb.DeleteRequest) {
 	l.Versions = []harness.Sibling{sibling(nil, true, r.GetWriteId())}
 }
 
-// readReply reads what an answer says to a request.
+// readReply decodes the reply to a request into a trace line.
 func readReply(m wire.Message, request trace.Line) trace.Line {
 	l := trace.Line{Method: request.Method, What: request.What, Key: request.Key, For: request.For}
 	if m.Status.Code() != codes.OK {

@@ -12,11 +12,12 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// Shapes lists all there are. A message stands for a packet: one that is lost or has a flipped bit
-// is sent again, and of two copies the first to arrive counts.
+// Shapes returns all kinds of link shaping, since the simulation supports every one. Each message
+// is treated as one TCP packet: a lost or corrupted one is retransmitted, and a duplicate is
+// dropped.
 func (c *Cluster) Shapes() []string { return harness.ShapeNames() }
 
-// Shape disturbs links between nodes.
+// Shape degrades links between nodes, for example by delay or loss.
 func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 	s harness.Shape,
 ) error {
@@ -36,7 +37,7 @@ func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 	return nil
 }
 
-// Unshape undoes one fault's shaping.
+// Unshape removes the shaping of one fault.
 func (c *Cluster) Unshape(ctx context.Context, fault string) error {
 	net, err := c.between(ctx, nil)
 	if err != nil {
@@ -47,7 +48,7 @@ func (c *Cluster) Unshape(ctx context.Context, fault string) error {
 	return nil
 }
 
-// Shaped counts what a fault has changed or held up, every repetition of a packet again.
+// Shaped counts the packets that a fault has affected, including retransmissions.
 func (c *Cluster) Shaped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
 	net, err := c.between(ctx, nil)
 	if err != nil {
@@ -60,7 +61,7 @@ func (c *Cluster) Shaped(ctx context.Context, fault string) (map[harness.Link]ui
 	return counts, nil
 }
 
-// Skew sets the node's wall clock wrong. Its timers are not touched.
+// Skew skews the node's wall clock. It does not affect the node's timers.
 func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
 	return c.on(ctx, "skew the clock of", n, func(_ *wire.Net, v *machine) error {
 		if s != (harness.Skew{}) {
@@ -74,7 +75,7 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 	})
 }
 
-// Offset asks the clock that the node reads.
+// Offset returns how far the node's wall clock is ahead of the true time.
 func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (ahead time.Duration, err error) {
 	err = c.on(ctx, "look at the clock of", n, func(_ *wire.Net, v *machine) error {
 		ahead = time.Until(v.clock.Now())
@@ -83,7 +84,7 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (ahead time.Dura
 	return ahead, err
 }
 
-// DiskFaults lists all there are.
+// DiskFaults returns all kinds of disk faults, since the simulation supports every one.
 func (c *Cluster) DiskFaults() []string { return harness.DiskFaultNames() }
 
 // Disturb makes the node's disk slow or failing.
@@ -104,7 +105,7 @@ func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskF
 	})
 }
 
-// Undisturb makes the node's disk well again.
+// Undisturb heals the node's disk.
 func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "heal the disk of", n, func(_ *wire.Net, v *machine) error {
 		if v.disk.Damaged() && v.alive() != nil {
@@ -118,7 +119,7 @@ func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Disturbed counts what the fault of the node's disk has hit.
+// Disturbed counts the disk operations that the node's current fault has affected.
 func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
 	err = c.on(ctx, "look at the disk of", n, func(_ *wire.Net, v *machine) error {
 		hit = v.disk.Disturbed()

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// Cut loses everything that nodes send over the links from now on.
+// Cut blocks the links: all packets on them are dropped from now on.
 func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
 	net, err := c.cuttable(ctx, links)
 	if err != nil {
@@ -23,7 +23,7 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 	return nil
 }
 
-// Mend undoes one fault's cuts.
+// Mend unblocks the links of one fault.
 func (c *Cluster) Mend(_ context.Context, fault string) error {
 	c.mu.Lock()
 	net := c.net
@@ -36,7 +36,7 @@ func (c *Cluster) Mend(_ context.Context, fault string) error {
 	return nil
 }
 
-// Dropped counts what a fault's cuts have lost, every repetition of a packet again.
+// Dropped counts the packets that a fault has dropped, including retransmissions.
 func (c *Cluster) Dropped(_ context.Context, fault string) (map[harness.Link]uint64, error) {
 	c.mu.Lock()
 	net := c.net
@@ -51,7 +51,7 @@ func (c *Cluster) Dropped(_ context.Context, fault string) (map[harness.Link]uin
 	return counts, nil
 }
 
-// Probe sends echoes over all the links at once.
+// Probe sends echo packets over the links concurrently, and reports which links are open.
 func (c *Cluster) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
 	net, err := c.cuttable(ctx, links)
 	if err != nil {
@@ -73,8 +73,7 @@ func (c *Cluster) Probe(ctx context.Context, links []harness.Link) (map[harness.
 	return got, nil
 }
 
-// cuttable returns the network if the links are links of a running cluster, or lead from or to
-// its clients.
+// cuttable is like between, but also accepts links from or to the clients.
 func (c *Cluster) cuttable(ctx context.Context, links []harness.Link) (*wire.Net, error) {
 	var inside []harness.Link
 	for _, l := range links {
@@ -91,7 +90,8 @@ func (c *Cluster) cuttable(ctx context.Context, links []harness.Link) (*wire.Net
 	return c.between(ctx, inside)
 }
 
-// between returns the network if the links are links of a running cluster.
+// between returns the network, or an error unless the cluster is running and every link connects
+// two of its nodes.
 func (c *Cluster) between(ctx context.Context, links []harness.Link) (*wire.Net, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -114,7 +114,8 @@ func (c *Cluster) between(ctx context.Context, links []harness.Link) (*wire.Net,
 	return c.net, nil
 }
 
-// Pause keeps back all messages of and to the node until Resume. A dead node is not paused.
+// Pause holds back all messages from and to the node until Resume. Pausing a dead node is an
+// error.
 func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "pause", n, func(net *wire.Net, v *machine) error {
 		if v.alive() == nil {
@@ -126,7 +127,7 @@ func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Resume lets a paused node go on.
+// Resume ends a pause, and releases the held messages.
 func (c *Cluster) Resume(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "resume", n, func(net *wire.Net, _ *machine) error {
 		net.Thaw(n)
@@ -144,8 +145,8 @@ func (c *Cluster) Paused(ctx context.Context, n harness.NodeID) (paused bool, er
 	return paused, err
 }
 
-// Kill cuts the node's power: its process is gone and with it whatever was not synced.
-// A pause ends with it. Killing a dead node is no error.
+// Kill simulates a power loss: the node's process ends, and its unsynced data is lost. It also
+// ends a pause. Killing a dead node is not an error.
 func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	return c.on(ctx, "kill", n, func(_ *wire.Net, v *machine) error {
@@ -154,8 +155,8 @@ func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Terminate ends the node's process in an orderly way and keeps its disk.
-// Terminating a dead node is no error, a paused one does not hear.
+// Terminate shuts the node down gracefully, without losing data. Terminating a dead node does
+// nothing; terminating a paused one is an error.
 func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	return c.on(ctx, "terminate", n, func(net *wire.Net, v *machine) error {
@@ -166,13 +167,14 @@ func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Restart begins a new life on what the disk has kept. Restarting a running node is no error.
+// Restart starts a new process on the node's existing disk. Restarting a running node does
+// nothing.
 func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	return c.on(ctx, "restart", n, func(_ *wire.Net, v *machine) error { return v.start(ctx) })
 }
 
-// Alive reports whether the node has a process.
+// Alive reports whether the node's process is running.
 func (c *Cluster) Alive(ctx context.Context, n harness.NodeID) (alive bool, err error) {
 	err = c.on(ctx, "look at", n, func(_ *wire.Net, v *machine) error {
 		alive = v.alive() != nil || v.renewing.Load()
@@ -181,7 +183,7 @@ func (c *Cluster) Alive(ctx context.Context, n harness.NodeID) (alive bool, err 
 	return alive, err
 }
 
-// on does something to a node of a running cluster.
+// on applies do to a node of a running cluster, and adds what and the node to any error.
 func (c *Cluster) on(ctx context.Context, what string, n harness.NodeID, do func(*wire.Net,
 	*machine) error,
 ) error {

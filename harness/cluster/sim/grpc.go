@@ -17,18 +17,18 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// A plug connects one life to the network.
+// A plug connects one process of a node to the network.
 type plug interface {
-	// peer is the life's connection to a node, always the same one; it need not be up, nor be
-	// there.
+	// peer returns the process's connection to a node, the same one on every call. The node need
+	// not be up, or even exist.
 	peer(to harness.NodeID) (grpc.ClientConnInterface, error)
-	// listen begins to serve what register registers.
+	// listen starts serving the services that register adds.
 	listen(register func(grpc.ServiceRegistrar)) error
-	// close kills the life's process, if it lives, and returns when its handlers have returned.
+	// close kills the process if it is running, and waits for its handlers to return.
 	close()
 }
 
-// plugOf is how the cluster's lives are connected.
+// plugOf returns the kind of plug that the cluster's options select.
 func (c *Cluster) plugOf(id harness.NodeID, p *wire.Proc) plug {
 	if c.opts.GRPC {
 		return &realGRPC{stagger: c.stagger(id), secrets: c.secrets, proc: p}
@@ -36,7 +36,7 @@ func (c *Cluster) plugOf(id harness.NodeID, p *wire.Proc) plug {
 	return seamPlug{p}
 }
 
-// A seamPlug carries calls at gRPC's own seams.
+// A seamPlug intercepts calls at gRPC's client and server interfaces, bypassing its transport.
 type seamPlug struct{ proc *wire.Proc }
 
 func (p seamPlug) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
@@ -50,8 +50,8 @@ func (p seamPlug) listen(register func(grpc.ServiceRegistrar)) error {
 
 func (p seamPlug) close() { p.proc.Close() }
 
-// realGRPC is what cartwheeld has: gRPC's server and the store's own connections with their
-// streams, over simulated sockets.
+// realGRPC runs the same stack as cartwheeld, over simulated sockets: gRPC's server, and the
+// store's connections with their call streams.
 type realGRPC struct {
 	stagger
 	secrets *secrets
@@ -59,9 +59,9 @@ type realGRPC struct {
 	server  *grpc.Server
 	serves  sync.WaitGroup
 
-	mu    sync.Mutex // held for moments only
+	mu    sync.Mutex // never held while waiting
 	conns map[harness.NodeID]streamed
-	over  bool // no more are made
+	over  bool // closed: no new connections are made
 }
 
 func (p *realGRPC) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
@@ -100,7 +100,7 @@ func (p *realGRPC) listen(register func(grpc.ServiceRegistrar)) error {
 	if err != nil {
 		return err
 	}
-	// it ends when the server is stopped or the process dies
+	// Serve returns when the server is stopped or the process dies.
 	p.serves.Go(func() { _ = p.server.Serve(l) })
 	return nil
 }
@@ -112,7 +112,7 @@ func (p *realGRPC) close() {
 	p.over = true
 	p.mu.Unlock()
 	for _, to := range slices.Sorted(maps.Keys(conns)) {
-		_ = conns[to].Close() // an error says that it was closed before
+		_ = conns[to].Close() // fails only if it is already closed
 	}
 	if p.server != nil {
 		p.server.Stop()
@@ -121,7 +121,7 @@ func (p *realGRPC) close() {
 	p.proc.Close()
 }
 
-// dialGRPC makes a connection as the store does, but over a simulated socket.
+// dialGRPC connects as the store does, but over a simulated socket.
 func dialGRPC(s stagger, keys *secrets, to harness.NodeID,
 	connect func(context.Context) (net.Conn, error),
 ) (*grpc.ClientConn, error) {
@@ -136,7 +136,7 @@ func dialGRPC(s stagger, keys *secrets, to harness.NodeID,
 		grpc.WithChainUnaryInterceptor(s.callTo(to)))...)
 }
 
-// clientConn returns a client's connection, always the same one.
+// clientConn returns a client's connection to a node, creating it on first use.
 func (c *Cluster) clientConn(n *wire.Net, l harness.Link) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -16,14 +16,14 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// onGRPC runs a test on a started cluster of three toys that talk through gRPC itself.
+// onGRPC runs a test on a started cluster of three toy nodes that use real gRPC.
 func onGRPC(t *testing.T, f func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	inBubble(t, Options{GRPC: true}, f)
 }
 
-// between2 returns n1's own connection to n2.
-func between2(t *testing.T, c *Cluster) *grpc.ClientConn {
+// connN1ToN2 returns n1's connection to n2.
+func connN1ToN2(t *testing.T, c *Cluster) *grpc.ClientConn {
 	t.Helper()
 	_, v, err := c.find("n1")
 	must(t, err)
@@ -53,9 +53,9 @@ func untilOK(t *testing.T, conn grpc.ClientConnInterface) time.Duration {
 	return 0
 }
 
-// The store's connections promise to be of use again within two seconds of a heal, however
-// long the link was cut and whatever the connection has come to.
-func TestAHealedLinkIsInUseWithinTwoSeconds(t *testing.T) {
+// The store's connections must work again within two seconds of a heal, regardless of how long the
+// partition lasted and what state the connection was in.
+func TestConnectionRecoversWithinTwoSecondsOfHeal(t *testing.T) {
 	there, back := harness.Link{From: "n1", To: "n2"}, harness.Link{From: "n2", To: "n1"}
 	for name, links := range map[string][]harness.Link{
 		"both ways": {there, back}, "there": {there},
@@ -67,7 +67,7 @@ func TestAHealedLinkIsInUseWithinTwoSeconds(t *testing.T) {
 		} {
 			t.Run(fmt.Sprint(name, " ", cut), func(t *testing.T) {
 				onGRPC(t, func(t *testing.T, c *Cluster) {
-					conn := between2(t, c)
+					conn := connN1ToN2(t, c)
 					must(t, ping(conn))
 					must(t, c.Cut(t.Context(), "f", links))
 					time.AfterFunc(cut, func() { _ = c.Mend(context.Background(), "f") })
@@ -86,11 +86,10 @@ func TestAHealedLinkIsInUseWithinTwoSeconds(t *testing.T) {
 	}
 }
 
-// A node that is frozen for longer than the keepalive waits is found out, also by calls
-// without a deadline of their own.
+// Keepalive must detect a paused node, and fail even calls that have no deadline.
 func TestKeepaliveEndsCallsToAFrozenNode(t *testing.T) {
 	onGRPC(t, func(t *testing.T, c *Cluster) {
-		conn := between2(t, c)
+		conn := connN1ToN2(t, c)
 		must(t, ping(conn))
 		must(t, c.Pause(t.Context(), "n2"))
 		begin := time.Now()
@@ -108,11 +107,11 @@ func TestKeepaliveEndsCallsToAFrozenNode(t *testing.T) {
 	})
 }
 
-func TestARestartedNodeIsFoundAgain(t *testing.T) {
+func TestConnectionRecoversAfterRestart(t *testing.T) {
 	onGRPC(t, func(t *testing.T, c *Cluster) {
 		must(t, put(c, "n2", "safe", "1", true))
 		must(t, put(c, "n2", "lost", "1", false))
-		conn := between2(t, c)
+		conn := connN1ToN2(t, c)
 		must(t, ping(conn))
 		must(t, c.Kill(t.Context(), "n2"))
 		time.Sleep(10 * time.Millisecond)
@@ -124,7 +123,7 @@ func TestARestartedNodeIsFoundAgain(t *testing.T) {
 		if took := untilOK(t, conn); took > 2*time.Second {
 			t.Errorf("found %v after its start", took)
 		}
-		time.Sleep(2 * time.Second) // the client's connection, too
+		time.Sleep(2 * time.Second) // let the client's connection recover, too
 		for key, want := range map[string]string{"safe": "1", "lost": ""} {
 			if got, err := get(c, "n2", key); got != want || err != nil {
 				t.Errorf("%s: got %q, %v, want %q", key, got, err, want)
@@ -133,8 +132,8 @@ func TestARestartedNodeIsFoundAgain(t *testing.T) {
 	})
 }
 
-// Large messages need HTTP/2's flow control: they are longer than its first window.
-func TestAMessageLongerThanAWindowArrives(t *testing.T) {
+// A message larger than HTTP/2's initial window exercises flow control.
+func TestMessageLargerThanFlowControlWindow(t *testing.T) {
 	onGRPC(t, func(t *testing.T, c *Cluster) {
 		value := strings.Repeat("0123456789abcdef", 64<<10)
 		must(t, put(c, "n1", "big", value, true))
@@ -144,7 +143,7 @@ func TestAMessageLongerThanAWindowArrives(t *testing.T) {
 	})
 }
 
-func TestConnectionsOfAStoppedClusterAreOver(t *testing.T) {
+func TestStopClosesClientConnections(t *testing.T) {
 	var conn grpc.ClientConnInterface
 	onGRPC(t, func(t *testing.T, c *Cluster) {
 		var err error

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// A logBook keeps the newest lines of a log.
+// A logBook is a bounded buffer that keeps the newest lines of a log.
 type logBook struct {
-	bytesMax int // at most this much is kept
+	bytesMax int // capacity
 
 	mu      sync.Mutex
 	kept    []byte
@@ -22,7 +22,7 @@ func (b *logBook) Write(p []byte) (int, error) {
 	defer b.mu.Unlock()
 	b.kept = append(b.kept, p...)
 	if over := len(b.kept) - b.bytesMax; over > 0 {
-		cut := over + b.bytesMax/4 // drop seldom, since it copies
+		cut := over + b.bytesMax/4 // drop extra, so that the copy is rare
 		if end := bytes.IndexByte(b.kept[min(cut, len(b.kept)):], '\n'); end >= 0 {
 			cut += end + 1
 		}
@@ -33,12 +33,12 @@ func (b *logBook) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// note adds a line of the simulator's own.
+// note logs a message from the simulator itself.
 func (b *logBook) note(text string) {
-	_, _ = b.Write([]byte("sim: " + text + "\n")) // a log book takes everything
+	_, _ = b.Write([]byte("sim: " + text + "\n")) // Write never fails
 }
 
-// WriteTo copies what is kept.
+// WriteTo writes the retained lines, after a note on how much was dropped.
 func (b *logBook) WriteTo(w io.Writer) (int64, error) {
 	b.mu.Lock()
 	var out []byte

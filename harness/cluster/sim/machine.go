@@ -20,36 +20,36 @@ import (
 	"cartwheel/store"
 )
 
-// dataDir is where a node's files are, on its own disk.
+// dataDir is a node's data directory on its simulated disk.
 const dataDir = "cartwheel"
 
-// A machine is what a node runs on: its disk, its clock and its log outlive its processes. Starting
-// and stopping is done under the cluster's lock.
+// A machine hosts a node. Its disk, clock and log persist across restarts. Starting and stopping
+// it requires the cluster's lock.
 type machine struct {
 	cluster *Cluster
 	net     *wire.Net
 	id      harness.NodeID
-	spare   bool // it was added to those that the cluster began with
-	wiped   int  // how often its disk was emptied
+	spare   bool // it was added after the cluster started
+	wiped   int  // number of times its disk was wiped
 	disk    *disk.Disk
 	clock   *wallClock
 	log     *logBook
 	starts  uint64
-	image   *vfs.MemFS // of the disk as it was; nil: none was kept
+	image   *vfs.MemFS // snapshot of the disk, or nil
 	moves   moves      // guarded by the cluster's mu
 
-	renewing atomic.Bool // the process starts again by itself, so it is not dead
+	renewing atomic.Bool // the process is restarting itself, and counts as alive
 
-	mu   sync.Mutex // held for moments only
-	life *life      // nil: dead
+	mu   sync.Mutex // never held while waiting
+	life *life      // nil if the node is dead
 }
 
-// A life is one process of a node.
+// A life is one process of a node, from its start until it is stopped or killed.
 type life struct {
 	proc    *wire.Proc
-	plug    plug          // into the network
-	process Process       // nil while it opens
-	over    chan struct{} // closed when the life ends
+	plug    plug          // its connection to the network
+	process Process       // nil until Open has returned
+	over    chan struct{} // closed when the process ends
 }
 
 func newMachine(c *Cluster, id harness.NodeID) *machine {
@@ -67,7 +67,7 @@ func (c *Cluster) emptyDisk(name string) *disk.Disk {
 	return disk.New(o)
 }
 
-// start begins a life.
+// start starts a new process, unless one is running.
 func (v *machine) start(ctx context.Context) error {
 	if v.alive() != nil {
 		return nil
@@ -96,7 +96,7 @@ func (v *machine) start(ctx context.Context) error {
 	return nil
 }
 
-// seams are this life's.
+// seams builds the simulated environment for a new process.
 func (v *machine) seams(l *life) (Seams, error) {
 	mount := v.disk.Mount()
 	life := fate.Hash(v.cluster.opts.Seed, 'r', fate.String(string(v.id)), v.starts)
@@ -119,7 +119,8 @@ func (v *machine) seams(l *life) (Seams, error) {
 		m := store.Member{ID: store.NodeID(id), Address: v.cluster.Address(id)}
 		switch {
 		case !v.spare && v.wiped == 0:
-			s.Members = append(s.Members, m) // as the cluster began, whoever has moved since
+			// The initial addresses, even if nodes have moved since.
+			s.Members = append(s.Members, m)
 		case id != v.id:
 			m.Address = v.cluster.newestAddress(id)
 			s.Seeds = append(s.Seeds, m)
@@ -143,14 +144,14 @@ func (v *machine) seams(l *life) (Seams, error) {
 	return s, nil
 }
 
-// alive returns the present life, or nil.
+// alive returns the current process, or nil.
 func (v *machine) alive() *life {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.life
 }
 
-// end takes the present life away.
+// end detaches the current process from the machine and returns it, or nil.
 func (v *machine) end() *life {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -162,11 +163,11 @@ func (v *machine) end() *life {
 	return l
 }
 
-// renewAfter is how long a process serves before it starts again by itself.
+// renewAfter is the delay between a process asking to be restarted and the restart.
 const renewAfter = 10 * time.Second
 
-// renew ends a life that has asked for another one, and begins that, unless somebody else ends it
-// first. A paused process has to wait.
+// renew restarts a process that has asked for it, unless the process ends first. If the process is
+// paused, the restart waits until it is resumed.
 func (v *machine) renew(l *life) {
 	c := v.cluster
 	for wait := renewAfter; ; wait = time.Second {
@@ -195,7 +196,7 @@ func (v *machine) renew(l *life) {
 	}
 }
 
-// stop ends the life in an orderly way: nothing that was written is lost.
+// stop shuts the process down gracefully, so no written data is lost.
 func (v *machine) stop() error {
 	l := v.end()
 	if l == nil {
@@ -205,8 +206,8 @@ func (v *machine) stop() error {
 	return l.close()
 }
 
-// kill ends the life at this instant, power and all. What is left of the process is
-// closed in the background: it can no longer be seen.
+// kill simulates an immediate power loss. The process is cut off from its network and disk, and
+// then closed in the background.
 func (v *machine) kill() {
 	l := v.end()
 	if l == nil {
@@ -222,9 +223,9 @@ func (v *machine) kill() {
 	})
 }
 
-// close joins the handlers first, so that nobody uses the process while it closes. What the last of
-// them has set off at the instant of its return gets that instant to itself: how far it comes would
-// be chance if the process closed meanwhile.
+// close waits for the handlers first, so that nothing uses the process while it closes. It then
+// sleeps for a nanosecond, so that work which the last handler started can finish its instant.
+// Otherwise that work would race with Close, and the run would not be deterministic.
 func (l *life) close() error {
 	l.plug.close()
 	time.Sleep(time.Nanosecond)

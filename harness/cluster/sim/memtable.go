@@ -7,25 +7,26 @@ import (
 	"cartwheel/store/storage"
 )
 
-// Pebble begins a new log and writes a table when its memtable is full. That moment is chance: the
-// memtable is a skip list, whose heights come from the global random source (randomHeight in
-// Pebble's internal/arenaskl). It decides what a loss of power leaves and what a damaged byte hits.
-// So a simulated engine gets a memtable that never fills, and is flushed by a count of bytes.
+// Pebble starts a new log and writes a table when its memtable is full. That moment is not
+// deterministic: the memtable is a skip list, whose heights come from the global random source
+// (randomHeight in Pebble's internal/arenaskl). But it decides what survives a power loss, and
+// what a corrupted byte affects. So a simulated engine is flushed by a byte count, before its real
+// memtable can fill.
 const (
 	memtableBytesMax = 192 << 10 // Pebble's first memtable has 256 KiB
-	entryBytes       = 64        // that a change takes beside its key and value, on average less
+	entryBytes       = 64        // overhead per entry; the real average is lower
 )
 
-// A memtable flushes an engine before a write that does not fit.
+// A memtable wraps an engine, and flushes it before a write that would exceed sizeBytes.
 type memtable struct {
 	storage.Flusher
 	sizeBytes int
 
-	mu        sync.Mutex // held for moments only
+	mu        sync.Mutex // never held while waiting
 	usedBytes int
 }
 
-// withMemtable gives an engine a memtable of some size; 0: the largest.
+// withMemtable wraps an engine in a memtable of the given size; 0 means the maximum.
 func withMemtable(kv storage.KV, sizeBytes int) storage.KV {
 	sizeBytes = min(cmp.Or(sizeBytes, memtableBytesMax), memtableBytesMax)
 	return &memtable{Flusher: kv.(storage.Flusher), sizeBytes: sizeBytes}
@@ -40,7 +41,7 @@ func (m *memtable) Apply(b *storage.Batch, sync bool) error {
 	return m.Flusher.Apply(b, sync)
 }
 
-// overflows counts a batch, and reports whether it begins a new memtable.
+// overflows adds a batch to the byte count, and reports whether a flush must precede it.
 func (m *memtable) overflows(b *storage.Batch) bool {
 	size := 0
 	b.Changes(func(key, value []byte, _ bool) { size += entryBytes + len(key) + len(value) })

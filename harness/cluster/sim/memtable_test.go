@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/storage"
 )
 
-func TestALossOfPowerLeavesTheSameWritesEachTime(t *testing.T) {
+func TestPowerLossIsDeterministic(t *testing.T) {
 	const writes, entry = 5000, entryBytes + len("key00000") + len("value")
 	for _, size := range []int{8 << 10, 0} {
 		synctest.Test(t, func(t *testing.T) {

@@ -16,29 +16,29 @@ import (
 	"cartwheel/store/storage"
 )
 
-// Port is in every node's address. Nothing listens there: see [Cluster.Conn].
+// Port is the port in every node's address. No real socket listens on it: see [Cluster.Conn].
 const Port = 7070
 
-// Worlds that a cluster may be, by its options.
+// Names of the simulation's backends, as returned by [Cluster.World].
 const (
-	World     = "sim"      // replays to the byte
+	World     = "sim"      // the default; deterministic
 	WorldGRPC = "sim-grpc" // with Options.GRPC
-	WorldTies = "sim-ties" // with Wire.Round: things happen at once, so it does not replay
+	WorldTies = "sim-ties" // with Wire.Round: events coincide, so it is not deterministic
 )
 
 // Options describe a simulated cluster. Open is required.
 type Options struct {
 	Nodes int             // named n1, n2, ...; default 5
-	Seed  uint64          // of everything random
-	Open  Open            // makes a node
-	Watch func(Open) Open // gets between nodes and their world; default: nothing does
+	Seed  uint64          // determines all random choices
+	Open  Open            // starts a node's process
+	Watch func(Open) Open // wraps Open, to observe the nodes; optional
 	Wire  wire.Options    // the network; its Seed is not used
-	// real gRPC over simulated sockets, rather than calls at gRPC's seams; slower
+	// GRPC runs real gRPC over simulated sockets, instead of intercepting calls. It is slower.
 	GRPC        bool
-	Secure      bool         // with GRPC: TLS, and only client -1 is an operator
+	Secure      bool         // with GRPC: use TLS, with client -1 as the operator
 	Disk        disk.Options // every node's disk; its Seed and Name are not used
 	LogLevel    slog.Level   // of the nodes; default slog.LevelInfo
-	LogBytesMax int          // kept of each node's log, the newest; default 1 MiB
+	LogBytesMax int          // log bytes kept per node; default 1 MiB
 }
 
 func (o Options) withDefaults() Options {
@@ -57,7 +57,7 @@ func (o Options) withDefaults() Options {
 func (o Options) validate() error {
 	var errs []error
 	if o.Open == nil {
-		errs = append(errs, errors.New("nothing opens the nodes"))
+		errs = append(errs, errors.New("no function to open the nodes: set Options.Open"))
 	}
 	if o.Nodes < 1 {
 		errs = append(errs, fmt.Errorf("%d nodes", o.Nodes))
@@ -65,42 +65,45 @@ func (o Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// Open starts one life of a node. It may take (virtual) time.
+// Open starts a process of a node. It may take virtual time.
 type Open func(Seams) (Process, error)
 
-// A Process is one life of a node.
+// A Process is a running node, from its start until it is stopped or killed.
 type Process interface {
-	// Register adds the node's services. It is called once, before anybody can call them.
+	// Register adds the node's services. It is called once, before any call arrives.
 	Register(grpc.ServiceRegistrar)
-	// Close ends the node and returns when all of its goroutines have. It is called also
-	// after a kill, when every seam fails.
+	// Close stops the node and waits for all of its goroutines. It is also called after a kill,
+	// when all disk and network operations fail.
 	Close() error
 }
 
-// Seams are everything that a node gets from its world.
+// Seams are the simulated environment of a node: its identity, disk, clock, randomness and
+// network.
 type Seams struct {
 	ID      store.NodeID
-	Address string // where others reach it
-	// all nodes that the cluster begins with, in order; none on a machine that was added or wiped
+	Address string // where other nodes reach it
+	// Members are the cluster's initial nodes, in order. It is empty on a machine that was added
+	// or wiped.
 	Members []store.Member
-	// whom such a machine may ask for the cluster
+	// Seeds are the nodes that an added or wiped machine can contact to join.
 	Seeds []store.Member
-	Dir   string                      // for its files, on FS
-	FS    vfs.FS                      // its disk
-	Disk  func(storage.KV) storage.KV // makes an engine take time and fail
-	Clock clock.Clock                 // wall time, skewed when a fault says so
+	Dir   string                      // data directory on FS
+	FS    vfs.FS                      // the node's disk
+	Disk  func(storage.KV) storage.KV // adds latency and faults to an engine
+	Clock clock.Clock                 // wall clock, which faults can skew
 	Now   func() time.Duration        // monotonic time since the cluster was made
-	Rand  store.Rand                  // of this life alone
-	// connections of this life by address, always the same one; nil: no such node
+	Rand  store.Rand                  // random source, seeded for this process
+	// Peers returns the process's connection to a member's address, the same one on every call. It
+	// returns nil if the address is unknown.
 	Peers  func(store.Member) grpc.ClientConnInterface
 	Logger *slog.Logger
-	// Again asks for another life of the process, in ten seconds. It returns at once.
+	// Again asks for the process to be restarted in ten seconds. It does not block.
 	Again func()
 
-	// For those who watch the node:
-	Harm func() disk.Harm // what faults have done to its disk
-	Over <-chan struct{}  // closed when the life begins to end
-	// what the node tells its process, as in node.Config; optional
+	// For observers such as package monitor:
+	Harm func() disk.Harm // the worst that faults have done to the disk
+	Over <-chan struct{}  // closed when the process begins to shut down
+	// Optional callbacks from the node, as in node.Config.
 	OnDrain   func(draining bool)
 	OnMembers func([]store.Member)
 }

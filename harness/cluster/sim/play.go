@@ -16,39 +16,40 @@ import (
 	"cartwheel/store"
 )
 
-// A Recording is what a simulated run leaves.
+// A Recording is the result of a simulated run.
 type Recording struct {
 	*runner.Recording
-	Tally wire.Tally // of all packets: equal runs have equal tallies
+	Tally wire.Tally // checksum of all packets; equal for identical runs
 }
 
-// Play plays a run on a cluster that fresh makes, in a bubble of its own: virtual time
-// passes as fast as it can. Everything in o that waits or draws must belong to this run
-// alone, the target too, whose clients must name their writes by [Names]. The history then
-// depends on the seed and the options, not on the machine.
+// Play executes a run on the cluster that fresh returns. It uses a new synctest bubble, so virtual
+// time passes as fast as possible. Nothing in o that blocks or draws random numbers may be shared
+// with another run. That includes the target, whose clients must generate write IDs with [Names].
+// The history then depends only on the seed and the options, not on the machine.
 //
-// The recording is nil only if there was no run. It is judged outside, by runner.Conclude with o. A
-// run that has a folder gets its trace there. A cancelled ctx ends the run within a virtual second.
-// A hang in the store that waits for no virtual time hangs here: watch from another process.
+// The recording is nil only if the run never started. Check it afterwards, by passing it and o to
+// runner.Conclude. If the run has a folder, its trace is saved there. Canceling ctx ends the run
+// within a virtual second. If the store hangs without waiting for virtual time, Play hangs too, so
+// supervise it from another process.
 func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) (*Recording,
 	error,
 ) {
 	var rec *Recording
-	var played error
+	var runErr error
 	err := bubble.Run(func() {
 		cluster, err := fresh()
 		if err != nil {
-			played = err
+			runErr = err
 			return
 		}
 		o.Cluster = cluster
-		if o.Dir != "" { // whoever keeps a run wants to look at it
+		if o.Dir != "" { // a run that is saved gets a trace for its report
 			cluster.Record()
 		}
 		inner, stop := inside(ctx)
 		defer stop()
 		var r *runner.Recording
-		if r, played = runner.Play(inner, o); r != nil {
+		if r, runErr = runner.Play(inner, o); r != nil {
 			rec = &Recording{Recording: r, Tally: cluster.Tally()}
 			if o.Dir != "" {
 				if lines := cluster.Trace(r.Epoch); lines != nil {
@@ -57,14 +58,14 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 			}
 		}
 	})
-	if err = errors.Join(err, played); err != nil {
+	if err = errors.Join(err, runErr); err != nil {
 		return rec, fmt.Errorf("simulate seed %d: %w", o.Seed, err)
 	}
 	return rec, nil
 }
 
-// attachTrace returns what writes a trace into a run's folder, once it is known what there
-// is to look at.
+// attachTrace returns a function that saves the trace in a run's folder. It runs after the check,
+// so that the trace can be shortened around the anomaly.
 func attachTrace(dir string, lines []trace.Line) func(harness.Result, []harness.Op) error {
 	return func(res harness.Result, h []harness.Op) error {
 		focus, _ := trace.FocusOf(res, h, lines)
@@ -72,8 +73,8 @@ func attachTrace(dir string, lines []trace.Line) func(harness.Result, []harness.
 	}
 }
 
-// inside returns a context for use in a bubble. Waiting for a channel from outside would
-// keep the bubble's time from passing, so the outer context is looked at from time to time.
+// inside returns a context for use in a bubble, which is canceled when outer is. It polls outer,
+// because blocking on a channel from outside the bubble would stop virtual time.
 func inside(outer context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	over := make(chan struct{})
@@ -100,7 +101,7 @@ func inside(outer context.Context) (context.Context, func()) {
 	}
 }
 
-// Names draws the names of writes of a run's clients.
+// Names returns the random source from which a run's clients generate write IDs.
 func Names(seed uint64) store.Rand {
 	base := fate.Hash(seed, 'n')
 	return func(names ...uint64) uint64 { return fate.Hash(base, fate.Hash(names...)) }

@@ -22,7 +22,7 @@ import (
 	"cartwheel/workloads/register"
 )
 
-// workloads are what the scenarios do, judged by what every workload promises.
+// workloads returns two workloads with the checkers that apply to every workload.
 func workloads() []harness.Workload {
 	perform := func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 		return harness.Perform(ctx, c, op, harness.ReadOptions{}, harness.WriteOptions{})
@@ -56,7 +56,7 @@ func play(t *testing.T, seed uint64, w harness.Workload) (history []byte, rec *s
 	return journal.Bytes(), rec
 }
 
-func TestAWholeRunReplaysToTheByte(t *testing.T) {
+func TestRunReplaysByteForByte(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	for _, w := range workloads() {
 		sums := map[wire.Tally]bool{}
@@ -77,7 +77,7 @@ func TestAWholeRunReplaysToTheByte(t *testing.T) {
 			again, rec2 := play(t, seed, w)
 			if !bytes.Equal(again, first) || rec2.Tally != rec.Tally {
 				t.Errorf("%s, seed %d at GOMAXPROCS 8: %+v, then %+v\n%s", w.Name, seed, rec.Tally,
-					rec2.Tally, parting(first, again))
+					rec2.Tally, firstDifferentLine(first, again))
 			}
 			sums[rec.Tally] = true
 		}
@@ -87,8 +87,8 @@ func TestAWholeRunReplaysToTheByte(t *testing.T) {
 	}
 }
 
-// parting shows where two journals part.
-func parting(a, b []byte) string {
+// firstDifferentLine returns the first line that differs between two journals.
+func firstDifferentLine(a, b []byte) string {
 	x, y := strings.Split(string(a), "\n"), strings.Split(string(b), "\n")
 	for i := range min(len(x), len(y)) {
 		if x[i] != y[i] {
@@ -98,7 +98,7 @@ func parting(a, b []byte) string {
 	return "one ends before the other"
 }
 
-func TestASimulatedRunIsJudgedValid(t *testing.T) {
+func TestSimulatedRunIsValid(t *testing.T) {
 	for _, w := range workloads() {
 		fresh, o := scenario(7, w)
 		rec, err := sim.Play(t.Context(), fresh, o)
@@ -138,7 +138,7 @@ type writerFunc func([]byte)
 
 func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
 
-func TestARunThatCannotBeMadeIsAnError(t *testing.T) {
+func TestPlayReturnsClusterCreationError(t *testing.T) {
 	_, o := scenario(1, workloads()[0])
 	broken := errors.New("no cluster today")
 	if rec, err := sim.Play(t.Context(), func() (*sim.Cluster, error) {
@@ -163,7 +163,7 @@ func BenchmarkPlay(b *testing.B) {
 	}
 }
 
-func TestARunThatIsKeptGetsItsTrace(t *testing.T) {
+func TestSavedRunHasTrace(t *testing.T) {
 	fresh, o := scenario(3, workloads()[0])
 	o.Dir, o.Time = t.TempDir(), 8*time.Second
 	rec, err := sim.Play(t.Context(), fresh, o)
@@ -175,7 +175,8 @@ func TestARunThatIsKeptGetsItsTrace(t *testing.T) {
 		if err != nil || len(lines) < 1000 || len(lines) > trace.LinesMax {
 			t.Errorf("the report finds %d lines, %v", len(lines), err)
 		}
-		// Both files tell one time: a client's request leaves at an invocation.
+		// The trace and the history use the same clock: each client request is sent at the time of
+		// an invocation.
 		begun := map[time.Duration]bool{}
 		for _, op := range h {
 			if op.Kind == harness.Invoke {
@@ -184,7 +185,7 @@ func TestARunThatIsKeptGetsItsTrace(t *testing.T) {
 		}
 		requests := 0
 		for _, l := range lines {
-			const operator = "c-1" // whose wrong requests belong to the audit, not to the history
+			const operator = "c-1" // the audit's invalid requests are not in the history
 			if l.What != trace.Client || l.Kind != trace.Request || l.From == operator {
 				continue
 			}

@@ -13,32 +13,33 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// heldMax bounds the lines in memory; a run of half a minute makes some ten thousands.
+// heldMax limits the trace lines held in memory. A run of half a minute produces tens of
+// thousands.
 const heldMax = 500_000
 
-// A recorder collects a cluster's trace. Instants count from the cluster's begin. A nil
+// A recorder collects a cluster's trace. Times are relative to the cluster's creation. A nil
 // recorder records nothing.
 type recorder struct {
 	begin time.Time
 
-	mu      sync.Mutex    // held for moments only
-	net     time.Duration // begin of the present network
-	said    map[said]trace.Line
+	mu      sync.Mutex    // never held while waiting
+	net     time.Duration // when the current network was started
+	decoded map[messageID]trace.Line
 	lines   []trace.Line
 	dropped int
 }
 
-// said names a message: its call and its kind.
-type said struct {
+// messageID identifies a message by its call and its kind.
+type messageID struct {
 	call uint64
 	kind wire.Kind
 }
 
-// Record makes the cluster keep a trace of its messages and of what happens to its
-// nodes. It is called before Start. It changes nothing in the run, but costs time and memory.
-// Of real gRPC it keeps the calls: what a segment says is gRPC's affair.
+// Record makes the cluster keep a trace of its messages and node events. Call it before Start. It
+// does not affect the run, but costs time and memory. With real gRPC it records calls rather than
+// TCP segments, whose contents are opaque.
 func (c *Cluster) Record() {
-	c.trace = &recorder{begin: c.begin, said: map[said]trace.Line{}}
+	c.trace = &recorder{begin: c.begin, decoded: map[messageID]trace.Line{}}
 	if c.opts.GRPC {
 		c.calls = &calls{trace: c.trace, open: map[uint64]*watched{}}
 		return
@@ -53,7 +54,7 @@ func (c *Cluster) Record() {
 	}
 }
 
-// Trace returns what was recorded, with times that count from zero, in order.
+// Trace returns the recorded lines in order, with times relative to zero.
 func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	if c.trace == nil {
 		return nil
@@ -82,7 +83,7 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	return out
 }
 
-// started notes the start of a network.
+// started records the start of a new network.
 func (r *recorder) started() {
 	if r == nil {
 		return
@@ -92,7 +93,7 @@ func (r *recorder) started() {
 	r.net = time.Since(r.begin)
 }
 
-// event notes what happens now.
+// event records an event at the current time.
 func (r *recorder) event(l trace.Line) {
 	if r == nil {
 		return
@@ -104,10 +105,10 @@ func (r *recorder) event(l trace.Line) {
 	r.add(l)
 }
 
-// message notes what a message says, for the packet that carries it.
+// message decodes a message, and keeps the result until its packet is recorded.
 func (r *recorder) message(m wire.Message) {
 	r.mu.Lock()
-	request := r.said[said{m.Call, wire.Request}]
+	request := r.decoded[messageID{m.Call, wire.Request}]
 	r.mu.Unlock()
 	var l trace.Line
 	if m.Kind == wire.Request {
@@ -119,24 +120,24 @@ func (r *recorder) message(m wire.Message) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.lines) < heldMax {
-		r.said[said{m.Call, m.Kind}] = l
+		r.decoded[messageID{m.Call, m.Kind}] = l
 	}
 }
 
-// now is the time since the start of the present network.
+// now returns the time since the current network was started.
 func (r *recorder) now() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Since(r.begin) - r.net
 }
 
-// packet notes how a packet ended.
+// packet records a packet's fate, together with its decoded message.
 func (r *recorder) packet(p wire.Packet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l, ok := r.said[said{p.Call, p.Kind}]
-	if !ok { // a cancellation says nothing of its own
-		l = r.said[said{p.Call, wire.Request}]
+	l, ok := r.decoded[messageID{p.Call, p.Kind}]
+	if !ok { // a cancellation has no body, so use that of its request
+		l = r.decoded[messageID{p.Call, wire.Request}]
 		l.Versions = nil
 	}
 	l.Event = trace.Message
@@ -150,7 +151,7 @@ func (r *recorder) packet(p wire.Packet) {
 	r.add(l)
 }
 
-// add keeps a line. The caller holds r.mu.
+// add appends a line, unless the trace is full. The caller holds r.mu.
 func (r *recorder) add(l trace.Line) {
 	if len(r.lines) == heldMax {
 		r.dropped++
@@ -159,18 +160,18 @@ func (r *recorder) add(l trace.Line) {
 	r.lines = append(r.lines, l)
 }
 
-// note keeps an event of a node.
+// note records an event at a node.
 func (c *Cluster) note(event string, n harness.NodeID, detail string) {
 	c.trace.event(trace.Line{Event: event, Node: n, Detail: detail})
 }
 
-// stackMax is how many callers are looked at: a call to a replica is made near the root
-// of its goroutine.
+// stackMax is the number of stack frames that calledBy examines. That is enough, because calls to
+// replicas are made near the root of their goroutines.
 const stackMax = 48
 
-// purpose says what a request is for. Most methods have one purpose. A state is merged for
-// several, and the bytes do not tell which: the store sends one message for all. But each
-// part of the store calls from goroutines of its own, so the caller's stack tells.
+// purpose classifies a request for the trace. Most methods have one purpose, but replication,
+// hints and repairs all send the same messages. Each of those subsystems calls from its own
+// goroutines, so the caller's stack distinguishes them.
 func purpose(l trace.Line) string {
 	switch l.Method {
 	case "Get", "Put", "Delete":
@@ -202,7 +203,7 @@ func purpose(l trace.Line) string {
 	return trace.Look
 }
 
-// calledBy reports whether a function whose name begins so is among the callers.
+// calledBy reports whether the call stack has a function whose name begins with prefix.
 func calledBy(prefix string) bool {
 	var pcs [stackMax]uintptr
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])

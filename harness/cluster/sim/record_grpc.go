@@ -11,27 +11,28 @@ import (
 	"cartwheel/harness/cluster/sim/wire"
 )
 
-// calls watches the calls of real gRPC, whose segments say nothing to a reader: what is seen where
-// a call leaves, is served and returns becomes the packets of a trace. A nil one watches nothing.
+// calls records the calls of real gRPC, whose TCP segments are unreadable. It observes when each
+// call is sent, received, served and returns, and turns that into trace packets. A nil *calls
+// records nothing.
 type calls struct {
 	trace *recorder
 
-	mu   sync.Mutex          // held for moments only
-	open map[uint64]*watched // by the call's name
+	mu   sync.Mutex          // never held while waiting
+	open map[uint64]*watched // by the call's hash
 }
 
-// A watched call is under way.
+// A watched is a call in progress.
 type watched struct {
 	link              harness.Link
 	method            string
 	size              int
 	sent, got, served time.Duration // as in wire.Packet; 0: not yet
 	replySizeBytes    int
-	status            *status.Status // of what was served
+	status            *status.Status // the handler's result
 }
 
-// left notes a request. It is called by the goroutine that makes the call, whose stack tells what
-// for.
+// left records that a request was sent. The calling goroutine must call it, because its stack
+// determines the request's purpose.
 func (c *calls) left(name uint64, l harness.Link, method string, body []byte) {
 	if c == nil {
 		return
@@ -45,7 +46,7 @@ func (c *calls) left(name uint64, l harness.Link, method string, body []byte) {
 	c.open[name] = &watched{link: l, method: method, size: len(body), sent: c.trace.now()}
 }
 
-// got notes that a server has the request.
+// got records that the server has received the request.
 func (c *calls) got(name uint64) {
 	if c == nil {
 		return
@@ -57,7 +58,7 @@ func (c *calls) got(name uint64) {
 	}
 }
 
-// served notes what the server's handler returned. A caller that has given up hears nothing of it.
+// served records the handler's result, unless the caller has already given up.
 func (c *calls) served(name uint64, reply any, err error) {
 	if c == nil {
 		return
@@ -70,7 +71,7 @@ func (c *calls) served(name uint64, reply any, err error) {
 	}
 	m := wire.Message{Kind: wire.Reply, Method: w.method, Call: name, Status: status.Convert(err)}
 	if p, ok := reply.(proto.Message); ok && err == nil {
-		// else gRPC complains of it
+		// gRPC itself reports marshaling errors.
 		m.Body, _ = proto.MarshalOptions{Deterministic: true}.Marshal(p)
 	}
 	c.trace.message(m)
@@ -79,7 +80,7 @@ func (c *calls) served(name uint64, reply any, err error) {
 	w.served, w.replySizeBytes, w.status = c.trace.now(), len(m.Body), m.Status
 }
 
-// returned notes the end of a call, which tells what became of its messages.
+// returned records the end of a call, and emits the packets of its request and reply.
 func (c *calls) returned(name uint64, err error) {
 	if c == nil {
 		return
@@ -88,14 +89,14 @@ func (c *calls) returned(name uint64, err error) {
 	w, now := c.open[name], c.trace.now()
 	delete(c.open, name)
 	c.mu.Unlock()
-	if w == nil { // two equal calls at one instant share a name: the other has told
+	if w == nil { // an identical call at the same instant has already been recorded
 		return
 	}
 	request := wire.Packet{
 		Link: w.link, Kind: wire.Request, Method: w.method, Call: name,
 		SizeBytes: w.size, Sent: w.sent, Ended: w.got,
 	}
-	if w.got == 0 { // gRPC tells of one loss by different codes, as its goroutines happen to run
+	if w.got == 0 { // ignore the error code: for a lost request it depends on scheduling
 		request.Ended, request.Fate = now, wire.Lost
 	}
 	c.trace.packet(request)
@@ -107,7 +108,7 @@ func (c *calls) returned(name uint64, err error) {
 		Call:      name,
 		SizeBytes: w.replySizeBytes, Sent: w.served, Ended: now,
 	}
-	if status.Code(err) != w.status.Code() { // the caller did not wait for it, or it did not come
+	if status.Code(err) != w.status.Code() { // the reply was lost, or the caller gave up first
 		reply.Fate = wire.Lost
 	}
 	c.trace.packet(reply)

@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// recordedSpree is a spree of shoppers under partitions, kills and pauses, with or
-// without a trace of it.
-func recordedSpree(t *testing.T, o Options, record bool) (lines []trace.Line, tally wire.Tally) {
+// recordedCartLoad runs cart clients under partitions, kills and pauses, optionally with a trace.
+func recordedCartLoad(t *testing.T, o Options, record bool,
+) (lines []trace.Line, tally wire.Tally) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := NewStore(o, nil)
 		must(t, err)
@@ -24,13 +24,13 @@ func recordedSpree(t *testing.T, o Options, record bool) (lines []trace.Line, ta
 		must(t, c.Start(t.Context()))
 		begin := time.Now()
 		var work sync.WaitGroup
-		work.Go(func() { harass(t, c, o.Seed, 3) })
+		work.Go(func() { injectFaults(t, c, o.Seed, 3) })
 		for i := range 6 {
 			s := &shopper{c: c, id: i, seed: o.Seed}
 			work.Go(func() { s.shop(begin, 30) })
 		}
 		work.Wait()
-		time.Sleep(10 * time.Second) // hints and repairs
+		time.Sleep(10 * time.Second) // wait for hinted handoff and repairs
 		tally = c.Tally()
 		must(t, c.Stop(t.Context()))
 		lines = c.Trace(begin)
@@ -38,16 +38,17 @@ func recordedSpree(t *testing.T, o Options, record bool) (lines []trace.Line, ta
 	return lines, tally
 }
 
-func TestATraceTellsWhatMessagesAreFor(t *testing.T) {
+func TestTraceClassifiesMessages(t *testing.T) {
 	var all []trace.Line
-	for seed := uint64(1); seed <= 4; seed++ { // no single one need repair a read
-		lines, tally := recordedSpree(t, Options{Seed: seed}, true)
+	// Several seeds, since not every run has a read repair.
+	for seed := uint64(1); seed <= 4; seed++ {
+		lines, tally := recordedCartLoad(t, Options{Seed: seed}, true)
 		if n := messages(lines); uint64(n) < tally.Packets {
 			t.Errorf("seed %d: %d messages in the trace, of %d packets", seed, n, tally.Packets)
 		}
 		all = append(all, lines...)
 	}
-	tellsOfAll(t, all)
+	checkTraceIsComplete(t, all)
 	all = nil
 	want := []string{"request delivered", "request lost", "reply delivered", "reply lost"}
 	missing := func(fates map[string]int) bool {
@@ -55,7 +56,7 @@ func TestATraceTellsWhatMessagesAreFor(t *testing.T) {
 	}
 	fates := map[string]int{}
 	for seed := uint64(1); seed < 10 && missing(fates); seed++ {
-		lines, _ := recordedSpree(t, Options{Seed: seed, GRPC: true}, true)
+		lines, _ := recordedCartLoad(t, Options{Seed: seed, GRPC: true}, true)
 		all = append(all, lines...)
 		for _, l := range lines {
 			if l.Event != trace.Message {
@@ -71,10 +72,10 @@ func TestATraceTellsWhatMessagesAreFor(t *testing.T) {
 		t.Errorf("want %v, got %v", want, fates)
 	}
 	for seed := uint64(10); seed < 13; seed++ {
-		lines, _ := recordedSpree(t, Options{Seed: seed, GRPC: true}, true)
+		lines, _ := recordedCartLoad(t, Options{Seed: seed, GRPC: true}, true)
 		all = append(all, lines...)
 	}
-	tellsOfAll(t, all)
+	checkTraceIsComplete(t, all)
 }
 
 func messages(lines []trace.Line) (n int) {
@@ -86,8 +87,8 @@ func messages(lines []trace.Line) (n int) {
 	return n
 }
 
-// tellsOfAll wants messages of every purpose and events of every kind.
-func tellsOfAll(t *testing.T, lines []trace.Line) {
+// checkTraceIsComplete requires messages of every purpose and events of every kind.
+func checkTraceIsComplete(t *testing.T, lines []trace.Line) {
 	t.Helper()
 	what, events := map[string]int{}, map[string]int{}
 	for _, l := range lines {
@@ -99,11 +100,11 @@ func tellsOfAll(t *testing.T, lines []trace.Line) {
 		switch l.What {
 		case trace.Hint:
 			if l.For == "" || l.For == l.To || len(l.Versions) == 0 {
-				t.Errorf("a hint for nobody, or of nothing: %+v", l)
+				t.Errorf("a hint without an owner or versions: %+v", l)
 			}
 		case trace.Replicate, trace.HandOff, trace.Repair:
 			if l.Key == "" || l.For != "" || len(l.Versions) == 0 || l.Versions[0].Value == "" {
-				t.Errorf("a merge of nothing: %+v", l)
+				t.Errorf("a merge without a key or versions: %+v", l)
 			}
 		}
 	}
@@ -125,9 +126,9 @@ func tellsOfAll(t *testing.T, lines []trace.Line) {
 	}
 }
 
-// A hand-off follows the hint that it delivers: the same key, from whom it was parked with.
+// A handoff must follow its hint in the trace: same key, sent by the node that stored the hint.
 func TestAHandOffFollowsItsHint(t *testing.T) {
-	lines, _ := recordedSpree(t, Options{Seed: 1}, true)
+	lines, _ := recordedCartLoad(t, Options{Seed: 1}, true)
 	followed := 0
 	for i, l := range lines {
 		if l.What == trace.HandOff && l.Kind == trace.Request && slices.ContainsFunc(lines[:i],
@@ -142,7 +143,7 @@ func TestAHandOffFollowsItsHint(t *testing.T) {
 	}
 }
 
-func TestRecordingChangesNothing(t *testing.T) {
+func TestRecordingDoesNotAffectRun(t *testing.T) {
 	for _, o := range []Options{{Seed: 2}, {Seed: 2, GRPC: true}} {
 		recordingChangesNothing(t, o)
 	}
@@ -150,12 +151,12 @@ func TestRecordingChangesNothing(t *testing.T) {
 
 func recordingChangesNothing(t *testing.T, o Options) {
 	t.Helper()
-	first, with := recordedSpree(t, o, true)
-	none, without := recordedSpree(t, o, false)
+	first, with := recordedCartLoad(t, o, true)
+	none, without := recordedCartLoad(t, o, false)
 	if with != without || none != nil {
 		t.Errorf("recorded %+v, unrecorded %+v with %d lines", with, without, len(none))
 	}
-	again, _ := recordedSpree(t, o, true)
+	again, _ := recordedCartLoad(t, o, true)
 	if !slices.EqualFunc(first, again, func(a, b trace.Line) bool {
 		return a.Time == b.Time && a.Ended == b.Ended && a.From == b.From && a.To == b.To &&
 			a.What == b.What && a.Call == b.Call && a.Fate == b.Fate
@@ -164,11 +165,11 @@ func recordingChangesNothing(t *testing.T, o Options) {
 	}
 }
 
-func TestTimesOfATraceCountFromTheGivenInstant(t *testing.T) {
+func TestTraceTimesAreRelativeToZero(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := NewStore(Options{Nodes: 3}, nil)
 		must(t, err)
-		time.Sleep(time.Minute) // the cluster is made long before it starts
+		time.Sleep(time.Minute) // the cluster is created long before it starts
 		c.Record()
 		must(t, c.Start(t.Context()))
 		zero := time.Now()

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// Add makes a machine and starts its node, which has seeds instead of members.
+// Add creates a machine and starts its node, which gets seed nodes instead of a member list.
 func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	c.mu.Lock()
@@ -41,7 +41,7 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// Remove takes an added machine away at this instant, as a kill does.
+// Remove kills an added machine and discards it.
 func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	if slices.Contains(c.ids, n) {
@@ -88,7 +88,7 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Keep takes an image of a node's disk.
+// Keep takes a snapshot of a node's disk, for [Cluster.Rewind].
 func (c *Cluster) Keep(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	return c.on(ctx, "keep an image of", n, func(_ *wire.Net, v *machine) error {
@@ -98,7 +98,7 @@ func (c *Cluster) Keep(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Rewind puts the image in the place of the disk of a dead node.
+// Rewind replaces a dead node's disk with its snapshot.
 func (c *Cluster) Rewind(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	return c.on(ctx, "rewind", n, func(_ *wire.Net, v *machine) error {

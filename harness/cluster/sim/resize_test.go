@@ -10,7 +10,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestMachinesComeAndGo(t *testing.T) {
+func TestAddRemoveAndWipeMachines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lives := map[store.NodeID]Seams{}
 		o := Options{Seed: 1, Nodes: 3}
@@ -39,7 +39,7 @@ func TestMachinesComeAndGo(t *testing.T) {
 			c.Add(t.Context(), ""), c.Remove(t.Context(), "n1"), c.Wipe(t.Context(), "n2"),
 		} {
 			if bad == nil {
-				t.Error("a name that is taken, a machine of the begin removed, or a node that lives wiped, and no error")
+				t.Error("no error for an invalid Add, Remove or Wipe")
 			}
 		}
 		must(t, c.Remove(t.Context(), "n9"))
@@ -62,9 +62,8 @@ func TestMachinesComeAndGo(t *testing.T) {
 	})
 }
 
-// What a member has synced is in its image, what it wrote later is not, and the same image may come
-// back more than once.
-func TestAMemberIsGivenItsDiskOfThePast(t *testing.T) {
+// A snapshot contains the synced data and no later writes, and can be restored more than once.
+func TestRewindRestoresDiskSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := New(Options{Seed: 1, Nodes: 3, Open: openToy})
 		must(t, err)
@@ -84,7 +83,7 @@ func TestAMemberIsGivenItsDiskOfThePast(t *testing.T) {
 			c.Rewind(t.Context(), "n9"),
 		} {
 			if bad == nil {
-				t.Error("a node that lives was rewound, or one that is not there, and no error")
+				t.Error("no error for a running or unknown node")
 			}
 		}
 		for _, later := range []string{"later", "later still"} {
@@ -95,12 +94,12 @@ func TestAMemberIsGivenItsDiskOfThePast(t *testing.T) {
 			must(t, c.Restart(t.Context(), "n2"))
 			for key, want := range map[string]string{"k": "then", "unsynced": "", later: ""} {
 				if v, err := get(c, "n2", key); err != nil || v != want {
-					t.Errorf("%s is %q on the disk of the past, %v; want %q", key, v, err, want)
+					t.Errorf("%s is %q after the rewind, %v; want %q", key, v, err, want)
 				}
 			}
 		}
 		must(t, put(c, "n2", "k", "now", true))
-		must(t, c.Keep(t.Context(), "n2")) // in the place of the image before
+		must(t, c.Keep(t.Context(), "n2")) // replaces the previous snapshot
 		must(t, c.Kill(t.Context(), "n2"))
 		must(t, c.Wipe(t.Context(), "n2"))
 		must(t, c.Rewind(t.Context(), "n2"))

@@ -21,37 +21,37 @@ import (
 	"cartwheel/store/transport"
 )
 
-// Names in certificates.
+// Subject names in certificates.
 const (
 	ofNodes     = "node"
 	ofOperators = "operator"
 	ofClients   = "client"
 )
 
-// ofFormer names the files of the operators' certificate that was replaced last.
+// ofFormer names the files of the previous operator certificate.
 const ofFormer = "former"
 
-// Numbers of the harness's own connections.
+// Client numbers of the harness's own connections. Client -1 is a regular operator.
 const (
-	formerOperator = -2 - iota // has the token that was replaced last; -1 is an operator
+	formerOperator = -2 - iota // has the previous token
 	tokenless                  // has an empty token
 	colleague                  // has the token, and the certificate of a node
 	pretender                  // has the token, and the certificate of a client
-	newcomer                   // and all below it, see [Cluster.Newcomers]
+	newcomer                   // this number and below: see [Cluster.Newcomers]
 )
 
-// secrets are the certificates and the operators' token of a cluster with real gRPC. They are in
-// real files, which the store's own code reads. No result depends on their bytes. A nil one secures
-// nothing.
+// secrets holds the certificates and the operator token of a cluster with real gRPC. They are real
+// files, which the store's production code reads. No result depends on their contents. A nil
+// *secrets disables TLS.
 type secrets struct {
 	dir     string
-	issued  atomic.Int64 // how often certificates and token were made
-	next    string       // folder of the newest authority
-	trusted []byte       // its certificate
+	issued  atomic.Int64 // number of times the certificates and token were issued
+	next    string       // folder of the newest certificate authority
+	trusted []byte       // that authority's certificate
 
 	mu      sync.Mutex                     // guards the rest
-	callers map[string]*credentials.Source // by name; they last, so they must read new files
-	former  map[harness.NodeID]bool        // newcomers with the former certificate
+	callers map[string]*credentials.Source // by name; reused, which tests that they reload
+	former  map[harness.NodeID]bool        // newcomers that use the previous certificate
 }
 
 func newSecrets() (s *secrets, err error) {
@@ -83,7 +83,7 @@ func aYear() credentials.Period {
 	return credentials.Period{From: time.Now().Add(-time.Hour), Until: time.Now().AddDate(1, 0, 0)}
 }
 
-// trust makes the next authority, and has everybody trust it beside the present one.
+// trust creates the next certificate authority, and trusts it in addition to the current one.
 func (s *secrets) trust() error {
 	next := s.path(fmt.Sprint("authority-", s.issued.Load()))
 	if next == s.next {
@@ -104,7 +104,7 @@ func (s *secrets) trust() error {
 	return os.WriteFile(s.path("ca.pem"), both, 0o600)
 }
 
-// issue replaces all certificates by those of the newest authority, and the token.
+// issue replaces all certificates with ones from the newest authority, and replaces the token.
 func (s *secrets) issue() error {
 	authority, err := credentials.OpenAuthority(s.next, rand.Reader, aYear())
 	if err != nil {
@@ -138,7 +138,7 @@ func (s *secrets) open(name string) (*credentials.Source, error) {
 	return credentials.Open(s.files(name), slog.New(slog.DiscardHandler))
 }
 
-// server returns what secures a node.
+// server returns a node's TLS option and its authorization interceptors.
 func (s *secrets) server() (grpc.ServerOption, []grpc.UnaryServerInterceptor, error) {
 	if s == nil {
 		return grpc.EmptyServerOption{}, nil, nil
@@ -153,7 +153,7 @@ func (s *secrets) server() (grpc.ServerOption, []grpc.UnaryServerInterceptor, er
 		[]grpc.UnaryServerInterceptor{guard.Interceptor(), transport.ForBearers(secret.Admits)}, err
 }
 
-// client returns what secures the connections of a node or a client.
+// client returns the TLS and token options for the connections of a node or a client.
 func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
 	if s == nil {
 		return nil, nil
@@ -188,7 +188,7 @@ func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
 
 var _ harness.Rotator = (*Cluster)(nil)
 
-// Rotate does a step of replacing the credentials. Calls must not overlap.
+// Rotate performs one step of a credential rotation. Calls must not overlap.
 func (c *Cluster) Rotate(step harness.Rotation) error {
 	switch s := c.secrets; {
 	case s == nil:
@@ -202,8 +202,9 @@ func (c *Cluster) Rotate(step harness.Rotation) error {
 	}
 }
 
-// Newcomers returns the numbers of two operators, for [Cluster.Conn], that nobody has used. The
-// second has the certificate that was replaced last. The cluster must run with credentials.
+// Newcomers returns two unused client numbers for [Cluster.Conn]. Both are operators: the first
+// has the current certificate, and the second the previous one. The cluster must be running with
+// Options.Secure.
 func (c *Cluster) Newcomers() (present, former int) {
 	s := c.secrets
 	s.mu.Lock()
@@ -213,8 +214,8 @@ func (c *Cluster) Newcomers() (present, former int) {
 	return present, present - 1
 }
 
-// Strangers returns the numbers of clients, for [Cluster.Conn], that are no operators but have one
-// of their two credentials.
+// Strangers returns the client numbers, for [Cluster.Conn], of clients that have only one of an
+// operator's two credentials (certificate and token).
 func (c *Cluster) Strangers() []int {
 	if !c.opts.GRPC || !c.opts.Secure {
 		return nil

@@ -18,32 +18,32 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// staggerMax bounds the moment that a call takes within a process.
+// staggerMax is the longest delay that a stagger adds to a call.
 const staggerMax = 20 * time.Microsecond
 
-// callHeader carries a call's name to its server.
+// callHeader carries a call's hash to its server.
 const callHeader = "sim-call"
 
-// A stagger lets each call of one process begin and return at an instant of its own. Of
-// several messages that arrive in one segment, or several calls whose common context has
-// ended, the Go scheduler would otherwise decide which acts first.
+// A stagger delays each call of a process slightly, so that it is served and returns at a distinct
+// virtual instant. Otherwise the Go scheduler would choose the order of messages that arrive in
+// one segment, or of calls whose shared context ends.
 type stagger struct {
 	seed uint64
-	at   harness.NodeID // the process
+	at   harness.NodeID // the node or client that it belongs to
 
-	calls *calls // told of all of them; nil: nobody is
+	calls *calls // records all calls; may be nil
 }
 
 func (c *Cluster) stagger(at harness.NodeID) stagger {
 	return stagger{seed: c.opts.Seed, at: at, calls: c.calls}
 }
 
-// leave names a call by its caller, its bytes, its request and the instant at which it began, so
-// that of two equal ones each has its own name.
+// leave records an outgoing call and returns its hash. The hash covers the caller, the target, the
+// bytes, the request ID and the time, so that calls with equal contents differ.
 func (s stagger) leave(ctx context.Context, to harness.NodeID, method string, req any,
 ) (name uint64) {
 	var body []byte
-	if m, ok := req.(proto.Message); ok { // else gRPC complains of it
+	if m, ok := req.(proto.Message); ok { // gRPC itself reports other types
 		body, _ = proto.MarshalOptions{Deterministic: true}.Marshal(m)
 	}
 	name = fate.Hash(fate.String(string(s.at)), fate.String(string(to)+method), fate.Bytes(body),
@@ -52,7 +52,7 @@ func (s stagger) leave(ctx context.Context, to harness.NodeID, method string, re
 	return name
 }
 
-// callTo staggers ordinary calls.
+// callTo returns an interceptor that staggers unary calls.
 func (s stagger) callTo(to harness.NodeID) grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn,
 		invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
@@ -66,7 +66,8 @@ func (s stagger) callTo(to harness.NodeID) grpc.UnaryClientInterceptor {
 	}
 }
 
-// A streamed connection staggers the calls that share a stream, which no interceptor sees.
+// A streamed is a connection that staggers the calls which share a stream. Those bypass
+// interceptors.
 type streamed struct {
 	*callstream.Client
 	stagger
@@ -78,7 +79,7 @@ func (s streamed) Try(ctx context.Context, headers []string, method string, req,
 	opts ...grpc.CallOption,
 ) (handled bool, err error) {
 	if ctx.Err() != nil || !slices.Contains(transport.Frequent, method) {
-		return false, nil // whether a call that is over would still leave is chance
+		return false, nil // whether a canceled call is still sent would depend on scheduling
 	}
 	name := s.leave(ctx, s.to, method, req)
 	headers = append(slices.Clip(headers), callHeader, strconv.FormatUint(name, 16))
@@ -94,7 +95,7 @@ func (s stagger) serve(ctx context.Context, req any, _ *grpc.UnaryServerInfo,
 ) (any, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	header := strings.Join(md.Get(callHeader), ",")
-	name, _ := strconv.ParseUint(header, 16, 64) // what is no name is not watched
+	name, _ := strconv.ParseUint(header, 16, 64) // a call without a valid hash is not recorded
 	s.calls.got(name)
 	s.pause('s', fate.String(header))
 	reply, err := handler(ctx, req)

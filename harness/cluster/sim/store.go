@@ -9,9 +9,9 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// Store returns an [Open] that makes nodes of the reference store. Configure, if any,
-// sets what the world does not decide: N, R, W, intervals and limits. Syncs are shared, as in the
-// daemon.
+// Store returns an [Open] that starts nodes of the reference store. configure, if not nil, sets
+// the options that the simulation does not: N, R, W, intervals and limits. Writers share syncs
+// (group commit), as in the daemon.
 func Store(configure func(*node.Config)) Open {
 	return func(s Seams) (Process, error) {
 		c := node.Config{Rand: s.Rand, ShareSyncs: true, Yield: yield}
@@ -37,11 +37,11 @@ func Store(configure func(*node.Config)) Open {
 	}
 }
 
-// yield gives each writer that a shared sync wakes an instant of its own. The Go scheduler would
-// otherwise decide which of them acts first.
+// yield delays each writer that a shared sync wakes by a different amount. The Go scheduler would
+// otherwise decide which of them runs first.
 func yield(place int) { time.Sleep(time.Duration(place+1) * time.Nanosecond) }
 
-// NewStore makes a cluster of the reference store's nodes with its connections' limits.
+// NewStore returns a cluster of reference store nodes, with the store's message size limit.
 func NewStore(o Options, configure func(*node.Config)) (*Cluster, error) {
 	o.Open = Store(configure)
 	if o.Wire.MessageBytesMax == 0 {

@@ -20,8 +20,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-func TestAClusterOfTheStoreKeepsTheContract(t *testing.T) {
-	for name, real := range map[string]bool{"calls at gRPC's seams": false, "gRPC itself": true} {
+func TestStoreClusterConformance(t *testing.T) {
+	for name, real := range map[string]bool{"intercepted calls": false, "real gRPC": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				clustertest.Run(t, func() harness.Cluster {
@@ -34,7 +34,7 @@ func TestAClusterOfTheStoreKeepsTheContract(t *testing.T) {
 	}
 }
 
-// A shopper is a client that reads and writes carts by the store's own protocol.
+// A shopper is a client that reads and writes carts through the store's gRPC API.
 type shopper struct {
 	c    *Cluster
 	id   int
@@ -75,9 +75,9 @@ func (s *shopper) shop(begin time.Time, ops int) {
 	}
 }
 
-// spree lets shoppers work on the store under partitions, kills and pauses.
-func spree(t testing.TB, seed uint64, grpc bool, shoppers, ops int) (saw string, tally wire.Tally,
-	trace []wire.Packet,
+// cartLoad runs shoppers against the store under partitions, kills and pauses.
+func cartLoad(t testing.TB, seed uint64, grpc bool, shoppers, ops int) (
+	saw string, tally wire.Tally, trace []wire.Packet,
 ) {
 	ctx := context.Background()
 	var mu sync.Mutex
@@ -97,7 +97,7 @@ func spree(t testing.TB, seed uint64, grpc bool, shoppers, ops int) (saw string,
 	}
 	begin := time.Now()
 	var clients, faults sync.WaitGroup
-	faults.Go(func() { harass(t, c, seed, 4) })
+	faults.Go(func() { injectFaults(t, c, seed, 4) })
 	all := make([]*shopper, shoppers)
 	for i := range all {
 		all[i] = &shopper{c: c, id: i, seed: seed}
@@ -105,14 +105,14 @@ func spree(t testing.TB, seed uint64, grpc bool, shoppers, ops int) (saw string,
 	}
 	clients.Wait()
 	faults.Wait()
-	time.Sleep(5 * time.Second) // hints and repairs
+	time.Sleep(5 * time.Second) // wait for hinted handoff and repairs
 	tally = c.Tally()
 	if err := c.Stop(ctx); err != nil {
 		t.Error(err)
 	}
 	var out strings.Builder
 	for _, s := range all {
-		// prototext varies its spaces, on purpose, by build
+		// prototext deliberately varies its whitespace between builds.
 		out.WriteString(strings.ReplaceAll(s.saw.String(), "  ", " "))
 	}
 	mu.Lock()
@@ -124,9 +124,9 @@ func spree(t testing.TB, seed uint64, grpc bool, shoppers, ops int) (saw string,
 	return out.String(), tally, trace
 }
 
-// harass plays four-second rounds: a partition of the first nodes from the others, a
-// kill and restart, a pause.
-func harass(t testing.TB, c *Cluster, seed uint64, rounds int) {
+// injectFaults runs rounds of up to four seconds. Each has a partition of the first nodes from the
+// others, a kill and restart, and a pause.
+func injectFaults(t testing.TB, c *Cluster, seed uint64, rounds int) {
 	ctx, nodes := context.Background(), c.Nodes()
 	do := func(err error) {
 		if err != nil {
@@ -160,14 +160,14 @@ func harass(t testing.TB, c *Cluster, seed uint64, rounds int) {
 
 func TestTheStoreReplaysUnderAnyScheduler(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
-	for name, grpc := range map[string]bool{"calls at gRPC's seams": false, "gRPC itself": true} {
+	for name, grpc := range map[string]bool{"intercepted calls": false, "real gRPC": true} {
 		t.Run(name, func(t *testing.T) { replays(t, grpc) })
 	}
 }
 
 func replays(t *testing.T, grpc bool) {
 	run := func(seed uint64) (saw string, tally wire.Tally, trace []wire.Packet) {
-		synctest.Test(t, func(t *testing.T) { saw, tally, trace = spree(t, seed, grpc, 5, 40) })
+		synctest.Test(t, func(t *testing.T) { saw, tally, trace = cartLoad(t, seed, grpc, 5, 40) })
 		return saw, tally, trace
 	}
 	seen := map[uint64]bool{}
@@ -192,7 +192,7 @@ func replays(t *testing.T, grpc bool) {
 	}
 }
 
-// firstDifference shows where two runs part, and what went before.
+// firstDifference shows the first difference between two runs, and the entries before it.
 func firstDifference[T comparable](a, b []T) string {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {

@@ -15,8 +15,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A toy is the least that a node can be: it pings its peers and stores bytes. It keeps
-// the rules of a store that runs here (docs/HARNESS.md, the simulated cluster).
+// A toy is a minimal node: it pings its peers and stores bytes. It follows the rules for code in
+// the simulation (docs/HARNESS.md, the simulated cluster).
 type toy struct {
 	storepb.UnimplementedPeerServer
 	seams Seams
@@ -88,7 +88,7 @@ func (n *toy) Close() error {
 	return n.kv.Close()
 }
 
-// peer connects as client c to a node of the cluster.
+// peer connects to a node of the cluster as the given client.
 func peer(c *Cluster, client int, n harness.NodeID) (storepb.PeerClient, error) {
 	conn, err := c.Conn(client, n)
 	if err != nil {

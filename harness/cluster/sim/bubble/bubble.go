@@ -9,18 +9,18 @@ import (
 	"testing/synctest"
 )
 
-// Run calls f in a new bubble and returns when f and every goroutine that it started
-// have returned. A panic of f itself, a deadlock and goroutines that never end come back
-// as errors; a panic in another goroutine ends the process, as it does everywhere. Bubbles
-// may run side by side, but not inside each other. f must not call runtime.Goexit.
+// Run calls f in a new bubble, and returns when f and every goroutine that it started have
+// returned. A panic in f itself, a deadlock, or a leaked goroutine is returned as an error. A
+// panic in another goroutine ends the process, as usual. Bubbles may run concurrently, but cannot
+// be nested. f must not call runtime.Goexit.
 func Run(f func()) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("bubble: %v%s", p, left())
+			err = fmt.Errorf("bubble: %v%s", p, blockedStacks())
 		}
 	}()
 	var inner error
-	// The zero T serves as long as nothing is reported through it, so f never sees it.
+	// A zero T works as long as nothing is reported through it, so f does not get it.
 	synctest.Test(&testing.T{}, func(*testing.T) {
 		defer func() {
 			if p := recover(); p != nil {
@@ -32,8 +32,8 @@ func Run(f func()) (err error) {
 	return inner
 }
 
-// left returns the stacks of goroutines that are blocked in bubbles.
-func left() string {
+// blockedStacks returns the stacks of the goroutines that are blocked in bubbles.
+func blockedStacks() string {
 	all := make([]byte, 1<<20)
 	var out strings.Builder
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
@@ -44,6 +44,6 @@ func left() string {
 	return out.String()
 }
 
-// Settle returns when everyone else in the caller's bubble waits: all that was to
-// happen at this instant has happened. One goroutine at a time may call it.
+// Settle waits until all other goroutines in the caller's bubble are blocked, so that everything
+// due at this instant has happened. Only one goroutine may call it at a time.
 func Settle() { synctest.Wait() }

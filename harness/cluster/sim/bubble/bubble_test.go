@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestAnHourPassesAtOnce(t *testing.T) {
+func TestTimeIsVirtual(t *testing.T) {
 	var passed time.Duration
 	if err := Run(func() {
 		begin := time.Now()
@@ -23,7 +23,7 @@ func TestAnHourPassesAtOnce(t *testing.T) {
 	}
 }
 
-func TestSettleLetsTheInstantFinish(t *testing.T) {
+func TestSettleWaitsForOtherGoroutines(t *testing.T) {
 	done := false
 	if err := Run(func() {
 		c := make(chan struct{})
@@ -39,7 +39,7 @@ func TestSettleLetsTheInstantFinish(t *testing.T) {
 	}
 }
 
-func TestWhatGoesWrongComesBackAsAnError(t *testing.T) {
+func TestPanicDeadlockAndLeakAreErrors(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		f    func()
@@ -61,7 +61,7 @@ func TestWhatGoesWrongComesBackAsAnError(t *testing.T) {
 	}
 }
 
-// A program that is no test binary must be able to do the same.
+// Run must also work outside of a test binary.
 func TestRunWorksInAnOrdinaryProgram(t *testing.T) {
 	bin := filepath.Join(t.TempDir(), "hour")
 	if out, err := exec.Command("go", "build", "-o", bin,

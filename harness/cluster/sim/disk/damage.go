@@ -14,15 +14,15 @@ import (
 	"cartwheel/harness"
 )
 
-// A damage is what was done to one file.
+// A damage records a file's contents before and after it was corrupted.
 type damage struct {
 	file          string
 	before, after []byte
 }
 
-// harm damages one file.
+// harm truncates one file, or flips a bit in it.
 func harm(fs vfs.FS, f harness.DiskFault) (*damage, error) {
-	files, err := filled(fs, "")
+	files, err := nonEmptyFiles(fs, "")
 	if err != nil {
 		return nil, err
 	}
@@ -40,21 +40,22 @@ func harm(fs vfs.FS, f harness.DiskFault) (*damage, error) {
 	return x, putByte(fs, x.file, x.after[at], at)
 }
 
-// undo makes the file whole, unless it is no more as the damage left it.
+// undo restores the file, unless it has changed since it was corrupted.
 func (x *damage) undo(fs vfs.FS) error {
 	if x == nil {
 		return nil
 	}
 	now, err := content(fs, x.file)
 	if err != nil || !bytes.Equal(now, x.after) {
-		return nil // the store has dealt with it
+		return nil // the store has replaced or removed the file
 	}
 	return put(fs, x.file, x.before)
 }
 
-// filled reads all files that are not empty, in the order of their names. Logs come first: an
-// engine that opens numbers its log and a table in an order that the scheduler decides.
-func filled(fs vfs.FS, dir string) (all []*damage, err error) {
+// nonEmptyFiles reads all non-empty files, sorted by name but with logs first. Names alone would
+// not be deterministic: at startup the scheduler decides whether the log or a table gets the next
+// file number.
+func nonEmptyFiles(fs vfs.FS, dir string) (all []*damage, err error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list %q: %w", dir, err)
@@ -70,9 +71,9 @@ func filled(fs vfs.FS, dir string) (all []*damage, err error) {
 			return nil, fmt.Errorf("look at %q: %w", at, err)
 		}
 		switch {
-		case name == "backups": // a node does not run on them
+		case name == "backups": // the node does not read its backups
 		case info.IsDir():
-			below, err := filled(fs, at)
+			below, err := nonEmptyFiles(fs, at)
 			if err != nil {
 				return nil, err
 			}
@@ -100,13 +101,13 @@ func content(fs vfs.FS, file string) ([]byte, error) {
 	return b, nil
 }
 
-// put replaces a file's content for good: a loss of power does not bring the old one back.
+// put durably replaces a file's contents, so that a power loss does not undo the change.
 func put(fs vfs.FS, file string, b []byte) error {
 	f, err := fs.Create(file, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return fmt.Errorf("write %q: %w", file, err)
 	}
-	// under the race detector this file system spoils what it is given
+	// Under the race detector, this file system overwrites the buffer that it is given.
 	_, err = f.Write(bytes.Clone(b))
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %q: %w", file, err)
@@ -121,7 +122,7 @@ func put(fs vfs.FS, file string, b []byte) error {
 	return nil
 }
 
-// putByte replaces one byte for good, also for those who have the file open.
+// putByte durably replaces one byte in place, so that open handles see the change too.
 func putByte(fs vfs.FS, file string, b byte, at int) error {
 	f, err := fs.OpenReadWrite(file, vfs.WriteCategoryUnspecified)
 	if err != nil {

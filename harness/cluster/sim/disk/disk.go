@@ -13,22 +13,23 @@ import (
 	"cartwheel/store/storage"
 )
 
-// Errors of a wrapped KV.
+// Errors returned by a wrapped KV.
 var (
-	ErrDead = errors.New("the machine has lost power") // of every call of a life that is over
-	ErrIO   = errors.New("input/output error")         // injected, as the others are
+	ErrDead = errors.New("the machine has lost power") // returned by every call after a crash
+	// This and the following are injected by faults.
+	ErrIO   = errors.New("input/output error")
 	ErrFull = errors.New("no space left on device")
 	ErrRO   = errors.New("read-only file system")
 )
 
-// Options say how fast a disk is when no fault is in force.
+// Options set a disk's latencies when no fault is active.
 type Options struct {
-	Seed     uint64        // of every delay and injected error
-	Name     string        // the node's; tells the disks of a cluster apart
+	Seed     uint64        // determines all delays and injected errors
+	Name     string        // the node's name, so that disks differ in their delays
 	ReadMin  time.Duration // fastest read; default 10us
 	ReadMax  time.Duration // slowest read; default 200us, mostly from a cache
 	WriteMin time.Duration // fastest write; default 50us
-	WriteMax time.Duration // slowest write; default 3ms, a flash disk's sync
+	WriteMax time.Duration // slowest write; default 3ms, like an SSD's sync
 }
 
 func (o Options) withDefaults() Options {
@@ -52,21 +53,22 @@ func (o Options) withDefaults() Options {
 type Disk struct {
 	opts Options
 
-	mu    sync.Mutex // held for moments only
+	mu    sync.Mutex // never held while waiting
 	fs    *vfs.MemFS
-	mount *Mount // of the present life
+	mount *Mount // that of the current process
 	fault harness.DiskFault
-	hit   uint64 // operations that the fault has hit
+	hit   uint64 // number of operations that the fault has affected
 	rot   *damage
-	harm  Harm // the worst that outlasts a life
+	harm  Harm // the worst permanent harm so far
 }
 
 // New makes an empty disk.
 func New(o Options) *Disk { return &Disk{opts: o.withDefaults(), fs: vfs.NewCrashableMem()} }
 
-// Disturb puts a fault into force; the zero fault ends it. Half of the writes that fail take
-// effect nevertheless, but none on a disk that is full or read-only. Damage to files is done at
-// once; it names the file, which is whole again with the next fault if nobody has changed it.
+// Disturb activates a fault; the zero fault heals the disk. Half of the writes that fail still
+// take effect, except on a full or read-only disk. A fault that corrupts a file does so
+// immediately, and Disturb returns the file's name. The next call restores that file, unless it
+// has changed.
 func (d *Disk) Disturb(f harness.DiskFault) (damaged string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -74,7 +76,7 @@ func (d *Disk) Disturb(f harness.DiskFault) (damaged string, err error) {
 		return "", err
 	}
 	d.fault, d.hit, d.rot = f, 0, nil
-	d.suffer(harmOf(f))
+	d.recordHarm(harmOf(f))
 	if !f.HarmsFile() {
 		return "", nil
 	}
@@ -93,17 +95,18 @@ func (d *Disk) Damaged() bool {
 	return d.rot != nil
 }
 
-// Disturbed counts the operations that the present fault has slowed down or failed.
+// Disturbed counts the operations that the current fault has slowed down, failed or corrupted.
 func (d *Disk) Disturbed() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.hit
 }
 
-// hits counts an operation that will take longer or fail, as it begins: when it ends the
-// fault may be another one. What a killed life still tries is chance, and does not count.
-func (m *Mount) hits(so bool) {
-	if !so {
+// countHit counts an operation if the fault affects it. It is called when the operation begins,
+// since the fault may change before it ends. Operations of a killed process are not counted,
+// because their number is not deterministic.
+func (m *Mount) countHit(affected bool) {
+	if !affected {
 		return
 	}
 	m.disk.mu.Lock()
@@ -113,7 +116,8 @@ func (m *Mount) hits(so bool) {
 	}
 }
 
-// Mount begins a life. The life before must have ended: by Crash, or by closing its engine.
+// Mount attaches the disk to a new process. The previous process must have ended, by Crash or by
+// closing its engine.
 func (d *Disk) Mount() *Mount {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -121,8 +125,8 @@ func (d *Disk) Mount() *Mount {
 	return d.mount
 }
 
-// Crash cuts the power: everything that was not synced is lost, and the present life's
-// calls fail from now on, those under way included.
+// Crash simulates a power loss. All unsynced data is lost, and all calls of the current process
+// fail, including those in progress.
 func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -133,38 +137,38 @@ func (d *Disk) Crash() {
 	}
 }
 
-// Image returns a copy of what a loss of power at this moment would leave.
+// Image returns a snapshot of the data that would survive a power loss now.
 func (d *Disk) Image() *vfs.MemFS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 0})
 }
 
-// Rewind puts an image in the place of what is on the disk. No life may use it.
+// Rewind replaces the disk's contents with a snapshot. No process may be using the disk.
 func (d *Disk) Rewind(image *vfs.MemFS) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.suffer(Rewound)
-	d.fs = image.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 0}) // it may come back once more
+	d.recordHarm(Rewound)
+	d.fs = image.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 0}) // the image may be reused
 }
 
-// A Mount is one life's use of a disk.
+// A Mount is one process's handle on a disk.
 type Mount struct {
 	disk *Disk
 	fs   *vfs.MemFS
-	dead chan struct{} // closed by the crash that ends this life
+	dead chan struct{} // closed when the disk crashes
 	harm Harm          // guarded by the disk's mutex
 }
 
-// FS is where the engine keeps its files.
+// FS returns the file system for the engine.
 func (m *Mount) FS() vfs.FS { return files{m.fs} }
 
-// files are those of an engine. It deletes old ones in the background and syncs the directory for
-// other reasons, so chance would decide which of them a loss of power brings back. Here none comes
-// back.
+// files is a file system whose deletions are durable immediately. The engine deletes old files in
+// the background, and syncs the directory at unrelated times. Without this wrapper, scheduling
+// would decide which deleted files reappear after a power loss.
 type files struct{ *vfs.MemFS }
 
-// Remove deletes a file for good.
+// Remove deletes a file and syncs its directory.
 func (f files) Remove(name string) error {
 	if err := f.MemFS.Remove(name); err != nil {
 		return err
@@ -176,18 +180,18 @@ func (f files) Remove(name string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Wrap puts the disk's delay and faults around an engine.
+// Wrap adds the disk's latency and faults to an engine.
 func (m *Mount) Wrap(kv storage.KV) storage.KV { return &wrapped{kv: kv, mount: m} }
 
-// Kinds of operation, as parts of a name.
+// Kinds of operation, as inputs to an operation's hash.
 const (
 	get uint64 = iota + 1
 	scan
 	apply
 )
 
-// A wrapped KV is slow and may fail. Its Close always reaches the engine, whose
-// goroutines must end also when their machine is dead.
+// A wrapped is a KV with latency and faults. Close always reaches the engine, because its
+// goroutines must end even after a crash.
 type wrapped struct {
 	kv    storage.KV
 	mount *Mount
@@ -212,11 +216,12 @@ func (w *wrapped) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	})
 }
 
-// earlyMax bounds when the engine gets a write that takes its time afterwards.
+// earlyMax is the longest delay before an early write reaches the engine. The rest of its latency
+// follows afterwards.
 const earlyMax = 20 * time.Microsecond
 
-// Apply takes its time before or after the engine's work, so that a crash may find a
-// write under way that is on disk, or one that is not.
+// Apply waits either before or after the engine's write, at random. So a write that is in progress
+// during a crash may or may not be on disk.
 func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 	what := fate.Hash(apply)
 	b.Changes(func(key, value []byte, deleted bool) {
@@ -227,9 +232,9 @@ func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 	refused := refusal(fault)
 	early := fate.Chance(0.5, fate.Hash(name, 'e')) && refused == nil
 	b, spoilt := spoil(b, fault, name)
-	w.mount.hits(fails || refused != nil || fault.Slow > 0 || spoilt)
+	w.mount.countHit(fails || refused != nil || fault.Slow > 0 || spoilt)
 	before := d
-	if early { // not at once: the order of writes that begin together shows in the engine's files
+	if early { // still wait a little: simultaneous writes would reach the files in random order
 		before = min(d, fate.Between(1, earlyMax, fate.Hash(name, 'b')))
 	}
 	if err := w.mount.wait(before); err != nil {
@@ -255,8 +260,8 @@ func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 	return nil
 }
 
-// spoil returns what a bad disk makes of a batch: hints or records with one bit wrong, where the
-// write's name says so.
+// spoil returns a copy of the batch in which some hints or records have a flipped bit. The write's
+// hash decides which.
 func spoil(b *storage.Batch, f harness.DiskFault, name uint64) (out *storage.Batch, spoilt bool) {
 	if f.BadHints == 0 && f.BadRecords == 0 {
 		return b, false
@@ -286,7 +291,7 @@ func spoil(b *storage.Batch, f harness.DiskFault, name uint64) (out *storage.Bat
 	return out, spoilt
 }
 
-// wrongBit returns the value with one bit wrong, which the name says.
+// wrongBit returns a copy of the value with one bit flipped, chosen by the hash name.
 func wrongBit(value []byte, name uint64) []byte {
 	wrong := bytes.Clone(value)
 	at := fate.Hash(name, 'p') % uint64(8*len(wrong))
@@ -294,7 +299,7 @@ func wrongBit(value []byte, name uint64) []byte {
 	return wrong
 }
 
-// refusal is what a disk says to every write.
+// refusal returns the error of every write to a full or read-only disk, or nil.
 func refusal(f harness.DiskFault) error {
 	switch {
 	case f.ReadOnly:
@@ -307,8 +312,8 @@ func refusal(f harness.DiskFault) error {
 
 func (w *wrapped) Close() error { return w.kv.Close() }
 
-// flip returns what a read brings, with one bit wrong if the disk is bad and the read's
-// name says so. What is on disk stays as it is.
+// flip returns the value that a read yields. Under a bit-flip fault, the read's hash decides
+// whether one bit is flipped. The data on disk does not change.
 func (m *Mount) flip(name uint64, value []byte) []byte {
 	m.disk.mu.Lock()
 	chance := m.disk.fault.BitFlips
@@ -316,15 +321,15 @@ func (m *Mount) flip(name uint64, value []byte) []byte {
 	if len(value) == 0 || !fate.Chance(chance, fate.Hash(name, 'b')) {
 		return value
 	}
-	m.hits(true)
+	m.countHit(true)
 	return wrongBit(value, name)
 }
 
-// read waits as long as a read takes, decides whether it fails, and names it.
+// read simulates a read's latency and errors, and returns the read's hash.
 func (m *Mount) read(what uint64) (uint64, error) {
 	d, fault, name := m.delay(what, m.disk.opts.ReadMin, m.disk.opts.ReadMax)
 	fails := fate.Chance(fault.ReadErrors, fate.Hash(name, 'f'))
-	m.hits(fails || fault.Slow > 0)
+	m.countHit(fails || fault.Slow > 0)
 	if err := m.wait(d); err != nil {
 		return 0, err
 	}
@@ -334,7 +339,7 @@ func (m *Mount) read(what uint64) (uint64, error) {
 	return name, nil
 }
 
-// delay names an operation that begins now.
+// delay returns the latency, the active fault and the hash of an operation that begins now.
 func (m *Mount) delay(what uint64, lo, hi time.Duration) (time.Duration, harness.DiskFault,
 	uint64,
 ) {
@@ -346,7 +351,7 @@ func (m *Mount) delay(what uint64, lo, hi time.Duration) (time.Duration, harness
 	return fate.Between(lo, hi, name) + fault.Slow, fault, name
 }
 
-// wait lets time pass unless the life ends.
+// wait sleeps for d. It returns ErrDead as soon as the disk crashes.
 func (m *Mount) wait(d time.Duration) error {
 	select {
 	case <-m.dead:

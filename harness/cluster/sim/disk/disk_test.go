@@ -64,10 +64,10 @@ func TestACrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 		}
 		d.Crash()
 		if err := set(kv, "e", "1", true); !errors.Is(err, ErrDead) {
-			t.Errorf("a dead life wrote: %v", err)
+			t.Errorf("a write after the crash gave: %v", err)
 		}
 		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) {
-			t.Errorf("a dead life read: %v", err)
+			t.Errorf("a read after the crash gave: %v", err)
 		}
 		closeKV(t, kv)
 		again := open(t, d.Mount())
@@ -78,7 +78,7 @@ func TestACrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 	})
 }
 
-func TestACleanStopKeepsEverything(t *testing.T) {
+func TestCleanStopKeepsUnsyncedData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{})
 		kv := open(t, d.Mount())
@@ -94,7 +94,7 @@ func TestACleanStopKeepsEverything(t *testing.T) {
 	})
 }
 
-func TestACrashMeetsWritesOnBothSidesOfTheDisk(t *testing.T) {
+func TestCrashKeepsSomeWritesInProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Seed: 1})
 		kv := open(t, d.Mount())
@@ -112,7 +112,7 @@ func TestACrashMeetsWritesOnBothSidesOfTheDisk(t *testing.T) {
 		begin := time.Now()
 		wg.Wait()
 		if !time.Now().Equal(begin) {
-			t.Error("the dead took their time")
+			t.Error("writes did not fail immediately after the crash")
 		}
 		closeKV(t, kv)
 		again := open(t, d.Mount())
@@ -151,9 +151,8 @@ func TestOperationsTakeVirtualTime(t *testing.T) {
 	})
 }
 
-// What a bad disk brings differs from what was written in one bit at most, some of the time,
-// and what is on disk is untouched.
-func TestReadsOfABadDiskBringWrongBits(t *testing.T) {
+// Some reads have one flipped bit, never more, and the data on disk stays intact.
+func TestBitFlipsAffectOnlyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Seed: 5})
 		kv := open(t, d.Mount())
@@ -197,8 +196,9 @@ func TestReadsOfABadDiskBringWrongBits(t *testing.T) {
 	})
 }
 
-// What is written as a hint has one bit wrong for good, some of the time, and nothing else has.
-func TestHintsAreWrittenWrongForGood(t *testing.T) {
+// Some hints are stored with a flipped bit, which remains after the heal. Records are not
+// affected.
+func TestHintCorruptionPersists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Seed: 5})
 		kv := open(t, d.Mount())
@@ -226,7 +226,7 @@ func TestHintsAreWrittenWrongForGood(t *testing.T) {
 	})
 }
 
-func TestAFaultDoesNotHitAKilledLife(t *testing.T) {
+func TestOperationsAfterCrashAreNotCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{})
 		kv := open(t, d.Mount())
@@ -243,7 +243,7 @@ func TestAFaultDoesNotHitAKilledLife(t *testing.T) {
 	})
 }
 
-func TestInjectedErrorsLeaveWritesUnknown(t *testing.T) {
+func TestFailedWritesMayTakeEffect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Seed: 5})
 		kv := open(t, d.Mount())
@@ -267,7 +267,7 @@ func TestInjectedErrorsLeaveWritesUnknown(t *testing.T) {
 	})
 }
 
-func TestADiskThatTakesNothingKeepsWhatItHas(t *testing.T) {
+func TestFullOrReadOnlyDiskKeepsData(t *testing.T) {
 	for want, fault := range map[error]harness.DiskFault{
 		ErrFull: {Full: true},
 		ErrRO:   {ReadOnly: true},
@@ -296,8 +296,8 @@ func TestADiskThatTakesNothingKeepsWhatItHas(t *testing.T) {
 	}
 }
 
-// Whoever asks first, equal operations take equal time.
-func TestDelaysDependOnNamesAlone(t *testing.T) {
+// An operation's latency must not depend on the order in which goroutines are scheduled.
+func TestLatencyDoesNotDependOnScheduling(t *testing.T) {
 	life := func(name string, order []int) []byte {
 		var mu sync.Mutex
 		ends := make([]string, len(order))
@@ -323,7 +323,7 @@ func TestDelaysDependOnNamesAlone(t *testing.T) {
 	a, b, c := life("n1", []int{0, 1, 2, 3, 4, 5}), life("n1", []int{5, 3, 1, 4, 2, 0}),
 		life("n2", []int{0, 1, 2, 3, 4, 5})
 	if !bytes.Equal(a, b) {
-		t.Errorf("the order of asking shows:\n%s\n%s", a, b)
+		t.Errorf("latencies depend on the order of calls:\n%s\n%s", a, b)
 	}
 	if bytes.Equal(a, c) {
 		t.Error("two disks are equally fast")
@@ -337,15 +337,15 @@ func disturb(t *testing.T, d *Disk, f harness.DiskFault) {
 	}
 }
 
-// Damage at rest is where the fault says, stays over a loss of power, and is undone unless somebody
-// else has written the file since.
-func TestFilesAtRestAreDamagedAndMadeWhole(t *testing.T) {
+// The fault selects where a file is corrupted. The corruption survives a power loss, and healing
+// undoes it unless the file has been rewritten.
+func TestFileCorruptionAndRestore(t *testing.T) {
 	write := func(fs vfs.FS, name, text string) {
 		t.Helper()
 		if err := errors.Join(fs.MkdirAll("a/b", 0o755), put(fs, name, []byte(text))); err != nil {
 			t.Fatal(err)
 		}
-		for _, dir := range []string{"a", ""} { // or a loss of power takes them away
+		for _, dir := range []string{"a", ""} { // sync them, so that they survive a power loss
 			d, err := fs.OpenDir(dir)
 			if err = errors.Join(err, d.Sync(), d.Close()); err != nil {
 				t.Fatal(err)

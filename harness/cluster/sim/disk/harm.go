@@ -2,16 +2,17 @@ package disk
 
 import "cartwheel/harness"
 
-// Harm is the worst that faults have done to a disk. It says what can still be asked of its node.
+// Harm is the worst that faults have done to a disk. It determines which invariants its node must
+// still satisfy.
 type Harm int
 
 // Degrees of harm.
 const (
 	Well    Harm = iota
-	Ailing       // operations of this life were slow or have failed
-	Damaged      // bytes were changed, in any life
-	Rewound      // writes are gone, and no checksum tells
-	Off          // this life has lost power, so nothing that it does reaches the disk
+	Ailing       // the current process has had slow or failed operations
+	Damaged      // bytes were corrupted, during any process
+	Rewound      // writes were lost in a way that checksums cannot detect
+	Off          // the process has lost power, and can no longer write
 )
 
 func harmOf(f harness.DiskFault) Harm {
@@ -26,8 +27,8 @@ func harmOf(f harness.DiskFault) Harm {
 	return Well
 }
 
-// suffer notes harm. The caller holds d.mu.
-func (d *Disk) suffer(h Harm) {
+// recordHarm records harm, permanently if it is worse than Ailing. The caller holds d.mu.
+func (d *Disk) recordHarm(h Harm) {
 	if h > Ailing {
 		d.harm = max(d.harm, h)
 	} else if d.mount != nil {
@@ -35,7 +36,7 @@ func (d *Disk) suffer(h Harm) {
 	}
 }
 
-// Harm returns the worst so far.
+// Harm returns the worst harm so far, from the view of this mount's process.
 func (m *Mount) Harm() Harm {
 	select {
 	case <-m.dead:

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Hash mixes the names, in their order, into one number. Every bit of every name
-// changes about half of the result's bits. It is stable across processes and machines.
+// Hash mixes its arguments, in order, into one number. Flipping any input bit changes about half
+// of the result's bits. It is stable across processes and machines.
 func Hash(names ...uint64) uint64 {
 	h := uint64(0x2545f4914f6cdd1d) ^ uint64(len(names))
 	for _, n := range names {
@@ -16,7 +16,7 @@ func Hash(names ...uint64) uint64 {
 	return h
 }
 
-// Bytes names a byte string. Big strings cost about a nanosecond for eight bytes.
+// Bytes hashes a byte string. Long strings cost about a nanosecond per eight bytes.
 func Bytes(b []byte) uint64 {
 	h := uint64(len(b)) + 0x6a09e667f3bcc909
 	for ; len(b) >= 8; b = b[8:] {
@@ -27,7 +27,7 @@ func Bytes(b []byte) uint64 {
 	return mix(fold(h^binary.LittleEndian.Uint64(last[:]), 0xd6e8feb86659fd93))
 }
 
-// String names a string as Bytes names its bytes.
+// String hashes a string, with the same result as [Bytes].
 func String(s string) uint64 {
 	var small [64]byte
 	if len(s) <= len(small) {
@@ -36,7 +36,7 @@ func String(s string) uint64 {
 	return Bytes([]byte(s))
 }
 
-// Between picks a duration in [lo, hi) by a name. It is lo if hi is not above it.
+// Between maps the hash name to a duration in [lo, hi). It returns lo if hi <= lo.
 func Between(lo, hi time.Duration, name uint64) time.Duration {
 	if hi <= lo {
 		return lo
@@ -45,9 +45,9 @@ func Between(lo, hi time.Duration, name uint64) time.Duration {
 	return lo + time.Duration(offset)
 }
 
-// Chance is true for the fraction p of all names: never at 0, always at 1.
+// Chance maps the hash name to true with probability p: never for 0, always for 1.
 func Chance(p float64, name uint64) bool {
-	const unit = 1 << 53 // a float64 tells this many fractions apart
+	const unit = 1 << 53 // the precision of a float64
 	return float64(name>>11) < p*unit
 }
 
@@ -59,7 +59,7 @@ func mix(z uint64) uint64 {
 	return z ^ z>>31
 }
 
-// fold multiplies to 128 bits and keeps both halves' sum without carry.
+// fold multiplies to 128 bits, and returns the XOR of the two halves.
 func fold(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a, b)
 	return hi ^ lo

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Runs are replayed by later builds: a changed hash would make every recorded seed worthless.
+// Later builds must replay recorded seeds, so the hash function must never change.
 func TestHashesStayTheSame(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -25,7 +25,7 @@ func TestHashesStayTheSame(t *testing.T) {
 	}
 }
 
-func TestHashTellsOrderAndNumberOfNamesApart(t *testing.T) {
+func TestHashDependsOnOrderAndCount(t *testing.T) {
 	seen := map[uint64][]uint64{}
 	for _, names := range [][]uint64{
 		{},
@@ -46,7 +46,7 @@ func TestHashTellsOrderAndNumberOfNamesApart(t *testing.T) {
 	}
 }
 
-func TestOneBitOfANameChangesManyOfTheHash(t *testing.T) {
+func TestHashAvalanche(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := rapid.Uint64().Draw(t, "a"), rapid.Uint64().Draw(t, "b")
 		bit := rapid.IntRange(0, 63).Draw(t, "bit")
@@ -87,7 +87,7 @@ func TestBetweenStaysInsideAndFillsTheRange(t *testing.T) {
 	}
 }
 
-func TestChanceIsTheFraction(t *testing.T) {
+func TestChanceMatchesProbability(t *testing.T) {
 	hits := 0
 	for i := range uint64(10_000) {
 		name := Hash(3, i)

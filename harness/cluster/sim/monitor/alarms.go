@@ -8,22 +8,23 @@ import (
 	"cartwheel/store"
 )
 
-// A reader reads a node's log. An error there asks a person to act, so it needs a cause. So does a
-// warning of wrong data: nodes mend what they cannot read, which would hide who wrote it wrong.
-type reader struct {
+// A logWatcher inspects a node's log. An error entry asks a person to act, so it must have a real
+// cause. So must a warning about corrupt or invalid data: nodes repair what they cannot read,
+// which would hide the bug that wrote it.
+type logWatcher struct {
 	slog.Handler
 	life *life
 }
 
-func (r reader) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return reader{r.Handler.WithAttrs(attrs), r.life}
+func (r logWatcher) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return logWatcher{r.Handler.WithAttrs(attrs), r.life}
 }
 
-func (r reader) WithGroup(name string) slog.Handler {
-	return reader{r.Handler.WithGroup(name), r.life}
+func (r logWatcher) WithGroup(name string) slog.Handler {
+	return logWatcher{r.Handler.WithGroup(name), r.life}
 }
 
-func (r reader) Handle(ctx context.Context, line slog.Record) error {
+func (r logWatcher) Handle(ctx context.Context, line slog.Record) error {
 	if line.Level >= slog.LevelWarn {
 		r.life.see(func() { r.life.warned(line) })
 	}

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	idleAfter    = 2 * time.Second // a peer is probed that was not called for so long
+	idleAfter    = 2 * time.Second // a peer is probed after this long without a call
 	flushDefault = 100 * time.Millisecond
 )
 
-// checkProbes wants a call to each peer from time to time, whether it is up or down.
+// checkProbes verifies that the node calls each peer regularly, whether the peer is up or down.
 func (l *life) checkProbes() {
 	h := l.layouts()
 	maps.DeleteFunc(l.links, func(n store.NodeID, _ *link) bool {
@@ -30,7 +30,7 @@ func (l *life) checkProbes() {
 	}
 }
 
-// checkSyncs wants buffered writes on disk in time.
+// checkSyncs verifies that buffered writes are synced within the configured time.
 func (l *life) checkSyncs() {
 	limit := cmp.Or(l.config.FlushAfter, flushDefault)
 	for _, e := range l.engines {
@@ -40,20 +40,21 @@ func (l *life) checkSyncs() {
 	}
 }
 
-// A round is one of anti-entropy.
+// A round is one anti-entropy exchange with a peer.
 type round struct {
-	peer         *life // nil: there was none
+	peer         *life // nil before the first round
 	began        time.Duration
 	ours, theirs transition.History
 }
 
-// refillsFrom: if a node has nothing of a partition in which a peer has more records, it may take
-// its disk for a new one, and refuse reads as after damage.
+// refillsFrom is a number of records. If a node has an empty partition for which a peer has more
+// than this, the node may conclude that its disk is new, and refuse reads as it does after
+// corruption.
 const refillsFrom = 32
 
-// checkCall judges a call as it begins.
+// checkCall checks an outgoing call when it begins.
 func (l *life) checkCall(c *call, k *link, ofClient bool) {
-	switch q := c.asks.(type) {
+	switch q := c.req.(type) {
 	case *storepb.FetchRequest:
 		if l.now < l.pause.until && l.pause.of == l.transfer() {
 			l.violates(limitsHold, "it copies more than %d bytes a second",
@@ -85,14 +86,14 @@ func (l *life) checkCall(c *call, k *link, ofClient bool) {
 	}
 }
 
-// A pause is what a transfer owes to its rate.
+// A pause is the time until which a transfer must wait to stay within its rate limit.
 type pause struct {
 	until time.Duration
 	of    transfer
 }
 
-// A transfer copies data for one version. A node breaks it off when it hears of a newer version,
-// and again when it may copy for that one.
+// A transfer identifies the copying of data for one layout version. A node restarts its transfer
+// when it learns of a newer version, and again when it may start copying for that version.
 type transfer struct {
 	newest transition.Stamp
 	copies uint64 // the id of the version
@@ -103,21 +104,21 @@ func (l *life) transfer() transfer {
 	return transfer{h.Stamp(), h.Next(l.ID).Sync.ID}
 }
 
-// received notes the answer to a call.
-func (l *life) received(asks, answer any, k *link) {
+// received records the reply to an outgoing call.
+func (l *life) received(req, answer any, k *link) {
 	switch a := answer.(type) {
 	case *storepb.ReplicaListReply:
 		k.listed = l.now
 	case *storepb.ReapReply:
-		q := asks.(*storepb.ReapRequest)
+		q := req.(*storepb.ReapRequest)
 		if q.GetStep() == storepb.ReapRequest_READY && a.GetWaitsFor() == "" {
 			k.ready = cmp.Or(k.ready, q.GetStamp().GetVersion())
 		}
 	case *storepb.TreeNodesReply:
-		k.compared[ring.Partition(asks.(*storepb.TreeNodesRequest).GetPartition())] = l.now
+		k.compared[ring.Partition(req.(*storepb.TreeNodesRequest).GetPartition())] = l.now
 	case *storepb.FetchReply:
 		l.checkKept(a)
-		size := 0 // half of it, since a node may count bytes in another way
+		size := 0 // count only half, since the node may measure sizes differently
 		for _, state := range a.GetStates() {
 			size += len(state) / 2
 		}
@@ -130,7 +131,8 @@ func (l *life) received(asks, answer any, k *link) {
 	}
 }
 
-// checkDiffers wants anti-entropy to fetch only what differs, which is what hash trees are for.
+// checkDiffers verifies that anti-entropy fetches only keys that differ, which is the purpose of
+// hash trees.
 func (l *life) checkDiffers(key store.Key, r round) {
 	if r.peer == nil || l.damage || l.config.TombstoneInterval > 0 {
 		return
@@ -142,10 +144,11 @@ func (l *life) checkDiffers(key store.Key, r round) {
 	}
 }
 
-// keysOfRound is how many keys a round repairs at most.
+// keysOfRound is the maximum number of keys that one round repairs.
 const keysOfRound = 1024
 
-// checkRound wants both nodes to have what either had before, unless the round was disturbed.
+// checkRound verifies that after an undisturbed round, both nodes have every record that either
+// had before.
 func (l *life) checkRound(r round) {
 	if r.peer == nil || !l.well() || !r.peer.well() || !l.trusts(r.peer.ID, r.began) ||
 		!l.steady(r.ours) || !r.peer.steady(r.theirs) || r.ours.Stamp() != r.theirs.Stamp() ||

@@ -9,8 +9,8 @@ import (
 	"cartwheel/store/storage"
 )
 
-// checkBackup restores a backup on a disk of its own. It wants there every record and hint that
-// the node had while it wrote the backup, under an identity that has issued no events.
+// checkBackup restores a backup to a scratch disk. The result must contain every record and hint
+// that the node held throughout the backup, and must have a new identity.
 func (l *life) checkBackup(v *servedCall, dir string) {
 	restored, identity, err := l.restore(dir)
 	l.see(func() {
@@ -32,7 +32,7 @@ func (l *life) checkBackup(v *servedCall, dir string) {
 	})
 }
 
-// restore returns what a node would begin with that starts from a backup.
+// restore returns the records, hints and identity of a node that starts from a backup.
 func (l *life) restore(dir string) (all map[store.Key]copies, id storage.Identity, err error) {
 	disk := vfs.NewMem()
 	if _, err := vfs.Clone(l.FS, disk, dir, "backup"); err != nil {
@@ -45,7 +45,8 @@ func (l *life) restore(dir string) (all map[store.Key]copies, id storage.Identit
 	var unread error
 	r, err := storage.Open(storage.Options{
 		FS: disk, Dir: l.Dir, Self: l.ID, MemtableSizeBytes: storage.MemtableSizeBytesMin,
-		Rand: func(names ...uint64) uint64 { return ^l.Rand(names...) }, // as another process
+		// A different random source.
+		Rand: func(names ...uint64) uint64 { return ^l.Rand(names...) },
 		Wrap: func(kv storage.KV) storage.KV {
 			unread = errors.Join(unread, (&engine{KV: kv}).each(func(c *held) {
 				if all[c.Key] == nil {

@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// coordinated judges a request at the time of its reply.
+// coordinated checks a client request when its coordinator replies.
 func (l *life) coordinated(v *servedCall) {
 	r := v.request
 	r.ended = l.now
@@ -50,7 +50,7 @@ func (l *life) coordinated(v *servedCall) {
 		}
 		return
 	}
-	l.checkStandIns(v, m)
+	l.checkFallbacks(v, m)
 	l.checkAwaited(v)
 	if r.write != nil {
 		l.checkWrite(v, int(m.GetN()))
@@ -66,12 +66,13 @@ func preferred(v transition.Version, key store.Key, n int) []store.NodeID {
 	return list[:min(n, len(list))]
 }
 
-// owns reports whether the node is one of the first n for the key of a request.
+// owns reports whether the node is among the first n in the preference list of a request's key.
 func (l *life) owns(v *servedCall, n int) bool {
 	return slices.Contains(preferred(v.knew.Read(), v.request.key, n), l.ID)
 }
 
-// trusted counts the nodes that a request had no reason to avoid, among the first n.
+// trusted counts the nodes among the first n of the preference list that the coordinator had no
+// reason to avoid.
 func (l *life) trusted(v *servedCall, n int) (count int) {
 	for _, o := range preferred(v.knew.Read(), v.request.key, n) {
 		if l.trusts(o, v.began) {
@@ -81,8 +82,8 @@ func (l *life) trusted(v *servedCall, n int) (count int) {
 	return count
 }
 
-// checkWait wants a request to end when it has nobody left to wait for. A session's read goes on
-// instead, and asks the owners again.
+// checkWait verifies that a request ends once it has no outstanding calls. A session read is
+// allowed to continue, and to ask the owners again.
 func (l *life) checkWait(v *servedCall) {
 	r, busy := v.request, v.began
 	for _, c := range r.calls {
@@ -90,7 +91,7 @@ func (l *life) checkWait(v *servedCall) {
 	}
 	idle := l.now - busy
 	var behind *store.SessionError
-	if errors.As(v.err, &behind) { // in a round, no node may be worth a call
+	if errors.As(v.err, &behind) { // it may pause between rounds without making calls
 		idle -= time.Duration(behind.Meta.Rounds) * prompt / 2
 	}
 	if idle > prompt && (!r.floor || behind != nil) {
@@ -99,7 +100,7 @@ func (l *life) checkWait(v *servedCall) {
 	}
 }
 
-// checkFailure wants too few nodes that answer, if a quorum is missed.
+// checkFailure verifies that a request missed its quorum only because too few nodes responded.
 func (l *life) checkFailure(v *servedCall, m store.Meta) {
 	r := v.request
 	if v.late || errors.Is(v.err, context.DeadlineExceeded) || !l.steady(v.knew) ||
@@ -118,8 +119,9 @@ func (l *life) checkFailure(v *servedCall, m store.Meta) {
 	}
 }
 
-// checkStandIns allows them only in sloppy quorums, and for owners that do not answer.
-func (l *life) checkStandIns(v *servedCall, m *storepb.Meta) {
+// checkFallbacks verifies that fallback nodes are used only in sloppy quorums, and only for
+// unresponsive owners.
+func (l *life) checkFallbacks(v *servedCall, m *storepb.Meta) {
 	r := v.request
 	if r.strict && m.GetStandIns() > 0 {
 		l.violates(quorumsAreMet, "%v is strict, and used a fallback node", r)

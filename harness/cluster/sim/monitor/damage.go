@@ -11,19 +11,19 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A gap is a record or a partition that a node knows it cannot read.
+// A gap is a record or a partition that a node has reported as unreadable.
 type gap struct {
 	since time.Duration
-	from  time.Duration // comparisons with other owners count from then on
+	from  time.Duration // only comparisons with other owners after this time count
 	under transition.History
 }
 
-// watchGaps notes new gaps, and judges those that the node has closed.
+// watchGaps records new gaps, and checks those that the node considers repaired.
 func (l *life) watchGaps() {
 	open := map[storage.Unreadable]gap{}
 	for _, u := range l.node.Unreadable() {
 		g, known := l.gaps[u]
-		if !known { // it may have come up in the last round of anti-entropy
+		if !known { // the latest anti-entropy round may have revealed it
 			g = gap{since: l.now, from: l.round.began, under: l.layouts()}
 		}
 		open[u] = g
@@ -36,12 +36,13 @@ func (l *life) watchGaps() {
 	l.gaps = open
 }
 
-// checkClosed wants all other owners asked: a write may be on only one of them.
+// checkClosed verifies that the node consulted all other owners before it closed a gap, since a
+// write may be on only one of them.
 func (l *life) checkClosed(u storage.Unreadable, g gap) {
 	if !l.steady(g.under) || !g.under.Owns(l.ID, u.Partition) {
 		return
 	}
-	// An earlier life may have asked for a record, and its bytes may be right after all.
+	// Skip a record that an earlier process may have repaired, or that turned out to be intact.
 	if c := l.copies[u.Key][""]; u.Key != "" && (g.from == 0 || c == nil || c.write == 0 ||
 		c.since < g.since) {
 		return
@@ -58,7 +59,8 @@ func (l *life) checkAsked(u storage.Unreadable, g gap) {
 	}
 }
 
-// checkRemembered wants a partition that was lost to be so after a restart, too.
+// checkRemembered verifies that a node still treats an unrepaired partition as unreadable after a
+// restart.
 func (l *life) checkRemembered(last *life) {
 	now := l.node.Unreadable()
 	for u, g := range last.gaps {
@@ -69,7 +71,8 @@ func (l *life) checkRemembered(last *life) {
 	}
 }
 
-// checkReadable wants no answer from a gap that was open during all of a call.
+// checkReadable verifies that a node does not answer from data that was unreadable throughout the
+// call.
 func (l *life) checkReadable(v *servedCall, p ring.Partition, key store.Key) {
 	if slices.ContainsFunc([]store.Key{"", key}, func(key store.Key) bool {
 		g, is := l.gaps[storage.Unreadable{Partition: p, Key: key}]

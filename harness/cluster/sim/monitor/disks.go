@@ -10,11 +10,11 @@ import (
 	"cartwheel/store/version"
 )
 
-// tornWrites is how many of the last writes a damaged log may lose unnoticed: a bad end looks like
-// that of a loss of power.
+// tornWrites is the number of final writes that a corrupted log may lose unnoticed. Corruption at
+// the end of a log is indistinguishable from a power loss.
 const tornWrites = 2
 
-// found holds what a node has read to what it wrote.
+// found compares a copy that the node has read from disk with what it last wrote.
 func (l *life) found(c *held) {
 	was := l.copies[c.Key][c.Target]
 	switch {
@@ -36,7 +36,7 @@ func (l *life) found(c *held) {
 	l.keep(c)
 }
 
-// wrote judges a change of a copy.
+// wrote checks a write or deletion of a copy.
 func (l *life) wrote(c *held) {
 	was, f, owner := l.copies[c.Key][c.Target], l.fateOf(c.Key), cmp.Or(c.Target, l.ID)
 	c.before = was.events(true)
@@ -44,7 +44,7 @@ func (l *life) wrote(c *held) {
 	for _, n := range slices.Compact([]store.NodeID{owner, l.ID}) {
 		f.reached[n] = f.reached[n].Join(c.Set.Vector)
 	}
-	for _, v := range l.meet(c) {
+	for _, v := range l.recordVersions(c) {
 		l.checkIssued(v, was)
 	}
 	if c.Target == "" {
@@ -59,7 +59,7 @@ func (l *life) wrote(c *held) {
 	}
 }
 
-// deleted wants a reason why a copy may go: it has no values, or those who need it have it.
+// deleted verifies that a copy was safe to delete: it had no live values, or its owners have it.
 func (l *life) deleted(c *held) {
 	if c.Target == "" && c.dead() {
 		l.collected(c)
@@ -79,8 +79,8 @@ func (l *life) deleted(c *held) {
 	}
 }
 
-// checkRestored wants a node to refuse reads of a record that damage has taken, until it has what
-// the other owners had of it then.
+// checkRestored verifies that a node does not serve a record that was lost to corruption until it
+// has recovered the versions that the other owners had.
 func (l *life) checkRestored(key store.Key, answer []byte) {
 	was, h := l.lost[key], l.layouts()
 	if was == nil || h.Stamp().Number > 1 || l.covers(key, decoded(answer).Vector, was.Set) {

@@ -12,33 +12,33 @@ import (
 	"cartwheel/store/version"
 )
 
-// A diskState is what the monitor knows of a node's disk. It outlasts the node's lives.
+// A diskState is the monitor's view of a node's disk. It persists across restarts.
 type diskState struct {
 	copies map[store.Key]copies
-	sizes  [ring.PartitionsMax]int // numbers of records
+	sizes  [ring.PartitionsMax]int // number of records in each partition
 	hints  int
 
-	changed time.Duration // when it last wrote a record
-	known   uint64        // the newest version of the layout under which it has served
+	changed time.Duration // when the node last wrote a record
+	known   uint64        // the newest layout version under which it has served
 
-	damaged bool                // so it may lack anything
-	alarmed bool                // it has logged an error since
-	lost    map[store.Key]*held // records that damage has taken
-	refills bool                // it may have taken its disk for a new one
+	damaged bool                // the disk was corrupted, so any data may be missing
+	alarmed bool                // the node has logged an error since the corruption
+	lost    map[store.Key]*held // records that were lost to corruption
+	refills bool                // the node may have concluded that its disk is new
 }
 
-// copies are a node's hints of a key by their owners, and its record under no name.
+// copies holds a node's copies of one key: its hints by owner, and its own record under "".
 type copies map[store.NodeID]*held
 
-// A held is a record or a hint. It is immutable.
+// A held is a record or a hint on a node's disk. It is immutable.
 type held struct {
 	storage.Hint
 	sizeBytes int
-	pruned    bool // its vector has entries here that the node has put aside
+	pruned    bool // the node has pruned entries from its version vector
 	since     time.Duration
 	engine    *engine
-	write     int            // the number of its batch
-	before    version.Vector // what was on disk when it was written
+	write     int            // the number of the batch that wrote it
+	before    version.Vector // the durable vector at the time of this write
 }
 
 func (c *held) String() string {
@@ -50,12 +50,14 @@ func (c *held) String() string {
 
 func (c *held) synced() bool { return c.write <= c.engine.synced }
 
-// certain reports whether the node must still have the copy.
+// certain reports whether the node must still have the copy: its disk is not corrupted, and the
+// copy was synced or its process is still running.
 func (c *held) certain() bool {
 	return c != nil && !c.engine.life.damaged && (c.synced() || !c.engine.life.over())
 }
 
-// events returns those that the copy knows: all, or those that survive a loss of power.
+// events returns the copy's version vector. If durable is set, it returns only the part that would
+// survive a power loss.
 func (c *held) events(durable bool) version.Vector {
 	switch {
 	case c == nil:
@@ -66,12 +68,12 @@ func (c *held) events(durable bool) version.Vector {
 	return c.Set.Vector
 }
 
-// A fate is what has become of a key on all nodes.
+// A fate is the history of one key across all nodes.
 type fate struct {
-	dots map[store.WriteID]version.Vector // a write that was repeated has several
-	// the events that were ever stored on or for each node
+	dots map[store.WriteID]version.Vector // a retried write may have several dots
+	// For each node, all events that were ever stored on it or in a hint for it.
 	reached map[store.NodeID]version.Vector
-	// the events that nodes may forget: they were superseded, and their traces collected
+	// Events that nodes may forget, because they were superseded and their tombstones collected.
 	collected version.Vector
 }
 
@@ -84,8 +86,8 @@ func (m *Monitor) fateOf(key store.Key) *fate {
 	return m.keys[key]
 }
 
-// meet notes a copy, and returns its versions that no disk has had.
-func (m *Monitor) meet(c *held) (news []version.Version) {
+// recordVersions records the versions of a copy, and returns those that no disk has had before.
+func (m *Monitor) recordVersions(c *held) (news []version.Version) {
 	f := m.fateOf(c.Key)
 	for _, v := range c.Set.Versions {
 		if !f.dots[v.WriteID].Covers(v.Dot) {
@@ -95,14 +97,15 @@ func (m *Monitor) meet(c *held) (news []version.Version) {
 	return news
 }
 
-// covers reports whether a vector has the versions of a set, or what has superseded them.
+// covers reports whether v includes every version of s, except those that were garbage-collected.
 func (m *Monitor) covers(key store.Key, v version.Vector, s version.Set) bool {
 	return !slices.ContainsFunc(s.Versions, func(one version.Version) bool {
 		return !v.Covers(one.Dot) && !m.fateOf(key).collected.Covers(one.Dot)
 	})
 }
 
-// lacks reports whether a node's record is behind a copy, and no damage excuses that.
+// lacks reports whether node n's record is missing versions of c, although its disk is not
+// corrupted.
 func (m *Monitor) lacks(n store.NodeID, c *held) bool {
 	l := m.lives[n]
 	return l != nil && !l.damaged && !m.covers(c.Key, l.copies[c.Key][""].events(false), c.Set)
@@ -127,7 +130,7 @@ func (s *diskState) keep(c *held) {
 	s.copies[c.Key][c.Target] = c
 }
 
-// all yields the copies that a node has certainly had since before some time.
+// all yields the records and hints that the node has definitely held since before the given time.
 func (s *diskState) all(before time.Duration) iter.Seq[*held] {
 	return func(yield func(*held) bool) {
 		for _, ofKey := range s.copies {
@@ -140,7 +143,7 @@ func (s *diskState) all(before time.Duration) iter.Seq[*held] {
 	}
 }
 
-// records is all without the hints.
+// records is like all, but omits hints.
 func (s *diskState) records(before time.Duration) iter.Seq[*held] {
 	return func(yield func(*held) bool) {
 		s.all(before)(func(c *held) bool { return c.Target != "" || yield(c) })

@@ -6,13 +6,14 @@ import (
 	"cartwheel/store/storage"
 )
 
-// An engine is a database of a life. It is below the simulated disk, so it sees what is stored.
+// An engine wraps one storage engine of a process. It sits below the simulated disk faults, so it
+// sees what is actually stored.
 type engine struct {
 	storage.KV
 	life   *life
-	writes int           // batches so far
-	synced int           // so many of them are on disk
-	dirty  time.Duration // when the first of the others was written
+	writes int           // number of batches written
+	synced int           // number of batches that are durable
+	dirty  time.Duration // when the oldest unsynced batch was written
 }
 
 func (l *life) engine(kv storage.KV) storage.KV {
@@ -24,12 +25,13 @@ func (l *life) engine(kv storage.KV) storage.KV {
 	return l.Disk(e)
 }
 
-// inherit notes what an earlier release has left. If it cannot be read, the node will say so.
+// inherit records the data that an earlier release left on the disk. It ignores read errors,
+// because the node will report them.
 func (e *engine) inherit() {
-	_ = e.each(func(c *held) { e.life.see(func() { e.life.meet(c); e.life.keep(c) }) })
+	_ = e.each(func(c *held) { e.life.see(func() { e.life.recordVersions(c); e.life.keep(c) }) })
 }
 
-// each calls fn for every record and hint that is not damaged.
+// each calls fn for every record and hint that is not corrupted.
 func (e *engine) each(fn func(*held)) error {
 	return e.KV.Scan(nil, nil, func(key, value []byte) bool {
 		if c := e.inspect(key, value); c != nil {
@@ -70,7 +72,7 @@ func (e *engine) Get(key []byte) ([]byte, bool, error) {
 
 func (e *engine) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return e.KV.Scan(lo, hi, func(key, value []byte) bool {
-		if storage.IsHint(key) { // requests read records by Get
+		if storage.IsHint(key) { // records are checked when Get reads them
 			e.read(key, value)
 		}
 		return fn(key, value)
@@ -89,7 +91,7 @@ func (e *engine) read(key, value []byte) {
 // prunedFormat is the first byte of a record with pruned entries (docs/COMPATIBILITY.md).
 const prunedFormat = 2
 
-// inspect decodes records and hints that are not damaged. For all else it returns nil.
+// inspect decodes a record or hint. It returns nil for other keys and for corrupted values.
 func (e *engine) inspect(key, value []byte) *held {
 	if !storage.IsRecord(key) && !storage.IsHint(key) {
 		return nil

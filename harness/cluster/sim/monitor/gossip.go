@@ -2,16 +2,16 @@ package monitor
 
 import "time"
 
-// gossipWithin is twice the default interval of gossip.
+// gossipWithin is twice the default gossip interval.
 const gossipWithin = 2 * time.Second
 
-// A gossipState is a life's gossip.
+// A gossipState tracks a process's gossip exchanges.
 type gossipState struct {
-	open  int           // exchanges
-	ended time.Duration // the last exchange, or else when the life began
+	open  int           // exchanges in progress
+	ended time.Duration // end of the last exchange, or else the process's start
 }
 
-// gossips notes the start of an exchange, and returns what notes its end.
+// gossips records the start of an exchange, and returns a function that records its end.
 func (l *life) gossips() (ended func()) {
 	l.see(func() { l.gossip.open++ })
 	return func() {
@@ -19,7 +19,7 @@ func (l *life) gossips() (ended func()) {
 	}
 }
 
-// checkGossip wants a round from time to time.
+// checkGossip verifies that the node gossips regularly.
 func (l *life) checkGossip() {
 	if l.node != nil && l.gossip.open == 0 && len(l.layouts().Members()) > 1 &&
 		l.now-l.gossip.ended > gossipWithin {

@@ -11,25 +11,26 @@ import (
 
 const (
 	handsOffWithin = 3 * time.Second
-	hintRate       = 10 << 20 // by default
-	slowStart      = 16       // divides the rate after a failure
+	hintRate       = 10 << 20 // the store's default, in bytes per second
+	slowStart      = 16       // the factor by which the rate drops after a failure
 )
 
-// A handoff is a life's delivery of hints to one owner.
+// A handoff tracks a process's delivery of hints to one owner.
 type handoff struct {
-	// the last leaves that anti-entropy has read there in its round; it may write their keys
+	// The latest request for leaves in the current anti-entropy round. Writes to that partition
+	// may be repairs rather than hints.
 	repairs *storepb.TreeLeavesRequest
-	paid    time.Duration // when the rate allows all that was sent
+	paid    time.Duration // when the rate limit catches up with the bytes sent
 	sent    []*call
 }
 
-// costs returns how long the rate makes some bytes take.
+// costs returns the time that sending these bytes takes at the hint rate limit.
 func (l *life) costs(bytes int) time.Duration {
 	rate := cmp.Or(l.config.HintRateBytes, hintRate)
 	return time.Duration(bytes) * time.Second / time.Duration(rate)
 }
 
-// checkDelivery wants hints sent within their rate.
+// checkDelivery verifies that hints are sent within their rate limit.
 func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff) {
 	hint := l.copies[store.Key(q.GetKey())][c.to]
 	if hint == nil {
@@ -42,11 +43,12 @@ func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff
 	if h.paid > l.now+time.Second {
 		l.violates(limitsHold, "it sends %s hints faster than their rate allows", c.to)
 	}
-	// half of it, since a call that misses the stream is seen twice
+	// Count only half, because a call that falls back from the stream is observed twice.
 	h.paid = max(h.paid, l.now-time.Second) + l.costs(len(q.GetState())/2)
 }
 
-// checkHints wants hints within their limit, and none to wait while their owner answers.
+// checkHints verifies that hints stay within their size limit, and are delivered promptly while
+// their owner is responsive.
 func (l *life) checkHints() {
 	if l.hints == 0 {
 		for _, k := range l.links {
@@ -73,8 +75,8 @@ func (l *life) checkHints() {
 	}
 }
 
-// idled returns how much of the time since then a node could have sent more hints over a link.
-// Background work may be slowed down, so each delivery is allowed some time.
+// idled returns how long, after since, the node could have sent hints over a link but did not.
+// Each delivery gets a time allowance, because background work may be throttled.
 func (l *life) idled(k *link, since time.Duration) time.Duration {
 	since, each := max(since, k.clean), prompt/2
 	if l.config.AdmissionTarget > 0 {
@@ -82,7 +84,7 @@ func (l *life) idled(k *link, since time.Duration) time.Duration {
 	}
 	idle := l.now - since
 	for _, c := range slices.Backward(k.handoff.sent) {
-		q := c.asks.(*storepb.ReplicaMergeRequest)
+		q := c.req.(*storepb.ReplicaMergeRequest)
 		idle -= each + 2*slowStart*l.costs(len(q.GetKey())+len(q.GetState()))
 		if c.began < since {
 			break

@@ -2,53 +2,53 @@ package monitor
 
 import "cartwheel/harness"
 
-// An invariant is something that must hold on every node. Findings print its name. Its kind is the
-// kind of anomaly in verdicts.
+// An invariant is a property that must hold on every node. Findings print its name, and report its
+// kind as the kind of anomaly.
 type invariant struct{ name, kind string }
 
-// A node keeps its data.
+// Invariants of durability.
 var (
-	// What a node acknowledges is on its disk.
+	// Everything that a node acknowledges is on its disk.
 	durableAcks = invariant{"durable-acks", harness.LostCopy}
-	// A record or hint is never replaced by one that knows less.
+	// A record or hint is never replaced by one that covers fewer writes.
 	copiesOnlyGrow = invariant{"copies-only-grow", harness.LostCopy}
 	// A copy is deleted only when its owners have it.
 	handoffBeforeDelete = invariant{"handoff-before-delete", harness.LostCopy}
-	// Damage is noticed, and repaired from all other owners.
+	// Corruption is detected, and repaired from all other owners.
 	damageIsRepaired = invariant{"damage-is-repaired", harness.LostCopy}
-	// A backup has all that the node had, and gives a new identity.
+	// A backup contains all of the node's data, and restoring it gives a new identity.
 	backupsRestore = invariant{"backups-restore", harness.LostCopy}
-	// A tombstone stays as long as a value could come back.
+	// A tombstone is kept as long as the deleted value could reappear.
 	tombstonesOutliveValues = invariant{"tombstones-outlive-values", harness.LostCopy}
-	// Pruned entries of vectors move with their records.
+	// Pruned version vector entries are transferred together with their records.
 	prunedEntriesSurvive = invariant{"pruned-entries-survive", harness.LostCopy}
-	// A node keeps the newest layout, and an operator's change.
+	// A node never forgets its newest layout, and never overwrites an operator's change.
 	layoutsOnlyAdvance = invariant{"layouts-only-advance", harness.LostCopy}
 )
 
-// What a node says is right.
+// Invariants of the correctness of responses.
 var (
 	// A node's answers to other nodes agree with its disk.
 	answersMatchDisk = invariant{"answers-match-disk", harness.WrongAnswer}
 	// A request counts only the answers that its options allow.
 	quorumsAreMet = invariant{"quorums-are-met", harness.WrongAnswer}
-	// A reply says how its request was served.
+	// A reply's metadata describes accurately how the request was served.
 	truthfulReplies = invariant{"truthful-replies", harness.WrongAnswer}
-	// What a node tells an operator is true.
+	// The status that a node reports to operators is accurate.
 	truthfulStatus = invariant{"truthful-status", harness.WrongAnswer}
 	// A node refuses requests exactly while it is drained.
 	drainedNodesRefuse = invariant{"drained-nodes-refuse", harness.WrongAnswer}
-	// Removed nodes and outdated layouts are not served.
+	// A node rejects calls from removed nodes, and calls that use an outdated layout.
 	oldLayoutsAreFenced = invariant{"old-layouts-are-fenced", harness.WrongAnswer}
-	// A layout follows zones and capacities, and moves little.
+	// A layout respects zones and capacities, and moves no more partitions than necessary.
 	fairLayouts = invariant{"fair-layouts", harness.WrongAnswer}
-	// A write is later than the versions on its node, whatever the node's clock shows.
+	// A write's timestamp is later than those of the versions on its node, even with clock skew.
 	timestampsAdvance = invariant{"timestamps-advance", harness.WrongAnswer}
 	// Nodes of the first release can read what is sent.
 	compatibleFormat = invariant{"compatible-format", harness.WrongAnswer}
 )
 
-// A node does its part.
+// Invariants of the work that a node must do.
 var (
 	// A write reaches each owner, or a hint for it.
 	writesReachOwners = invariant{"writes-reach-owners", harness.Neglected}
@@ -56,11 +56,11 @@ var (
 	hintsAreDelivered = invariant{"hints-are-delivered", harness.Neglected}
 	// A read asks the nodes that may have what it needs.
 	readsAskOwners = invariant{"reads-ask-owners", harness.Neglected}
-	// A read repairs owners that are behind, as its options say.
+	// A read repairs stale owners, as its options specify.
 	readsRepair = invariant{"reads-repair", harness.Neglected}
-	// Rounds repair all differences, and hash trees are checked.
+	// Anti-entropy repairs all differences, and hash trees are verified on schedule.
 	antiEntropyRepairs = invariant{"anti-entropy-repairs", harness.Neglected}
-	// Entries that no record needs are pruned.
+	// Version vector entries that no record needs are pruned.
 	vectorsArePruned = invariant{"vectors-are-pruned", harness.Neglected}
 	// A buffered write reaches the disk within the configured time.
 	buffersAreSynced = invariant{"buffers-are-synced", harness.Neglected}
@@ -72,11 +72,11 @@ var (
 	peersStayInTouch = invariant{"peers-stay-in-touch", harness.Neglected}
 	// A node reports drains and members to its process.
 	processIsNotified = invariant{"process-is-notified", harness.Neglected}
-	// After a crash a node does not continue its actors.
+	// After a crash, a node uses new actor IDs in version vectors.
 	crashesEndActors = invariant{"crashes-end-actors", harness.Neglected}
 )
 
-// A node does not fail, wait or work without a cause.
+// Invariants against needless failures, delays and work.
 var (
 	// A request fails or waits only if it has to.
 	availableWhenReachable = invariant{"available-when-reachable", harness.Needless}

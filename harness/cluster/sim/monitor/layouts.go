@@ -9,13 +9,13 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A change is a version of the layout that some node has known.
+// A change is a layout version that some node has seen.
 type change struct {
-	owed map[store.NodeID][]*held // what each new owner has to copy
-	read bool                     // some node has read by it
+	owed map[store.NodeID][]*held // the records that each new owner must copy
+	read bool                     // some node has used it for reads
 }
 
-// checkLayouts judges each version when it appears, and when reads first go by it.
+// checkLayouts checks each layout version when it first appears, and when reads first use it.
 func (l *life) checkLayouts() {
 	h := l.layouts()
 	if h.Stamp().Number < l.known && !l.damaged {
@@ -31,7 +31,7 @@ func (l *life) checkLayouts() {
 	l.newest = v
 	c := l.changes[v.ID]
 	if c == nil {
-		c = &change{read: len(h.Live()) != 2} // of several pending ones, any may be read by
+		c = &change{read: len(h.Live()) != 2} // check only a single pending version
 		l.changes[v.ID] = c
 		for _, m := range v.Layout.Members() {
 			if h.Fenced(m.ID) {
@@ -75,7 +75,8 @@ func (m *Monitor) owed(h transition.History) map[store.NodeID][]*held {
 	return all
 }
 
-// checkMoved wants all members to write to the new owners, and these to have the older writes.
+// checkMoved verifies, when reads switch to a new layout, that all members know it and that the
+// new owners have copied the older records.
 func (l *life) checkMoved(v transition.Version, c *change) {
 	for _, m := range v.Layout.Members() {
 		if o := l.lives[m.ID]; o != nil && o.well() && o.node != nil &&
@@ -92,7 +93,8 @@ func (l *life) checkMoved(v transition.Version, c *change) {
 	}
 }
 
-// checkAwaited wants a change to wait for a request that began without it.
+// checkAwaited verifies that a layout change waits for the requests that began under the old
+// layout.
 func (l *life) checkAwaited(v *servedCall) {
 	noted := l.layouts().Notes(l.ID)
 	if write := v.request.write != nil; write && noted.Acked > v.knew.Newest().Number ||
@@ -101,7 +103,7 @@ func (l *life) checkAwaited(v *servedCall) {
 	}
 }
 
-// serves reports whether a request by some version would reach the owners that h knows.
+// serves reports whether a request with stamp s uses a layout that is live in h, or a newer one.
 func serves(h transition.History, s *storepb.Stamp) bool {
 	return s.GetVersion() > h.Stamp().Number || slices.ContainsFunc(h.Live(),
 		func(v transition.Version) bool { return v.ID == s.GetId() })

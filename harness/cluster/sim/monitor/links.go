@@ -12,27 +12,27 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// prompt is less than the time after which a node looks for another one than it has asked.
+// prompt is a latency below which a node has no reason to try another peer.
 const prompt = 200 * time.Millisecond
 
-// A link is what a life has experienced of a peer. Gossip and questions for the time do not
-// count, as for the detector.
+// A link records a process's calls to one peer. Like the failure detector, it ignores gossip and
+// clock queries.
 type link struct {
 	open   []*call
-	used   time.Duration // when a call began or ended last
-	listed time.Duration // when it last sent a page of keys
-	clean  time.Duration // since when all have succeeded promptly; 0: the last has not
-	// when it last showed its hash tree of a partition
+	used   time.Duration // when a call last began or ended
+	listed time.Duration // when the peer last returned a page of keys
+	clean  time.Duration // since when all calls have succeeded promptly; 0 if the last one did not
+	// When the peer last returned its hash tree of each partition.
 	compared map[ring.Partition]time.Duration
-	ready    uint64 // the first version of the layout under which it let tombstones go
+	ready    uint64 // first layout version under which the peer agreed to collect tombstones
 	handoff  handoff
 }
 
-// A call is one of a node to another.
+// A call is an RPC from one node to another.
 type call struct {
 	to           store.NodeID
-	asks, answer any           // no answer: it is open, or has failed
-	began, ended time.Duration // 0: it is open
+	req, answer  any           // answer is nil while the call is open, or if it failed or was slow
+	began, ended time.Duration // ended is 0 while the call is open
 }
 
 func (l *life) link(to store.NodeID) *link {
@@ -44,16 +44,17 @@ func (l *life) link(to store.NodeID) *link {
 	return l.links[to]
 }
 
-// trusts reports whether a life has had no reason to avoid a node since some time.
+// trusts reports whether all of the process's calls to node n have succeeded promptly since before
+// the given time. It then has no reason to avoid n.
 func (l *life) trusts(n store.NodeID, since time.Duration) bool {
 	k := l.links[n]
 	return n == l.ID || k != nil && 0 < k.clean && k.clean < since &&
 		(len(k.open) == 0 || l.now-k.open[0].began < prompt)
 }
 
-// calls notes the begin of a call, and returns what notes its end.
-func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer any, err error) {
-	c, k := &call{to: to, asks: asks}, (*link)(nil)
+// calls records the start of an outgoing call, and returns a function that records its end.
+func (l *life) calls(ctx context.Context, to store.NodeID, req any) func(answer any, err error) {
+	c, k := &call{to: to, req: req}, (*link)(nil)
 	l.see(func() {
 		k, c.began = l.link(to), l.now
 		l.checkCall(c, k, store.RequestOf(ctx) != "")
@@ -70,7 +71,7 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 			k.open = slices.DeleteFunc(k.open, func(o *call) bool { return o == c })
 			c.ended, k.used = l.now, l.now
 			if err == nil {
-				l.received(asks, answer, k)
+				l.received(req, answer, k)
 			}
 			if err != nil || l.now-c.began >= prompt {
 				k.clean = 0
@@ -81,5 +82,5 @@ func (l *life) calls(ctx context.Context, to store.NodeID, asks any) func(answer
 	}
 }
 
-// errPlain ends a call that a stream did not take. It is made again as an ordinary one.
+// errPlain marks a call that the stream did not handle. It is retried as a unary call.
 var errPlain = errors.New("no stream")

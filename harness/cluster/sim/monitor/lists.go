@@ -10,13 +10,14 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// checkPage wants in a node's page of keys each record between its begin and its end.
+// checkPage verifies that a page of keys contains every record of the node within the page's
+// range.
 func (l *life) checkPage(v *servedCall, q *storepb.ReplicaListRequest,
 	a *storepb.ReplicaListReply,
 ) {
 	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
 	if after > prefix && !strings.HasPrefix(after, prefix) {
-		return // no key can be there
+		return // no key with the prefix sorts after that
 	}
 	states, last := map[store.Key][]byte{}, store.Key("")
 	for _, s := range a.GetStates() {
@@ -37,7 +38,8 @@ func (l *life) checkPage(v *servedCall, q *storepb.ReplicaListRequest,
 	}
 }
 
-// checkListing wants answers of as many owners as a read of any key with the prefix needs.
+// checkListing verifies that a key listing heard from a read quorum of the owners of every
+// partition.
 func (l *life) checkListing(v *servedCall, prefix string) {
 	if !l.steady(v.knew) {
 		return

@@ -22,24 +22,24 @@ import (
 type Monitor struct {
 	config node.Config
 
-	mu      sync.Mutex // guards the rest, and all lives; never held during a wait
+	mu      sync.Mutex // guards the rest and all lives; never held while waiting
 	now     time.Duration
-	wall    time.Time              // the latest that any node's clock has shown
-	lives   map[store.NodeID]*life // the last of each node
+	wall    time.Time              // the latest time that any node's clock has shown
+	lives   map[store.NodeID]*life // the latest process of each node
 	keys    map[store.Key]*fate
 	changes map[uint64]*change // by the id of their version
-	damage  bool               // some disk has had some
+	damage  bool               // some node's disk has been corrupted
 	duties  []obligation
 	ticked  time.Duration
 	first   map[string]sighting // by kind
 }
 
-// A life is one process of a node.
+// A life is the monitor's state for one process of a node.
 type life struct {
 	*Monitor
 	*diskState
 	sim.Seams
-	node     *node.Node // nil while it opens
+	node     *node.Node // nil while the node is starting
 	links    map[store.NodeID]*link
 	requests map[string]*request // by id
 	engines  []*engine
@@ -48,15 +48,16 @@ type life struct {
 	pause    pause
 	gaps     map[storage.Unreadable]gap
 	identity storage.Identity
-	heir     bool // it is the first that the monitor sees of its disk
+	heir     bool // it is the first process that the monitor sees on this disk
 	draining bool
 	says     notice
-	newest   transition.Version // of the layout, when it last served a call
-	closed   bool               // without a kill
-	full     time.Duration      // when it last had no room for a hint
+	newest   transition.Version // the newest layout version when it last served a call
+	closed   bool               // Close ran without a kill before it
+	full     time.Duration      // when it last rejected a hint for lack of space
 }
 
-// An obligation is something that a life must have done by some time, unless it ends before.
+// An obligation is a check that runs at a deadline, unless the process has ended or has a disk
+// fault by then.
 type obligation struct {
 	of    *life
 	by    time.Duration
@@ -68,7 +69,7 @@ type sighting struct {
 	harness.Flaw
 }
 
-// New returns a monitor for nodes that are configured so.
+// New returns a monitor for nodes that are configured by configure.
 func New(configure func(*node.Config)) *Monitor {
 	m := &Monitor{
 		lives: map[store.NodeID]*life{}, keys: map[store.Key]*fate{},
@@ -78,11 +79,12 @@ func New(configure func(*node.Config)) *Monitor {
 	return m
 }
 
-// Watch is for [sim.Options]. It wants nodes of [sim.Store].
+// Watch wraps an Open function so that its nodes are monitored; use it as the Watch field of
+// [sim.Options]. The nodes must come from [sim.Store].
 func (m *Monitor) Watch(open sim.Open) sim.Open {
 	return func(s sim.Seams) (sim.Process, error) {
 		l, last := m.begin(s)
-		s.Disk, s.Peers, s.Logger = l.engine, l.dial, slog.New(reader{s.Logger.Handler(), l})
+		s.Disk, s.Peers, s.Logger = l.engine, l.dial, slog.New(logWatcher{s.Logger.Handler(), l})
 		s.OnDrain = func(draining bool) { l.see(func() { l.says.draining = draining }) }
 		s.OnMembers = func(all []store.Member) { l.see(func() { l.says.members = all }) }
 		p, err := open(s)
@@ -90,7 +92,7 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 			return nil, err
 		}
 		n := p.(*node.Node)
-		st, _ := n.Status(context.Background()) // an open node has one
+		st, _ := n.Status(context.Background()) // cannot fail on an open node
 		l.see(func() {
 			l.node = n
 			l.opened(last, st)
@@ -115,7 +117,8 @@ func (m *Monitor) begin(s sim.Seams) (l, last *life) {
 	return l, last
 }
 
-// Flaws returns the first flaw of each kind since its last call. Later ones mostly follow from it.
+// Flaws returns the first invariant violation of each kind since the last call. Later ones are
+// usually consequences of the first.
 func (m *Monitor) Flaws() (all []harness.Flaw) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -126,7 +129,8 @@ func (m *Monitor) Flaws() (all []harness.Flaw) {
 	return all
 }
 
-// violates notes a flaw. Of those of one instant it keeps the same, in whatever order they come.
+// violates records a violation. Among simultaneous violations of one kind it keeps the one whose
+// text sorts first, so that the result is deterministic.
 func (l *life) violates(i invariant, format string, args ...any) {
 	what := fmt.Sprintf("%s at %.3fs: %s", l.ID, l.now.Seconds(), fmt.Sprintf(format, args...))
 	if was, seen := l.first[i.kind]; !seen || was.at == l.now && what < was.What {
@@ -136,10 +140,10 @@ func (l *life) violates(i invariant, format string, args ...any) {
 	}
 }
 
-// tickEvery is the time between two looks at what no event sets off.
+// tickEvery is the interval of the periodic checks.
 const tickEvery = 500 * time.Millisecond
 
-// see handles an event of a life under the lock. What a killed process does is no event.
+// see runs an event handler under the lock. It ignores the events of a killed process.
 func (l *life) see(event func()) {
 	harm := l.Harm()
 	if harm == disk.Off {
@@ -197,7 +201,7 @@ func (l *life) over() bool {
 	}
 }
 
-// well reports whether a life has no excuse of its own.
+// well reports whether the process is running on a healthy disk, and is not refilling it.
 func (l *life) well() bool { return !l.over() && l.Harm() == disk.Well && !l.refills }
 
 func (l *life) layouts() transition.History {
@@ -207,8 +211,8 @@ func (l *life) layouts() transition.History {
 	return l.node.Layouts()
 }
 
-// steady reports whether a life has been a member of one layout, and known no other, since it
-// knew h.
+// steady reports whether the node is a member of the settled layout h, and has seen no layout
+// change since.
 func (l *life) steady(h transition.History) bool {
 	return h.Joined() && h.Settled() && member(h, l.ID) && l.layouts().Stamp() == h.Stamp()
 }

@@ -25,32 +25,32 @@ import (
 	"cartwheel/store/version"
 )
 
-// A bug sits between a node and the monitor, so that it seems to be the node's.
+// A bug alters a node's environment below the monitor, so that the node appears to misbehave.
 type bug func(*sim.Seams)
 
 func none(*sim.Seams) {}
 
 type swallowing struct {
 	grpc.ClientConnInterface
-	which func(ofClient bool, asks any) bool
+	which func(ofClient bool, req any) bool
 }
 
-func (s swallowing) Invoke(ctx context.Context, method string, asks, answer any,
+func (s swallowing) Invoke(ctx context.Context, method string, req, answer any,
 	o ...grpc.CallOption,
 ) error {
-	if s.which(store.RequestOf(ctx) != "", asks) {
+	if s.which(store.RequestOf(ctx) != "", req) {
 		return nil
 	}
-	return s.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+	return s.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
 }
 
-// swallows takes some calls for done without making them.
+// swallows reports success for the selected calls without making them.
 func swallows[Message any](which func(ofClient bool, m *Message) bool) bug {
 	return func(s *sim.Seams) {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
-			return swallowing{dial(to), func(ofClient bool, asks any) bool {
-				m, is := asks.(*Message)
+			return swallowing{dial(to), func(ofClient bool, req any) bool {
+				m, is := req.(*Message)
 				return is && which(ofClient, m)
 			}}
 		}
@@ -61,25 +61,25 @@ func all[Message any](bool, *Message) bool { return true }
 
 type sending struct {
 	grpc.ClientConnInterface
-	times func(ctx *context.Context, asks any) int
+	times func(ctx *context.Context, req any) int
 }
 
-func (s sending) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+func (s sending) Invoke(ctx context.Context, method string, req, answer any, o ...grpc.CallOption,
 ) error {
-	err := store.ErrDown // of a call that is not made
-	for range s.times(&ctx, asks) {
-		err = s.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+	err := store.ErrDown // returned if the call is dropped
+	for range s.times(&ctx, req) {
+		err = s.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
 	}
 	return err
 }
 
-// sends may change calls, and says how often each is made.
+// sends lets times modify each call, and decide how often it is made.
 func sends[Message any](times func(ctx *context.Context, m *Message) int) bug {
 	return func(s *sim.Seams) {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
-			return sending{dial(to), func(ctx *context.Context, asks any) int {
-				if m, is := asks.(*Message); is {
+			return sending{dial(to), func(ctx *context.Context, req any) int {
+				if m, is := req.(*Message); is {
 					return times(ctx, m)
 				}
 				return 1
@@ -108,7 +108,7 @@ func stores(wrong func(storage.KV) storage.KV) bug {
 	}
 }
 
-// forgetful files lose the logs of a backup.
+// forgetful is a file system that loses the log files of a backup.
 type forgetful struct{ vfs.FS }
 
 func (f forgetful) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, error) {
@@ -118,13 +118,13 @@ func (f forgetful) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, er
 	return f.FS.Create(name, kind)
 }
 
-// outOfReach returns a floor of key "k" with an event that no node has.
+// outOfReach returns a session floor for key "k" with an event that no node has.
 func outOfReach() store.Context {
 	never := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: 1}
 	return version.Token{Vector: version.Vector{never}}.Encode("k")
 }
 
-// operate has a node write a backup, and drains it for a moment.
+// operate takes a backup of a node, then drains it and undoes the drain.
 func operate(ctx context.Context, conn grpc.ClientConnInterface) error {
 	a := client.NewAdmin(conn)
 	_, _, backup := a.Backup(ctx, "b")
@@ -133,8 +133,9 @@ func operate(ctx context.Context, conn grpc.ClientConnInterface) error {
 	return errors.Join(backup, drain, undo)
 }
 
-// play writes and reads some keys before, while and after a node is dead.
-func play(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally) {
+// runScenario writes and reads some keys before and while a node is dead, and reads again after
+// its restart.
+func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
@@ -173,9 +174,10 @@ func play(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire.Tally)
 	return tally
 }
 
-func TestASoundStoreHasNoFlawAndRunsAsIfUnwatched(t *testing.T) {
+func TestCorrectStorePassesAndRunsUnchanged(t *testing.T) {
 	m := monitor.New(func(*node.Config) {})
-	if watched, alone := play(t, none, m.Watch), play(t, none, nil); watched != alone {
+	watched, alone := runScenario(t, none, m.Watch), runScenario(t, none, nil)
+	if watched != alone {
 		t.Errorf("packets: %v with a monitor, %v without", watched, alone)
 	}
 	if flaws := m.Flaws(); len(flaws) > 0 {
@@ -183,7 +185,7 @@ func TestASoundStoreHasNoFlawAndRunsAsIfUnwatched(t *testing.T) {
 	}
 }
 
-func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
+func TestMaskedBugsAreDetected(t *testing.T) {
 	type merge = storepb.ReplicaMergeRequest
 	for _, c := range []struct {
 		kind, invariant, says string
@@ -239,7 +241,7 @@ func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			m := monitor.New(func(*node.Config) {})
-			play(t, c.bug, m.Watch)
+			runScenario(t, c.bug, m.Watch)
 			if flaws := m.Flaws(); !slices.ContainsFunc(flaws, func(f harness.Flaw) bool {
 				return f.Kind == c.kind && f.Invariant == c.invariant &&
 					strings.Contains(f.What, c.says)
@@ -253,9 +255,9 @@ func TestBugsThatOtherMechanismsHideAreSeen(t *testing.T) {
 	}
 }
 
-func TestANodeThatIgnoresItsLimitOfRequestsIsSeen(t *testing.T) {
-	m := monitor.New(func(c *node.Config) { c.InFlight = 1 }) // which the nodes do not get
-	play(t, none, m.Watch)
+func TestIgnoredRequestLimitIsDetected(t *testing.T) {
+	m := monitor.New(func(c *node.Config) { c.InFlight = 1 }) // only the monitor gets this limit
+	runScenario(t, none, m.Watch)
 	if flaws := m.Flaws(); len(flaws) != 1 || !strings.Contains(flaws[0].What, "a limit of 1") {
 		t.Error(flaws)
 	}

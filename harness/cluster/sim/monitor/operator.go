@@ -12,13 +12,14 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A notice is what a node has last told its process, which sets its health and its connections.
+// A notice is the state that a node last reported to its process through callbacks. The daemon
+// uses it for its health status and its connections.
 type notice struct {
 	draining bool
 	members  []store.Member
 }
 
-// checkNotice wants the process told what an operator is told.
+// checkNotice verifies that the callbacks have reported the same state that operators see.
 func (l *life) checkNotice(v *servedCall) {
 	if l.says.draining != l.draining {
 		l.violates(processIsNotified, "draining is %t, and it has not told its process", l.draining)
@@ -30,8 +31,8 @@ func (l *life) checkNotice(v *servedCall) {
 	}
 }
 
-// told compares a node's status with what it has experienced.
-func (l *life) told(st admin.Status) {
+// checkStatus compares the status that a node reports with what the monitor has observed.
+func (l *life) checkStatus(st admin.Status) {
 	if age := l.now - l.changed; l.well() && prompt < age && age < st.WriteAge {
 		l.violates(truthfulStatus, "it changed a record %v ago, and says %v", age, st.WriteAge)
 	}
@@ -43,10 +44,11 @@ func (l *life) told(st admin.Status) {
 	}
 }
 
-// checksWithin is enough time to begin a check of all records, and to go through empty partitions.
+// checksWithin allows for the start of a full scan of the records, and for its pass over empty
+// partitions.
 const checksWithin = 25 * time.Second
 
-// checkTrees wants the scheduled check of all records to take place.
+// checkTrees verifies that the scheduled scan of all records takes place.
 func (l *life) checkTrees(st admin.Status) {
 	if !l.well() || l.damage {
 		return
@@ -59,7 +61,7 @@ func (l *life) checkTrees(st admin.Status) {
 	}
 }
 
-// checkPending wants an operator told for whom a change waits.
+// checkPending verifies the reported list of nodes that a layout change is waiting for.
 func (l *life) checkPending(m admin.Members) {
 	if len(m.Live) < 2 {
 		return
@@ -74,7 +76,8 @@ func (l *life) checkPending(m admin.Members) {
 	}
 }
 
-// checkOwns wants an operator told what each node owns before and after a change.
+// checkOwns verifies the reported number of partitions that each node owns before and after a
+// change.
 func (l *life) checkOwns(v *servedCall, m admin.Members) {
 	h := l.layouts()
 	if !h.Joined() || h.Stamp() != v.knew.Stamp() || len(h.Live()) != len(v.knew.Live()) {
@@ -96,8 +99,9 @@ func (l *life) checkOwns(v *servedCall, m admin.Members) {
 	}
 }
 
-// opened compares the identity of a life with that of the one before. After a crash a node must
-// not continue its actors. After a clean end it should, or vectors grow.
+// opened compares a new process's identity with that of the previous one. After a crash, a node
+// must use a new incarnation. After a clean shutdown it must keep the old one, or version vectors
+// would grow.
 func (l *life) opened(last *life, st admin.Status) {
 	l.identity = storage.Identity{Node: st.NodeNumber, Incarnation: st.Incarnation}
 	if last != nil {
@@ -108,7 +112,7 @@ func (l *life) opened(last *life, st admin.Status) {
 	}
 	raised := l.identity.Incarnation > last.identity.Incarnation
 	switch step := l.identity.Incarnation - last.identity.Incarnation; {
-	case step > 100: // or negative
+	case step > 100: // also catches a decrease, which wraps around
 		l.violates(truthfulStatus, "its incarnation has jumped from %d to %d",
 			last.identity.Incarnation, l.identity.Incarnation)
 	case last.Harm() == disk.Off && !last.closed && !raised:

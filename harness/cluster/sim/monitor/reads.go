@@ -12,22 +12,23 @@ import (
 	"cartwheel/store/version"
 )
 
-// repairsWithin is enough time after the reply to wait for late answers, and begin to repair.
+// repairsWithin is the time after a reply within which read repair must begin, including the wait
+// for late answers.
 const repairsWithin = 500 * time.Millisecond
 
-// checkRead judges a read that has succeeded while the layout did not change.
+// checkRead checks a read that succeeded while the layout was stable.
 func (l *life) checkRead(v *servedCall, m *storepb.Meta) {
 	r, owners := v.request, preferred(v.knew.Read(), v.request.key, int(m.GetN()))
-	// Clients notice a context that is wrong.
+	// Ignore an invalid context: the history checkers detect that.
 	result, _ := version.DecodeToken(r.key, v.answer.(*storepb.GetReply).GetContext())
 	f, behind := l.fateOf(r.key), 0
 	for _, o := range owners {
 		if !f.reached[o].Includes(result.Vector) {
 			behind++
 		}
-		// A read that spares owners asks them when another is late.
+		// A read with sampled repair may skip owners, but must ask them if it becomes slow.
 		asked := sent[storepb.ReplicaGetRequest](r, o)
-		if r.floor && asked != nil && !asked.asks.(*storepb.ReplicaGetRequest).GetRecall() {
+		if r.floor && asked != nil && !asked.req.(*storepb.ReplicaGetRequest).GetRecall() {
 			l.violates(readsAskOwners, "%v has a floor, and did not ask %s for pruned entries", r, o)
 		}
 		if o != l.ID && l.trusts(o, v.began) && (asked == nil || asked.began > v.began+prompt) &&
@@ -38,7 +39,7 @@ func (l *life) checkRead(v *servedCall, m *storepb.Meta) {
 	if r.repair == store.RepairBlocking && behind >= int(m.GetNeed()) && l.known == 1 && !l.damage {
 		l.violates(readsRepair, "%v with blocking repair left %d owners behind", r, behind)
 	}
-	if !r.floor { // else nodes may have answered several times
+	if !r.floor { // a session read may get several answers from one node
 		l.within(repairsWithin, func() {
 			for _, o := range owners {
 				l.checkRepair(v, m, o, result.Vector)
@@ -47,8 +48,8 @@ func (l *life) checkRead(v *servedCall, m *storepb.Meta) {
 	}
 }
 
-// checkSearch wants every node asked before a sloppy read gives up on its floor. Any of them may
-// have a hint.
+// checkSearch verifies that a sloppy session read asks every node before it gives up on reaching
+// its floor (what the session has seen). Any node may hold a hint.
 func (l *life) checkSearch(v *servedCall) {
 	r := v.request
 	behind, is := errors.AsType[*store.SessionError](v.err)
@@ -62,11 +63,12 @@ func (l *life) checkSearch(v *servedCall) {
 	}
 }
 
-// checkRepair wants the result written to an owner that is behind, and to no other.
+// checkRepair verifies that read repair writes to owner o if it was stale, and not otherwise.
 func (l *life) checkRepair(v *servedCall, m *storepb.Meta, o store.NodeID, result version.Vector) {
 	r := v.request
 	asked := sent[storepb.ReplicaGetRequest](r, o)
-	if asked == nil || asked.answer == nil || asked.ended > v.began+prompt/4 || // too late
+	// It answered too late.
+	if asked == nil || asked.answer == nil || asked.ended > v.began+prompt/4 ||
 		r.twice || !l.trusts(o, v.began) || !l.steady(v.knew) {
 		return
 	}
@@ -83,7 +85,7 @@ func (l *life) checkRepair(v *servedCall, m *storepb.Meta, o store.NodeID, resul
 			l.violates(readsRepair, "%v did not repair %s, which was behind", r, o)
 		}
 	case r.repair == store.RepairNone, asked.ended < mended.began &&
-		bytes.Equal(had, mended.asks.(*storepb.ReplicaMergeRequest).GetState()):
+		bytes.Equal(had, mended.req.(*storepb.ReplicaMergeRequest).GetState()):
 		l.violates(repairsNeedDifferences, "%v wrote its result back to %s", r, o)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// served judges a call that a node has served.
+// served checks an incoming call after the node has handled it.
 func (l *life) served(v *servedCall) {
 	if l.over() {
 		return
@@ -30,21 +30,23 @@ func (l *life) served(v *servedCall) {
 	}
 }
 
-// stamped are the requests of nodes that go by a layout.
+// stamped is implemented by the requests between nodes, which carry a layout stamp.
 type stamped interface{ GetStamp() *storepb.Stamp }
 
-// refused wants a cause for an error. Only operators send wrong requests, or damaged archives.
+// refused verifies that an error has a legitimate cause. Only operators send invalid requests or
+// corrupted archives.
 func (l *life) refused(v *servedCall) {
 	if !l.well() || v.late || v.method == "Restore" && errors.Is(v.err, store.ErrCorrupt) {
 		return
 	}
 	wrong := status.Code(v.err) == codes.Internal
-	if s, ofPeer := v.asks.(stamped); ofPeer {
+	if s, ofPeer := v.req.(stamped); ofPeer {
 		h, stamp := l.layouts(), s.GetStamp()
 		agree := h.Stamp() == v.knew.Stamp() && h.Stamp().ID == stamp.GetId() &&
 			member(h, l.ID) && member(h, store.NodeID(stamp.GetFrom()))
-		if q, is := v.asks.(*storepb.ReplicaMergeRequest); is && q.GetHintFor() == "" {
-			agree = v.knew.Joined() && !h.Fenced(store.NodeID(stamp.GetFrom())) // also if it leaves
+		if q, is := v.req.(*storepb.ReplicaMergeRequest); is && q.GetHintFor() == "" {
+			// Even a leaving node must accept it.
+			agree = v.knew.Joined() && !h.Fenced(store.NodeID(stamp.GetFrom()))
 		}
 		wrong = wrong || errors.Is(v.err, store.ErrInvalid) ||
 			agree && errors.Is(v.err, store.ErrNotMember) ||
@@ -58,7 +60,7 @@ func (l *life) refused(v *servedCall) {
 }
 
 func (l *life) answered(v *servedCall) {
-	if s, ofPeer := v.asks.(stamped); ofPeer && v.knew.Joined() {
+	if s, ofPeer := v.req.(stamped); ofPeer && v.knew.Joined() {
 		from, number := store.NodeID(s.GetStamp().GetFrom()), s.GetStamp().GetVersion()
 		if !serves(v.knew, s.GetStamp()) && !serves(l.layouts(), s.GetStamp()) ||
 			v.knew.Fenced(from) {
@@ -66,7 +68,7 @@ func (l *life) answered(v *servedCall) {
 				v.method, from, number)
 		}
 	}
-	switch q := v.asks.(type) {
+	switch q := v.req.(type) {
 	case *storepb.ReplicaMergeRequest:
 		l.merged(v, q)
 	case *storepb.HandOverRequest:
@@ -80,7 +82,7 @@ func (l *life) answered(v *servedCall) {
 		l.checkRecalled(v, q, v.answer.(*storepb.ReplicaGetReply).GetState())
 		l.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
 		for _, c := range l.copies[store.Key(q.GetKey())] {
-			if c.Target == "" || l.well() { // a node does not count a hint whose write has failed
+			if c.Target == "" || l.well() { // after a disk fault, the node may ignore a hint
 				l.shows(v, c, v.answer.(*storepb.ReplicaGetReply).GetState())
 			}
 		}
@@ -105,18 +107,20 @@ func (l *life) answered(v *servedCall) {
 		l.draining = !q.GetUndo()
 		l.checkNotice(v)
 	case *storepb.StatusRequest:
-		l.told(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
+		l.checkStatus(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
 		l.checkNotice(v)
 	}
 }
 
-// decoded returns no versions for bytes that are wrong, which their receiver will say.
+// decoded decodes a version set. It returns an empty set for invalid bytes, which their receiver
+// will report.
 func decoded(state []byte) version.Set {
 	s, _ := version.DecodeSet(state)
 	return s
 }
 
-// merged judges a write of another node. That of a client must not wait for background work.
+// merged checks a replica write from another node. If it is part of a client's request, background
+// work must not delay it.
 func (l *life) merged(v *servedCall, q *storepb.ReplicaMergeRequest) {
 	l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
 	if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
@@ -127,7 +131,7 @@ func (l *life) merged(v *servedCall, q *storepb.ReplicaMergeRequest) {
 	}
 }
 
-// fetched wants the records that were asked for.
+// fetched verifies that a fetch returns the requested records.
 func (l *life) fetched(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
 	l.checkFetched(v, q, a)
 	for i, state := range a.GetStates() {
@@ -135,7 +139,7 @@ func (l *life) fetched(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchR
 	}
 }
 
-// stored wants on the disk what a node has acknowledged.
+// stored verifies that the versions which a node acknowledged are on its disk.
 func (l *life) stored(name []byte, hintFor string, state []byte, durable bool) {
 	key, target := store.Key(name), store.NodeID(hintFor)
 	if target == l.ID {
@@ -146,14 +150,14 @@ func (l *life) stored(name []byte, hintFor string, state []byte, durable bool) {
 	}
 }
 
-// shows wants in an answer a copy that the node had during all of the call.
+// shows verifies that an answer includes a copy that the node held throughout the call.
 func (l *life) shows(v *servedCall, c *held, state []byte) {
 	if c.certain() && c.since < v.began && !l.covers(c.Key, decoded(state).Vector, c.Set) {
 		l.violates(answersMatchDisk, "its answer to %s lacks versions of %v", v.method, c)
 	}
 }
 
-// listed wants a leaf for each record between the begin and the end of a page.
+// listed verifies that a page of hash tree leaves has a leaf for every record in its range.
 func (l *life) listed(v *servedCall, q *storepb.TreeLeavesRequest, a *storepb.TreeLeavesReply) {
 	after, last := merkle.Leaf{Key: store.Key(q.GetAfter())}, merkle.Leaf{}
 	has := map[store.Key]bool{}

@@ -15,21 +15,21 @@ import (
 	"cartwheel/store/version"
 )
 
-// requestsKept is longer than any request works.
+// requestsKept is how long requests are remembered. It exceeds the duration of any request.
 const requestsKept = time.Minute
 
-// A request is a get, put or delete at one node, with the defaults of its bucket.
+// A request is a get, put or delete at its coordinator, with its bucket's defaults applied.
 type request struct {
 	key           store.Key
-	write         *store.Write // nil: it is a get
+	write         *store.Write // nil for a get
 	strict        bool
-	owners, nodes int // that must answer
+	owners, nodes int // how many owners, and how many distinct nodes, must answer
 	repair        store.RepairMode
-	floor         bool // it waits for what a session has seen
+	floor         bool // a session read, which waits for what the session has seen
 	began, ended  time.Duration
 	calls         []*call
-	beside        int  // other requests that the node was at work on when it began
-	twice         bool // another one has its id, so their calls are mixed
+	beside        int  // number of other requests in progress when it began
+	twice         bool // another request has the same ID, so their calls are mixed up
 }
 
 func (r *request) String() string {
@@ -39,9 +39,9 @@ func (r *request) String() string {
 	return fmt.Sprintf("a write of key %q", r.key)
 }
 
-// coordinates notes the begin of a request. It returns nil for other calls.
-func (l *life) coordinates(ctx context.Context, asks any) *request {
-	r := requestOf(asks, l.config.Buckets)
+// coordinates records the start of a client request. It returns nil for other calls.
+func (l *life) coordinates(ctx context.Context, req any) *request {
+	r := requestOf(req, l.config.Buckets)
 	if r == nil {
 		return nil
 	}
@@ -60,15 +60,15 @@ func (l *life) coordinates(ctx context.Context, asks any) *request {
 	return r
 }
 
-// idOf returns the id of the client's request that a call has come with, or "".
+// idOf returns the ID of the client request that a call belongs to, or "".
 func idOf(ctx context.Context) string {
 	return cmp.Or(store.RequestOf(ctx),
 		strings.Join(metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest), ""))
 }
 
-func requestOf(asks any, buckets store.Buckets) *request {
+func requestOf(req any, buckets store.Buckets) *request {
 	var w store.Write
-	switch q := asks.(type) { // the node refuses what cannot be decoded
+	switch q := req.(type) { // ignore decoding errors: the node rejects such requests
 	case *storepb.GetRequest:
 		key, o := store.Key(q.GetKey()), rpc.ReadOptionsOf(q.GetOptions())
 		b := buckets.Of(key)
@@ -97,10 +97,10 @@ func requestOf(asks any, buckets store.Buckets) *request {
 	}
 }
 
-// sent returns the first call of a request to a node with a message of some type, or nil.
+// sent returns a request's first call to a node with the given message type, or nil.
 func sent[Message any](r *request, to store.NodeID) *call {
 	for _, c := range r.calls {
-		if _, is := c.asks.(*Message); is && c.to == to {
+		if _, is := c.req.(*Message); is && c.to == to {
 			return c
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-// unfair returns which promise of [ring.Layout.Change] a layout breaks, or "".
+// unfair describes a guarantee of [ring.Layout.Change] that a layout violates, or returns "".
 func unfair(l *ring.Layout) string {
 	roles, zones := map[store.NodeID]ring.Role{}, map[string]bool{}
 	for _, r := range l.Roles() {
@@ -40,14 +40,15 @@ func unfair(l *ring.Layout) string {
 	return uneven(ring.Shares(l, l), l)
 }
 
-// A part is what a node or a zone has, and its capacity.
+// A part is the number of partitions that a node or zone has, with its capacity.
 type part struct{ has, capacity int }
 
-// exceeds allows for parts that were rounded.
+// exceeds reports whether a has more per capacity than b, beyond what rounding explains.
 func (a part) exceeds(b part) bool { return (a.has-1)*b.capacity >= (b.has+1)*a.capacity }
 
-// uneven returns which shares do not follow capacity although they could, or "". They are of a
-// layout with as many partitions and replicas as the given one, and of its members only.
+// uneven describes shares that are needlessly out of proportion to capacity, or returns "". The
+// shares must list only members, of a layout with the same numbers of partitions and replicas as
+// like.
 func uneven(shares []ring.Share, like *ring.Layout) string {
 	q, zones, room := like.Partitions(), map[string]part{}, map[string]int{}
 	for _, a := range shares {
@@ -61,7 +62,7 @@ func uneven(shares []ring.Share, like *ring.Layout) string {
 			}
 		}
 	}
-	least, most := 0, q // of a zone, so that each partition is in as many as possible
+	least, most := 0, q // bounds per zone that spread each partition over the most zones
 	if spare := like.Replicas() - len(zones); spare >= 0 {
 		least, most = q, (spare+1)*q
 	}
@@ -78,7 +79,7 @@ func uneven(shares []ring.Share, like *ring.Layout) string {
 	return ""
 }
 
-// checkPlan wants the shares of a plan as fair as those of a layout.
+// checkPlan verifies that the shares in a staged plan are proportional to capacity.
 func (l *life) checkPlan(v *servedCall, p admin.Plan) {
 	if !l.steady(v.knew) {
 		return
@@ -96,8 +97,9 @@ func (l *life) checkPlan(v *servedCall, p admin.Plan) {
 	}
 }
 
-// wasteful returns two moves of a change that one could replace, or "": a node gives a partition
-// to another of its zone, and gets one that the other could have taken instead.
+// wasteful describes two partition moves that a single one could replace, or returns "". That is
+// the case if a node gives a partition to another node of its zone, and receives one that the
+// other could have taken directly.
 func wasteful(from, to *ring.Layout) string {
 	zone, moves := map[store.NodeID]string{}, ring.Moves(from, to)
 	for _, r := range to.Roles() {

@@ -22,7 +22,7 @@ func TestUnfairLayouts(t *testing.T) {
 	}
 }
 
-func TestSharesOfZonesFollowCapacityWhereTheyCan(t *testing.T) {
+func TestUnevenZoneShares(t *testing.T) {
 	like := layout(t, "xxxx", strings.Repeat("ab ", 8))
 	for _, c := range []struct {
 		zones            string
@@ -31,8 +31,8 @@ func TestSharesOfZonesFollowCapacityWhereTheyCan(t *testing.T) {
 	}{
 		{"wxyz", []int{1, 1, 1, 1}, []int{4, 4, 4, 4}, ""},
 		{"wxyz", []int{1, 1, 1, 2}, []int{4, 4, 4, 4}, `zone "w" owns 4 partitions and "z" 4`},
-		{"wxyz", []int{1, 1, 1, 9}, []int{3, 3, 2, 8}, ""}, // z has every partition
-		{"xxyy", []int{1, 1, 9, 9}, []int{4, 4, 4, 4}, ""}, // each needs both zones
+		{"wxyz", []int{1, 1, 1, 9}, []int{3, 3, 2, 8}, ""}, // z already has every partition
+		{"xxyy", []int{1, 1, 9, 9}, []int{4, 4, 4, 4}, ""}, // each partition needs both zones
 	} {
 		var shares []ring.Share
 		for i, r := range like.Roles() {
@@ -46,7 +46,7 @@ func TestSharesOfZonesFollowCapacityWhereTheyCan(t *testing.T) {
 	}
 }
 
-func TestTwoMovesThatOneCouldReplace(t *testing.T) {
+func TestWastefulMoves(t *testing.T) {
 	from := layout(t, "xxxx", "ab ac")
 	if got := wasteful(from, layout(t, "xxxx", "ab ad")); got != "" {
 		t.Error(got)
@@ -57,7 +57,8 @@ func TestTwoMovesThatOneCouldReplace(t *testing.T) {
 	}
 }
 
-// layout has the nodes a to d, with a letter for the zone of each, and two owners a partition.
+// layout returns a layout of nodes a to d. zones has one letter per node, and pairs lists the two
+// owners of each partition.
 func layout(t *testing.T, zones, pairs string) *ring.Layout {
 	t.Helper()
 	var roles []ring.Role

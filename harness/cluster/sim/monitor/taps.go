@@ -16,7 +16,7 @@ import (
 	"cartwheel/store/transport"
 )
 
-// A process shows the monitor the calls that a node serves.
+// A process wraps a node so that the monitor sees its incoming calls.
 type process struct {
 	sim.Process
 	life *life
@@ -47,45 +47,48 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	r.ServiceRegistrar.RegisterService(&tapped, service)
 }
 
-// A servedCall is a call that a node serves.
+// A servedCall is an incoming call.
 type servedCall struct {
-	method       string
-	asks, answer any
-	err          error
-	began        time.Duration
-	knew         transition.History // then
-	drained      bool               // then
-	ofClient     bool               // it is part of a client's request
-	late         bool               // the caller has given up
-	request      *request           // nil: the node coordinates nothing for it
+	method      string
+	req, answer any
+	err         error
+	began       time.Duration
+	knew        transition.History // the node's layouts when the call began
+	drained     bool               // the node was draining when the call began
+	ofClient    bool               // it is part of a client's request
+	late        bool               // the caller has given up
+	request     *request           // nil unless it is a get, put or delete
 }
 
-// behind returns an interceptor that watches what another one, if any, lets through.
+// behind returns an interceptor that monitors the calls which pass the outer interceptor, if there
+// is one.
 func (l *life) behind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
-	return func(ctx context.Context, asks any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler,
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler,
 	) (any, error) {
-		watched := func(ctx context.Context, asks any) (any, error) {
-			v := &servedCall{method: path.Base(info.FullMethod), asks: asks, ofClient: idOf(ctx) != ""}
+		watched := func(ctx context.Context, req any) (any, error) {
+			v := &servedCall{
+				method: path.Base(info.FullMethod), req: req, ofClient: idOf(ctx) != "",
+			}
 			l.see(func() {
 				v.began, v.knew, v.drained = l.now, l.layouts(), l.draining
-				v.request = l.coordinates(ctx, asks)
+				v.request = l.coordinates(ctx, req)
 			})
-			answer, err := serve(ctx, asks)
+			answer, err := serve(ctx, req)
 			v.answer, v.err, v.late = answer, rpc.Decode(err), ctx.Err() != nil
 			l.see(func() { l.served(v) })
-			if q, is := asks.(*storepb.BackupRequest); is && q.Partition == nil && err == nil {
+			if q, is := req.(*storepb.BackupRequest); is && q.Partition == nil && err == nil {
 				l.checkBackup(v, answer.(*storepb.BackupReply).GetDir())
 			}
 			return answer, err
 		}
 		if outer == nil {
-			return watched(ctx, asks)
+			return watched(ctx, req)
 		}
-		return outer(ctx, asks, info, watched)
+		return outer(ctx, req, info, watched)
 	}
 }
 
-// A conn shows the monitor the calls of a node.
+// A conn wraps a connection so that the monitor sees a node's outgoing calls.
 type conn struct {
 	grpc.ClientConnInterface
 	life *life
@@ -103,26 +106,26 @@ func (l *life) dial(to store.Member) grpc.ClientConnInterface {
 	}
 }
 
-func (c conn) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
+func (c conn) Invoke(ctx context.Context, method string, req, answer any, o ...grpc.CallOption,
 ) (err error) {
-	ping, _ := asks.(*storepb.PingRequest)
-	if _, is := asks.(*storepb.GossipRequest); is {
+	ping, _ := req.(*storepb.PingRequest)
+	if _, is := req.(*storepb.GossipRequest); is {
 		defer c.life.gossips()()
 	} else if !ping.GetClock() {
-		ended := c.life.calls(ctx, c.to, asks)
+		ended := c.life.calls(ctx, c.to, req)
 		defer func() { ended(answer, err) }()
 	}
-	return c.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+	return c.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
 }
 
 // A carrier sends frequent calls over a stream, see [rpc.WithHeaders].
 type carrier interface {
-	Try(ctx context.Context, headers []string, method string, asks, answer any,
+	Try(ctx context.Context, headers []string, method string, req, answer any,
 		o ...grpc.CallOption) (handled bool, err error)
 	Beneath() grpc.ClientConnInterface
 }
 
-// A stream is a conn of a carrier.
+// A stream is a conn that also monitors the calls that a carrier sends.
 type stream struct {
 	conn
 	carrier carrier
@@ -130,14 +133,14 @@ type stream struct {
 
 func (s stream) Beneath() grpc.ClientConnInterface { return s.conn }
 
-func (s stream) Try(ctx context.Context, headers []string, method string, asks, answer any,
+func (s stream) Try(ctx context.Context, headers []string, method string, req, answer any,
 	o ...grpc.CallOption,
 ) (handled bool, err error) {
 	if !slices.Contains(transport.Frequent, method) {
 		return false, nil
 	}
-	ended := s.life.calls(ctx, s.to, asks)
-	if handled, err = s.carrier.Try(ctx, headers, method, asks, answer, o...); handled {
+	ended := s.life.calls(ctx, s.to, req)
+	if handled, err = s.carrier.Try(ctx, headers, method, req, answer, o...); handled {
 		ended(answer, err)
 	} else {
 		ended(nil, errPlain)

@@ -10,14 +10,15 @@ import (
 	"cartwheel/store/version"
 )
 
-// dead reports whether a copy may have become a tombstone.
+// dead reports whether every version of a copy is a tombstone, or can expire into one.
 func (c *held) dead() bool {
 	return !slices.ContainsFunc(c.Set.Versions, func(v version.Version) bool {
 		return !v.Tombstone && v.Expires == 0
 	})
 }
 
-// checkCollector wants the other owners ready, and a sweep after that, before they delete anything.
+// checkCollector verifies the order of garbage collection: an owner is asked to delete only after
+// it has reported ready and a sweep has followed.
 func (l *life) checkCollector(q *storepb.ReapRequest, k *link) {
 	deletes := q.GetStep() == storepb.ReapRequest_DROP || q.GetStep() == storepb.ReapRequest_PRUNE
 	if deletes && len(q.GetLeaves())+len(q.GetRetired()) > 0 &&
@@ -26,8 +27,8 @@ func (l *life) checkCollector(q *storepb.ReapRequest, k *link) {
 	}
 }
 
-// collected wants a tombstone old enough, and no value left on any member that it has kept from
-// coming back.
+// collected verifies that a deleted tombstone was past its grace period, and that no member still
+// holds a value that it superseded.
 func (l *life) collected(tomb *held) {
 	h, f := l.layouts(), l.fateOf(tomb.Key)
 	f.collected = f.collected.Join(tomb.Set.Vector)
@@ -35,7 +36,8 @@ func (l *life) collected(tomb *held) {
 		return
 	}
 	for _, v := range tomb.Set.Versions {
-		gone := time.Unix(0, cmp.Or(v.Expires, v.Stamp)) // a wrong clock may have set a later stamp
+		// Clock skew may have made the stamp later.
+		gone := time.Unix(0, cmp.Or(v.Expires, v.Stamp))
 		if age := l.wall.Sub(gone); age < l.config.TombstoneGrace {
 			l.violates(tombstonesOutliveValues, "it deleted %v %v too early", tomb,
 				(l.config.TombstoneGrace - age).Round(time.Millisecond))
@@ -55,7 +57,7 @@ func (l *life) collected(tomb *held) {
 	}
 }
 
-// reaped holds a node's answers in a collection to its disk.
+// reaped verifies that a node's replies during garbage collection agree with its disk.
 func (l *life) reaped(v *servedCall, q *storepb.ReapRequest, a *storepb.ReapReply) {
 	if q.GetStep() == storepb.ReapRequest_READY && a.GetWaitsFor() == "" && l.well() {
 		for c := range l.all(v.began - prompt) {

@@ -9,7 +9,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// retired decodes entries of vectors by their keys. The receiver refuses what is wrong.
+// retired decodes version vector entries by key. It ignores decoding errors, because the receiver
+// rejects those.
 func retired(all []*storepb.Retired) map[store.Key]version.Vector {
 	out := map[store.Key]version.Vector{}
 	for _, r := range all {
@@ -18,7 +19,8 @@ func retired(all []*storepb.Retired) map[store.Key]version.Vector {
 	return out
 }
 
-// spent reports whether a copy has an entry, and no version of its actor.
+// spent reports whether a copy's vector has this entry, but the copy has no version from that
+// actor.
 func (c *held) spent(entry version.Dot) bool {
 	return c.Set.Vector.At(entry.Actor) == entry.Counter &&
 		!slices.ContainsFunc(c.Set.Versions, func(v version.Version) bool {
@@ -26,8 +28,8 @@ func (c *held) spent(entry version.Dot) bool {
 		})
 }
 
-// checkRetired wants a node to confirm, and then to prune, the entries that its records do not
-// need. It may keep those of its own actors.
+// checkRetired verifies that a node confirms and then prunes exactly the vector entries that its
+// records do not need. It may keep those of its own actors.
 func (l *life) checkRetired(v *servedCall, q *storepb.ReapRequest, a *storepb.ReapReply) {
 	confirmed := retired(a.GetRetired())
 	for key, asked := range retired(q.GetRetired()) {
@@ -48,7 +50,8 @@ func (l *life) checkRetired(v *servedCall, q *storepb.ReapRequest, a *storepb.Re
 	}
 }
 
-// checkRecalled wants pruned entries shown to a session, whose floor may have them.
+// checkRecalled verifies that the reply to a session read includes pruned entries, since the
+// session's floor may contain them.
 func (l *life) checkRecalled(v *servedCall, q *storepb.ReplicaGetRequest, state []byte) {
 	if c := l.copies[store.Key(q.GetKey())][""]; q.GetRecall() && c.certain() && c.pruned &&
 		c.since < v.began && !decoded(state).Vector.Includes(c.Set.Vector) {
@@ -56,7 +59,7 @@ func (l *life) checkRecalled(v *servedCall, q *storepb.ReplicaGetRequest, state 
 	}
 }
 
-// checkFetched wants pruned entries to move with their records.
+// checkFetched verifies that a node sends pruned entries together with their records.
 func (l *life) checkFetched(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
 	pruned := retired(a.GetPruned())
 	for i, state := range a.GetStates() {
@@ -68,7 +71,7 @@ func (l *life) checkFetched(v *servedCall, q *storepb.FetchRequest, a *storepb.F
 	}
 }
 
-// checkKept wants the node that has fetched them to keep them.
+// checkKept verifies that a node stores the pruned entries that it has fetched.
 func (l *life) checkKept(a *storepb.FetchReply) {
 	during := l.transfer()
 	for key, entries := range retired(a.GetPruned()) {
@@ -81,8 +84,9 @@ func (l *life) checkKept(a *storepb.FetchReply) {
 	}
 }
 
-// checkIssued wants a node's new version later than those that it held, whatever its clock shows.
-// A hint says nothing: the version may have been merged into it.
+// checkIssued verifies that a node's new version has a later timestamp than the versions that it
+// held, even with clock skew. Hints are skipped, because the version may only have been merged
+// into one.
 func (l *life) checkIssued(v version.Version, was *held) {
 	if v.Dot.Node == l.identity.Node && was.certain() && was.Target == "" &&
 		slices.ContainsFunc(was.Set.Versions, func(old version.Version) bool {
@@ -92,7 +96,7 @@ func (l *life) checkIssued(v version.Version, was *held) {
 	}
 }
 
-// checkFormat wants versions sent so that nodes of the first release can read them, unless one
+// checkFormat verifies that versions are sent in the first release's format, unless one of them
 // expires (docs/COMPATIBILITY.md).
 func (l *life) checkFormat(state []byte) {
 	expires := slices.ContainsFunc(decoded(state).Versions, func(v version.Version) bool {

@@ -9,10 +9,11 @@ import (
 	"cartwheel/store/version"
 )
 
-// hintsWithin is enough time after the reply to try all nodes in turn.
+// hintsWithin is the time after a reply that a coordinator needs to try all nodes in turn.
 const hintsWithin = 5 * time.Second
 
-// checkWrite wants a write on the coordinator's disk, and soon on or for each owner of each layout.
+// checkWrite verifies that a write is on the coordinator's disk, and that it soon reaches each
+// owner in each live layout, or a hint for that owner.
 func (l *life) checkWrite(v *servedCall, n int) {
 	r, f := v.request, l.fateOf(v.request.key)
 	has := func(events version.Vector) bool {
@@ -34,11 +35,12 @@ func (l *life) checkWrite(v *servedCall, n int) {
 	})
 }
 
-// checkReply wants only disks counted that were asked to sync, and every skipped owner named.
+// checkReply verifies that a write's reply counts as durable only the replicas that were asked to
+// sync, and lists every owner that was skipped.
 func (l *life) checkReply(v *servedCall, m *storepb.Meta) {
 	r, disks := v.request, uint32(1)
 	for _, c := range r.calls {
-		if q, is := c.asks.(*storepb.ReplicaMergeRequest); is && !q.GetBuffered() {
+		if q, is := c.req.(*storepb.ReplicaMergeRequest); is && !q.GetBuffered() {
 			disks++
 		}
 	}

@@ -10,6 +10,6 @@
 // Some seeds run twice, with different GOMAXPROCS, and must give the same checksum. This tests that
 // the simulation is deterministic.
 //
-// The package knows nothing of what a seed does. The two sides talk in lines of JSON
-// over standard input and output.
+// The package does not know what a seed does. Parent and workers exchange JSON lines over standard
+// input and output.
 package seeds

@@ -2,9 +2,9 @@ package seeds
 
 import "math"
 
-// Interval is where the true share of failures lies, with 95 % confidence, when so many
-// of n independent seeds failed: Wilson's score interval, which holds for few failures
-// and few seeds too. Without seeds it is everything.
+// Interval returns the 95 % confidence interval of the failure rate, given the number of failures
+// among n independent seeds. It is Wilson's score interval, which also holds for small counts. For
+// n = 0 it returns 0 to 1.
 func Interval(failures, n int) (lo, hi float64) {
 	if n <= 0 {
 		return 0, 1

@@ -15,16 +15,19 @@ import (
 
 // Options say which seeds to run, and how. Command and Seeds are required.
 type Options struct {
-	// a worker that is not started: a program that calls Work on its standard input and output
+	// Command returns a new, unstarted worker: a program that calls Work on its standard input and
+	// output.
 	Command func() *exec.Cmd
 	Seeds   iter.Seq[uint64] // in order; each runs once
-	Workers int              // processes; default one a processor that may be used
-	Limit   time.Duration    // real time for one run of a seed, once it has begun; default 60s
-	// every so many seeds, one runs again under another GOMAXPROCS; default 50, negative: none
+	Workers int              // worker processes; default GOMAXPROCS
+	Limit   time.Duration    // real-time limit for one run of a seed; default 60s
+	// Every Recheck-th seed runs again with a different GOMAXPROCS. The default is 50; negative
+	// means never.
 	Recheck int
-	// GOMAXPROCS of the second run; default 1, or 8 on a machine of one CPU
+	// Procs is GOMAXPROCS for the second run. The default is 1, or 8 on a machine with one CPU.
 	Procs int
-	// told of every seed, one at a time; false: begin no more. Default: go on
+	// Done, if set, is called with each outcome, one at a time. If it returns false, no more seeds
+	// are started.
 	Done func(Outcome) bool
 }
 
@@ -68,10 +71,10 @@ type End uint8
 // Ends of a run.
 const (
 	Passed   End = iota
-	Failed       // its report says so
-	Crashed      // the worker died of it
+	Failed       // the worker reported a failure
+	Crashed      // the worker died while running the seed
 	Hung         // it did not finish within the limit
-	Diverged     // it did not repeat, and that is all that is wrong: see Outcome.Differs
+	Diverged     // it passed, but was not deterministic: see Outcome.Differs
 )
 
 // String returns the end's name in lower case.
@@ -79,16 +82,17 @@ func (e End) String() string {
 	return [...]string{"passed", "failed", "crashed", "hung", "diverged"}[e]
 }
 
-// An Outcome is what became of a seed.
+// An Outcome is the result of one seed.
 type Outcome struct {
 	Seed   uint64
 	End    End
-	Report Report  // of its first run; zero if that crashed or hung
-	Again  *Report // of its second run, if there was one that ended by itself
-	// Differs: it did not repeat. The second run gave another sum than the first, or did not
-	// end by itself, unlike the first.
+	Report Report  // from the first run; zero if that crashed or hung
+	Again  *Report // from the second run, if there was one and it finished
+	// Differs is set if the seed was not deterministic: the second run gave a different checksum,
+	// or crashed or hung when the first did not.
 	Differs bool
-	// what the worker wrote during the last run: a panic, or all stacks of a hang
+	// Stderr is the worker's error output during the last run: a panic, or all stacks after a
+	// hang.
 	Stderr string
 	Took   time.Duration // real time of the first run
 }
@@ -109,8 +113,8 @@ func (s Summary) PerMinute() float64 {
 	return float64(s.Seeds) / s.Took.Minutes()
 }
 
-// Run runs the seeds and returns when all workers have ended. An error says that workers
-// cannot be run or that ctx is over, not that a seed failed.
+// Run runs the seeds, and returns when all workers have exited. An error means that workers could
+// not be run or that ctx is done. A failed seed is not an error.
 func Run(ctx context.Context, o Options) (Summary, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -152,10 +156,10 @@ func (o Options) tasks(yield func(task) bool) {
 	}
 }
 
-// A pool keeps worker processes from one seed to the next.
+// A pool reuses worker processes across seeds.
 type pool struct {
 	opts Options
-	idle chan *worker // has room for all; nil stands for one that was lost
+	idle chan *worker // has room for all workers; a nil entry replaces a dead one
 }
 
 // run runs a task in an idle process, or in a new one.
@@ -167,10 +171,10 @@ func (p *pool) run(ctx context.Context, t task) (Outcome, error) {
 	}
 	w, out, err := p.outcome(ctx, w, t.seed, t.twice)
 	p.idle <- w
-	return out, cmp.Or(err, context.Cause(ctx)) // a run that was cut short says nothing
+	return out, cmp.Or(err, context.Cause(ctx)) // discard the outcome of an interrupted run
 }
 
-// outcome runs one seed, or twice. It returns the worker to go on with, nil if it is lost.
+// outcome runs a seed once or twice. It returns the worker for reuse, or nil if the worker died.
 func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) (*worker, Outcome,
 	error,
 ) {
@@ -194,7 +198,7 @@ func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) 
 	case err != nil:
 	case end != Passed:
 		out.Differs = true
-		if out.End != Failed { // what was found is worth more
+		if out.End != Failed { // a failure in the first run takes precedence
 			out.End = end
 		}
 	default:
@@ -206,8 +210,8 @@ func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) 
 	return w, out, err
 }
 
-// otherProcs is a number of processors that makes the scheduler behave otherwise than in
-// the first run, where it is as the worker found it.
+// otherProcs returns a GOMAXPROCS value under which goroutines are scheduled differently than in
+// the first run, which uses the default.
 func otherProcs() int {
 	if runtime.GOMAXPROCS(0) == 1 {
 		return 8
@@ -215,12 +219,12 @@ func otherProcs() int {
 	return 1
 }
 
-// killsMax is how many workers must be killed during one job before the job is taken for the cause,
-// for example because it uses up the memory.
+// killsMax is the number of workers that must be killed during one job before the job is blamed,
+// for example for running out of memory.
 const killsMax = 3
 
-// attempt runs a job in w, or in a new worker if that is nil. A worker that somebody kills says
-// nothing about the seed, so another one takes over its job.
+// attempt runs a job in w, or in a new worker if w is nil. If an external signal kills the worker,
+// it retries the job in a new one.
 func (p *pool) attempt(ctx context.Context, w *worker, j Job, out *Outcome) (*worker, *Report, End,
 	error,
 ) {
@@ -252,17 +256,17 @@ func (p *pool) once(ctx context.Context, w *worker, j Job, out *Outcome) (*worke
 	case errors.Is(err, errHung):
 		out.Stderr = w.dump()
 		return nil, nil, Hung, nil
-	case errors.Is(err, errBabble):
+	case errors.Is(err, errProtocol):
 		w.kill()
 		return nil, nil, Crashed, err
 	case errors.Is(err, errDied):
-		w.close() // waits for its own end, which a kill from here could hide
+		w.close() // let it exit by itself; killing it would hide the cause
 		out.Stderr = w.stderr.String()
 		if ctx.Err() == nil && w.killed() {
 			return nil, nil, Crashed, errKilled
 		}
 		return nil, nil, Crashed, nil
-	default: // ctx is over
+	default: // ctx is done
 		w.kill()
 		return nil, nil, Crashed, nil
 	}

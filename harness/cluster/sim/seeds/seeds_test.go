@@ -19,7 +19,8 @@ import (
 	"time"
 )
 
-// asWorker makes this test binary a worker; its value says of which kind.
+// asWorker is the environment variable that makes the test binary act as a worker. Its value
+// selects the behavior.
 const asWorker = "SEEDS_TEST_WORKER"
 
 func TestMain(m *testing.M) {
@@ -42,7 +43,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// moody is what the test's seeds do.
+// moody passes, fails, panics, hangs or diverges, depending on the seed's last digit.
 func moody(j Job) Report {
 	sum := j.Seed * 7
 	switch j.Seed % 10 {
@@ -53,7 +54,7 @@ func moody(j Job) Report {
 	case 7:
 		var mu sync.Mutex
 		mu.Lock()
-		time.AfterFunc(time.Hour, mu.Unlock) // or the runtime notices a deadlock
+		time.AfterFunc(time.Hour, mu.Unlock) // keeps the runtime from detecting a deadlock
 		hangHere(&mu)
 	case 9:
 		sum += uint64(runtime.GOMAXPROCS(0))
@@ -64,7 +65,7 @@ func moody(j Job) Report {
 
 func hangHere(mu *sync.Mutex) { mu.Lock() }
 
-func worker4(kind string) func() *exec.Cmd {
+func workerOf(kind string) func() *exec.Cmd {
 	return func() *exec.Cmd {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), asWorker+"="+kind)
@@ -82,16 +83,16 @@ func upTo(n uint64) iter.Seq[uint64] {
 	}
 }
 
-func TestTheSeedOfAKilledWorkerIsTriedAgain(t *testing.T) {
+func TestSeedOfKilledWorkerIsRetried(t *testing.T) {
 	for kills, want := range map[int]End{killsMax - 1: Passed, killsMax: Crashed} {
 		started := 0
 		sum, err := Run(t.Context(), Options{
 			Seeds: upTo(1), Workers: 1,
 			Command: func() *exec.Cmd {
 				if started++; started <= kills {
-					return worker4("victim")()
+					return workerOf("victim")()
 				}
-				return worker4("moody")()
+				return workerOf("moody")()
 			},
 		})
 		if err != nil || sum.Seeds != 1 || sum.Ends[want] != 1 {
@@ -103,7 +104,7 @@ func TestTheSeedOfAKilledWorkerIsTriedAgain(t *testing.T) {
 func TestEverySeedHasItsOutcome(t *testing.T) {
 	var outs []Outcome
 	sum, err := Run(t.Context(), Options{
-		Command: worker4("moody"), Seeds: upTo(20), Workers: 3, Limit: time.Second, Recheck: 1,
+		Command: workerOf("moody"), Seeds: upTo(20), Workers: 3, Limit: time.Second, Recheck: 1,
 		Done: func(o Outcome) bool { outs = append(outs, o); return true },
 	})
 	if err != nil {
@@ -116,7 +117,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 	for i, o := range outs {
 		want := map[int]End{3: Failed, 5: Crashed, 7: Hung, 9: Diverged}[i%10]
 		if i == 19 {
-			want = Failed // and diverged, too
+			want = Failed // it also diverges, but the failure takes precedence
 		}
 		if o.Differs != (i%10 == 9) {
 			t.Errorf("seed %d: differs %v", i, o.Differs)
@@ -160,7 +161,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 
 func TestDoneEndsTheSearch(t *testing.T) {
 	sum, err := Run(t.Context(), Options{
-		Command: worker4("moody"), Seeds: upTo(math.MaxUint64), Workers: 1,
+		Command: workerOf("moody"), Seeds: upTo(math.MaxUint64), Workers: 1,
 		Done: func(o Outcome) bool { return o.End == Passed },
 	})
 	if err != nil || sum.Seeds != 4 || sum.Ends[Failed] != 1 || sum.Rechecks != 0 {
@@ -168,10 +169,10 @@ func TestDoneEndsTheSearch(t *testing.T) {
 	}
 }
 
-func TestWorkersThatAreNoneAreAnError(t *testing.T) {
+func TestInvalidWorkerCommandIsAnError(t *testing.T) {
 	for name, cmd := range map[string]func() *exec.Cmd{
 		"missing": func() *exec.Cmd { return exec.Command("./no-such-program") },
-		"babbler": worker4("babbler"),
+		"babbler": workerOf("babbler"),
 	} {
 		if sum, err := Run(t.Context(), Options{
 			Command: cmd, Seeds: upTo(5),
@@ -181,7 +182,7 @@ func TestWorkersThatAreNoneAreAnError(t *testing.T) {
 		}
 	}
 	if _, err := Run(t.Context(), Options{}); err == nil {
-		t.Error("a search for nothing began")
+		t.Error("Run accepted empty options")
 	}
 }
 
@@ -192,13 +193,13 @@ func TestACancelledSearchEnds(t *testing.T) {
 		cancel()
 		yield(7) // hangs
 	}
-	sum, err := Run(ctx, Options{Command: worker4("moody"), Seeds: seeds, Workers: 1})
+	sum, err := Run(ctx, Options{Command: workerOf("moody"), Seeds: seeds, Workers: 1})
 	if !errors.Is(err, context.Canceled) || sum.Ends[Hung] != 0 {
 		t.Errorf("got %+v, %v", sum, err)
 	}
 }
 
-func TestWorkAnnouncesWhatItBegins(t *testing.T) {
+func TestWorkAnnouncesEachSeed(t *testing.T) {
 	var out bytes.Buffer
 	err := Work(strings.NewReader(`{"seed":4}{"seed":6,"procs":1}`), &out, func(j Job) Report {
 		if j.Seed == 6 && runtime.GOMAXPROCS(0) != 1 {
@@ -219,10 +220,10 @@ func TestWorkAnnouncesWhatItBegins(t *testing.T) {
 	}
 }
 
-func TestIntervalHoldsTheTruth(t *testing.T) {
+func TestIntervalMatchesWilsonScore(t *testing.T) {
 	for _, c := range []struct {
 		failures, n int
-		lo, hi      float64 // by R's prop.test without correction
+		lo, hi      float64 // from R's prop.test, without continuity correction
 	}{
 		{0, 0, 0, 1},
 		{0, 1000, 0, 0.0038},

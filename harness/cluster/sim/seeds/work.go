@@ -12,16 +12,16 @@ import (
 // A Job is a seed to run.
 type Job struct {
 	Seed  uint64 `json:"seed"`
-	Procs int    `json:"procs,omitempty"` // GOMAXPROCS for it; 0: leave it as it is
+	Procs int    `json:"procs,omitempty"` // GOMAXPROCS for this job; 0 leaves it unchanged
 }
 
-// A Report is what a worker says of a job.
+// A Report is a worker's result for one job.
 type Report struct {
-	Sum uint64 `json:"sum,string,omitempty"` // equal for equal runs of a seed
-	// what the seed looked for was found, or it could not be run
+	Sum uint64 `json:"sum,string,omitempty"` // checksum; equal for identical runs
+	// Failed is set if the run found a problem, or could not be executed.
 	Failed bool   `json:"failed,omitempty"`
 	Error  string `json:"error,omitempty"` // why it could not be run
-	// whatever the caller wants to know; Run passes it on
+	// Data is any additional result. Run passes it on unchanged.
 	Data json.RawMessage `json:"data,omitempty"`
 }
 
@@ -32,8 +32,8 @@ type line struct {
 	Report *Report `json:"report,omitempty"`
 }
 
-// Work is a worker: it reads jobs, one a line, does them one after the other and reports.
-// It returns at the end of input. Nothing else may be written to out.
+// Work is the worker's main loop. It reads one job per line, runs it and writes its report, until
+// the input ends. Nothing else may write to out.
 func Work(in io.Reader, out io.Writer, do func(Job) Report) error {
 	jobs, enc := json.NewDecoder(bufio.NewReader(in)), json.NewEncoder(out)
 	for {

@@ -15,27 +15,27 @@ import (
 var (
 	errHung = errors.New("the seed did not finish in time")
 	errDied = errors.New("the worker died")
-	// by a user, a scheduler, or the kernel for lack of memory
+	// errKilled means a signal from a user, a job scheduler, or the kernel's OOM killer.
 	errKilled = errors.New("the worker was killed")
-	// another program, or one that prints
-	errBabble = errors.New("the worker does not speak as one")
+	// errProtocol means that the command is the wrong program, or prints to its standard output.
+	errProtocol = errors.New("the worker's output violates the protocol")
 )
 
-// beginTime is how long a worker has to begin a job, its own start included.
+// beginTime is the time that a worker has to start up and announce a job.
 const beginTime = time.Minute
 
-// dumpTime is how long a worker that hangs has to write its stacks.
+// dumpTime is the time that a hung worker has to print its stacks.
 const dumpTime = 10 * time.Second
 
 // A worker is a child process.
 type worker struct {
-	cmd    *exec.Cmd
-	jobs   io.WriteCloser
-	lines  chan line // closed when the worker has closed its output
-	babble error     // why lines was closed; read after that
-	stderr *head
-	gone   chan struct{} // closed when the process has ended
-	wait   sync.WaitGroup
+	cmd         *exec.Cmd
+	jobs        io.WriteCloser
+	lines       chan line // closed when the worker has closed its output
+	protocolErr error     // why lines was closed; valid only afterwards
+	stderr      *head
+	gone        chan struct{} // closed when the process has ended
+	wait        sync.WaitGroup
 }
 
 func start(cmd *exec.Cmd) (*worker, error) {
@@ -57,12 +57,12 @@ func start(cmd *exec.Cmd) (*worker, error) {
 	w.wait.Go(func() {
 		defer close(w.gone)
 		w.read(out)
-		_ = cmd.Wait() // how it ended shows in what it said and wrote
+		_ = cmd.Wait() // its output and stderr show how it ended
 	})
 	return w, nil
 }
 
-// read passes the worker's lines on until it ends.
+// read forwards the worker's messages to w.lines until its output ends.
 func (w *worker) read(out io.Reader) {
 	defer close(w.lines)
 	dec := json.NewDecoder(out)
@@ -70,8 +70,8 @@ func (w *worker) read(out io.Reader) {
 		var l line
 		if err := dec.Decode(&l); err != nil {
 			if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-				w.babble = fmt.Errorf("%w: %w", errBabble, err)
-				_, _ = io.Copy(io.Discard, out) // so that it can end
+				w.protocolErr = fmt.Errorf("%w: %w", errProtocol, err)
+				_, _ = io.Copy(io.Discard, out) // so that the worker does not block
 			}
 			return
 		}
@@ -79,7 +79,7 @@ func (w *worker) read(out io.Reader) {
 	}
 }
 
-// do has the worker run a job.
+// do sends a job to the worker, and waits for its report.
 func (w *worker) do(ctx context.Context, j Job, limit time.Duration) (*Report, error) {
 	w.stderr.reset()
 	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
@@ -94,12 +94,12 @@ func (w *worker) do(ctx context.Context, j Job, limit time.Duration) (*Report, e
 				timer.Reset(limit)
 			}
 			switch {
-			case !ok && w.babble != nil:
-				return nil, w.babble
+			case !ok && w.protocolErr != nil:
+				return nil, w.protocolErr
 			case !ok:
 				return nil, errDied
 			case l.Seed != j.Seed:
-				return nil, fmt.Errorf("%w: it talks of seed %d, not %d", errBabble, l.Seed, j.Seed)
+				return nil, fmt.Errorf("%w: got seed %d, want %d", errProtocol, l.Seed, j.Seed)
 			case l.Report != nil:
 				return l.Report, nil
 			}
@@ -111,8 +111,7 @@ func (w *worker) do(ctx context.Context, j Job, limit time.Duration) (*Report, e
 	}
 }
 
-// dump ends a worker that hangs and returns the stacks of its goroutines, which a Go
-// program writes when it is told to quit.
+// dump sends SIGQUIT to a hung worker, and returns the goroutine stacks that it prints.
 func (w *worker) dump() string {
 	if err := w.cmd.Process.Signal(syscall.SIGQUIT); err == nil {
 		timer := time.NewTimer(dumpTime)
@@ -123,13 +122,13 @@ func (w *worker) dump() string {
 	return w.stderr.String()
 }
 
-// drain reads on until the worker has ended or time is up.
+// drain discards the worker's messages until it exits or limit fires.
 func (w *worker) drain(limit <-chan time.Time) {
 	for {
 		select {
 		case _, ok := <-w.lines:
 			if !ok {
-				w.lines = nil // closed: only the end is left to wait for
+				w.lines = nil // now wait only for the exit
 			}
 		case <-w.gone:
 			return
@@ -139,29 +138,29 @@ func (w *worker) drain(limit <-chan time.Time) {
 	}
 }
 
-// kill ends the worker now.
+// kill kills the worker, and waits for it to exit.
 func (w *worker) kill() {
 	_ = w.cmd.Process.Kill() // it may be gone already
 	w.drain(nil)
 	w.wait.Wait()
 }
 
-// killed reports whether a signal has ended the worker. After a panic a Go program exits instead.
+// killed reports whether a signal ended the worker. A panic gives a normal exit code instead.
 func (w *worker) killed() bool { return w.cmd.ProcessState.ExitCode() < 0 }
 
-// close lets an idle worker end by itself. A nil worker is closed.
+// close lets an idle worker exit. It does nothing if w is nil.
 func (w *worker) close() {
 	if w == nil {
 		return
 	}
-	_ = w.jobs.Close() // the end of its input; it may be gone already
+	_ = w.jobs.Close() // fails only if the worker has already exited
 	timer := time.NewTimer(dumpTime)
 	defer timer.Stop()
 	w.drain(timer.C)
 	w.kill()
 }
 
-// A head keeps the beginning of what is written: a panic begins with its reason.
+// A head is a writer that keeps only the first bytes. Those include the reason for a panic.
 type head struct {
 	max int // bytes
 

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// A Conn is a connection that is always there: it connects when it is used. It is safe
+// A Conn is a client connection without connection state: each call connects on demand. It is safe
 // for concurrent use.
 type Conn struct {
 	net  *Net
@@ -25,61 +25,62 @@ type Conn struct {
 	from *Proc // nil: the caller is a client outside the cluster
 }
 
-// Dial returns a connection of a client outside the cluster. The client's name makes
-// the link; clients never die and are never frozen.
+// Dial returns a connection from a client outside the cluster. The client's name identifies the
+// link. Clients never die and are never frozen.
 func (n *Net) Dial(client, to harness.NodeID) *Conn {
 	return &Conn{net: n, link: harness.Link{From: client, To: to}}
 }
 
-// Dial returns a connection of this process. It works before Listen and dies with the process.
+// Dial returns a connection from this process. It works before Listen, and fails once the process
+// is dead.
 func (p *Proc) Dial(to harness.NodeID) *Conn {
 	return &Conn{net: p.net, link: harness.Link{From: p.id, To: to}, from: p}
 }
 
-// NewStream refuses: only unary calls are simulated.
+// NewStream always fails, because only unary calls are simulated.
 func (c *Conn) NewStream(context.Context, *grpc.StreamDesc, string,
 	...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	return nil, status.Error(codes.Unimplemented, "the simulated network carries unary calls only")
 }
 
-// pauseMax bounds what a call takes in its own process: to leave, and to return once its
-// context has ended or its process is dead.
+// pauseMax is the longest delay that a call has inside its own process: before it is sent, and
+// before it returns after a cancellation or the process's death.
 const pauseMax = 20 * time.Microsecond
 
-// pause is a moment that a call spends in its own process.
+// pause returns a short deterministic delay for a call inside its own process.
 func (n *Net) pause(why uint64, k *call) time.Duration {
 	return fate.Between(1, pauseMax, fate.Hash(n.opts.Seed, why, k.name))
 }
 
-// A call is one request and what comes of it. Both ends share it.
+// A call is the state of one RPC, shared by the caller and the server.
 type call struct {
 	conn    *Conn
 	name    uint64
 	method  string
-	meta    metadata.MD   // sent along
+	meta    metadata.MD   // the request's metadata
 	body    []byte        // the request
-	timeout time.Duration // remaining when the request left; 0: none
-	target  *Proc         // the incarnation that listened when the request left; nil: none did
+	timeout time.Duration // time remaining when the request was sent; 0 for none
+	target  *Proc         // the process that was listening when it was sent, or nil
 
-	answer chan answer // room for one: the first counts
+	answer chan answer // capacity one: only the first answer counts
 
 	mu        sync.Mutex
 	cancelled bool                 // the caller's cancellation arrived, or its process died
-	admitted  bool                 // a process has seen the request
-	refused   bool                 // the caller was sworn that none will
-	stops     []context.CancelFunc // of the handlers at work
+	admitted  bool                 // a process has received the request
+	refused   bool                 // the caller was told that no process will receive it
+	stops     []context.CancelFunc // cancel the running handlers
 }
 
-// An answer is what a caller gets.
+// An answer is the result of a call, as the caller receives it.
 type answer struct {
 	body            []byte
 	status          *status.Status
-	unsent          bool // no process has seen the request or will
+	unsent          bool // no process has received the request, or ever will
 	header, trailer metadata.MD
 }
 
-// Invoke makes one call. It returns when the answer is here or soon after ctx has ended,
+// Invoke makes one call. It returns when the answer arrives or shortly after ctx is done,
 // whichever is first.
 func (c *Conn) Invoke(ctx context.Context, method string, args, reply any,
 	opts ...grpc.CallOption,
@@ -100,15 +101,15 @@ func (c *Conn) Invoke(ctx context.Context, method string, args, reply any,
 	k.name = fate.Hash(linkName(c.link), uint64(c.net.now()), fate.String(method), metaName(k.meta),
 		fate.Bytes(body))
 	if err := c.begin(ctx, k); err != nil {
-		// One death, or one end of a context, meets many that begin in that instant: these
-		// return at instants of their own as well.
+		// One kill or cancellation can fail many calls at the same instant. Make each return at a
+		// different time.
 		time.Sleep(c.net.pause('g', k))
 		return err
 	}
 	defer c.end(k)
 	if deadline, ok := ctx.Deadline(); ok {
-		// A little is spent on the way to the wire. Without that, limits that both ends
-		// take from one constant would end at one instant.
+		// Subtract a small delay. Otherwise timeouts that both ends derive from the same constant
+		// would expire at the same instant.
 		k.timeout = max(time.Until(deadline)-c.net.pause('o', k), 1)
 	}
 	c.net.say(k, c.link, Request, body, nil)
@@ -117,18 +118,18 @@ func (c *Conn) Invoke(ctx context.Context, method string, args, reply any,
 	case a := <-k.answer:
 		return k.accept(a, reply, opts)
 	case <-ctx.Done():
-		// A handler that is at work has the deadline itself.
+		// A running handler has its own deadline, and needs no cancellation when that expires.
 		if ctx.Err() != context.DeadlineExceeded || !k.beingServed() {
 			c.net.sendCancel(k, c.from)
 		}
-		// The end of one context wakes many. A call returns at an instant of its own, so
-		// that the scheduler need not decide who of them acts first.
+		// One context can end many calls. Make each return at a different time, so that their
+		// order does not depend on the scheduler.
 		time.Sleep(c.net.pause('g', k))
 		return status.FromContextError(ctx.Err()).Err()
 	}
 }
 
-// accept turns an answer into what the generated client returns.
+// accept converts an answer into the reply and error that the generated client returns.
 func (k *call) accept(a answer, reply any, opts []grpc.CallOption) error {
 	for _, o := range opts {
 		switch o := o.(type) {
@@ -161,8 +162,9 @@ func (k *call) accept(a answer, reply any, opts []grpc.CallOption) error {
 	return nil
 }
 
-// begin notes the call with the process that makes it, unless that is dead or ctx has ended. Of the
-// two the death counts: a node that closes ends its contexts in the instant in which calls begin.
+// begin registers the call with the calling process. It fails if the process is dead or ctx is
+// done. Death is checked first, because a closing node cancels its contexts at the same instant,
+// which would be a race.
 func (c *Conn) begin(ctx context.Context, k *call) error {
 	if c.from != nil {
 		c.from.mu.Lock()
@@ -194,7 +196,7 @@ func (k *call) beingServed() bool {
 	return len(k.stops) > 0
 }
 
-// back is the link of the call's answers.
+// back returns the link in the direction of the reply.
 func (k *call) back() harness.Link {
 	return harness.Link{From: k.conn.link.To, To: k.conn.link.From}
 }
@@ -203,19 +205,19 @@ func marshal(m proto.Message) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true}.Marshal(m)
 }
 
-// metaName names metadata; the empty one is 0.
+// metaName hashes metadata. Empty metadata hashes to 0.
 func metaName(md metadata.MD) uint64 {
 	var sum uint64
 	for key, values := range md {
 		for i, v := range values {
-			// a sum: maps have no order
+			// Addition makes the hash independent of map order.
 			sum += fate.Hash(fate.String(key), uint64(i), fate.String(v))
 		}
 	}
 	return sum
 }
 
-// An address names a process as a net.Addr.
+// An address is a process's ID as a net.Addr.
 type address harness.NodeID
 
 func (a address) Network() string { return "sim" }
@@ -223,7 +225,7 @@ func (a address) String() string  { return fmt.Sprintf("sim://%s", string(a)) }
 
 var _ grpc.ClientConnInterface = (*Conn)(nil)
 
-// sendRequest sends a call to whoever listens at the other end.
+// sendRequest sends a call's request to the process that listens at the other end.
 func (n *Net) sendRequest(k *call) {
 	f := k.flight(Request, k.conn.link, k.conn.from, fate.Bytes(k.body), len(k.body))
 	f.deliver = func() (Fate, func()) {
@@ -237,7 +239,7 @@ func (n *Net) sendRequest(k *call) {
 	n.send(f)
 }
 
-// sendCancel tells the other end that the caller has given up.
+// sendCancel notifies the server that the caller has given up.
 func (n *Net) sendCancel(k *call, owner *Proc) {
 	f := k.flight(Cancel, k.conn.link, owner, 0, 0)
 	f.deliver = func() (Fate, func()) {
@@ -256,8 +258,8 @@ func (n *Net) sendCancel(k *call, owner *Proc) {
 	n.send(f)
 }
 
-// refuse reports whether it is certain that no process has seen or will see the request:
-// it never found a listener, nor does a duplicate from now on.
+// refuse reports whether the request definitely never reached a process. If so, it also ensures
+// that no duplicate will be served later.
 func (k *call) refuse() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -265,13 +267,14 @@ func (k *call) refuse() bool {
 	return k.refused
 }
 
-// sendReset tells the caller that nobody serves the call. Kernels send it, not processes.
+// sendReset fails the call with Unavailable. The reset comes from the kernel, so it is sent even
+// if the process is dead.
 func (n *Net) sendReset(k *call, why string, unsent bool) {
 	n.sendAnswer(k, Reset, nil, answer{status: status.New(codes.Unavailable, why), unsent: unsent},
 		0)
 }
 
-// sendAnswer takes an answer to the caller. Only the first to arrive counts.
+// sendAnswer sends an answer to the caller. Only the first to arrive counts.
 func (n *Net) sendAnswer(k *call, kind Kind, owner *Proc, a answer, name uint64) {
 	n.say(k, k.back(), kind, a.body, a.status)
 	f := k.flight(kind, k.back(), owner, name, len(a.body))

@@ -38,7 +38,7 @@ func TestACallTakesOneLatencyEachWay(t *testing.T) {
 	})
 }
 
-func TestMetadataAndAddressesTravel(t *testing.T) {
+func TestMetadataAndAddressesArePropagated(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", func(ctx context.Context,
 			_ *storepb.ReplicaGetRequest,
@@ -110,7 +110,7 @@ func TestErrorsKeepCodeTextAndDetails(t *testing.T) {
 	}
 }
 
-func TestUnknownMethodsStreamsAndGiantsAreRefused(t *testing.T) {
+func TestUnknownMethodsStreamsAndOversizedMessagesFail(t *testing.T) {
 	inBubble(t, Options{MessageBytesMax: 100}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", func(_ context.Context,
 			r *storepb.ReplicaGetRequest,
@@ -126,14 +126,15 @@ func TestUnknownMethodsStreamsAndGiantsAreRefused(t *testing.T) {
 		_, _, err = fetch(c, strings.Repeat("k", 101), time.Second)
 		wantCode(t, err, codes.ResourceExhausted)
 		if len(s.called()) != 0 {
-			t.Error("the handler saw a giant request")
+			t.Error("the handler saw an oversized request")
 		}
-		_, _, err = fetch(c, strings.Repeat("k", 50), time.Second) // the reply is the giant
+		// This time the reply is too large.
+		_, _, err = fetch(c, strings.Repeat("k", 50), time.Second)
 		wantCode(t, err, codes.ResourceExhausted)
 	})
 }
 
-func TestTheDeadlineTravelsAsRemainingTime(t *testing.T) {
+func TestDeadlineIsSentAsRemainingTime(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		const timeout = 100 * time.Millisecond
 		var left time.Duration
@@ -189,9 +190,9 @@ func TestCancellationReachesTheHandler(t *testing.T) {
 	})
 }
 
-// Whatever acts on such failures, as a coordinator that parks a hint for each while its node
-// closes, would otherwise act in an order that the scheduler chooses.
-func TestCallsThatCannotBeginFailAtInstantsOfTheirOwn(t *testing.T) {
+// Otherwise the scheduler would choose the order of the reactions to such failures, as when a
+// closing coordinator stores a hint for each.
+func TestImmediateFailuresReturnAtDistinctTimes(t *testing.T) {
 	const calls = 8
 	for name, end := range map[string]struct {
 		code codes.Code

@@ -9,14 +9,14 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// A cut is what one fault took away.
+// A cut holds the links that one fault blocks, and their counts of dropped packets.
 type cut struct {
 	links   map[harness.Link]bool
 	dropped map[harness.Link]uint64
 }
 
-// Cut loses every packet on the links from now on, those in flight included. Faults
-// may overlap; a second Cut of one fault adds links.
+// Cut drops every packet on the links from now on, including those in flight. Faults may overlap.
+// A second Cut for the same fault adds links.
 func (n *Net) Cut(fault string, links []harness.Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -30,15 +30,15 @@ func (n *Net) Cut(fault string, links []harness.Link) {
 	}
 }
 
-// Mend undoes one fault's Cut, and forgets it. An unknown fault is no error.
+// Mend unblocks one fault's links and discards its counts. It ignores an unknown fault.
 func (n *Net) Mend(fault string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.cuts, fault)
 }
 
-// Dropped counts the packets, repeated ones again, that the fault has lost; probes are
-// left out. It is nil for an unknown fault.
+// Dropped counts the packets that the fault has dropped, including retransmissions but not probes.
+// It returns nil for an unknown fault.
 func (n *Net) Dropped(fault string) map[harness.Link]uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -53,8 +53,8 @@ func (n *Net) Dropped(fault string) map[harness.Link]uint64 {
 	return out
 }
 
-// lose reports whether a fault has cut the link and counts the packet for every one that has.
-// The caller holds n.mu.
+// lose reports whether the link is blocked. If count is set, every fault that blocks it counts the
+// packet. The caller holds n.mu.
 func (n *Net) lose(l harness.Link, count bool) (lost bool) {
 	if len(n.cuts) == 0 {
 		return false
@@ -71,7 +71,7 @@ func (n *Net) lose(l harness.Link, count bool) (lost bool) {
 	return lost
 }
 
-// crowded is the link as cuts know it.
+// crowded replaces each end of a link by its group, if it has one; see Options.Crowd.
 func (n *Net) crowded(l harness.Link) harness.Link {
 	if n.opts.Crowd == nil {
 		return l
@@ -80,19 +80,20 @@ func (n *Net) crowded(l harness.Link) harness.Link {
 		l.To)}
 }
 
-// probesMax is how many echoes a probe sends, so that a lossy link is not taken for a cut one.
+// probesMax is the number of echoes per probe, so that a lossy link is not mistaken for a blocked
+// one.
 const probesMax = 3
 
-// Probe sends up to three echoes over the link, from kernel to kernel, and reports
-// whether one arrived: the process at the other end need not run. It waits for each.
+// Probe sends up to three echoes over the link, one after the other, and reports whether one
+// arrived. Kernels handle echoes, so the process at the other end need not be running.
 func (n *Net) Probe(ctx context.Context, l harness.Link) (bool, error) {
 	for i := range uint64(probesMax) {
 		n.mu.Lock()
 		name := fate.Hash('p', i)
-		ill, lost := n.disturb(l, name, 0, false), n.lose(l, false)
+		effects, lost := n.disturb(l, name, 0, false), n.lose(l, false)
 		n.mu.Unlock()
-		lost = lost || ill.lost
-		timer := time.NewTimer(n.latency(l, name, ill.late))
+		lost = lost || effects.lost
+		timer := time.NewTimer(n.latency(l, name, effects.late))
 		select {
 		case <-ctx.Done():
 			timer.Stop()

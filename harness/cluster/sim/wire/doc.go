@@ -8,20 +8,20 @@
 // when no server listens. It does not model streams, connection interceptors, HTTP/2 flow control,
 // or connections that stall as a whole or back off before reconnecting.
 //
-// For those there is a second way through the same Net: [Proc.Connect] and [Proc.ListenSockets]
-// give a [Socket], a net.Conn, to gRPC itself. A socket's packets meet the same faults.
+// To test those, run real gRPC over the same Net: [Proc.Connect] and [Proc.ListenSockets] return a
+// [Socket], which is a net.Conn. A socket's packets are subject to the same faults.
 //
 // A packet's fate depends only on the seed, the link, the time and its bytes (see package fate).
 // Packets that a fault holds back are released one by one, at distinct times. The faults:
 //
-//   - a cut link loses what would enter or leave it. As TCP would, the sender tries again
-//     after a while and doubles the pause, so a request may arrive after the heal and long
-//     after its caller has given up. A caller sees nothing but its deadline.
-//   - a frozen process neither sends nor receives; what comes for it waits in its kernel.
-//   - a dead process refuses: callers get Unavailable after a round trip, and those that it
-//     was serving hear that their connection broke.
-//   - a shaped link delays, loses (and so delays), duplicates and reorders.
+//   - A blocked link drops all packets, including those in flight. As in TCP, the sender
+//     retransmits with exponential backoff, so a request may arrive after the heal, long after its
+//     caller has given up. The caller only sees its deadline expire.
+//   - A frozen process neither sends nor receives. Packets for it wait in its kernel.
+//   - A dead process refuses connections: callers get Unavailable after a round trip, and the
+//     calls that it was serving are reset.
+//   - A shaped link delays, drops, duplicates and reorders packets. Dropped ones are resent.
 //
-// Time is package time's, so a Net lives in a bubble of testing/synctest, though nothing
-// here knows of it. No lock is held while anything waits.
+// A Net uses package time, so it runs in virtual time inside a testing/synctest bubble. No lock is
+// held while waiting.
 package wire

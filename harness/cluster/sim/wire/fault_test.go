@@ -14,11 +14,11 @@ import (
 	"cartwheel/store/storepb"
 )
 
-func TestACutLinkIsSilence(t *testing.T) {
+func TestCallsOverBlockedLinkTimeOut(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		cut    []harness.Link
-		served int // requests that reached n2 while the cut was in force
+		served int // requests that reached n2 during the partition
 		code   codes.Code
 	}{
 		{"there", links("n1", "n2"), 0, codes.DeadlineExceeded},
@@ -57,7 +57,7 @@ func TestACutLinkIsSilence(t *testing.T) {
 					t.Errorf("after the heal: %v", err)
 				}
 				if n.Dropped("f1") != nil {
-					t.Error("a mended fault is remembered")
+					t.Error("a healed fault still has counts")
 				}
 			})
 		})
@@ -80,9 +80,10 @@ func TestOverlappingCutsHealOneByOne(t *testing.T) {
 	})
 }
 
-// TCP keeps what a cut took and sends it again: a write may land after the heal,
-// long after its caller gave up. Everything at once would leave the order to the scheduler.
-func TestWhatACutKeptBackTricklesInAfterTheHeal(t *testing.T) {
+// TCP retransmits the packets that a partition dropped, so a write may arrive after the heal, long
+// after its caller gave up. The packets must arrive at distinct times, or the scheduler would
+// choose their order.
+func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
@@ -113,7 +114,7 @@ func TestWhatACutKeptBackTricklesInAfterTheHeal(t *testing.T) {
 	})
 }
 
-func TestACutThatLastsLosesForGood(t *testing.T) {
+func TestLongPartitionLosesPackets(t *testing.T) {
 	var lost []Packet
 	inBubble(t, Options{Trace: func(p Packet) {
 		if p.Fate == Lost {
@@ -148,11 +149,13 @@ func TestAFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range 20 {
 			wg.Go(func() {
-				_, _, err := fetch(n.Dial("c0", "n1"), key(i), time.Second) // to the frozen
+				// To the frozen process.
+				_, _, err := fetch(n.Dial("c0", "n1"), key(i), time.Second)
 				wantCode(t, err, codes.DeadlineExceeded)
 			})
 			wg.Go(func() {
-				_, _, err := fetch(a.proc.Dial("n2"), key(i), time.Second) // of the frozen
+				// From the frozen process.
+				_, _, err := fetch(a.proc.Dial("n2"), key(i), time.Second)
 				wantCode(t, err, codes.DeadlineExceeded)
 			})
 		}
@@ -181,7 +184,7 @@ func TestAFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 	})
 }
 
-func TestDeathEndsAFreeze(t *testing.T) {
+func TestKillEndsFreeze(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		n.Freeze("n1")
@@ -234,10 +237,10 @@ func TestShapesDisturbALink(t *testing.T) {
 		{"duplicate", harness.Shape{Duplicate: 1}, func(t *testing.T, took []time.Duration,
 			served int,
 		) {
-			if served != calls { // TCP takes one of two
+			if served != calls { // TCP drops the duplicate
 				t.Errorf("%d calls were served %d times", calls, served)
 			}
-			// 5.5ms without: of two the faster counts
+			// The mean is 5.5ms without duplication; with it, the faster copy counts.
 			if mean := mean(took); mean > 5*time.Millisecond {
 				t.Errorf("took %v, want the faster of two", mean)
 			}
@@ -248,7 +251,8 @@ func TestShapesDisturbALink(t *testing.T) {
 			}
 		}},
 		{"rate", harness.Shape{Rate: 1000}, func(t *testing.T, took []time.Duration, served int) {
-			// All at once: none waits for another, but each takes its hundred bytes' time.
+			// The packets are simultaneous, so none queues behind another. Each takes the time of
+			// its own hundred bytes.
 			if served != calls || slices.Min(took) < 80*time.Millisecond {
 				t.Errorf("%d of %d served, the first in %v", served, calls, slices.Min(took))
 			}
@@ -289,8 +293,8 @@ func TestShapesDisturbALink(t *testing.T) {
 	}
 }
 
-// A packet that is sent again counts as well: of calls one after the other, every second has its
-// packet lost, and never twice.
+// Retransmissions count as packets too. So every second sequential call loses a packet, and none
+// loses two.
 func TestEveryThirdPacketIsLost(t *testing.T) {
 	inBubble(t, Options{Seed: 4}, func(t *testing.T, n *Net) {
 		defer serve(t, n, "n1", nil).proc.Close()
@@ -328,7 +332,7 @@ func mean(took []time.Duration) (sum time.Duration) {
 	return sum / time.Duration(len(took))
 }
 
-func TestANarrowLineSendsOnePacketAfterTheOther(t *testing.T) {
+func TestRateLimitQueuesPackets(t *testing.T) {
 	const each = 100 * time.Millisecond
 	var q line
 	for i, c := range []struct {
@@ -336,14 +340,14 @@ func TestANarrowLineSendsOnePacketAfterTheOther(t *testing.T) {
 		lost      bool
 	}{
 		{now: time.Second, late: each},
-		{now: time.Second, late: each},                    // of one instant: neither is first
-		{now: time.Second + 1, late: 3*each - 1},          // waits for both
-		{now: 5 * time.Second, late: each},                // nobody is left
-		{now: 5*time.Second + 1, late: 2*each - 1},        //
-		{now: 5*time.Second + 2, late: 3*each - 2},        //
-		{now: 5*time.Second + each + 2, late: 3*each - 2}, // one is through
-		{now: 5*time.Second + each + 2, late: 3*each - 2}, //
-		{now: 5*time.Second + each + 3, late: 5*each - 3}, //
+		{now: time.Second, late: each},           // simultaneous, so it does not queue
+		{now: time.Second + 1, late: 3*each - 1}, // waits for both
+		{now: 5 * time.Second, late: each},       // the queue is empty again
+		{now: 5*time.Second + 1, late: 2*each - 1},
+		{now: 5*time.Second + 2, late: 3*each - 2},
+		{now: 5*time.Second + each + 2, late: 3*each - 2}, // one packet has been sent
+		{now: 5*time.Second + each + 2, late: 3*each - 2},
+		{now: 5*time.Second + each + 3, late: 5*each - 3},
 	} {
 		var late time.Duration
 		var lost bool
@@ -351,7 +355,7 @@ func TestANarrowLineSendsOnePacketAfterTheOther(t *testing.T) {
 			t.Errorf("packet %d: late by %v, lost %v; want %v, %v", i, late, lost, c.late, c.lost)
 		}
 	}
-	for range 20 { // more than may wait, each at an instant of its own
+	for range 20 { // overfill the queue, at distinct instants
 		q, _, _ = q.take(q.at+1, each)
 	}
 	if _, _, lost := q.take(q.at+1, each); !lost {
@@ -373,7 +377,8 @@ func TestShapingsAddUpAndHealOneByOne(t *testing.T) {
 		n.Shape("f2", harness.Shape{Delay: 2 * time.Second}, links("c0", "n1"))
 		n.Shape("f1", harness.Shape{Delay: time.Second}, links("c0", "n1"))
 		slow(3 * time.Second)
-		n.Shape("f1", harness.Shape{Delay: 4 * time.Second}, links("c0", "n1")) // instead of before
+		// Replaces f1's earlier shape.
+		n.Shape("f1", harness.Shape{Delay: 4 * time.Second}, links("c0", "n1"))
 		slow(6 * time.Second)
 		n.Unshape("f2")
 		slow(4 * time.Second)
@@ -383,7 +388,7 @@ func TestShapingsAddUpAndHealOneByOne(t *testing.T) {
 	})
 }
 
-func TestProbesTellCutLinksFromOpenOnes(t *testing.T) {
+func TestProbeDistinguishesBlockedFromOpenLinks(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		n.Cut("f1", links("n1", "n2"))
 		n.Shape("f2", harness.Shape{Loss: 0.3}, links("n2", "n1"))
@@ -409,7 +414,7 @@ func TestProbesTellCutLinksFromOpenOnes(t *testing.T) {
 	})
 }
 
-func TestARequestToTheLateListenerIsServed(t *testing.T) {
+func TestRequestIsServedIfListenPrecedesArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Options{LatencyMin: 10 * time.Millisecond})
 		p := n.Start("n1")
@@ -421,7 +426,7 @@ func TestARequestToTheLateListenerIsServed(t *testing.T) {
 			}
 		})
 		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err != nil {
-			t.Error(err) // it listened when the connection arrived
+			t.Error(err) // the process was listening when the request arrived
 		}
 		p.Close()
 	})

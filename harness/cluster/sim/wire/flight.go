@@ -7,29 +7,29 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// A flight is a packet on its way.
+// A flight is a packet in transit.
 type flight struct {
 	link    harness.Link
 	kind    Kind
 	method  string
-	name    uint64        // of the packet: its kind, its call, its bytes
-	call    uint64        // name of the call it belongs to
+	name    uint64        // hash of the packet's kind, call and bytes
+	call    uint64        // hash of the call that it belongs to
 	size    int           // bytes
-	owner   *Proc         // the process that sends it; nil: a client, or a kernel
-	sent    time.Duration // instant of the first transmission
+	owner   *Proc         // the sending process; nil for a client or a kernel
+	sent    time.Duration // time of the first transmission
 	tries   int           // transmissions so far
-	arrived bool          // it is in the receiver's kernel, waiting for a thaw
-	kernel  bool          // the receiver's kernel answers it, frozen process or not
-	once    bool          // it is not repeated when it is lost
+	arrived bool          // it has reached the receiver's kernel
+	kernel  bool          // the receiver's kernel handles it, even if the process is frozen
+	once    bool          // it is not retransmitted
 
-	// deliver hands it to the receiver and says how that went. What follows from it, if
-	// anything, is done afterwards in the same goroutine, which is the packet's own.
+	// deliver passes the packet to the receiver, and returns its fate and optional follow-up work.
+	// That work then runs in the packet's own goroutine.
 	deliver func() (Fate, func())
-	gone    func() bool // reports whether its sender no longer wants it sent; optional
-	lost    func()      // told when it is given up; optional
+	gone    func() bool // reports whether the sender has abandoned it; optional
+	lost    func()      // called when retransmission gives up; optional
 }
 
-// send starts a flight, or keeps it back while its sender is frozen.
+// send transmits a packet, or queues it while its sender is frozen.
 func (n *Net) send(f *flight) {
 	f.sent = n.now()
 	n.depart(f)
@@ -44,8 +44,8 @@ func (n *Net) depart(f *flight) {
 	}
 }
 
-// hold keeps a flight for a frozen process and reports whether it did. Packets that no
-// process sends are the kernel's, which is never frozen. The caller holds n.mu.
+// hold queues a packet if the process at the given end is frozen, and reports whether it did.
+// Packets that a kernel sends or handles are never held. The caller holds n.mu.
 func (n *Net) hold(f *flight, at harness.NodeID) bool {
 	waiting, frozen := n.frozen[at]
 	if !frozen || !f.arrived && f.owner == nil || f.arrived && f.kernel {
@@ -55,33 +55,33 @@ func (n *Net) hold(f *flight, at harness.NodeID) bool {
 	return true
 }
 
-// transmit puts the packet on the link once. Where that fails it is tried again later.
+// transmit makes one attempt to send the packet, and schedules a retransmission if it is dropped.
 func (n *Net) transmit(f *flight) {
 	if f.owner != nil && f.owner.dead() || f.gone != nil && f.gone() {
-		n.seal(f, Orphaned) // its socket went with the process
+		n.seal(f, Orphaned) // its socket was closed when the process died
 		return
 	}
 	f.tries++
 	n.mu.Lock()
-	var ill packetEffects
+	var effects packetEffects
 	lost := n.lose(f.link, true)
 	if !lost {
-		ill = n.disturb(f.link, f.name, f.size, true)
+		effects = n.disturb(f.link, f.name, f.size, true)
 	}
 	n.mu.Unlock()
-	if lost || ill.lost {
+	if lost || effects.lost {
 		n.retransmit(f)
 		return
 	}
-	d := n.latency(f.link, f.name, ill.late)
-	if ill.twin { // a kernel takes the first to come and drops the other
-		d = min(d, n.latency(f.link, fate.Hash(f.name, 'd'), ill.late))
+	d := n.latency(f.link, f.name, effects.late)
+	if effects.twin { // of two duplicates, the kernel keeps the first to arrive
+		d = min(d, n.latency(f.link, fate.Hash(f.name, 'd'), effects.late))
 	}
 	time.AfterFunc(d, func() { n.arrive(f) })
 }
 
-// retransmit tries again after a pause that doubles each time, as TCP does. The pauses
-// of different packets differ, so what a cut kept back trickles in after the heal.
+// retransmit resends a packet with exponential backoff, as TCP does. The pauses have jitter, so
+// the packets that a partition held back arrive gradually after the heal.
 func (n *Net) retransmit(f *flight) {
 	if f.once || f.tries > n.opts.RetransmitsMax {
 		n.seal(f, Lost)
@@ -94,12 +94,12 @@ func (n *Net) retransmit(f *flight) {
 	time.AfterFunc(fate.Between(pause, pause+pause/4, n.roll(f, 'r')), func() { n.transmit(f) })
 }
 
-// roll names one decision about a packet at this instant.
+// roll returns the hash for one random decision about a packet at this instant.
 func (n *Net) roll(f *flight, decision uint64) uint64 {
 	return fate.Hash(n.opts.Seed, decision, linkName(f.link), uint64(n.now()), f.name)
 }
 
-// arrive ends a transmission, unless the link was cut meanwhile.
+// arrive completes a transmission, unless the link was blocked while the packet was in flight.
 func (n *Net) arrive(f *flight) {
 	n.mu.Lock()
 	lost := n.lose(f.link, true)
@@ -112,7 +112,7 @@ func (n *Net) arrive(f *flight) {
 	n.hand(f)
 }
 
-// hand gives the packet to the receiving process, or keeps it while that is frozen.
+// hand delivers the packet to the receiving process, or queues it while that is frozen.
 func (n *Net) hand(f *flight) {
 	n.mu.Lock()
 	held := n.hold(f, f.link.To)
@@ -127,8 +127,7 @@ func (n *Net) hand(f *flight) {
 	}
 }
 
-// Freeze stops a process from sending and receiving until the Thaw. Freezing a frozen
-// one is no error.
+// Freeze stops a process from sending and receiving until Thaw. Freezing it again has no effect.
 func (n *Net) Freeze(id harness.NodeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -137,10 +136,10 @@ func (n *Net) Freeze(id harness.NodeID) {
 	}
 }
 
-// thawTime is how long a process takes at most to get to a packet that waited for it.
+// thawTime is the longest delay before a thawed process handles a queued packet.
 const thawTime = 3 * time.Millisecond
 
-// Thaw ends a Freeze. What waited gets through soon, each packet at its own instant.
+// Thaw ends a Freeze. The queued packets are released shortly afterwards, at distinct times.
 func (n *Net) Thaw(id harness.NodeID) {
 	n.mu.Lock()
 	waiting := n.frozen[id]

@@ -14,8 +14,8 @@ import (
 // refused.
 const backlogMax = 4096
 
-// ListenSockets begins to serve connections, instead of calls as Listen does. The
-// listener's Close does not end the connections that it has accepted.
+// ListenSockets is like Listen, but serves socket connections instead of intercepted calls.
+// Closing the listener does not close the connections that it has accepted.
 func (p *Proc) ListenSockets() (net.Listener, error) {
 	backlog := make(chan *Socket, backlogMax)
 	p.mu.Lock()
@@ -48,7 +48,7 @@ func (l *listener) Accept() (net.Conn, error) {
 
 func (l *listener) Addr() net.Addr { return address(l.proc.id) }
 
-// Close refuses further connections, those in the backlog too.
+// Close refuses new connections, and resets those in the backlog.
 func (l *listener) Close() error {
 	l.once.Do(func() {
 		close(l.closed)
@@ -67,18 +67,19 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// Connect opens a connection of a client outside the cluster. See [Net.Dial] for calls.
+// Connect opens a socket from a client outside the cluster. For intercepted calls, use [Net.Dial].
 func (n *Net) Connect(ctx context.Context, client, to harness.NodeID) (net.Conn, error) {
 	return n.connect(ctx, harness.Link{From: client, To: to}, nil)
 }
 
-// Connect opens a connection of this process. See [Proc.Dial] for calls.
+// Connect opens a socket from this process. For intercepted calls, use [Proc.Dial].
 func (p *Proc) Connect(ctx context.Context, to harness.NodeID) (net.Conn, error) {
 	return p.net.connect(ctx, harness.Link{From: p.id, To: to}, p)
 }
 
-// connect asks for a connection and waits until it stands. Nobody listens: it is refused
-// after a round trip. No answer: it is asked for again, until the sender gives up or ctx ends.
+// connect opens a connection and waits until it is established. If nothing listens, it is refused
+// after a round trip. If there is no response, the request is retransmitted until the sender gives
+// up or ctx is done.
 func (n *Net) connect(ctx context.Context, link harness.Link, owner *Proc) (net.Conn, error) {
 	name := fate.Hash(uint64(Connect), linkName(link), uint64(n.now()))
 	near, ok := n.newSocket(link, owner, fate.Hash(name, 1))
@@ -97,7 +98,7 @@ func (n *Net) connect(ctx context.Context, link harness.Link, owner *Proc) (net.
 	select {
 	case <-near.opened:
 	case <-ctx.Done():
-		near.die(syscall.ECONNABORTED) // an answer that comes later is answered by a reset
+		near.die(syscall.ECONNABORTED) // a late response will get a reset
 		return nil, near.fault("dial", ctx.Err())
 	}
 	near.mu.Lock()
@@ -109,7 +110,7 @@ func (n *Net) connect(ctx context.Context, link harness.Link, owner *Proc) (net.
 	return near, nil
 }
 
-// accept makes the other end of a connection that was asked for.
+// accept handles a connection request, and creates the server's end of the connection.
 func (n *Net) accept(near *Socket, name uint64) (Fate, func()) {
 	back := harness.Link{From: near.link.To, To: near.link.From}
 	p := n.listener(back.From)
@@ -125,10 +126,10 @@ func (n *Net) accept(near *Socket, name uint64) (Fate, func()) {
 	near.peer = far
 	near.mu.Unlock()
 	far.mu.Lock()
-	far.peer, far.standing = near, true
+	far.peer, far.established = near, true
 	close(far.opened)
-	f := far.say(nil, false)
-	f.owner = nil // the kernel answers, also for a frozen process
+	f := far.enqueue(nil, false)
+	f.owner = nil // the kernel responds, even if the process is frozen
 	far.mu.Unlock()
 	if !p.queue(far) {
 		far.die(syscall.ECONNREFUSED)
@@ -149,7 +150,7 @@ func (p *Proc) queue(s *Socket) bool {
 	}
 }
 
-// refuse is the answer of a kernel that has no connection to give.
+// refuse sends the reset with which a kernel refuses a connection.
 func (n *Net) refuse(near *Socket, back harness.Link, name uint64) {
 	n.send(&flight{
 		link: back, kind: Reset, call: name, once: true, name: fate.Hash(uint64(Reset), name),

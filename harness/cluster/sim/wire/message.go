@@ -6,18 +6,18 @@ import (
 	"cartwheel/harness"
 )
 
-// A Message is what a packet carries. It is told apart from the [Packet], which says
-// what became of it, because a message may travel more than once.
+// A Message is the contents of a packet. It is reported before it is sent, whereas the [Packet]
+// with its fate is reported at the end.
 type Message struct {
 	Link   harness.Link
 	Kind   Kind
 	Method string         // full gRPC method name
 	Call   uint64         // as in Packet
-	Body   []byte         // protobuf bytes; not to be changed
-	Status *status.Status // of a reply or a reset; nil if all is well
+	Body   []byte         // protobuf bytes; must not be modified
+	Status *status.Status // for a reply or a reset; nil on success
 }
 
-// say tells of a message before it leaves.
+// say reports a message to Options.Message before it is sent.
 func (n *Net) say(k *call, l harness.Link, kind Kind, body []byte, s *status.Status) {
 	if n.opts.Message != nil {
 		n.opts.Message(Message{

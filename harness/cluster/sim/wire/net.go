@@ -8,32 +8,36 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// Options say how a network behaves when no fault is in force.
+// Options configure a network's behavior when no fault is active.
 type Options struct {
-	Seed       uint64        // of every fate
+	Seed       uint64        // determines all random decisions
 	LatencyMin time.Duration // one way, fastest packet; default 500us
 	LatencyMax time.Duration // one way, slowest packet; default 5ms
-	// longest request or reply that is accepted; default 4 MiB as in gRPC
+	// MessageBytesMax is the size limit of a request or reply; default 4 MiB, as in gRPC.
 	MessageBytesMax int
-	// arrivals happen at multiples of this, so that they meet; default 0: never on purpose
+	// Round, if set, rounds arrival times up to its multiples, so that packets arrive
+	// simultaneously.
 	Round time.Duration
-	// times a lost packet is sent again; default 3, the last 1.4 to 1.8s after the first
+	// RetransmitsMax is how often a dropped packet is resent. The default is 3, the last of them
+	// 1.4 to 1.8s after the first transmission.
 	RetransmitsMax int
-	// pause before the first, doubled each time; default 200ms, as in Linux
+	// RetransmitAfter is the pause before the first retransmission, which doubles each time;
+	// default 200ms, as in Linux.
 	RetransmitAfter time.Duration
-	// Unsent marks the error of a call that no process can have seen, since nobody listened
-	// when it tried to connect; optional. A client library that knows does the same.
+	// Unsent, if set, wraps the error of a call that definitely reached no process because nothing
+	// was listening. Real client libraries mark such errors too.
 	Unsent func(error) error
-	// Unsteady is a method whose replies may differ between equal runs; optional. Their bytes do
-	// not decide their fate.
+	// Unsteady optionally names a method whose replies are not deterministic. Their bytes are left
+	// out of the packet's hash.
 	Unsteady string
-	// Crowd names the crowd that a process is one of, if any: a cut of links from or to a crowd
-	// cuts those of all its members; optional.
+	// Crowd, if set, returns the group that a process belongs to, or "". Blocking a group's link
+	// blocks that link for all its members.
 	Crowd func(harness.NodeID) harness.NodeID
-	// told of every packet when its fate is sealed; concurrently, and must not wait; optional
+	// Trace, if set, is called with every packet once its fate is known. It is called
+	// concurrently, and must not block.
 	Trace func(Packet)
-	// Message is told of every request, in its caller's goroutine, and of every reply and
-	// reset, before they leave; concurrently, and must not wait; optional.
+	// Message, if set, is called with every request, reply and reset before it is sent; for a
+	// request, in the caller's goroutine. It is called concurrently, and must not block.
 	Message func(Message)
 }
 
@@ -48,7 +52,7 @@ func (o Options) withDefaults() Options {
 		o.MessageBytesMax = 4 << 20
 	}
 	if o.RetransmitsMax == 0 {
-		// Connections of the store are given up when nothing is acknowledged for a second.
+		// The store closes a connection if nothing is acknowledged for a second.
 		o.RetransmitsMax = 3
 	}
 	if o.RetransmitAfter == 0 {
@@ -60,14 +64,14 @@ func (o Options) withDefaults() Options {
 // A Net connects processes. It is safe for concurrent use.
 type Net struct {
 	opts  Options
-	begin time.Time // the zero of every instant in a name
+	begin time.Time // the times in hashes are relative to this
 
-	mu     sync.Mutex // held for moments only, never while anything waits
+	mu     sync.Mutex // never held while waiting
 	procs  map[harness.NodeID]*Proc
 	cuts   map[string]*cut
 	shapes map[string]*shaping
-	shaped map[harness.Link][]*shaping  // the same by link, in order of their faults
-	frozen map[harness.NodeID][]*flight // present: frozen; what waits for the thaw
+	shaped map[harness.Link][]*shaping  // shapes by link, sorted by fault
+	frozen map[harness.NodeID][]*flight // the queued packets of each frozen process
 	tally  Tally
 }
 
@@ -84,10 +88,11 @@ func New(o Options) *Net {
 	}
 }
 
-// now is the current instant, counted from the network's begin.
+// now returns the time since the network was created.
 func (n *Net) now() time.Duration { return time.Since(n.begin) }
 
-// latency is how long a packet with this name takes that leaves now and is held up.
+// latency returns the transit time of the packet with this hash if it is sent now, including the
+// extra delay late.
 func (n *Net) latency(l harness.Link, name uint64, late time.Duration) time.Duration {
 	now := n.now()
 	h := fate.Hash(n.opts.Seed, 'l', linkName(l), uint64(now), name)

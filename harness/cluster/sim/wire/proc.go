@@ -21,18 +21,18 @@ import (
 type Proc struct {
 	net     *Net
 	id      harness.NodeID
-	methods map[string]method // full name; fixed once it listens
+	methods map[string]method // by full name; fixed after Listen
 
-	ctx  context.Context // of every handler
+	ctx  context.Context // parent of every handler's context
 	stop context.CancelFunc
-	work sync.WaitGroup // handlers at work
+	work sync.WaitGroup // running handlers
 
-	mu      sync.Mutex // held for moments only
+	mu      sync.Mutex // never held while waiting
 	over    bool       // closed or killed
 	calling map[*call]struct{}
-	serving map[*call]int        // handlers at work for the call: two for a duplicate
-	sockets map[*Socket]struct{} // open ones
-	// connections that wait for Accept; nil: it does not listen for any
+	serving map[*call]int        // number of running handlers per call
+	sockets map[*Socket]struct{} // its open sockets
+	// Connections that wait for Accept; nil unless the process listens for sockets.
 	backlog chan *Socket
 }
 
@@ -41,8 +41,8 @@ type method struct {
 	handler grpc.MethodHandler
 }
 
-// Start makes a new incarnation. It can make calls; it is called once it listens. The
-// one before it must be over.
+// Start creates a new incarnation of a process. It can make calls at once, and receives calls
+// after Listen. The previous incarnation must have ended.
 func (n *Net) Start(id harness.NodeID) *Proc {
 	p := &Proc{
 		net: n, id: id, methods: map[string]method{},
@@ -52,8 +52,8 @@ func (n *Net) Start(id harness.NodeID) *Proc {
 	return p
 }
 
-// RegisterService adds a service before Listen. As in gRPC, an implementation of the wrong type and
-// a method that is there already are bugs and panic. Streams of a service are left out.
+// RegisterService adds a service; call it before Listen. As in gRPC, an implementation of the
+// wrong type or a duplicate method causes a panic. Streaming methods are ignored.
 func (p *Proc) RegisterService(d *grpc.ServiceDesc, impl any) {
 	for _, m := range d.Methods {
 		name := "/" + d.ServiceName + "/" + m.MethodName
@@ -64,7 +64,7 @@ func (p *Proc) RegisterService(d *grpc.ServiceDesc, impl any) {
 	}
 }
 
-// Listen begins to serve. A second incarnation may not listen beside a living one.
+// Listen starts serving calls. It fails if another incarnation is still listening.
 func (p *Proc) Listen() error {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
@@ -82,10 +82,10 @@ func (n *Net) listener(id harness.NodeID) *Proc {
 	return n.procs[id]
 }
 
-// Kill ends the process at once, as power loss or SIGKILL would: it sends and receives
-// nothing from now on, and a freeze ends with it. Its kernel breaks its connections,
-// which the other ends learn in time, links permitting. Handlers at work are
-// cancelled, not joined: see Close.
+// Kill ends the process immediately, like a power loss or SIGKILL. The process sends and receives
+// nothing more, and is no longer frozen. Its kernel resets its connections, which peers notice
+// once the resets reach them. Kill cancels running handlers but does not wait for them; Close
+// does.
 func (p *Proc) Kill() {
 	p.mu.Lock()
 	if p.over {
@@ -103,7 +103,7 @@ func (p *Proc) Kill() {
 	p.net.mu.Unlock()
 	p.net.Thaw(p.id)
 	p.stop()
-	for _, k := range serving { // in any order: each packet's fate has a name
+	for _, k := range serving { // the order does not matter: each packet has its own hash
 		p.net.sendReset(k, "connection reset: the process died", false)
 	}
 	for _, k := range calling {
@@ -126,7 +126,7 @@ func (p *Proc) dead() bool {
 	return p.over
 }
 
-// admit takes a request that has arrived and returns the work that it makes.
+// admit accepts an incoming request, and returns the function that serves it.
 func (p *Proc) admit(k *call) (Fate, func()) {
 	m, known := p.methods[k.method]
 	if limit := p.net.opts.MessageBytesMax; len(k.body) > limit {
@@ -144,7 +144,7 @@ func (p *Proc) admit(k *call) (Fate, func()) {
 	if k.cancelled || k.refused {
 		k.mu.Unlock()
 		stop()
-		return Ignored, nil // its cancellation overtook it, or its twin's refusal
+		return Ignored, nil // the call was already canceled or refused
 	}
 	k.admitted = true
 	k.stops = append(k.stops, stop)
@@ -167,8 +167,8 @@ func (p *Proc) admit(k *call) (Fate, func()) {
 	}
 }
 
-// deepen grows the caller's stack while there is little on it that would have to move. A
-// handler goes deep into the engine: growing step by step on the way cost a tenth of a run.
+// deepen grows the caller's stack early, while there is little to copy. Handlers call deep into
+// the engine, and growing the stack step by step cost a tenth of a run's time.
 //
 //go:noinline
 func deepen(i int) byte {
@@ -176,7 +176,7 @@ func deepen(i int) byte {
 	return room[i%len(room)]
 }
 
-// context is what a handler gets: the caller's deadline and metadata, no more.
+// context returns a handler's context. It inherits only the caller's deadline and metadata.
 func (k *call) context(p *Proc) (context.Context, context.CancelFunc) {
 	ctx := peer.NewContext(p.ctx, &peer.Peer{
 		Addr:      address(k.conn.link.From),
@@ -218,7 +218,7 @@ func (p *Proc) serve(ctx context.Context, k *call, m method) {
 	}
 }
 
-// outcome is what a handler's results look like on the wire.
+// outcome converts a handler's results to their wire format.
 func outcome(name string, out any, err error) answer {
 	if err != nil {
 		s, ok := status.FromError(err)
@@ -253,13 +253,13 @@ func (p *Proc) respond(k *call, a answer) {
 	p.net.sendAnswer(k, Reply, p, a, name)
 }
 
-// canonical takes a status apart and puts it together again, so that nothing of the
-// server's is shared with the caller, and its details' maps come in one order: they were
-// marshalled in whatever order, and a name must not depend on that.
+// canonical returns a deep copy of a status and its deterministic encoding. The copy shares no
+// memory with the server. The details are marshaled again, because their maps were encoded in
+// random order, which must not affect the packet's hash.
 func canonical(s *status.Status) (*status.Status, []byte) {
 	p := s.Proto() // a copy
 	for _, detail := range p.GetDetails() {
-		if m, err := detail.UnmarshalNew(); err == nil { // else it stays as it is
+		if m, err := detail.UnmarshalNew(); err == nil { // unknown types stay as they are
 			if b, err := marshal(m); err == nil {
 				detail.Value = b
 			}
@@ -267,7 +267,7 @@ func canonical(s *status.Status) (*status.Status, []byte) {
 	}
 	wire, err := marshal(p)
 	if err != nil {
-		wire = []byte(err.Error()) // text that is not UTF-8; the caller gets it all the same
+		wire = []byte(err.Error()) // invalid UTF-8; the caller still gets the status
 	}
 	return status.FromProto(p), wire
 }

@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-func TestNobodyListensMeansRefusedAfterARoundTrip(t *testing.T) {
+func TestCallWithoutListenerIsRefusedAfterRoundTrip(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		p := n.Start("n1") // started, but it does not listen yet
 		defer p.Close()
@@ -24,13 +24,13 @@ func TestNobodyListensMeansRefusedAfterARoundTrip(t *testing.T) {
 	})
 }
 
-func TestAProcessThatDiesBreaksTheCallsItServes(t *testing.T) {
+func TestKillResetsIncomingCalls(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", func(ctx context.Context,
 			_ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			<-ctx.Done()
-			return &storepb.ReplicaGetReply{}, nil // too late: the dead do not answer
+			return &storepb.ReplicaGetReply{}, nil // a dead process's reply is never sent
 		})
 		time.AfterFunc(100*time.Millisecond, s.proc.Kill)
 		_, took, err := fetch(n.Dial("c0", "n1"), "k", time.Second)
@@ -45,7 +45,7 @@ func TestAProcessThatDiesBreaksTheCallsItServes(t *testing.T) {
 	})
 }
 
-func TestACallersDeathCancelsWhatItAsked(t *testing.T) {
+func TestKillCancelsOutgoingCalls(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		ended := make(chan time.Duration, 1)
 		s := serve(t, n, "n1", func(ctx context.Context,
@@ -59,7 +59,7 @@ func TestACallersDeathCancelsWhatItAsked(t *testing.T) {
 		caller := n.Start("n2")
 		time.AfterFunc(100*time.Millisecond, caller.Close)
 		if _, _, err := fetch(caller.Dial("n1"), "k", time.Second); err == nil {
-			t.Error("an answer for the dead")
+			t.Error("a dead caller got an answer")
 		}
 		if at := <-ended; at > 105*time.Millisecond {
 			t.Errorf("the handler went on until %v", at)
@@ -88,8 +88,8 @@ func TestANewIncarnationDoesNotServeItsPredecessorsRequests(t *testing.T) {
 	})
 }
 
-// A client library may swear that a request was never sent only if that is certain.
-func TestOnlyAConnectionThatNeverWasIsUnsent(t *testing.T) {
+// A client library may report a request as never sent only if that is certain.
+func TestUnsentMarksOnlyRefusedConnections(t *testing.T) {
 	errUnsent := errors.New("unsent")
 	o := Options{Unsent: func(err error) error { return errors.Join(errUnsent, err) }}
 	inBubble(t, o, func(t *testing.T, n *Net) {
@@ -127,7 +127,7 @@ func TestOnlyOneIncarnationListens(t *testing.T) {
 		}
 		s.proc.Close()
 		if err := n.Start("n1").Listen(); err != nil {
-			t.Errorf("the address of the dead is taken: %v", err)
+			t.Errorf("a dead process still holds its address: %v", err)
 		}
 	})
 }

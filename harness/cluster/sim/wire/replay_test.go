@@ -16,9 +16,9 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// scenario is a hostile load: every call makes its node call two others at one
-// instant, while links are cut, processes freeze and die. It returns what clients saw
-// and what the network did.
+// scenario is a stress test: every call makes its node call two others at the same instant, while
+// links are blocked and processes freeze and die. It returns the clients' results and the
+// network's trace.
 func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []string) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -78,7 +78,7 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 			})
 		}
 		clients.Wait()
-		time.Sleep(20 * time.Second) // the last repetitions
+		time.Sleep(20 * time.Second) // wait for the last retransmissions
 		synctest.Wait()
 		for _, s := range toys {
 			s.proc.Close()
@@ -91,7 +91,7 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 	return seen, tally, trace
 }
 
-func TestOneSeedIsOneRunUnderAnyScheduler(t *testing.T) {
+func TestSameSeedGivesSameRunUnderAnyScheduler(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	seeds := map[uint64]bool{}
 	for seed := range uint64(6) {

@@ -9,34 +9,33 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// A shaping is what one fault does to links.
+// A shaping is the traffic shaping that one fault applies to links.
 type shaping struct {
 	fault string
-	name  uint64 // of the fault
+	name  uint64 // hash of the fault's ID
 	shape harness.Shape
-	hit   map[harness.Link]uint64 // packets changed or held up
-	lines map[harness.Link]line   // of links with a rate
-	sent  map[harness.Link]sent   // of links that lose every nth packet
+	hit   map[harness.Link]uint64 // number of affected packets
+	lines map[harness.Link]line   // state of the rate-limited links
+	sent  map[harness.Link]sent   // state of the links that drop every nth packet
 }
 
-// sent counts the instants at which a link was given packets. All packets of one instant count as
-// one, since the scheduler decides which of them comes first.
+// sent counts the instants at which packets were sent on a link. Simultaneous packets count as
+// one, since their order depends on the scheduler.
 type sent struct {
 	at    time.Duration // the last such instant
 	count int
 }
 
-// A line has little bandwidth. Packets of one instant all wait for those before it and not
-// for each other, since it would be up to the scheduler who of them is first; those after
-// it wait for all of them.
+// A line is the queue of a rate-limited link. Simultaneous packets wait for earlier ones but not
+// for each other, since their order depends on the scheduler. Later packets wait for all of them.
 type line struct {
-	at   time.Duration // the last instant at which it was given packets
-	free time.Duration // when it had sent what it was given before
-	due  time.Duration // that the packets of the instant take
+	at   time.Duration // the last instant at which packets were queued
+	free time.Duration // when the packets from before that instant have been sent
+	due  time.Duration // total transmission time of the packets of that instant
 }
 
-// take is what becomes of a packet that takes so long: how late it is, and the line after it.
-// One that would have to wait too long is lost.
+// take queues a packet whose transmission takes the given time. It returns the new queue and the
+// packet's delay. A packet that would wait longer than queueMax is dropped.
 func (q line) take(now, takes time.Duration) (after line, late time.Duration, lost bool) {
 	if now > q.at {
 		q = line{at: now, free: max(now, q.free+q.due)}
@@ -49,8 +48,8 @@ func (q line) take(now, takes time.Duration) (after line, late time.Duration, lo
 	return q, late, false
 }
 
-// Shape disturbs the links from now on, instead of what the same fault did before.
-// Shapings of different faults add up, see [harness.Shape.With].
+// Shape degrades the links from now on, replacing any earlier shaping by the same fault. The
+// shapings of different faults combine; see [harness.Shape.With].
 func (n *Net) Shape(fault string, s harness.Shape, links []harness.Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -70,7 +69,7 @@ func (n *Net) Shape(fault string, s harness.Shape, links []harness.Link) {
 	}
 }
 
-// Unshape undoes one fault's Shape, and forgets it. An unknown fault is no error.
+// Unshape removes one fault's shaping and discards its counts. It ignores an unknown fault.
 func (n *Net) Unshape(fault string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -93,8 +92,8 @@ func (n *Net) unshape(fault string) {
 	}
 }
 
-// Shaped counts the packets, repeated ones again, that the fault has changed or held up;
-// probes are left out. It is nil for an unknown fault.
+// Shaped counts the packets that the fault has affected, including retransmissions but not probes.
+// It returns nil for an unknown fault.
 func (n *Net) Shaped(fault string) map[harness.Link]uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -109,24 +108,24 @@ func (n *Net) Shaped(fault string) map[harness.Link]uint64 {
 	return out
 }
 
-// What reordering and a slow line do.
+// Parameters of reordering and rate limiting.
 const (
-	overtakenMin = 10 * time.Millisecond // a packet that is overtaken is held up at least this
-	overtakenMax = 50 * time.Millisecond // and less than this
-	queueMax     = time.Second           // a packet that would wait longer for a slow line is lost
-	headersBytes = 80                    // that a packet has besides its message
+	overtakenMin = 10 * time.Millisecond // minimum delay of a reordered packet
+	overtakenMax = 50 * time.Millisecond // maximum delay of a reordered packet
+	queueMax     = time.Second           // a packet that would queue longer is dropped
+	headersBytes = 80                    // overhead per packet
 )
 
-// packetEffects is what shapings do to one packet.
+// packetEffects is the combined effect of the shapings on one packet.
 type packetEffects struct {
 	late time.Duration
 	lost bool
 	twin bool // it arrives twice
 }
 
-// disturb decides what becomes of a packet that leaves now. A flipped bit is as good as
-// a loss: checksums find it. What only keeps the order or sends twice is hidden by the kernel
-// at the other end, but for the time that it takes. The caller holds n.mu.
+// disturb applies a link's shapings to a packet that is sent now. Corruption counts as loss,
+// because checksums detect it. The receiving kernel hides reordering and duplication, so those
+// affect only latency. The caller holds n.mu.
 func (n *Net) disturb(l harness.Link, name uint64, size int, count bool) (sum packetEffects) {
 	now := n.now()
 	for _, sh := range n.shaped[l] {
@@ -153,7 +152,7 @@ func (n *Net) disturb(l harness.Link, name uint64, size int, count bool) (sum pa
 			}
 			t.lost = t.lost || sh.sent[l].count%s.Nth == 0
 		}
-		if s.Rate > 0 && count && !t.lost { // a probe is too small to wait
+		if s.Rate > 0 && count && !t.lost { // probes are exempt from the rate limit
 			var late time.Duration
 			takes := time.Duration(int64(size+headersBytes) * int64(time.Second) / s.Rate)
 			sh.lines[l], late, t.lost = sh.lines[l].take(now, takes)

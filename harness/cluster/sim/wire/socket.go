@@ -12,54 +12,54 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// unreadBytesMax bounds what one end has sent and the other has not read. HTTP/2's windows
-// stay far below it, so a socket that passes it is broken rather than blocked.
+// unreadBytesMax limits the bytes that one end has sent and the other has not read. HTTP/2's flow
+// control stays far below it, so a socket that exceeds it fails instead of blocking.
 const unreadBytesMax = 64 << 20
 
-// A Socket is one end of a simulated TCP connection. Bytes arrive in order or not at
-// all: what is lost is sent again, and holds back what follows it, until the sender gives up and
-// the connection is broken. Nothing tells the other end then. Write never blocks, so
-// write deadlines have no effect. It is safe for concurrent use.
+// A Socket is one end of a simulated TCP connection. Bytes arrive in order or not at all. A
+// dropped segment is retransmitted, and delays the ones after it. If the sender gives up, its end
+// of the connection breaks, and the other end is not notified. Write never blocks, so write
+// deadlines have no effect. A Socket is safe for concurrent use.
 type Socket struct {
 	net   *Net
-	name  uint64       // of the connection and of this end
+	name  uint64       // hash of the connection and this end
 	link  harness.Link // from this end to the other
 	owner *Proc        // nil: a client outside the cluster
 
-	opened chan struct{} // closed when the connection stands, or is broken
+	opened chan struct{} // closed when the connection is established or has failed
 
-	mu       sync.Mutex // held for moments only
-	peer     *Socket    // the other end; nil until the request for a connection has found it
-	wake     sync.Cond  // of readers
-	standing bool
-	over     error // why the socket is of no more use; nil: it is
-	deadline time.Time
-	alarm    *time.Timer // wakes readers at the deadline
+	mu          sync.Mutex // never held while waiting
+	peer        *Socket    // the other end; nil until the connection request has arrived
+	wake        sync.Cond  // wakes readers
+	established bool
+	over        error // why the socket is closed or broken; nil while it works
+	deadline    time.Time
+	alarm       *time.Timer // wakes readers at the deadline
 
-	// What this end sends.
-	last   *segment // the newest
+	// Sending state.
+	last   *segment // the newest segment
 	sent   uint64   // segments so far
 	unread int      // bytes that the other end has not read
 
-	// What arrives here.
-	early    map[uint64]*segment // arrived and not yet readable, by number
+	// Receiving state.
+	early    map[uint64]*segment // out-of-order segments, by number
 	next     uint64              // number of the segment that is to be read next
-	spacing  bool                // it is here, and becomes readable in a moment
+	spacing  bool                // the next segment has arrived, and a timer will release it
 	readable []byte
-	ended    bool // all has arrived that the other end had to say
+	ended    bool // the other end has closed, and all its data has arrived
 }
 
-// A segment is what a process writes to a socket at one instant. The first one of the
-// accepting end is empty and tells the other that the connection stands.
+// A segment holds the bytes that a process writes to a socket at one instant. The accepting end's
+// first segment is empty, and confirms the connection.
 type segment struct {
 	number uint64
 	at     time.Duration
 	bytes  []byte
-	end    bool // nothing follows
+	end    bool // it is the last segment (FIN)
 }
 
-// newSocket returns an end of a connection that does not stand yet, unless its
-// process is dead.
+// newSocket returns one end of a connection that is not yet established. It returns false if the
+// owner is dead.
 func (n *Net) newSocket(link harness.Link, owner *Proc, name uint64) (*Socket, bool) {
 	s := &Socket{
 		net: n, name: name, link: link, owner: owner, opened: make(chan struct{}),
@@ -78,7 +78,7 @@ func (n *Net) newSocket(link harness.Link, owner *Proc, name uint64) (*Socket, b
 	return s, true
 }
 
-// Write sends b. All that is written at one instant arrives at one instant.
+// Write sends b. Writes at the same instant are combined into one segment.
 func (s *Socket) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	if s.over != nil {
@@ -90,7 +90,7 @@ func (s *Socket) Write(b []byte) (int, error) {
 		s.abort()
 		return 0, s.fault("write", syscall.ENOBUFS)
 	}
-	f := s.say(b, false)
+	f := s.enqueue(b, false)
 	s.mu.Unlock()
 	if f != nil {
 		s.net.send(f)
@@ -98,9 +98,9 @@ func (s *Socket) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// say adds bytes, or the end, to what this end has to say. It returns the flight that has
-// to be sent, unless an earlier one of this instant takes them along. The caller holds s.mu.
-func (s *Socket) say(b []byte, end bool) *flight {
+// enqueue adds bytes, or the end of the stream, to the outgoing data. It returns the packet to
+// send, or nil if the data joined an earlier segment of this instant. The caller holds s.mu.
+func (s *Socket) enqueue(b []byte, end bool) *flight {
 	now := s.net.now()
 	if g := s.last; g != nil && g.at == now && len(g.bytes) > 0 {
 		g.bytes, g.end = append(g.bytes, b...), g.end || end
@@ -116,7 +116,7 @@ func (s *Socket) say(b []byte, end bool) *flight {
 		lost: func() { s.die(syscall.ETIMEDOUT) },
 	}
 	f.deliver = func() (Fate, func()) {
-		s.mu.Lock() // whoever wrote it may have been another goroutine than the one that sent it
+		s.mu.Lock() // another goroutine may have appended to the segment
 		arrived, to := *g, s.peer
 		s.mu.Unlock()
 		f.size = len(arrived.bytes)
@@ -125,22 +125,22 @@ func (s *Socket) say(b []byte, end bool) *flight {
 	return f
 }
 
-// broken reports whether what this end has written is no longer to be sent. What was
-// written before a Close still is.
+// broken reports whether this end's pending data must be discarded. Data written before a Close is
+// still sent.
 func (s *Socket) broken() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.over != nil && s.over != net.ErrClosed
 }
 
-// take is told of each segment that arrives, in whatever order.
+// take receives a segment. Segments may arrive in any order.
 func (s *Socket) take(g *segment) (Fate, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.over == net.ErrClosed && g.end:
-		// Both ends have closed. Whether gRPC had something to say before it did is a race inside
-		// of it, of which the trace is not to know.
+		// Both ends have closed. Whether gRPC sent anything before closing is a race inside gRPC,
+		// which must not show in the trace.
 		return Ignored, nil
 	case s.over != nil:
 		return Refused, s.sendReset
@@ -150,11 +150,11 @@ func (s *Socket) take(g *segment) (Fate, func()) {
 	return Delivered, nil
 }
 
-// gapTime bounds the time from one segment to the next when both were held back.
+// gapTime is the longest delay between two queued segments becoming readable.
 const gapTime = 200 * time.Microsecond
 
-// advance makes the next segment readable if it is here, and sees to the one after
-// it, which follows at an instant of its own. The caller holds s.mu.
+// advance makes the next segment readable if it has arrived, and schedules the following one for a
+// distinct later instant. The caller holds s.mu.
 func (s *Socket) advance() {
 	g := s.early[s.next]
 	if g == nil || s.spacing {
@@ -162,8 +162,8 @@ func (s *Socket) advance() {
 	}
 	delete(s.early, s.next)
 	s.next++
-	if !s.standing {
-		s.standing = true
+	if !s.established {
+		s.established = true
 		close(s.opened)
 	}
 	s.readable = append(s.readable, g.bytes...)
@@ -193,7 +193,7 @@ func (s *Socket) Read(b []byte) (int, error) {
 		case len(s.readable) > 0 && len(b) > 0:
 			n := copy(b, s.readable)
 			if s.readable = s.readable[n:]; len(s.readable) == 0 {
-				s.readable = nil // let the whole go
+				s.readable = nil // release the buffer
 			}
 			s.mu.Unlock()
 			s.peer.hasRead(n)
@@ -211,7 +211,7 @@ func (s *Socket) Read(b []byte) (int, error) {
 		err := s.over
 		s.mu.Unlock()
 		if err == nil {
-			return 0, nil // nothing was asked for
+			return 0, nil // b is empty
 		}
 		return 0, s.fault("read", err)
 	}
@@ -223,8 +223,8 @@ func (s *Socket) hasRead(bytes int) {
 	s.unread -= bytes
 }
 
-// Close ends this end. The other reads what was written before, and then io.EOF; what it
-// writes from now on breaks the connection.
+// Close closes this end. The other end reads the remaining data and then io.EOF. If it writes
+// again, the connection is reset.
 func (s *Socket) Close() error {
 	s.mu.Lock()
 	if s.over != nil {
@@ -236,7 +236,7 @@ func (s *Socket) Close() error {
 		}
 		return nil
 	}
-	f := s.say(nil, true)
+	f := s.enqueue(nil, true)
 	s.finish(net.ErrClosed)
 	s.mu.Unlock()
 	s.forget()
@@ -246,14 +246,14 @@ func (s *Socket) Close() error {
 	return nil
 }
 
-// abort is what becomes of a socket whose process dies: its kernel tells the other end.
+// abort breaks the socket and sends a reset, as the kernel does when a process dies.
 func (s *Socket) abort() {
 	if s.die(syscall.ECONNABORTED) {
 		s.sendReset()
 	}
 }
 
-// die breaks this end and reports whether it was in use. The other end is not told.
+// die breaks this end without notifying the other, and reports whether it was still open.
 func (s *Socket) die(why error) bool {
 	s.mu.Lock()
 	if s.over != nil {
@@ -266,12 +266,12 @@ func (s *Socket) die(why error) bool {
 	return true
 }
 
-// finish takes the socket out of use. The caller holds s.mu.
+// finish marks the socket as closed or broken, and wakes all waiters. The caller holds s.mu.
 func (s *Socket) finish(why error) {
 	s.over = why
 	s.early = nil
-	if !s.standing {
-		s.standing = true
+	if !s.established {
+		s.established = true
 		close(s.opened)
 	}
 	if s.alarm != nil {
@@ -288,14 +288,14 @@ func (s *Socket) forget() {
 	}
 }
 
-// sendReset tells the other end, from this one's kernel, that there is nobody here. It is not
-// repeated if it is lost: the next segment that comes here is answered by another.
+// sendReset sends a reset from this end's kernel. A dropped reset is not retransmitted; the next
+// incoming segment triggers another.
 func (s *Socket) sendReset() {
 	s.mu.Lock()
 	to := s.peer
 	s.mu.Unlock()
 	if to == nil {
-		return // it will hear when it answers the request for a connection
+		return // the peer gets a reset when it answers the connection request
 	}
 	s.net.send(&flight{
 		link: s.link, kind: Reset, call: s.name, once: true,
@@ -309,7 +309,7 @@ func (s *Socket) sendReset() {
 	})
 }
 
-// SetReadDeadline bounds Reads, those that wait included. The zero time is no bound.
+// SetReadDeadline sets the deadline of current and future Reads. The zero time means no deadline.
 func (s *Socket) SetReadDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -337,10 +337,10 @@ func (s *Socket) SetDeadline(t time.Time) error { return s.SetReadDeadline(t) }
 // SetWriteDeadline does nothing.
 func (s *Socket) SetWriteDeadline(time.Time) error { return nil }
 
-// LocalAddr names this end's process.
+// LocalAddr returns the address of this end's process.
 func (s *Socket) LocalAddr() net.Addr { return address(s.link.From) }
 
-// RemoteAddr names the other end's process.
+// RemoteAddr returns the address of the other end's process.
 func (s *Socket) RemoteAddr() net.Addr { return address(s.link.To) }
 
 func (s *Socket) fault(op string, err error) error {

@@ -41,7 +41,7 @@ func inPair(t *testing.T, o Options, f func(t *testing.T, n *Net, n1, n2 *Proc, 
 		f(t, n, n1, n2, l)
 		n1.Close()
 		n2.Close()
-		time.Sleep(20 * time.Second) // the last repetitions
+		time.Sleep(20 * time.Second) // wait for the last retransmissions
 		synctest.Wait()
 	})
 }
@@ -68,8 +68,8 @@ func wantError(t *testing.T, c net.Conn, want error) {
 	}
 }
 
-// What is written arrives whole and in order, or the connection breaks: whatever is
-// lost, delayed, overtaken, cut off for a while or kept from a frozen process.
+// Data must arrive complete and in order despite loss, delay, reordering, a short partition and a
+// freeze.
 func TestASocketCarriesBytesInOrder(t *testing.T) {
 	for seed := range uint64(30) {
 		inPair(t, Options{Seed: seed, RetransmitsMax: 8}, func(t *testing.T, n *Net, n1, n2 *Proc,
@@ -105,7 +105,7 @@ func TestASocketCarriesBytesInOrder(t *testing.T) {
 	}
 }
 
-func TestACutBreaksOnlyTheEndThatSends(t *testing.T) {
+func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, far := dialled(t, n1, n2, l)
 		n.Cut("f", links("n1", "n2", "n2", "n1"))
@@ -121,7 +121,7 @@ func TestACutBreaksOnlyTheEndThatSends(t *testing.T) {
 		if err := far.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
 		}
-		wantError(t, far, os.ErrDeadlineExceeded) // nobody told it
+		wantError(t, far, os.ErrDeadlineExceeded) // the other end was not notified
 		n.Mend("f")
 		if err := far.SetReadDeadline(time.Time{}); err != nil {
 			t.Fatal(err)
@@ -137,24 +137,24 @@ func TestADeadProcessResetsItsConnections(t *testing.T) {
 		mustWrite(t, far, "last words")
 		time.Sleep(10 * time.Millisecond)
 		n2.Kill()
-		wantRead(t, near, "last words") // they were here before the reset
+		wantRead(t, near, "last words") // the data arrived before the reset
 		wantError(t, near, syscall.ECONNRESET)
 		if _, err := far.Write([]byte("x")); err == nil {
-			t.Error("the dead write")
+			t.Error("a dead process could write")
 		}
 		if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("the dead accept: %v", err)
+			t.Errorf("Accept in a dead process: %v", err)
 		}
 		if _, err := n2.Connect(t.Context(), "n1"); !errors.Is(err, syscall.ENETDOWN) {
-			t.Errorf("the dead dial: %v", err)
+			t.Errorf("Connect from a dead process: %v", err)
 		}
 		if _, err := n1.Connect(t.Context(), "n2"); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Errorf("connect to the dead: got %v", err)
+			t.Errorf("connect to a dead process: got %v", err)
 		}
 	})
 }
 
-func TestADeathBehindACutShowsWhenTheLinkIsUsedAgain(t *testing.T) {
+func TestKillDuringPartitionIsDetectedOnNextWrite(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, _ := dialled(t, n1, n2, l)
 		n.Cut("f", links("n2", "n1"))
@@ -173,7 +173,7 @@ func TestADeathBehindACutShowsWhenTheLinkIsUsedAgain(t *testing.T) {
 	})
 }
 
-func TestNobodyAnswersThroughACut(t *testing.T) {
+func TestConnectTimesOutDuringPartition(t *testing.T) {
 	for name, cut := range map[string][2]string{"there": {"n1", "n2"}, "back": {"n2", "n1"}} {
 		t.Run(name, func(t *testing.T) {
 			inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
@@ -195,7 +195,8 @@ func TestNobodyAnswersThroughACut(t *testing.T) {
 					t.Fatalf("after the heal: %v", err)
 				}
 				mustWrite(t, near, "hello")
-				// A request that came through cost the other end a connection that nobody wants.
+				// The abandoned attempt may have left a dead connection in the backlog, so skip
+				// that.
 				for {
 					far, err := l.Accept()
 					if err != nil {
@@ -214,7 +215,7 @@ func TestNobodyAnswersThroughACut(t *testing.T) {
 	}
 }
 
-func TestTheKernelOfAFrozenProcessAnswersAndKeeps(t *testing.T) {
+func TestFrozenProcessAcceptsConnectionsAndQueuesData(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		n.Freeze("n2")
 		begin := n.now()
@@ -223,7 +224,7 @@ func TestTheKernelOfAFrozenProcessAnswersAndKeeps(t *testing.T) {
 			t.Errorf("the connection stood after %v", n.now()-begin)
 		}
 		mustWrite(t, near, "ping")
-		mustWrite(t, far, "pong") // its goroutines go on; what they write does not leave
+		mustWrite(t, far, "pong") // its goroutines still run, but its packets are held
 		time.AfterFunc(time.Minute, func() { n.Thaw("n2") })
 		wantRead(t, far, "ping")
 		wantRead(t, near, "pong")
@@ -233,7 +234,7 @@ func TestTheKernelOfAFrozenProcessAnswersAndKeeps(t *testing.T) {
 	})
 }
 
-func TestWhatWasWrittenBeforeACloseArrives(t *testing.T) {
+func TestDataWrittenBeforeCloseArrives(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, far := dialled(t, n1, n2, l)
 		mustWrite(t, near, "bye")
@@ -267,7 +268,7 @@ func TestAReadEndsAtItsDeadlineAndAtTheClose(t *testing.T) {
 	})
 }
 
-func TestALimitlessWriterIsStopped(t *testing.T) {
+func TestWriteFailsWhenUnreadDataExceedsLimit(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, _ := dialled(t, n1, n2, l)
 		chunk := make([]byte, 8<<20)

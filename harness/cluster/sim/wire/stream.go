@@ -7,12 +7,13 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// A stream lets a handler send metadata back, by grpc.SetHeader and its like.
+// A stream collects the metadata that a handler returns through grpc.SetHeader and similar
+// functions.
 type stream struct {
 	method string
 
 	mu              sync.Mutex
-	sent            bool // the header left; more comes too late
+	sent            bool // SendHeader was called, so the header is final
 	header, trailer metadata.MD
 }
 
@@ -30,7 +31,7 @@ func (s *stream) SetHeader(md metadata.MD) error {
 	return nil
 }
 
-// SendHeader only closes the header: a unary call's header travels with its reply.
+// SendHeader only makes the header final, because a unary call's header travels with its reply.
 func (s *stream) SendHeader(md metadata.MD) error {
 	err := s.SetHeader(md)
 	s.mu.Lock()

@@ -16,14 +16,14 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A toy serves the peer service of one node by a function and notes when it was called.
+// A toy implements one node's peer service with a function, and records when it was called.
 type toy struct {
 	storepb.UnimplementedPeerServer
 	proc *Proc
 	get  func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error)
 
 	mu    sync.Mutex
-	calls []time.Duration // instants of ReplicaGet, from the network's begin
+	calls []time.Duration // times of the ReplicaGet calls
 }
 
 func (s *toy) Ping(context.Context, *storepb.PingRequest) (*storepb.PingReply, error) {
@@ -50,7 +50,7 @@ func (s *toy) called() []time.Duration {
 
 type getFunc = func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error)
 
-// serve starts a toy that is closed when the test is over.
+// serve starts a toy. The caller must close its process.
 func serve(t testing.TB, n *Net, id harness.NodeID, get getFunc) *toy {
 	t.Helper()
 	s := &toy{proc: n.Start(id), get: get}
@@ -61,7 +61,7 @@ func serve(t testing.TB, n *Net, id harness.NodeID, get getFunc) *toy {
 	return s
 }
 
-// fetch makes one call with a timeout and returns its error and how long it took.
+// fetch makes one call with a timeout, and returns its result, duration and error.
 func fetch(c *Conn, key string, timeout time.Duration) (string, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

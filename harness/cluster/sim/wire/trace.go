@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// A Kind is what a packet is for.
+// A Kind is the type of a packet.
 type Kind uint8
 
 // Kinds of packets.
@@ -15,9 +15,9 @@ const (
 	Request Kind = iota
 	Reply
 	Cancel  // the caller has given up
-	Reset   // nobody is there, or not any more
-	Connect // asks for a connection
-	Segment // bytes of a connection, or its begin or end
+	Reset   // the receiver does not exist or has died
+	Connect // requests a connection
+	Segment // data on a socket, or its handshake or end
 )
 
 // String returns the kind's name in lower case.
@@ -31,10 +31,10 @@ type Fate uint8
 // Fates of packets.
 const (
 	Delivered Fate = iota
-	Ignored        // delivered, but its call or its receiver was over
-	Refused        // nobody listened
-	Lost           // given up after the last repetition
-	Orphaned       // its sender died before it left
+	Ignored        // it arrived after its call or receiver had ended
+	Refused        // no process was listening
+	Lost           // dropped, even after the last retransmission
+	Orphaned       // its sender died before it was sent
 )
 
 // String returns the fate's name in lower case.
@@ -42,24 +42,24 @@ func (f Fate) String() string {
 	return [...]string{"delivered", "ignored", "refused", "lost", "orphaned"}[f]
 }
 
-// A Packet is a line of the trace. Instants count from the network's begin.
+// A Packet is an entry of the trace. Times are relative to the network's creation.
 type Packet struct {
 	Link      harness.Link
 	Kind      Kind
-	Method    string // full gRPC method name; none of what belongs to a connection
-	Call      uint64 // name of the call or connection that it belongs to
-	Name      uint64 // its own: a hash of kind, call and bytes
+	Method    string // full gRPC method name; empty for socket packets
+	Call      uint64 // hash of the call or connection that it belongs to
+	Name      uint64 // hash of its kind, call and bytes
 	SizeBytes int    // of the message, without metadata
 	Sent      time.Duration
-	Ended     time.Duration // when its fate was sealed
+	Ended     time.Duration // when it was delivered or given up
 	Tries     int           // transmissions
 	Fate      Fate
 }
 
-// A Tally sums up a trace.
+// A Tally is a checksum of a trace.
 type Tally struct {
-	Packets uint64 // whose fate is sealed
-	Sum     uint64 // of a hash of each Packet; equal traces have equal sums, in any order
+	Packets uint64 // number of packets whose fate is known
+	Sum     uint64 // sum of the packets' hashes, so independent of their order
 }
 
 // Tally returns the sums so far.
@@ -69,8 +69,8 @@ func (n *Net) Tally() Tally {
 	return n.tally
 }
 
-// seal ends a flight: it is counted and traced. A segment that never left a process that dies is
-// neither: whether gRPC closes a connection before its kernel does, in that instant, is a race.
+// seal counts and traces a packet with its final fate. It skips a segment that a dying process
+// never sent, because whether gRPC closes a connection before the kernel does is a race.
 func (n *Net) seal(f *flight, end Fate) {
 	if end == Orphaned && f.kind == Segment && f.tries == 0 {
 		return

@@ -1,4 +1,4 @@
-// Command hour lets an hour pass in a bubble, and two mishaps happen.
+// Command hour sleeps for an hour in a bubble, and then provokes a panic and a deadlock.
 package main
 
 import (
