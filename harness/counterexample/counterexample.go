@@ -12,9 +12,9 @@ import (
 // triesMax limits how often the checker runs.
 const triesMax = 400
 
-// Of returns the indices of a small set of operations that shows the anomaly a of c's finding f.
-// It lists invocations and completions, in the order of the history. It returns nil if no part of
-// the history shows the anomaly and no other kind, or if ctx ended first.
+// Of returns the indices of a small set of operations that reproduces anomaly a, from the finding
+// f of checker c. It lists invocations and completions in history order. It returns nil if no
+// subset reproduces the anomaly without adding a new kind of anomaly, or if ctx ends first.
 //
 // The set is minimal unless ctx or the number of tries ended the search: without any one of its
 // operations, the anomaly would change or disappear. h must be valid, and is not changed.
@@ -25,7 +25,7 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 	s.found = f.Counts
 	shows := func(chosen []int) bool {
 		s.tries++
-		return s.among(c.Check(ctx, s.history(chosen)))
+		return s.reproduces(c.Check(ctx, s.history(chosen)))
 	}
 	var left []int
 	for _, first := range [][]int{s.proof, s.near, s.all} {
@@ -73,9 +73,9 @@ type search struct {
 	anomaly harness.Anomaly
 	found   map[string]int // anomalies in the whole history, by kind
 	pairs   []history.Pair
-	at      map[int]int     // index of an operation -> its pair
+	at      map[int]int     // maps an operation's index to its pair
 	proof   []int           // pairs that the anomaly names
-	near    []int           // pairs of its key
+	near    []int           // pairs on the anomaly's key
 	all     []int           // pairs of clients and of the final phase
 	opaque  []int           // pairs of custom functions that may have changed the store
 	wrote   map[value][]int // pairs that wrote a value
@@ -142,16 +142,16 @@ func (s *search) note(i int) {
 
 func tombstone(write string) string { return "\x00" + write }
 
-// frame reports whether a line belongs to the end of the run, for example "settle". Such lines
-// always stay, and are no part of the result.
+// frame reports whether a line belongs to the end of the run, for example "settle". Such lines are
+// passed to the checker in every attempt, but are not part of the result.
 func (s *search) frame(op harness.Op) bool {
 	return op.Process == harness.FinalProcess && op.F != harness.ReplicaRead &&
 		op.F != harness.Audit && op.F != harness.GetLocal
 }
 
-// among reports whether the finding has the anomaly, and no kind of anomaly that the whole history
-// lacks. A new kind would come from the missing operations.
-func (s *search) among(f harness.Finding) bool {
+// reproduces reports whether the finding contains the anomaly, and no kind of anomaly that the
+// whole history lacks. A new kind would be an artifact of the removed operations.
+func (s *search) reproduces(f harness.Finding) bool {
 	for kind, n := range f.Counts {
 		if n > 0 && s.found[kind] == 0 {
 			return false
@@ -175,7 +175,8 @@ func (s *search) history(chosen []int) []harness.Op {
 			open = append(open, s.shown(i)...)
 		}
 	}
-	// Only its workload knows what a custom function wrote, so each may explain any later answer.
+	// Only the workload knows what a custom function wrote, so any such write may explain a later
+	// response.
 	end := -1
 	for i := range keep {
 		end = max(end, s.pairs[i].Completion)
@@ -212,8 +213,8 @@ func (s *search) history(chosen []int) []harness.Op {
 	return out
 }
 
-// shown returns the writes of the values that a read shows. If several wrote the same value, it
-// returns the last one that began before the read ended.
+// shown returns the writes of the values that a read returned. If several wrote the same value, it
+// picks the last one that began before the read ended.
 func (s *search) shown(i int) (out []int) {
 	p := s.pairs[i]
 	if s.h[p.Invoke].F == harness.CAS {
@@ -247,8 +248,8 @@ func (s *search) shown(i int) (out []int) {
 	return out
 }
 
-// compared returns the writes that explain the outcome of a compare-and-set: that of the expected
-// value or, if it found another value, all that may have replaced the expected one.
+// compared returns the writes that explain the outcome of a compare-and-set: the write of the
+// expected value and, if the comparison failed, all writes that may have replaced it.
 func (s *search) compared(p history.Pair) (out []int) {
 	inv, end := s.h[p.Invoke], len(s.h)
 	if p.Completion >= 0 && s.h[p.Completion].Kind != harness.Info {

@@ -52,7 +52,7 @@ func (g mix) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	return mix{children}
 }
 
-// An answer is the earliest of several children's draws.
+// An answer is the earliest of the draws of several children.
 type answer struct {
 	any   bool
 	child int
@@ -72,8 +72,7 @@ func (a *answer) now(c harness.GenContext) bool {
 	return a.any && a.draw.State == harness.Ready && a.draw.At <= c.Time
 }
 
-// sooner reports whether draw a should be preferred to b: the one that needs attention earlier. A
-// Pending draw without a time comes last.
+// sooner reports whether draw a is due before b. A Pending draw without a time comes last.
 func sooner(c harness.GenContext, a, b harness.Draw) bool {
 	at, bt := attention(c, a), attention(c, b)
 	if at == bt {

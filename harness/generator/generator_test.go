@@ -43,7 +43,7 @@ func keys(ops []harness.Op) map[string]int {
 	return n
 }
 
-// waits is pending for ever.
+// waits is a generator that is always pending.
 type waits struct{}
 
 func (waits) Next(harness.GenContext) (harness.Draw, harness.Generator) {
@@ -111,7 +111,7 @@ func TestStaggerKeepsItsRate(t *testing.T) {
 func TestStaggerIsExponential(t *testing.T) {
 	ops := gentest.Invocations(simulate(t, generator.Stagger(10, 3, read("a")),
 		gentest.Options{Threads: 50, Execute: gentest.Instant}))
-	var short int // below a tenth of the mean: 1-exp(-0.1) of them
+	var short int // gaps below a tenth of the mean; expected share 1-exp(-0.1)
 	for i := 1; i < len(ops); i++ {
 		if ops[i].Time-ops[i-1].Time < 10*time.Millisecond {
 			short++
@@ -145,7 +145,7 @@ func TestStaggerDoesNotBurstAfterAStall(t *testing.T) {
 	}
 }
 
-func TestTimeLimitEndsByTheClockEvenWhileItsChildWaits(t *testing.T) {
+func TestTimeLimitExpiresWhileChildIsPending(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		child harness.Generator
@@ -250,8 +250,8 @@ func TestEachThreadRunsItsOwnCopy(t *testing.T) {
 	}
 }
 
-func TestEachThreadTellsAChildOfItsOwnThreadOnly(t *testing.T) {
-	// Each thread goes on until one operation succeeds; another's success is not its own.
+func TestEachThreadUpdatesOnlyThatThreadsChild(t *testing.T) {
+	// Each thread continues until its own operation succeeds, regardless of other threads.
 	g := generator.EachThread(func(thread int) harness.Generator {
 		return generator.UntilOK(read(fmt.Sprint(thread)))
 	})
@@ -269,7 +269,7 @@ func TestEachThreadTellsAChildOfItsOwnThreadOnly(t *testing.T) {
 	}
 }
 
-func TestUntilOKGoesOnAfterFailAndInfo(t *testing.T) {
+func TestUntilOKContinuesAfterFailAndInfo(t *testing.T) {
 	tries := 0
 	execute := func(op harness.Op, _ *rand.Rand) (harness.Op, time.Duration) {
 		tries++
@@ -295,7 +295,7 @@ func TestSeqAndMapKeepOrder(t *testing.T) {
 	}
 }
 
-func TestCheckNamesBrokenContracts(t *testing.T) {
+func TestCheckReportsContractViolations(t *testing.T) {
 	c := harness.GenContext{Free: []int{1, 4}}
 	for _, tt := range []struct {
 		name string
@@ -327,12 +327,12 @@ func TestCheckNamesBrokenContracts(t *testing.T) {
 	}
 }
 
-// anything draws a tree of combinators that is sure to end.
-func anything(t *rapid.T, depth int) harness.Generator {
+// randomGenerator draws a random tree of combinators that always terminates.
+func randomGenerator(t *rapid.T, depth int) harness.Generator {
 	if depth == 0 {
 		return generator.Limit(rapid.IntRange(0, 5).Draw(t, "n"), read("leaf"))
 	}
-	child := func() harness.Generator { return anything(t, depth-1) }
+	child := func() harness.Generator { return randomGenerator(t, depth-1) }
 	switch rapid.IntRange(0, 7).Draw(t, "kind") {
 	case 0:
 		return generator.Mix(child(), child())
@@ -354,11 +354,11 @@ func anything(t *rapid.T, depth int) harness.Generator {
 	}
 }
 
-// TestGeneratorsAreValues: asking changes nothing, whatever is composed; every tree
-// ends; the same seed gives the same history.
+// For any composition of generators: an extra call of Next has no effect, the run terminates, and
+// the same seed gives the same history.
 func TestGeneratorsAreValues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g := anything(t, 3)
+		g := randomGenerator(t, 3)
 		o := gentest.Options{Seed: rapid.Uint64().Draw(t, "seed"), Execute: gentest.Imperfect}
 		first, err := gentest.Simulate(g, o)
 		if err != nil {
@@ -384,7 +384,7 @@ func TestGeneratorsAreValues(t *testing.T) {
 	})
 }
 
-// asksTwice asks its child once too often and forgets the first answer.
+// asksTwice calls its child's Next twice, and discards the first result.
 type asksTwice struct{ child harness.Generator }
 
 func (g asksTwice) Next(c harness.GenContext) (harness.Draw, harness.Generator) {

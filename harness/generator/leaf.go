@@ -98,5 +98,6 @@ func Check(c harness.GenContext, d harness.Draw) error {
 	return nil
 }
 
-// due is when the operation of a draw may begin: now if the draw has no time or a past one.
+// due returns when the operation of a draw may begin: at its time, or now if that is unset or
+// past.
 func due(c harness.GenContext, d harness.Draw) time.Duration { return max(c.Time, d.At) }

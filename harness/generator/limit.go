@@ -33,8 +33,8 @@ func (g limit) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	return limit{g.left, g.child.Update(c, op)}
 }
 
-// TimeLimit offers operations of g that begin less than d after its own first use. It does not end
-// operations that are under way; they have a deadline.
+// TimeLimit offers the operations of g that begin less than d after the first call of Next. It
+// does not cancel operations in progress, which have their own deadline.
 func TimeLimit(d time.Duration, g harness.Generator) harness.Generator {
 	return timeLimit{limit: d, child: g}
 }
@@ -70,8 +70,8 @@ func (g timeLimit) Update(c harness.GenContext, op harness.Op) harness.Generator
 	return g
 }
 
-// UntilOK offers operations of g until one of them completes with OK. Operations that are under
-// way by then are not cancelled.
+// UntilOK offers operations of g until one of them completes with OK. It does not cancel
+// operations that are in progress then.
 func UntilOK(g harness.Generator) harness.Generator { return untilOK{child: g} }
 
 type untilOK struct {

@@ -18,8 +18,8 @@ func Concat(gs ...harness.Generator) harness.Generator {
 }
 
 type phases struct {
-	left    []harness.Generator // the first is running; never changed in place
-	own     processes           // that have an operation of the running one under way
+	left    []harness.Generator // the first is the current phase; never modified in place
+	own     processes           // those that are executing an operation of the current phase
 	barrier bool
 }
 

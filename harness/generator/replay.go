@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 )
 
-// A Memory is what the clients of a workload have learned from answers in this run. It is an
+// A Memory holds what a workload's clients have learned from responses during a replay. It is an
 // immutable value, like a generator.
 type Memory interface {
 	// Fill turns a step of a thread into an operation. It returns false if the step makes no sense
@@ -18,10 +18,10 @@ type Memory interface {
 	Saw(thread int, op harness.Op) Memory
 }
 
-// Replay repeats steps in their threads and in the order of their times. If a thread is still busy
+// Replay repeats steps in their threads, in the order of their times. If a thread is still busy
 // when its next step is due, the step begins as soon as the thread is free. Steps of threads that
-// do not exist are skipped. Replay is done at the time until and not earlier, so that the load
-// outlasts the last fault.
+// do not exist are skipped. Replay is not done before the time until, so that the load outlasts
+// the last fault.
 func Replay(steps []harness.Step, until time.Duration, m Memory) harness.Generator {
 	steps = slices.Clone(steps)
 	slices.SortStableFunc(steps, func(a, b harness.Step) int { return cmp.Compare(a.At, b.At) })

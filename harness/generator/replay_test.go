@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness/generator/gentest"
 )
 
-// counting makes every step an operation that tells how much its thread has seen done,
-// but leaves out what is to be left out.
+// counting is a Memory that puts each thread's number of completions into its next operation. It
+// skips steps with the action "skip".
 type counting map[int]int
 
 func (m counting) Fill(thread int, s harness.Step) (harness.Op, bool) {
@@ -30,7 +30,7 @@ func (m counting) Saw(thread int, op harness.Op) generator.Memory {
 	return next
 }
 
-func TestStepsAreDoneInTheirThreadsAtTheirTimes(t *testing.T) {
+func TestReplayKeepsThreadsAndTimes(t *testing.T) {
 	const ms = time.Millisecond
 	step := func(at time.Duration, thread int, key string) harness.Step {
 		return harness.Step{At: at * ms, Thread: thread, F: harness.Get, Key: key}
@@ -64,8 +64,8 @@ func TestStepsAreDoneInTheirThreadsAtTheirTimes(t *testing.T) {
 	}
 }
 
-// The load goes on to its end, so that faults after the last step strike.
-func TestAReplayIsDoneAtItsEndAndNotBefore(t *testing.T) {
+// The load must last until its end time, so that faults after the last step are still injected.
+func TestReplayLastsUntilEndTime(t *testing.T) {
 	g := generator.Replay(nil, time.Second, counting{})
 	c := harness.GenContext{Free: []int{0}, All: []int{0}}
 	if d, _ := g.Next(c); d.State != harness.Pending || d.At != time.Second {

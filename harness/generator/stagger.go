@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// catchUp is the delay that Stagger makes up for by shorter gaps. The scheduler is always a little
-// late, which must not lower the rate. But a burst of operations must not follow a long stall.
+// catchUp is the longest lag that Stagger compensates for with shorter gaps. Small scheduling
+// delays must not lower the rate, but a long stall must not cause a burst.
 const catchUp = 100 * time.Millisecond
 
 // Stagger limits g to rate operations a second on average, for all threads together. The gaps are

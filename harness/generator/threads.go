@@ -72,7 +72,7 @@ func (g lanes) grown(c harness.GenContext) lanes {
 func (g lanes) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	next := g.grown(c)
 	free := make(map[int][]int, len(c.Free))
-	var order []int // lanes with a free process, as they come
+	var order []int // lanes with a free process, in order of first appearance
 	for _, p := range c.Free {
 		l := next.lane(c, p)
 		if free[l] == nil {

@@ -15,14 +15,14 @@ import (
 	"time"
 )
 
-// outputTimeout is how long a cluster may take until it answers as a page shows.
+// outputTimeout is how long a cluster may take to produce the output that a page shows.
 const outputTimeout = time.Minute
 
 // A block is a fenced block of a page: commands or output.
 type block struct {
 	text string
-	// the block after it, if only a line or less is between them. Output that depends on the moment
-	// or the machine begins with ```text, and is left out.
+	// next is the expected output: the following block, if at most one blank line separates them.
+	// Output that depends on timing or on the machine is fenced as ```text, and is not compared.
 	next string
 }
 
@@ -46,7 +46,7 @@ func blocks(t *testing.T, page string) (out []block) {
 	return out
 }
 
-// programs builds the commands into bin/ of a new folder.
+// programs builds the commands into bin/ of a new temporary folder.
 func programs(t *testing.T) (folder string) {
 	t.Helper()
 	folder = t.TempDir()
@@ -85,8 +85,8 @@ func shell(t *testing.T, folder, commands string, env ...string) (out string, co
 var random = regexp.MustCompile(
 	`\{[0-9a-f.: ]*\}|\b[0-9a-f]{8}\b|\b(\d+m)?[\d.]+[mµ]?s\b|[ \t]{2,}`)
 
-// missing returns the first line of a page that is not in the output, in this order, or "". "..."
-// stands for any text.
+// missing returns the first expected line that does not appear in the output in order, or "".
+// "..." matches any text.
 func missing(shown, printed string) string {
 	shown, printed = random.ReplaceAllString(shown, " # "), random.ReplaceAllString(printed, " # ")
 	for line := range strings.Lines(shown) {
@@ -104,11 +104,11 @@ func missing(shown, printed string) string {
 	return ""
 }
 
-// simulated matches a simulated test, and its result and two kinds of anomalies if a comment has
-// them.
+// simulated matches a command that runs a simulated test. It captures the verdict and two kinds of
+// anomalies, if a trailing comment gives them.
 var simulated = regexp.MustCompile(`(?m)^bin/cartwheel test --cluster sim [^#\n]*(?:# (\w+)(?:: ([\w-]+, [\w-]+))?.*)?$`)
 
-// What needs Docker or minutes is left to TestEveryGuideWorksAsItIsTyped.
+// The pages that need Docker or take minutes are covered by TestEveryGuideWorksAsItIsTyped.
 func TestGuidesShowWhatTheirCommandsPrint(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
@@ -122,7 +122,8 @@ func TestGuidesShowWhatTheirCommandsPrint(t *testing.T) {
 	}
 }
 
-// simulate runs the simulated tests of a page. They end as a comment or the next block says.
+// simulate runs the simulated tests of a page, and compares each result with its trailing comment
+// or the next block.
 func simulate(t *testing.T, folder, page string) {
 	ran := 0
 	for _, b := range blocks(t, page) {
@@ -151,7 +152,7 @@ func simulate(t *testing.T, folder, page string) {
 	}
 }
 
-// tools are commands whose blocks run where they are installed, and a command that tells.
+// tools maps each command whose blocks are run to a command that tests whether it is available.
 var tools = map[string]string{
 	"bin/cartwheel":    "true",
 	"bin/cartwheelctl": "true",
@@ -179,14 +180,14 @@ func runs(t *testing.T, folder, commands string) bool {
 	return found
 }
 
-// operate runs the commands of a page that works on five nodes without a fault.
+// operate runs the commands of a page that needs only a healthy cluster of five nodes.
 func operate(t *testing.T, folder, page string) {
 	address, web := cluster(t, folder)
 	open(t, folder, "CARTWHEELCTL_SERVER="+address, "API=http://"+web+"/v1").walk(t, folder, page)
 }
 
-// cluster starts the five nodes of the guides on free ports. It returns the address of n1, and that
-// at which n1 serves HTTP.
+// cluster starts the five nodes of the guides on free ports. It returns n1's gRPC and HTTP
+// addresses.
 func cluster(t *testing.T, folder string) (address, web string) {
 	t.Helper()
 	data := t.TempDir()

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// A terminal is one shell, in which variables and jobs last from block to block.
+// A terminal is one shell, so that variables and jobs persist from block to block.
 type terminal struct {
 	in  io.Writer
 	out *bufio.Reader
@@ -25,7 +25,7 @@ func open(t *testing.T, folder string, env ...string) terminal {
 	t.Helper()
 	sh := exec.Command("bash")
 	sh.Dir, sh.Env = folder, append(append(os.Environ(), "TMPDIR="+t.TempDir()), env...)
-	sh.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // "kill 0" meets only its jobs
+	sh.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that "kill 0" hits only its own jobs
 	in, err := sh.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +67,8 @@ var (
 	misuse  = regexp.MustCompile(`(?m)^exit code \d{3}: .*`)
 	// announced matches the words by which a page says that a command fails.
 	announced = regexp.MustCompile(`INVALID|FOUND|# invalid|# refused|cartwheelctl: `)
-	// looks matches lines that change nothing.
-	looks = regexp.MustCompile(
+	// readOnly matches the commands that are safe to repeat.
+	readOnly = regexp.MustCompile(
 		`(?m)^bin/cartwheelctl (get|hints|list|members|replicas|siblings|status|trees)\b.*\n`)
 )
 
@@ -85,8 +85,9 @@ func (term terminal) walk(t *testing.T, folder, page string) {
 			failure.MatchString(out) && !announced.MatchString(b.text+b.next) {
 			t.Fatalf("%s\nfails:\n%s", b.text, out)
 		}
-		// Replicas catch up after the reply, so the first look may come too early.
-		again := strings.Join(looks.FindAllString(b.text, -1), "")
+		// Replicas catch up after the reply, so repeat the read-only commands until the output
+		// matches.
+		again := strings.Join(readOnly.FindAllString(b.text, -1), "")
 		later := ""
 		for end := time.Now().Add(outputTimeout); missing(b.next, out+later) != ""; {
 			if again == "" || time.Now().After(end) {
@@ -102,7 +103,8 @@ func (term terminal) walk(t *testing.T, folder, page string) {
 	}
 }
 
-// Every page is walked in a copy of the checkout, with the ports and containers that it names.
+// The test runs every page in a copy of the checkout, with the ports and containers that the page
+// names.
 func TestEveryGuideWorksAsItIsTyped(t *testing.T) {
 	if os.Getenv("CARTWHEEL_GUIDES") == "" {
 		t.Skip("SKIPPED: needs Docker, fixed ports and minutes; 'make test-guides' runs it")
@@ -127,7 +129,7 @@ func TestEveryGuideWorksAsItIsTyped(t *testing.T) {
 	for _, page := range pages {
 		page = filepath.Base(page)
 		t.Run(page, func(t *testing.T) {
-			switch page { // what its first lines ask for
+			switch page { // set up what the page's introduction requires
 			case "deletes.md", "durability.md", "keys.md", "languages.md":
 				operate(t, folder, page)
 				return

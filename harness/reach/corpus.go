@@ -16,21 +16,21 @@ import (
 )
 
 const (
-	mutantInto = 3  // one in so many seeds is a mutation
-	youngest   = 16 // seeds that are mutated: the later one was kept, the rarer is what it reached
+	mutateEvery = 3  // every third seed is a mutation
+	youngest    = 16 // only this many of the newest seeds are mutated; they reach the rarest code
 )
 
-// A Corpus has the seeds that reached something new. The zero value is empty. It is safe for
+// A Corpus holds the seeds that reached new code. The zero value is empty. It is safe for
 // concurrent use.
 type Corpus struct {
 	mu    sync.Mutex
 	seeds []uint64
-	given []uint64 // by an earlier hunt
+	given []uint64 // read from the corpus of an earlier search
 }
 
 var seedFlag = regexp.MustCompile(`--seed[ =]+(\S+)`)
 
-// Read takes the seeds of a corpus.txt, which a later [Corpus.Seeds] yields first.
+// Read loads the seeds of a corpus.txt. [Corpus.Seeds] then yields them first.
 func (c *Corpus) Read(r io.Reader) error {
 	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
 	for n := 1; lines.Scan(); n++ {
@@ -44,7 +44,7 @@ func (c *Corpus) Read(r io.Reader) error {
 		}
 		seed, err := strconv.ParseUint(found[1], 10, 64)
 		if err != nil {
-			return fmt.Errorf("line %d: %.40q is no seed", n, found[1])
+			return fmt.Errorf("line %d: %.40q is not a seed", n, found[1])
 		}
 		c.given = append(c.given, seed)
 	}
@@ -64,8 +64,8 @@ func (c *Corpus) young() []uint64 {
 	return c.seeds[max(0, len(c.seeds)-youngest):]
 }
 
-// Seeds yields so many seeds, each once: those that were read, then those from first on and,
-// between them, mutations of the seeds that were kept by then.
+// Seeds yields count distinct seeds. The seeds loaded by Read come first. Then come consecutive
+// seeds starting at first, interleaved with mutations of the seeds kept so far.
 func (c *Corpus) Seeds(first uint64, count int, mutate func(uint64, *rand.Rand) uint64,
 ) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
@@ -75,7 +75,7 @@ func (c *Corpus) Seeds(first uint64, count int, mutate func(uint64, *rand.Rand) 
 			switch young := c.young(); {
 			case i < len(c.given):
 				seed = c.given[i]
-			case i%mutantInto == 0 && len(young) > 0:
+			case i%mutateEvery == 0 && len(young) > 0:
 				seed = mutate(young[r.IntN(len(young))], r)
 			default:
 				next++

@@ -20,7 +20,7 @@ func TestOnlyKeptSeedsAreMutatedAndNoneRunsTwice(t *testing.T) {
 	}
 }
 
-func TestAHuntBeginsWithTheCorpusOfAnother(t *testing.T) {
+func TestLoadedCorpusSeedsComeFirst(t *testing.T) {
 	var c Corpus
 	text := "\ufeff# kept\r\ncartwheel test --seed 99 --time 30s # --seed 5\r\n\n--seed=1\n--seed 99"
 	if err := c.Read(strings.NewReader(text)); err != nil {

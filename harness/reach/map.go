@@ -16,27 +16,28 @@ import (
 
 const module = "cartwheel/"
 
-// A Map has the store's statements, and who reached them. The zero value is empty.
+// A Map records which seed first reached each of the store's statements. The zero value is empty.
 type Map struct {
 	blocks []block // by file and line
 	corpus bytes.Buffer
 }
 
-// A block is some statements that run together.
+// A block is a basic block in a coverage profile.
 type block struct {
 	cover.ProfileBlock
 	file  string
-	first uint64 // seed; only if Count is above 0
+	first uint64 // the first seed that reached it; valid if Count > 0
 }
 
-// ofStore returns a profile's file from the module's root, and whether it is the store's own code.
+// ofStore returns a profile's file relative to the module root, and whether it is non-generated
+// code of the store.
 func ofStore(p *cover.Profile) (file string, is bool) {
 	file = strings.TrimPrefix(p.FileName, module)
 	return file, strings.HasPrefix(file, "store/") && !strings.HasSuffix(file, ".pb.go")
 }
 
-// Add notes what a seed has reached. All profiles must be of one program. If anything was new, the
-// command that repeats the seed goes into the corpus, and Add returns true.
+// Add records a seed's coverage. All profiles must come from the same program. If the seed reached
+// new code, Add appends the command that repeats it to the corpus, and returns true.
 func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) bool {
 	i, fresh := 0, 0
 	for _, p := range profiles {
@@ -62,7 +63,7 @@ func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) bool {
 	return fresh > 0
 }
 
-// Table shows the share of statements that ran: of each package, the least first, and of all.
+// Table formats the statement coverage of each package, lowest first, and the total.
 func (m *Map) Table() string {
 	type row struct {
 		name         string
@@ -85,7 +86,7 @@ func (m *Map) Table() string {
 	slices.SortStableFunc(rows, func(x, y *row) int { return share(x) - share(y) })
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "PACKAGE\tSTATEMENTS\tREACHED") // a Builder takes all
+	_, _ = fmt.Fprintln(w, "PACKAGE\tSTATEMENTS\tREACHED") // a Builder never fails
 	for _, r := range append(rows, total) {
 		_, _ = fmt.Fprintf(w, "%s\t%d\t%d %%\n", r.name, r.all, share(r))
 	}
@@ -93,9 +94,9 @@ func (m *Map) Table() string {
 	return text.String()
 }
 
-// Write makes a folder with three files. lines.txt says of each block which seed reached it first,
-// or "never". corpus.txt has the commands of the seeds that reached something new. cover.out is for
-// "go tool cover -html".
+// Write creates a folder with three files. lines.txt lists the seed that first reached each block,
+// or "never". corpus.txt has the commands of the seeds that reached new code. cover.out is for "go
+// tool cover -html".
 func (m *Map) Write(dir string) error {
 	var lines []byte
 	profile := []byte("mode: set\n")

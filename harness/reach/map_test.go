@@ -20,7 +20,7 @@ const ignored = `cartwheel/harness/cmd/cartwheel/main.go:1.2,3.4 7 1
 cartwheel/store/storepb/kv.pb.go:1.2,3.4 7 1
 `
 
-func TestAMapKnowsWhichSeedCameFirst(t *testing.T) {
+func TestMapRecordsFirstSeedPerBlock(t *testing.T) {
 	var m Map
 	for seed, counts := range [][]any{{1, 0}, {1, 0}, {1, 1}, {0, 0}} {
 		p, err := cover.ParseProfilesFromReader(strings.NewReader(fmt.Sprintf(counted+ignored,

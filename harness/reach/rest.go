@@ -17,11 +17,12 @@ import (
 	"golang.org/x/tools/cover"
 )
 
-// ofPrograms is the reason for code that a simulated node and its clients do not have at all.
+// ofPrograms is the reason for code that only the commands contain, and the simulation never
+// links.
 const ofPrograms = "is part of the commands, which run only in containers"
 
-// reasons say why no hunt executes some code. Each pattern is matched with "FILE FUNCTION: the
-// block's source", and the first that fits counts.
+// reasons explain why a randomized search does not reach some code. Each pattern is matched
+// against "FILE FUNCTION: the block's source", and the first match wins.
 var reasons = []struct {
 	pattern *regexp.Regexp
 	why     string
@@ -37,12 +38,12 @@ var reasons = []struct {
 	},
 	{
 		regexp.MustCompile(`^\S+ (withDefaults|[vV]alidate|Parse\w+):`),
-		"reads or checks options, which a hunt sets right",
+		"parses or validates options, which are always valid in a hunt",
 	},
-	{regexp.MustCompile(`^\S+ (String|Error|Unwrap):`), "words a message"},
+	{regexp.MustCompile(`^\S+ (String|Error|Unwrap):`), "formats a message"},
 	{
 		regexp.MustCompile(`^store/storage/(damage|halt|leaves|mend|quarantine|rot|tables|tree\w*)\.go`),
-		"needs a disk that fails in one certain place",
+		"needs a disk that fails at one specific point",
 	},
 	{
 		regexp.MustCompile(`(?s): .*\breturn\b.*(\berr\b|Err)`),
@@ -56,11 +57,11 @@ func reason(text string) string {
 			return r.why
 		}
 	}
-	return "needs a case that no run has drawn"
+	return "needs a case that no run has generated"
 }
 
-// Rest compares the hunt with what unit tests have executed in the checkout at root. It returns a
-// summary, and a list of the blocks that only the tests reach, each with its reason.
+// Rest compares the search's coverage with that of the unit tests in the checkout at root. It
+// returns a summary, and a list of the blocks that only the tests reach, each with its reason.
 func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []byte, err error) {
 	type place struct {
 		file      string
@@ -105,7 +106,7 @@ func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []
 	return strings.Join(lines, "\n"), list, nil
 }
 
-// describer returns what makes the text of a file's block that reasons are matched with.
+// describer returns a function that formats a block of the file for matching against reasons.
 func describer(root, file string) (func(cover.ProfileBlock) string, error) {
 	text, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/tools/cover"
 )
 
-func TestWhatOnlyTestsReachHasItsReason(t *testing.T) {
+func TestRestExplainsBlocksOnlyTestsReach(t *testing.T) {
 	source := &fstest.MapFile{Data: []byte(`package p
 func a() { work() }
 func b() error { return err }
@@ -35,8 +35,8 @@ func d() { work() }
 	})
 	const head = "unit tests reach 5 statements, and the hunt 1 of them: 20 %, or 25 % without"
 	if err != nil || summary[:len(head)] != head || string(list) != `store/a.go:3-3: returns an error that no run has caused there
-store/a.go:4-4: reads or checks options, which a hunt sets right
-store/a.go:5-5: needs a case that no run has drawn
+store/a.go:4-4: parses or validates options, which are always valid in a hunt
+store/a.go:5-5: needs a case that no run has generated
 store/cmd/a.go:2-2: `+ofPrograms+"\n" {
 		t.Errorf("%v\n%s\n%s", err, summary, list)
 	}

@@ -1,3 +1,3 @@
-// Package screen keeps a few lines in place at the bottom of a terminal, below what scrolls. Where
-// the output is no terminal, it only prints. A Screen is for one goroutine at a time.
+// Package screen keeps a few status lines at the bottom of a terminal, below the scrolling output.
+// If the output is not a terminal, it only prints. A Screen is not safe for concurrent use.
 package screen

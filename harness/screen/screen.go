@@ -11,15 +11,15 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// A Screen is a terminal, or a log.
+// A Screen writes to a terminal or a log.
 type Screen struct {
 	W     io.Writer
-	Width func() int // of the terminal; nil if the output is not one
+	Width func() int // returns the terminal's width; nil for other outputs
 
-	lines []string // in place now
+	lines []string // the status lines currently shown
 }
 
-// New finds out whether the output is a terminal.
+// New returns a screen for w, and detects whether w is a terminal.
 func New(w io.Writer) *Screen {
 	s := &Screen{W: w}
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
@@ -34,8 +34,8 @@ func New(w io.Writer) *Screen {
 	return s
 }
 
-// Plain hides from programs that write to w that it is a terminal, if the environment asks for
-// that: NO_COLOR as on https://no-color.org, or CI, which systems that run builds set.
+// Plain wraps w so that it is not recognized as a terminal, if the environment sets NO_COLOR
+// (https://no-color.org) or CI. Otherwise it returns w.
 func Plain(w io.Writer, lookup func(string) (string, bool)) io.Writer {
 	for _, name := range []string{"NO_COLOR", "CI"} {
 		if value, _ := lookup(name); value != "" {
@@ -45,7 +45,7 @@ func Plain(w io.Writer, lookup func(string) (string, bool)) io.Writer {
 	return w
 }
 
-// Above removes the lines while f writes to the same terminal.
+// Above hides the status lines while f writes to the same terminal.
 func (s *Screen) Above(f func() error) error {
 	old := s.lines
 	s.Draw(nil)
@@ -54,7 +54,7 @@ func (s *Screen) Above(f func() error) error {
 	return err
 }
 
-// Print writes text, which ends with a newline, above the lines.
+// Print writes text above the status lines. The text must end with a newline.
 func (s *Screen) Print(text string) {
 	_ = s.Above(func() error {
 		_, _ = io.WriteString(s.W, text) // a closed terminal must not end a run
@@ -62,19 +62,19 @@ func (s *Screen) Print(text string) {
 	})
 }
 
-// Draw replaces the lines. A log has none.
+// Draw replaces the status lines. It does nothing if the output is not a terminal.
 func (s *Screen) Draw(lines []string) {
 	if s.Width == nil || len(lines) == 0 && len(s.lines) == 0 {
 		return
 	}
 	var b strings.Builder
 	if n := len(s.lines); n > 0 {
-		// go to the first of the lines and clear everything below
+		// Move to the first status line, and clear everything below.
 		fmt.Fprintf(&b, "\x1b[%dA\r\x1b[J", n)
 	}
 	width := s.Width()
 	for _, l := range lines {
-		b.WriteString(plaintext.Clip(l, width-1) + "\n") // a wrapped line would take two
+		b.WriteString(plaintext.Clip(l, width-1) + "\n") // a wrapped line would take two rows
 	}
 	s.lines = lines
 	_, _ = io.WriteString(s.W, b.String())

@@ -17,39 +17,39 @@ import (
 	"cartwheel/harness"
 )
 
-// File holds the trace in a run's folder. Its fields are explained in results/README.md.
+// File is the name of the trace in a run's folder. Its fields are explained in results/README.md.
 const File = "trace.jsonl"
 
 // LinesMax is how many lines a run's folder keeps at most.
 const LinesMax = 10_000
 
-// Events of lines. All except Message and Left happen to Line.Node or Line.Links.
+// Values of Line.Event. All except Message and Left concern Line.Node or Line.Links.
 const (
 	Message = "message"
 	Start   = "start" // a process begins to serve
 	Kill    = "kill"  // a process ends at once and loses unsynced data
-	End     = "end"   // a process ends in an orderly way
+	End     = "end"   // a process shuts down gracefully
 	Pause   = "pause"
 	Resume  = "resume"
 	Cut     = "cut" // links drop all packets from now on
 	Mend    = "mend"
-	// a link, a disk or a clock is disturbed, or works well again; see Line.Detail
+	// Disturb marks the start or end of a link, disk or clock fault; see Line.Detail.
 	Disturb = "disturb"
 	Left    = "left" // first line of a shortened trace: how many lines were left out
 )
 
-// What messages are about.
+// Values of Line.What: the purpose of a message.
 const (
 	Client    = "client"       // between a client and its coordinator
 	Forward   = "forward"      // a put, to a node that may coordinate it
 	Replicate = "replicate"    // the versions of a put, to an owner of the key
-	Hint      = "hint"         // the versions of a put, to a stand-in for an owner
+	Hint      = "hint"         // the versions of a put, to a fallback node
 	HandOff   = "hand-off"     // a hint, to the owner for which it was stored
 	Read      = "read"         // the versions that a replica has, for a get
-	Repair    = "read repair"  // the result of a get, to an owner whose copy was old
+	Repair    = "read repair"  // the result of a get, to a stale owner
 	Entropy   = "anti-entropy" // digests of hash trees, and the keys that differ
 	Ping      = "ping"         // to find out whether a node is alive
-	Look      = "look"         // questions of the harness or an operator to a node
+	Look      = "look"         // a query from the harness or an operator
 )
 
 // Kinds of messages.
@@ -60,7 +60,7 @@ const (
 	Reset   = "reset"  // the receiver is dead
 )
 
-// What happened to a message in the end.
+// Values of Line.Fate: what finally happened to a message.
 const (
 	Delivered = "delivered"
 	Ignored   = "ignored"  // it arrived too late to matter
@@ -72,11 +72,11 @@ const (
 // A Line is one message or event.
 type Line struct {
 	Event string `json:"event"`
-	// when the event happened, or when the message was first sent; since the load began, and
-	// negative before
+	// Time is when the event happened, or when the message was first sent. It is relative to the
+	// start of the load, and negative before that.
 	Time  time.Duration `json:"time"`
 	Ended time.Duration `json:"ended"` // when the message arrived or was lost
-	// for messages; clients are called c0, c1, ... in the order in which they were opened
+	// Fields of messages. Clients are named c0, c1, ... in the order in which they were opened.
 	From harness.NodeID `json:"from,omitempty"`
 	To   harness.NodeID `json:"to,omitempty"`
 	Kind string         `json:"kind,omitempty"`
@@ -85,11 +85,11 @@ type Line struct {
 	Method string         `json:"method,omitempty"` // of the call, without its service
 	Key    string         `json:"key,omitempty"`
 	For    harness.NodeID `json:"for,omitempty"` // hints: the owner
-	// the versions that the message contains
+	// Versions are the versions that the message contains.
 	Versions []harness.Sibling `json:"versions,omitempty"`
 	Error    string            `json:"error,omitempty"` // replies: why the call failed
 	Fate     string            `json:"fate,omitempty"`
-	// how often it was sent, if more than once
+	// Tries is the number of transmissions, if there was more than one.
 	Tries int    `json:"tries,omitempty"`
 	Call  string `json:"call,omitempty"` // the same for all messages of one call
 

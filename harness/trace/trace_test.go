@@ -22,7 +22,7 @@ func message(what, key string, from, to harness.NodeID, sent, ended time.Duratio
 	}
 }
 
-func TestATraceSurvivesItsFile(t *testing.T) {
+func TestWriteAndLoadRoundTrip(t *testing.T) {
 	dir := t.TempDir()
 	want := []Line{
 		{Event: Start, Node: "n1", Time: -ms, Ended: -ms},
@@ -56,7 +56,7 @@ func TestATraceSurvivesItsFile(t *testing.T) {
 	}
 }
 
-func TestOrderDependsOnTheLinesAlone(t *testing.T) {
+func TestSortIsDeterministic(t *testing.T) {
 	var want []Line
 	for i := range 40 {
 		at := time.Duration(i/4) * ms
@@ -117,8 +117,8 @@ func TestWithoutAnomalyTheFocusIsAHintThatWasHandedOff(t *testing.T) {
 		with(hint("never", "n3", "n4", 10*ms), "a"),
 		with(message(Client, "k", "c1", "n1", 18*ms, 19*ms), "b"),
 		with(hint("k", "n3", "n4", 20*ms), "a", "b"),
-		with(message(HandOff, "k", "n5", "n3", 30*ms, 31*ms), "b"), // another's
-		with(message(HandOff, "k", "n4", "n3", 32*ms, 33*ms), "c"), // of something else
+		with(message(HandOff, "k", "n5", "n3", 30*ms, 31*ms), "b"), // from another node
+		with(message(HandOff, "k", "n4", "n3", 32*ms, 33*ms), "c"), // of another write
 		with(message(HandOff, "k", "n4", "n3", 40*ms, 41*ms), "b"),
 		with(hint("long", "n3", "n4", 50*ms), "d"),
 		with(message(HandOff, "long", "n4", "n3", 90*ms, 91*ms), "d"),
@@ -130,11 +130,11 @@ func TestWithoutAnomalyTheFocusIsAHintThatWasHandedOff(t *testing.T) {
 	lines = lines[:6]
 	lines[5].Fate = Lost
 	if f, ok := FocusOf(harness.Result{}, nil, lines); ok {
-		t.Errorf("a hand-off that was lost is none, got %+v", f)
+		t.Errorf("a lost handoff must not be the focus, got %+v", f)
 	}
 }
 
-func TestALongTraceKeepsWhatTheFocusNeeds(t *testing.T) {
+func TestShortenKeepsLinesNearFocus(t *testing.T) {
 	var lines []Line
 	for i := range 1000 {
 		at := time.Duration(i) * 10 * ms

@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-// Siblings simulates a store of siblings with a single copy. A token names the writes that it
-// covers. With faults one operation in ten gets no answer, and half of these writes have no
-// effect. Operations take up to 20 ms. Each call makes a new store.
+// Siblings simulates a store with siblings and a single replica. A token lists the writes that it
+// covers. If faults is set, one operation in ten gets no response, and half of those writes have
+// no effect. Operations take up to 20 ms. Each call returns a new store.
 func Siblings(faults bool) Executor {
 	store := make(map[string][]harness.Sibling)
 	return func(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {

@@ -10,16 +10,16 @@ import (
 	"cartwheel/harness/generator"
 )
 
-// An Executor does one operation and returns its completion and its duration. It may keep state:
-// it is called for one operation at a time, in the order of the history.
+// An Executor executes one operation, and returns its completion and its duration. It may keep
+// state: it is called for one operation at a time, in the order of the history.
 type Executor func(op harness.Op, r *rand.Rand) (harness.Op, time.Duration)
 
-// Options say how to simulate.
+// Options configure [Simulate].
 type Options struct {
-	Seed    uint64        // of all random numbers
+	Seed    uint64        // determines all random numbers
 	Threads int           // default 3
 	Time    time.Duration // simulated time after which no operation begins; default an hour
-	OpsMax  int           // most operations; default 10000
+	OpsMax  int           // maximum number of operations; default 10000
 	Execute Executor      // default Perfect
 }
 

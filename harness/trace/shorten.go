@@ -15,8 +15,8 @@ type Focus struct {
 	Why         string // the reason, in words, for the first line of a shortened trace
 }
 
-// FocusOf chooses what to explain about a run: the first anomaly, or else the life of the hint
-// that was handed off soonest. It returns false if there is neither.
+// FocusOf chooses the part of a run to explain: the first anomaly, or else the hint that was
+// delivered fastest. It returns false if there is neither.
 func FocusOf(res harness.Result, h []harness.Op, lines []Line) (Focus, bool) {
 	for _, f := range res.Findings {
 		if f.Verdict != harness.Invalid {
@@ -63,8 +63,8 @@ func span(an harness.Anomaly, h []harness.Op) (Focus, bool) {
 	return w, found
 }
 
-// hintLife finds the hint with the shortest life, from the put that caused it to its hand-off. It
-// is the easiest one to follow.
+// hintLife finds the hint with the shortest time from the put that caused it to its handoff. That
+// one is the easiest to follow.
 func hintLife(lines []Line) (best Focus, ok bool) {
 	for i, l := range lines {
 		if l.What != Hint || l.Kind != Request || l.Fate != Delivered || l.Time < 0 {
@@ -87,8 +87,8 @@ func hintLife(lines []Line) (best Focus, ok bool) {
 	return best, ok
 }
 
-// delivers reports whether message l hands this hint off: it goes from the node that holds the
-// hint to the owner, later than the hint arrived, and has a version in common with it.
+// delivers reports whether message l is the handoff of a hint: it goes from the node that holds
+// the hint to the owner, after the hint arrived, and has a version in common with it.
 func (l Line) delivers(hint Line) bool {
 	return l.What == HandOff && l.Kind == Request && l.Fate == Delivered && l.Key == hint.Key &&
 		l.From == hint.To && l.To == hint.For && l.Time >= hint.Ended &&
@@ -148,7 +148,7 @@ func Shorten(lines []Line, f Focus, linesMax int) []Line {
 	}
 	room := linesMax - 1 // one line says how many were left out
 	kept := make([]Line, 0, linesMax)
-	for i, n := range count { // from here on: how many lines of each rank to keep
+	for i, n := range count { // turn the counts into quotas, best rank first
 		count[i] = min(n, room)
 		room -= count[i]
 	}
