@@ -85,7 +85,10 @@ func (c *client) Delete(
 	_ []byte,
 	_ harness.WriteOptions,
 ) (harness.Reading, error) {
-	_, err := c.do(ctx, tarantool.NewDeleteRequest(values).Key([]any{key}).Context(ctx))
+	rows, err := c.do(ctx, tarantool.NewDeleteRequest(values).Key([]any{key}).Context(ctx))
+	if err == nil && len(rows) == 0 {
+		err = errors.New("the node has no such row")
+	}
 	return harness.Reading{}, err
 }
 

@@ -6,4 +6,7 @@
 //
 // An error that the node returns means that the write was not executed. After any other error it
 // may have taken effect.
+//
+// A delete that finds no row is not acknowledged: a put that is still on its way from another node
+// will survive it.
 package tarantool

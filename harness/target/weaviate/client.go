@@ -139,9 +139,6 @@ func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.Wri
 	r harness.Reading, err error,
 ) {
 	err = c.call(ctx, httpjson.Request{Method: http.MethodDelete, Path: path(key) + c.query}, nil)
-	if c.absent(err) {
-		return r, nil
-	}
 	return r, judged(err)
 }
 

@@ -37,7 +37,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 		{"redirected", put, 307, "", harness.Info, ""},
 		{"no class", put, noClass, "", harness.Fail, ""},
 		{"deleted", del, 204, "", harness.OK, ""},
-		{"absent", del, 404, "", harness.OK, ""},
+		{"absent", del, 404, "", harness.Info, ""},
 	} {
 		t.Run(c.f+" "+c.name, func(t *testing.T) {
 			node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

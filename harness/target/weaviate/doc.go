@@ -6,4 +6,7 @@
 // Weaviate writes in two phases. A write definitely had no effect if there was no connection, or if
 // too few replicas answered in the first phase, the broadcast: then none is told to commit
 // (usecases/replica/coordinator.go of Weaviate 1.35.2). After other errors it may have been stored.
+//
+// A delete that gets 404 is indeterminate. Some versions first look the object up at the request's
+// level, and store no tombstone if that misses it (usecases/objects/delete.go).
 package weaviate

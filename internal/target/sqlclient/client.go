@@ -22,7 +22,12 @@ type Dialect struct {
 	create, get, delete, put, append, increment, cas string
 	// rolledBack reports whether an error proves that the transaction has no effect.
 	rolledBack func(error) bool
-	noTable    func(error) bool
+	// refused reports whether an error proves that a statement has no effect. Its transaction may
+	// still be open.
+	refused func(error) bool
+	noTable func(error) bool
+	// multiPrimary is set if a node may accept writes before it has those of other nodes.
+	multiPrimary bool
 }
 
 // Abilities returns what clients can do.
@@ -65,7 +70,8 @@ func (c *client) connected(ctx context.Context, f func(*sql.Conn) error) error {
 		return harness.NotDone(err)
 	}
 	defer func() { _ = conn.Close() }() // it fails only if the connection is already closed
-	if err = f(conn); c.dialect.rolledBack(err) || c.dialect.noTable(err) {
+	err = f(conn)
+	if c.dialect.rolledBack(err) || c.dialect.refused(err) || c.dialect.noTable(err) {
 		return harness.NotDone(err)
 	}
 	return err
@@ -117,7 +123,10 @@ func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness
 func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
 	harness.Reading, error,
 ) {
-	_, err := c.exec(ctx, c.dialect.delete, key)
+	rows, err := c.exec(ctx, c.dialect.delete, key)
+	if err == nil && rows == 0 && c.dialect.multiPrimary {
+		err = errors.New("the node has no such row") // so it replicates no delete
+	}
 	return harness.Reading{}, err
 }
 
@@ -152,15 +161,24 @@ func (c *client) transact(ctx context.Context, conn *sql.Conn, op harness.Op) (
 	}
 	result, err := txn.Execute(ctx, cells{tx, c.dialect}, op)
 	if err != nil {
-		if tx.Rollback() != nil { // the next BEGIN could commit what is left
-			_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // closes the connection
+		if tx.Rollback() != nil {
+			discard(conn)
 		}
 		return nil, harness.NotDone(err)
 	}
 	if err := tx.Commit(); err != nil {
+		if !c.dialect.rolledBack(err) {
+			discard(conn)
+		}
 		return nil, fmt.Errorf("commit: %w", err)
 	}
 	return result, nil
+}
+
+// discard closes a connection whose transaction may still be open. In MySQL the next BEGIN would
+// commit it.
+func discard(conn *sql.Conn) {
+	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 }
 
 func (c *client) Close() error { return c.db.Close() }

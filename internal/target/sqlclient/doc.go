@@ -5,5 +5,7 @@
 // of the setting "isolation".
 //
 // A client has one connection and never retries. A write has definitely failed if its statement or
-// its COMMIT was never sent, or if the server reports that it rolled the transaction back.
+// its COMMIT was never sent, or if the server reports that it refused the statement or rolled the
+// transaction back. With MySQL, a delete that matches no row is not acknowledged: a put that a
+// Galera node has yet to apply will survive it.
 package sqlclient

@@ -23,10 +23,15 @@ func MySQL() Dialect {
 		append:    upsert + "CONCAT(v, VALUES(v))",
 		increment: upsert + "CAST(v AS SIGNED) + CAST(VALUES(v) AS SIGNED)",
 		cas:       "UPDATE cartwheel SET v = ? WHERE k = ? AND v = ?",
-		// A deadlock, which is also how Galera reports a conflict; a row that changed since it was
-		// read; a read-only server.
-		rolledBack: mysqlError(1213, 1020, 1290),
-		noTable:    mysqlError(1146),
+		// A deadlock, which is also how Galera reports a conflict.
+		rolledBack: mysqlError(1213),
+		// A row that changed since it was read; a Galera node outside of the primary component,
+		// which rejects a statement before it runs ("Galera Cluster: Known Limitations"); a lock
+		// wait timeout, which rolls back only the statement ("InnoDB Error Handling" in MySQL's
+		// manual); a read-only server.
+		refused:      mysqlError(1020, 1047, 1205, 1290),
+		noTable:      mysqlError(1146),
+		multiPrimary: true,
 	}
 }
 

@@ -24,7 +24,8 @@ func Postgres() Dialect {
 		append:     upsert + "cartwheel.v || excluded.v",
 		increment:  upsert + "(cartwheel.v::bigint + excluded.v::bigint)::text",
 		cas:        "UPDATE cartwheel SET v = $1 WHERE k = $2 AND v = $3",
-		rolledBack: postgresError("40001", "40P01", "25006"), // conflict, deadlock, read-only
+		rolledBack: postgresError("40001", "40P01"), // a conflict, a deadlock
+		refused:    postgresError("25006", "0A000"), // a standby: a write, or serializable isolation
 		noTable:    postgresError("42P01"),
 	}
 }
