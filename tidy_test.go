@@ -29,13 +29,14 @@ var layers = map[string][]string{
 		"harness/checker/finding", "harness/generator", "internal/workload/custom", "nemesis",
 	},
 
-	"internal/text/plaintext":  {},
-	"internal/text/secret":     {},
-	"internal/text/yamlfile":   {},
-	"internal/search/campaign": {},
-	"internal/report/junit":    {"harness"},
-	"internal/report/label":    {"harness"},
-	"internal/report/progress": {"harness", "harness/runner", "harness/screen"},
+	"internal/text/plaintext":         {},
+	"internal/text/secret":            {},
+	"internal/text/yamlfile":          {},
+	"internal/text/secret/secrettest": {},
+	"internal/search/campaign":        {},
+	"internal/report/junit":           {"harness"},
+	"internal/report/label":           {"harness"},
+	"internal/report/progress":        {"harness", "harness/runner", "harness/screen"},
 
 	"store":                 {},
 	"store/version":         {"store"},
@@ -182,7 +183,7 @@ var layers = map[string][]string{
 	"harness/target": {
 		"harness", "harness/bridge", "harness/cluster/...",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
-		"internal/target/sqlclient", "internal/cluster/ssh",
+		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret",
 	},
 	"internal/checker/isolation": {
 		"harness", "harness/checker/finding", "harness/checker/story", "harness/history",
@@ -277,7 +278,7 @@ var layers = map[string][]string{
 	"internal/engine/runflags": {"harness", "harness/suite", "harness/target"},
 	"internal/search/findings": {
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
-		"internal/search/campaign", "internal/engine/runflags",
+		"internal/search/campaign", "internal/engine/runflags", "internal/text/secret",
 	},
 	"internal/search/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
 	"internal/search": {

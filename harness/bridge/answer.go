@@ -43,10 +43,10 @@ var instead = map[string]string{
 }
 
 // parseAnswer reads the answer to an operation.
-func parseAnswer(text string) (answer, error) {
+func parseAnswer(text string, mask func(string) string) (answer, error) {
 	a, err := readAnswer(text)
 	if err != nil {
-		return answer{}, blame(err, text, Words)
+		return answer{}, blame(err, mask(text), Words)
 	}
 	return a, nil
 }
@@ -172,7 +172,7 @@ func isText(value string) bool {
 }
 
 // parseGreeting reads the first line of a client.
-func parseGreeting(text string) (able Able, err error) {
+func parseGreeting(text string, mask func(string) string) (able Able, err error) {
 	o, err := objectOf([]byte(text), greetingFields)
 	if err == nil {
 		err = o.read("can", "a list of functions", &able.Can)
@@ -183,10 +183,10 @@ func parseGreeting(text string) (able Able, err error) {
 		}
 	}
 	if err != nil {
-		return Able{}, blame(err, text, Greets)
+		return Able{}, blame(err, mask(text), Greets)
 	}
 	if string(o["protocol"]) != strconv.Itoa(Version) {
-		return Able{}, broken(Speaks, "the client greeted with "+quote(text), `say "protocol":1`)
+		return Able{}, broken(Speaks, "the client greeted with "+quote(mask(text)), `say "protocol":1`)
 	}
 	known := strings.Join(Functions(), ", ")
 	if len(able.Can) == 0 {

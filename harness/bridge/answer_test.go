@@ -40,13 +40,13 @@ func TestAnswersThatAreRefused(t *testing.T) {
 		{`{"kind":null}`, Words, `no "kind"`},
 		{`{"kind":"ok","error":"lost"}`, Words, "info"},
 	} {
-		_, err := parseAnswer(c.text)
+		_, err := parseAnswer(c.text, Options{}.mask)
 		var b *Broken
 		if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want the rule %q with %q", c.text, err, c.rule, c.says)
 		}
 	}
-	if _, err := parseAnswer(strings.Repeat("é", 5000)); err == nil || len(err.Error()) > 600 ||
+	if _, err := parseAnswer(strings.Repeat("é", 5000), Options{}.mask); err == nil || len(err.Error()) > 600 ||
 		!utf8.ValidString(err.Error()) {
 		t.Errorf("a long line is not quoted in short: %v", err)
 	}
@@ -80,7 +80,7 @@ func TestAnswersAreReadAsTheyWereWritten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := parseAnswer(string(line))
+		got, err := parseAnswer(string(line), Options{}.mask)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +156,7 @@ func FuzzAnswer(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, err := parseAnswer(text)
+		got, err := parseAnswer(text, Options{}.mask)
 		if err != nil {
 			var b *Broken
 			if !errors.As(err, &b) || b.Rule == "" || b.Problem == "" || b.Remedy == "" ||

@@ -80,13 +80,13 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	text, err := c.process.ask(ctx, request)
 	var a answer
 	if err == nil {
-		a, err = parseAnswer(text)
+		a, err = parseAnswer(text, c.options.mask)
 	}
 	if err == nil && a.reading.Result != nil && !op.IsCustom() {
 		err = blame(&mistake{
 			what:   fmt.Sprintf(`answers a %s with a "result", which only custom functions have`, op.F),
 			remedy: instead["value"],
-		}, text, Words)
+		}, c.options.mask(text), Words)
 	}
 	if err == nil {
 		return a.reading, a.outcome(op.F)

@@ -29,6 +29,9 @@ type Options struct {
 	// KiB. If a process prints more than 64 KiB at once, or more than 16 KiB a second, lines are
 	// dropped and counted. Default: everything is dropped.
 	Stderr io.Writer
+	// Mask removes secrets from a client's output before that is shortened, logged or quoted in an
+	// error; optional.
+	Mask func(text string) string
 
 	Greeting time.Duration // limit for the first answer; default 10s
 	// how long a client may run after its input has ended; then it is killed; default 1s
@@ -87,13 +90,20 @@ func (o Options) greet(ctx context.Context, h Hello) (*process, Able, error) {
 	text, err := p.exchange(ctx, hello) // the process may have greeted already
 	var able Able
 	if err == nil {
-		able, err = parseGreeting(text)
+		able, err = parseGreeting(text, o.mask)
 	}
 	if err != nil {
 		p.end(0)
 		return nil, Able{}, harness.NotDone(p.explain(err, Greets, time.Since(began)))
 	}
 	return p, able, nil
+}
+
+func (o Options) mask(text string) string {
+	if o.Mask == nil {
+		return text
+	}
+	return o.Mask(text)
 }
 
 // hello returns the first line for a client.

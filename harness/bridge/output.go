@@ -20,11 +20,12 @@ const byteOrderMark = "\uFEFF"
 type output struct {
 	from *os.File
 	in   *bufio.Reader
+	mask func(string) string
 	rest string // the beginning of a line that was not finished
 }
 
-func newOutput(from *os.File) *output {
-	return &output{from: from, in: bufio.NewReaderSize(from, 32<<10)}
+func newOutput(from *os.File, mask func(string) string) *output {
+	return &output{from: from, in: bufio.NewReaderSize(from, 32<<10), mask: mask}
 }
 
 // line returns the next line that is not blank. Further output after it is an error, because one
@@ -40,13 +41,13 @@ func (o *output) line() (string, error) {
 		case errors.Is(err, io.EOF) && text == "":
 			return "", errEnded
 		case err != nil && !errors.Is(err, io.EOF):
-			o.rest = text
+			o.rest = o.mask(text)
 			return "", err
 		case text == "":
 			continue
 		}
 		if behind, _ := o.in.Peek(o.in.Buffered()); len(bytes.TrimSpace(behind)) > 0 {
-			return "", unasked(text)
+			return "", unasked(o.mask(text))
 		}
 		return text, nil
 	}
@@ -78,7 +79,7 @@ func (o *output) quiet() error {
 	if err != nil {
 		return fmt.Errorf("look for output: %w", err)
 	}
-	var room [256]byte
+	var room [1 << 10]byte // much more than an error quotes, so that no secret is cut in two
 	for {
 		n, trouble := 0, error(nil)
 		err := raw.Read(func(fd uintptr) bool {
@@ -94,7 +95,7 @@ func (o *output) quiet() error {
 		case n == 0:
 			return errEnded
 		case len(bytes.TrimSpace(room[:n])) > 0:
-			return unasked(string(room[:n]))
+			return unasked(o.mask(string(room[:n])))
 		}
 	}
 }

@@ -29,6 +29,7 @@ const (
 type printed struct {
 	from   *os.File
 	to     io.Writer // may be nil
+	mask   func(string) string
 	prefix string
 	last   []string // the last few lines; read them only after the process has ended
 
@@ -44,11 +45,13 @@ var turn = make(chan struct{}, 1)
 // read reads until the output ends.
 func (p *printed) read() {
 	p.budget, p.at = printedBurst, time.Now()
-	in := bufio.NewReaderSize(p.from, printedLine)
+	in := bufio.NewReaderSize(p.from, 4*printedLine) // a secret may cross the limit of a line
 	for cut := false; ; {
 		text, err := in.ReadSlice('\n')
 		if !cut {
-			p.line(plaintext.Lines(strings.ToValidUTF8(strings.TrimSpace(string(text)), "\uFFFD")))
+			line := p.mask(string(text))
+			line = strings.TrimSpace(line[:min(len(line), printedLine)])
+			p.line(plaintext.Lines(strings.ToValidUTF8(line, "\uFFFD")))
 		}
 		cut = errors.Is(err, bufio.ErrBufferFull)
 		if err != nil && !cut {

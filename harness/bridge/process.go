@@ -72,10 +72,11 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 		return nil, harness.NotDone(fmt.Errorf("start client %s: %w", o.Command[0], err))
 	}
 	closeAll([2]*os.File{pipes[0][0]}, [2]*os.File{pipes[1][1]}, [2]*os.File{pipes[2][1]})
-	p.in, p.out = pipes[0][1], newOutput(pipes[1][0])
+	p.in, p.out = pipes[0][1], newOutput(pipes[1][0], o.mask)
 	p.printed = &printed{
 		from:   pipes[2][0],
 		to:     o.Stderr,
+		mask:   o.mask,
 		prefix: fmt.Sprintf("%s %d: ", node, p.cmd.Process.Pid),
 	}
 	p.tasks.Go(p.printed.read)

@@ -117,7 +117,8 @@ func (w *Workload) Close() error {
 	_ = p.out.from.SetReadDeadline(time.Now().Add(p.farewell))
 	text, err := p.out.line()
 	if err == nil || errors.As(err, new(*Broken)) {
-		return w.failed("printed more lines than it was asked for, such as " + quote(text))
+		return w.failed("printed more lines than it was asked for, such as " +
+			quote(p.out.mask(text)))
 	}
 	if killed := p.end(p.farewell); !killed && !p.cmd.ProcessState.Success() {
 		return w.failed(fmt.Sprintf("ended with %v", p.cmd.ProcessState))
@@ -150,7 +151,7 @@ func (w *Workload) call(ctx context.Context, rule string, request any, example s
 		return nil
 	case errors.As(err, &m):
 		return w.failed(fmt.Sprintf("printed %s, which %s (write a line such as %s, and log to "+
-			"standard error)", quote(text), m.what, example))
+			"standard error)", quote(w.process.out.mask(text)), m.what, example))
 	case errors.Is(err, errLate):
 		return w.failed(fmt.Sprintf("gave no answer in %v",
 			time.Since(began).Round(time.Second/10)))

@@ -45,7 +45,7 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	switch {
 	case p.Repeat == "":
 	case err != nil: // a run of an earlier release, or one that was shrunk in simulation
-		issue.Command = secret.Hide("", p.Repeat)
+		issue.Command = secret.HideScript(p.Repeat)
 		issue.Needs = []string{"the folders and files that the command names"}
 	default:
 		// The seed does not give the faults of a run that was shrunk or had a schedule.
@@ -67,7 +67,7 @@ func storedSecrets(p harness.Plan) secret.Set {
 	set, w := secret.Set{}, p.Terms.Where
 	_ = set.Load(os.LookupEnv, p.Repeat) // those that are not set cannot be looked for
 	for name, value := range p.Terms.Settings {
-		if value != secret.Hide(name, "placeholder") { // it is not masked already
+		if !strings.Contains(value, "***") { // it is not masked already
 			set.Setting(name, value)
 		}
 	}

@@ -78,9 +78,10 @@ func (j job) prepare(ctx context.Context, h Hooks) (p prepared, err error) {
 	if err != nil {
 		err = engine.Invalidf("%w", err)
 	}
+	ferr := includeSecrets(secrets, store)
 	j, cerr := j.concealed(secrets, store.Settings)
 	if err == nil {
-		err = j.checkUpgrade(store)
+		err = errors.Join(ferr, j.checkUpgrade(store))
 	}
 	if err := errors.Join(err, cerr); err != nil {
 		return p, err

@@ -3,6 +3,7 @@ package suite
 import (
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,11 +25,11 @@ func (j job) secrets() (secret.Set, error) {
 }
 
 // rewritten returns a command line with other words. It keeps the spelling if none has changed. A
-// line that cannot be split is one word; its user reports the error.
+// line that cannot be split is passed as a script; its user reports the error.
 func rewritten(line string, change func(words []string) []string) string {
 	words, err := bridge.Split(line)
 	if err != nil {
-		change([]string{line})
+		change([]string{"sh", "-c", line})
 		return line
 	}
 	changed := change(slices.Clone(words))
@@ -54,6 +55,8 @@ func (j job) revealed(set secret.Set) job {
 	return j
 }
 
+var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
+
 // concealed moves the secrets of the job into the set, and leaves references in their place.
 func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
 	if j.ofReference() { // it has none, and "pw" is a quorum
@@ -62,9 +65,12 @@ func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
 	settings, afterSecret := slices.Clone(j.Settings), false
 	for i, setting := range settings {
 		name, value, ok := strings.Cut(setting, "=")
-		if !ok && afterSecret {
-			return j, engine.Invalidf("commas separate settings: put a secret that has one into a "+
-				"variable, and write --set 'NAME=${%sNAME}'", secret.Prefix)
+		// The error must not quote what may be the rest of a password.
+		if i > 0 && (!ok || strings.ContainsAny(name, `@;&"`) || afterSecret && !plainName(name)) {
+			previous, _, _ := strings.Cut(settings[i-1], "=")
+			return j, engine.Invalidf("the setting after %q: write NAME=VALUE. Commas separate "+
+				"settings, so put a value that has one into a variable, and write "+
+				"--set 'NAME=${%sNAME}'", previous, secret.Prefix)
 		}
 		if ok && !isChoice(known, name) {
 			settings[i] = name + "=" + set.Setting(name, value)
@@ -81,10 +87,19 @@ func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
 	return j, nil
 }
 
-// isChoice reports whether a setting chooses among fixed values, which are no secrets.
+// includeSecrets adds the secrets of a store's target file to the set.
+func includeSecrets(set secret.Set, store target.Store) error {
+	values, err := store.Secrets()
+	if set.Include(values...); err != nil {
+		return engine.Invalidf("%s: %w", store.Name, err)
+	}
+	return set.Load(os.LookupEnv, slices.Collect(maps.Values(target.Defaults(store.Settings)))...)
+}
+
+// isChoice reports whether a setting chooses among options, which are no secrets.
 func isChoice(known []target.Setting, name string) bool {
 	return slices.ContainsFunc(known, func(s target.Setting) bool {
-		return s.Name == name && len(s.Values) > 1 && !slices.Contains(s.Values, target.AnyValue)
+		return s.Name == name && secret.IsChoice(name, s.Values)
 	})
 }
 
@@ -92,11 +107,9 @@ func isChoice(known []target.Setting, name string) bool {
 func published(known []target.Setting) []target.Setting {
 	all := slices.Clone(known)
 	for i, s := range all {
-		all[i].Values = slices.Clone(s.Values)
-		for j, value := range s.Values {
-			if value != target.AnyValue && !isChoice(known, s.Name) {
-				all[i].Values[j] = secret.Hide(s.Name, value)
-			}
+		all[i].Values = secret.HideValues(s.Name, s.Values)
+		if !isChoice(known, s.Name) {
+			all[i].Attached = secret.Hide(s.Name, s.Attached)
 		}
 	}
 	return all

@@ -47,6 +47,9 @@ func (f *file) store(dir, version string) (Store, error) {
 		s.Pace = f.pace
 	}
 	if len(f.Client) > 0 {
+		for i, word := range f.Client {
+			f.Client[i] = resolved(word)
+		}
 		s.Protocol = Program(f.Client, dir)
 	} else {
 		s.Protocol = protocols()[f.Protocol]
@@ -96,7 +99,7 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	d, err := time.ParseDuration(text)
+	d, err := parseDuration(text)
 	most := paceMax
 	if t.name == "tombstones" { // no run waits for it
 		most = 10 * 365 * 24 * time.Hour
@@ -128,7 +131,7 @@ func (f *file) optionsAt(at placer, r Run) docker.Options {
 		Ready: at.command(f.Ready, r.Terms.Settings),
 	}}
 	o.Damage = docker.Damage(f.Damage)
-	if len(f.Entrypoint) > 0 {
+	if f.Entrypoint != nil { // an empty one removes the image's
 		o.Custom.Entrypoint = at.command(f.Entrypoint, r.Terms.Settings)
 	}
 	if len(f.Command) > 0 {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/yamlfile"
 )
 
@@ -86,11 +87,14 @@ func read(name, version string) (Store, error) {
 	return parse(name, dir, version, data)
 }
 
-// parse returns the store that the file's contents describe. Paths of its client program are
-// relative to dir.
+// parse returns the store that a file's contents describe. Paths of its client program are relative
+// to dir. The files of built-in stores have the dir ".", and their passwords are public.
 func parse(name, dir, version string, data []byte) (Store, error) {
+	var secrets fileSecrets
 	fail := func(err error) (Store, error) {
-		return Store{}, fmt.Errorf("%w: %s: %w", ErrFile, name, err)
+		set := secret.Set{}
+		set.Include(secrets.values...)
+		return Store{}, fmt.Errorf("%w: %s: %w", ErrFile, name, secret.Error(err, set.Mask))
 	}
 	root, err := yamlfile.Parse(data)
 	if err != nil {
@@ -99,12 +103,24 @@ func parse(name, dir, version string, data []byte) (Store, error) {
 	if root.Kind == yamlfile.Null {
 		return fail(errors.New("it is empty"))
 	}
-	var f file
-	if err := root.Decode(&f); err != nil {
-		return fail(err)
+	problems := fromCompose(root)
+	if dir != "." {
+		secrets = secretsIn(root)
 	}
-	if problems := f.problems(); len(problems) > 0 {
+	var f file
+	if len(problems) == 0 {
+		if err := root.Decode(&f); err != nil {
+			return fail(withComposeAdvice(err))
+		}
+		problems = f.problems()
+	}
+	if len(problems) > 0 {
 		return fail(located(root, problems))
 	}
-	return f.store(dir, version)
+	for i := 0; i < len(f.Prepare) && dir != "."; i++ { // these commands are only printed
+		f.Prepare[i] = secret.HideScript(f.Prepare[i])
+	}
+	s, err := f.store(dir, version)
+	s.secrets = secrets
+	return s, err
 }

@@ -3,6 +3,8 @@ package target
 import (
 	"fmt"
 	"slices"
+
+	"cartwheel/internal/text/secret"
 )
 
 // A Publication is a published result about a store. With an ID it is a finding: a violation that
@@ -33,7 +35,7 @@ func (s Store) Reproduce(name string, p Publication) string {
 	case p.Fixed != "": // the name may have a version with the fix
 		name = bare
 	}
-	return s.Trial(name, p.Test)
+	return s.Trial(name, secret.HideScript(p.Test))
 }
 
 // findings checks the publications that are findings.

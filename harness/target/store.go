@@ -44,6 +44,8 @@ type Store struct {
 	Protocol  Protocol // how clients talk to nodes, unless Connect is set
 	// Connect returns the target for one run. Default: clients that use Protocol.
 	Connect func(r Run) harness.Target
+
+	secrets fileSecrets
 }
 
 // Trial returns the command that tests the store, with further arguments. The name is the store's

@@ -122,7 +122,7 @@ func (p place) fill(text string) (string, error) {
 	return b.String(), nil
 }
 
-// filled is [place.fill] for several templates that are known to be valid.
+// filled executes templates that are known to be valid, and resolves references to secrets.
 func (p place) filled(texts ...string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
@@ -130,7 +130,7 @@ func (p place) filled(texts ...string) []string {
 		if err != nil {
 			s = text
 		}
-		out[i] = s
+		out[i] = resolved(s)
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
 	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/secret"
 )
 
 func (a *app) clientCommand() *cobra.Command {
@@ -43,18 +44,14 @@ the address of the store.`,
 			if err != nil {
 				return err
 			}
-			o := bridge.Options{Settings: map[string]string{}, Stderr: a.err}
-			if o.Command, err = bridge.Split(args[0]); err != nil {
-				return fmt.Errorf("%w: %w", errUsage, err)
+			secrets := secret.Set{}
+			o, err := a.clientOptions(args[0], set, secrets)
+			if err != nil {
+				err = fmt.Errorf("%w: %w", errUsage, err)
+			} else {
+				err = a.checkClient(c.Context(), o, h)
 			}
-			for _, s := range set {
-				name, value, ok := strings.Cut(s, "=")
-				if !ok || name == "" {
-					return fmt.Errorf("%w: --set %s: want NAME=VALUE", errUsage, s)
-				}
-				o.Settings[name] = value
-			}
-			return a.checkClient(c.Context(), o, h)
+			return secret.Error(err, secrets.Mask)
 		},
 	}
 	c.Flags().
@@ -64,6 +61,28 @@ the address of the store.`,
 		StringArrayVar(&set, "set", nil,
 			"setting for the client, as NAME=VALUE; may be repeated")
 	return c
+}
+
+// clientOptions returns how to start a client with settings. It resolves their references to
+// secrets, and adds all their secrets to the set.
+func (a *app) clientOptions(command string, settings []string, secrets secret.Set,
+) (o bridge.Options, err error) {
+	o = bridge.Options{Settings: map[string]string{}, Stderr: a.err, Mask: secrets.Mask}
+	if err := secrets.Load(a.lookup, append([]string{command}, settings...)...); err != nil {
+		return o, err
+	}
+	for _, s := range settings {
+		name, value, ok := strings.Cut(s, "=")
+		if !ok || name == "" {
+			return o, fmt.Errorf("--set %s: want NAME=VALUE", s)
+		}
+		o.Settings[name] = secrets.Reveal(secrets.Setting(name, value))
+	}
+	words, err := bridge.Split(command)
+	for _, word := range secrets.Command("client", words) {
+		o.Command = append(o.Command, secrets.Reveal(word))
+	}
+	return o, err
 }
 
 // helloOf parses --at.
@@ -97,7 +116,7 @@ func helloOf(at []string) (bridge.Hello, error) {
 func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello) error {
 	kept, broken, skipped := 0, 0, 0
 	err := rules.Try(ctx, o, h, func(r rules.Result) {
-		r.Problem = plaintext.Indent(r.Problem, "           ")
+		r.Problem = plaintext.Indent(o.Mask(r.Problem), "           ")
 		switch {
 		case r.Skipped:
 			skipped++

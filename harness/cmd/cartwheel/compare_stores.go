@@ -85,12 +85,7 @@ func (c contrast) run(ctx context.Context) error {
 }
 
 // name returns a way without the secrets in its flags.
-func (c contrast) name(i int) string {
-	secrets := secret.Set{}
-	words, _ := bridge.Split(c.ways[i]) // arguments reports the error
-	secrets.Command("flag", append(words, c.ways[i]))
-	return secrets.Mask(c.ways[i])
-}
+func (c contrast) name(i int) string { return secret.HideScript(c.ways[i]) }
 
 // prepare returns the arguments of "test" for both ways. It checks both before it builds anything.
 func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {

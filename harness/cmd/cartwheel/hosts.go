@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/cluster/ssh"
 	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/secret"
 )
 
 // examineHosts prints what a run would do on hosts, and where.
@@ -19,9 +20,12 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 		return err
 	}
 	cluster := hosts.(*ssh.Cluster)
+	secrets := secret.Set{}
+	values, _ := store.Secrets() // a reference that is not set matters only to a run
+	secrets.Include(values...)
 	found := cluster.Survey()
 	if found.Err != nil {
-		return found.Err
+		return secret.Error(found.Err, secrets.Mask)
 	}
 	var b strings.Builder
 	line := func(name, format string, args ...any) {
@@ -29,7 +33,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 	}
 	command := func(name string, words []string) {
 		for i, word := range words {
-			words[i] = suite.Quoted(word)
+			words[i] = suite.Quoted(secrets.Mask(word))
 		}
 		if len(words) > 0 {
 			line(name, "%s", strings.Join(words, " "))

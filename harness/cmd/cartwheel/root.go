@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/secret"
 	"cartwheel/internal/workload/custom"
 	"cartwheel/store/build"
 	"cartwheel/store/manual"
@@ -61,6 +62,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	root := a.root()
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
+	err = secret.Error(err, secret.InArguments(args).Mask)
 	if failure := (custom.Failure{}); errors.As(err, &failure) {
 		a.print("UNKNOWN: %v", failure)
 		a.verdict, err = harness.Worst(a.verdict, harness.Unknown), nil

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/target"
 	cartwheelstore "cartwheel/harness/target/cartwheel"
 	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/secret"
 )
 
 func (a *app) targetsCommand() *cobra.Command {
@@ -87,7 +88,8 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 			fmt.Fprintf(b, "    %s\n", o.Doc)
 		}
 		if o.Attached != "" {
-			fmt.Fprintf(b, "    with --attach the default is %s\n", o.Attached)
+			shown := secret.HideValues(o.Name, append([]string{o.Attached}, o.Values...))[0]
+			fmt.Fprintf(b, "    with --attach the default is %s\n", shown)
 		}
 	}
 	if s.Name == target.OwnName {
@@ -127,7 +129,7 @@ func describeModel(p harness.Promise) string {
 
 // values shows how a setting is set.
 func values(s target.Setting) string {
-	return "--set " + s.Name + "=" + strings.Join(s.Values, "|")
+	return "--set " + s.Name + "=" + strings.Join(secret.HideValues(s.Name, s.Values), "|")
 }
 
 // places lists where a store can run.

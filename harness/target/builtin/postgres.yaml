@@ -39,7 +39,7 @@ attached:
   sslmode: prefer
 meanings:
   fsync: with "off" the server never syncs its log, so a power loss can lose or corrupt data
-  isolation: the isolation level of transactions; operations on one key are single statements
+  isolation: the isolation level of transactions; a standby refuses serializable, so choose repeatable-read there
   user: the role that clients log in as; it must be allowed to create the table "cartwheel"
   password: the password of that role
   database: the database that holds the table

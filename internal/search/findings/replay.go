@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/text/secret"
 )
 
 // A Replay runs findings and their controls.
@@ -88,7 +89,7 @@ func (r Replay) measure(ctx context.Context, f Finding, tests []suite.Knobs) (ro
 			if i > 0 {
 				tally, expected = &row.Control, res.Verdict == harness.Valid
 			}
-			tally.Flags = f.Flags(i > 0)
+			tally.Flags = secret.HideScript(f.Flags(i > 0))
 			tally.add(res, expected, time.Since(res.Started))
 			r.Say("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict,
 				filepath.Join(res.Dir, report.IndexFile))

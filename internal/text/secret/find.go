@@ -1,81 +1,82 @@
 package secret
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// between separates the words of a command while patterns are matched. No argument can contain it.
-const between = "\x00"
-
-// Parts of the patterns.
-const (
-	// a name that stands for a secret
-	name = `(?P<name>[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|` +
-		`[\w.-]*(?:pwd|token|credentials?|authorization|cookie|(?:api|access|private)key)|` +
-		`(?:[\w.-]*[_.-])?(?:key|pass|pw|auth))`
-	// a value inside of a longer word, such as a script or a query string
-	inner = `(?:'(?P<value>[^'\x00]+)'|"(?P<value>[^"\x00]+)"|(?P<value>[^\s\x00&;'"]+))`
-	// the argument of a flag: the next word, or the next one inside of a word
-	argument = `(?:\x00(?P<value>[^\x00]+)| +` + inner + `)`
-	start    = `(?:^|[\s\x00])`
-)
-
-// patterns match the places of secrets. Earlier ones take precedence.
-var patterns = func() (all []*regexp.Regexp) {
-	for _, p := range []string{
-		`(?:^|\x00)--?` + name + `=(?P<value>[^\x00]+)`,
-		`(?:^|\x00)` + name + `=(?P<value>[^\x00\s;]+)(?:\x00|$)`,
-		start + `--?` + name + argument,
-		`\b(?:redis-cli\b[^;|&]*?[\s\x00]-a|cqlsh\b[^;|&]*?[\s\x00]-p)` + argument,
-		start + `(?:-u|--user)[\s\x00=]['"]?[a-z][^\s\x00:]*:(?P<value>[^\s\x00'"/][^\s\x00'"]*)`,
-		`\b(?:bearer|authorization: *basic) +(?P<value>[^\s\x00'"]+)`,
-		// in URLs and data source names
-		`://[^\s\x00:/@]*:(?P<value>[^\s\x00,]+)@`,
-		`\bhttps?://(?P<value>[^\s\x00:/@]+)@`,
-		`(?:^|[\s\x00=])[\w.-]+:(?P<value>[^\s\x00/][^\s\x00]*)@(?:tcp\(|[\w.-]+:\d+(?:$|\W))`,
-		`(?:^|[^\w.-])` + name + `(?:=|": *|: +(?:(?:bearer|basic|token) +)?)` + inner,
-	} {
-		all = append(all, regexp.MustCompile("(?i)"+p))
-	}
-	return all
-}()
-
-var (
-	secretName = regexp.MustCompile(`(?i)^` + name + `$`)
-	// names of what only says where a secret is
-	location = regexp.MustCompile(`(?i)(file|path|dir|env|stdin)$`)
-	// switches, flags, and references to variables or settings
-	public = regexp.MustCompile(
-		`^((?i:true|false|on|off|yes|no|none)|--.*|\$[A-Z_]+|\$\{\w+\}|\{\{.*|)$`)
-)
-
-// hidden reports whether a value under a name that stands for a secret has to be replaced.
-func hidden(name, value string) bool {
-	return !location.MatchString(name) && !public.MatchString(value) &&
-		!reference.MatchString(value)
+// A span is the position of a secret in a text. The name is empty for a password that has none.
+type span struct {
+	from, to int
+	name     string
 }
 
-// replace replaces each secret in a text. The name is empty for a password that has none.
-func replace(text string, with func(name, value string) string) string {
-	for _, p := range patterns {
-		for _, match := range slices.Backward(p.FindAllStringSubmatchIndex(text, -1)) {
-			var called string
-			var from, to int
-			for i, group := range p.SubexpNames() {
-				switch {
-				case match[2*i] < 0:
-				case group == "name":
-					called = strings.TrimLeft(text[match[2*i]:match[2*i+1]], "-")
-				case group == "value":
-					from, to = match[2*i], match[2*i+1]
-				}
-			}
-			if hidden(called, text[from:to]) {
-				text = text[:from] + with(called, text[from:to]) + text[to:]
-			}
+func (s span) overlaps(o span) bool { return s.from < o.to && o.from < s.to }
+
+// Patterns for the names of secrets. The weak ones also have harmless uses, as in "auth=digest".
+const (
+	strongName = `(?i:[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|[\w.-]*(?:pwd|token|jwt|` +
+		`credentials?|authorization|cookie|(?:api|access|private|account|master)[_-]?key|` +
+		`(?:require|ssh|store|key)pass|masterauth))`
+	weakName = `(?i:(?:[\w.-]*[_.-])?(?:key|pass|pw|auth|sig))|\w*[a-z](?:Pass|Pw)`
+	anyName  = `(?:` + strongName + `|` + weakName + `)`
+)
+
+var (
+	strong = regexp.MustCompile(`^` + strongName + `$`)
+	named  = regexp.MustCompile(`^` + anyName + `$`)
+	// harmless matches names that only locate or configure a secret, and keys of data.
+	harmless = regexp.MustCompile(`(?i)^(no|skip|ask)[_-]|` +
+		`(file|path|dir|env|stdin|encryption|method|mode|type|plugin|policy|length|timeout)$|` +
+		`(sort|primary|partition|shard|routing|public|hash|range|row)[_.-]key$`)
+	keyword = regexp.MustCompile(`(?i)^(true|false|on|off|yes|no|none|null|bearer|basic|)$`)
+	// placeholder matches references, and the templates of target files.
+	placeholder = regexp.MustCompile(reference.String() +
+		`|\{\{[- ]*(?:\.[A-Z.]?|(?:if|else|end|with|list|peers)\b).*?\}\}`)
+)
+
+func isSecretName(name string) bool {
+	return named.MatchString(name) && !harmless.MatchString(name)
+}
+
+// blank stands for the bytes of a placeholder during a search. No argument can contain it.
+const blank = "\x00"
+
+// blanked overwrites placeholders, so that their braces and quotes do not count as syntax.
+func blanked(text string) string {
+	return placeholder.ReplaceAllStringFunc(text, func(s string) string {
+		return strings.Repeat(blank, len(s))
+	})
+}
+
+// replace replaces the secrets at the spans of a text. A secret ends before a placeholder.
+func replace(text string, spans []span, with func(name, value string) string) string {
+	literal := blanked(text)
+	var secrets []span
+	for _, s := range spans {
+		value, _, _ := strings.Cut(literal[s.from:s.to], blank)
+		if !harmless.MatchString(s.name) && !keyword.MatchString(value) {
+			secrets = append(secrets, span{s.from, s.from + len(value), s.name})
 		}
 	}
-	return text
+	return substitute(text, secrets, with)
+}
+
+// substitute replaces the spans of a text. Spans that overlap are replaced together.
+func substitute(text string, spans []span, with func(name, value string) string) string {
+	slices.SortStableFunc(spans, func(a, b span) int { return cmp.Compare(a.from, b.from) })
+	var b strings.Builder
+	end := 0
+	for i := 0; i < len(spans); {
+		s := spans[i]
+		for i++; i < len(spans) && spans[i].from < s.to; i++ {
+			s.to = max(s.to, spans[i].to)
+		}
+		b.WriteString(text[end:s.from])
+		b.WriteString(with(s.name, text[s.from:s.to]))
+		end = s.to
+	}
+	return b.String() + text[end:]
 }

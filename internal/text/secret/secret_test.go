@@ -26,6 +26,24 @@ var commands = map[string]string{
 	"sh|-c|c --token 'a b' && redis-cli -h x -a pw up": "sh|-c|c --token '#' && redis-cli -h x -a # up",
 	"curl|-u|me:abc|-H|Authorization: Bearer xyz":      "curl|-u|me:#|-H|Authorization: Bearer #",
 	"curl|-H|X-Api-Key: xyz":                           "curl|-H|X-Api-Key: #",
+	"c|Server=db;Password=red&Zebra;Uid=app":           "c|Server=db;Password=#;Uid=app",
+	"c|Driver={x};Pwd={a;b}}c};Uid=app":                "c|Driver={x};Pwd={#};Uid=app",
+	"c|Password = a b;User Id=app":                     "c|Password = #;User Id=app",
+	`c|host=db password='a \'b' user=me`:               "c|host=db password='#' user=me",
+	"c|jdbc:oracle:thin:me/abc@db:1521/x":              "c|jdbc:oracle:thin:me/#@db:1521/x",
+	"c|jdbc:mysql://me:abc@db:3306/x":                  "c|jdbc:mysql://me:#@db:3306/x",
+	"c|db:6379,password=a b,ssl=true":                  "c|db:6379,password=#,ssl=true",
+	"true|mysqladmin|-uapp|-pZebra9|-P3306|ping":       "true|mysqladmin|-uapp|-p#|-P3306|ping",
+	"sshpass|-p|abc|ssh|-p|22|db|mysql -pdef x":        "sshpass|-p|#|ssh|-p|22|db|mysql -p# x",
+	"mysql|-BNpabc|-pmysecret|db":                      "mysql|-BNp#|-p#|db",
+	"redis-cli|-p|6379|AUTH|abc":                       "redis-cli|-p|6379|AUTH|#",
+	"sh|-c|PGPASSWORD=a\\ b psql -p 5432":              "sh|-c|PGPASSWORD=# psql -p 5432",
+	"c|pwd=a${CARTWHEEL_SECRET_B}":                     "c|pwd=##",
+	"psql|-p|5432|-p5433|--password|-h|db":             "",
+	"sh|-c|mysql -p db; mkdir -p /a; cp -pr a b":       "",
+	"docker|exec|-u|app:app|mongo|mkdir|-p|/data":      "",
+	"c|--partition-key|id|--no-password|db|auth:8080":  "",
+	"c|jdbc:sqlserver://db:1433;user=me@example.org":   "",
 	"cqlsh|-u|me|-p|abc":                               "cqlsh|-u|me|-p|#",
 
 	"c|--keyspace|ks|--keys=9|--monkey|m|-p|7000|-a|x": "",
@@ -75,8 +93,7 @@ func TestFreeTextIsMasked(t *testing.T) {
 
 // comesBack checks that the environment restores a command.
 func comesBack(words []string) error {
-	if text := strings.Join(words, ""); strings.Contains(text, between) ||
-		strings.Contains(text, Prefix) {
+	if strings.Contains(strings.Join(words, ""), Prefix) {
 		return nil
 	}
 	first, again := Set{}, Set{}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,12 +12,6 @@ import (
 
 // Prefix begins the names of the environment variables that hold secrets.
 const Prefix = "CARTWHEEL_SECRET_"
-
-const (
-	stars = "***"
-	// Shorter values occur by chance everywhere, so they stay in free text.
-	maskedMin = 3
-)
 
 var (
 	reference  = regexp.MustCompile(`\$\{(` + Prefix + `\w+)\}`)
@@ -39,7 +32,7 @@ func (s Set) Load(lookup func(name string) (string, bool), texts ...string) erro
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("secrets are not stored with a run; supply them again: export %s",
+		return fmt.Errorf("secrets are read from environment variables: export %s",
 			strings.Join(missing, "=... ")+"=...")
 	}
 	return nil
@@ -48,7 +41,7 @@ func (s Set) Load(lookup func(name string) (string, bool), texts ...string) erro
 // add returns the reference to a value. Equal values share a variable.
 func (s Set) add(name, value string) string {
 	for _, variable := range slices.Sorted(maps.Keys(s)) {
-		if s[variable] == value {
+		if s[variable] == value && strings.HasPrefix(variable, Prefix) {
 			return "${" + variable + "}"
 		}
 	}
@@ -64,37 +57,78 @@ func (s Set) add(name, value string) string {
 	return "${" + variable + "}"
 }
 
-// within replaces the secrets inside of a text. The label names those that have no name.
-func (s Set) within(label, text string) string {
-	return replace(text, func(name, value string) string {
+// Include adds secrets that are only masked. They get no variable.
+func (s Set) Include(values ...string) {
+	for _, value := range values {
+		s["="+value] = value // no variable has such a name
+	}
+}
+
+// conceal replaces the secrets at the spans of a text by references. The label names the variables
+// of those that have no name.
+func (s Set) conceal(label, text string, spans []span) string {
+	return replace(text, spans, func(name, value string) string {
 		return s.add(cmp.Or(name, label+"_password"), value)
 	})
 }
 
-// Setting adds the secrets of a setting, and returns its value with references in their place.
-func (s Set) Setting(name, value string) string {
-	if secretName.MatchString(name) && hidden(name, value) {
-		return s.add(name, value)
+// inSetting returns the secrets in the value of a setting.
+func inSetting(name, value string) []span {
+	if isSecretName(name) {
+		return []span{{0, len(value), name}}
 	}
-	return s.within(name, value)
+	return inCommand([]string{blanked(value)}, 0)[0]
 }
 
-// Hide returns the value of a setting with "***" in place of its secrets.
-func Hide(name, value string) string {
-	return reference.ReplaceAllString(Set{}.Setting(name, value), stars)
+// Setting adds the secrets of a setting, and returns its value with references in their place.
+func (s Set) Setting(name, value string) string {
+	return s.conceal(name, value, inSetting(name, value))
+}
+
+// Script adds the secrets of a shell script or command line, and returns it with references in
+// their place.
+func (s Set) Script(label, script string) string {
+	return s.conceal(label, script, inScript(blanked(script), 0))
 }
 
 // Command adds the secrets of a command, and returns its words with references in their place. An
-// argument that equals a known secret is one, too.
+// argument that equals a known secret is replaced, too.
 func (s Set) Command(label string, words []string) []string {
-	words = strings.Split(s.within(label, strings.Join(words, between)), between)
-	known := slices.Collect(maps.Values(s))
+	out := make([]string, len(words))
 	for i, word := range words {
+		out[i] = blanked(word)
+	}
+	for i, spans := range inCommand(out, 0) {
+		out[i] = s.conceal(label, words[i], spans)
+	}
+	known := slices.Collect(maps.Values(s))
+	for i, word := range out {
 		if i > 0 && len(word) >= maskedMin && slices.Contains(known, word) {
-			words[i] = s.add(label, word)
+			out[i] = s.add(label, word)
 		}
 	}
-	return words
+	return out
+}
+
+// InArguments returns the secrets within the arguments of this program, which an error about wrong
+// usage may quote. It does not look at the names of flags: --key is a key of the store.
+func InArguments(args []string) Set {
+	s := Set{}
+	for _, arg := range args {
+		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "--") {
+			arg = value
+		}
+		if name, value, ok := strings.Cut(arg, "="); ok && named.MatchString(name) {
+			if value, _, _ = strings.Cut(value, ","); strong.MatchString(name) {
+				s.Setting(name, value)
+			}
+		} else if strings.Contains(arg, " ") {
+			s.Script("argument", arg)
+		} else {
+			s.Setting("argument", arg)
+		}
+	}
+	return s
 }
 
 // Reveal replaces references by their values.
@@ -104,41 +138,32 @@ func (s Set) Reveal(text string) string {
 	})
 }
 
-// Mask replaces the secrets in a text by "***", also where they are escaped as in a URL or a quoted
-// string.
-func (s Set) Mask(text string) string {
-	var forms []string
-	for _, value := range s {
-		quoted := strconv.Quote(value)
-		decoded, _ := url.PathUnescape(value) // empty if it is not encoded like that
-		forms = append(forms, value, quoted[1:len(quoted)-1], url.QueryEscape(value), decoded)
-	}
-	slices.SortFunc(forms, func(a, b string) int { // one may contain another
-		return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b))
-	})
-	for _, form := range slices.Compact(forms) {
-		if len(form) >= maskedMin {
-			text = strings.ReplaceAll(text, form, stars)
+// Hide returns the value of a setting with "***" in place of its secrets and references.
+func Hide(name, value string) string {
+	return reference.ReplaceAllString(Set{}.Setting(name, value), stars)
+}
+
+// HideScript returns a shell script or command line with "***" in place of its secrets. References
+// stay, because a shell can resolve them.
+func HideScript(script string) string {
+	spans := inScript(blanked(script), 0)
+	return replace(script, spans, func(string, string) string { return stars })
+}
+
+// IsChoice reports whether a setting with these values chooses among options, such as
+// auth: [plain, digest], and so has no secret. A value "..." allows any other.
+func IsChoice(name string, values []string) bool {
+	return len(values) > 1 && !slices.Contains(values, "...") && !strong.MatchString(name) &&
+		!slices.ContainsFunc(values, func(value string) bool { return Hide("", value) != value })
+}
+
+// HideValues returns the values that a setting may have, without their secrets.
+func HideValues(name string, values []string) []string {
+	hidden := slices.Clone(values)
+	for i, value := range values {
+		if value != "..." && !IsChoice(name, values) {
+			hidden[i] = Hide(name, value)
 		}
 	}
-	return text
+	return hidden
 }
-
-// Error returns err with a message that went through mask. Either may be nil.
-func Error(err error, mask func(string) string) error {
-	if err == nil || mask == nil {
-		return err
-	}
-	if text := mask(err.Error()); text != err.Error() {
-		return &masked{text, err}
-	}
-	return err
-}
-
-type masked struct {
-	text string
-	err  error
-}
-
-func (m *masked) Error() string { return m.text }
-func (m *masked) Unwrap() error { return m.err }

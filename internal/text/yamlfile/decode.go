@@ -1,6 +1,7 @@
 package yamlfile
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"math"
@@ -13,7 +14,8 @@ import (
 // slices, maps with string keys, and structs whose fields have a tag `yaml:"name"`.
 //
 // A type that implements [encoding.TextUnmarshaler] also accepts a scalar. Null leaves a field of a
-// struct as it is; in a list or map of strings it is the text that was written.
+// struct as it is; in a list or map of strings it is the text that was written. As in
+// compose files, a struct ignores unknown names that begin with "x-", which usually hold anchors.
 func (n *Node) Decode(to any) error { return n.decode(reflect.ValueOf(to).Elem(), "the file") }
 
 // decode stores n in v. field is the name of the struct's field that n is part of.
@@ -38,7 +40,7 @@ func (n *Node) decode(v reflect.Value, field string) error {
 		}
 		v.SetInt(i)
 	case kind == reflect.Bool && n.Kind == Scalar:
-		b, err := strconv.ParseBool(n.Text)
+		b, err := strconv.ParseBool(cmp.Or(yaml11Bools[strings.ToLower(n.Text)], n.Text))
 		if err != nil {
 			return n.mismatch(kind, field)
 		}
@@ -77,10 +79,10 @@ func (n *Node) decodeStruct(v reflect.Value) error {
 	for _, name := range n.Names {
 		value := n.Values[name]
 		field, ok := fields[name]
-		if !ok {
+		if !ok && !strings.HasPrefix(name, "x-") {
 			return errorAt(value.Line, "unknown field %.80q", name)
 		}
-		if value.Kind == Null {
+		if !ok || value.Kind == Null {
 			continue
 		}
 		if err := value.decode(field, name); err != nil {
@@ -88,6 +90,11 @@ func (n *Node) decodeStruct(v reflect.Value) error {
 		}
 	}
 	return nil
+}
+
+// yaml11Bools has the booleans that YAML 1.1 has in addition to true and false.
+var yaml11Bools = map[string]string{
+	"yes": "true", "y": "true", "on": "true", "no": "false", "n": "false", "off": "false",
 }
 
 // wholeNumber parses 8080, 8_080, 8080.0 and 0x1f90. A leading zero does not mean octal.
@@ -108,8 +115,10 @@ func (n *Node) mismatch(kind reflect.Kind, field string) error {
 	}[kind]
 	got := "a list"
 	switch {
+	case n.Kind == Scalar && len(n.Text) > 40: // a secret that was cut short could not be masked
+		got = "text"
 	case n.Kind == Scalar:
-		got = fmt.Sprintf("%.40q", strings.TrimSpace(n.Text))
+		got = fmt.Sprintf("%q", strings.TrimSpace(n.Text))
 	case n.Kind == Mapping && kind == reflect.String:
 		got = `names with values: put text that has ": " or { in quotes`
 	case n.Kind == Mapping:

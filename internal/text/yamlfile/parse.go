@@ -104,6 +104,9 @@ func syntaxError(err error, text string) error {
 		return err
 	}
 	what := e.Message
+	if strings.HasPrefix(what, "unknown anchor") { // it is not quoted, since it may be a password
+		what = "unknown anchor: define it earlier, or put a value that begins with * in quotes"
+	}
 	if at := e.ContextMark.Line; at > 0 && at != e.Mark.Line {
 		what += fmt.Sprintf(" (%s that begins in line %d)", e.ContextMsg, at)
 	}
@@ -150,7 +153,7 @@ func (b *builder) build(y *yaml.Node, depth int) (*Node, error) {
 	case y.Kind != yaml.ScalarNode && depth == depthMax:
 		return nil, errorAt(n.Line, "exceeded max depth of %d", depthMax)
 	case y.Tag == "!" || y.Style&yaml.TaggedStyle != 0 && !slices.Contains(tags, y.Tag):
-		return nil, errorAt(n.Line, "unknown tag %.40q: put a value that begins with ! in quotes", y.Tag)
+		return nil, errorAt(n.Line, "unknown tag: put a value that begins with ! in quotes")
 	}
 	switch y.Kind {
 	case yaml.MappingNode:

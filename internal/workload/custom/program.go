@@ -76,6 +76,7 @@ func Ask(ctx context.Context, command, dir string, secrets secret.Set, model har
 		options: bridge.Options{Command: words, Dir: dir, Greeting: answerLimit},
 		secrets: secrets, model: model,
 	}
+	p.options.Mask = secrets.Mask
 	w, err := p.start(ctx, bridge.WorkloadHello{})
 	if err != nil && ctx.Err() != nil {
 		err = errors.New("interrupted while the workload program started")

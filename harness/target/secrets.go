@@ -1,0 +1,85 @@
+package target
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"cartwheel/internal/text/secret"
+	"cartwheel/internal/text/yamlfile"
+)
+
+// Secrets returns the passwords, tokens and keys that a user's target file contains or refers to,
+// which must be masked in all output. The error names the references whose variables are not set.
+func (s Store) Secrets() ([]string, error) {
+	return slices.Clone(s.secrets.values), s.secrets.unset
+}
+
+type fileSecrets struct {
+	values []string
+	unset  error
+}
+
+// secretsIn returns the secrets of a file. It does not need a valid one, because errors quote the
+// file.
+func secretsIn(root *yamlfile.Node) fileSecrets {
+	found, referred := secret.Set{}, secret.Set{}
+	var texts []string
+	var walk func(field, name string, n *yamlfile.Node)
+	walk = func(field, name string, n *yamlfile.Node) {
+		words := textsOf(n)
+		switch texts = append(texts, n.Text); {
+		case field == "settings" && secret.IsChoice(name, words):
+			return
+		case field == "attached" && secret.IsChoice(name, textsOf(root.Find("settings."+name))):
+			return
+		case n.Kind == yamlfile.Scalar && n.Text == AnyValue:
+		case slices.Contains([]string{"environment", "files", "settings", "attached"}, field):
+			found.Setting(name, n.Text)
+		case n.Kind == yamlfile.Scalar:
+			found.Script(name, n.Text)
+		case field != "once" && field != "prepare" || name != field: // those list whole commands
+			found.Command(name, words)
+			texts = append(texts, words...)
+			if len(n.Items) > 0 && n.Items[0].Kind == yamlfile.Scalar {
+				return
+			}
+		}
+		for _, item := range n.Items {
+			if item.Kind == yamlfile.List {
+				name = "command"
+			}
+			walk(field, name, item)
+		}
+		for _, name := range n.Names {
+			walk(field, name, n.Values[name])
+		}
+	}
+	for _, field := range root.Names {
+		if !slices.Contains([]string{"about", "meanings", "tried"}, field) &&
+			!strings.HasPrefix(field, "x-") { // what an anchor there holds is found where it is used
+			walk(field, field, root.Values[field])
+		}
+	}
+	unset := referred.Load(os.LookupEnv, texts...)
+	found.Include(slices.Collect(maps.Values(referred))...)
+	return fileSecrets{slices.Collect(maps.Values(found)), unset}
+}
+
+// textsOf returns the items of a list, which may be nil.
+func textsOf(list *yamlfile.Node) (texts []string) {
+	if list != nil {
+		for _, item := range list.Items {
+			texts = append(texts, item.Text)
+		}
+	}
+	return texts
+}
+
+// resolved replaces the references to secrets in a text by the values of their variables.
+func resolved(text string) string {
+	set := secret.Set{}
+	_ = set.Load(os.LookupEnv, text) // [Store.Secrets] reports those that are not set
+	return set.Reveal(text)
+}

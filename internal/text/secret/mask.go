@@ -1,0 +1,205 @@
+package secret
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"html"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+const stars = "***"
+
+// Shorter texts occur by chance everywhere, so they stay in free text. The unit is bytes.
+const (
+	maskedMin = 3 // a secret
+	partMin   = 4 // a part of a secret
+	base64Min = 5 // a secret in base64
+)
+
+// compiled caches the result of [formsOf] for each secret: every line of a log is masked.
+var compiled sync.Map
+
+// Mask replaces the secrets in a text by "***", in every form that [formsOf] lists.
+func (s Set) Mask(text string) string {
+	var all []form
+	for _, value := range s {
+		forms, ok := compiled.Load(value)
+		if !ok {
+			forms, _ = compiled.LoadOrStore(value, formsOf(value))
+		}
+		all = append(all, forms.([]form)...)
+	}
+	return mask(text, all)
+}
+
+// A form is a way in which a secret may appear in a text.
+type form struct {
+	pattern *regexp.Regexp
+	literal string // is part of every match, and much faster to look for
+	base64  bool   // the characters next to a match also hold bits of the secret
+}
+
+const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+
+func mask(text string, forms []form) string {
+	var spans []span
+	for _, f := range forms {
+		if !strings.Contains(text, f.literal) {
+			continue
+		}
+		for _, m := range f.pattern.FindAllStringIndex(text, -1) {
+			if f.base64 {
+				m[0] = len(strings.TrimRight(text[:m[0]], base64Digits))
+				m[1] = len(text) - len(strings.TrimLeft(text[m[1]:], base64Digits+"="))
+			}
+			spans = append(spans, span{from: m[0], to: m[1]})
+		}
+	}
+	return substitute(text, spans, func(string, string) string { return stars })
+}
+
+// formsOf returns the forms of a secret: as it was given, as a driver decodes it, in base64, and
+// the parts that a parser quotes in its error if it took a character for a delimiter.
+func formsOf(value string) (all []form) {
+	var texts []string
+	for _, reading := range readings(value) {
+		if len(reading) < maskedMin {
+			continue
+		}
+		texts = append(texts, reading)
+		texts = append(texts, slices.DeleteFunc(strings.FieldsFunc(reading, func(r rune) bool {
+			return strings.ContainsRune(" \t\r\n;&,@/:#?'\"", r)
+		}), func(part string) bool { return len(part) < partMin })...)
+		// The encoding depends on the offset, such as the length of the user in basic auth.
+		for offset := range 3 {
+			for _, e := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
+				text := e.EncodeToString(append(make([]byte, offset), reading...))
+				if text = text[(offset*8+5)/6 : (offset+len(reading))*8/6]; len(text) >= base64Min {
+					all = append(all, escaped(text, true)...)
+				}
+			}
+		}
+	}
+	slices.Sort(texts)
+	for _, text := range slices.Compact(texts) {
+		all = append(all, escaped(text, false)...)
+	}
+	return all
+}
+
+var (
+	shellQuoting = strings.NewReplacer(`'\''`, `'`, `'"'"'`, `'`, `\\`, `\`, `\`, ``)
+	doubled      = strings.NewReplacer(`''`, `'`, `""`, `"`, `}}`, `}`)
+)
+
+// readings returns a secret, and what it may mean in the syntax in which it was given.
+func readings(value string) []string {
+	path, _ := url.PathUnescape(value) // these are empty if it is not in that syntax
+	query, _ := url.QueryUnescape(value)
+	var fromJSON, basicAuth string
+	_ = json.Unmarshal([]byte(`"`+value+`"`), &fromJSON)
+	if raw, err := base64.StdEncoding.DecodeString(value); err == nil && utf8.Valid(raw) {
+		_, basicAuth, _ = strings.Cut(string(raw), ":")
+	}
+	return slices.Compact(slices.Sorted(slices.Values([]string{
+		value, path, query, fromJSON, basicAuth, html.UnescapeString(value),
+		shellQuoting.Replace(value), doubled.Replace(value),
+	})))
+}
+
+// quoting has the characters that are added, doubled or removed when a text is quoted or unquoted.
+const quoting = `\'"}`
+
+var alphanumeric = regexp.MustCompile(`[A-Za-z0-9]+`)
+
+// patternMax is the length in characters up to which one pattern matches a text.
+const patternMax = 1024
+
+// escaped returns forms that match a text in which any character other than a letter or digit of
+// ASCII may be escaped. Encoders differ in which characters they escape.
+func escaped(text string, base64 bool) []form {
+	if runes := []rune(text); len(runes) > patternMax {
+		half := len(runes) / 2
+		head, tail := string(runes[:half]), string(runes[half:])
+		return append(escaped(head, base64), escaped(tail, base64)...)
+	}
+	f := form{base64: base64}
+	for _, run := range alphanumeric.FindAllString(text, -1) {
+		if len(run) > len(f.literal) {
+			f.literal = run
+		}
+	}
+	var anyQuoting []string
+	others := len(text)
+	for _, r := range quoting {
+		anyQuoting = append(anyQuoting, spellings(r))
+		others -= strings.Count(text, string(r))
+	}
+	var b strings.Builder
+	inQuoting := false
+	for _, r := range text {
+		wasInQuoting := inQuoting
+		switch inQuoting = strings.ContainsRune(quoting, r) && others >= maskedMin; {
+		case alphanumeric.MatchString(string(r)):
+			b.WriteRune(r)
+		case !inQuoting:
+			b.WriteString(spellings(r))
+		case !wasInQuoting:
+			b.WriteString(`(?:` + strings.Join(anyQuoting, "|") + `)*`)
+		}
+	}
+	f.pattern = regexp.MustCompile(b.String())
+	f.pattern.Longest()
+	return []form{f}
+}
+
+// spellings returns a pattern for a character and its escapes in Go, JSON, Python, shells, URLs,
+// HTML and XML. A text may be escaped more than once, which repeats \, %25 or &amp;.
+func spellings(r rune) string {
+	ways := []string{
+		fmt.Sprintf(`\\*\x{%x}`, r),
+		fmt.Sprintf(`\\+(?i:[ux]0*%x|u\{%[1]x\})`, r),
+		fmt.Sprintf(`(?:&|\\+u0026)(?:amp;)*(?:#0*%d|(?i:#x0*%[1]x)|[A-Za-z]{2,8});`, r),
+	}
+	var bytes string
+	for _, c := range []byte(string(r)) {
+		bytes += fmt.Sprintf(`(?i:(?:%%(?:25)*|\\+x)%02x|\\+%03[1]o)`, c)
+	}
+	ways = append(ways, bytes)
+	switch {
+	case r > 0xffff:
+		high, low := utf16.EncodeRune(r)
+		ways = append(ways, fmt.Sprintf(`(?i:\\+u%x\\+u%x)`, high, low))
+	case r == ' ':
+		ways = append(ways, `\+|%2[Bb]|&#43;`)
+	case r < ' ':
+		ways = append(ways, `\\+[abefnrtv]`)
+	}
+	return `(?:` + strings.Join(ways, "|") + `)`
+}
+
+// Error returns err with its message masked. Either argument may be nil.
+func Error(err error, mask func(string) string) error {
+	if err == nil || mask == nil {
+		return err
+	}
+	if text := mask(err.Error()); text != err.Error() {
+		return &masked{text, err}
+	}
+	return err
+}
+
+type masked struct {
+	text string
+	err  error
+}
+
+func (m *masked) Error() string { return m.text }
+func (m *masked) Unwrap() error { return m.err }

@@ -1,0 +1,59 @@
+package secret
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartwheel/internal/text/secret/secrettest"
+)
+
+func TestNoPartOfASecretRemains(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, syntax := range slices.Concat(secrettest.Values, secrettest.Commands) {
+		for range 40 {
+			value := secrettest.New(r, syntax.Except)
+			given, set := strings.Split(syntax.With(value), "¦"), Set{}
+			stored := set.Command("c", given)
+			if strings.Contains(strings.Join(stored, ""), secrettest.Marker) || len(set) == 0 {
+				t.Fatalf("%q is stored as %q", given, stored)
+			}
+			if again := set.Command("c", stored); !slices.Equal(again, stored) {
+				t.Fatalf("a replay stores %q as %q", stored, again)
+			}
+			if err := comesBack(given); err != nil {
+				t.Fatal(err)
+			}
+			for name, encode := range secrettest.Encodings {
+				if got := set.Mask("<" + encode(value) + ">"); !onlyStars(got) {
+					t.Fatalf("%q in %s: %s is masked as %s", given, name, encode(value), got)
+				}
+			}
+		}
+	}
+}
+
+// onlyStars reports whether a masked text has no letter or digit left.
+func onlyStars(text string) bool { return !alphanumeric.MatchString(text) }
+
+func TestPartsThatAParserQuotesAreMasked(t *testing.T) {
+	s := Set{"A": "grün Zebra", "B": "first line\nsecond"}
+	if got := s.Mask(`missing "=" after "Zebra"; second`); got != `missing "=" after "***"; ***` {
+		t.Errorf("got %s", got)
+	}
+}
+
+func FuzzMask(f *testing.F) {
+	f.Add("grün 'Zebra\\", "log")
+	f.Add(`"'\}`, "\xff")
+	f.Fuzz(func(t *testing.T, value, around string) {
+		if len(value) < maskedMin || strings.Contains(value, "*") {
+			t.Skip()
+		}
+		got := mask(around+" "+value+" "+around, formsOf(value))
+		if strings.Contains(got, value) {
+			t.Errorf("%q is still in %q", value, got)
+		}
+	})
+}

@@ -1,0 +1,3 @@
+// Package secrettest generates secrets, and writes them in every syntax that package secret
+// supports, for property tests.
+package secrettest

@@ -1,0 +1,168 @@
+package secret
+
+import (
+	"regexp"
+	"strings"
+)
+
+// This file finds secrets in URLs, connection strings, headers and configuration files.
+
+// inText returns the secrets in a text that no shell reads.
+func inText(text string) []span {
+	all := append(inURLs(text), inPairs(text)...)
+	for _, p := range delimited {
+		for _, m := range p.FindAllStringSubmatchIndex(text, -1) {
+			if value := text[m[4]:m[5]]; !nestedScheme.MatchString(value) {
+				all = append(all, span{m[4], m[5], text[m[2]:m[3]]})
+			}
+		}
+	}
+	return all
+}
+
+// delimited has the syntaxes that one pattern describes. Its groups are a name and a value.
+var delimited = []*regexp.Regexp{
+	// a token in place of the user of a URL
+	regexp.MustCompile(`\b(?:https?|nats)://()([^\s:/@]+)@[^\s@]*(?:[\s,]|$)`),
+	regexp.MustCompile(`(?i)\bbearer +()([^\s'"]+)`),
+	// go-sql-driver/mysql, whose password ends at the last @; and USER:PASSWORD@HOST:PORT
+	regexp.MustCompile(`(?:^|[\s="'])[\w.@-]+:()(\S.*)@(?:\w*\(|[\w.-]*/|[\w.-]+:\d+(?:$|\W))`),
+	regexp.MustCompile(`jdbc:oracle:\w+:[^\s/@]+/()(.+)@`),
+	// SQL and CQL
+	regexp.MustCompile(`(?i)\b(?:identified (?:with \w+ )?by|password) +()'((?:''|\\.|[^'])+)'`),
+	regexp.MustCompile(`(?m)^[ \t]*(requirepass|masterauth)[ \t]+(.+)`), // redis.conf
+	regexp.MustCompile(`<(` + anyName + `)>([^<]+)</`),
+	// JSON within a JSON string
+	regexp.MustCompile(`\\"(` + anyName + `)\\": *\\"(.*?)\\" *[,}]`),
+	// a block scalar of YAML
+	regexp.MustCompile(`(` + anyName + `): +[|>][-+]?\n +(.+(?:\n +.+)*)`),
+}
+
+var (
+	// nestedScheme matches what follows the first colon of a URL, or of one for JDBC.
+	nestedScheme = regexp.MustCompile(`^(?:[\w+:]*:)?//|^oracle:`)
+	urlUser      = regexp.MustCompile(`://[^\s:/\[]*:`)
+	urlPort      = regexp.MustCompile(`^\d{1,5}[/,?;\s"']`)
+)
+
+// inURLs returns the passwords of URLs. People forget to escape them, so each extends to the last @
+// before the next URL.
+func inURLs(text string) (all []span) {
+	for _, m := range urlUser.FindAllStringIndex(text, -1) {
+		rest, _, _ := strings.Cut(text[m[1]:], "://")
+		rest, _, _ = strings.Cut(rest, "\n")
+		if at := strings.LastIndex(rest, "@"); at > 0 && !urlPort.MatchString(rest) {
+			all = append(all, span{from: m[1], to: m[1] + at})
+		}
+	}
+	return all
+}
+
+// pair matches the name of a secret, and what is between it and its value.
+var pair = regexp.MustCompile(`(?:^|[^\w.-])(` + anyName + `)` +
+	`(=|[ \t]*=[ \t]+|[ \t]+=|["']\s*:\s*|:[ \t]*(?i:(?:bearer|basic|token|apikey) +)?)`)
+
+// What ends a value without quotes. A separator counts only if another pair follows it.
+var (
+	lineEnd      = regexp.MustCompile(`\n|$`)
+	textEnd      = regexp.MustCompile(`$`)
+	wordEnd      = regexp.MustCompile(`[\s,}]|$`)
+	flowEnd      = regexp.MustCompile(`,\s*["']?[\w.-]+["']?\s*:|,?\n|\s*\}(?:[\s,}\]]|$)|$`)
+	semicolonEnd = regexp.MustCompile(`;\s*(?:[A-Za-z][\w .:-]*=|$)|\n|$`) // ADO.NET, ODBC, JDBC
+	spaceEnd     = regexp.MustCompile(`[ \t]+[A-Za-z_]\w*[ \t]*=|\n|$`)    // libpq
+	queryEnd     = regexp.MustCompile(`&[\w.-]+=|\n|$`)
+	commaEnd     = regexp.MustCompile(`,\s*[\w.-]+=|\)(?:[(,/?]|$)|\n|$`)
+)
+
+// Quoted values. ADO.NET and ODBC double the closing character, and the others use a backslash.
+var (
+	doubling = regexp.MustCompile(`^(?:'(?:''|[^'])*'|"(?:""|[^"])*"|\{(?:\}\}|[^}])*\})`)
+	escaping = regexp.MustCompile(`(?s)^(?:'(?:''|\\.|[^'\\])*'|"(?:\\.|[^"\\])*")`)
+)
+
+// inPairs returns the values of NAME=VALUE and NAME: VALUE that have the name of a secret.
+func inPairs(text string) (all []span) {
+	end := 0
+	for _, m := range pair.FindAllStringSubmatchIndex(text, -1) {
+		name, operator, rest := text[m[2]:m[3]], text[m[4]:m[5]], text[m[1]:]
+		if m[2] < end || harmless.MatchString(name) {
+			continue
+		}
+		if ends := valueEnds(text[:m[2]], name, operator, rest); ends != nil {
+			from, to := value(rest, ends)
+			all = append(all, span{m[1] + from, m[1] + to, strings.TrimLeft(name, "-")})
+			if !strings.Contains(rest[:to], blank) {
+				end = m[1] + to
+			}
+		}
+	}
+	return all
+}
+
+// valueEnds infers the syntax of a pair from its surroundings, and returns what may end its value.
+// It returns nil if the pair has no secret.
+func valueEnds(before, name, operator, rest string) []*regexp.Regexp {
+	one := func(end *regexp.Regexp) []*regexp.Regexp { return []*regexp.Regexp{end} }
+	trimmed, previous := strings.TrimRight(before, " \t"), byte('\n')
+	if trimmed != "" {
+		previous = trimmed[len(trimmed)-1]
+	}
+	header := strings.Contains(name, "-") || strings.EqualFold(name, "authorization")
+	switch {
+	case !strings.Contains(operator, "="):
+		switch {
+		case operator == ":" && !header, strings.HasPrefix(rest, "|\n"): // HOST:PORT; a block
+			return nil
+		case operator[0] != ':' && strings.IndexAny(rest, "{[") == 0: // a JSON object or array
+			return nil
+		case operator[0] != ':', previous == '{', previous == ',':
+			return one(flowEnd)
+		case previous == '\n', previous == '-', header:
+			return one(lineEnd)
+		}
+		return one(wordEnd)
+	case operator != "=" && !strong.MatchString(name): // an assignment in a program
+		return nil
+	case previous == ';':
+		return one(semicolonEnd)
+	case previous == '?', previous == '&':
+		return one(queryEnd)
+	case previous == ',', previous == '(':
+		return one(commaEnd)
+	case before == "" && (name[0] == '-' || name == strings.ToUpper(name)): // a flag or variable
+		return one(textEnd)
+	case before != "" && previous == '\n':
+		return one(lineEnd)
+	case name != strings.ToLower(name) && before == trimmed: // libpq has only lower case
+		return one(semicolonEnd)
+	case before != trimmed:
+		return one(spaceEnd)
+	}
+	return []*regexp.Regexp{semicolonEnd, spaceEnd}
+}
+
+// value returns the position of the value with which a text begins, without its quotes.
+func value(text string, ends []*regexp.Regexp) (from, to int) {
+	quoted := len(escaping.FindString(text))
+	if n := len(doubling.FindString(text)); quoted == 0 || ends[0] == semicolonEnd && n > quoted {
+		quoted = n
+	}
+	// Of several possible ends the last one is taken. The end of the text is only the fallback.
+	to = -1
+	for _, end := range ends {
+		at := quoted + end.FindStringIndex(text[quoted:])[0]
+		for end == spaceEnd && at < len(text) && strings.HasSuffix(text[:at], `\`) { // escaped
+			at += 1 + end.FindStringIndex(text[at+1:])[0]
+		}
+		if quoted > 0 && at == quoted {
+			return 1, quoted - 1
+		}
+		if at < len(text) {
+			to = max(to, at)
+		}
+	}
+	if to < 0 {
+		return 0, len(text)
+	}
+	return 0, to
+}
