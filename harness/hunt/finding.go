@@ -34,6 +34,13 @@ type Finding struct {
 	Faults     int      `json:"faults,omitempty"`
 }
 
+// countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so
+// their required events are checked over all seeds. A run on real nodes keeps the verdict of its
+// folder.
+func (f Finding) countsAsValid() bool {
+	return f.Verdict == harness.Valid || f.Thin && len(f.Tried) == 0
+}
+
 // FindingOf sums up a run whose history has so many lines.
 func FindingOf(res harness.Result, lines int) Finding {
 	f := Finding{
@@ -48,7 +55,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 		}
 	}
 	for _, r := range res.Faults { // that one meets something is an event like those
-		name, list := r.Fault.Kind+" "+r.Fault.Name+" met something to strike", &f.Seen
+		name, list := r.Fault.Kind+" "+r.Fault.Name+" had an effect", &f.Seen
 		if r.Evidence.Missed {
 			list = &f.Missing
 		}

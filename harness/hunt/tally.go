@@ -13,9 +13,12 @@ import (
 
 // A Tally counts the results of seeds. Its zero value has counted none.
 type Tally struct {
-	Seeds    int `json:"seeds"`
-	Valid    int `json:"valid"` // with those that only lack required events
-	Unknown  int `json:"unknown"`
+	Seeds   int `json:"seeds"`
+	Valid   int `json:"valid"` // in simulation with those that only lack required events
+	Unknown int `json:"unknown"`
+	// the unknown runs on real nodes that only lack a required event or the effect of a fault.
+	// Other runs can make up for that, so they do not make the verdict unknown.
+	Thin     int `json:"thin,omitempty"`
 	Failures int `json:"failures"` // invalid, crashed, hung or diverged
 	Diverged int `json:"diverged"` // two runs of the seed gave different results
 	Found    int `json:"found"`    // failures except those that only diverged
@@ -69,14 +72,17 @@ func (t *Tally) passed(f Finding) {
 	for _, e := range f.Seen {
 		raise(&t.Seen, e, 1)
 	}
-	switch {
-	case f.Thin:
-		t.Valid++
+	if f.Thin {
 		for _, e := range f.Missing {
 			raise(&t.Missing, e, 1)
 		}
-	case f.Verdict == harness.Valid:
+	}
+	switch {
+	case f.countsAsValid():
 		t.Valid++
+	case f.Thin:
+		t.Unknown++
+		t.Thin++
 	default:
 		t.Unknown++
 	}
@@ -87,6 +93,7 @@ func (t *Tally) merge(u Tally) {
 	t.Seeds += u.Seeds
 	t.Valid += u.Valid
 	t.Unknown += u.Unknown
+	t.Thin += u.Thin
 	t.Failures += u.Failures
 	t.Diverged += u.Diverged
 	t.Found += u.Found
@@ -134,7 +141,8 @@ func (t Tally) Verdict(r Rules, whole bool) harness.Verdict {
 	switch {
 	case t.Found > 0:
 		return harness.Invalid
-	case !whole, t.Diverged > 0, t.Valid == 0, len(t.Never(r)) > 0, t.Unknown > 0 && !r.UnknownOK:
+	case !whole, t.Diverged > 0, t.Valid == 0, len(t.Never(r)) > 0,
+		t.Unknown > t.Thin && !r.UnknownOK:
 		return harness.Unknown
 	}
 	return harness.Valid

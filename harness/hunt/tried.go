@@ -45,7 +45,7 @@ func (t *Tally) addTried(f Finding) {
 	row, run := Row{Runs: 1}, Tally{Operations: f.Operations, Faults: f.Faults}
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
-	} else if f.Verdict != harness.Valid && !f.Thin {
+	} else if !f.countsAsValid() {
 		row.Unknown = 1
 	}
 	run.Tried = make(map[string]Row)

@@ -35,3 +35,19 @@ func TestABudgetKeepsAThirdForShrinking(t *testing.T) {
 		}
 	}
 }
+
+func TestARealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
+	run := func(v harness.Verdict) seeds.Outcome {
+		res := harness.Result{Verdict: v, Thin: v == harness.Unknown, Plan: harness.Plan{Workload: "set"}}
+		return reporting(0, seeds.Passed, RunFinding(res))
+	}
+	var all Tally
+	if all.Add(run(harness.Unknown)); all.Verdict(Rules{UnknownOK: true}, true) != harness.Unknown {
+		t.Error("a hunt without a valid run has passed")
+	}
+	all.Add(run(harness.Valid))
+	if all.Valid != 1 || all.Unknown != 1 || all.Tried[WorkloadRow("set")].Unknown != 1 ||
+		all.Verdict(Rules{}, true) != harness.Valid {
+		t.Errorf("one valid and one unknown run are counted as %+v", all)
+	}
+}

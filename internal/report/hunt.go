@@ -83,9 +83,14 @@ func (huntPage) ClassOf(g hunt.Group) string {
 func (p huntPage) Headline() string {
 	_, failures := p.Tally.Word(p.Verdict)
 	if p.Plan.Target != "" {
-		return fmt.Sprintf("%s, %s in %v: %d valid, %d unknown, %s", p.Plan.Target,
+		unknown := fmt.Sprintf("%d unknown", p.Tally.Unknown)
+		if p.Tally.Thin > 0 {
+			unknown += fmt.Sprintf(" (in %d only a fault had no effect or an event did not occur)",
+				p.Tally.Thin)
+		}
+		return fmt.Sprintf("%s, %s in %v: %d valid, %s, %s", p.Plan.Target,
 			story.Count(p.Tally.Seeds, "run", "runs"), p.Took.Round(time.Second), p.Tally.Valid,
-			p.Tally.Unknown, failures)
+			unknown, failures)
 	}
 	return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s", p.Tally.Seeds,
 		story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
