@@ -243,7 +243,7 @@ var layers = map[string][]string{
 		"harness/cluster/sim", "harness/target",
 	},
 	"harness/suite": {
-		"harness/...", "nemesis/...", "workloads/kv", "internal/text/secret", "internal/engine",
+		"harness/...", "nemesis/...", "workloads/kv", "internal/text/secret", "internal/engine/...",
 		"internal/target/reference", "internal/target/thirdparty", "internal/workload/custom", "internal/report",
 		"internal/cluster/ssh",
 	},
@@ -275,7 +275,8 @@ var layers = map[string][]string{
 	"harness/cluster/docker/shaper": {"harness"},
 	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "internal/fault/vdso", "store/build"},
 
-	"internal/engine/runflags": {"harness", "harness/suite", "harness/target"},
+	"internal/engine/option":   {"harness", "internal/engine", "nemesis/schedule"},
+	"internal/engine/runflags": {"harness/suite", "internal/engine/..."},
 	"internal/search/findings": {
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
 		"internal/search/campaign", "internal/engine/runflags", "internal/text/secret",
@@ -302,7 +303,7 @@ var layers = map[string][]string{
 		"internal/text/secret",
 	},
 	"internal/target/thirdparty": {
-		"harness", "harness/bridge", "workloads/kv", "internal/engine", "internal/text/secret",
+		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom",
 	},
 	"internal/workload/custom": {
@@ -311,7 +312,7 @@ var layers = map[string][]string{
 	},
 	"internal/target/reference": {
 		"harness", "harness/checker", "harness/target/cartwheel", "nemesis", "workloads/...",
-		"internal/engine",
+		"harness/runner", "internal/engine",
 	},
 
 	"nemesis":          {"harness", "nemesis/grudge", "nemesis/schedule"},

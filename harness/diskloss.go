@@ -2,8 +2,6 @@ package harness
 
 import (
 	"context"
-	"slices"
-	"strings"
 )
 
 // A DiskLoss says when a fault destroys data on the disks of its nodes.
@@ -25,24 +23,19 @@ func (f Fault) DiskLoss() DiskLoss {
 		return LostAtInject
 	case f.Disk != nil && f.Disk.HarmsFile(): // the node may notice when it is restarted
 		return LostAtHeal
-	case f.Kind != "membership":
-		return NoDiskLoss
-	case f.RewindsDisk(), f.Name == "zombie", f.Name == "evict":
+	case f.Does(losesDiskLater):
 		return LostAtHeal
-	case strings.HasSuffix(f.Name, "replace"), strings.HasSuffix(f.Name, "rebuild"):
+	case f.Does(losesDisk):
 		return LostAtInject
 	}
 	return NoDiskLoss
 }
 
 // RewindsDisk reports whether the fault lets a node run on an old copy of its disk.
-func (f Fault) RewindsDisk() bool { return f.Kind == "membership" && f.Name == "rewind" }
+func (f Fault) RewindsDisk() bool { return f.Does(rewindsDisk) }
 
 // FailsDiskIO reports whether the fault makes reads or writes of a disk return errors.
-func (f Fault) FailsDiskIO() bool {
-	return f.Kind == "disk" &&
-		slices.Contains([]string{DiskWriteErrors, DiskReadErrors, DiskFull, DiskReadOnly}, f.Name)
-}
+func (f Fault) FailsDiskIO() bool { return f.Does(failsIO) }
 
 // LeavesDamage reports whether the fault damages files and leaves them so. A store is right to
 // refuse to run on them, so the fault's nodes need not serve afterwards. What they do serve must be

@@ -49,6 +49,10 @@ type Terms struct {
 	Pace   Pace   `json:"pace,omitzero"`  // the times that the run allowed the store
 }
 
+// ThirdParty reports whether the plan is of a third-party store. Only those have a consistency
+// model in their terms.
+func (p Plan) ThirdParty() bool { return p.Terms.Promise != "" }
+
 // A Pace holds the time limits that a run allows a store. A zero field means the default.
 type Pace struct {
 	// until all nodes have noticed that another one is gone. Faults last longer.

@@ -23,4 +23,4 @@ type PowerCut struct {
 
 // EndsProcesses reports whether the fault ends the processes of its nodes, and is healed by
 // starting them again: it is a kill or a power loss.
-func (f Fault) EndsProcesses() bool { return f.Kind == "kill" || f.Kind == "power" }
+func (f Fault) EndsProcesses() bool { return f.Does(KillsNodes) }

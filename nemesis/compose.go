@@ -13,19 +13,25 @@ import (
 )
 
 // Compose runs several nemeses at the same time. Each plans independently, so their faults overlap.
-// The plans are then adjusted so that every fault can be verified (see overlap.go). A fault goes to
-// the first nemesis that handles its kind.
+// The plans are then adjusted so that every fault can be verified (see overlap.go).
+//
+// A fault of a built-in kind goes to the first nemesis of this package that has the kind. Any other
+// fault goes to the nemesis that plans faults with its kind and name. Check refuses nemeses that
+// cannot be told apart in this way.
 func Compose(parts ...harness.Nemesis) harness.Nemesis {
 	if len(parts) == 1 {
 		return parts[0]
 	}
-	reg := new(registry)
-	for _, n := range parts {
-		if s, ok := n.(sharer); ok {
+	c, reg := &composed{parts: slices.Clone(parts), owners: map[faultName][]int{}}, new(registry)
+	for i, n := range c.parts {
+		if fs, ok := n.(Funcs); ok {
+			c.parts[i] = &registeredFuncs{Funcs: fs}
+		}
+		if s, ok := c.parts[i].(sharer); ok {
 			s.share(reg)
 		}
 	}
-	return composed(slices.Clone(parts))
+	return c
 }
 
 // Possible composes those of the nemeses that the cluster supports. Check determines which these
@@ -71,7 +77,7 @@ func checkUnnamed(n harness.Nemesis, cl harness.Cluster) error {
 }
 
 // Meet tells all of them, since Check is still to find out which are left.
-func (p *possible) Meet(t harness.Target) { composed(p.parts).Meet(t) }
+func (p *possible) Meet(t harness.Target) { (&composed{parts: p.parts}).Meet(t) }
 
 // Skipped reports which nemeses are left out, and what those that are not leave out.
 func (p *possible) Skipped() []harness.Skip {
@@ -83,39 +89,41 @@ func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ";
 // A kindLister says which kinds of fault it makes. All nemeses of this package do.
 type kindLister interface{ kinds() []string }
 
-type composed []harness.Nemesis
+type composed struct {
+	parts []harness.Nemesis
+	// the indexes of the parts that have planned a fault; not changed while faults are injected
+	owners map[faultName][]int
+}
 
-func (c composed) Name() string {
-	if len(c) == 0 {
+func (c *composed) Name() string {
+	if len(c.parts) == 0 {
 		return None{}.Name()
 	}
-	names := make([]string, len(c))
-	for i, n := range c {
+	names := make([]string, len(c.parts))
+	for i, n := range c.parts {
 		names[i] = n.Name()
 	}
 	return strings.Join(names, ",")
 }
 
-func (c composed) kinds() []string {
+func (c *composed) kinds() []string {
 	var all []string
-	for _, n := range c {
-		if k, ok := n.(kindLister); ok {
-			all = append(all, k.kinds()...)
-		}
+	for _, n := range c.parts {
+		all = append(all, kindsOf(n)...)
 	}
 	return all
 }
 
-func (c composed) Meet(t harness.Target) {
-	for _, n := range c {
+func (c *composed) Meet(t harness.Target) {
+	for _, n := range c.parts {
 		if a, ok := n.(harness.Acquainted); ok {
 			a.Meet(t)
 		}
 	}
 }
 
-func (c composed) Skipped() (all []harness.Skip) {
-	for _, n := range c {
+func (c *composed) Skipped() (all []harness.Skip) {
+	for _, n := range c.parts {
 		all = append(all, skippedBy(n)...)
 	}
 	return all
@@ -128,26 +136,30 @@ func skippedBy(n harness.Nemesis) []harness.Skip {
 	return nil
 }
 
-func (c composed) Check(cl harness.Cluster) error {
+func (c *composed) Check(cl harness.Cluster) error {
 	var errs []error
-	for _, n := range c {
+	for _, n := range c.parts {
 		errs = append(errs, n.Check(cl))
 	}
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	return c.checkOwners(cl.Nodes())
 }
 
 // lateMax is how much later than the first nemesis another begins at most.
 const lateMax = 4 * time.Second
 
-func (c composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plans := make([][]harness.Fault, len(c))
-	for i, n := range c {
+func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
+	plans := make([][]harness.Fault, len(c.parts))
+	for i, n := range c.parts {
 		own := rand.New(rand.NewPCG(r.Uint64(), r.Uint64()))
 		late := time.Duration(0) // else the first faults of all would begin at one instant
 		if i > 0 {
 			late = time.Duration(own.Int64N(max(1, int64(min(lateMax, span/8)))))
 		}
 		plans[i] = n.Plan(own, nodes, span-late)
+		c.noteOwner(i, plans[i])
 		for j := range plans[i] {
 			plans[i][j].Start += late
 			plans[i][j].Stop += late
@@ -162,7 +174,7 @@ func (c composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration)
 	plan = damageAfterChanges(plan)
 	plan = keepNodesUpInPartitions(r, plan)
 	plan = avoidDeadNodes(plan, nodes)
-	for _, n := range c {
+	for _, n := range c.parts {
 		if d, ok := n.(*Disk); ok {
 			plan = d.avoidFragileNodes(plan, nodes)
 		}
@@ -171,29 +183,22 @@ func (c composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration)
 	return schedule.Merge(plan)
 }
 
-// of finds who makes a fault. A nemesis from elsewhere takes what nobody else claims.
-func (c composed) of(f harness.Fault) harness.Nemesis {
-	var stranger harness.Nemesis = None{}
-	for _, n := range c {
-		k, ok := n.(kindLister)
-		switch {
-		case ok && slices.Contains(k.kinds(), f.Kind):
-			return n
-		case !ok:
-			stranger = n
-		}
-	}
-	return stranger
-}
-
-func (c composed) Inject(ctx context.Context, cl harness.Cluster, f harness.Fault,
+func (c *composed) Inject(ctx context.Context, cl harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
-	return c.of(f).Inject(ctx, cl, f, now)
+	n, err := c.owner(f)
+	if err != nil {
+		return harness.Evidence{}, err
+	}
+	return n.Inject(ctx, cl, f, now)
 }
 
-func (c composed) Heal(ctx context.Context, cl harness.Cluster, f harness.Fault,
+func (c *composed) Heal(ctx context.Context, cl harness.Cluster, f harness.Fault,
 	e *harness.Evidence, now func() time.Duration,
 ) error {
-	return c.of(f).Heal(ctx, cl, f, e, now)
+	n, err := c.owner(f)
+	if err != nil {
+		return err
+	}
+	return n.Heal(ctx, cl, f, e, now)
 }

@@ -46,12 +46,13 @@
 //  2. nemesis/kind.go: the kind's place at the end of kinds. Command lines, "--nemesis all",
 //     schedules, doctor and reports know it from here on. Seeds of "--nemesis all" then plan other
 //     faults than before; a stored run keeps its schedule.json.
-//  3. harness/suite/fault_support_test.go: a row that says which clusters have it, then
+//  3. harness/effect.go: what its faults do, such as restarting nodes.
+//  4. harness/suite/fault_support_test.go: a row that says which clusters have it, then
 //     "make golden".
 //
 // If no capability of a cluster fits, declare one in harness/cluster.go and implement it in
 // harness/cluster/fake, sim and docker, with a test in clustertest. If its faults have parameters,
 // [harness.Fault] gets a field for them, and schedule.Validate a check. Checkers hold the store to
-// no availability guarantee under a kind that they do not know: see reachOf in
+// no availability guarantee under an effect that they do not know: see ReachUnder in
 // harness/checker/timeline/reach.go.
 package nemesis

@@ -67,45 +67,68 @@ func (fs Funcs) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 }
 
 // Inject injects the fault, and verifies that it became active.
-func (fs Funcs) Inject(ctx context.Context, _ harness.Cluster, f harness.Fault,
+func (fs Funcs) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, i := proof{&harness.Evidence{}, now}, fs.index(f.Name)
-	if i < 0 || len(f.Nodes) != 1 {
-		return *e.Evidence, errors.New("the fault is not defined, or does not name one node")
-	}
-	fs[i].expect(ctx, e, before, f.Nodes[0], false)
-	if err := fs[i].Inject(ctx, string(f.Nodes[0])); err != nil {
-		return *e.Evidence, err
-	}
-	e.Injected = now()
-	fs[i].expect(ctx, e, during, f.Nodes[0], true)
-	return *e.Evidence, nil
+	return (&registeredFuncs{Funcs: fs}).Inject(ctx, c, f, now)
 }
 
 // Heal verifies that the fault is still active, heals it, and verifies that it is gone.
-func (fs Funcs) Heal(ctx context.Context, _ harness.Cluster, f harness.Fault, e *harness.Evidence,
+func (fs Funcs) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {
-	pr, i := proof{e, now}, fs.index(f.Name)
-	if i < 0 || len(f.Nodes) != 1 {
-		return nil // nothing was injected
-	}
-	if e.Injected > 0 {
-		fs[i].expect(ctx, pr, during, f.Nodes[0], true)
-	}
-	healed := now()
-	heal := func() error { return fs[i].Heal(ctx, string(f.Nodes[0])) }
-	if err := persist(ctx, heal); err != nil {
-		return err
-	}
-	e.Healed = healed
-	fs[i].expect(ctx, pr, after, f.Nodes[0], false)
-	return nil
+	return (&registeredFuncs{Funcs: fs}).Heal(ctx, c, f, e, now)
 }
 
-func (f Func) expect(ctx context.Context, e proof, when string, n harness.NodeID, want bool) {
-	e.state(when, n, "affected by "+f.Name, want, func() (bool, error) {
-		return f.Active(ctx, string(n))
+// registeredFuncs are [Funcs] that know which nodes the other nemeses of a [Compose] have stopped.
+type registeredFuncs struct {
+	Funcs
+	registered
+}
+
+func (fs *registeredFuncs) call(f harness.Fault) (funcCall, error) {
+	i := fs.index(f.Name)
+	if i < 0 || len(f.Nodes) != 1 {
+		return funcCall{}, errors.New("the fault is not defined, or does not name one node")
+	}
+	return funcCall{fs.Funcs[i], f.Nodes[0], fs.registry()}, nil
+}
+
+func (fs *registeredFuncs) Inject(ctx context.Context, _ harness.Cluster, f harness.Fault,
+	now func() time.Duration,
+) (e harness.Evidence, err error) {
+	call, err := fs.call(f)
+	if err == nil {
+		err = call.reg.injectCustom(ctx, proof{&e, now}, f, call)
+	}
+	return e, err
+}
+
+func (fs *registeredFuncs) Heal(ctx context.Context, _ harness.Cluster, f harness.Fault,
+	e *harness.Evidence, now func() time.Duration,
+) error {
+	call, err := fs.call(f)
+	if err != nil {
+		return nil // nothing was injected
+	}
+	return call.reg.healCustom(ctx, proof{e, now}, f, call)
+}
+
+// A funcCall is a [Func] on one node.
+type funcCall struct {
+	Func
+	node harness.NodeID
+	reg  *registry
+}
+
+func (c funcCall) start(ctx context.Context) error { return c.Inject(ctx, string(c.node)) }
+
+func (c funcCall) stop(ctx context.Context) error {
+	return c.reg.persist(ctx, func() error { return c.Heal(ctx, string(c.node)) })
+}
+
+func (c funcCall) expect(ctx context.Context, e proof, when string, want bool) {
+	e.state(when, c.node, "affected by "+c.Name, want, func() (bool, error) {
+		return c.Active(ctx, string(c.node))
 	})
 }

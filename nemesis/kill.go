@@ -82,7 +82,6 @@ var kills = Kind{
 	Proof:      "the state of each process",
 	Able:       has[harness.Killer],
 	needs:      "kill nodes",
-	stops:      true,
 }
 
 func terminated(_ *rand.Rand, f *harness.Fault) { f.Signal = SignalTerm }

@@ -34,7 +34,6 @@ type Kind struct {
 
 	needs string // the capability, in words that follow "cannot"
 	why   string // why a cluster may lack the capability
-	stops bool   // while the fault is active, its nodes serve no requests
 }
 
 // kinds are in the order in which a nemesis of all kinds plans them, which seeds depend on.
@@ -67,8 +66,7 @@ func has[Capability any](c harness.Cluster) bool {
 // stops reports whether the fault's nodes serve nobody while it is active. An upgrade does not
 // count: it is short, and a plan must not leave out any node.
 func stops(f harness.Fault) bool {
-	return !f.Upgrade &&
-		slices.ContainsFunc(kinds, func(k Kind) bool { return k.Name == f.Kind && k.stops })
+	return !f.Upgrade && f.Does(harness.FreezesNodes|harness.KillsNodes)
 }
 
 // plus is the kind with further faults.

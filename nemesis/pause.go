@@ -46,7 +46,6 @@ var pauses = Kind{
 	Proof:      "the state of each process",
 	Able:       has[harness.Pauser],
 	needs:      "pause nodes",
-	stops:      true,
 }
 
 // stutter is a node that stops and goes on in turn, so that what it was sent while it ran

@@ -45,7 +45,6 @@ var powerLosses = Kind{
 	needs: "cut the power of nodes",
 	why: "the run itself must start the nodes in Docker, on disks of its own: " +
 		"use a target file with an image and a data directory",
-	stops: true,
 }
 
 // Name returns "power", with the names that it is limited to.

@@ -20,6 +20,7 @@ type registry struct {
 	dead        map[harness.NodeID][]string // faults that keep the node dead
 	paused      map[harness.NodeID][]string // faults that keep it paused
 	kills       map[harness.NodeID]int      // how often each node was killed
+	killsBefore map[string]int              // by custom fault: earlier kills of its nodes
 	endedPauses map[string][]harness.NodeID // nodes whose pause a kill has ended, by the pause
 	exits       exits
 }

@@ -129,77 +129,31 @@ func (s *Script) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 		s.turn.release()
 		return *e.Evidence, err
 	}
-	reg, call := s.registry(), &scriptCall{Script: s, state: state, cluster: c, fault: f}
+	call := &scriptCall{Script: s, state: state, cluster: c, fault: f}
 	s.started.Store(f.ID, call)
-	if err := reg.hold(ctx, e, injecting, f); err != nil {
-		return *e.Evidence, err
-	}
-	defer reg.release()
-	call.kills = call.awaitNodes(ctx)
-	call.expect(ctx, e, before, false)
-	if err := call.act(ctx, "start"); err != nil {
-		return *e.Evidence, err
-	}
-	e.Injected = now()
-	call.expect(ctx, e, during, true)
-	return *e.Evidence, nil
+	err = s.registry().injectCustom(ctx, e, f, call)
+	return *e.Evidence, err
 }
 
 // Heal runs "stop", even if "start" failed. It verifies that the fault was still active before,
 // unless a kill may have ended it, and that it is gone afterwards.
-func (s *Script) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
+func (s *Script) Heal(ctx context.Context, _ harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
-) (err error) {
+) error {
 	stored, _ := s.started.LoadAndDelete(f.ID)
 	call, started := stored.(*scriptCall)
 	if !started {
 		return nil
 	}
 	defer s.turn.release()
-	defer func() { err = errors.Join(err, os.RemoveAll(call.state)) }()
-	pr, reg := proof{e, now}, s.registry()
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
-		return err
-	}
-	defer reg.release()
-	if call.awaitNodes(ctx) == call.kills && len(e.Problems) == 0 {
-		call.expect(ctx, pr, during, true)
-	}
-	if err := call.act(ctx, "stop"); err != nil {
-		return err
-	}
-	e.Healed = now()
-	if len(e.Problems) == 0 {
-		call.expect(ctx, pr, after, false)
-	}
-	return nil
-}
-
-// awaitNodes waits for a while until no other fault stops the fault's nodes, since a program may
-// need them to run. It returns how often they have been killed.
-func (s scriptCall) awaitNodes(ctx context.Context) (kills int) {
-	reg := s.registry()
-	ctx, cancel := context.WithTimeout(ctx, scriptLimit)
-	defer cancel()
-	_ = reg.persist(ctx, func() error {
-		for _, n := range s.fault.Nodes {
-			if !reg.serves(n) {
-				return errHeld
-			}
-		}
-		return nil
-	})
-	for _, n := range s.fault.Nodes {
-		kills += reg.kills[n]
-	}
-	return kills
+	err := s.registry().healCustom(ctx, proof{e, now}, f, call)
+	return errors.Join(err, os.RemoveAll(call.state))
 }
 
 // A scriptCall runs the program of one fault.
 type scriptCall struct {
 	*Script
 	state   string
-	kills   int // of its nodes, before the fault
 	cluster harness.Cluster
 	fault   harness.Fault
 }
@@ -234,6 +188,9 @@ func (s scriptCall) expect(ctx context.Context, e proof, when string, want bool)
 	}
 	e.probe(when, name+" active", want, status == 0)
 }
+
+func (s scriptCall) start(ctx context.Context) error { return s.act(ctx, "start") }
+func (s scriptCall) stop(ctx context.Context) error  { return s.act(ctx, "stop") }
 
 // act runs "start" or "stop".
 func (s scriptCall) act(ctx context.Context, action string) error {

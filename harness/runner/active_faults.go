@@ -43,7 +43,8 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 			active := slices.ContainsFunc(a.Ops, func(op int) bool {
 				return endsAfter(op) && beginsBefore(op)
 			})
-			if f.Fault.Kind == "power" || f.Fault.LeavesDamage() { // it also counts between them
+			if f.Fault.Does(harness.DropsUnsynced) || f.Fault.LeavesDamage() {
+				// Such a fault also counts if it lies between the operations.
 				active = slices.ContainsFunc(a.Ops, endsAfter) &&
 					slices.ContainsFunc(a.Ops, beginsBefore)
 			}

@@ -52,11 +52,14 @@ type Options struct {
 	// 10m, whichever is longest
 	SettleLimit time.Duration
 	FinalLimit  time.Duration // for reading all replicas; with the same default
-	// for replicas that differ at the end to become equal; default 10s, with ConvergeLimit 30s
+	// for replicas that differ at the end to become equal; default 10s, with [Observed] 30s
 	EqualLimit time.Duration
-	// for a third-party store to become quiescent and converge, from the end of the load; if set,
-	// it replaces SettleLimit
+	// for the store to become quiescent and converge, from the end of the load; if set, it replaces
+	// SettleLimit. Default with [Observed]: 30s
 	ConvergeLimit time.Duration
+	// how the run learns that the store has recovered; default: [Observed] if ConvergeLimit is set,
+	// otherwise [Reported]
+	Recovery Recovery
 	// for stopping the cluster, and for clients that do not return; default 30s
 	StopLimit   time.Duration
 	CheckBudget time.Duration // for each checker; default 60s
@@ -87,6 +90,19 @@ type Options struct {
 	Mask   func(text string) string
 	Logger *slog.Logger // default: no log
 }
+
+// A Recovery is how a run learns that a store has recovered from faults.
+type Recovery int
+
+const (
+	// Reported recovery is for a store that serves under faults, and reports when its replicas are
+	// equal. Faults keep their planned times, and the final reads follow that report.
+	Reported Recovery = iota + 1
+	// Observed recovery is for a store that is known only through its clients. After each fault the
+	// schedule waits until clients succeed again. The final reads are repeated until they agree or
+	// ConvergeLimit has passed.
+	Observed
+)
 
 // Phases of [Progress] that do not occur in a history.
 const (
@@ -130,8 +146,16 @@ func (o Options) withDefaults() Options {
 	o.Time = cmp.Or(o.Time, 30*time.Second)
 	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endForOp), float64(endMost)))
 	end := max(time.Minute, time.Duration(nodes)*endForNode, forLoad)
-	if o.ConvergeLimit > 0 { // a deposed leader first has to copy the new one
+	if o.Recovery == 0 && o.ConvergeLimit > 0 {
+		o.Recovery = Observed
+	}
+	if o.Recovery == Observed {
+		o.ConvergeLimit = cmp.Or(o.ConvergeLimit, 30*time.Second)
+		// A deposed leader first has to copy the new one.
 		o.SettleLimit, o.EqualLimit = o.ConvergeLimit, cmp.Or(o.EqualLimit, 30*time.Second)
+	} else {
+		o.Recovery, o.SettleLimit = Reported, cmp.Or(o.ConvergeLimit, o.SettleLimit)
+		o.ConvergeLimit = 0
 	}
 	for _, d := range []struct {
 		field *time.Duration

@@ -40,7 +40,7 @@ type finalReads struct {
 
 // finalLimit is how long all final reads may take.
 func (r *run) finalLimit() time.Duration {
-	if r.o.ConvergeLimit == 0 {
+	if r.o.Recovery == Reported {
 		return r.o.FinalLimit
 	}
 	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit
@@ -65,7 +65,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 		}
 	}
 	deadline := r.now() + r.o.EqualLimit
-	if r.o.ConvergeLimit > 0 {
+	if r.o.Recovery == Observed {
 		deadline = r.loadEnd + r.o.ConvergeLimit
 	}
 	left, progressing, err := f.converge(ctx, deadline)
@@ -75,7 +75,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 			left, progressing, err = f.converge(ctx, deadline)
 		}
 	}
-	if !progressing || r.o.ConvergeLimit == 0 {
+	if !progressing || r.o.Recovery == Reported {
 		return nil, err
 	}
 	what := fmt.Sprintf("keys were still converging after %v, with %d left: "+
@@ -88,7 +88,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 // store may deliver writes from the time of a fault late, and this one cannot say when it is done.
 func (f *finalReads) mayRegress() bool {
 	_, asked := f.o.Target.(harness.Quiescer)
-	return !asked && f.o.ConvergeLimit > 0 && f.o.Workload.Unsettled != nil &&
+	return !asked && f.o.Recovery == Observed && f.o.Workload.Unsettled != nil &&
 		len(f.rec.Plan.Schedule) > 0
 }
 
@@ -118,7 +118,7 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 		}
 		f.board.note(story.Count(len(keys), "key", "keys") + " not converged yet")
 		pause := rereadPause
-		if f.o.ConvergeLimit > 0 { // growing pauses keep the history of a long wait short
+		if f.o.Recovery == Observed { // growing pauses keep the history of a long wait short
 			pause = min(max(pause, min((now-first)/4, f.o.ConvergeLimit/12)), deadline-now)
 		}
 		sleep(ctx, pause)
@@ -146,7 +146,7 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 	if f.o.Workload.Unsettled != nil {
 		left = f.unsettled(ctx, keys)
 	}
-	if len(left) > failuresMax && f.o.ConvergeLimit > 0 {
+	if len(left) > failuresMax && f.o.Recovery == Observed {
 		// Keys that a node cannot read must not keep it from being asked for the others.
 		left = slices.Concat(left[failuresMax:], left[:failuresMax])
 	}
@@ -230,7 +230,7 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	if _, err := f.record(op); err != nil {
 		return op, err
 	}
-	if errs := f.failed[n]; len(errs) >= failuresMax && f.o.ConvergeLimit > 0 {
+	if errs := f.failed[n]; len(errs) >= failuresMax && f.o.Recovery == Observed {
 		return f.record(harness.Complete(op, fmt.Errorf("not sent after %d failures: %s",
 			len(errs), errs[len(errs)-1])))
 	}

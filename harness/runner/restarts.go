@@ -32,7 +32,7 @@ type restart struct {
 	delay   time.Duration // how much later than planned that was; read it after done
 }
 
-// expect notes the faults that a run waits for: all of them if the store has a time to converge.
+// expect notes the faults that a run waits for: all of them if recovery is [Observed].
 // Otherwise a plan relies on how its faults overlap, so only a plan of kills alone is stretched,
 // and only where restarts take real time. An upgrade is always waited for, so that it takes one
 // node down at a time.

@@ -30,7 +30,7 @@ func (s *scheduler) followMembers() {
 
 // roster returns the target if clients have to follow its members in this run, or else nil.
 func (r *run) roster() harness.Roster {
-	changes := func(f harness.Fault) bool { return f.Kind == "membership" }
+	changes := func(f harness.Fault) bool { return f.Does(harness.ChangesMembers) }
 	if roster, ok := r.o.Target.(harness.Roster); ok &&
 		slices.ContainsFunc(r.rec.Plan.Schedule, changes) {
 		return roster

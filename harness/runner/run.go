@@ -82,7 +82,7 @@ func Play(ctx context.Context, o Options) (*Recording, error) {
 		nodes: o.Cluster.Nodes(),
 		keys:  make(map[string]bool),
 	}
-	r.restarts.expect(r.rec.Plan, o.ConvergeLimit > 0)
+	r.restarts.expect(r.rec.Plan, o.Recovery == Observed)
 	r.begin()
 	if r.rec.Started.IsZero() {
 		r.rec.Started = *r.epoch.Load()

@@ -15,7 +15,7 @@ func (r *run) settle(ctx context.Context) error {
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp,
 		Phase: harness.Settle,
 	}
-	if _, asks := r.o.Target.(harness.Quiescer); asks && r.o.ConvergeLimit > 0 {
+	if _, asks := r.o.Target.(harness.Quiescer); asks && r.o.Recovery == Observed {
 		op.Action = harness.AskQuiescent
 	}
 	if _, err := r.journal.Append(op); err != nil {

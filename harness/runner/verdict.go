@@ -69,7 +69,7 @@ func storeName(p harness.Plan) string {
 	switch {
 	case p.Target == "":
 		return "the history"
-	case p.Target == "cartwheel" && p.Terms.Promise == "":
+	case p.Target == "cartwheel" && !p.ThirdParty():
 		return strings.TrimSpace("the reference store " + p.Terms.Version)
 	}
 	return strings.TrimSpace(p.Target + " " + p.Terms.Version)

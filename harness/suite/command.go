@@ -4,16 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strconv"
+	"reflect"
 	"strings"
 
-	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/target/reference"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/text/plaintext"
-	"cartwheel/nemesis/schedule"
 )
 
 // Command returns the command line that repeats the run from the same working directory. A run that
@@ -57,69 +52,31 @@ func (j job) command() string {
 }
 
 func (j job) arguments() []string {
-	usual := thirdparty.Store{}.Info() // only its file knows the rest
-	var flagged []referenceFlag
-	if j.ofReference() {
-		usual = engine.Info{Workload: reference.DefaultWorkload, Nodes: target.Own().Nodes}
-		flagged = Knobs{}.referenceFlags()
-	}
+	usual := j.kind().Info() // only a target's file knows the rest
 	t := j.WithDefaults(usual)
-	words := []string{
-		"test", "--workload", t.Workload, "--nemesis", t.Nemesis, "--time", t.Time.String(),
-		"--seed", strconv.FormatUint(t.Seed, 10),
+	if j.hasDefaultTarget() {
+		t.Target = ""
 	}
-	add := func(flag, value string, defaults ...string) {
-		if value != "" && !slices.Contains(defaults, value) {
-			words = append(words, flag, value)
+	if t.Concurrency == usual.Concurrency(t) {
+		t.Concurrency = 0
+	}
+	if j.external() || t.Nodes == usual.Nodes {
+		t.Nodes = 0
+	}
+	words := []string{"test"}
+	for _, o := range option.Table {
+		for _, value := range o.Values(&t) {
+			flag, field := o, o.InTest(&t)
+			if o.Field == "Settings" && usual.SettingFlags {
+				// To the flag of a setting, the zero value means "not set".
+				name, given, _ := strings.Cut(value, "=")
+				if own, _ := option.Named(name); own.Setting &&
+					given != fmt.Sprint(own.InKnobs(&Knobs{})) {
+					flag, field, value = own, own.InKnobs(&Knobs{}), given
+				}
+			}
+			words = append(words, flag.Arguments(value, field.Kind() == reflect.Bool)...)
 		}
-	}
-	add("--gaps", t.Gaps, schedule.GapsUniform)
-	add("--cluster", t.Cluster, "docker")
-	if !j.startsReference() {
-		add("--target", t.Target)
-	}
-	for _, at := range t.Attach {
-		add("--attach", at)
-	}
-	add("--ssh", t.SSH)
-	add("--ssh-config", t.SSHConfig)
-	add("--nodes-at", t.NodesAt)
-	add("--port", strconv.Itoa(t.Port), "0")
-	add("--allow-damage", t.AllowDamage)
-	add("--client", t.Client)
-	add("--promises", string(t.Model))
-	for _, f := range engine.TimeFlags(&t.Pace) {
-		add(f.Name, f.Value.String(), "0s")
-	}
-	add("--ready", t.Ready)
-	add("--quiescent", t.Quiescent)
-	if !j.external() {
-		add("--nodes", strconv.Itoa(t.Nodes), strconv.Itoa(usual.Nodes))
-	}
-	if t.Concurrency != usual.Concurrency(t) {
-		add("--concurrency", strconv.Itoa(t.Concurrency))
-	}
-	add("--rate", strconv.FormatFloat(t.Rate, 'g', -1, 64), "0")
-	for _, setting := range t.Settings {
-		name, value, _ := strings.Cut(setting, "=")
-		i := slices.IndexFunc(flagged, func(f referenceFlag) bool { return f.name == name })
-		switch {
-		case i < 0 || value == fmt.Sprint(flagged[i].value): // to a flag, zero means "not set"
-			add("--set", setting)
-		case value == "true":
-			words = append(words, "--"+name)
-		default:
-			add("--"+name, value)
-		}
-	}
-	add("--schedule", t.Schedule)
-	add("--image", t.Image)
-	add("--upgrade-from", t.UpgradeFrom)
-	add("--overlay", t.Overlay)
-	if t.Capture == CaptureAll {
-		words = append(words, "--capture")
-	} else if t.Capture != "" {
-		words = append(words, "--capture="+t.Capture)
 	}
 	return words
 }

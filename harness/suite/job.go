@@ -32,6 +32,7 @@ type job struct {
 
 	results, program string // see [Knobs]
 	keep, built      bool
+	invalid          error           // what is wrong with Knobs.Flags
 	referenceOnly    []string        // flags that were given and that third-party stores lack
 	pods             harness.Cluster // see [RunInPod]
 	faults           []harness.Fault // see [engine.Env]
@@ -42,21 +43,35 @@ func (j job) external() bool {
 	return len(j.Attach) > 0 || j.NodesAt != "" || j.SSH != "" || j.There != nil
 }
 
-// ofReference reports whether the names of the job stand for the reference store.
-func (j job) ofReference() bool {
+// namesReference reports whether the job's flags choose the reference store.
+func (j job) namesReference() bool {
 	return j.Store == nil && j.Client == "" &&
 		(j.Target == target.OwnName || j.Target == "" && !j.external())
 }
 
-// startsReference reports whether the job has the default store, on nodes of its own.
-func (j job) startsReference() bool { return j.ofReference() && !j.external() }
+// hasDefaultTarget reports whether the job needs no --target: it starts the reference store.
+func (j job) hasDefaultTarget() bool { return j.namesReference() && !j.external() }
+
+// kind returns a store of the job's kind, without reading a target file. It has the policies and
+// defaults of that kind, but cannot run.
+func (j job) kind() engine.Store { return storeOfKind(!j.namesReference()) }
+
+// kindOf is [job.kind] for a stored run.
+func kindOf(p harness.Plan) engine.Store { return storeOfKind(p.ThirdParty()) }
+
+func storeOfKind(thirdParty bool) engine.Store {
+	if thirdParty {
+		return thirdparty.Store{}
+	}
+	return reference.Store{Nodes: target.Own().Nodes}
+}
 
 // describe finds the store that a job names.
 func (j job) describe() (s target.Store, err error) {
 	switch {
 	case j.Store != nil:
 		s = *j.Store
-	case j.Target == "" && !j.ofReference():
+	case j.Target == "" && !j.namesReference():
 		if j.Client == "" {
 			return s, errors.New("no client for these nodes: name a program (--client ./client.py) " +
 				"or a store that is known (--target etcd)")

@@ -2,7 +2,10 @@ package suite
 
 import (
 	"fmt"
+	"maps"
+	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +13,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/target/reference"
+	"cartwheel/internal/engine/option"
 )
 
 // Knobs are the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a
@@ -87,6 +90,10 @@ type Knobs struct {
 	Capture string
 	Keep    bool   // leave the cluster running
 	Program string // how this program is called, for Command; default "bin/cartwheel"
+
+	// Flags has the values of flags that have no field here, in the syntax of a URL's query:
+	// "NAME=VALUE&NAME=VALUE".
+	Flags string
 }
 
 // CaptureAll asks for the packets between nodes, and those of clients.
@@ -97,74 +104,71 @@ var ErrKnobs = engine.ErrInvalid
 
 // job converts the settings.
 func (k Knobs) job() job {
-	j := job{
-		Test: engine.Test{
-			Name: k.Suite,
-			Where: harness.Where{
-				SSH: k.SSH, SSHConfig: k.SSHConfig,
-				Target: k.Target, Client: k.Client, Attach: listed(k.Attach), NodesAt: k.NodesAt,
-				Port: k.Port, Dir: k.Dir, Ready: k.Ready, Quiescent: k.Quiescent,
-				AllowDamage: k.AllowDamage,
-			},
-			Settings: listed(k.Settings), Model: harness.Promise(k.Promises),
-			Cluster: k.Cluster, Nodes: k.Nodes, Image: k.Image, Overlay: k.Overlay,
-			Capture: k.Capture, UpgradeFrom: k.UpgradeFrom,
-			Workload: k.Workload, Concurrency: k.Concurrency, Rate: k.Rate,
-			Nemesis: k.Nemesis, Gaps: k.Gaps, Schedule: k.Schedule,
-			Seed: k.Seed, Time: k.Time, Pace: k.Pace, Mutant: k.Mutant, Control: k.Control,
-		},
-		Made:    Made{k.Store, k.There},
-		results: k.Results, keep: k.Keep, built: k.Built, program: k.Program,
-	}
-	for _, f := range k.referenceFlags() {
-		if value := reflect.ValueOf(f.value); !value.IsZero() {
-			j.Settings = append(j.Settings, fmt.Sprintf("%s=%v", f.name, value))
-			j.referenceOnly = append(j.referenceOnly, "--"+f.name)
+	j := job{Made: Made{k.Store, k.There}}
+	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
+	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
+	for _, o := range option.Table {
+		knob, field := o.InKnobs(&k), o.InTest(&j.Test)
+		if !knob.IsValid() || knob.IsZero() {
+			continue
+		}
+		switch {
+		case o.Setting:
+			j.Settings = append(j.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
+		case field.Kind() == reflect.Slice:
+			field.Set(reflect.ValueOf(listed(knob.String())))
+		case field.IsValid():
+			field.Set(knob.Convert(field.Type()))
+		}
+		if o.Group == option.Reference {
+			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)
 		}
 	}
-	if k.Overlay != "" {
-		j.referenceOnly = append(j.referenceOnly, "--overlay")
+	if err := j.setFlags(k.Flags); err != nil {
+		j.invalid = engine.Invalidf("%w", err)
 	}
 	return j
 }
 
-// A referenceFlag is a setting of the reference store that also has a flag and a field in [Knobs].
-// Further settings need neither: they are set with --set.
-type referenceFlag struct {
-	name  string
-	value any
-}
-
-func (k Knobs) referenceFlags() []referenceFlag {
-	return []referenceFlag{
-		{reference.ReadQuorum, k.R},
-		{reference.WriteQuorum, k.W},
-		{reference.Quorum, k.Quorum},
-		{reference.Repair, k.Repair},
-		{"no-anti-entropy", k.NoAntiEntropy},
-		{"hint-bytes", k.HintBytes},
-		{"hint-rate", k.HintRate},
-		{reference.Durability, k.Durability},
-		{"flush-after", k.FlushAfter},
-		{reference.Vary, k.Vary},
+// setFlags sets the fields that [Knobs.Flags] has values for.
+func (j *job) setFlags(query string) error {
+	flags, err := url.ParseQuery(query)
+	if err != nil {
+		return err
 	}
+	for _, name := range slices.Sorted(maps.Keys(flags)) {
+		o, ok := option.Named(name)
+		if !ok || o.InKnobs(&Knobs{}).IsValid() {
+			return fmt.Errorf("there is no flag --%s, or it has a field of its own", name)
+		}
+		flag := o.Flag(o.InTest(&j.Test))
+		for _, value := range flags[name] {
+			if err := flag.Value.Set(value); err != nil {
+				return fmt.Errorf("--%s: %w", name, err)
+			}
+		}
+	}
+	return nil
 }
 
-// knobs is the inverse of [Knobs.job], for [Kubernetes].
+// knobs is the inverse of [Knobs.job], for [Kubernetes]. All settings are in Knobs.Settings.
 func (j job) knobs() Knobs {
-	return Knobs{
-		Suite: j.Name, Target: j.Target, Client: j.Client, Attach: strings.Join(j.Attach, ","),
-		NodesAt: j.NodesAt, Port: j.Port, Dir: j.Dir, Ready: j.Ready, Quiescent: j.Quiescent,
-		Settings: strings.Join(j.Settings, ","), Promises: string(j.Model),
-		Cluster: j.Cluster, Nodes: j.Nodes, Image: j.Image, Overlay: j.Overlay, Capture: j.Capture,
-		Workload: j.Workload, Concurrency: j.Concurrency, Rate: j.Rate,
-		Nemesis: j.Nemesis, Gaps: j.Gaps, Schedule: j.Schedule,
-		Seed: j.Seed, Time: j.Time, Pace: j.Pace, Mutant: j.Mutant, Control: j.Control,
-		Store: j.Store, There: j.There, AllowDamage: j.AllowDamage,
-		SSH: j.SSH, SSHConfig: j.SSHConfig,
-		Results: j.results, Keep: j.keep, Built: j.built, Program: j.program,
-		UpgradeFrom: j.UpgradeFrom,
+	k, flags := Knobs{Store: j.Store, There: j.There}, url.Values{}
+	k.Suite, k.Dir, k.Mutant, k.Control = j.Name, j.Dir, j.Mutant, j.Control
+	k.Results, k.Keep, k.Built, k.Program = j.results, j.keep, j.built, j.program
+	for _, o := range option.Table {
+		switch knob, field := o.InKnobs(&k), o.InTest(&j.Test); {
+		case !field.IsValid() || field.IsZero():
+		case !knob.IsValid():
+			flags[o.Name] = o.Values(&j.Test)
+		case field.Kind() == reflect.Slice:
+			knob.SetString(strings.Join(o.Values(&j.Test), ","))
+		default:
+			knob.Set(field.Convert(knob.Type()))
+		}
 	}
+	k.Flags = flags.Encode()
+	return k
 }
 
 // listed splits a comma-separated list.

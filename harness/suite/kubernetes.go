@@ -84,7 +84,7 @@ func (j job) order(ctx context.Context) (_ Order, err error) {
 	if err == nil {
 		_, err = j.concealed(secrets, nil) // the pod has no variables, and conceals them again
 	}
-	if err != nil {
+	if err := errors.Join(j.invalid, err); err != nil {
 		return Order{}, err
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
@@ -97,7 +97,7 @@ func (j job) order(ctx context.Context) (_ Order, err error) {
 		return refuse("--capture, --image and --keep are not for Kubernetes")
 	case j.UpgradeFrom != "" || engine.Scripts(j.Nemesis, "") != nil:
 		return refuse("--upgrade-from and fault scripts are not for Kubernetes")
-	case j.startsReference():
+	case j.hasDefaultTarget():
 		p, err := j.prepare(ctx, Hooks{})
 		if err == nil {
 			o.Store = p.store.Pods.Options(p.Session)

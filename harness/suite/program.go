@@ -16,13 +16,7 @@ import (
 	"cartwheel/internal/workload/custom"
 )
 
-// isProgram reports whether the name of a workload is a command. Workloads of the reference store
-// have dots in their names.
-func isProgram(workload string, thirdParty bool) bool {
-	return thirdParty && custom.IsProgram(workload) || strings.Contains(workload, "/")
-}
-
-func (j job) hasProgram() bool { return isProgram(j.Workload, !j.ofReference()) }
+func (j job) hasProgram() bool { return j.kind().IsProgram(j.Workload) }
 
 // ownWorkload gives the store the job's workload program, if it has one. The result connects the
 // program to the prepared run.

@@ -16,7 +16,6 @@ import (
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/text/secret"
-	"cartwheel/workloads/kv"
 )
 
 // Hooks receive the progress of a run. All are optional.
@@ -69,7 +68,7 @@ type prepared struct {
 // prepare resolves the names of a job. In the test of the result, references stand for secrets.
 func (j job) prepare(ctx context.Context, h Hooks) (p prepared, err error) {
 	secrets, err := j.secrets()
-	if err != nil {
+	if err := errors.Join(j.invalid, err); err != nil {
 		return p, err
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
@@ -141,27 +140,21 @@ func Judge(ctx context.Context, path, workload string, budget time.Duration) (ha
 	[]harness.Op, error,
 ) {
 	find := func(p harness.Plan) (harness.Workload, error) {
-		if p.Terms.Promise == "" {
+		if !p.ThirdParty() { // an excerpt has no plan of its own
 			whole, err := runner.Stored(filepath.Dir(path))
-			if err == nil && whole.Plan.Terms.Promise != "" {
+			if err == nil && whole.Plan.ThirdParty() {
 				p.Workload, p.Terms = whole.Plan.Workload, whole.Plan.Terms
 			}
 		}
-		name := cmp.Or(workload, p.Workload)
+		name, store := cmp.Or(workload, p.Workload), kindOf(p)
 		switch {
-		case isProgram(name, p.Terms.Promise != ""):
+		case store.IsProgram(name):
 			return storedProgram(ctx, path, workload, p)
 		case name == "":
 			return harness.Workload{},
 				engine.Invalidf("no plan is stored beside the history: name its workload")
-		case p.Terms.Promise != "":
-			w, err := kv.New(name, p.Terms)
-			if err != nil {
-				err = engine.Invalidf("the run is of %s: %w", p.Workload, err)
-			}
-			return w, err
 		}
-		return Workload(name)
+		return store.Stored(name, p)
 	}
 	return runner.JudgeDir(ctx, path, find, budget)
 }

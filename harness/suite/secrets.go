@@ -59,7 +59,7 @@ var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
 
 // concealed moves the secrets of the job into the set, and leaves references in their place.
 func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
-	if j.ofReference() { // it has none, and "pw" is a quorum
+	if !j.kind().Info().Secrets { // for the reference store, "pw" is a quorum
 		return j, nil
 	}
 	settings, afterSecret := slices.Clone(j.Settings), false

@@ -45,8 +45,8 @@ type Shrunk struct {
 }
 
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
-// as a new run. It works in simulation (a sim-grpc run stays in that tier). A run of a third-party
-// store is repeated on its original cluster, with fewer faults and a shorter load.
+// as a new run. It works in simulation (a sim-grpc run stays in that tier). A run that no
+// simulation can repeat uses its original cluster, with fewer faults and a shorter load.
 // [shrink.ErrNotShown] means that the anomaly did not reproduce; ErrKnobs, that there is nothing to
 // shrink. When ctx ends, the smallest case so far is stored.
 func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
@@ -58,7 +58,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	if out.Checker, out.Kind, err = reported(stored, s.Anomaly); err != nil {
 		return out, err
 	}
-	if stored.Plan.Terms.Promise != "" || needsRealNodes(stored.Plan) {
+	if !canSimulate(stored.Plan) {
 		return s.live(ctx, stored, out)
 	}
 	c, ok, err := trial.Load(stored.Dir)
@@ -90,7 +90,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 // stored: the runs that follow execute it, from wherever it is by now.
 func (s Shrinking) judge(ctx context.Context) (harness.Result, []harness.Op, error) {
 	stored, err := runner.Stored(s.Path)
-	if p := stored.Plan; err == nil && isProgram(p.Workload, p.Terms.Promise != "") {
+	if p := stored.Plan; err == nil && kindOf(p).IsProgram(p.Workload) {
 		return stored, nil, nil
 	}
 	return Judge(ctx, s.Path, "", time.Minute)

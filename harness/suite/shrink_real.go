@@ -53,8 +53,8 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 	if len(c.Schedule) == 0 && s.Budget > 0 {
 		return out, engine.Invalidf("the run had no faults: there is nothing to take away")
 	}
-	s.note("%s reports %s: %s; %s is not simulated, so each try is a run",
-		out.Checker, out.Kind, out.From, p.Target)
+	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
+		out.Checker, out.Kind, out.From)
 	l := &live{s: s, job: k, checker: out.Checker, kind: out.Kind, attemptsMax: runsMax}
 	defer l.link()()
 	out.Outcome, err = l.search(ctx, c)

@@ -31,7 +31,7 @@ func (j job) located() harness.Where {
 		w.Dir = cmp.Or(j.Dir, here())
 	}
 	switch {
-	case j.startsReference():
+	case j.hasDefaultTarget():
 		w.Target = ""
 	case j.Client != "" || j.hasProgram() || local || j.byFile() && !filepath.IsAbs(j.Target):
 		w.Dir = cmp.Or(j.Dir, here())
@@ -66,11 +66,11 @@ func load(dir string, p harness.Plan, m Made) (job, error) {
 	}
 	t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", ""
 	j := job{Test: t, Made: m}
-	// The reference store is built from the current code, unless an upgrade names both versions.
-	if j.startsReference() && j.UpgradeFrom == "" {
+	// Use the current code, unless an upgrade names both versions.
+	if j.kind().Info().FromSource && !j.external() && j.UpgradeFrom == "" {
 		j.Image = ""
 	}
-	if j.startsReference() && p.Terms.Promise != "" { // the run does not name its store
+	if j.hasDefaultTarget() && p.ThirdParty() { // the run does not name its store
 		j.Target = p.Target
 		switch {
 		case p.Repeat == "":
@@ -86,6 +86,15 @@ func load(dir string, p harness.Plan, m Made) (job, error) {
 	return j.found(t.Dir)
 }
 
+// canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
+func canSimulate(p harness.Plan) bool {
+	return kindOf(p).Info().Simulated &&
+		!engine.Test{Nemesis: p.Nemesis}.Does(harness.NeedsRealNodes) &&
+		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
+			return f.Does(harness.NeedsRealNodes)
+		})
+}
+
 // testOf returns the test of a run whose folder has none, as those of a5945cc and 83c09d4.
 func testOf(p harness.Plan) (t engine.Test, err error) {
 	t = engine.Test{
@@ -96,7 +105,7 @@ func testOf(p harness.Plan) (t engine.Test, err error) {
 	if slices.Contains(Clusters(), p.World) { // others are of nodes that ran already
 		t.Cluster = p.World
 	}
-	if t.Model == "" {
+	if !p.ThirdParty() {
 		t.Settings, err = reference.SettingsOf(p)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {

@@ -13,7 +13,6 @@ import (
 	"cartwheel/internal/engine"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
-	"cartwheel/workloads/kv"
 )
 
 // An Offer is what a search can vary on one target.
@@ -89,10 +88,7 @@ func (j job) fitting(ctx context.Context, asked []string) (fit []string, err err
 		_, err := j.prepare(ctx, Hooks{})
 		return err
 	}
-	all := kv.Names()
-	if j.ofReference() {
-		all = Sound()
-	}
+	all := j.kind().Info().Workloads()
 	for _, name := range asked {
 		if name != "all" {
 			if err := check(name); err != nil && !remote { // a program may run only in its pod

@@ -4,22 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
-	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/nemesis"
 )
-
-// needsRealNodes reports whether a run has faults that no simulation can repeat.
-func needsRealNodes(p harness.Plan) bool {
-	return slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
-		return f.Upgrade || f.Kind == nemesis.ScriptKind
-	})
-}
 
 // upgradesFromImage reports whether the old version is named by an image, such as "shop:1".
 func (j job) upgradesFromImage() bool { return strings.ContainsAny(j.UpgradeFrom, ":/") }
@@ -31,10 +21,10 @@ func (j job) checkUpgrade(s target.Store) error {
 		return nil
 	case j.external() || cmp.Or(j.Cluster, "docker") != "docker" || s.Pods == nil:
 		return engine.Invalidf("--upgrade-from needs nodes that the run starts with --cluster docker")
-	case !j.ofReference() && s.Pods.Options(target.Run{}).Data == "":
+	case !j.kind().Info().FromSource && s.Pods.Options(target.Run{}).Data == "":
 		return engine.Invalidf("--upgrade-from: an upgrade keeps only a node's data directory: "+
 			"name that of %s in the field data of its target file", s.Name)
-	case j.upgradesFromImage() || j.ofReference():
+	case j.upgradesFromImage() || j.kind().Info().FromSource:
 		return nil
 	}
 	_, err := j.oldStore()
@@ -87,7 +77,7 @@ func (p prepared) oldImage(ctx context.Context) (image, version string, err erro
 	switch {
 	case p.job.upgradesFromImage():
 		return from, "", docker.Pull(ctx, from)
-	case p.job.ofReference():
+	case p.job.kind().Info().FromSource:
 		image, err = target.RevisionImage(ctx, from)
 		return image, "", err
 	}

@@ -180,3 +180,22 @@ func Scripts(list, dir string) *nemesis.Script {
 	}
 	return &nemesis.Script{Programs: programs, Dir: dir}
 }
+
+// Does reports whether the test's nemeses may inject a fault with any of the effects.
+func (t Test) Does(effects harness.Effect) bool {
+	list := t.Nemesis
+	if list == AllNemeses {
+		list = strings.Join(Kinds(), ",")
+	}
+	for kind, names := range Listed(list) {
+		if nemesis.IsScript(kind) {
+			kind = nemesis.ScriptKind
+		}
+		for _, name := range append(names, "") {
+			if (harness.Fault{Kind: kind, Name: name}).Does(effects) {
+				return true
+			}
+		}
+	}
+	return false
+}

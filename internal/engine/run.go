@@ -108,12 +108,12 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		Concurrency: t.Concurrency, Time: t.Time, Rate: t.Rate, Mutant: t.Mutant,
 		Control:    t.Control,
 		StartLimit: pace.Startup, ReadyLimit: pace.Startup, OpTimeout: pace.Timeout,
-		ConvergeLimit: pace.Settle,
-		Dir:           env.Results, Keep: env.Keep, Mask: env.Secrets.Mask,
+		ConvergeLimit: pace.Settle, Recovery: info.Recovery,
+		Dir: env.Results, Keep: env.Keep, Mask: env.Secrets.Mask,
 		Planned: log.in(r.planned), Report: r.report,
 		Progress: env.Progress, Journal: env.Journal, Logger: env.Logger,
 	}
-	if Includes(t.Nemesis, "operator") || Includes(t.Nemesis, "membership") {
+	if t.Does(harness.RunsTask | harness.ChangesMembers) {
 		r.Options.FaultLimit = commandLimit(pace)
 	}
 	if env.Command != nil {

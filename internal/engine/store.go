@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 )
 
 // A Store is a system under test. It brings everything that depends on the system: its settings,
@@ -17,9 +18,14 @@ type Store interface {
 	Workload(ctx context.Context, t Test, nodes map[harness.NodeID]string) (harness.Workload, error)
 	// Connect returns the target through which one run reaches the nodes.
 	Connect(Session) harness.Target
+	// Stored returns the workload whose checkers check a stored run again.
+	Stored(workload string, p harness.Plan) (harness.Workload, error)
+	// IsProgram reports whether the name of a workload is a command.
+	IsProgram(workload string) bool
 }
 
-// Info is what is known of a store before any test.
+// Info is what is known of a store before any test. Generic code takes its policies from here, and
+// does not infer them from other fields.
 type Info struct {
 	Name     string
 	Workload string // the default
@@ -28,6 +34,14 @@ type Info struct {
 	Replicas int    // of each key; 0: unknown
 	// Clients returns the fewest clients that a workload has by default; optional.
 	Clients func(workload string) int
+	// Workloads returns those that a search tries.
+	Workloads func() []string
+
+	Recovery     runner.Recovery
+	Simulated    bool // its runs can be repeated in simulation
+	FromSource   bool // its image is built from this checkout, and its versions are git revisions
+	Secrets      bool // its settings and commands may contain secrets
+	SettingFlags bool // some of its settings have flags, see [Flag]
 }
 
 // Concurrency returns the default number of clients of a test.

@@ -70,7 +70,7 @@ func analyse(res harness.Result, ops []harness.Op) *analysis {
 	a.index(a.finals)
 	a.bounds()
 	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(ops, func(op harness.Op) bool {
-		return len(op.Siblings) > 1 || len(op.Context) > 0 && res.Plan.Terms.Promise == ""
+		return len(op.Siblings) > 1 || len(op.Context) > 0 && !res.Plan.ThirdParty()
 	})
 	for _, f := range res.Faults {
 		a.windows = append(a.windows, a.window(f))

@@ -31,7 +31,7 @@ func Coverage(runs []harness.Result) []CoverageRow {
 	rows := make(map[slot]*CoverageRow)
 	row := func(p harness.Plan, kind, name string) *CoverageRow {
 		s := slot{kind, name, p.Workload, p.World, ""}
-		if p.Terms.Promise != "" { // a third-party store
+		if p.ThirdParty() {
 			s.store = p.Target
 		}
 		if rows[s] == nil {

@@ -89,7 +89,7 @@ func (i Issue) setup(b *strings.Builder) {
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
 		settings = append(settings, name+"="+p.Terms.Settings[name])
 	}
-	if p.Terms.Promise == "" {
+	if !p.ThirdParty() {
 		settings = []string{storeOptions(p)}
 	}
 	item("Settings", i.text(cmp.Or(strings.Join(settings, ", "), "none given")))

@@ -106,7 +106,7 @@ func (l *lamport) drawFaults() {
 		}
 		name := w.Fault.ID + " " + faultTitle(w.Fault)
 		tip := fmt.Sprintf("%s, %s, %s", name, faultTarget(w.Fault), span(w.Start, w.Stop))
-		l.d.open("band "+bandRole(w.Fault.Kind).name, tip, "#fault-"+w.Fault.ID)
+		l.d.open("band "+bandRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
 		if concernsAll(w.Fault) {
 			l.d.rect(left, top, l.width-left-4, bottom-top, 4, `class="fill"`)
 		}

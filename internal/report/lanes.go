@@ -128,7 +128,7 @@ func (l *lanes) collect() {
 	}
 	for _, w := range l.a.windows {
 		// A partition matters to everybody, a paused node only where it is drawn.
-		near := w.Fault.Kind == "partition" || slices.ContainsFunc(w.Fault.Nodes,
+		near := w.Fault.Does(harness.BlocksLinks) || slices.ContainsFunc(w.Fault.Nodes,
 			func(n harness.NodeID) bool {
 				return nodes[n]
 			})
@@ -224,7 +224,7 @@ func (l *lanes) drawBands() {
 		y := 14 + 19*float64(l.rows[i])
 		tip := fmt.Sprintf("%s %s, %s, %s", w.Fault.ID, faultTitle(w.Fault), faultTarget(w.Fault),
 			span(w.Start, w.Stop))
-		l.d.open("band "+bandRole(w.Fault.Kind).name, tip, "#fault-"+w.Fault.ID)
+		l.d.open("band "+bandRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
 		l.d.rect(left, y+4, right-left, 3, 1.5, `class="cap"`)
 		if concernsAll(w.Fault) {
 			l.d.rect(left, y+7, right-left, bottom-y-7, 0, `class="fill"`)

@@ -89,7 +89,7 @@ func (a *analysis) playback() *playback {
 		}
 		for _, l := range f.Fault.Links {
 			from, to := number(l.From), number(l.To)
-			if from >= 0 && to >= 0 && f.Fault.Kind == "partition" {
+			if from >= 0 && to >= 0 && f.Fault.Does(harness.BlocksLinks) {
 				struck.Cut = append(struck.Cut, [2]int{from, to})
 			}
 		}

@@ -66,7 +66,7 @@ func (b bands) Plot(c draw.Canvas, p *plot.Plot) {
 	x, _ := p.Transforms(&c)
 	for i, w := range b.windows {
 		left, right := x(w.Start.Seconds()), x(w.Stop.Seconds())
-		c.FillPolygon(bandRole(w.Fault.Kind).ink, []vg.Point{
+		c.FillPolygon(bandRole(w.Fault).ink, []vg.Point{
 			{X: left, Y: c.Min.Y},
 			{X: right, Y: c.Min.Y},
 			{X: right, Y: c.Max.Y},

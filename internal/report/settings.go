@@ -16,7 +16,7 @@ func storeName(p harness.Plan) string { return strings.TrimSpace(p.Target + " " 
 // storeOptions describes how the store was configured: the consistency model and settings of a
 // third-party store, or the quorums and settings of the reference store.
 func storeOptions(p harness.Plan) string {
-	if t := p.Terms; t.Promise != "" {
+	if t := p.Terms; p.ThirdParty() {
 		s := "model " + string(t.Promise)
 		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 			s += ", " + name + "=" + t.Settings[name]

@@ -54,21 +54,21 @@ func outcomeRole(kind harness.Kind) role {
 	return roleInfo
 }
 
-// bandRole is the colour of a kind of fault. Kinds without one of their own share roleOther.
-func bandRole(kind string) role {
-	switch kind {
-	case "partition":
+// bandRole returns the colour of a fault, by its effect.
+func bandRole(f harness.Fault) role {
+	switch {
+	case f.Does(harness.BlocksLinks):
 		return roleCut
-	case "pause":
+	case f.Does(harness.FreezesNodes):
 		return rolePause
-	case "kill", "power":
+	case f.Does(harness.KillsNodes):
 		return roleKill
 	}
 	return roleOther
 }
 
 // concernsAll reports whether a fault is drawn over all nodes rather than on those that it names.
-func concernsAll(f harness.Fault) bool { return f.Kind == "partition" || len(f.Nodes) == 0 }
+func concernsAll(f harness.Fault) bool { return f.Does(harness.BlocksLinks) || len(f.Nodes) == 0 }
 
 var fontFamily = regexp.MustCompile(`font-family:[^;"]*`)
 

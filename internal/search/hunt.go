@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"cartwheel/harness/hunt"
 	"cartwheel/internal/search/program"
@@ -42,26 +43,39 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, p.Plan.Name(p.Build)))
-	claim, err := hunt.NewClaim(h.Folder, p.Number)
-	if err != nil {
-		return p, err
-	}
-	defer func() { err = errors.Join(err, claim.Close()) }()
-	if p, err = claim.Resume(p); errors.Is(err, hunt.ErrDamaged) {
-		h.Say("%v; running it again", err)
-	} else if err != nil {
-		return p, err
-	}
-	h.Announce(p.Plan.Share(p.Number))
-	if p.Tally.Seeds > 0 {
-		h.Say("  resuming after %s, saved in %s", seedCount(p.Tally.Seeds), h.Folder)
-	}
-	shrinking := h.Search
-	shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
-	err = hunt.Play(ctx, &p, hunt.Options{
-		Play: h.pool, Shrink: shrinking.pool, Repeat: h.repeat, Save: claim.Save, Say: h.Say,
+	err = h.resume(ctx, &p, func(scratch string) hunt.Options {
+		h.Announce(p.Plan.Share(p.Number))
+		shrinking := h.Search
+		shrinking.ShrinkIn, shrinking.Limit = scratch, shrinkLimit*h.Limit
+		return hunt.Options{Play: h.pool, Shrink: shrinking.pool, Repeat: h.repeat}
 	})
 	return p, err
+}
+
+// resume claims a part in the hunt's folder, and runs it from its checkpoint on. options says how
+// seeds are run, given a folder for temporary files.
+func (h *Hunt) resume(ctx context.Context, p *hunt.Part, options func(scratch string) hunt.Options,
+) (err error) {
+	claim, err := hunt.NewClaim(h.Folder, p.Number)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, claim.Close()) }()
+	switch *p, err = claim.Resume(*p); {
+	case errors.Is(err, hunt.ErrDamaged):
+		h.Say("%v; running it again", err)
+	case err != nil:
+		return err
+	case p.Done():
+		h.Say("the hunt in %s has finished before, so nothing is run now", h.Folder)
+		return nil
+	case p.Tally.Seeds > 0:
+		h.Say("resuming after %s and %v, saved in %s", seedCount(p.Tally.Seeds),
+			p.Took.Round(time.Second), h.Folder)
+	}
+	o := options(claim.Scratch)
+	o.Save, o.Say = claim.Save, h.Say
+	return hunt.Play(ctx, p, o)
 }
 
 // buildOf returns the file of a program, by default this one, and a name for its build. The version

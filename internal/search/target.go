@@ -61,29 +61,13 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
-	claim, err := hunt.NewClaim(h.Folder, p.Number)
-	if err != nil {
-		return p, err
-	}
-	defer func() { err = errors.Join(err, claim.Close()) }()
-	switch p, err = claim.Resume(p); {
-	case errors.Is(err, hunt.ErrDamaged):
-		h.Say("%v; running it again", err)
-	case err != nil:
-		return p, err
-	case p.Done():
-		h.Say("the hunt in %s has finished before, so nothing is run now", h.Folder)
-		return p, nil
-	case p.Tally.Seeds > 0:
-		h.Say("resuming after %s and %v, saved in %s", seedCount(p.Tally.Seeds),
-			p.Took.Round(time.Second), h.Folder)
-	}
 	h.part = &p
-	err = hunt.Play(ctx, &p, hunt.Options{
-		Play:   hunt.Workers(campaign.Series(1, h.run)),
-		Shrink: hunt.Workers(campaign.Workers(1, h.shrink)),
-		Repeat: func(uint64) string { return "" }, // each run tells its own
-		Save:   claim.Save, Say: h.Say,
+	err = h.resume(ctx, &p, func(string) hunt.Options {
+		return hunt.Options{
+			Play:   hunt.Workers(campaign.Series(1, h.run)),
+			Shrink: hunt.Workers(campaign.Workers(1, h.shrink)),
+			Repeat: func(uint64) string { return "" }, // each run has its own command
+		}
 	})
 	return p, err
 }
@@ -182,7 +166,7 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 	}
 	word := res.Word()
 	if res.Thin {
-		word = "no anomaly, but a fault or required event had no effect,"
+		word += " (no anomaly, but a fault had no effect or a required event did not occur)"
 	}
 	h.Say("  seed %d, %s under %s: %s in %v", seed, cmp.Or(res.Plan.Suite, "no run"), k.Nemesis,
 		word, out.Took.Round(time.Second))

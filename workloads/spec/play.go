@@ -112,7 +112,7 @@ func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 	if res.Plan.Control {
 		ginkgo.AddReportEntry("control", "", ginkgo.ReportEntryVisibilityNever)
 	}
-	if res.Plan.Terms.Promise != "" {
+	if res.Plan.ThirdParty() {
 		ginkgo.AddReportEntry("store", cells(res.Plan, k.Settings), ginkgo.ReportEntryVisibilityNever)
 	}
 	if res.Dir != "" {

@@ -79,7 +79,7 @@ func newModel(p harness.Plan, h []harness.Op) *model {
 		m.noteFirstFailure(op)
 	}
 	if slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
-		return w.Fault.Kind == "membership"
+		return w.Fault.Does(harness.ChangesMembers)
 	}) {
 		m.owners = nil // the final owners may differ from those during the run
 	}

@@ -25,7 +25,7 @@ const clockMemory = 12 * time.Second
 func episodes(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
 	skews := slices.DeleteFunc(timeline.Windows(h), func(w timeline.Window) bool {
-		return w.Fault.Kind != "clock"
+		return !w.Fault.Does(harness.SkewsClocks)
 	})
 	begun, ran, whole := map[int]harness.Op{}, 0, 0
 	for _, op := range h {

@@ -38,14 +38,16 @@ func Hinted() harness.Event {
 // Degraded links and disk faults may not, and clock skew never does.
 func KeepsApart(p harness.Plan) bool {
 	return slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
-		return PartitionsNodes(f) || (f.Kind == "pause" || f.EndsProcesses()) &&
+		return PartitionsNodes(f) || f.Does(harness.FreezesNodes|harness.KillsNodes) &&
 			(f.Role != nil || len(f.Nodes) < len(p.Nodes))
 	})
 }
 
 // PartitionsNodes reports whether a fault is a partition between nodes, rather than between
 // clients and nodes.
-func PartitionsNodes(f harness.Fault) bool { return f.Kind == "partition" && !f.OfClients() }
+func PartitionsNodes(f harness.Fault) bool {
+	return f.Does(harness.BlocksLinks) && !f.OfClients()
+}
 
 // CutOff is the event that a request failed while its client was partitioned from the node. It
 // shows that the partition affected real requests.
@@ -145,7 +147,7 @@ func disturbs(g, f harness.Fault, nodes []harness.NodeID) bool {
 		late = 0 // faults of one kind run one after the other
 	}
 	return g.Start < f.Stop+late && f.Start < g.Stop+late && (affected || g.Role != nil ||
-		g.Kind == "membership")
+		g.Does(harness.ChangesMembers))
 }
 
 // storedBy reports whether no node outside nodes is known to have stored the write.

@@ -51,7 +51,7 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 	}
 	for _, w := range timeline.Windows(h) {
 		for i, d := range out {
-			if w.Fault.Kind != "disk" && w.Fault.Kind != "clock" && d.until <= w.To {
+			if !w.Fault.Does(harness.DisturbsDisk|harness.SkewsClocks) && d.until <= w.To {
 				out[i].hindered = min(d.hindered, w.Begun)
 			}
 		}
@@ -166,7 +166,7 @@ func (k *Key) vanished(w *Write) bool {
 // killed or had a disk fault.
 func (x *Index) NodesFailed() bool {
 	return len(x.lostDisks) > 0 || slices.ContainsFunc(x.Faults, func(w timeline.Window) bool {
-		return w.Fault.EndsProcesses() || w.Fault.Kind == "disk"
+		return w.Fault.Does(harness.KillsNodes | harness.DisturbsDisk)
 	})
 }
 

@@ -25,14 +25,14 @@ func ReachUnder(nodes []harness.NodeID, faults []harness.Fault) *Reach {
 	}
 	for _, f := range faults {
 		switch {
-		case f.Kind == "partition":
+		case f.Does(harness.BlocksLinks):
 			r.partition(f)
-		case f.Kind == "pause", f.EndsProcesses():
+		case f.Does(harness.FreezesNodes | harness.KillsNodes):
 			mark(r.down, f.Nodes)
-		case f.Kind == "disk" && f.Disk != nil && (f.Disk.Full || f.Disk.ReadOnly):
+		case f.Does(harness.DisturbsDisk) && f.Disk != nil && (f.Disk.Full || f.Disk.ReadOnly):
 			mark(r.ReadOnly, f.Nodes)
-		case f.Kind == "operator":
-			if f.Name == harness.TaskDrain { // a drained node still serves other nodes
+		case f.Does(harness.RunsTask):
+			if f.Does(harness.RefusesClients) { // a drained node still serves other nodes
 				for _, n := range f.Nodes {
 					r.cut[harness.Link{From: harness.Clients, To: n}] = true
 				}

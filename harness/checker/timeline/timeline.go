@@ -89,17 +89,14 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 	return t.Reaches[name]
 }
 
-// restarts are the kinds of faults that may restart a node.
-var restarts = []string{"kill", "power", "disk", "membership"}
-
 // restarted returns the nodes of a pause that another fault may have restarted before until. The
 // new process on such a node is not paused.
 func (t *Timeline) restarted(pause Window, until time.Duration) (out []harness.NodeID) {
-	if pause.Fault.Kind != "pause" {
+	if !pause.Fault.Does(harness.FreezesNodes) {
 		return nil
 	}
 	for _, v := range t.Windows {
-		if slices.Contains(restarts, v.Fault.Kind) && v.Begun <= until && pause.Begun <= v.To {
+		if v.Fault.Does(harness.MayRestart) && v.Begun <= until && pause.Begun <= v.To {
 			out = append(out, v.Fault.Nodes...)
 		}
 	}

@@ -168,7 +168,7 @@ func NodesOf(h []harness.Op) []harness.NodeID {
 
 // costsRequests reports whether a fault can make requests fail. Clock skew cannot, because
 // timeouts do not use the wall clock.
-func (v Window) costsRequests() bool { return v.Fault.Kind != "clock" }
+func (v Window) costsRequests() bool { return !v.Fault.Does(harness.SkewsClocks) }
 
 // outlastsHeal reports whether a fault can have effects after it is healed, as corrupted bytes do
 // until a node finds them.

@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/search/program"
 )
 
 // bugFlags adds the flags that choose a bug for the store.
 func bugFlags(f *pflag.FlagSet, b *program.Bug) {
 	f.StringVar(&b.Mutant, "mutant", "", mutantUsage)
-	f.StringVar(&b.Overlay, "overlay", "", runflags.OverlayUsage)
+	overlay, _ := option.Named("overlay")
+	f.StringVar(&b.Overlay, overlay.Name, "", overlay.Usage)
 }
 
 const (

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
 )
 
@@ -38,7 +39,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 			if isFolder(args[0]) && isFolder(args[1]) {
 				return a.compareRuns(args)
 			}
-			if err := refuseZero(c.Flags(), "time", "nodes", "concurrency", "count"); err != nil {
+			if err := refuseZero(c.Flags(), "count"); err != nil {
 				return err
 			}
 			if !c.Flags().Changed("seed") {
@@ -54,8 +55,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 			}.run(c.Context())
 		},
 	}
-	runflags.Run(c.Flags(), &k)
-	runflags.Timeouts(c.Flags(), &k)
+	runflags.Add(c.Flags(), &k, option.Compare)
 	c.Flags().IntVar(&rounds, "count", 3, "runs of each store")
 	return c
 }

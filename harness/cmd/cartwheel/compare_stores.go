@@ -137,7 +137,9 @@ func (c contrast) arguments(way string) (args []string, revision string, err err
 func given(f *pflag.FlagSet) (args []string) {
 	f.Visit(func(g *pflag.Flag) {
 		if !slices.Contains([]string{"count", "seed", "results", "figures"}, g.Name) {
-			args = append(args, "--"+g.Name+"="+g.Value.String())
+			for _, value := range runflags.Values(g) {
+				args = append(args, "--"+g.Name+"="+value)
+			}
 		}
 	})
 	return args

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/text/plaintext"
 )
@@ -57,7 +58,9 @@ func (a *app) doctorCommand() *cobra.Command {
 		"also print which faults are possible for containers that are running already: a compose project, PROJECT/SERVICE, a container's name, or a label KEY=VALUE")
 	c.Flags().IntVar(&at.port, "port", 0,
 		"with --attach or --ssh: port for clients on the nodes (default: the target's, or the only exposed one)")
-	runflags.SSH(c.Flags(), &hosts, "check hosts instead, and print what a run would do on them")
+	runflags.Add(c.Flags(), &hosts, option.Doctor)
+	ssh := c.Flags().Lookup("ssh")
+	ssh.Usage = "print what a run would do on these " + ssh.Usage
 	c.Flags().StringVar(&hosts.Target, "target", "", "with --ssh: the store or its target file")
 	c.Flags().BoolVar(&kubernetes, "k8s", false,
 		"check the current Kubernetes context instead, and print the role that --cluster k8s needs, or --attach k8s:NAMESPACE/statefulset/NAME")

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"cartwheel/internal/engine/option"
 )
 
 // A helpGroup is a heading in the help, and the names of the commands or flags below it. A name
@@ -20,25 +22,18 @@ var commandGroups = []helpGroup{
 	{"Other", "version help"},
 }
 
+// flagGroups has the flags that only some commands define. Those in [option.Table] name their group
+// themselves, and come first.
 var flagGroups = []helpGroup{
 	{"Seeds", "budget seeds first workers limit keep-going allow-unknown"},
-	{
-		"Store under test",
-		"target set promises client attach ssh ssh-config nodes-at port image cluster nodes",
-	},
-	{
-		"Workload and faults", "workload nemesis time seed count concurrency rate schedule gaps " +
-			"upgrade-from allow-damage",
-	},
-	{"Results", "results junit summary capture keep verbose"},
-	{"Timeouts and readiness", "startup timeout notice settle tombstones ready quiescent"},
+	{option.Store, ""},
+	{option.Load, "count"},
+	{option.Results, "junit summary verbose"},
+	{option.Timeouts, ""},
 	{"Distributed search", "part parts folder shrink on pods"},
 	{"Code coverage", "coverage unit-tests corpus"},
 	{"Kubernetes", "k8s-"},
-	{
-		"Reference store only", "read-quorum write-quorum quorum repair no-anti-entropy " +
-			"durability flush-after hint-rate hint-bytes vary grpc ties mutant overlay",
-	},
+	{option.Reference, "grpc ties mutant"},
 	{"Other", "help"},
 }
 
@@ -93,6 +88,11 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 	for _, g := range flagGroups {
 		group := pflag.NewFlagSet(g.title, pflag.ContinueOnError)
 		group.SortFlags = false
+		for _, o := range option.Table {
+			if f := flags.Lookup(o.Name); f != nil && o.Group == g.title {
+				group.AddFlag(f)
+			}
+		}
 		for name := range strings.FieldsSeq(g.names) {
 			flags.VisitAll(func(f *pflag.Flag) {
 				if f.Name == name || strings.HasSuffix(name, "-") && strings.HasPrefix(f.Name, name) {

@@ -18,13 +18,16 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/option"
+	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search"
 )
 
 // huntOptions say what a hunt searches, and where it runs.
 type huntOptions struct {
 	search.Hunt
-	split bool // this process runs one part, and another one merges
+	budget time.Duration // on real nodes
+	split  bool          // this process runs one part, and another one merges
 
 	on       string // "k8s", or empty for this machine
 	kube     kube.Options
@@ -36,7 +39,6 @@ type huntOptions struct {
 func (a *app) huntCommand() *cobra.Command {
 	var h huntOptions
 	s := &h.Search
-	var onTarget targetHunt
 	var coverage bool
 	var cover search.Coverage
 	c := &cobra.Command{
@@ -70,10 +72,10 @@ leaves these files in a new folder of the results:
   cartwheel hunt --coverage`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if real, err := onTarget.wanted(c.Flags()); err != nil {
+			if real, err := onRealNodes(c.Flags()); err != nil {
 				return err
 			} else if real {
-				return a.huntTarget(c.Context(), c.Flags(), &onTarget, h)
+				return a.huntTarget(c.Context(), c.Flags(), h)
 			}
 			if err := errors.Join(a.prepareSearch(c.Flags(), s),
 				h.validate(c.Flags())); err != nil {
@@ -93,8 +95,12 @@ leaves these files in a new folder of the results:
 		},
 	}
 	f := c.Flags()
-	searchFlags(c, s)
-	onTarget.flags(f)
+	searchFlags(c, s, option.Sim|option.Hunt)
+	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
+		`"cartwheel targets", or a file that describes a store`
+	f.DurationVar(&h.budget, "budget", 30*time.Minute,
+		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
+	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
 	a.ci.flags(f)
 	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {

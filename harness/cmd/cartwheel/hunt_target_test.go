@@ -71,8 +71,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 	} {
 		var k suite.Knobs
 		f := pflag.NewFlagSet("hunt", pflag.ContinueOnError)
-		runflags.Run(f, &k)
-		runflags.Target(f, &k)
+		runflags.Test(f, &k)
 		if err := f.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}
@@ -91,5 +90,14 @@ func TestAHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 		"--target etcd --nemesis partitoin": `no nemesis "partitoin"`,
 	} {
 		expect(t, strings.Fields("hunt "+args), exitUsage, says)
+	}
+}
+
+func TestASimulatedSearchTakesAnySetting(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	for _, search := range [][]string{{"sim"}, {"hunt", "--results", t.TempDir()}} {
+		args := append(search, "--seeds", "1", "--time", "5s", "--workload", "cart", "--nemesis", "none")
+		expect(t, append(args, "--set", "speed=9"), exitUsage, `no setting "speed"`)
+		expect(t, append(args, "--set", "batch-keys=2", "--settle", "1m"), exitValid, "1 valid")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/program"
 )
@@ -81,7 +82,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 	}
 	f := c.Flags()
 	a.k8s.Flags(f)
-	ofSeed = seedFlags(f, &s)
+	ofSeed = seedFlags(f, &s, option.Sim)
 	f.StringVar(&r.Cluster, "cluster", "", "where to repeat it: "+strings.Join(suite.Clusters(),
 		", ")+" (default: where it ran before)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")

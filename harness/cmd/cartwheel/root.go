@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
@@ -173,16 +174,13 @@ func arguments(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// typedOnly annotates a flag whose variable is meant for other commands.
-const typedOnly = "typed only"
-
 // environment sets flags that were not given from variables named CARTWHEEL_NAME.
 func (a *app) environment(flags *pflag.FlagSet) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTWHEEL_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		value, ok := a.lookup(name)
-		_, typed := f.Annotations[typedOnly]
+		_, typed := f.Annotations[runflags.TypedOnly]
 		if f.Changed || typed || !ok || value == "" || f.Name == "help" || f.Name == "version" {
 			return
 		}

@@ -27,7 +27,7 @@ const liveBudget = 15 * time.Minute
 // store.
 func thirdPartyStore(dir string) string {
 	stored, _ := runner.Stored(dir) // the command that runs it reports errors
-	if stored.Plan.Terms.Promise == "" {
+	if !stored.Plan.ThirdParty() {
 		return ""
 	}
 	return stored.Plan.Target

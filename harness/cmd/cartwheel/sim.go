@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/hunt"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/program"
 )
@@ -66,7 +67,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 		},
 	}
 	f := c.Flags()
-	searchFlags(c, &s)
+	searchFlags(c, &s, option.Sim)
 	a.ci.flags(f)
 	f.StringVar(&results, "results", "",
 		"folder for a report of the first seed of each kind of failure (default: none is made)")

@@ -13,17 +13,18 @@ import (
 
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search"
 )
 
 // searchFlags adds the flags of a search. With them it understands every flag of "cartwheel test",
 // or says why a simulation has no use for it.
-func searchFlags(c *cobra.Command, s *search.Search) {
+func searchFlags(c *cobra.Command, s *search.Search, of option.Commands) {
 	f := c.Flags()
 	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
 	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
-	seedFlags(f, &s.Settings)
+	seedFlags(f, &s.Settings, of)
 	f.IntVar(&s.Workers, "workers", 0, "number of worker processes (default: one for each core)")
 	f.DurationVar(&s.Limit, "limit", time.Minute,
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
@@ -32,7 +33,7 @@ func searchFlags(c *cobra.Command, s *search.Search) {
 	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every seed")
 	f.String("cluster", sim.World,
 		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
-	f.Lookup("cluster").Annotations = map[string][]string{typedOnly: nil}
+	f.Lookup("cluster").Annotations = map[string][]string{runflags.TypedOnly: nil}
 	bugFlags(f, &s.Bug)
 	f.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
 		return runflags.Normalize(f, cmp.Or(map[string]string{"seed": "first", "count": "seeds"}[name], name))
@@ -74,20 +75,22 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 
 // seedFlags adds the flags that decide what a seed does. All commands that take a seed have them,
 // so that the same flags give the same run. It returns their names.
-func seedFlags(f *pflag.FlagSet, s *search.Settings) []string {
+func seedFlags(f *pflag.FlagSet, s *search.Settings, of option.Commands) []string {
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
 	f.SetNormalizeFunc(runflags.Normalize)
+	runflags.Add(own, &s.Knobs, of)
+	for name, value := range map[string]string{
+		"nemesis": "partition,pause", "time": "20s", "rate": "15", "nodes": "5", "vary": "true",
+	} {
+		option.SetDefault(own.Lookup(name), value)
+	}
+	own.Lookup("time").Usage = "length of the load; in simulation it is virtual time"
+	own.Lookup("rate").Usage = "operations per second, of all clients together"
+	own.Lookup("nodes").Usage = "number of nodes"
 	own.StringSliceVar(&s.Workloads, "workload", []string{"cart", "register"},
-		"what clients do; seeds alternate among them: "+strings.Join(suite.Workloads(),
-			", ")+", several at once and with other quorums as in cart.r1.w3+register, or \"all\" that a correct store passes")
-	own.StringVar(&s.Knobs.Nemesis, "nemesis", "partition,pause",
-		"faults to inject: "+strings.Join(suite.Nemeses(), ", ")+", or "+suite.AllNemeses)
-	own.DurationVar(&s.Knobs.Time, "time", 20*time.Second, "length of the load, in virtual time")
-	own.Float64Var(&s.Knobs.Rate, "rate", 15, "operations per second, of all clients together")
-	own.IntVar(&s.Knobs.Nodes, "nodes", 5, "number of nodes")
-	own.IntVar(&s.Knobs.Concurrency, "concurrency", 0,
-		"number of concurrent clients (default: twice the nodes)")
-	runflags.Store(own, &s.Knobs, true)
+		"what clients do; seeds alternate among them: "+strings.Join(suite.Workloads(), ", ")+
+			", several at once and with other quorums as in cart.r1.w3+register, or \"all\" "+
+			"that a correct store passes")
 	own.BoolVar(&s.GRPC, "grpc", false,
 		"use real gRPC over simulated sockets: slower, but it tests the store's network code, too")
 	own.BoolVar(&s.Ties, "ties", false,
@@ -102,14 +105,20 @@ func seedFlags(f *pflag.FlagSet, s *search.Settings) []string {
 func seedArgs(s search.Settings) (args []string) {
 	var same search.Settings
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	seedFlags(own, &same)
+	seedFlags(own, &same, option.Sim)
 	same = s
 	own.VisitAll(func(g *pflag.Flag) {
-		value := g.Value.String()
-		if list, ok := g.Value.(pflag.SliceValue); ok {
-			value = strings.Join(list.GetSlice(), ",")
+		o, _ := option.Named(g.Name)
+		values := runflags.Values(g)
+		if g.Name == "workload" {
+			values = []string{strings.Join(values, ",")}
 		}
-		args = append(args, "--"+g.Name+"="+value)
+		for _, value := range values {
+			if o.Typed && value == g.DefValue { // no variable can change it in a worker
+				continue
+			}
+			args = append(args, "--"+g.Name+"="+value)
+		}
 	})
 	return args
 }

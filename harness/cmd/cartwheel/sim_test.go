@@ -83,8 +83,8 @@ func TestASearchForNothingIsAUsageError(t *testing.T) {
 func TestASearchKnowsEveryFlagOfARun(t *testing.T) {
 	ofNodes := []string{
 		"allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
-		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "set", "target",
-		"notice", "quiescent", "ready", "settle", "startup", "timeout",
+		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
+		"quiescent", "ready",
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		for _, command := range []string{"sim", "hunt"} {

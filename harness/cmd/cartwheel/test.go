@@ -64,8 +64,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 			if c.Flags().Changed("capture") && k.Capture == "" {
 				return fmt.Errorf("%w: --capture= needs a filter: leave the = out to record all packets", errUsage)
 			}
-			if err := refuseZero(c.Flags(), "time", "nodes", "concurrency", "read-quorum",
-				"write-quorum", "count", "startup", "timeout", "notice", "settle"); err != nil {
+			if err := refuseZero(c.Flags(), "count"); err != nil {
 				return err
 			}
 			if err := runflags.SetDefaults(c.Flags(), &k); err != nil {
@@ -100,11 +99,6 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 	f.IntVar(&count, "count", 1,
 		"repeat the run this many times, and print how often it fails, with a 95 % confidence interval")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
-	f.StringVar(&k.Capture, "capture", "",
-		"record the packets of every node for Wireshark; --capture='FILTER' limits them, in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'")
-	f.Lookup("capture").NoOptDefVal = suite.CaptureAll
-	f.BoolVar(&k.Keep, "keep", false,
-		"leave the cluster running at the end; the next run on this engine removes it")
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	a.ci.flags(f)
 	a.k8s.Flags(f)
@@ -167,17 +161,12 @@ func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p program.Bug, v
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
-// refuseZero refuses flags that were set to 0. Internally 0 means "use the default", which nobody
-// who types 0 wants.
+// refuseZero is [runflags.RefuseZero] as a usage error.
 func refuseZero(flags *pflag.FlagSet, names ...string) error {
-	var errs []error
-	for _, name := range names {
-		f := flags.Lookup(name)
-		if v := f.Value.String(); f.Changed && (v == "0" || v == "0s") {
-			errs = append(errs, fmt.Errorf("%w: --%s %s: must be positive", errUsage, name, v))
-		}
+	if err := runflags.RefuseZero(flags, names...); err != nil {
+		return fmt.Errorf("%w: %w", errUsage, err)
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // test prints the seed and the plan first, and the verdict with the path of the report last.

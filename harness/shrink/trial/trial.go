@@ -131,8 +131,8 @@ func (t *Trial) options(c shrink.Case, w harness.Workload) runner.Options {
 		Nemesis: t.o.Nemesis(), Schedule: schedule,
 		Concurrency: len(c.Threads), Homes: c.Threads, Time: c.Time,
 		StartLimit: w.Terms.Pace.Startup, OpTimeout: w.Terms.Pace.Timeout,
-		ConvergeLimit: w.Terms.Pace.Settle,
-		Started:       time.Now(), // real time, which the simulation does not see
+		ConvergeLimit: w.Terms.Pace.Settle, Recovery: runner.Reported,
+		Started: time.Now(), // real time, which the simulation does not see
 	}
 }
 

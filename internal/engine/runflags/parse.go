@@ -30,13 +30,6 @@ func Parse(args []string, others ...*pflag.FlagSet) (k suite.Knobs, err error) {
 	return k, err
 }
 
-// Test adds the flags that "cartwheel test" has for a run of any store.
-func Test(f *pflag.FlagSet, k *suite.Knobs) {
-	Run(f, k)
-	Target(f, k)
-	Timeouts(f, k)
-}
-
 // SetDefaults sets defaults that depend on other flags.
 func SetDefaults(f *pflag.FlagSet, k *suite.Knobs) (err error) {
 	SetDefaultNemesis(f, k)

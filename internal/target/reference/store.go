@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/target/cartwheel"
 	"cartwheel/internal/engine"
-	"cartwheel/nemesis"
 	"cartwheel/workloads/together"
 )
 
@@ -30,8 +30,18 @@ type Store struct {
 func (s Store) Info() engine.Info {
 	return engine.Info{
 		Name: s.Name, Workload: DefaultWorkload, Nodes: s.Nodes, Least: s.Least,
-		Replicas: s.Replicas,
+		Replicas: s.Replicas, Workloads: func() []string { return Names(false) },
+		Recovery: runner.Reported, Simulated: true, FromSource: true, SettingFlags: true,
 	}
+}
+
+// IsProgram reports whether the name of a workload is a command. A dot does not make it one,
+// because the names of this store's workloads have dots.
+func (Store) IsProgram(workload string) bool { return strings.Contains(workload, "/") }
+
+// Stored returns the workload that checks a stored run.
+func (Store) Stored(workload string, _ harness.Plan) (harness.Workload, error) {
+	return Workload(workload)
 }
 
 // Connect returns the target of one run.
@@ -74,7 +84,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 		w.Store = keepUp(vary(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
 		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
 	}
-	if !harness.Simulated(t.Cluster) && engine.Includes(t.Nemesis, nemesis.DiskKind) {
+	if !harness.Simulated(t.Cluster) && t.Does(harness.DisturbsDisk) {
 		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, cacheLittle)
 		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, memtableLittle)
 	}

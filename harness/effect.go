@@ -1,0 +1,73 @@
+package harness
+
+import "strings"
+
+// An Effect is something that a fault does to a cluster. Effects can be combined with |. The
+// runner, the checkers and the report ask a fault for its effects, and do not match its name.
+type Effect uint
+
+// The effects of faults.
+const (
+	BlocksLinks    Effect = 1 << iota // packets on some links are dropped
+	FreezesNodes                      // processes are stopped, and later resumed
+	KillsNodes                        // processes end, and are restarted when the fault is healed
+	MayRestart                        // a node may run a new process afterwards
+	DropsUnsynced                     // a real disk loses what was not synced
+	DisturbsDisk                      // a disk is slow, fails, or has damaged files
+	SkewsClocks                       // wall clocks are wrong
+	ChangesMembers                    // nodes join or leave the cluster
+	RunsTask                          // an administrative task runs, such as a backup
+	RefusesClients                    // a node serves other nodes, but no clients
+	NeedsRealNodes                    // no simulation can repeat the fault
+
+	failsIO        // reads or writes of a disk return errors
+	losesDisk      // a member's disk is gone once the fault is injected
+	losesDiskLater // the same once it is healed
+	rewindsDisk    // a member runs on an old copy of its disk
+)
+
+// declared has the effects of all faults of a kind, and as KIND=NAME the further effects of one.
+// The table is here and not in package nemesis, because checkers need it for stored histories.
+var declared = map[string]Effect{
+	"partition":  BlocksLinks,
+	"packet":     0,
+	"pause":      FreezesNodes,
+	"clock":      SkewsClocks,
+	"kill":       KillsNodes | MayRestart,
+	"power":      KillsNodes | MayRestart | DropsUnsynced | NeedsRealNodes,
+	"disk":       DisturbsDisk | MayRestart,
+	"membership": ChangesMembers | MayRestart,
+	"operator":   RunsTask,
+	"script":     NeedsRealNodes,
+	"custom":     NeedsRealNodes,
+
+	"kill=delete": NeedsRealNodes,
+	"kill=drain":  NeedsRealNodes,
+
+	"disk=" + DiskReadErrors:  failsIO,
+	"disk=" + DiskWriteErrors: failsIO,
+	"disk=" + DiskFull:        failsIO,
+	"disk=" + DiskReadOnly:    failsIO,
+	"disk=" + DiskOld:         NeedsRealNodes,
+	"disk=" + DiskEmpty:       NeedsRealNodes,
+
+	"membership=replace": losesDisk,
+	"membership=rebuild": losesDisk,
+	"membership=zombie":  losesDiskLater,
+	"membership=evict":   losesDiskLater,
+	"membership=rewind":  losesDiskLater | rewindsDisk,
+
+	"operator=" + TaskDrain: RefusesClients,
+}
+
+// Does reports whether the fault has any of the effects. A fault of an unknown kind has none.
+func (f Fault) Does(effects Effect) bool {
+	all, name := declared[f.Kind], f.Name
+	if all&ChangesMembers != 0 { // a prefix, as in "late-rebuild", only says when it happens
+		name = name[strings.LastIndex(name, "-")+1:]
+	}
+	if f.Upgrade {
+		all |= NeedsRealNodes
+	}
+	return (all|declared[f.Kind+"="+name])&effects != 0
+}

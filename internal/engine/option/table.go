@@ -1,0 +1,242 @@
+package option
+
+import (
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+	"cartwheel/nemesis/schedule"
+)
+
+// Headings in the help of commands.
+const (
+	Store     = "Store under test"
+	Load      = "Workload and faults"
+	Results   = "Results"
+	Timeouts  = "Timeouts and readiness"
+	Reference = "Reference store only"
+)
+
+// Table lists all flags, in the order in which a command line prints them.
+var Table = []Option{
+	{
+		Name: "workload", Field: "Workload", Group: Load, In: Compare, Always: true,
+		Usage: "what clients do (default register for third-party stores, cart for the " +
+			`reference store); "cartwheel test --help" lists them`,
+	},
+	{
+		Name: "nemesis", Field: "Nemesis", Group: Load, In: All, Default: "partition", Always: true,
+		Usage: "faults to inject, separated by commas: " + engine.NoNemesis + ", " +
+			strings.Join(engine.Kinds(), ", ") + ", a script such as ./fault.sh, or " +
+			engine.AllNemeses,
+	},
+	{
+		Name: "time", Field: "Time", Group: Load, In: All, Default: "30s", Always: true,
+		Positive: true,
+		Usage:    "how long clients run; without this flag it grows if --notice needs more",
+	},
+	{
+		Name: "seed", Field: "Seed", Group: Load, In: Compare, Always: true,
+		Usage: "random seed for operations and faults; the same seed repeats them (default: a " +
+			"new one, printed first)",
+	},
+	{
+		Name: "gaps", Field: "Gaps", Group: Load, In: All, Default: schedule.GapsUniform,
+		Usage: "distribution of the times between faults: " + strings.Join(schedule.Gaps(), ", "),
+	},
+	{
+		Name: "cluster", Field: "Cluster", Group: Store, In: Compare, Default: "docker",
+		Usage: "where the nodes run: docker, sim, sim-grpc, sim-ties, k8s; only the reference " +
+			"store can be simulated",
+	},
+	{
+		Name: "target", Field: "Target", Group: Store, In: Hunt, Typed: true,
+		Usage: `the store to test: a name from "cartwheel targets", or a file that describes a ` +
+			"store; a version may follow, as in etcd:3.5 (default cartwheel)",
+	},
+	{
+		Name: "attach", Field: "Attach", Group: Store, In: Hunt, Typed: true, List: true,
+		Usage: "test containers that are running already: a compose project, PROJECT/SERVICE, a " +
+			"container's name, or a label KEY=VALUE; may be repeated. Or pods: " +
+			"k8s:NAMESPACE/statefulset/NAME",
+	},
+	{
+		Name: "ssh", Field: "SSH", Group: Store, In: Hunt | Doctor, Typed: true, List: true,
+		Usage: "hosts on which the nodes are running, and which you can log in to: " +
+			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/SSH.md",
+	},
+	{
+		Name: "ssh-config", Field: "SSHConfig", Group: Store, In: Hunt | Doctor, Typed: true,
+		Usage: "with --ssh: the configuration file of ssh (default: your own)",
+	},
+	{
+		Name: "nodes-at", Field: "NodesAt", Group: Store, In: Hunt, Typed: true,
+		Usage: "test nodes that are running anywhere, without faults: n1=HOST:PORT,n2=HOST:PORT",
+	},
+	{
+		Name: "port", Field: "Port", Group: Store, In: Hunt, Typed: true,
+		Usage: "with --attach or --ssh: port for clients on the nodes (default: the target's, " +
+			"or the only exposed one)",
+	},
+	{
+		Name: "allow-damage", Field: "AllowDamage", Group: Load, In: Hunt, Typed: true,
+		Usage: "with --attach: the containers' data directory; disk faults may then destroy the " +
+			"data in it",
+	},
+	{
+		Name: "client", Field: "Client", Group: Store, In: Hunt, Typed: true,
+		Usage: "your client program for the store, such as ./client.py; see docs/CLIENTS.md",
+	},
+	{
+		Name: "promises", Field: "Model", Knob: "Promises", Group: Store, In: Hunt, Typed: true,
+		Usage: "the consistency model to check a third-party store against: " + models() +
+			" (default: the target's)",
+	},
+	{
+		Name: "startup", Field: "Pace.Startup", Group: Timeouts, In: All, Typed: true,
+		Positive: true,
+		Usage: "how long a node may take until it serves, at the start and after a restart " +
+			"(default: the store's, or 5m)",
+	},
+	{
+		Name: "timeout", Field: "Pace.Timeout", Group: Timeouts, In: All, Typed: true,
+		Positive: true,
+		Usage:    "how long a client waits for one operation (default: the store's, or 3s)",
+	},
+	{
+		Name: "notice", Field: "Pace.Notice", Group: Timeouts, In: All, Typed: true, Positive: true,
+		Usage: "how long nodes take to detect that another one is gone; faults last longer " +
+			"(default: the store's)",
+	},
+	{
+		Name: "settle", Field: "Pace.Settle", Group: Timeouts, In: All, Typed: true, Positive: true,
+		Usage: "deadline for the nodes to converge after the last fault (default: the store's, " +
+			"or 30s)",
+	},
+	{
+		Name: "tombstones", Field: "Pace.Tombstones", Group: Timeouts, In: Compare | Hunt,
+		Typed: true,
+		Usage: "how long the store keeps tombstones; --workload delete lets keys rest longer",
+	},
+	{
+		Name: "ready", Field: "Ready", Group: Timeouts, In: Compare | Hunt, Typed: true,
+		Usage: "command that exits with 0 once a node serves; it runs in each node's container, " +
+			"with --nodes-at on this machine",
+	},
+	{
+		Name: "quiescent", Field: "Quiescent", Group: Timeouts, In: Compare | Hunt, Typed: true,
+		Usage: "command that exits with 0 once a node has no handoff or repair left; it runs " +
+			"like --ready",
+	},
+	{
+		Name: "nodes", Field: "Nodes", Group: Store, In: All, Positive: true,
+		Usage: "number of nodes (default: 5, or as the target specifies)",
+	},
+	{
+		Name: "concurrency", Field: "Concurrency", Group: Load, In: All, Positive: true,
+		Usage: "number of concurrent clients (default: twice the nodes; at least 10 for " +
+			"transactions)",
+	},
+	{
+		Name: "rate", Field: "Rate", Group: Load, In: All,
+		Usage: "operations per second, of all clients together (default: the workload's)",
+	},
+	{
+		Name: "set", Field: "Settings", Group: Store, In: Sim | Hunt, Typed: true, List: true,
+		Usage: "setting of any store, the reference store too, as NAME=VALUE; may be repeated; " +
+			`"cartwheel targets NAME" lists them`,
+	},
+	{
+		Name: "schedule", Field: "Schedule", Group: Load, In: Compare | Sim,
+		Usage: "replay the faults in this file: the schedule.json of a run, which you may edit",
+	},
+	{
+		Name: "image", Field: "Image", Group: Store, In: Compare | Hunt, Typed: true,
+		Usage: "container image of the store (default: the target's own)",
+	},
+	{
+		Name: "upgrade-from", Field: "UpgradeFrom", Group: Load, In: Compare,
+		Usage: "start the nodes on this older version or image, and upgrade them one by one " +
+			"under load",
+	},
+	{
+		Name: "overlay", Field: "Overlay", Group: Reference, In: Compare,
+		Usage: `file for "go build -overlay", to build the store with a bug of your own`,
+	},
+	{
+		Name: "capture", Field: "Capture", Group: Results, Bare: "all",
+		Usage: "record the packets of every node for Wireshark; --capture='FILTER' limits them, " +
+			"in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'",
+	},
+
+	// These concern one execution, and are no part of its test.
+	{
+		Name: "results", Knob: "Results", Group: Results, In: Compare, Default: "results",
+		Usage: "folder for results",
+	},
+	{
+		Name: "keep", Knob: "Keep", Group: Results,
+		Usage: "leave the cluster running at the end; the next run on this engine removes it",
+	},
+
+	// Further settings of the reference store need no row, because --set reaches them.
+	setting(Option{
+		Name: "read-quorum", Short: "r", Knob: "R", Positive: true,
+		Usage: "replicas that must answer a read (R; default: the workload's)",
+	}),
+	setting(Option{
+		Name: "write-quorum", Short: "w", Knob: "W", Positive: true,
+		Usage: "replicas that must store a write (W; default: the workload's)",
+	}),
+	setting(Option{
+		Name: "quorum", Knob: "Quorum",
+		Usage: "which nodes count for quorums: strict, only the key's owners; sloppy, also " +
+			"fallback nodes for owners that are down (default: the workload's)",
+	}),
+	setting(Option{
+		Name: "repair", Knob: "Repair",
+		Usage: "read repair: async, blocking, none, sampled (default: the workload's)",
+	}),
+	setting(Option{
+		Name: "no-anti-entropy", Knob: "NoAntiEntropy",
+		Usage: "switch anti-entropy off: only hints and read repair bring replicas up to date",
+	}),
+	setting(Option{
+		Name: "hint-bytes", Knob: "HintBytes",
+		Usage: "bytes of hints that a node stores for others (default: the workload's, or else " +
+			"the store's)",
+	}),
+	setting(Option{
+		Name: "hint-rate", Knob: "HintRate",
+		Usage: "bytes of hints per second that a node sends to one owner (default: the " +
+			"workload's, or else the store's)",
+	}),
+	setting(Option{
+		Name: "durability", Knob: "Durability",
+		Usage: "which replicas have a write on disk when it is acknowledged: all, one (the " +
+			"coordinator), none (experimental, needs --flush-after) (default: the workload's)",
+	}),
+	setting(Option{
+		Name: "flush-after", Knob: "FlushAfter",
+		Usage: "how long a write may stay only in memory, where --durability allows it " +
+			"(default: the workload's, or else the store's)",
+	}),
+	setting(Option{
+		Name: "vary", Knob: "Vary",
+		Usage: "let the seed choose settings of the store, such as small limits on its memory",
+	}),
+}
+
+// setting returns a flag that stands for the reference store's setting of the same name.
+func setting(o Option) Option {
+	o.Setting, o.Group, o.In = true, Reference, Compare|Sim
+	return o
+}
+
+func models() string {
+	var names []string
+	for _, c := range harness.Claims() {
+		names = append(names, string(c.Promise))
+	}
+	return strings.Join(names, ", ")
+}

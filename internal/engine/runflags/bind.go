@@ -1,0 +1,103 @@
+package runflags
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/option"
+)
+
+// TypedOnly annotates a flag whose CARTWHEEL_ variable is meant for other commands.
+const TypedOnly = "typed only"
+
+// Test adds all flags, as "cartwheel test" has them.
+func Test(f *pflag.FlagSet, k *suite.Knobs) {
+	f.SetNormalizeFunc(Normalize)
+	for _, o := range option.Table {
+		f.AddFlag(bind(o, k))
+	}
+}
+
+// Add adds the flags that any of the commands takes.
+func Add(f *pflag.FlagSet, k *suite.Knobs, of option.Commands) {
+	f.SetNormalizeFunc(Normalize)
+	for _, o := range option.Table {
+		if o.In&of == 0 {
+			continue
+		}
+		flag := bind(o, k)
+		if o.Typed && of&(option.Sim|option.Hunt) != 0 {
+			flag.Annotations = map[string][]string{TypedOnly: nil}
+		}
+		f.AddFlag(flag)
+	}
+}
+
+func bind(o option.Option, k *suite.Knobs) *pflag.Flag {
+	if knob := o.InKnobs(k); knob.IsValid() {
+		return o.Flag(knob)
+	}
+	flag := o.Flag(o.InTest(&engine.Test{}))
+	flag.Value = inQuery{flag.Value, o.Name, &k.Flags}
+	return flag
+}
+
+// An inQuery is the value of a flag that travels in [suite.Knobs.Flags].
+type inQuery struct {
+	pflag.Value // checks what is typed
+	name        string
+	query       *string
+}
+
+func (v inQuery) Set(value string) error {
+	if err := v.Value.Set(value); err != nil {
+		return err
+	}
+	all, err := url.ParseQuery(*v.query)
+	all.Add(v.name, value)
+	*v.query = all.Encode()
+	return err
+}
+
+// Values returns the values that have been given to a flag, or else its default.
+func Values(f *pflag.Flag) []string {
+	if v, ok := f.Value.(inQuery); ok {
+		all, _ := url.ParseQuery(*v.query) // Set has encoded it
+		return all[v.name]
+	}
+	if list, ok := f.Value.(pflag.SliceValue); ok {
+		return list.GetSlice()
+	}
+	return []string{f.Value.String()}
+}
+
+// RefuseZero refuses a 0 for the flags that must be positive, and for further ones by name.
+// Internally 0 means "use the default", which nobody who types 0 wants.
+func RefuseZero(flags *pflag.FlagSet, names ...string) (err error) {
+	flags.Visit(func(f *pflag.Flag) {
+		o, _ := option.Named(f.Name)
+		if v := f.Value.String(); (o.Positive || slices.Contains(names, f.Name)) &&
+			(v == "0" || v == "0s") {
+			err = errors.Join(err, fmt.Errorf("--%s %s: must be positive", f.Name, v))
+		}
+	})
+	return err
+}
+
+// Normalize also accepts --r and --w for --read-quorum and --write-quorum, because command lines
+// of stored runs may use them.
+func Normalize(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	switch name {
+	case "r":
+		name = "read-quorum"
+	case "w":
+		name = "write-quorum"
+	}
+	return pflag.NormalizedName(name)
+}

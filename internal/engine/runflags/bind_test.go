@@ -1,0 +1,70 @@
+package runflags
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/option"
+)
+
+func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
+	values := map[string]string{
+		"string": "x", "strings": "a=1", "stringArray": "a,b", "bool": "true", "int": "7",
+		"uint64": "7", "float64": "7.5", "duration": "7s",
+	}
+	for _, o := range option.Table {
+		if o.Field == "" && !o.Setting {
+			continue // it concerns one execution
+		}
+		args := []string{
+			"--workload=w", "--time=1s", "--seed=1",
+			fmt.Sprintf("--%s=%s", o.Name, values[bind(o, &suite.Knobs{}).Value.Type()]),
+		}
+		given, err := Parse(args)
+		if err != nil {
+			t.Fatalf("%q: %v", args, err)
+		}
+		printed := given.Arguments()
+		if again, err := Parse(printed[1:]); err != nil || again != given {
+			t.Errorf("%q is printed as %q, which gives %+v, %v", args, printed, again, err)
+		}
+	}
+}
+
+func TestEveryFieldOfATestHasAFlag(t *testing.T) {
+	without := []string{"Name", "Dir", "Mutant", "Control"} // set by programs
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[engine.Test]()) {
+		has := slices.ContainsFunc(option.Table, func(o option.Option) bool {
+			return o.Field == f.Name || strings.HasPrefix(o.Field, f.Name+".")
+		})
+		if !has && !f.Anonymous && !slices.Contains(without, f.Name) {
+			t.Errorf("Test.%s has no row in option.Table", f.Name)
+		}
+	}
+}
+
+func TestANewFlagNeedsOnlyItsRow(t *testing.T) {
+	defer func(all []option.Option) { option.Table = all }(option.Table)
+	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", Field: "Name"})
+	k, err := Parse([]string{"--name", "a&b=c"})
+	if got := k.Arguments(); err != nil || !slices.Equal(got[len(got)-2:], []string{"--name", "a&b=c"}) {
+		t.Errorf("the command is %q, %v", got, err)
+	}
+	if err := suite.Check(suite.Knobs{Flags: "nope=1"}); err == nil {
+		t.Error("an unknown flag was accepted")
+	}
+}
+
+func TestTheHelpNamesAllClusters(t *testing.T) {
+	if o, _ := option.Named("cluster"); !strings.Contains(o.Usage, strings.Join(suite.Clusters(), ", ")) {
+		t.Errorf("%q lacks one of %q", o.Usage, suite.Clusters())
+	}
+	if o, _ := option.Named("capture"); o.Bare != suite.CaptureAll {
+		t.Errorf("--capture alone means %q", o.Bare)
+	}
+}

@@ -1,0 +1,81 @@
+package nemesis
+
+import (
+	"context"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A customFault is one fault that the user's code injects: a [Func] or a [Script]. Its methods are
+// called with the registry's lock held.
+type customFault interface {
+	start(ctx context.Context) error
+	stop(ctx context.Context) error
+	// expect records whether the fault is active, and a problem if that is not what is wanted.
+	expect(ctx context.Context, e proof, when string, want bool)
+}
+
+// stoppedLimit is how long a custom fault waits for nodes that other faults have stopped.
+const stoppedLimit = 30 * time.Second
+
+// injectCustom starts a fault. It verifies that the fault was not active before and is active
+// afterwards, so code that always reports success verifies nothing.
+func (reg *registry) injectCustom(ctx context.Context, e proof, f harness.Fault, c customFault,
+) error {
+	if err := reg.hold(ctx, e, injecting, f); err != nil {
+		return err
+	}
+	defer reg.release()
+	if reg.killsBefore == nil {
+		reg.killsBefore = map[string]int{}
+	}
+	reg.killsBefore[f.ID] = reg.awaitRunning(ctx, f.Nodes)
+	c.expect(ctx, e, before, false)
+	if err := c.start(ctx); err != nil {
+		return err
+	}
+	e.Injected = e.now()
+	c.expect(ctx, e, during, true)
+	return nil
+}
+
+// healCustom stops a fault, even if it failed to start. It verifies that the fault was still active
+// before, unless a kill may have ended it, and that it is gone afterwards.
+func (reg *registry) healCustom(ctx context.Context, e proof, f harness.Fault, c customFault,
+) error {
+	if err := reg.hold(ctx, e, healing, f); err != nil {
+		return err
+	}
+	defer reg.release()
+	if reg.awaitRunning(ctx, f.Nodes) == reg.killsBefore[f.ID] && len(e.Problems) == 0 {
+		c.expect(ctx, e, during, true)
+	}
+	if err := c.stop(ctx); err != nil {
+		return err
+	}
+	e.Healed = e.now()
+	if len(e.Problems) == 0 {
+		c.expect(ctx, e, after, false)
+	}
+	return nil
+}
+
+// awaitRunning waits until no other fault stops the nodes, since the user's code may need them to
+// run. It returns how often they have been killed.
+func (reg *registry) awaitRunning(ctx context.Context, nodes []harness.NodeID) (kills int) {
+	ctx, cancel := context.WithTimeout(ctx, stoppedLimit)
+	defer cancel()
+	_ = reg.persist(ctx, func() error { // after the limit, the user's code reports what fails
+		for _, n := range nodes {
+			if !reg.serves(n) {
+				return errHeld
+			}
+		}
+		return nil
+	})
+	for _, n := range nodes {
+		kills += reg.kills[n]
+	}
+	return kills
+}
