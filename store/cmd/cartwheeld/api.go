@@ -92,7 +92,10 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if id := r.Header.Get(rpc.HeaderRequest); store.IsRequestID(id) {
 		r = r.WithContext(store.WithRequest(r.Context(), id))
 	}
-	if err := serve(w, r, body); err != nil {
+	if err = checkHeaders(r); err == nil {
+		err = serve(w, r, body)
+	}
+	if err != nil {
 		sendError(w, r, err)
 	}
 }

@@ -83,17 +83,8 @@ func (a *api) serveKey(w http.ResponseWriter, r *http.Request, body []byte) erro
 	return nil
 }
 
-// writeContext returns the context of a put or delete. It refuses headers that the write would
-// otherwise ignore.
+// writeContext returns the context of a put or delete.
 func writeContext(r *http.Request) (store.Context, error) {
-	for _, name := range []string{
-		"If-Match", "If-None-Match", "If-Unmodified-Since", "Content-Range", "X-Riak-Vclock",
-	} {
-		if r.Header.Get(name) != "" {
-			return nil, refuse(http.StatusBadRequest,
-				"%s is not supported: a write replaces what its %s covers", name, contextHeader)
-		}
-	}
 	given := r.Header.Values(contextHeader)
 	if len(given) == 0 {
 		return nil, nil
