@@ -34,6 +34,12 @@ type Status struct {
 	// ClockOffset is how far Wall is ahead of the median of the members' clocks, if ClockKnown.
 	ClockOffset time.Duration
 	ClockKnown  bool
+
+	// DamagedDirs are the directories with damaged files that the node keeps, because they may have
+	// the only copy of some writes.
+	DamagedDirs []string
+	// Quarantined has the first 100 keys whose records are damaged and not restored yet, sorted.
+	Quarantined []store.Key
 }
 
 // PeerStatus is a node's view of another node.

@@ -58,13 +58,19 @@ func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (fil
 func (a *Admin) Restore(ctx context.Context, name string, p ring.Partition) (keys, changed int,
 	err error,
 ) {
+	return a.restore(ctx, "restore", &storepb.RestoreRequest{Name: name, Partition: uint32(p)})
+}
+
+// restore calls the method Restore. op names the operation in errors.
+func (a *Admin) restore(ctx context.Context, op string, r *storepb.RestoreRequest,
+) (keys, changed int, err error) {
 	err = a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Restore(ctx, &storepb.RestoreRequest{Name: name, Partition: uint32(p)})
+		reply, err := admin.Restore(ctx, r)
 		keys, changed = int(reply.GetKeys()), int(reply.GetChanged())
 		return err
 	})
 	if err != nil {
-		return 0, 0, &Error{Op: "restore", Err: err, definite: true}
+		return 0, 0, &Error{Op: op, Err: err, definite: true}
 	}
 	return keys, changed, nil
 }

@@ -157,6 +157,9 @@ func (e emitter) status(st transport.Status) {
 	e.gauge("last_write_age_seconds", "Time since a record last changed here.",
 		st.WriteAge.Seconds())
 	e.gauge("settled", "1 if nothing waits here and all peers had equal data after the last change.", truth(st.Settled))
+	e.gauge("storage_damaged_directories",
+		"Directories with damaged files that may have the only copy of some writes.",
+		float64(len(st.DamagedDirs)))
 	e.gauge("fault", "1 if the node takes no more writes.", truth(st.Fault != ""))
 	if st.ClockKnown {
 		e.gauge("clock_offset_seconds",

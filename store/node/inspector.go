@@ -124,7 +124,8 @@ func (i inspector) Status(context.Context) (transport.Status, error) {
 	if h.Joined() {
 		st.RingDigest = h.Newest().Layout.Digest()
 	}
-	st.Damage = n.disk.Damage()
+	st.Damage, st.DamagedDirs = n.disk.Damage(), n.disk.DamagedDirs()
+	st.Quarantined = n.quarantined()
 	st.ClockOffset, st.ClockKnown = n.clocks.Offset()
 	st.Settled = h.Settled() && st.Hints == 0 && st.InFlight == 0 && st.Fault == "" && st.Damage == ""
 	for _, m := range h.Members() {

@@ -12,6 +12,7 @@ import (
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
+	"cartwheel/store/storage"
 	"cartwheel/store/version"
 )
 
@@ -191,6 +192,10 @@ func (x *exchange) key(ctx context.Context, p ring.Partition, d merkle.Differenc
 	x.last = positionOf(p, d.Key)
 	err := x.reconcile(ctx, p, d)
 	switch {
+	case errors.Is(err, store.ErrCorrupt) && x.quarantined(p, d.Key):
+		x.log.Error("could not restore a quarantined record, because another owner cannot read it "+
+			"either: if this persists, see 'cartwheelctl accept-loss --help'",
+			"peer", x.peer, "key", string(d.Key), "err", err)
 	case store.OfOneKey(err): // continue with other keys, but do not count this one as repaired
 		x.log.Warn("could not mend a key", "peer", x.peer, "key", string(d.Key), "err", err)
 	case err != nil:
@@ -202,6 +207,12 @@ func (x *exchange) key(ctx context.Context, p ring.Partition, d merkle.Differenc
 		x.same.Store(max(x.same.Load(), x.again(x.peer, d)))
 	}
 	return nil
+}
+
+// quarantined reports whether this node's own record of a key is in quarantine.
+func (x *exchange) quarantined(p ring.Partition, key store.Key) bool {
+	local, ok := x.opts.Local.(interface{ Unreadable() []storage.Unreadable })
+	return ok && slices.Contains(local.Unreadable(), storage.Unreadable{Partition: p, Key: key})
 }
 
 // reconcile merges what this node and the peer have for a key, so that both have the same. It also

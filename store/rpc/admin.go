@@ -24,6 +24,10 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 		Version:   st.Version.Number, VersionId: st.Version.ID, LiveVersions: uint32(st.Live),
 		Draining: st.Draining, Damage: st.Damage,
 		ClockOffsetNanos: nanosIf(st.ClockKnown, st.ClockOffset),
+		DamagedDirs:      st.DamagedDirs,
+	}
+	for _, key := range st.Quarantined {
+		reply.Quarantined = append(reply.Quarantined, []byte(key))
 	}
 	for _, p := range st.Peers {
 		reply.Peers = append(reply.Peers, &storepb.PeerStatus{
@@ -57,6 +61,10 @@ func StatusOf(r *storepb.StatusReply) admin.Status {
 		Live:    int(r.GetLiveVersions()), Draining: r.GetDraining(), Damage: r.GetDamage(),
 		ClockOffset: time.Duration(r.GetClockOffsetNanos()),
 		ClockKnown:  r != nil && r.ClockOffsetNanos != nil,
+		DamagedDirs: r.GetDamagedDirs(),
+	}
+	for _, key := range r.GetQuarantined() {
+		st.Quarantined = append(st.Quarantined, store.Key(key))
 	}
 	for _, p := range r.GetPeers() {
 		st.Peers = append(st.Peers, admin.PeerStatus{

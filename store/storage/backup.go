@@ -95,7 +95,7 @@ func (r *Replica) copyEngines(ctx context.Context, dir string) error {
 		backupTries, store.ErrWrongRing)
 }
 
-func (k *pebbleKV) checkpoint(dir string) (err error) {
+func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err error) {
 	if err := k.failed(); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (k *pebbleKV) checkpoint(dir string) (err error) {
 		}
 	}()
 	// After a write error the disk lacks newer files, so the copy is not a backup.
-	return errors.Join(k.db.Checkpoint(dir, pebble.WithFlushedWAL()), k.failed())
+	return errors.Join(k.db.Checkpoint(dir, append(opts, pebble.WithFlushedWAL())...), k.failed())
 }
 
 // RestoreBackup copies a backup to a directory that has no data yet. The node that opens it gets a
@@ -126,7 +126,12 @@ func RestoreBackup(fs vfs.FS, from, to string) error {
 	}
 	// The data is renamed into place last, so that an interrupted restore can be repeated.
 	partial := path.Join(to, "restoring")
-	if err := errors.Join(fs.RemoveAll(partial), fs.RemoveAll(path.Join(to, "hints"))); err != nil {
+	// Hints that are left without their data may be the only copies of their writes.
+	err := fs.RemoveAll(partial)
+	if _, missing := fs.Stat(path.Join(to, "hints")); err == nil && missing == nil {
+		err = fs.Rename(path.Join(to, "hints"), newAsidePath(fs, to, "hints"))
+	}
+	if err != nil {
 		return fmt.Errorf("restore %s: %w", from, err)
 	}
 	for _, db := range []struct{ from, to string }{

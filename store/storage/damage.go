@@ -26,8 +26,10 @@ const damageFile = "damage"
 
 // Formats of the notes, their first byte.
 const (
-	damageFormatFirst = 1 // without alone and aside, so nothing that was set aside is deleted
-	damageFormat      = 2
+	damageFormatFirst = 1
+	// Format 2 adds a flag and a list of damaged directories that release 7997d1e may delete. Both
+	// are now written empty, and skipped when read.
+	damageFormat = 2
 )
 
 // damageNotes say what is wrong with the files of the engines.
@@ -48,10 +50,6 @@ type damageNotes struct {
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
 	lost   [ring.PartitionsMax]bool
-	alone  bool // no other node could restore one of the partitions that were lost
-	// Directories that were set aside and may be deleted when no partition is lost any more. Any
-	// other one may be the only copy of its records, and stays.
-	aside []string
 }
 
 // openDamage reads the notes. If they are damaged themselves, everything counts as lost.
@@ -141,8 +139,8 @@ func (d *damageNotes) save(ctx context.Context) error {
 	return keep(d.fs, d.dir, damageFile, d.encode())
 }
 
-// encode returns the format, a bit for each partition, a byte for alone, the directories in aside,
-// a zero byte, the names of the tables and a checksum.
+// encode returns the format, a bit for each partition, two zero bytes (see damageFormat), the
+// names of the tables and a checksum.
 func (d *damageNotes) encode() []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -153,12 +151,7 @@ func (d *damageNotes) encode() []byte {
 			b[1+p/8] |= 1 << (p % 8)
 		}
 	}
-	alone := byte(0)
-	if d.alone {
-		alone = 1
-	}
-	b = append(b, alone)
-	b = append(b, strings.Join(d.aside, "\n")+"\x00"...)
+	b = append(b, 0, 0)
 	b = append(b, strings.Join(slices.Sorted(maps.Keys(d.tables)), "\n")...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
@@ -171,11 +164,11 @@ func (d *damageNotes) decode(b []byte) error {
 	}
 	tables := string(b[head : len(b)-4])
 	if b[0] == damageFormat {
-		aside, rest, ok := strings.Cut(tables[min(1, len(tables)):], "\x00")
+		_, rest, ok := strings.Cut(tables[min(1, len(tables)):], "\x00")
 		if !ok {
 			return fmt.Errorf("notes of damage without their lists: %w", store.ErrCorrupt)
 		}
-		d.alone, d.aside, tables = tables[0] != 0, strings.Fields(aside), rest
+		tables = rest
 	}
 	for p := range d.lost {
 		if b[1+p/8]&(1<<(p%8)) != 0 {

@@ -23,7 +23,7 @@ import (
 //	       d/<part:2><key>                          record
 //	       k/<key>00<part:2>                        entry of the record in the list index
 //	       q/<part:2><key>                          note of a damaged record that is not restored yet
-//	       x/<part:2><key>                          bytes of a damaged record that was let go
+//	       x/<part:2><key>                          bytes of a damaged record whose quarantine has ended
 //	       t/<part:2><segment:2><key>               leaf of the record in the hash tree
 //	hints  m/flushed                                the same
 //	       h/<part:2><len:2><key><target>           hint record
@@ -83,8 +83,8 @@ func quarantineKey(p ring.Partition, key store.Key) []byte {
 // asideKey returns the database key for the bytes of a damaged hint.
 func asideKey(hint []byte) []byte { return append([]byte("x/"), hint[len(hintPrefix):]...) }
 
-// releasedKey returns the database key for the bytes of a damaged record that will not be
-// restored.
+// releasedKey returns the database key for the bytes of a damaged record whose quarantine has
+// ended.
 func releasedKey(p ring.Partition, key store.Key) []byte {
 	return below([]byte("x/"), p, key)
 }

@@ -8,14 +8,11 @@ import (
 	"path"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"cartwheel/store"
 	"cartwheel/store/ring"
-)
 
-// asideMark is in the name of a database that was set aside.
-const asideMark = ".damaged"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
 
 // wholeDatabase is noted as damaged, instead of a table, if a database cannot be repaired.
 const wholeDatabase = "*"
@@ -122,7 +119,7 @@ func (r *Replica) closeEngines() error {
 // openEngine opens a database without its damaged tables.
 func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 	tables := r.damage.of(name)
-	// Losing hints does no harm: the remaining copies of a write reach its owner, too.
+	// Damaged hints are set aside as a whole. Owners get the writes from the remaining copies.
 	if len(tables) > 0 && (name == "hints" || slices.Contains(tables, path.Join(name,
 		wholeDatabase))) {
 		if err := r.setDatabaseAside(name, nil); err != nil {
@@ -195,9 +192,9 @@ func allPartitions() []ring.Partition {
 	return all
 }
 
-// setDatabaseAside renames the directory of a database that cannot be repaired. It stays for
-// inspection until the other owners have restored everything. Without the data, nobody knows
-// whether the hints are from before a collection of tombstones, so they go, too.
+// setDatabaseAside renames the directory of a database that cannot be repaired. If that is the
+// data, the hints are set aside too: nothing shows any more whether they are older than a
+// collection of tombstones.
 func (r *Replica) setDatabaseAside(name string, damage error) error {
 	if name == "data" {
 		r.damage.note(path.Join("hints", wholeDatabase))
@@ -206,20 +203,13 @@ func (r *Replica) setDatabaseAside(name string, damage error) error {
 		}
 	}
 	fs := r.opts.FS
-	aside := path.Join(r.opts.Dir, name+asideMark)
-	for n := 2; ; n++ {
-		if _, err := fs.Stat(aside); err != nil {
-			break
-		}
-		aside = path.Join(r.opts.Dir, fmt.Sprint(name, asideMark, ".", n))
-	}
+	aside := newAsidePath(fs, r.opts.Dir, name)
 	if err := errors.Join(fs.Rename(path.Join(r.opts.Dir, name), aside),
 		syncDir(fs, r.opts.Dir)); err != nil {
 		return fmt.Errorf("set aside the database %s, which is damaged: %w", name, errors.Join(err,
 			damage))
 	}
 	r.damage.mended(r.damage.of(name))
-	r.damage.putAside(path.Base(aside))
 	r.log.Error("set aside a damaged database, other owners restore its records", "database", name,
 		"to", aside, "err", damage)
 	return r.damage.save(context.Background())
@@ -235,7 +225,7 @@ func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 	if err != nil {
 		return nil, err
 	}
-	damaged := false
+	damaged, aside := false, ""
 	for i, l := range files {
 		if l.rotten || l.more && l.number != 0 && i < len(files)-1 {
 			r.log.Error("a log of a database is damaged, other owners restore what it held",
@@ -245,6 +235,12 @@ func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 			}
 			if err := r.lose(allPartitions()); err != nil {
 				return nil, err
+			}
+			aside = cmp.Or(aside, newAsidePath(r.opts.FS, r.opts.Dir, name))
+		}
+		if aside != "" { // the bytes that are cut off may be the only copy of a write
+			if err := keepCopy(r.opts.FS, path.Join(dir, l.name), aside); err != nil {
+				return nil, fmt.Errorf("keep a copy of the damaged log %s: %w", l.name, err)
 			}
 		}
 		if damaged { // its records come after those that are applied again
@@ -265,6 +261,16 @@ func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 	return taken, nil
 }
 
+// keepCopy copies a file into a directory, which it creates if necessary. It returns when the copy
+// is on disk.
+func keepCopy(fs vfs.FS, file, dir string) error {
+	if err := fs.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return errors.Join(copyFile(fs, file, path.Join(dir, path.Base(file))), syncDir(fs, dir),
+		syncDir(fs, fs.PathDir(dir)))
+}
+
 // applyAgain makes the changes that cutLogs has taken out of logs. It leaves out logs that the
 // engine has not read: their changes are in tables already.
 func applyAgain(kv *pebbleKV, taken []logFile) error {
@@ -275,26 +281,16 @@ func applyAgain(kv *pebbleKV, taken []logFile) error {
 		}
 	}
 	for _, record := range records {
-		var batch pebble.Batch
-		if err := batch.SetRepr(record); err != nil {
-			return corrupt(err)
-		}
-		changes := batch.Reader()
 		var b Batch
-		for {
-			kind, key, value, ok, err := changes.Next()
-			if err != nil {
-				return corrupt(err)
+		if err := eachBatchEntry(record, func(e entry) bool {
+			if e.deleted {
+				b.Delete(e.key)
+			} else {
+				b.Set(e.key, e.value)
 			}
-			if !ok {
-				break
-			}
-			switch kind {
-			case pebble.InternalKeyKindSet:
-				b.Set(key, value)
-			case pebble.InternalKeyKindDelete:
-				b.Delete(key)
-			}
+			return true
+		}); err != nil {
+			return err
 		}
 		if err := kv.Apply(&b, false); err != nil {
 			return err

@@ -175,41 +175,6 @@ func restore(t testing.TB, what string, r, peer *Replica, keys []store.Key, hit 
 	return lost
 }
 
-// What was set aside is deleted once other owners have restored everything, and stays if there are
-// none.
-func TestWhatWasSetAsideStaysIfNobodyElseHasIt(t *testing.T) {
-	ctx, d := t.Context(), newDisk("a")
-	for _, tt := range []struct {
-		alone bool
-		left  []string
-	}{
-		{true, []string{"data.damaged", "hints.damaged"}},
-		{true, []string{"data.damaged", "data.damaged.2", "hints.damaged", "hints.damaged.2"}},
-		// the owners that it has now never had the records of the earlier ones
-		{false, []string{"data.damaged", "data.damaged.2", "hints.damaged", "hints.damaged.2"}},
-	} {
-		r := d.open(t)
-		mustPut(t, r, "a", "", 1, nil)
-		closeReplica(t, r)
-		b := contentOf(t, d.fs, "node/data/MANIFEST-000001")
-		b[len(b)/2] ^= 1
-		overwrite(t, d.fs, "node/data/MANIFEST-000001", b)
-		r = d.open(t)
-		for _, p := range r.Lost() {
-			if err := r.Recovered(ctx, p, tt.alone); err != nil {
-				t.Fatal(err)
-			}
-		}
-		names, err := d.fs.List("node")
-		names = slices.DeleteFunc(names, func(n string) bool { return !strings.Contains(n, ".damaged") })
-		slices.Sort(names)
-		if err != nil || !slices.Equal(names, tt.left) {
-			t.Errorf("alone %v: left %v, %v, want %v", tt.alone, names, err, tt.left)
-		}
-		closeReplica(t, r)
-	}
-}
-
 // A wrong bit can turn the number of a log, which each chunk has, into that of the next log. That
 // looks like the end of the log, and is not.
 func TestADamagedNumberDoesNotEndALog(t *testing.T) {

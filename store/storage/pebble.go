@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"math"
 	"path"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -225,10 +227,25 @@ func (k *pebbleKV) enter(fs vfs.FS, dir string) error {
 		err = fmt.Errorf("a newer release has written it, in format %d, and this one reads up to %d: %w",
 			found.FormatMajorVersion, engineFormat, store.ErrInvalid)
 	}
+	if err == nil && !found.Exists {
+		err = checkEmpty(fs, dir)
+	}
 	if err != nil {
 		return errors.Join(err, k.unlock())
 	}
 	return nil
+}
+
+// checkEmpty fails with store.ErrCorrupt if a directory without a current manifest has tables or
+// logs. The engine would create a new database there, and delete them as obsolete.
+func checkEmpty(fs vfs.FS, dir string) error {
+	names, err := fs.List(dir)
+	if slices.ContainsFunc(names, func(name string) bool {
+		return strings.HasSuffix(name, tables) || logNumber(name) != 0
+	}) {
+		return fmt.Errorf("the marker of the current manifest is missing: %w", store.ErrCorrupt)
+	}
+	return err
 }
 
 func (k *pebbleKV) unlock() error {

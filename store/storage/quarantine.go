@@ -201,6 +201,9 @@ func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, 
 	var b Batch
 	if whole {
 		b.Delete(at)
+		if len(n.evidence) > 0 { // the other owners may have missed a write that these bytes have
+			b.Set(releasedKey(p, key), n.evidence)
+		}
 	} else {
 		b.Set(at, n.encode())
 	}

@@ -70,6 +70,9 @@ func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	if s := r.Stats(); s.SetAside != 0 || s.Restored != 1 {
 		t.Errorf("counted %+v", s)
 	}
+	if kept, _, err := r.data.Get(releasedKey(p, key)); err != nil || len(kept) == 0 {
+		t.Errorf("the damaged bytes were not kept: %v", err)
+	}
 	if check := mustCheck(t, r); check.Damaged+check.Drift() > 0 {
 		t.Errorf("a check found %+v", check)
 	}

@@ -5,17 +5,44 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"cartwheel/store"
 	"cartwheel/store/ring"
+	"cartwheel/store/version"
 )
 
-// Recovered notes that everything that the other owners of a partition have was merged here. alone
-// says that no other node had the partition's records. After the last partition, Recovered deletes
-// what this recovery has set aside, unless alone was set for any partition. That decision is on
-// disk: neither a restart nor a later recovery deletes what may be the only copy.
-func (r *Replica) Recovered(ctx context.Context, p ring.Partition, alone bool) error {
+// asideName matches the directories with damaged files, such as data.damaged and hints.damaged.2.
+var asideName = regexp.MustCompile(`^(data|hints)\.damaged(\.\d+)?$`)
+
+// newAsidePath returns an unused path in dir for damaged files of the database db.
+func newAsidePath(fs vfs.FS, dir, db string) string {
+	aside := path.Join(dir, db+".damaged")
+	for n := 2; ; n++ {
+		if _, err := fs.Stat(aside); err != nil {
+			return aside
+		}
+		aside = path.Join(dir, fmt.Sprint(db, ".damaged.", n))
+	}
+}
+
+// DamagedDirs returns the sorted names of the directories in Options.Dir that hold damaged files.
+// They may have the only copies of some writes, see [Replica.Salvage].
+func (r *Replica) DamagedDirs() []string {
+	names, _ := r.opts.FS.List(r.opts.Dir) // after an error, none is reported or deleted
+	names = slices.DeleteFunc(names, func(n string) bool { return !asideName.MatchString(n) })
+	slices.Sort(names)
+	return names
+}
+
+// Recovered records that all data that the other owners have for a partition was merged here, so
+// that the partition can be read again. After the last lost partition, it deletes the damaged
+// directories that are redundant. The last argument is ignored.
+func (r *Replica) Recovered(ctx context.Context, p ring.Partition, _ bool) error {
 	if !r.gate.enter() {
 		return closedError()
 	}
@@ -23,63 +50,102 @@ func (r *Replica) Recovered(ctx context.Context, p ring.Partition, alone bool) e
 	if !r.damage.has(p) {
 		return nil
 	}
-	end, last := r.damage.recover(p, alone)
-	// Delete first. After a crash the last partition is still lost, and this is done again.
-	var discarded error
-	for _, name := range end.discard {
-		discarded = errors.Join(discarded, r.opts.FS.RemoveAll(path.Join(r.opts.Dir, name)))
+	// Delete before saving. After a crash the last partition is still lost, and this is repeated.
+	if last := r.damage.recover(p); last {
+		r.log.Info("copied all lost partitions from their other owners")
+		r.deleteRedundantDirs(ctx)
 	}
 	if err := r.damage.save(ctx); err != nil {
 		r.damage.lose(p)
-		return fmt.Errorf("partition %d is recovered: %w", p, err)
+		return fmt.Errorf("record the recovery of partition %d: %w", p, err)
 	}
-	if !last {
-		return nil
-	}
-	names, err := r.opts.FS.List(r.opts.Dir)
-	names = slices.DeleteFunc(names, func(n string) bool { return !strings.Contains(n, asideMark) })
-	slices.Sort(names)
-	switch {
-	case end.alone:
-		r.log.Error("no other node has the records that were damaged: whatever was set aside stays",
-			"kept", names)
-	case len(names) > 0:
-		r.log.Warn("restored what other owners have, and kept databases that may be the only copy",
-			"kept", names)
-	default:
-		r.log.Info("all partitions that other owners had to restore are whole again")
-	}
-	return errors.Join(discarded, err)
+	return nil
 }
 
-// A recoveryEnd is the outcome of a recovery.
-type recoveryEnd struct {
-	alone   bool
-	discard []string // directories that are no longer needed
-}
-
-// recover notes that a partition is no longer lost. If it was the last one, the recovery ends.
-func (d *damageNotes) recover(p ring.Partition, alone bool) (end recoveryEnd, last bool) {
+// recover marks a partition as no longer lost. It reports whether it was the last one.
+func (d *damageNotes) recover(p ring.Partition) (last bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.alone = d.alone || alone; d.alone {
-		d.aside = nil
-	}
 	if d.lost[p] {
 		d.lost[p] = false
 		d.count.Add(-1)
 	}
-	if d.count.Load() > 0 {
-		return recoveryEnd{}, false
-	}
-	end = recoveryEnd{alone: d.alone, discard: d.aside}
-	d.alone, d.aside = false, nil
-	return end, true
+	return d.count.Load() == 0
 }
 
-// putAside notes a directory that the next complete recovery may delete.
-func (d *damageNotes) putAside(name string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.aside = append(d.aside, name)
+// deleteRedundantDirs deletes each damaged directory that can be read completely, and whose writes
+// are all in the node's records again.
+//
+// That the other owners were asked proves nothing: they may have lost their data too, or never
+// have received a write. So the proof is a comparison with the directory's own contents.
+func (r *Replica) deleteRedundantDirs(ctx context.Context) {
+	for _, name := range r.DamagedDirs() {
+		dir := path.Join(r.opts.Dir, name)
+		unreadable, err := r.scanDamaged(ctx, dir, func(h Hint) error {
+			if !r.includes(h) {
+				return fmt.Errorf("it has a write of %q that this node lacks", h.Key)
+			}
+			return nil
+		})
+		if err == nil && len(unreadable) > 0 {
+			err = fmt.Errorf("it has data that cannot be read: %s", strings.Join(unreadable, ", "))
+		}
+		if err == nil {
+			err = r.opts.FS.RemoveAll(dir)
+		}
+		switch {
+		case err == nil:
+			r.log.Info("deleted a damaged directory whose writes were all restored", "dir", dir)
+		case ctx.Err() == nil:
+			r.log.Error("kept a damaged directory that may have the only copy of some writes: "+
+				"see 'cartwheelctl salvage --help'", "dir", dir, "reason", err)
+		}
+	}
+}
+
+// includes reports whether the node's own record has, or supersedes, every version of h. It reads
+// the engine directly, so that it neither waits for the key nor quarantines the record.
+func (r *Replica) includes(h Hint) bool {
+	at := dataKey(h.Partition, h.Key)
+	stored, found, err := r.engines["data"].Get(at)
+	if err != nil || !found {
+		return false
+	}
+	rec, err := decodeRecord(at, stored)
+	seen := rec.whole().Vector
+	return err == nil && !slices.ContainsFunc(h.Set.Versions, func(v version.Version) bool {
+		return !seen.Covers(v.Dot)
+	})
+}
+
+// Salvage merges all readable records and hints of one of the DamagedDirs into the node's own
+// records. Newer data stays, but a deleted value comes back if its tombstone was collected. It
+// returns how many stored copies it read, and how many of them changed a record. It deletes the
+// directory if all of it could be read.
+func (r *Replica) Salvage(ctx context.Context, name string) (read, changed int, err error) {
+	if !r.gate.enter() {
+		return 0, 0, closedError()
+	}
+	defer r.gate.leave()
+	if dirs := r.DamagedDirs(); !slices.Contains(dirs, name) {
+		return 0, 0, fmt.Errorf("%q is none of the node's damaged directories, %q: %w", name, dirs,
+			store.ErrInvalid)
+	}
+	dir := path.Join(r.opts.Dir, name)
+	unreadable, err := r.scanDamaged(ctx, dir, func(h Hint) error {
+		merged, err := r.Buffer(ctx, h.Partition, h.Key, "", h.Set)
+		if read++; merged {
+			changed++
+		}
+		return err
+	})
+	if err = errors.Join(err, r.flushAll()); err == nil && len(unreadable) == 0 {
+		err = r.opts.FS.RemoveAll(dir)
+	}
+	if err != nil {
+		return read, changed, fmt.Errorf("merge %s: %w", name, err)
+	}
+	r.log.Info("salvaged a damaged directory", "dir", dir, "read", read, "changed", changed,
+		"unreadable", unreadable)
+	return read, changed, nil
 }

@@ -1,85 +1,258 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"hash/crc32"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 
+	"cartwheel/store"
 	"cartwheel/store/ring"
+	"cartwheel/store/version"
 )
 
-// openRuined writes a record, damages the manifest, and starts the node, which sets its data aside.
-func openRuined(t *testing.T, d *disk) *Replica {
+// dataFile returns the path of the last file of the data whose name begins or ends with text.
+func dataFile(t *testing.T, d *disk, text string) string {
 	t.Helper()
-	r := d.open(t)
-	mustPut(t, r, "a", "", 1, nil)
-	closeReplica(t, r)
 	names, err := d.fs.List("node/data")
-	if err != nil {
-		t.Fatal(err)
+	names = slices.DeleteFunc(names, func(n string) bool {
+		return !strings.HasPrefix(n, text) && !strings.HasSuffix(n, text)
+	})
+	if err != nil || len(names) == 0 {
+		t.Fatalf("no file with %q: %v", text, err)
 	}
-	for _, name := range names {
-		if at := path.Join("node/data", name); strings.HasPrefix(name, "MANIFEST") {
-			b := contentOf(t, d.fs, at)
-			b[len(b)/2] ^= 1
-			overwrite(t, d.fs, at, b)
-		}
-	}
+	return path.Join("node/data", slices.Max(names))
+}
+
+func flipMiddleBit(t *testing.T, d *disk, file string) {
+	t.Helper()
+	b := contentOf(t, d.fs, file)
+	b[len(b)/2] ^= 1
+	overwrite(t, d.fs, file, b)
+}
+
+// loseDatabase closes r, damages its manifest, and opens it again with an empty database.
+func loseDatabase(t *testing.T, d *disk, r *Replica) *Replica {
+	t.Helper()
+	closeReplica(t, r)
+	flipMiddleBit(t, d, dataFile(t, d, "MANIFEST-"))
 	return d.open(t)
 }
 
-// refill recovers the lost partitions before end. No other node owns those before sole.
-func refill(t *testing.T, r *Replica, sole, end ring.Partition) {
+func flushData(t *testing.T, r *Replica) {
+	t.Helper()
+	if err := r.engines["data"].db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// finishRecovery marks all lost partitions as recovered, and checks which directories are left.
+func finishRecovery(t *testing.T, r *Replica, want ...string) {
 	t.Helper()
 	for _, p := range r.Lost() {
-		if p < end {
-			if err := r.Recovered(t.Context(), p, p < sole); err != nil {
+		if err := r.Recovered(t.Context(), p, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := r.DamagedDirs(); !slices.Equal(got, want) {
+		t.Errorf("damaged directories: %q, want %q", got, want)
+	}
+}
+
+func mustSalvage(t *testing.T, r *Replica, dir string) {
+	t.Helper()
+	if _, _, err := r.Salvage(t.Context(), dir); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The node has two versions of "a" in turn, the first in a table and the second in its log, and a
+// record of "b".
+func TestDamagedDirectoryIsDeletedOnlyIfItsWritesAreRestored(t *testing.T) {
+	for name, c := range map[string]struct {
+		restored string // which states other owners have
+		kept     bool
+	}{
+		"nothing":          {"", true},
+		"only a new write": {"new", true},
+		"one key of two":   {"a2", true},
+		"an older version": {"a1 b", true},
+		"everything":       {"a2 b", false},
+		"a newer version":  {"a3 b", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, peer := newDisk("a"), open(t, newDisk("b"))
+			r, states := d.open(t), map[string]version.Set{}
+			states["a1"], states["b"] = mustPut(t, r, "a", "", 1, nil), mustPut(t, r, "b", "", 2, nil)
+			flushData(t, r)
+			states["a2"] = mustPut(t, r, "a", "", 3, states["a1"].Vector)
+			states["a3"] = mustPut(t, peer, "a", "", 4, states["a2"].Vector)
+			states["new"] = mustPut(t, peer, "n", "", 5, nil)
+			r = loseDatabase(t, d, r)
+			for _, state := range strings.Fields(c.restored) {
+				mustMerge(t, r, store.Key(state[:1]), "", states[state])
+			}
+			d.crash(t, r)
+			r = open(t, d)
+			if !c.kept {
+				finishRecovery(t, r)
+				return
+			}
+			finishRecovery(t, r, "data.damaged")
+			mustSalvage(t, r, "data.damaged")
+			if !mustGet(t, r, "a").Equal(states["a2"]) || !mustGet(t, r, "b").Equal(states["b"]) {
+				t.Errorf("salvaged %v and %v", mustGet(t, r, "a"), mustGet(t, r, "b"))
+			}
+			finishRecovery(t, r)
+		})
+	}
+}
+
+func TestLaterRecoveryKeepsEarlierDirectory(t *testing.T) {
+	d := newDisk("a")
+	r := d.open(t)
+	mustPut(t, r, "old", "", 1, nil)
+	r = loseDatabase(t, d, r)
+	finishRecovery(t, r, "data.damaged")
+	written := mustPut(t, r, "new", "", 2, nil)
+	r = loseDatabase(t, d, r)
+	defer closeReplica(t, r)
+	mustMerge(t, r, "new", "", written)
+	finishRecovery(t, r, "data.damaged")
+}
+
+// A sloppy quorum may leave a write only in hints. A hint that was delivered no longer counts.
+func TestUndeliveredHintsAreKept(t *testing.T) {
+	for delivered, want := range map[bool][]string{false: {"hints.damaged"}, true: nil} {
+		d := newDisk("a")
+		r := d.open(t)
+		mustPut(t, r, "a", "b", 1, nil)
+		if err := r.engines["hints"].db.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		if delivered {
+			if _, err := r.DropHint(t.Context(), allHints(t, r, "b")[0]); err != nil {
 				t.Fatal(err)
 			}
 		}
-	}
-}
-
-func wantAside(t *testing.T, d *disk, want ...string) {
-	t.Helper()
-	names, err := d.fs.List("node")
-	names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, "data.") })
-	if slices.Sort(names); err != nil || !slices.Equal(names, want) {
-		t.Errorf("set aside: %q, %v, want %q", names, err, want)
-	}
-}
-
-func TestOnlyARestoredDatabaseIsDeletedAfterARestart(t *testing.T) {
-	for sole, want := range map[ring.Partition][]string{0: nil, 64: {"data.damaged"}} {
-		d := newDisk("a")
-		r := openRuined(t, d)
-		refill(t, r, sole, 100)
-		d.crash(t, r)
-		r = d.open(t)
-		wantAside(t, d, "data.damaged")
-		refill(t, r, sole, ring.PartitionsMax)
-		wantAside(t, d, want...)
+		r = loseDatabase(t, d, r)
+		finishRecovery(t, r, want...)
 		closeReplica(t, r)
 	}
 }
 
-func TestNotesThatDoNotSayWhatMayBeDeletedDeleteNothing(t *testing.T) {
-	first := make([]byte, 1+ring.PartitionsMax/8)
-	first[0], first[1+200/8] = 1, 1
-	first = binary.BigEndian.AppendUint32(first, crc32.Checksum(first, castagnoli))
-	for lost, notes := range map[int][]byte{1: first, ring.PartitionsMax: []byte("damaged")} {
-		d := newDisk("a")
-		closeReplica(t, openRuined(t, d))
-		overwrite(t, d.fs, "node/damage", notes)
-		r := d.open(t)
-		if got := r.Lost(); len(got) != lost || !slices.Contains(got, 200) {
-			t.Errorf("%d partitions are lost, want %d with partition 200", len(got), lost)
+func TestDirectoryWithUnknownFileIsKept(t *testing.T) {
+	d := newDisk("a")
+	r := loseDatabase(t, d, d.open(t))
+	defer closeReplica(t, r)
+	overwrite(t, d.fs, "node/data.damaged/notes.txt", []byte("an operator's"))
+	finishRecovery(t, r, "data.damaged")
+	for _, dir := range []string{"data", "../node/data.damaged", "hints.damaged"} {
+		if _, _, err := r.Salvage(t.Context(), dir); !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("salvage %q: %v", dir, err)
 		}
-		refill(t, r, 0, ring.PartitionsMax)
-		wantAside(t, d, "data.damaged")
+	}
+}
+
+// The node is the only owner. Whatever it removes in order to start must still be on its disk.
+func TestRepairKeepsTheDamagedBytes(t *testing.T) {
+	for _, c := range []struct {
+		file     string
+		readable int // of 300 records at least, after a salvage
+	}{{".sst", 250}, {".log", 299}, {"marker.manifest", 300}} {
+		t.Run(c.file, func(t *testing.T) {
+			d := newDisk("a")
+			r := d.open(t)
+			key := func(i int) store.Key { return store.Key(fmt.Sprintf("%04d", i)) }
+			for i := range 300 {
+				mustPut(t, r, key(i), "", i, nil)
+			}
+			if c.file != ".log" {
+				flushData(t, r)
+			}
+			closeReplica(t, r)
+			file := dataFile(t, d, c.file)
+			if c.file == "marker.manifest" {
+				if err := d.fs.Remove(file); err != nil {
+					t.Fatal(err)
+				}
+				file = dataFile(t, d, ".sst")
+			} else {
+				flipMiddleBit(t, d, file)
+			}
+			before := contentOf(t, d.fs, file)
+			r = d.open(t)
+			_, _ = r.CheckTrees(t.Context()) // finds the damaged table
+			closeReplica(t, r)
+			d.crash(t, d.open(t))
+			r = open(t, d)
+			finishRecovery(t, r, "data.damaged")
+			if !bytes.Equal(contentOf(t, d.fs, "node/data.damaged/"+path.Base(file)), before) {
+				t.Error("the copy differs from the damaged file")
+			}
+			mustSalvage(t, r, "data.damaged")
+			readable := 0
+			for i := range 300 {
+				if mustGet(t, r, key(i)).HasWrite(writeID(i)) {
+					readable++
+				}
+			}
+			if kept := len(r.DamagedDirs()) > 0; readable < c.readable || kept != (c.readable < 300) {
+				t.Errorf("%d records are back, want %d; directory kept: %v", readable, c.readable, kept)
+			}
+		})
+	}
+}
+
+func TestRestoreOfBackupKeepsLeftoverHints(t *testing.T) {
+	d := newDisk("a")
+	r := d.open(t)
+	backup, err := r.Backup(t.Context(), "monday")
+	if err != nil {
+		t.Fatal(err)
+	}
+	hinted := mustPut(t, r, "a", "b", 1, nil)
+	closeReplica(t, r)
+	if err := errors.Join(d.fs.RemoveAll("node/data"), RestoreBackup(d.fs, backup.Dir, "node")); err != nil {
+		t.Fatal(err)
+	}
+	r = open(t, d)
+	if mustSalvage(t, r, "hints.damaged"); !mustGet(t, r, "a").Equal(hinted) {
+		t.Errorf("salvaged %v, want %v", mustGet(t, r, "a"), hinted)
+	}
+}
+
+// Release 7997d1e lists the directories that it may delete. That list is no proof.
+func TestOldOrCorruptedDamageNotesDeleteNothing(t *testing.T) {
+	notes := func(format byte, rest string) []byte {
+		b := make([]byte, 1+ring.PartitionsMax/8)
+		b[0], b[1+200/8] = format, 1
+		b = append(b, rest...)
+		return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	}
+	for _, c := range []struct {
+		notes []byte
+		lost  int
+	}{
+		{notes(1, ""), 1},
+		{notes(2, "\x00data.damaged\nhints.damaged\x00"), 1},
+		{[]byte("damaged"), ring.PartitionsMax},
+	} {
+		d := newDisk("a")
+		r := d.open(t)
+		mustPut(t, r, "a", "", 1, nil)
+		closeReplica(t, loseDatabase(t, d, r))
+		overwrite(t, d.fs, "node/damage", c.notes)
+		r = d.open(t)
+		if got := r.Lost(); len(got) != c.lost || !slices.Contains(got, 200) {
+			t.Errorf("%d partitions are lost, want %d with partition 200", len(got), c.lost)
+		}
+		finishRecovery(t, r, "data.damaged")
 		closeReplica(t, r)
 	}
 }

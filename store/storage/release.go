@@ -17,7 +17,7 @@ import (
 // bytes are kept for inspection only. Release returns the number of records.
 func (r *Replica) Release(ctx context.Context, p ring.Partition) (released int, err error) {
 	for _, key := range r.quarantine.of(p) {
-		if err := r.release(ctx, p, key); err != nil {
+		if _, err := r.ReleaseKey(ctx, p, key); err != nil {
 			return released, fmt.Errorf("release %q: %w", key, err)
 		}
 		released++
@@ -25,18 +25,20 @@ func (r *Replica) Release(ctx context.Context, p ring.Partition) (released int, 
 	return released, nil
 }
 
-func (r *Replica) release(ctx context.Context, p ring.Partition, key store.Key) error {
+// ReleaseKey ends the quarantine of one record without waiting for the other owners, as Release
+// does. It reports whether the record was in quarantine.
+func (r *Replica) ReleaseKey(ctx context.Context, p ring.Partition, key store.Key) (bool, error) {
 	leave, err := r.enter(ctx, p, key, "")
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer leave()
 	if !r.quarantine.has(p, key) {
-		return nil
+		return false, nil
 	}
 	stored, _, err := r.data.Get(quarantineKey(p, key))
 	if err != nil {
-		return err
+		return false, err
 	}
 	var b Batch
 	b.Delete(quarantineKey(p, key))
@@ -47,16 +49,17 @@ func (r *Replica) release(ctx context.Context, p ring.Partition, key store.Key) 
 		b.Delete(dataKey(p, key))
 		b.Delete(listKey(p, key))
 	case err != nil:
-		return err
+		return false, err
 	case since.ownBytes > 0:
 		sum = sumOf(key, since.own)
 	}
 	if err := r.writeWithLeaves(&b, p, []newLeaf{{key: key, sum: sum, turns: true}}); err != nil {
-		return err
+		return false, err
 	}
 	r.quarantine.remove(p, key)
-	r.log.Warn("released a damaged record that other nodes own", "key", string(key), "partition", p)
-	return nil
+	r.log.Warn("ended the quarantine of a record that was not restored", "key", string(key),
+		"partition", p)
+	return true, nil
 }
 
 // of returns the keys of a partition, sorted.

@@ -78,6 +78,9 @@ func Open(o Options) (*Replica, error) {
 	id := r.ids.identity()
 	r.log.Info("opened storage", "node_number", fmt.Sprintf("%016x", id.Node), "incarnation",
 		id.Incarnation, "hints", r.ledger.hints())
+	if dirs := r.DamagedDirs(); len(dirs) > 0 {
+		r.log.Warn("found damaged directories that may have the only copy of some writes", "dirs", dirs)
+	}
 	return r, nil
 }
 

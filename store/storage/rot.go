@@ -188,14 +188,8 @@ func logFiles(fs vfs.FS, dir string) (files []logFile, err error) {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
 	for _, name := range names {
-		l := logFile{name: name}
-		if digits, is := strings.CutSuffix(name, ".log"); is {
-			number, err := strconv.ParseUint(digits, 10, 32)
-			if err != nil || number == 0 {
-				continue // not the engine's
-			}
-			l.number = uint32(number)
-		} else if !strings.HasPrefix(name, "MANIFEST-") {
+		l := logFile{name: name, number: logNumber(name)}
+		if l.number == 0 && !strings.HasPrefix(name, "MANIFEST-") {
 			continue
 		}
 		if err := l.read(fs, dir); err != nil {
@@ -205,6 +199,16 @@ func logFiles(fs vfs.FS, dir string) (files []logFile, err error) {
 	}
 	slices.SortFunc(files, func(a, b logFile) int { return cmp.Compare(a.number, b.number) })
 	return files, nil
+}
+
+// logNumber returns the number in the name of one of the engine's logs, or 0 for any other file.
+func logNumber(name string) uint32 {
+	digits, isLog := strings.CutSuffix(name, ".log")
+	number, err := strconv.ParseUint(digits, 10, 32)
+	if !isLog || err != nil {
+		return 0
+	}
+	return uint32(number)
 }
 
 func (l *logFile) read(fs vfs.FS, dir string) error {

@@ -15,7 +15,8 @@ import (
 	"cartwheel/store/ring"
 )
 
-// removeTables removes what cannot be read from tables of the data.
+// removeTables removes the unreadable parts of damaged tables from the data. That also removes
+// readable records in the same range of keys, so it first keeps a copy of all tables in the range.
 func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
 	if len(tables) == 0 {
 		return nil
@@ -24,23 +25,33 @@ func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
 	if err != nil {
 		return fmt.Errorf("list tables: %w", err)
 	}
+	var spans []pebble.CheckpointSpan
 	for _, t := range slices.Concat(levels...) {
 		name := t.BackingSSTNum.String() + ".sst"
 		if !slices.Contains(tables, path.Join("data", name)) {
 			continue
 		}
 		s := kv.unreadable(name, span{t.Smallest.UserKey, after(t.Largest.UserKey)})
-		if s.from == nil {
-			continue // it could be read after all
+		if s.from != nil { // otherwise it could be read after all
+			spans = append(spans, pebble.CheckpointSpan{Start: s.from, End: s.to})
 		}
+	}
+	aside := newAsidePath(r.opts.FS, r.opts.Dir, "data")
+	if len(spans) > 0 {
+		if err := kv.checkpoint(aside, pebble.WithRestrictToSpans(spans)); err != nil {
+			return fmt.Errorf("keep a copy of the damaged tables %v: %w", tables, err)
+		}
+	}
+	for _, damaged := range spans {
+		s := span{damaged.Start, damaged.End}
 		if err := r.lose(s.partitions()); err != nil {
 			return err
 		}
 		if err := r.remove(kv, s); err != nil {
-			return fmt.Errorf("remove what was damaged in %s: %w", name, err)
+			return fmt.Errorf("remove the damaged parts of %v: %w", tables, err)
 		}
-		r.log.Error("removed a damaged part of a table, other owners restore its records", "table",
-			name, "partitions", len(s.partitions()))
+		r.log.Error("removed a damaged part of a table, other owners restore its records", "tables",
+			tables, "partitions", len(s.partitions()), "copy", aside)
 	}
 	r.damage.mended(tables)
 	return r.damage.save(context.Background())
@@ -113,7 +124,7 @@ func (s span) partitions() (out []ring.Partition) {
 // if all of it can be. The part begins and ends with a key that can be read: otherwise, the engine
 // would still read the damaged block, to see that there is nothing more before it.
 func (k *pebbleKV) unreadable(name string, all span) span {
-	table, err := k.openTable(name)
+	table, err := k.openTable(path.Join(k.disk.dir, name))
 	if err != nil {
 		return all
 	}
@@ -152,8 +163,8 @@ func (k *pebbleKV) unreadable(name string, all span) span {
 	return bad
 }
 
-func (k *pebbleKV) openTable(name string) (*sstable.Reader, error) {
-	f, err := k.disk.Open(path.Join(k.disk.dir, name))
+func (k *pebbleKV) openTable(file string) (*sstable.Reader, error) {
+	f, err := k.disk.Open(file)
 	if err != nil {
 		return nil, err
 	}
@@ -162,5 +173,8 @@ func (k *pebbleKV) openTable(name string) (*sstable.Reader, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	table, err := sstable.NewReader(context.Background(), readable, k.opts.MakeReaderOptions())
-	return table, err
+	if err != nil {
+		return nil, errors.Join(err, readable.Close())
+	}
+	return table, nil
 }

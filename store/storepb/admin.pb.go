@@ -464,7 +464,9 @@ type StatusReply struct {
 	Draining      bool                   `protobuf:"varint,17,opt,name=draining,proto3" json:"draining,omitempty"`                                                                          // it coordinates no new requests
 	Damage        string                 `protobuf:"bytes,18,opt,name=damage,proto3" json:"damage,omitempty"`                                                                               // which of its files are damaged, and what is being restored; empty: none
 	// how far its clock is ahead of the median of the members' clocks, if that is known
-	ClockOffsetNanos *int64 `protobuf:"varint,19,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"`
+	ClockOffsetNanos *int64   `protobuf:"varint,19,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"`
+	DamagedDirs      []string `protobuf:"bytes,20,rep,name=damaged_dirs,json=damagedDirs,proto3" json:"damaged_dirs,omitempty"` // directories with damaged files that may have the only copy of some writes
+	Quarantined      [][]byte `protobuf:"bytes,21,rep,name=quarantined,proto3" json:"quarantined,omitempty"`                    // the first 100 keys whose records are damaged and not restored yet
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -630,6 +632,20 @@ func (x *StatusReply) GetClockOffsetNanos() int64 {
 		return *x.ClockOffsetNanos
 	}
 	return 0
+}
+
+func (x *StatusReply) GetDamagedDirs() []string {
+	if x != nil {
+		return x.DamagedDirs
+	}
+	return nil
+}
+
+func (x *StatusReply) GetQuarantined() [][]byte {
+	if x != nil {
+		return x.Quarantined
+	}
+	return nil
 }
 
 type PeerStatus struct {
@@ -1634,9 +1650,12 @@ func (x *BackupReply) GetLeftOut() uint64 {
 }
 
 type RestoreRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // as in BackupRequest
-	Partition     uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // as in BackupRequest
+	Partition uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	// Instead of name and partition, one of these may be set:
+	DamagedDir    string `protobuf:"bytes,3,opt,name=damaged_dir,json=damagedDir,proto3" json:"damaged_dir,omitempty"` // merge the readable records of this one of the node's damaged directories
+	LostKey       []byte `protobuf:"bytes,4,opt,name=lost_key,json=lostKey,proto3" json:"lost_key,omitempty"`          // end the quarantine of this key; changed is 1 if it was quarantined
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1683,6 +1702,20 @@ func (x *RestoreRequest) GetPartition() uint32 {
 		return x.Partition
 	}
 	return 0
+}
+
+func (x *RestoreRequest) GetDamagedDir() string {
+	if x != nil {
+		return x.DamagedDir
+	}
+	return ""
+}
+
+func (x *RestoreRequest) GetLostKey() []byte {
+	if x != nil {
+		return x.LostKey
+	}
+	return nil
 }
 
 type RestoreReply struct {
@@ -2529,7 +2562,7 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\n" +
 	"tombstones\x18\x06 \x01(\x04R\n" +
 	"tombstones\"\x0f\n" +
-	"\rStatusRequest\"\xec\x05\n" +
+	"\rStatusRequest\"\xb1\x06\n" +
 	"\vStatusReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1f\n" +
@@ -2554,7 +2587,9 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\rlive_versions\x18\x10 \x01(\rR\fliveVersions\x12\x1a\n" +
 	"\bdraining\x18\x11 \x01(\bR\bdraining\x12\x16\n" +
 	"\x06damage\x18\x12 \x01(\tR\x06damage\x121\n" +
-	"\x12clock_offset_nanos\x18\x13 \x01(\x03H\x00R\x10clockOffsetNanos\x88\x01\x01\x1a;\n" +
+	"\x12clock_offset_nanos\x18\x13 \x01(\x03H\x00R\x10clockOffsetNanos\x88\x01\x01\x12!\n" +
+	"\fdamaged_dirs\x18\x14 \x03(\tR\vdamagedDirs\x12 \n" +
+	"\vquarantined\x18\x15 \x03(\fR\vquarantined\x1a;\n" +
 	"\rCountersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\x15\n" +
@@ -2677,10 +2712,13 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\x03dir\x18\x02 \x01(\tR\x03dir\x12\x14\n" +
 	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x12\n" +
 	"\x04keys\x18\x04 \x01(\x04R\x04keys\x12\x19\n" +
-	"\bleft_out\x18\x05 \x01(\x04R\aleftOut\"B\n" +
+	"\bleft_out\x18\x05 \x01(\x04R\aleftOut\"~\n" +
 	"\x0eRestoreRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
-	"\tpartition\x18\x02 \x01(\rR\tpartition\"P\n" +
+	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1f\n" +
+	"\vdamaged_dir\x18\x03 \x01(\tR\n" +
+	"damagedDir\x12\x19\n" +
+	"\blost_key\x18\x04 \x01(\fR\alostKey\"P\n" +
 	"\fRestoreReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\x04R\x04keys\x12\x18\n" +

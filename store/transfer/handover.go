@@ -92,6 +92,7 @@ func (t *Transfers) hand(ctx context.Context, v transition.Version, j job,
 			if errors.Is(err, store.ErrCorrupt) {
 				t.log.Error("a record that another node owns cannot be read; it stays here", "key",
 					string(k), "err", err)
+				t.unsent[k] = true
 				continue
 			}
 			if err != nil {
@@ -221,11 +222,14 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition,
 	if err != nil {
 		return 0, err
 	}
+	clear(t.unsent)
 	for _, j := range t.owners(h, h.Oldest(), p) {
 		if err := t.hand(ctx, h.Oldest(), j, segments); err != nil {
 			return 0, err
 		}
 	}
+	// A record that could not be read may be readable again by now, and DropAll would delete it.
+	known = slices.DeleteFunc(known, func(l merkle.Leaf) bool { return t.unsent[l.Key] })
 	dropped := 0
 	for batch := range slices.Chunk(known, t.opts.Batch) {
 		n, err := t.opts.Local.DropAll(ctx, p, batch)

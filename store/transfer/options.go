@@ -42,9 +42,9 @@ type Local interface {
 type Recoverer interface {
 	// Lost returns the partitions of which records may be missing because files were damaged.
 	Lost() []ring.Partition
-	// Recovered notes that everything that the other owners of a partition have was merged here.
-	// alone is set if no other node had its records, so that nothing could be restored.
-	Recovered(ctx context.Context, p ring.Partition, alone bool) error
+	// Recovered records that all data that the other owners have for a partition was merged here.
+	// The last argument is always false.
+	Recovered(ctx context.Context, p ring.Partition, _ bool) error
 }
 
 // Peers sends requests to other nodes.

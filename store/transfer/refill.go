@@ -45,8 +45,7 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 			return context.Cause(ctx)
 		}
 		if err == nil {
-			// If the node is still empty in the end, the other owners have lost their data, too.
-			err = local.Recovered(ctx, p, t.soleOwner(h, p) || i == len(lost)-1 && t.empty())
+			err = local.Recovered(ctx, p, false)
 		}
 		errs = append(errs, err)
 	}
@@ -79,17 +78,4 @@ func (t *Transfers) sources(h transition.History, p ring.Partition) (out []store
 		}
 	}
 	return out
-}
-
-// soleOwner reports whether no other node has had the records of a partition. Owners that a pending
-// change adds do not count: they copy from this node.
-func (t *Transfers) soleOwner(h transition.History, p ring.Partition) bool {
-	v := h.Oldest()
-	return int(p) < v.Layout.Partitions() && v.Layout.Owns(t.opts.Self, p) &&
-		len(t.owners(h, v, p)) == 0
-}
-
-// empty reports whether this node has no records.
-func (t *Transfers) empty() bool {
-	return len(t.opts.Local.Trees(func(ring.Partition) bool { return true })) == 0
 }

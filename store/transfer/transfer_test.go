@@ -428,3 +428,25 @@ func TestARemovedNodeHandsItsHintsOn(t *testing.T) {
 		}
 	}
 }
+
+// A misreading disk fails to read records for a handover, but can read them otherwise.
+type misreading struct{ Local }
+
+func (misreading) State(context.Context, ring.Partition, store.Key) (storage.State, error) {
+	return storage.State{}, store.ErrCorrupt
+}
+
+func TestUnsentRecordIsNotDropped(t *testing.T) {
+	w := newWorld(t)
+	w.put("n4", "only here", "")
+	var err error
+	if w.h, err = w.h.Abort("n1", 3); err != nil {
+		t.Fatal(err)
+	}
+	w.settle()
+	n4 := w.start("n4")
+	n4.opts.Local = misreading{n4.opts.Local}
+	if err := n4.clear(t.Context()); err != nil || len(w.holds("n4", "only here")) == 0 {
+		t.Errorf("dropped a record that no owner has, %v", err)
+	}
+}

@@ -33,6 +33,7 @@ type Transfers struct {
 
 	finished uint64 // id of the version that done belongs to; guarded by moving
 	done     map[job]bool
+	unsent   map[store.Key]bool // records that a handover could not read; guarded by moving
 
 	copied, copiedBytes, handed, dropped, damaged atomic.Uint64
 }
@@ -56,6 +57,7 @@ func Start(o Options) (*Transfers, error) {
 	t := &Transfers{
 		opts: o, log: o.Logger.With("component", "transfer"),
 		moving: semaphore.NewWeighted(1), wake: make(chan struct{}, 1),
+		unsent: map[store.Key]bool{},
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	t.cancel = cancel

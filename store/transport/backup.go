@@ -58,11 +58,7 @@ func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*s
 	error,
 ) {
 	return handle(a.s, func() (*storepb.RestoreReply, error) {
-		node, err := a.s.backuper()
-		if err != nil {
-			return nil, err
-		}
-		keys, changed, err := node.Restore(ctx, r.GetName(), partitionFrom(r.GetPartition()))
+		keys, changed, err := a.s.restore(ctx, r)
 		if err != nil {
 			return nil, err
 		}
@@ -71,6 +67,30 @@ func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*s
 			Changed: uint64(changed),
 		}, nil
 	})
+}
+
+// A salvager is an Inspector whose node lets an operator resolve damage.
+type salvager interface {
+	Salvage(ctx context.Context, dir string) (read, changed int, err error)
+	AcceptLoss(ctx context.Context, key store.Key) (released int, err error)
+}
+
+// restore merges an archive or a damaged directory into the node's records, or ends a quarantine.
+func (s *Server) restore(ctx context.Context, r *storepb.RestoreRequest) (keys, changed int,
+	err error,
+) {
+	switch node, ok := s.Inspector.(salvager); {
+	case ok && r.GetDamagedDir() != "":
+		return node.Salvage(ctx, r.GetDamagedDir())
+	case ok && len(r.GetLostKey()) > 0:
+		changed, err = node.AcceptLoss(ctx, store.Key(r.GetLostKey()))
+		return 1, changed, err
+	}
+	node, err := s.backuper()
+	if err != nil {
+		return 0, 0, err
+	}
+	return node.Restore(ctx, r.GetName(), partitionFrom(r.GetPartition()))
 }
 
 // partitionFrom converts a partition number. Numbers that are too large stay invalid.

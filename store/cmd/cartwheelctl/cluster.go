@@ -28,11 +28,7 @@ type asked[T any] struct {
 func askAll[T any](ctx context.Context, g *globals, question func(context.Context,
 	*client.Admin) (T, error),
 ) ([]asked[T], client.Layout, error) {
-	var layout client.Layout
-	err := g.withClient(func(c *client.Client) (err error) {
-		layout, err = c.Layout(ctx)
-		return err
-	})
+	layout, err := g.layout(ctx)
 	if err != nil {
 		return nil, layout, err
 	}
@@ -45,6 +41,15 @@ func askAll[T any](ctx context.Context, g *globals, question func(context.Contex
 	}
 	wg.Wait()
 	return answers, layout, nil
+}
+
+// layout asks a node for the current layout.
+func (g *globals) layout(ctx context.Context) (layout client.Layout, err error) {
+	err = g.withClient(func(c *client.Client) (err error) {
+		layout, err = c.Layout(ctx)
+		return err
+	})
+	return layout, err
 }
 
 func askOne[T any](ctx context.Context, g *globals, m store.Member, question func(context.Context,
@@ -219,7 +224,8 @@ func statusCommand(g *globals) *cobra.Command {
 			if g.json {
 				err = printJSON(cmd.OutOrStdout(), list)
 			} else {
-				err = table(cmd.OutOrStdout(), rows)
+				err = errors.Join(table(cmd.OutOrStdout(), rows),
+					printDamage(cmd.OutOrStdout(), answers))
 			}
 			return errors.Join(err, unreachable(answers))
 		},

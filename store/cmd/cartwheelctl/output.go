@@ -110,6 +110,8 @@ type (
 		Draining      bool              `json:"draining,omitempty"`
 		Fault         string            `json:"fault,omitempty"`
 		Damage        string            `json:"damage,omitempty"`
+		DamagedDirs   []string          `json:"damaged_dirs,omitempty"`
+		Quarantined   []store.Key       `json:"quarantined,omitempty"`
 		UptimeNanos   int64             `json:"uptime_nanos"`
 		Wall          time.Time         `json:"wall"` // the member's own clock
 		WriteAgeNanos int64             `json:"write_age_nanos"`
@@ -135,6 +137,7 @@ func statusOf(member store.NodeID, s client.Status) statusJSON {
 		Member: member, NodeNumber: fmt.Sprintf("%016x", s.NodeNumber), Incarnation: s.Incarnation,
 		Ring:    ringDigest(s.RingDigest),
 		Settled: s.Settled, Draining: s.Draining, Fault: s.Fault, Damage: s.Damage,
+		DamagedDirs: s.DamagedDirs, Quarantined: s.Quarantined,
 		UptimeNanos: int64(s.Uptime), Wall: s.Wall.UTC(),
 		WriteAgeNanos: int64(s.WriteAge),
 		Hints:         s.Hints, InFlight: s.InFlight, Peers: []peerJSON{}, Counters: s.Counters,

@@ -139,7 +139,7 @@ func root(g *globals, environ []string) *cobra.Command {
 		setCommand(g), forceRemoveCommand(g),
 		planCommand(g), commitCommand(g), abortCommand(g), transfersCommand(g), replicasCommand(g),
 		hintsCommand(g), treesCommand(g), backupCommand(g), restoreCommand(g), drainCommand(g),
-		statusCommand(g), statsCommand(g), certsCommand(),
+		salvageCommand(g), acceptLossCommand(g), statusCommand(g), statsCommand(g), certsCommand(),
 		cartsCommand(g), setsCommand(g), countersCommand(g))
 	manual.Add(cmd)
 	return cmd

@@ -1,0 +1,21 @@
+package client
+
+import (
+	"context"
+
+	"cartwheel/store"
+	"cartwheel/store/storepb"
+)
+
+// Salvage makes the node merge all readable records of one of its Status.DamagedDirs into its
+// data. It returns how many stored copies the node read, and how many of them changed a record.
+func (a *Admin) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
+	return a.restore(ctx, "salvage", &storepb.RestoreRequest{DamagedDir: dir})
+}
+
+// AcceptLoss makes the node end the quarantine of a key without waiting for the other owners.
+// Writes that only the damaged record had are lost. It reports whether the key was quarantined.
+func (a *Admin) AcceptLoss(ctx context.Context, key store.Key) (bool, error) {
+	_, changed, err := a.restore(ctx, "accept loss", &storepb.RestoreRequest{LostKey: []byte(key)})
+	return changed > 0, err
+}

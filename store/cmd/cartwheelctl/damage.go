@@ -1,0 +1,127 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// printDamage prints the damage that may need an operator, with the commands that resolve it.
+func printDamage(w io.Writer, answers []asked[client.Status]) error {
+	var text strings.Builder
+	quarantined := map[store.Key][]store.NodeID{}
+	for _, a := range answers {
+		for _, key := range a.answer.Quarantined {
+			quarantined[key] = append(quarantined[key], a.member.ID)
+		}
+		for _, dir := range a.answer.DamagedDirs {
+			fmt.Fprintf(&text, "%s keeps %s, which may have the only copy of some writes: "+
+				"see 'cartwheelctl salvage --help'\n", a.member.ID, dir)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(quarantined)) {
+		outlook := "if no other owner restores it,"
+		if len(quarantined[key]) > 1 {
+			outlook = "they cannot restore each other:"
+		}
+		fmt.Fprintf(&text, "key %q is quarantined on %s; %s see 'cartwheelctl accept-loss --help'\n",
+			key, join(quarantined[key]), outlook)
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+func salvageCommand(g *globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "salvage MEMBER DIRECTORY",
+		Short: "Merge the readable records of a damaged directory into the cluster",
+		Args:  arguments("a member", "a directory"),
+		Long: "Make a member merge all readable records of a damaged directory that 'status' names.\n" +
+			"Newer values stay, missing ones come back, and anti-entropy copies them to the other owners.\n" +
+			"Deleted values come back, too, if their tombstones are gone.\n\n" +
+			"The member deletes the directory if it could read all of it. Otherwise, delete it yourself\n" +
+			"when you no longer need it. A large directory needs a long --timeout.",
+		Example: "  cartwheelctl salvage n1 data.damaged --timeout 1h",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			layout, err := g.layout(cmd.Context())
+			if err != nil {
+				return err
+			}
+			i := slices.IndexFunc(layout.Members, func(m store.Member) bool {
+				return string(m.ID) == args[0]
+			})
+			if i < 0 {
+				return fmt.Errorf("%w: there is no member %q", errUsage, args[0])
+			}
+			type salvageJSON struct {
+				Read    int  `json:"read"`
+				Changed int  `json:"changed"`
+				Kept    bool `json:"kept"` // the directory has unreadable parts
+			}
+			m := store.Member{ID: layout.Members[i].ID, Address: g.reach(layout.Members[i])}
+			s, err := askOne(cmd.Context(), g, m, func(ctx context.Context, a *client.Admin,
+			) (s salvageJSON, err error) {
+				if s.Read, s.Changed, err = a.Salvage(ctx, args[1]); err != nil {
+					return s, err
+				}
+				status, err := a.Status(ctx)
+				s.Kept = slices.Contains(status.DamagedDirs, args[1])
+				return s, err
+			})
+			if err != nil {
+				return err
+			}
+			dir := "deleted"
+			if s.Kept {
+				dir = "kept: parts of it cannot be read"
+			}
+			return g.print(cmd, s, [][]string{
+				{"READ", "CHANGED", "DIRECTORY"}, {fmt.Sprint(s.Read), fmt.Sprint(s.Changed), dir},
+			})
+		},
+	}
+}
+
+func acceptLossCommand(g *globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "accept-loss KEY",
+		Short: "End the quarantine of a damaged key that its owners cannot restore",
+		Args:  arguments("a key"),
+		Long: "End the quarantine of a key on every member. Use it if the key is damaged on several owners,\n" +
+			"or on the only owner that had it: 'status' then keeps showing it.\n\n" +
+			"The key continues with the copies of the other owners and the writes since the damage, so it\n" +
+			"may have an older value, or none. Writes that only the damaged copies had are lost.",
+		Example: "  cartwheelctl accept-loss cart:1",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key := store.Key(args[0])
+			answers, _, err := askAll(cmd.Context(), g, func(ctx context.Context, a *client.Admin,
+			) (bool, error) {
+				return a.AcceptLoss(ctx, key)
+			})
+			if err != nil {
+				return err
+			}
+			var released []store.NodeID
+			for _, a := range answers {
+				if a.answer {
+					released = append(released, a.member.ID)
+				}
+			}
+			if err = unreachable(answers); len(released) == 0 {
+				return cmp.Or(err, fmt.Errorf("no member has quarantined %q", key))
+			}
+			return errors.Join(err, g.print(cmd, map[string]any{"released": released},
+				[][]string{{fmt.Sprintf("ended the quarantine of %q on %s", key, join(released))}}))
+		},
+	}
+}

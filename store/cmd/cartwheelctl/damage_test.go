@@ -1,0 +1,40 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+func TestStatusNamesDamageAndItsRemedy(t *testing.T) {
+	var out strings.Builder
+	err := printDamage(&out, []asked[client.Status]{
+		{member: store.Member{ID: "n1"}, answer: client.Status{Quarantined: []store.Key{"a", "b\n"}}},
+		{member: store.Member{ID: "n2"}, answer: client.Status{
+			Quarantined: []store.Key{"a"}, DamagedDirs: []string{"data.damaged"},
+		}},
+	})
+	const want = `n2 keeps data.damaged, which may have the only copy of some writes: see 'cartwheelctl salvage --help'
+key "a" is quarantined on n1 n2; they cannot restore each other: see 'cartwheelctl accept-loss --help'
+key "b\n" is quarantined on n1; if no other owner restores it, see 'cartwheelctl accept-loss --help'
+`
+	if err != nil || out.String() != want {
+		t.Errorf("got %v:\n%s", err, out.String())
+	}
+}
+
+func TestDamageCommandsRefuseHealthyCluster(t *testing.T) {
+	at := cluster(t)
+	for args, want := range map[string]string{
+		"salvage n9 data.damaged": `there is no member "n9"`,
+		"salvage n2 data.damaged": "none of the node's damaged directories",
+		"accept-loss cart:1":      `no member has quarantined "cart:1"`,
+	} {
+		if _, _, err := ctl(t, append(strings.Fields(args), at...)...); err == nil ||
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+}

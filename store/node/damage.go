@@ -1,0 +1,44 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/store"
+)
+
+// quarantinedMax limits the number of quarantined keys in a status.
+const quarantinedMax = 100
+
+// quarantined returns the first keys whose records are in quarantine.
+func (n *Node) quarantined() (keys []store.Key) {
+	for _, u := range n.disk.Unreadable() {
+		if u.Key != "" {
+			keys = append(keys, u.Key)
+		}
+	}
+	slices.Sort(keys)
+	return keys[:min(len(keys), quarantinedMax)]
+}
+
+// Salvage merges the readable records of a damaged directory into the node's records. Transfers
+// then hand over those of partitions that the node does not own.
+func (i inspector) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
+	defer i.n.disk.note()
+	return i.n.disk.Salvage(ctx, dir)
+}
+
+// AcceptLoss ends the quarantine of a key. It returns 1 if the key was quarantined, or else 0.
+func (i inspector) AcceptLoss(ctx context.Context, key store.Key) (released int, err error) {
+	h := i.n.placement.Now()
+	if !h.Joined() {
+		return 0, fmt.Errorf("%s has not joined a cluster: %w", i.n.config.ID, store.ErrNotMember)
+	}
+	was, err := i.n.disk.ReleaseKey(ctx, h.Newest().Layout.Partition(key), key)
+	if !was {
+		return 0, err
+	}
+	i.n.disk.note()
+	return 1, nil
+}

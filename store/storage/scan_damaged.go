@@ -1,0 +1,159 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// engineMetadata matches the engine's files that hold no keys or values.
+var engineMetadata = regexp.MustCompile(`^(LOCK|(MANIFEST|OPTIONS)-\d+|marker\..*|.*\.dbtmp)$`)
+
+// An entry is one change of a database key in a table or log. Of two entries for a key, the one
+// with the higher sequence number is newer.
+type entry struct {
+	key, value []byte // valid only during the call that receives the entry
+	seq        pebble.SeqNum
+	deleted    bool
+}
+
+// scanDamaged calls fn for the records and hints in a database that the engine cannot open, until
+// fn fails. It reads the tables and logs directly, so it may also pass older states of a key. It
+// leaves out what was deleted afterwards, such as delivered hints. It returns the names of the
+// files that it could not read completely.
+func (r *Replica) scanDamaged(ctx context.Context, dir string, fn func(Hint) error,
+) (unreadable []string, err error) {
+	deletedAt := map[string]pebble.SeqNum{}
+	if _, err := r.eachEntry(ctx, dir, func(_ string, e entry) error {
+		if e.deleted && (IsRecord(e.key) || IsHint(e.key)) {
+			deletedAt[string(e.key)] = max(deletedAt[string(e.key)], e.seq)
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	corrupted := map[string]bool{} // files with a record whose checksum is wrong
+	unreadable, err = r.eachEntry(ctx, dir, func(file string, e entry) error {
+		if e.deleted || !IsRecord(e.key) && !IsHint(e.key) || e.seq < deletedAt[string(e.key)] {
+			return nil
+		}
+		h, err := Inspect(e.key, bytes.Clone(e.value))
+		if err != nil {
+			corrupted[file] = true
+			return nil
+		}
+		return fn(h)
+	})
+	unreadable = slices.AppendSeq(unreadable, maps.Keys(corrupted))
+	slices.Sort(unreadable)
+	return slices.Compact(unreadable), err
+}
+
+// eachEntry calls fn for all readable entries in the tables and logs of a directory, until fn
+// fails. It returns the names of the files that are damaged, or are not the engine's.
+func (r *Replica) eachEntry(ctx context.Context, dir string, fn func(file string, e entry) error,
+) (unreadable []string, err error) {
+	names, err := r.opts.FS.List(dir)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", dir, err)
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		visit := func(e entry) bool {
+			if err = cmp.Or(err, ctx.Err()); err == nil {
+				err = fn(name, e)
+			}
+			return err == nil
+		}
+		complete := engineMetadata.MatchString(name)
+		if number := logNumber(name); number != 0 {
+			complete = eachLogEntry(r.opts.FS, dir, logFile{name: name, number: number}, visit)
+		} else if strings.HasSuffix(name, tables) {
+			complete = r.engines["data"].eachTableEntry(path.Join(dir, name), visit)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !complete {
+			unreadable = append(unreadable, name)
+		}
+	}
+	return unreadable, nil
+}
+
+// eachLogEntry visits the entries of a log. It reports whether it could read all of
+// them. A write that a crash cut off was never acknowledged, and does not count.
+func eachLogEntry(fs vfs.FS, dir string, l logFile, visit func(entry) bool) (complete bool) {
+	all := l
+	all.more = true // collects every valid record in later
+	if l.read(fs, dir) != nil || all.read(fs, dir) != nil {
+		return false
+	}
+	complete = !l.rotten
+	for _, record := range all.later {
+		complete = eachBatchEntry(record, visit) == nil && complete
+	}
+	return complete
+}
+
+// eachBatchEntry visits the entries of one record of a log until visit returns false.
+func eachBatchEntry(record []byte, visit func(entry) bool) error {
+	var batch pebble.Batch
+	if err := batch.SetRepr(record); err != nil {
+		return corrupt(err)
+	}
+	for changes, seq := batch.Reader(), batch.SeqNum(); ; seq++ {
+		kind, key, value, ok, err := changes.Next()
+		if err != nil || !ok {
+			return corrupt(err)
+		}
+		e := entry{key, value, seq, kind == pebble.InternalKeyKindDelete}
+		if (e.deleted || kind == pebble.InternalKeyKindSet) && !visit(e) {
+			return nil
+		}
+	}
+}
+
+// eachTableEntry visits the entries of a table until visit returns false. If a block is damaged,
+// it also reads backwards from the end. It reports whether it has visited all entries.
+func (k *pebbleKV) eachTableEntry(file string, visit func(entry) bool) (complete bool) {
+	table, err := k.openTable(file)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = table.Close() }()
+	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = it.Close() }()
+	kv, next := it.First(), it.Next
+	for pass := range 2 {
+		for ; kv != nil; kv = next() {
+			value, _, err := kv.Value(nil)
+			if err != nil {
+				break
+			}
+			set := kv.Kind() == pebble.InternalKeyKindSet ||
+				kv.Kind() == pebble.InternalKeyKindSetWithDelete
+			if !visit(entry{kv.K.UserKey, value, kv.SeqNum(), !set}) {
+				return false
+			}
+		}
+		if pass == 0 && kv == nil && it.Error() == nil {
+			return true
+		}
+		kv, next = it.Last(), it.Prev
+	}
+	return false
+}
