@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -21,7 +22,7 @@ const (
 type Claim struct {
 	Promise Promise
 	Doc     string // what the store claims
-	name    string // in a sentence
+	name    string // the model's name in a sentence
 }
 
 // Claims lists the consistency models of single keys and then those of transactions, the strongest
@@ -51,16 +52,22 @@ func Claims() []Claim {
 	}, isolationClaims()...)
 }
 
-// ParsePromise returns the consistency model with the given name.
+// ParsePromise returns the consistency model with the given name. It also accepts Elle's spellings,
+// such as ":serializable" and "PL-3", and ignores case.
 func ParsePromise(s string) (Promise, error) {
+	name := strings.ToLower(strings.TrimPrefix(s, ":"))
 	var known []string
 	for _, c := range Claims() {
-		if string(c.Promise) == s {
+		if string(c.Promise) == name || c.Promise == elleAliases[name] {
 			return c.Promise, nil
 		}
 		known = append(known, string(c.Promise))
 	}
-	return "", fmt.Errorf("unknown consistency model %q: choose one of %s", s, strings.Join(known, ", "))
+	problem := "unknown consistency model"
+	if slices.Contains(elleOnly, name) {
+		problem = "cartwheel cannot check Elle's consistency model"
+	}
+	return "", fmt.Errorf("%s %q: choose one of %s", problem, s, strings.Join(known, ", "))
 }
 
 // Says names the consistency model in a sentence: "linearizability for registers". things is what

@@ -55,6 +55,10 @@ func (j *job) ownWorkload(ctx context.Context, env *engine.Env, described target
 func askProgram(ctx context.Context, command, dir string, secrets secret.Set,
 	model harness.Promise,
 ) (*custom.Program, error) {
+	model, err := harness.ParsePromise(string(model)) // the program gets our name, not an alias
+	if err != nil {
+		return nil, engine.Invalidf("%w", err)
+	}
 	p, err := custom.Ask(ctx, command, dir, secrets, model)
 	if err != nil && !errors.As(err, new(custom.Failure)) {
 		err = engine.Invalidf("%w", err)

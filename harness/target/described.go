@@ -28,17 +28,23 @@ func (f *file) settings() []Setting {
 	return all
 }
 
+// modelNamed returns the consistency model that a valid file names, perhaps by an alias.
+func modelNamed(name string) harness.Promise {
+	model, _ := harness.ParsePromise(name) // an empty name gives an empty model
+	return model
+}
+
 // store returns the store that a valid file describes, in a version; empty: that of the file.
 func (f *file) store(dir, version string) (Store, error) {
 	s := Store{
-		Name: f.Name, Doc: f.About, Promise: harness.Promise(f.Promises),
+		Name: f.Name, Doc: f.About, Promise: modelNamed(f.Promises),
 		Nodes: f.Nodes, Least: max(1, f.Least), Port: f.Port, Settings: f.settings(),
 		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
 		SSH: f.SSH.commands(), Published: f.Published,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
 	}
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
-		s.Weaker = append(s.Weaker, Weaker{setting, harness.Promise(f.Weaker[setting])})
+		s.Weaker = append(s.Weaker, Weaker{setting, modelNamed(f.Weaker[setting])})
 	}
 	if s.Nodes == 0 {
 		s.Nodes = defaultNodes

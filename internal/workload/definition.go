@@ -38,7 +38,8 @@ type Parts struct {
 // New returns the workload for a store. It fails if the checks leave a property of the store's
 // consistency model unchecked.
 func (d Definition) New(t harness.Terms) (harness.Workload, error) {
-	if _, err := harness.ParsePromise(string(t.Promise)); err != nil {
+	var err error
+	if t.Promise, err = harness.ParsePromise(string(t.Promise)); err != nil {
 		return harness.Workload{}, err
 	}
 	// These are one model: its name depends on whether operations are transactions.

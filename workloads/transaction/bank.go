@@ -39,7 +39,7 @@ var Bank = workload.Definition{
 				return slices.DeleteFunc(slices.Clone(accounts), l.settled)
 			}
 		}
-		return p, needs(t, isolation.Models()[1:], txn.Transfer, txn.Balances)
+		return p, needs(t, isolation.BankModels(), txn.Transfer, txn.Balances)
 	},
 }
 

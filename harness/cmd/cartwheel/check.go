@@ -110,7 +110,8 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"with --model: what gives the order of events: lines, time, or auto (time for concatenated logs, otherwise lines)")
 	c.Flags().StringVar(&m.Isolation, "promises", "",
 		"with --model: the isolation of transactions: strict-serializable (default), "+
-			"serializable, snapshot-isolation or read-committed")
+			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
+			"or a strong- or strong-session- variant; see docs/TRANSACTIONS.md")
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")
 	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false,

@@ -3,6 +3,7 @@ package edn
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/workload/txn"
 )
 
 // Options of a reader.
@@ -21,6 +23,9 @@ type Options struct {
 	// them. Read finds out by itself if there is a read: its invocation has the value [key nil].
 	Independent bool
 	Shape       Shape
+	// Sessions matters for transactions without invocations. It keeps the order of each process's
+	// transactions; otherwise all of them count as concurrent.
+	Sessions bool
 }
 
 // HeadBytes are enough of a file for [Is] and [IsJSON]: a log may begin with other lines.
@@ -71,7 +76,7 @@ func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, er
 	}
 	for _, rec := range all.all() {
 		f := functions[word(rec.f)]
-		if p.options.Shape == AnyShape && hasSeveralSteps(rec.f, rec.value) {
+		if p.options.Shape == AnyShape && needsTransactions(rec.f, rec.value) {
 			p.options.Shape = Transactions
 		}
 		p.grows = p.grows || f == harness.Add || f == harness.Append
@@ -80,10 +85,13 @@ func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, er
 			p.unnamed = max(p.unnamed, n+1)
 		}
 	}
-	if changed := false; p.options.Shape == Transactions {
-		if all, changed = withInvocations(all); changed {
-			notes = append(notes, "there are no invocations: all transactions count as concurrent")
+	if p.options.Shape == Transactions && !hasInvocations(all) {
+		all = withInvocations(all, o.Sessions)
+		note := "all transactions count as concurrent"
+		if o.Sessions {
+			note = "a transaction counts as beginning when the previous one of its process ends"
 		}
+		notes = append(notes, "there are no invocations: "+note)
 	}
 	if !o.Independent && independent(all) {
 		p.options.Independent = true
@@ -233,12 +241,12 @@ func (p *parser) record(place int, r record) error {
 	}
 	switch custom := p.options.Shape == Transactions || p.options.Shape == Bank; {
 	case custom && (kind == harness.Invoke || !completes):
-		if err = p.custom(&op, nil, r); kind == harness.Invoke {
-			p.open[process] = begun{at: len(p.ops)}
+		if err = p.customInvocation(&op, r); kind == harness.Invoke {
+			p.open[process] = begun{len(p.ops), r.f}
 		}
 	case custom:
 		delete(p.open, process)
-		err = p.custom(&op, &p.ops[inv.at], r)
+		err = p.customCompletion(&op, r, inv)
 	case kind == harness.Invoke:
 		p.open[process] = begun{len(p.ops), r.f}
 		err = p.invocation(&op, r)
@@ -358,8 +366,8 @@ func (p *parser) call(op *harness.Op, r record) (f string, value []byte, err err
 	return word(micro[0]), micro[2], nil
 }
 
-// completion copies the fields of the invocation and adds the result. What the completion of a
-// write says is what was written: knossos.history/complete takes it for the invocation, too.
+// completion sets the fields of a completion, and takes those that it omits from the invocation. If
+// it contradicts the invocation, it keeps its own values, and a [history.Validator] reports that.
 func (p *parser) completion(op *harness.Op, r record, b begun) error {
 	inv := &p.ops[b.at]
 	op.F, op.Value, op.Element, op.Key = inv.F, inv.Value, inv.Element, inv.Key
@@ -379,25 +387,39 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 	if r.f == nil {
 		r.f = b.f
 	}
-	if op.Kind != harness.OK {
-		return nil
-	}
-	if isNil(r.value) {
-		if op.F == harness.Get {
+	said := harness.Op{Key: inv.Key}
+	err := p.invocation(&said, r)
+	if err != nil || isNil(r.value) { // only the fields :f and :key can be compared
+		if f := word(r.f); f != word(b.f) && f != txn.Txn {
+			op.F = cmp.Or(functions[f], f)
+		}
+		if key, err := element(r.key); err == nil && !p.options.Independent && word(b.f) != txn.Txn {
+			op.Key = key
+		}
+		switch {
+		case op.Kind != harness.OK || op.F != inv.F:
+			return nil
+		case !isNil(r.value):
+			return err
+		case op.F == harness.Get:
 			p.nilAnswer(op, word(r.f), r)
 		}
 		return nil
 	}
-	said := *op
-	if err := p.invocation(&said, r); err != nil {
-		return err
-	}
-	if op.F, op.Key = said.F, said.Key; op.F == harness.Get {
+	op.F, op.Key = said.F, said.Key
+	_, isNumber := number(said.Value + said.Element)
+	switch {
+	case op.F == harness.Get && op.Kind == harness.OK:
 		return p.answer(op, r)
-	}
-	if said.Value != "" || said.Element != "" {
+	case said.Value == "" && said.Element == "":
+	case inv.Value == "" && inv.Element == "":
+		if op.Kind == harness.OK { // the client chose the value, as knossos.history/complete allows
+			op.Value, op.Element = said.Value, said.Element
+			inv.Value, inv.Element = said.Value, said.Element
+		}
+	case op.Kind == harness.OK, op.F == harness.CAS, isNumber:
+		// Any other value of a :fail or an :info may be an error, such as :timed-out.
 		op.Value, op.Element = said.Value, said.Element
-		inv.Value, inv.Element = said.Value, said.Element
 	}
 	return nil
 }

@@ -29,66 +29,73 @@ const (
 	Bank
 )
 
-// hasSeveralSteps reports whether a value is a transaction of more than one micro-operation,
-// perhaps after an independent key.
-func hasSeveralSteps(f, value []byte) bool {
+// needsTransactions reports whether a value is a transaction that has not exactly one
+// micro-operation, perhaps after an independent key.
+func needsTransactions(f, value []byte) bool {
 	if len(f) > 0 && word(f) != txn.Txn {
 		return false
 	}
-	steps, _ := inside(value)
+	steps, isList := inside(value)
 	if len(steps) == 2 && steps[0][0] != '[' {
 		steps, _ = inside(steps[1])
 	}
-	return len(steps) > 1
+	return len(steps) > 1 || len(steps) == 0 && isList && len(f) > 0
 }
 
-// withInvocations completes a history that has only completions, as many of Elle's examples do.
-// Nothing is known about real time then, so all transactions begin before the first one ends.
-func withInvocations(all *packed) (whole *packed, changed bool) {
+func hasInvocations(all *packed) bool {
 	for _, r := range all.all() {
 		if harness.Kind(word(r.kind)) == harness.Invoke {
-			return all, false
+			return true
 		}
 	}
-	whole = new(packed)
-	for _, invocation := range []bool{true, false} {
-		for place, r := range all.all() {
-			if word(r.process) == "nemesis" {
-				continue
-			}
-			if r.process, r.time, r.index = []byte(strconv.Itoa(place)), nil, nil; invocation {
-				r.kind = []byte(harness.Invoke)
-			}
-			whole.add(r)
-		}
-	}
-	return whole, true
+	return false
 }
 
-// custom fills in an operation of a history whose shape is Transactions or Bank. inv is nil if the
-// operation is an invocation.
-func (p *parser) custom(op, inv *harness.Op, r record) (err error) {
-	if inv != nil {
-		op.F, op.Keys, op.Args, op.ReadOnly = inv.F, inv.Keys, inv.Args, inv.ReadOnly
-		if !isNil(r.reason) {
-			op.Error = string(r.reason)
+// withInvocations adds invocations to a history that has only completions, as many of Elle's
+// examples do. Each transaction begins as early as possible: at the start of the history, or with
+// sessions, after the previous one of its process.
+func withInvocations(all *packed, sessions bool) *packed {
+	var completions []record
+	var first []int              // the first completion of each process
+	next := make(map[int]int)    // the next completion of the same process
+	last := make(map[string]int) // the latest completion of each process
+	for place, r := range all.all() {
+		if word(r.process) == "nemesis" {
+			continue
 		}
-		if op.Kind != harness.OK {
-			return nil
+		if r.time, r.index = nil, nil; !sessions {
+			r.process = []byte(strconv.Itoa(place))
+		}
+		if before, ok := last[word(r.process)]; ok {
+			next[before] = len(completions)
+		} else {
+			first = append(first, len(completions))
+		}
+		last[word(r.process)], completions = len(completions), append(completions, *r)
+	}
+	whole := new(packed)
+	invoke := func(r record) {
+		r.kind = []byte(harness.Invoke)
+		whole.add(&r)
+	}
+	for _, i := range first {
+		invoke(completions[i])
+	}
+	for i := range completions {
+		whole.add(&completions[i])
+		if j, ok := next[i]; ok {
+			invoke(completions[j])
 		}
 	}
+	return whole
+}
+
+// customInvocation sets the function and arguments in a history of Transactions or of a Bank.
+func (p *parser) customInvocation(op *harness.Op, r record) (err error) {
 	switch f := word(r.f); {
-	case p.options.Shape == Transactions && inv != nil:
-		if op.Result = op.Args; !isNil(r.value) || inv.ReadOnly {
-			op.Result, err = p.microOps(new(harness.Op), r.value)
-		}
 	case p.options.Shape == Transactions:
 		op.F = txn.Txn
 		op.Args, err = p.microOps(op, r.value)
-	case inv != nil && inv.F == txn.Balances:
-		op.Keys, op.Result, err = balances(r.value)
-		inv.Keys = op.Keys
-	case inv != nil:
 	case f == "read":
 		op.F, op.ReadOnly = txn.Balances, true
 	case f == txn.Transfer:
@@ -98,6 +105,48 @@ func (p *parser) custom(op, inv *harness.Op, r record) (err error) {
 		err = fmt.Errorf("function :%.60s is none of a bank's :read and :transfer", f)
 	}
 	return err
+}
+
+// customCompletion is [parser.completion] for a history of Transactions or of a Bank. The checker
+// compares the steps of a transaction's result with those of its invocation.
+func (p *parser) customCompletion(op *harness.Op, r record, b begun) (err error) {
+	inv := &p.ops[b.at]
+	op.F, op.Keys, op.Args, op.ReadOnly = inv.F, inv.Keys, inv.Args, inv.ReadOnly
+	if !isNil(r.reason) {
+		op.Error = string(r.reason)
+	}
+	switch ok := op.Kind == harness.OK; {
+	case r.f != nil && b.f != nil && word(r.f) != word(b.f):
+		op.F = ":" + word(r.f)
+	case op.F == txn.Balances && ok:
+		op.Keys, op.Result, err = balances(r.value)
+		inv.Keys = op.Keys
+	case op.F == txn.Transfer:
+		// A client may leave out fields, or put its own result or an error in place of the map.
+		if accounts, args, err := transfer(r.value); err == nil {
+			op.Keys = []string{cmp.Or(accounts[0], inv.Keys[0]), cmp.Or(accounts[1], inv.Keys[1])}
+			if args != nil {
+				op.Args = args
+			}
+		}
+	case op.F == txn.Txn && ok && isNil(r.value):
+		// The invocation says all about writes, but reads need a result.
+		if op.Result = op.Args; hasRead(op.Args) {
+			op.Result = []byte("[]")
+		}
+	case op.F == txn.Txn:
+		if op.Result, err = p.microOps(new(harness.Op), r.value); !ok {
+			err = nil // the value may be an error, such as :timed-out
+		}
+	}
+	return err
+}
+
+// hasRead reports whether a transaction in JSON has a read.
+func hasRead(args []byte) bool {
+	var steps []txn.MicroOp
+	return json.Unmarshal(args, &steps) != nil ||
+		slices.ContainsFunc(steps, func(s txn.MicroOp) bool { return s.F == txn.Read })
 }
 
 // microOps converts a transaction to JSON, and sets the Keys and ReadOnly of op.
@@ -196,7 +245,7 @@ func appendJSON(text, value []byte) ([]byte, error) {
 	return append(text, ']'), nil
 }
 
-// entries returns the keys and values of a map, in turn.
+// entries returns the keys and values of a map, alternating.
 func entries(value []byte, example string) ([][]byte, error) {
 	all, ok := inside(value)
 	if !ok || value[0] != '{' || len(all)%2 != 0 {

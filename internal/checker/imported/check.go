@@ -37,6 +37,10 @@ type Checker struct {
 // New returns a Checker, or an error if the options do not fit the model.
 func New(o Options) (*Checker, error) {
 	o.Order = cmp.Or(o.Order, OrderAuto)
+	var err error
+	if o.Isolation, err = isolationModel(o.Isolation); err != nil {
+		return nil, err
+	}
 	m, err := o.findModel()
 	switch {
 	case err != nil:

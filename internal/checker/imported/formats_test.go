@@ -204,7 +204,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "a set that shows a number", verdict: unknown, model: "set",
-			want: "op 3 shows 1, which is no list",
+			want: "op 3 shows 1, which is not a list",
 			text: edns("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read 1"),
 		},
 		{

@@ -44,6 +44,22 @@ func (o Options) txnModels() []checker.Model {
 	}
 }
 
+// isolationModel returns our name for the isolation model that the user has named, if any.
+func isolationModel(name string) (string, error) {
+	model, err := harness.ParsePromise(name)
+	switch {
+	case name == "":
+		return "", nil
+	case model == harness.Linearizable:
+		return string(harness.StrictSerializable), nil
+	case err == nil && slices.Contains(isolation.Models(), model):
+		return string(model), nil
+	}
+	return "", fmt.Errorf("--promises %q: cartwheel cannot check transactions against this model; "+
+		"choose one of %s", name,
+		strings.ReplaceAll(strings.Trim(fmt.Sprint(isolation.Models()), "[]"), " ", ", "))
+}
+
 // findModel returns the model that the options name, and checks that the other options fit it.
 func (o Options) findModel() (m checker.Model, err error) {
 	name := o.Model
@@ -65,9 +81,6 @@ func (o Options) findModel() (m checker.Model, err error) {
 	case o.Isolation != "" && shape != edn.Transactions:
 		err = fmt.Errorf("--promises is for transactions on lists and registers, not for %s",
 			m.Name)
-	case o.Isolation != "" && !slices.Contains(isolation.Models(), harness.Promise(o.Isolation)):
-		err = fmt.Errorf("--promises %q: want one of %s", o.Isolation,
-			strings.Trim(fmt.Sprint(isolation.Models()), "[]"))
 	case (o.Total != nil || o.Overdrafts) && shape != edn.Bank:
 		err = fmt.Errorf("--total and --allow-negative-balances are for bank, not for %s", m.Name)
 	}

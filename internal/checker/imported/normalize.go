@@ -59,8 +59,8 @@ var synonyms = map[string]string{
 	"broadcast": harness.Add,
 }
 
-// translate rewrites an operation in our vocabulary. It refuses a function that the model lacks,
-// because the checkers would ignore it and their verdict would be meaningless.
+// translate rewrites an operation in our vocabulary. It refuses to invoke a function that the model
+// lacks, because the checkers would ignore it and their verdict would be meaningless.
 func translate(m checker.Model, op *harness.Op) error {
 	if f, ok := synonyms[op.F]; ok {
 		op.F = f
@@ -73,7 +73,7 @@ func translate(m checker.Model, op *harness.Op) error {
 			return s.Value == "" || s.Value == "null"
 		})
 	}
-	if op.Process < 0 || slices.Contains(m.Functions, op.F) {
+	if op.Process < 0 || op.Kind != harness.Invoke || slices.Contains(m.Functions, op.F) {
 		return nil
 	}
 	return fmt.Errorf("line %d: the model %s has no %.60q, only %s", op.Line, m.Name, op.F,

@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
+	"cartwheel/internal/checker/isolation"
 )
 
 // read reads a history. It recognises the format by the content, not by the name.
@@ -31,11 +32,15 @@ func (o Options) read(name string, shape edn.Shape) (h []harness.Op, notes []str
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, nil, err
 	}
+	options := edn.Options{
+		Independent: o.Independent, Shape: shape,
+		Sessions: isolation.IsSession(harness.Promise(o.Isolation)),
+	}
 	switch {
 	case edn.Is(head):
-		return edn.Read(in, edn.Options{Independent: o.Independent, Shape: shape})
+		return edn.Read(in, options)
 	case edn.IsJSON(head):
-		return edn.ReadJSON(in, edn.Options{Independent: o.Independent, Shape: shape})
+		return edn.ReadJSON(in, options)
 	case o.Independent:
 		return nil, nil, errors.New("--independent is for EDN: JSON lines have a \"key\" field")
 	case !isJSON(head):

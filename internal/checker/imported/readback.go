@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
@@ -65,12 +66,25 @@ func (b *readBack) add(op harness.Op) {
 		}
 		delete(b.open, r)
 	}
-	if op.Changes() {
+	if op.Changes() && !b.changesNothing(op, k) {
 		k.attempted = true
 		if op.Kind == harness.OK {
 			k.acked++
 		}
 	}
+}
+
+// changesNothing reports whether a write leaves its key as it is, so that no read can miss it.
+func (b *readBack) changesNothing(op harness.Op, k *keyWrites) bool {
+	switch {
+	case op.F == harness.Add:
+		return strings.HasSuffix(b.model.Name, "counter") && op.Element == "0"
+	case k.attempted || op.F == harness.Append:
+		return false
+	case op.F == harness.Delete:
+		return b.initial == ""
+	}
+	return isRegister(b.model) && op.Value == b.initial
 }
 
 // showsWrite reports whether a read returned something other than the state before all writes.

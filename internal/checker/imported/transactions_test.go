@@ -66,3 +66,67 @@ func TestCheckReadsTransactions(t *testing.T) {
 		expect(t, c.history, c.args, c.verdict, c.says)
 	}
 }
+
+// Each model has a history that violates it, and satisfies the weaker model beside it.
+func TestEveryIsolationModelHasAPassingAndAFailingHistory(t *testing.T) {
+	// The second transaction runs after the first, on the given process.
+	twice := func(process, first, second string) string {
+		return did("0", "txn "+first) + did(process, "txn "+second)
+	}
+	reversed := func(process string) string {
+		return twice(process, "[[:append 1 1]]", "[[:append 1 2]]") + did("2", "txn [[:r 1 [2 1]]]")
+	}
+	early := func(process string) string { return twice(process, "[[:r 1 [1]]]", "[[:append 1 1]]") }
+	stale := func(process string) string { return twice(process, "[[:append 1 1]]", "[[:r 1 nil]]") }
+	// The edges are T0 -> T1 -rw-> T2 -rw-> T0, and T2 is concurrent with the others.
+	skewed := func(process string) string {
+		const long = "txn [[:r 1 nil] [:append 2 1]]"
+		return edns("2 invoke "+long) + twice(process, "[[:append 1 1]]", "[[:r 2 nil]]") +
+			edns("2 ok "+long)
+	}
+	for _, c := range []struct{ history, violates, kind, satisfies string }{
+		{
+			twice("1", "[[:append 1 1] [:append 2 1]]", "[[:append 1 2] [:append 2 2]]") +
+				did("2", "txn [[:r 1 [1 2]] [:r 2 [2 1]]]"),
+			"read-uncommitted", "G0", "",
+		},
+		{
+			twice("1", "[[:append 1 1] [:append 1 2]]", "[[:r 1 [1]]]"),
+			"read-committed", "G1b", "strong-read-uncommitted",
+		},
+		{reversed("0"), "strong-session-read-uncommitted", "G0-process", "read-uncommitted"},
+		{reversed("1"), "strong-read-uncommitted", "G0-realtime", "strong-session-read-uncommitted"},
+		{early("0"), "strong-session-read-committed", "G1c-process", "strong-read-uncommitted"},
+		{early("1"), "strong-read-committed", "G1c-realtime", "strong-session-read-committed"},
+		{stale("0"), "strong-session-snapshot-isolation", "G-single-process", "strong-read-committed"},
+		{stale("1"), "strong-snapshot-isolation", "G-single-realtime", "strong-session-snapshot-isolation"},
+		{skewed("0"), "strong-session-serializable", "G2-item-process", "strong-snapshot-isolation"},
+		{skewed("1"), "strict-serializable", "G2-item-realtime", "strong-session-serializable"},
+		{writeSkew, "repeatable-read", "G2-item", "snapshot-isolation"},
+		{did("0", "txn [[:append 1 1] [:r 1 nil]]"), "snapshot-isolation", "internal", "repeatable-read"},
+		{did("0", "txn [[:r 1 [1]] [:append 1 1]]"), "read-committed", "future", "read-uncommitted"},
+		{
+			edns("0 ok txn [[:append 1 1]]", "1 ok txn [[:r 1 [1]]]", "0 ok txn [[:r 1 nil]]"),
+			"strong-session-serializable", "T0 -process-> ", "serializable",
+		},
+	} {
+		expect(t, c.history, "txn-list-append --promises "+c.violates, invalid, c.kind)
+		if c.satisfies != "" {
+			expect(t, c.history, "txn-list-append --promises "+c.satisfies, valid, "")
+		}
+	}
+}
+
+func TestEllesModelNames(t *testing.T) {
+	history := did("0", "txn [[:w 1 5]]") + did("1", "txn [[:w 1 2] [:r 1 5]]") // internal
+	for name, want := range map[string]harness.Verdict{
+		":read-uncommitted": valid, "PL-1": valid, "read-committed": valid, ":PL-2": valid,
+		"PL-2.99": valid, "strong-session-PL-1": valid, "strong-PL-2": valid,
+		"PL-SI": invalid, "PL-3": invalid, "conflict-serializable": invalid, "PL-SS": invalid,
+		":strong-serializable": invalid, "linearizable": invalid,
+		"cursor-stability": refused, "read-atomic": refused, "session": refused, ":": refused,
+	} {
+		says := map[harness.Verdict]string{refused: "cannot check transactions against this model"}
+		expect(t, history, "txn-rw-register --promises "+name, want, says[want])
+	}
+}

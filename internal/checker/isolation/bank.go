@@ -1,9 +1,11 @@
 package isolation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,12 +26,12 @@ const (
 
 // BankOptions describe the accounts of a bank.
 type BankOptions struct {
-	Total      *int64 // the sum of all balances; nil: that of the first read
+	Total      *int64 // the sum of all balances; nil: the sum in the first read
 	Overdrafts bool   // balances may be negative
 }
 
 // Bank returns a checker of the invariant of Jepsen's bank test: transfers never change the total.
-// Snapshot isolation and all stronger models preserve it.
+// The [BankModels] preserve it.
 func Bank(o BankOptions) harness.Checker {
 	return minimal{finding.NewChecker("bank", o.check)}
 }
@@ -39,45 +41,81 @@ func isBalances(op harness.Op) bool {
 	return op.F == txn.Balances || op.F == harness.ReplicaRead && op.Action == txn.Balances
 }
 
+// transfers summarises the transfers of a history.
+type transfers struct {
+	accounts   map[string]bool // named by any transfer, whatever its outcome
+	succeeded  int
+	firstAcked int  // the position in the history at which a transfer first moved money for certain
+	possible   bool // some transfer may have moved money
+}
+
+func transfersOf(h []harness.Op, pairs []history.Pair) transfers {
+	all := transfers{accounts: make(map[string]bool), firstAcked: len(h)}
+	for _, p := range pairs {
+		op := h[max(p.Invoke, p.Completion)]
+		if op.F != txn.Transfer {
+			continue
+		}
+		for _, account := range op.Keys {
+			all.accounts[account] = true
+		}
+		var args txn.Amount
+		moves := json.Unmarshal(op.Args, &args) == nil && args.Amount != 0 && len(op.Keys) == 2 &&
+			op.Keys[0] != op.Keys[1]
+		all.possible = all.possible || moves && op.Kind != harness.Fail
+		if op.Kind == harness.OK {
+			if all.succeeded++; moves {
+				all.firstAcked = min(all.firstAcked, p.Completion)
+			}
+		}
+	}
+	return all
+}
+
+// check follows jepsen.tests.bank: a read may omit accounts if its total is right, and must show no
+// unknown account. Jepsen takes the accounts from the test's configuration, which a history lacks.
+// Here they are those of the first read and those that transfers name.
 func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, WrongTotal, NegativeBalance, WrongAccounts)
-	var accounts []string
-	unknown := func(account string) bool { return !slices.Contains(accounts, account) }
-	reads, transfers := 0, 0
-	for _, p := range history.Pairs(h) {
-		if p.Completion < 0 || h[p.Completion].Kind != harness.OK {
+	pairs := history.Pairs(h)
+	moved := transfersOf(h, pairs)
+	accounts := maps.Clone(moved.accounts)
+	unknown := func(account string) bool { return !accounts[account] }
+	var first map[string]int64 // the balances of the first read, except those of 0
+	reads, tested, totalGiven := 0, false, o.Total != nil
+	for _, p := range pairs {
+		if p.Completion < 0 || h[p.Completion].Kind != harness.OK || !isBalances(h[p.Invoke]) {
 			continue
 		}
 		inv, done := h[p.Invoke], h[p.Completion]
-		if inv.F == txn.Transfer {
-			transfers++
-		}
-		if !isBalances(inv) {
-			continue
-		}
 		var balances []*int64
 		if json.Unmarshal(done.Result, &balances) != nil || len(balances) != len(done.Keys) {
-			return finding.Unknown("op %d: want an integer for each of the %d keys, got %.80s",
-				done.Index, len(done.Keys), done.Result)
+			return finding.Unknown("%s: want an integer for each of the %d keys, got %.80s",
+				place(&done), len(done.Keys), done.Result)
 		}
 		var total int64
-		for _, b := range balances {
-			if b != nil {
+		held := make(map[string]int64)
+		for i, b := range balances {
+			if b != nil && *b != 0 {
 				total += *b
+				held[done.Keys[i]] = *b
 			}
 		}
 		if reads++; reads == 1 {
-			accounts = done.Keys
+			first, o.Total = held, cmp.Or(o.Total, &total)
+			for _, account := range done.Keys {
+				accounts[account] = true
+			}
 		}
-		if o.Total == nil {
-			o.Total = &total
-		}
+		tested = tested || len(balances) > 0 && p.Invoke > moved.firstAcked ||
+			moved.possible && !maps.Equal(held, first)
 		var kind, why string
-		switch {
+		switch i := slices.IndexFunc(done.Keys, unknown); {
 		case slices.Contains(balances, nil):
 			kind, why = WrongAccounts, "an account has no balance"
-		case slices.ContainsFunc(done.Keys, unknown):
-			kind, why = WrongAccounts, "the first read showed other accounts"
+		case i >= 0:
+			kind = WrongAccounts
+			why = "neither the first read nor a transfer names account " + story.Value(done.Keys[i])
 		case total != *o.Total:
 			kind, why = WrongTotal, fmt.Sprintf("they add up to %d instead of %d", total, *o.Total)
 		case !o.Overdrafts && slices.ContainsFunc(balances, func(b *int64) bool { return *b < 0 }):
@@ -92,12 +130,19 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 		})
 	}
 	var doubts []string
-	if reads == 0 {
+	switch {
+	case found.Total() > 0:
+	case reads == 0:
 		doubts = append(doubts, "no read of the balances succeeded")
+	case !tested:
+		doubts = append(doubts, "the history tests no transfer: no read of the balances began "+
+			"after an acknowledged transfer, or shows the effect of one")
+	case reads == 1 && !totalGiven:
+		doubts = append(doubts, "the only read has no total to be compared with: pass --total")
 	}
 	return found.Finding(story.Count(reads, "read", "reads")+" of all accounts, with "+
-		story.Count(transfers, "transfer", "transfers"), doubts,
-		map[string]float64{"reads": float64(reads), "transfers": float64(transfers)})
+		story.Count(moved.succeeded, "transfer", "transfers"), doubts,
+		map[string]float64{"reads": float64(reads), "transfers": float64(moved.succeeded)})
 }
 
 // accountsMax is how many accounts an explanation lists.

@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-func longHistory(registers bool, model level, txns int) []harness.Op {
+func longHistory(registers bool, m model, txns int) []harness.Op {
 	s := simulation{
-		registers: registers, model: model, txns: txns, clients: 10, keys: 20, writesPerKey: 32,
+		registers: registers, model: m, txns: txns, clients: 10, keys: 20, writesPerKey: 32,
 		unsure: 0.02,
 	}
 	return historyOf(s.run(rand.New(rand.NewPCG(1, 2))), registers)
@@ -22,12 +22,14 @@ func longHistory(registers bool, model level, txns int) []harness.Op {
 // comparison with brute force lack.
 func TestLongHistoriesSatisfyExactlyTheModelOfTheirDatabase(t *testing.T) {
 	for _, registers := range []bool{false, true} {
-		for model := snapshotIsolation; model <= strictSerializable; model++ {
+		for _, model := range models {
+			if !model.ownWrites {
+				continue
+			}
 			h := longHistory(registers, model, 1000)
-			f := Checker(Options{Model: Models()[model], Registers: registers}).Check(t.Context(),
-				h)
+			f := Checker(Options{Model: model.name, Registers: registers}).Check(t.Context(), h)
 			if f.Verdict != harness.Valid ||
-				!strings.HasSuffix(f.Summary, "is "+model.String()+")") {
+				!strings.HasSuffix(f.Summary, " "+model.String()+")") {
 				t.Errorf("registers %t, %s: %s: %s", registers, model, f.Verdict, f.Summary)
 			}
 		}
@@ -35,14 +37,15 @@ func TestLongHistoriesSatisfyExactlyTheModelOfTheirDatabase(t *testing.T) {
 }
 
 // BenchmarkCheck checks the histories of databases with each model for strict serializability.
-// MiB is all memory that the process has taken so far, so run one case at a time to see its own.
+// MiB is all memory that the process has taken so far, so run one case at a time to measure it.
 func BenchmarkCheck(b *testing.B) {
 	for _, txns := range []int{25_000, 100_000, 400_000} {
 		for _, data := range []string{"lists", "registers"} {
-			for model, name := range Models() {
+			for _, name := range landmarks {
+				model, _ := modelNamed(name)
 				b.Run(fmt.Sprintf("%d/%s/%s", txns, data, name), func(b *testing.B) {
 					o := Options{Model: harness.StrictSerializable, Registers: data == "registers"}
-					h := longHistory(o.Registers, level(model), txns)
+					h := longHistory(o.Registers, model, txns)
 					for b.Loop() {
 						f := Checker(o).Check(b.Context(), h)
 						if f.Verdict == harness.Unknown ||

@@ -13,12 +13,13 @@ import (
 	"cartwheel/harness"
 )
 
-// bruteForce tries every order of commits. It knows nothing of graphs: a transaction fits after the
-// ones before it if their writes explain its reads.
+// bruteForce tries every order of commits. It uses no graph: a transaction may commit next if
+// the writes of the earlier ones explain its reads.
 type bruteForce struct {
 	txns      []*testTxn
 	registers bool
-	model     level
+	model     model
+	dirty     []dirtyRead // under read uncommitted
 }
 
 func (b bruteForce) satisfiable(order []*testTxn) bool {
@@ -32,21 +33,36 @@ func (b bruteForce) satisfiable(order []*testTxn) bool {
 			return true
 		}
 	}
-	return complete
+	return complete && b.explainsDirtyReads(order)
+}
+
+func satisfies(txns []*testTxn, registers bool, m model) bool {
+	b := bruteForce{txns: txns, registers: registers, model: m}
+	if m.level == readUncommitted {
+		b.dirty = b.dirtyReads()
+	}
+	return b.satisfiable(nil)
 }
 
 func (b bruteForce) fits(order []*testTxn, t *testTxn) bool {
-	// explains reports whether the first n commits explain step i.
-	explains := func(n, i int) bool {
-		var committed []int
-		for _, earlier := range order[:n] {
-			committed = shown(earlier.steps, t.steps[i].key, committed, false)
+	required := 0 // the commits that t's snapshot must include
+	for _, other := range b.txns {
+		if other.outcome == harness.OK && other.end < t.begin && (b.model.ordering == realtimeOrder ||
+			b.model.ordering == processOrder && other.process == t.process) {
+			i := slices.Index(order, other)
+			if i < 0 {
+				return false
+			}
+			required = max(required, i+1)
 		}
-		return t.outcome != harness.OK || t.steps[i].write > 0 ||
-			slices.Equal(t.steps[i].read,
-				shown(t.steps[:i], t.steps[i].key, committed, b.registers))
 	}
-	// oldest is the first n after which nobody wrote a key that is.
+	// explains reports whether the first n commits and t's first own steps explain step i.
+	explains := func(n, own, i int) bool {
+		s := t.steps[i]
+		return t.outcome != harness.OK || s.write > 0 ||
+			slices.Equal(s.read, shown(t.steps[:own], s.key, writesOf(order[:n], s.key), b.registers))
+	}
+	// oldest returns the fewest commits that include all writes of the selected keys.
 	oldest := func(is func(key int) bool) int {
 		n := len(order)
 		for n > 0 && !slices.ContainsFunc(order[n-1].steps, func(s testStep) bool {
@@ -57,34 +73,36 @@ func (b bruteForce) fits(order []*testTxn, t *testTxn) bool {
 		return n
 	}
 	writes := func(steps []testStep, key int) bool { return len(shown(steps, key, nil, false)) > 0 }
-	from := len(order)
-	switch b.model {
-	case readCommitted: // each read has a snapshot of its own
-		for i, s := range t.steps {
-			n := oldest(func(key int) bool { return key == s.key && writes(t.steps[:i], key) })
-			for ; !explains(n, i); n++ {
-				if n == len(order) {
-					return false
+	// explainsAll reports whether each step is explained by a snapshot in the given range.
+	explainsAll := func(snapshots func(own, i int) (first, last int)) bool {
+		for i := range t.steps {
+			explained := false
+			for own := i; own >= 0 && !explained && (own == i || !b.model.ownWrites); own-- {
+				for n, last := snapshots(own, i); n <= last && !explained; n++ {
+					explained = explains(n, own, i)
 				}
 			}
-		}
-		return true
-	case snapshotIsolation:
-		from = oldest(func(key int) bool { return writes(t.steps, key) })
-	case strictSerializable:
-		for _, other := range b.txns {
-			if other.outcome == harness.OK && other.end < t.begin &&
-				!slices.Contains(order, other) {
+			if !explained {
 				return false
 			}
 		}
+		return true
+	}
+	from := len(order)
+	switch b.model.level {
+	case readUncommitted:
+		return b.fitsDirty(order, t)
+	case readCommitted:
+		return explainsAll(func(own, i int) (int, int) {
+			return oldest(func(key int) bool {
+				return key == t.steps[i].key && writes(t.steps[:own], key)
+			}), len(order)
+		})
+	case snapshotIsolation:
+		from = max(required, oldest(func(key int) bool { return writes(t.steps, key) }))
 	}
 	for n := from; n <= len(order); n++ {
-		all := true
-		for i := range t.steps {
-			all = all && explains(n, i)
-		}
-		if all {
+		if explainsAll(func(int, int) (int, int) { return n, n }) {
 			return true
 		}
 	}
@@ -119,56 +137,64 @@ func TestJudgesOfTransactionsAgree(t *testing.T) {
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		s := simulation{
-			registers: seed%2 == 0, model: level(r.IntN(4)), txns: 2 + r.IntN(6),
+			registers: seed%2 == 0, model: models[r.IntN(len(models))], txns: 2 + r.IntN(6),
 			clients: 1 + r.IntN(5), keys: 1 + r.IntN(4), writesPerKey: 100, unsure: 0.2,
 		}
 		txns := s.run(r)
 		for range r.IntN(3) {
 			corrupt(r, txns, s.registers)
 		}
-		for i, t := range txns { // any outcome may now be unknown
-			t.process = i
+		crashes := make([]int, s.clients)
+		for _, t := range txns { // any outcome may now be unknown, which ends a process
+			client := t.process % s.clients
+			if t.process = client + crashes[client]*s.clients; t.outcome == harness.Info {
+				crashes[client]++
+			}
 		}
 		h := historyOf(txns, s.registers)
-		strongest := strictSerializable
-		for strongest >= 0 && !(bruteForce{txns, s.registers, strongest}).satisfiable(nil) {
-			strongest--
-		}
-		seen[fmt.Sprint(s.registers, int(strongest))]++
-		for model, name := range Models() {
-			f := Checker(Options{Model: name, Registers: s.registers}).Check(t.Context(), h)
-			if err := compare(f, level(model), strongest); err != nil {
-				t.Fatalf("seed %d, %s: %v: %s\n%s", seed, name, err, f.Summary, dump(h))
+		satisfied := modelsWhere(func(m model) bool { return satisfies(txns, s.registers, m) })
+		for _, m := range models {
+			f := Checker(Options{Model: m.name, Registers: s.registers}).Check(t.Context(), h)
+			if err := compare(f, m, satisfied, s.registers); err != nil {
+				t.Fatalf("seed %d, %s: %v: %s\n%s", seed, m, err, f.Summary, dump(h))
 			}
-			for kind := range f.Counts {
-				seen[kind]++
+			for _, stronger := range models {
+				if satisfied.has(m) && !satisfied.has(stronger) {
+					seen[fmt.Sprint(m, stronger)]++
+				}
 			}
 			if strings.Contains(fmt.Sprint(f.Anomalies), "(assumed)") {
 				seen["search"]++
 			}
 		}
 	}
-	if t.Log(seen); seen["search"] == 0 {
+	if seen["search"] == 0 {
 		t.Error("no verdict needed the search for an order of writes")
 	}
-	for l := -1; l < len(Models()); l++ {
-		if seen[fmt.Sprint(true, l)] == 0 || seen[fmt.Sprint(false, l)] == 0 {
-			t.Errorf("no history of lists, or none of registers, satisfied exactly model %d", l)
+	for _, m := range models {
+		for _, other := range models {
+			if separated := seen[fmt.Sprint(m, other)] > 0; separated == m.implies(other) {
+				t.Errorf("some history satisfies %s and not %s: %t", m, other, separated)
+			}
 		}
 	}
 }
 
-func compare(f harness.Finding, model, strongest level) error {
-	if f.Verdict == harness.Unknown && strings.Contains(f.Summary,
-		"no committed transaction read") {
+// compare checks a finding for a model against the models that brute force has found satisfied.
+func compare(f harness.Finding, m model, satisfied modelSet, registers bool) error {
+	if f.Verdict == harness.Unknown && strings.Contains(f.Summary, "no committed transaction read") {
 		f.Verdict, f.Summary = harness.Valid, ""
 	}
-	switch {
-	case f.Verdict == harness.Unknown, (f.Verdict == harness.Valid) != (model <= strongest):
-		return fmt.Errorf("got %s, but the strongest model is %d", f.Verdict, int(strongest))
-	case f.Summary != "" && strongest >= 0 &&
-		!strings.HasSuffix(f.Summary, "is "+strongest.String()+")"):
-		return fmt.Errorf("the strongest model is %s", strongest)
+	// Read uncommitted allows reads of a list that contradict each other. Like Elle, the checker
+	// then takes the order from one read, while brute force wants to explain all of them.
+	oneRead := !registers && f.Verdict == harness.Valid &&
+		f.Figures["measured/"+IncompatibleOrder]+f.Figures["measured/"+G1a] > 0
+	if f.Verdict == harness.Unknown || (f.Verdict == harness.Valid) != satisfied.has(m) && !oneRead {
+		return fmt.Errorf("got %s, but brute force says %t", f.Verdict, satisfied.has(m))
+	}
+	want := standing{satisfied, ^satisfied}.describe(m)
+	if f.Summary != "" && !oneRead && !strings.HasSuffix(f.Summary, "("+want+")") {
+		return fmt.Errorf("want %q", want)
 	}
 	for _, a := range f.Anomalies {
 		names := make(map[string]bool)
@@ -177,7 +203,7 @@ func compare(f harness.Finding, model, strongest level) error {
 			if names[d.Name] {
 				return fmt.Errorf("a cycle has %s twice", d.Name)
 			}
-			if names[d.Name] = true; d.Kind == "realtime" {
+			if names[d.Name] = true; d.Kind == "realtime" || d.Kind == "process" {
 				continue
 			}
 			from, to := strings.Fields(d.Steps[d.From]), strings.Fields(next.Steps[d.To])

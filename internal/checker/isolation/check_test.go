@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// parse reads a transaction from each line: its outcome, when it began and ended, and its
-// micro-operations.
+// parse reads a transaction from each line: its outcome, when it began and ended, optionally
+// its process, and its micro-operations.
 func parse(t *testing.T, text string) (h []harness.Op) {
 	for line := range strings.Lines(text) {
 		var kind harness.Kind
@@ -33,6 +33,11 @@ func parse(t *testing.T, text string) (h []harness.Op) {
 		inv := harness.Op{
 			Index: len(h), Process: len(h) / 2, Time: begin, Kind: harness.Invoke, F: txn.Txn,
 			Args: args,
+		}
+		if _, process, named := strings.Cut(head, " p"); named {
+			if _, err := fmt.Sscan(process, &inv.Process); err != nil {
+				t.Fatalf("%q: %v", line, err)
+			}
 		}
 		done := inv
 		done.Index, done.Time, done.Kind, done.Result = inv.Index+1, end, kind, args
@@ -84,8 +89,8 @@ func TestAStoreThatKeepsNothingGivesALinearGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.checkReads(finding.Collect(finding.Terms{}))
-	d := a.dependencies()
-	if cycles := d.cycles(t.Context()); len(d.edges) > 10*n || len(cycles[0]) != 2 {
+	d := a.dependencies(models[0])
+	if cycles := d.cycles(t.Context(), compared(models[0])); len(d.edges) > 10*n || len(cycles[0]) != 2 {
 		t.Errorf("%d edges for %d transactions, with the cycles %v", len(d.edges), n, cycles)
 	}
 }
@@ -106,6 +111,7 @@ func FuzzResult(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second string, registers bool) {
 		h := parse(t, "ok 0 1: r x null\nok 2 3: r x null")
 		h[1].Result, h[3].Result = []byte(first), []byte(second)
+		h[0].Args, h[2].Args = h[1].Result, h[3].Result
 		o := Options{Model: harness.StrictSerializable, Registers: registers}
 		f := Checker(o).Check(t.Context(), h)
 		if f.Verdict == harness.Invalid && len(f.Anomalies) == 0 {

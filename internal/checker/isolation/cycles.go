@@ -9,8 +9,8 @@ import (
 type cycle []edge
 
 // cycleOf removes the junctions from a closed path that begins at a transaction. A path in a split
-// graph may pass a transaction twice, first its commit and then its snapshot. The part between the
-// two is then the cycle.
+// graph may pass a transaction twice, first its commit and then its snapshot. The part of the path
+// between those two visits is then the cycle.
 func (g *digraph) cycleOf(path []edge) (c cycle) {
 	left := make(map[int32]int) // where the cycle leaves each transaction
 	for _, e := range path {
@@ -23,7 +23,7 @@ func (g *digraph) cycleOf(path []edge) (c cycle) {
 			break
 		}
 	}
-	for i, e := range c { // where a ww or wr edge is parallel, the anomaly is a worse one
+	for i, e := range c { // prefer a parallel ww or wr edge, which makes the anomaly a worse one
 		for _, a := range g.out[g.vertex(e.from, true)] {
 			if a.edge >= 0 && g.edges[a.edge].to == e.to && g.edges[a.edge].choice == 0 &&
 				g.edges[a.edge].kind < min(c[i].kind, rw) {
@@ -54,8 +54,11 @@ func (c cycle) kind() (kind string) {
 	default:
 		kind = G0
 	}
-	if count[realtime] > 0 {
+	switch {
+	case count[realtime] > 0:
 		kind += Realtime
+	case count[process] > 0:
+		kind += Process
 	}
 	return kind
 }
@@ -64,28 +67,38 @@ func (c cycle) kind() (kind string) {
 // of each kind.
 type cycleSearch struct {
 	txns     int32
-	reported []bool // by transaction: it is in a cycle that was found
+	compared modelSet
+	reported []modelSet // by transaction: the models that forbid a reported cycle through it
 	found    []cycle
 }
 
-// cycles returns a cycle that a model forbids if and only if the edges have one.
-func (d *dependencies) cycles(ctx context.Context) []cycle {
-	s := cycleSearch{txns: d.txns, reported: make([]bool, d.txns)}
-	for _, timed := range s.components(d.edges, false) {
-		for _, untimed := range s.components(without(timed, realtime), false) {
-			s.inComponent(ctx, untimed, "")
-		}
-		s.inComponent(ctx, timed, Realtime)
-	}
+// cycles returns some cycles of the graph. If the graph has a cycle that one of the compared models
+// forbids, so does the result.
+func (d *dependencies) cycles(ctx context.Context, compared modelSet) []cycle {
+	s := cycleSearch{txns: d.txns, compared: compared, reported: make([]modelSet, d.txns)}
+	s.under(ctx, realtimeOrder, d.edges)
 	return s.found
+}
+
+// under finds the cycles under an ordering. Those that need only a weaker ordering come first.
+func (s *cycleSearch) under(ctx context.Context, o ordering, edges []edge) {
+	if o == processOrder && !slices.ContainsFunc(edges, func(e edge) bool { return e.kind == process }) {
+		o = anyOrder
+	}
+	for _, component := range s.components(edges, false) {
+		if o > anyOrder {
+			s.under(ctx, o-1, under(o-1, component))
+		}
+		s.inComponent(ctx, component, o.suffix())
+	}
 }
 
 func (s *cycleSearch) components(edges []edge, split bool) [][]edge {
 	return newDigraph(s.txns, edges, split).components()
 }
 
-// inComponent looks for the worst kinds first. Each has its cycles within the components of the
-// next milder one.
+// inComponent looks for the worst kinds of cycles first. The cycles of each kind lie within the
+// components that have cycles of the next milder kind.
 func (s *cycleSearch) inComponent(ctx context.Context, edges []edge, suffix string) {
 	if ctx.Err() != nil {
 		return
@@ -110,11 +123,13 @@ const (
 )
 
 // shortest finds the shortest cycle through each transaction of a component, and keeps the shortest
-// of each wanted kind. It drops a cycle that shares a transaction with a worse one.
+// of each wanted kind. It drops a cycle if it shares a transaction with reported cycles that
+// already violate the same models.
 func (s *cycleSearch) shortest(edges []edge, split bool, kinds ...string) {
 	g := newDigraph(s.txns, edges, split)
 	best := make([]cycle, len(kinds))
-	known := func(e edge) bool { return s.reported[e.from] }
+	violates := forbidding(kinds[0]) // the same for all kinds
+	known := func(e edge) bool { return violates&s.compared&^s.reported[e.from] == 0 }
 	for v, node := range g.node {
 		if g.work > arcsPerComponent+arcsPerEdge*len(edges) || len(best[0]) == 2 {
 			break
@@ -124,7 +139,7 @@ func (s *cycleSearch) shortest(edges []edge, split bool, kinds ...string) {
 		}
 		path := g.shortestPath(int32(v), int32(v), func(int32) bool { return true })
 		if path == nil {
-			continue // only its commit is in the component
+			continue // only the transaction's commit vertex is in the component
 		}
 		c := g.cycleOf(path)
 		i := slices.Index(kinds, c.kind())
@@ -134,7 +149,7 @@ func (s *cycleSearch) shortest(edges []edge, split bool, kinds ...string) {
 	}
 	for _, c := range best {
 		for _, e := range c {
-			s.reported[e.from] = true
+			s.reported[e.from] |= violates
 		}
 		if c != nil {
 			s.found = append(s.found, c)

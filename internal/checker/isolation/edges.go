@@ -14,19 +14,22 @@ const (
 	ww       dependency = iota // the second replaced a write of the first
 	wr                         // the second read a write of the first
 	rw                         // the second replaced what the first read: an anti-dependency
+	process                    // the same client ran the first and then the second
 	realtime                   // the first completed before the second began
 )
 
-func (d dependency) String() string { return [...]string{"ww", "wr", "rw", "realtime"}[d] }
+func (d dependency) String() string {
+	return [...]string{"ww", "wr", "rw", "process", "realtime"}[d]
+}
 
 // An edge connects two nodes. The first nodes are the transactions. The others are junctions, which
 // stand for edges from many transactions to many others and keep the graph linear in size. All
 // edges of a junction are of one kind.
 type edge struct {
 	from, to int32
-	key      *key // nil in real-time edges
+	key      *key // nil in process and real-time edges
 	kind     dependency
-	choice   int32 // the choice of the search that added it, from 1; 0: the history shows it
+	choice   int32 // the number of the search's choice that added it; 0: the history shows it
 }
 
 // dependencies are all edges that a history shows.
@@ -46,14 +49,21 @@ func (d *dependencies) junction() int32 {
 	return d.nodes - 1
 }
 
-func (a *analysis) dependencies() *dependencies {
+// dependencies returns the edges of a history. As in Elle, only a session model gets process edges:
+// for the others, real-time edges already connect the transactions of a client.
+func (a *analysis) dependencies(wanted model) *dependencies {
 	d := &dependencies{txns: int32(len(a.txns)), nodes: int32(len(a.txns))}
 	for _, k := range a.keys {
-		if k.ambiguous || k.broken {
+		if k.ambiguous {
 			continue
 		}
 		for i, v := range k.order {
-			v.position = i
+			if v.position = i; k.broken && i > 0 {
+				d.add(k.order[i-1].writer.id, v.writer.id, ww, k)
+			}
+		}
+		if k.broken {
+			continue
 		}
 		for _, v := range k.written {
 			if v.writer.committed && !v.replaced && v.position == unordered {
@@ -77,12 +87,15 @@ func (a *analysis) dependencies() *dependencies {
 			d.replaces(k, v, v.updaters)
 		}
 	}
+	if wanted.ordering == processOrder {
+		d.addProcessOrder(a.txns)
+	}
 	d.addRealtime(a.txns)
 	return d
 }
 
-// replaces adds the edges that follow if some transactions wrote a key after a version. They must
-// be sorted by id.
+// replaces adds the edges that follow if some transactions wrote a key after a version. The
+// writers must be sorted by id.
 func (d *dependencies) replaces(k *key, v *version, writers []*transaction) {
 	if v.writer != nil {
 		for _, w := range writers {
@@ -125,7 +138,24 @@ func (d *dependencies) replaces(k *key, v *version, writers []*transaction) {
 	}
 }
 
-// addRealtime connects transactions through a chain of junctions, each of which is a moment.
+// addProcessOrder connects each committed transaction of a client to the client's next one.
+func (d *dependencies) addProcessOrder(txns []*transaction) {
+	last := make(map[int]*transaction)
+	for _, t := range txns {
+		if !t.committed || t.inv == nil || t.inv.Process < 0 {
+			continue
+		}
+		if before := last[t.inv.Process]; before != nil {
+			d.add(before.id, t.id, process, nil)
+		}
+		if t.outcome == harness.OK { // an indeterminate one may commit after the client's next
+			last[t.inv.Process] = t
+		}
+	}
+}
+
+// addRealtime connects each transaction to those that began after it completed. The edges pass
+// through a chain of junctions, each of which stands for a moment.
 func (d *dependencies) addRealtime(txns []*transaction) {
 	var begun, ended []*transaction
 	for _, t := range txns {
@@ -159,7 +189,14 @@ func (d *dependencies) addRealtime(txns []*transaction) {
 	}
 }
 
-// without returns the edges that are not of a kind.
-func without(edges []edge, kind dependency) []edge {
-	return slices.DeleteFunc(slices.Clone(edges), func(e edge) bool { return e.kind == kind })
+// without returns a copy of the edges without those of some kinds.
+func without(edges []edge, kinds ...dependency) []edge {
+	return slices.DeleteFunc(slices.Clone(edges), func(e edge) bool {
+		return slices.Contains(kinds, e.kind)
+	})
+}
+
+// under returns a copy of the edges that count under an ordering.
+func under(o ordering, edges []edge) []edge {
+	return without(edges, []dependency{process, realtime}[o:]...)
 }

@@ -11,14 +11,15 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// Limits of an explanation.
+// The most items that an explanation lists.
 const (
 	elementsMax     = 8  // of a list
 	stepsMax        = 12 // of a transaction
 	transactionsMax = 4  // of a lost update
 )
 
-// String names a transaction after the index of its invocation, or an assumed one after its key.
+// String names a transaction after the index of its invocation. A transaction that the history
+// omits is named after its key.
 func (t *transaction) String() string {
 	if t.inv == nil {
 		return fmt.Sprintf("T(%s)", t.steps[0].key)
@@ -54,7 +55,7 @@ func (a *analysis) showFrom(read []*version, position int) string {
 	return "[" + strings.Join(words, " ") + "]"
 }
 
-// verb returns the word for a write as a micro-operation, and in a sentence.
+// verb returns the name of the micro-operation that writes, and its past tense.
 func (a *analysis) verb() (micro, past string) {
 	if a.Registers {
 		return "w", "wrote"
@@ -177,7 +178,7 @@ func (a *analysis) explainCycle(c cycle) harness.Anomaly {
 func (a *analysis) explainEdge(e edge) (fromStep, toStep int, why string) {
 	from, to, k := a.txns[e.from], a.txns[e.to], e.key
 	_, wrote := a.verb()
-	writes := func(after int) func(step) bool { // a write of k at that position or a later one
+	writes := func(after int) func(step) bool { // matches writes of k from that position on
 		return func(s step) bool {
 			return s.key == k && s.wrote != nil && s.wrote.position >= after &&
 				!(a.Registers && s.wrote.replaced)
@@ -187,6 +188,8 @@ func (a *analysis) explainEdge(e edge) (fromStep, toStep int, why string) {
 	case realtime:
 		return -1, -1, fmt.Sprintf("%s completed (op %d) before %s began", from, from.done.Index,
 			to)
+	case process:
+		return -1, -1, fmt.Sprintf("client %d ran %s before %s", from.inv.Process, from, to)
 	case wr:
 		toStep = to.find(func(s step) bool {
 			return s.key == k && s.wrote == nil && k.state(s.read).writer == from
@@ -204,6 +207,11 @@ func (a *analysis) explainEdge(e edge) (fromStep, toStep int, why string) {
 			a.show(read), k, to.steps[toStep].wrote, to, wrote)
 	case ww:
 		fromStep = from.find(writes(0))
+		for i, s := range from.steps { // an anomalous read may omit a transaction's first append
+			if writes(0)(s) && s.wrote.position < from.steps[fromStep].wrote.position {
+				fromStep = i
+			}
+		}
 		v := from.steps[fromStep].wrote
 		toStep = to.find(writes(v.position))
 		next := to.steps[toStep].wrote

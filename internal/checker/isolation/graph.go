@@ -16,11 +16,11 @@ import (
 // a commit to a snapshot. Its cycles are therefore those without two adjacent rw edges, which are
 // the ones that snapshot isolation forbids.
 type digraph struct {
-	txns  int32 // nodes below it are transactions
+	txns  int32 // the number of transactions, which are the first nodes
 	split bool
 	edges []edge
 	out   [][]arc
-	node  []int32         // of each vertex
+	node  []int32         // the node of each vertex
 	first map[int32]int32 // the first vertex of each node
 
 	// State of shortestPath.
@@ -29,7 +29,8 @@ type digraph struct {
 	work   int // arcs followed so far
 }
 
-// An arc is one end of an edge. Between the two vertices of a transaction the edge is -1.
+// An arc is an entry of an adjacency list: the adjacent vertex, and the index of the edge. The index
+// is -1 for the arc from a transaction's snapshot to its commit.
 type arc struct{ vertex, edge int32 }
 
 func newDigraph(txns int32, edges []edge, split bool) *digraph {
@@ -91,7 +92,7 @@ func (g *digraph) components() (all [][]edge) {
 // A visit says how shortestPath reached a vertex.
 type visit struct {
 	round, distance int32
-	by              arc // its vertex is the one before
+	by              arc // by.vertex is the previous vertex on the path
 }
 
 // shortestPath returns the edges of a path with the fewest transactions, or nil if there is none.

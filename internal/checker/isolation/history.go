@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,10 +19,10 @@ import (
 // A transaction is an invocation with its outcome.
 type transaction struct {
 	id        int32       // its node in graphs
-	inv, done *harness.Op // done is inv if it never completed; both are nil if it is assumed
+	inv, done *harness.Op // done is inv without a completion; both are nil under AssumeWrites
 	outcome   harness.Kind
-	committed bool   // it succeeded, or a read shows one of its writes
-	steps     []step // without the reads, unless it succeeded
+	committed bool   // the transaction succeeded, or a read shows one of its writes
+	steps     []step // only the writes, unless the transaction succeeded
 }
 
 // A step is a micro-operation.
@@ -35,9 +36,9 @@ type step struct {
 type version struct {
 	value    string       // as JSON
 	writer   *transaction // nil: nobody wrote it
-	previous *version     // the writer's write of the key before this one
+	previous *version     // the writer's previous write of the same key
 	replaced bool         // the writer wrote the key again
-	position int          // in the key's order; unordered: no read shows it
+	position int          // the index in key.order; unordered if no read shows it
 	// Transactions that read the key in this state before they wrote it themselves, and those of
 	// them that then wrote it.
 	readers, updaters []*transaction
@@ -53,15 +54,19 @@ type key struct {
 	written  []*version // in the order of the invocations
 	initial  version    // the state before all writes
 
-	order   []*version   // lists: the longest read
-	witness *transaction // that read it
+	order   []*version   // the longest read of a list
+	witness *transaction // the transaction that read order
 	open    []*version   // last writes of committed transactions whose order no read shows
 
-	ambiguous bool // a value does not identify its writer, so nothing can be inferred
-	broken    bool // its reads are anomalous in a way that leaves no order of versions
+	readers                   int  // committed transactions that read it
+	readRecorded, readAssumed bool // one of them read another's write that the history has, or omits
 
-	// Of the transaction that is being examined.
+	ambiguous bool // a value does not identify its writer, so nothing can be inferred
+	broken    bool // its reads are anomalous, so only the order within the longest one is known
+
+	// State of the transaction that checkReads is examining.
 	user     *transaction
+	wasRead  bool
 	own      []*version // its writes so far
 	snapshot *step      // its last read
 	base     []*version // that read without its own writes
@@ -75,6 +80,7 @@ type analysis struct {
 	byName map[string]*key
 	doubts []string
 	in     jsontext.Decoder
+	text   bytes.Buffer // the input of in
 }
 
 // isTxn reports whether a line belongs to a transaction of a client or of the final reads.
@@ -95,15 +101,53 @@ func (a *analysis) load(h []harness.Op) error {
 		}
 		t.committed = t.outcome == harness.OK
 		a.add(t)
-		text := t.inv.Args
-		if t.committed {
-			text = t.done.Result
+		if err := a.loadSteps(t); err != nil {
+			return err
 		}
-		if err := a.decode(t, text); err != nil {
-			return fmt.Errorf("op %d: %w: %.80s", t.done.Index, err, text)
+		for _, s := range t.steps {
+			if s.wrote != nil {
+				a.recordWrite(t, s.key, s.wrote)
+			}
 		}
 	}
 	return nil
+}
+
+// loadSteps sets the steps of a transaction. It fails if the completion does not repeat the
+// functions, keys and written values of the invocation. A transaction that did not succeed needs no
+// result, and may have one that ends early.
+func (a *analysis) loadSteps(t *transaction) error {
+	requested, err := a.decode(t.inv.Args, false)
+	onlyResult := t.committed && len(t.inv.Args) == 0
+	if err != nil && !onlyResult {
+		return fmt.Errorf("%s: %w: %.80s", place(t.inv), err, t.inv.Args)
+	}
+	answered, err := a.decode(t.done.Result, t.committed)
+	if err != nil && t.committed {
+		return fmt.Errorf("%s: %w: %.80s", place(t.done), err, t.done.Result)
+	}
+	repeated := requested
+	if !t.committed {
+		repeated = requested[:min(len(requested), len(answered))]
+	}
+	same := func(a, b step) bool { return a.key == b.key && a.wrote == b.wrote }
+	if !onlyResult && !slices.EqualFunc(repeated, answered, same) {
+		return fmt.Errorf("%s: completion does not repeat its invocation of %s: "+
+			"the steps were %.200s and are %.200s", place(t.done), place(t.inv), t.inv.Args,
+			t.done.Result)
+	}
+	if t.steps = answered; !t.committed {
+		t.steps = slices.DeleteFunc(requested, func(s step) bool { return s.wrote == nil })
+	}
+	return nil
+}
+
+// place names an operation by its line in the file, or by its index if it came from no file.
+func place(op *harness.Op) string {
+	if op.Line > 0 {
+		return fmt.Sprint("line ", op.Line)
+	}
+	return fmt.Sprint("op ", op.Index)
 }
 
 func (a *analysis) add(t *transaction) {
@@ -119,43 +163,77 @@ func (a *analysis) expect(kind jsontext.Kind) bool {
 	return err == nil && token.Kind() == kind
 }
 
-func (a *analysis) decode(t *transaction, text []byte) error {
-	a.in.Reset(bytes.NewBuffer(text))
+// decode parses a list of micro-operations. It skips the values of reads unless results is set.
+func (a *analysis) decode(text []byte, results bool) (steps []step, err error) {
+	a.text = *bytes.NewBuffer(text)
+	a.in.Reset(&a.text)
 	if !a.expect('[') {
-		return errShape
+		return nil, errShape
 	}
 	for a.in.PeekKind() != ']' {
-		if !a.expect('[') {
-			return errShape
-		}
-		f, err := a.in.ReadToken()
+		s, err := a.decodeStep(results)
 		if err != nil {
-			return errShape
+			return nil, err
 		}
-		function := f.String()
-		name, err := a.in.ReadToken()
-		if err != nil || name.Kind() != '"' && name.Kind() != '0' {
-			return errShape
-		}
-		switch k := a.key(name.String()); {
-		case function == txn.Read:
-			err = a.decodeRead(t, k)
-		case function == txn.Append && !a.Registers, function == txn.Write && a.Registers:
-			err = a.decodeWrite(t, k)
-		case a.Registers:
-			err = fmt.Errorf(`registers have the micro-operations "r" and "w", not %.20q`, function)
-		default:
-			err = fmt.Errorf(`lists have the micro-operations "r" and "append", not %.20q`,
-				function)
-		}
-		if err != nil {
-			return err
-		}
-		if !a.expect(']') {
-			return errShape
-		}
+		steps = append(steps, s)
 	}
-	return nil
+	return steps, nil
+}
+
+func (a *analysis) decodeStep(results bool) (s step, err error) {
+	if !a.expect('[') {
+		return s, errShape
+	}
+	f, err := a.in.ReadToken()
+	if err != nil {
+		return s, errShape
+	}
+	function := f.String()
+	name, err := a.in.ReadToken()
+	if err != nil || name.Kind() != '"' && name.Kind() != '0' {
+		return s, errShape
+	}
+	switch s.key = a.key(name.String()); {
+	case function == txn.Read && (!results || a.in.PeekKind() == 'n'):
+		if a.in.SkipValue() != nil {
+			err = errShape
+		}
+	case function == txn.Read:
+		s.read, err = a.decodeRead(s.key)
+	case function == txn.Append && !a.Registers, function == txn.Write && a.Registers:
+		s.wrote, err = a.version(s.key)
+	case a.Registers:
+		err = fmt.Errorf(`registers have the micro-operations "r" and "w", not %.20q`, function)
+	default:
+		err = fmt.Errorf(`lists have the micro-operations "r" and "append", not %.20q`, function)
+	}
+	if err == nil && !a.expect(']') {
+		err = errShape
+	}
+	return s, err
+}
+
+// decodeRead parses the value that a read returned.
+func (a *analysis) decodeRead(k *key) (read []*version, err error) {
+	if a.Registers {
+		v, err := a.version(k)
+		if err != nil || a.isInitial(v) {
+			return nil, err
+		}
+		return []*version{v}, nil
+	}
+	if !a.expect('[') {
+		return nil, errors.New("a read of a list returns a list or null")
+	}
+	for a.in.PeekKind() != ']' {
+		v, err := a.version(k)
+		if err != nil {
+			return nil, err
+		}
+		read = append(read, v)
+	}
+	a.expect(']')
+	return read, nil
 }
 
 func (a *analysis) key(name string) *key {
@@ -167,7 +245,7 @@ func (a *analysis) key(name string) *key {
 	return k
 }
 
-// version reads a value of a key.
+// version parses the next value, and returns the version of the key that has this value.
 func (a *analysis) version(k *key) (*version, error) {
 	text, err := a.in.ReadValue()
 	if err != nil {
@@ -197,45 +275,8 @@ func canonical(text jsontext.Value) string {
 	return string(same)
 }
 
-func (a *analysis) decodeRead(t *transaction, k *key) error {
-	s := step{key: k}
-	switch kind := a.in.PeekKind(); {
-	case kind == 'n' || t.outcome != harness.OK:
-		if a.in.SkipValue() != nil {
-			return errShape
-		}
-	case a.Registers:
-		v, err := a.version(k)
-		if err != nil {
-			return err
-		}
-		if !a.isInitial(v) {
-			s.read = []*version{v}
-		}
-	case !a.expect('['):
-		return errors.New("a read of a list returns a list or null")
-	default:
-		for a.in.PeekKind() != ']' {
-			v, err := a.version(k)
-			if err != nil {
-				return err
-			}
-			s.read = append(s.read, v)
-		}
-		a.expect(']')
-	}
-	if t.outcome == harness.OK {
-		t.steps = append(t.steps, s)
-	}
-	return nil
-}
-
-func (a *analysis) decodeWrite(t *transaction, k *key) error {
-	v, err := a.version(k)
-	if err != nil {
-		return err
-	}
-	t.steps = append(t.steps, step{key: k, wrote: v})
+// recordWrite makes a transaction the writer of a version.
+func (a *analysis) recordWrite(t *transaction, k *key, v *version) {
 	switch {
 	case t.outcome == harness.Fail:
 		if v.writer == nil { // a client may send the value of a failed transaction again
@@ -251,14 +292,13 @@ func (a *analysis) decodeWrite(t *transaction, k *key) error {
 		}
 		v.writer, k.written = t, append(k.written, v)
 	}
-	return nil
 }
 
 func (a *analysis) isInitial(v *version) bool {
 	return v.value == "null" || a.Initial != "" && strings.Trim(v.value, `"`) == a.Initial
 }
 
-// giveUp excludes a key from the check. Only the first such key is named.
+// giveUp excludes a key from the check. The finding names only the first such key.
 func (a *analysis) giveUp(k *key, why string) {
 	if k.ambiguous = true; len(a.doubts) == 0 {
 		a.doubts = append(a.doubts, fmt.Sprintf(

@@ -7,68 +7,174 @@ import (
 	"cartwheel/harness"
 )
 
-// Kinds of anomalies. A cycle that needs a real-time edge has the suffix [Realtime].
+// Kinds of anomalies. A cycle that needs a real-time edge has the suffix [Realtime], and one that
+// needs the order of a client's transactions has the suffix [Process].
 const (
 	G0           = "G0"            // a cycle of ww dependencies
 	G1a          = "G1a"           // a read of a write of a failed transaction
 	G1b          = "G1b"           // a read of a write that its transaction later replaced
 	G1c          = "G1c"           // a cycle of ww and wr dependencies
 	GSingle      = "G-single"      // a cycle with one rw dependency
-	GNonadjacent = "G-nonadjacent" // a cycle with several, no two of them in a row
-	G2Item       = "G2-item"       // a cycle with two in a row
+	GNonadjacent = "G-nonadjacent" // a cycle with several rw dependencies, no two of them in a row
+	G2Item       = "G2-item"       // a cycle with two rw dependencies in a row
+	Process      = "-process"
 	Realtime     = "-realtime"
 
 	LostUpdate        = "lost-update"            // two transactions read a version and replace it
-	Internal          = "internal"               // a read contradicts the transaction's own writes
-	NonRepeatable     = "internal-nonrepeatable" // a read contradicts an earlier one
+	Internal          = "internal"               // a read misses the transaction's earlier writes
+	FutureRead        = "future-read"            // a read shows a later write of its transaction
+	NonRepeatable     = "internal-nonrepeatable" // two reads in one transaction differ
 	GarbageRead       = "garbage-read"           // a read of a value that nobody wrote
 	DuplicateElements = "duplicate-elements"     // a list has an element twice
 	IncompatibleOrder = "incompatible-order"     // no single order of appends explains all reads
 )
 
-// A level is a model, by its position in [Models].
+// Kinds lists all kinds of anomalies, the worst first.
+func Kinds() []string {
+	kinds := []string{
+		GarbageRead, DuplicateElements, IncompatibleOrder, FutureRead, Internal, G0, G1a, G1b, G1c,
+		GSingle, LostUpdate, NonRepeatable, GNonadjacent, G2Item,
+	}
+	for _, suffix := range []string{Process, Realtime} {
+		for _, kind := range []string{G0, G1c, GSingle, GNonadjacent, G2Item} {
+			kinds = append(kinds, kind+suffix)
+		}
+	}
+	return kinds
+}
+
+// A level says which cycles of dependencies a model forbids. Each forbids all that the one before
+// it does.
 type level int
 
 const (
-	readCommitted level = iota
+	readUncommitted level = iota
+	readCommitted
 	snapshotIsolation
 	serializable
-	strictSerializable
 )
 
-// Models lists the isolation models, the weakest first. Each forbids all that the one before does.
-func Models() []harness.Promise {
-	return []harness.Promise{
-		harness.ReadCommitted, harness.SnapshotIsolation, harness.Serializable,
-		harness.StrictSerializable,
-	}
+// An ordering says which edges a model adds to the dependencies. Each includes the one before it.
+type ordering int
+
+const (
+	anyOrder ordering = iota
+	processOrder
+	realtimeOrder
+)
+
+// suffix returns the suffix of the kinds of cycles that need the ordering.
+func (o ordering) suffix() string { return [...]string{"", Process, Realtime}[o] }
+
+// A model is an isolation model.
+type model struct {
+	name      harness.Promise
+	level     level
+	ordering  ordering
+	ownWrites bool // a transaction must read its own writes
 }
 
-func (l level) String() string {
-	return []string{
-		"read committed", "snapshot isolation", "serializability", "strict serializability",
-	}[l]
+// models follows Elle's src/elle/consistency_model.clj. Without predicate reads, its repeatable
+// read differs from serializability only in allowing [Internal].
+var models = []model{
+	{"read-uncommitted", readUncommitted, anyOrder, false},
+	{"strong-session-read-uncommitted", readUncommitted, processOrder, false},
+	{"strong-read-uncommitted", readUncommitted, realtimeOrder, false},
+	{harness.ReadCommitted, readCommitted, anyOrder, false},
+	{"strong-session-read-committed", readCommitted, processOrder, false},
+	{"strong-read-committed", readCommitted, realtimeOrder, false},
+	{harness.SnapshotIsolation, snapshotIsolation, anyOrder, true},
+	{"strong-session-snapshot-isolation", snapshotIsolation, processOrder, true},
+	{"strong-snapshot-isolation", snapshotIsolation, realtimeOrder, true},
+	{"repeatable-read", serializable, anyOrder, false},
+	{harness.Serializable, serializable, anyOrder, true},
+	{"strong-session-serializable", serializable, processOrder, true},
+	{harness.StrictSerializable, serializable, realtimeOrder, true},
 }
 
-// Kinds lists all kinds of anomalies, the worst first.
-func Kinds() []string {
-	return []string{
-		GarbageRead, DuplicateElements, IncompatibleOrder, Internal, G0, G1a, G1b, G1c,
-		GSingle, LostUpdate, NonRepeatable, GNonadjacent, G2Item,
-		G0 + Realtime, G1c + Realtime, GSingle + Realtime, GNonadjacent + Realtime,
-		G2Item + Realtime,
+// Models lists the isolation models. No model comes before a weaker one.
+func Models() []harness.Promise { return namesFrom(readUncommitted) }
+
+// BankModels lists the isolation models that preserve the invariant of [Bank].
+func BankModels() []harness.Promise { return namesFrom(snapshotIsolation) }
+
+func namesFrom(weakest level) (names []harness.Promise) {
+	for _, m := range models {
+		if m.level >= weakest {
+			names = append(names, m.name)
+		}
 	}
+	return names
 }
 
-// forbiddenFrom returns the weakest model that forbids a kind of anomaly.
-func forbiddenFrom(kind string) level {
-	switch {
-	case strings.HasSuffix(kind, Realtime):
-		return strictSerializable
-	case kind == G2Item:
-		return serializable
-	case slices.Contains([]string{GSingle, GNonadjacent, LostUpdate, NonRepeatable}, kind):
-		return snapshotIsolation
+func modelNamed(name harness.Promise) (m model, ok bool) {
+	i := slices.IndexFunc(models, func(m model) bool { return m.name == name })
+	if i < 0 {
+		return m, false
 	}
-	return readCommitted
+	return models[i], true
 }
+
+// IsSession reports whether a model is one of the strong session models, which respect the order of
+// each client's transactions but not real time.
+func IsSession(name harness.Promise) bool {
+	m, _ := modelNamed(name)
+	return m.ordering == processOrder
+}
+
+// Title returns the name of an isolation model in a sentence: "strict serializability".
+func Title(name harness.Promise) string {
+	return strings.NewReplacer("-", " ", "serializable", "serializability").Replace(string(name))
+}
+
+func (m model) String() string { return Title(m.name) }
+
+// implies reports whether every history that satisfies m also satisfies other.
+func (m model) implies(other model) bool {
+	return m.level >= other.level && m.ordering >= other.ordering &&
+		(m.ownWrites || !other.ownWrites)
+}
+
+// forbids reports whether a model forbids a kind of anomaly.
+func (m model) forbids(kind string) bool {
+	for _, o := range []ordering{processOrder, realtimeOrder} {
+		if plain, ok := strings.CutSuffix(kind, o.suffix()); ok {
+			return m.ordering >= o && m.forbids(plain)
+		}
+	}
+	switch kind {
+	case G0, GarbageRead, DuplicateElements:
+		return true
+	case Internal:
+		return m.ownWrites
+	case GSingle, GNonadjacent, LostUpdate, NonRepeatable: // the last two imply a G-single cycle
+		return m.level >= snapshotIsolation
+	case G2Item:
+		return m.level >= serializable
+	}
+	return m.level >= readCommitted
+}
+
+// mildestCycle returns the mildest kind of cycle that a model forbids.
+func (m model) mildestCycle() string {
+	return [...]string{G0, G1c, GNonadjacent, G2Item}[m.level] + m.ordering.suffix()
+}
+
+// A modelSet has one bit for each element of models.
+type modelSet uint16
+
+func modelsWhere(is func(model) bool) (set modelSet) {
+	for i, m := range models {
+		if is(m) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// forbidding returns the models that forbid a kind of anomaly.
+func forbidding(kind string) modelSet {
+	return modelsWhere(func(m model) bool { return m.forbids(kind) })
+}
+
+func (s modelSet) has(m model) bool { return s&(1<<slices.Index(models, m)) != 0 }

@@ -3,6 +3,7 @@ package isolation
 import (
 	"cmp"
 	"context"
+	"math/bits"
 	"slices"
 	"time"
 )
@@ -43,19 +44,17 @@ type conflict struct {
 // search decides whether some order of writes satisfies a model. The edges must have no cycle that
 // the model forbids. If there is no such order, it returns a cycle of one order as an example. It
 // gives up after following about limit arcs.
-func (a *analysis) search(ctx context.Context, d *dependencies, model level, limit int) (
+func (a *analysis) search(ctx context.Context, d *dependencies, m model, limit int) (
 	violation cycle, decided bool,
 ) {
 	keys := slices.DeleteFunc(slices.Clone(a.keys), func(k *key) bool { return len(k.open) < 2 })
-	// Nobody read the unordered appends of a list, so any serial order of the graph will do.
-	if len(keys) == 0 || model == readCommitted || !a.Registers && model != snapshotIsolation {
+	// Any topological order will do if the model ignores rw edges. It also will for serializable
+	// lists, whose unordered appends have no readers.
+	if len(keys) == 0 || m.level <= readCommitted || !a.Registers && m.level == serializable {
 		return nil, true
 	}
-	edges := slices.Clone(d.edges)
-	if model != strictSerializable {
-		edges = without(edges, realtime)
-	}
-	s := a.newOrderSearch(newDigraph(d.txns, edges, model == snapshotIsolation))
+	g := newDigraph(d.txns, under(m.ordering, d.edges), m.level == snapshotIsolation)
+	s := a.newOrderSearch(g)
 	for _, k := range slices.Backward(keys) {
 		s.revisit(k)
 	}
@@ -198,7 +197,8 @@ func (c *conflict) merge(other *conflict) *conflict {
 	merged := conflict{slices.Concat(c.choices, other.choices), c.example}
 	slices.Sort(merged.choices)
 	merged.choices = slices.Compact(merged.choices)
-	if forbiddenFrom(other.example.kind()) > forbiddenFrom(c.example.kind()) {
+	severity := func(c cycle) int { return bits.OnesCount16(uint16(forbidding(c.kind()))) }
+	if severity(other.example) < severity(c.example) {
 		merged.example = other.example
 	}
 	return &merged

@@ -15,7 +15,7 @@ import (
 type testStep struct {
 	key   int
 	write int   // 0: a read
-	read  []int // nil: nothing
+	read  []int // nil: the read found nothing
 }
 
 type testTxn struct {
@@ -28,11 +28,11 @@ type testTxn struct {
 // A simulation is a database that runs random transactions, one micro-operation at a time.
 type simulation struct {
 	registers    bool
-	model        level // what it implements
+	model        model // the isolation that the database implements
 	txns         int
 	clients      int
 	keys         int
-	writesPerKey int     // then a new key replaces it
+	writesPerKey int     // after that many writes, a new key replaces a key
 	unsure       float64 // share of transactions that fail or end with an unknown outcome
 }
 
@@ -45,14 +45,18 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 	type write struct{ value, commit int }
 	logs, writes := make(map[int][]write), make([]int, s.keys)
 	running, processes := make([]*open, s.clients), make([]int, s.clients)
+	sessions := make([]int, s.clients) // the commits when each client's last transaction ended
 	commits, lines := 0, 0
 	for active := 0; len(all) < s.txns || active > 0; {
 		client := r.IntN(s.clients)
 		switch t := running[client]; {
 		case t == nil && len(all) < s.txns:
 			t = &open{testTxn: &testTxn{process: client + processes[client], begin: lines}}
-			if t.snapshot = commits; s.model != strictSerializable && r.IntN(3) == 0 {
+			if t.snapshot = commits; s.model.ordering != realtimeOrder && r.IntN(3) == 0 {
 				t.snapshot = max(0, commits-r.IntN(3))
+			}
+			if s.model.ordering == processOrder {
+				t.snapshot = max(t.snapshot, sessions[client])
 			}
 			for range 1 + r.IntN(4) {
 				slot := r.IntN(s.keys)
@@ -67,7 +71,7 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 		case t.next < len(t.steps):
 			if step := &t.steps[t.next]; step.write == 0 {
 				for _, w := range logs[step.key] {
-					if w.commit <= t.snapshot || s.model == readCommitted {
+					if w.commit <= t.snapshot || s.model.level <= readCommitted {
 						step.read = append(step.read, w.value)
 					}
 				}
@@ -78,11 +82,11 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 			writer := slices.ContainsFunc(t.steps, func(s testStep) bool { return s.write > 0 })
 			conflict := slices.ContainsFunc(t.steps, func(step testStep) bool {
 				log := logs[step.key]
-				checked := s.model >= serializable && writer && step.write == 0 ||
-					s.model == snapshotIsolation && step.write > 0 || !s.registers &&
+				checked := s.model.level == serializable && writer && step.write == 0 ||
+					s.model.level == snapshotIsolation && step.write > 0 || !s.registers &&
 					step.write > 0 &&
 					slices.ContainsFunc(t.steps, func(o testStep) bool {
-						return o.key == step.key && o.write == 0 && s.model > readCommitted
+						return o.key == step.key && o.write == 0 && s.model.level > readCommitted
 					})
 				return checked && len(log) > 0 && log[len(log)-1].commit > t.snapshot
 			})
@@ -97,13 +101,15 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 			if r.Float64() < s.unsure/2 {
 				t.outcome, processes[client] = harness.Info, processes[client]+s.clients
 			}
+			sessions[client] = commits
 			running[client], t.end, active, lines = nil, lines, active-1, lines+1
 		}
 	}
 	return all
 }
 
-// shown returns what a read shows of a key's committed writes, after the steps of its transaction.
+// shown returns the result of a read of a key, given the committed writes and the earlier steps of
+// the read's transaction.
 func shown(before []testStep, key int, committed []int, register bool) []int {
 	all := slices.Clone(committed)
 	for _, s := range before {

@@ -80,6 +80,29 @@ txn-rw-register read-committed      .  X  X  .  X  .  X  X  X  X  ?  -  -
 bank            strict-serializable .  X  X  X  X  X  X  X  X  X  ?  -  -
 bank            serializable        .  X  X  X  X  X  X  X  X  X  ?  -  -
 bank            snapshot-isolation  .  X  X  X  X  X  X  X  X  X  ?  -  -
+# The models below share their checkers with those above, so each runs only two cells.
+txn-list-append strong-session-serializable       .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append repeatable-read                   .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append strong-snapshot-isolation         .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append strong-session-snapshot-isolation .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append strong-read-committed             .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append strong-session-read-committed     .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append strong-read-uncommitted           .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append strong-session-read-uncommitted   .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-list-append read-uncommitted                  .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-session-serializable       .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register repeatable-read                   .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-snapshot-isolation         .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-session-snapshot-isolation .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-read-committed             .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-session-read-committed     .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-read-uncommitted           .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register strong-session-read-uncommitted   .  -  -  -  X  -  -  -  -  -  -  -  -
+txn-rw-register read-uncommitted                  .  -  -  -  X  -  -  -  -  -  -  -  -
+bank            strong-session-serializable       .  -  -  -  X  -  -  -  -  -  -  -  -
+bank            repeatable-read                   .  -  -  -  X  -  -  -  -  -  -  -  -
+bank            strong-snapshot-isolation         .  -  -  -  X  -  -  -  -  -  -  -  -
+bank            strong-session-snapshot-isolation .  -  -  -  X  -  -  -  -  -  -  -  -
 `
 
 var marks = map[string]harness.Verdict{".": harness.Valid, "X": harness.Invalid, "?": harness.Unknown}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/isolation"
 )
 
 // A Property is one guarantee of a consistency model. Its text appears in verdicts.
@@ -33,12 +34,10 @@ const (
 
 // Of returns the properties of a consistency model, or nothing for an unknown one.
 func Of(model harness.Promise) []Property {
+	if slices.Contains(isolation.Models(), model) {
+		return []Property{Property(isolation.Title(model))}
+	}
 	return map[harness.Promise][]Property{
-		harness.StrictSerializable: {"strict serializability"},
-		harness.Serializable:       {"serializability"},
-		harness.SnapshotIsolation:  {"snapshot isolation"},
-		harness.ReadCommitted:      {"read committed"},
-
 		harness.Linearizable: {Linearizability},
 		harness.SessionOrder: {
 			NoPhantoms, NoLostWrites, Convergence, ReadYourWrites, MonotonicReads,

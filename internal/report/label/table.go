@@ -38,6 +38,16 @@ var checkers = map[string]string{
 	"serializable":        "serializability",
 	"snapshot-isolation":  "snapshot isolation",
 	"strict-serializable": "strict serializability",
+
+	"read-uncommitted":                  "read uncommitted",
+	"repeatable-read":                   "repeatable read",
+	"strong-read-committed":             "strong read committed",
+	"strong-read-uncommitted":           "strong read uncommitted",
+	"strong-session-read-committed":     "strong session read committed",
+	"strong-session-read-uncommitted":   "strong session read uncommitted",
+	"strong-session-serializable":       "strong session serializability",
+	"strong-session-snapshot-isolation": "strong session snapshot isolation",
+	"strong-snapshot-isolation":         "strong snapshot isolation",
 }
 
 // kinds names each kind of anomaly with a countable noun. "(s)" marks where its plural differs;
@@ -90,18 +100,24 @@ var kinds = map[string]string{
 
 	// Transactions.
 	"G0":                     "write cycle(s)",
+	"G0-process":             "process-order write cycle(s)",
 	"G0-realtime":            "real-time write cycle(s)",
 	"G1a":                    "aborted read(s)",
 	"G1b":                    "intermediate read(s)",
 	"G1c":                    "case(s) of circular information flow",
+	"G1c-process":            "process-order case(s) of circular information flow",
 	"G1c-realtime":           "real-time case(s) of circular information flow",
 	"G-single":               "cycle(s) with one anti-dependency",
+	"G-single-process":       "process-order cycle(s) with one anti-dependency",
 	"G-single-realtime":      "real-time cycle(s) with one anti-dependency",
 	"G-nonadjacent":          "cycle(s) with nonadjacent anti-dependencies",
+	"G-nonadjacent-process":  "process-order cycle(s) with nonadjacent anti-dependencies",
 	"G-nonadjacent-realtime": "real-time cycle(s) with nonadjacent anti-dependencies",
 	"G2-item":                "cycle(s) with adjacent anti-dependencies",
+	"G2-item-process":        "process-order cycle(s) with adjacent anti-dependencies",
 	"G2-item-realtime":       "real-time cycle(s) with adjacent anti-dependencies",
 	"duplicate-elements":     "read(s) with duplicate elements",
+	"future-read":            "future read(s)",
 	"garbage-read":           "garbage read(s)",
 	"incompatible-order":     "incompatible order(s)",
 	"internal":               "internal inconsistenc(y|ies)",
