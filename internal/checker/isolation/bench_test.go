@@ -36,6 +36,33 @@ func TestLongHistoriesSatisfyExactlyTheModelOfTheirDatabase(t *testing.T) {
 	}
 }
 
+// With thousands of writes to each key, the search for an order must stay within its limit of work,
+// and must not overlook a single stale read.
+func TestRegistersWithManyWritesAreDecided(t *testing.T) {
+	strict, _ := modelNamed(harness.StrictSerializable)
+	s := simulation{
+		registers: true, model: strict, txns: 6000, clients: 15, keys: 4, writesPerKey: 1 << 30,
+	}
+	txns := s.run(rand.New(rand.NewPCG(1, 2)))
+	check := func(want string) {
+		t.Helper()
+		f := Checker(Options{Model: harness.Serializable, Registers: true}).Check(t.Context(),
+			historyOf(txns, true))
+		if f.Verdict != harness.Valid || !strings.HasSuffix(f.Summary, "satisfies is "+want+")") {
+			t.Errorf("got %s: %s", f.Verdict, f.Summary)
+		}
+	}
+	check("strict serializability")
+	var reads []*testStep // committed transactions of one read, of key 0
+	for _, t := range txns {
+		if first := &t.steps[0]; len(t.steps) == 1 && first.key == 0 && len(first.read) > 0 {
+			reads = append(reads, first)
+		}
+	}
+	reads[len(reads)/2].read = reads[len(reads)/2-10].read
+	check("serializability")
+}
+
 // BenchmarkCheck checks the histories of databases with each model for strict serializability.
 // MiB is all memory that the process has taken so far, so run one case at a time to measure it.
 func BenchmarkCheck(b *testing.B) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/bits"
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -18,27 +19,39 @@ import (
 type orderSearch struct {
 	*digraph
 	in       [][]int32 // the predecessors of each vertex
-	position []int32   // of each vertex in the topological order
+	position []int32   // the index of each vertex in the topological order
 	marked   []bool
 	choices  []choice
 
-	all       []*transaction
-	pending   []*key // to examine
-	isPending map[*key]bool
+	all     []*transaction
+	commits []int32 // the commit vertex of each transaction
+	keys    map[*key]*keyWrites
+	pending []*keyWrites // the keys that have changed spans
 }
+
+// keyWrites holds the unordered writes of a key. A hot key has thousands, and a choice moves only a
+// few, so the search examines only the spans of the topological order that have changed.
+type keyWrites struct {
+	key     *key
+	writes  []*version // sorted by the position of their commits, except within changed spans
+	changed []span
+}
+
+// A span is a range of positions or indices, with both ends included.
+type span struct{ low, high int32 }
 
 // A choice puts one write of a key before another.
 type choice struct {
 	key           *key
 	before, after *version
-	edges         int       // in the graph before it
+	edges         int       // the number of edges in the graph before the choice
 	reversed      *conflict // why the opposite is impossible; nil if it has not been tried
 }
 
 // A conflict says that some choices cannot all hold.
 type conflict struct {
 	choices []int32 // sorted
-	example cycle   // one of the cycles that prove it, of the mildest kind
+	example cycle   // the mildest of the cycles that prove the conflict
 }
 
 // search decides whether some order of writes satisfies a model. The edges must have no cycle that
@@ -56,51 +69,88 @@ func (a *analysis) search(ctx context.Context, d *dependencies, m model, limit i
 	g := newDigraph(d.txns, under(m.ordering, d.edges), m.level == snapshotIsolation)
 	s := a.newOrderSearch(g)
 	for _, k := range slices.Backward(keys) {
-		s.revisit(k)
+		s.keys[k] = &keyWrites{key: k, writes: slices.Clone(k.open)}
+		s.revisit(k, span{0, int32(len(s.position))})
 	}
 	for len(s.pending) > 0 {
 		k := s.pending[len(s.pending)-1]
-		s.pending, s.isPending[k] = s.pending[:len(s.pending)-1], false
-		writes := slices.SortedFunc(slices.Values(k.open), func(a, b *version) int {
-			return cmp.Compare(s.commit(a.writer), s.commit(b.writer))
-		})
-		for i, after := range writes[1:] {
-			c := choice{key: k, before: writes[i], after: after}
+		s.pending = s.pending[:len(s.pending)-1]
+		for _, c := range s.changedPairs(k) {
 			if s.holds(c) || s.holds(c.reverse()) {
 				continue
 			}
 			if s.work > limit || ctx.Err() != nil {
 				return nil, false
 			}
-			if end(after.writer) < end(c.before.writer) { // real time is the better guess
+			if end(c.after.writer) < end(c.before.writer) { // real time is the better guess
 				c = c.reverse()
 			}
 			if violation = s.choose(c); violation != nil {
 				return violation, true
 			}
-			s.revisit(k)
+			first, second := s.commit(c.before.writer), s.commit(c.after.writer)
+			s.revisit(k.key, span{min(first, second), max(first, second)}) // c may have been undone
 		}
 	}
 	return nil, true
 }
 
-// revisit notes that the order may contradict the writes of a key. The latest such key comes first,
-// so choices that depend on each other stay close together.
-func (s *orderSearch) revisit(k *key) {
-	if len(k.open) > 1 && !s.isPending[k] {
-		s.pending, s.isPending[k] = append(s.pending, k), true
+// revisit notes that a span of the order may contradict the writes of a key. The search examines the
+// latest such key first, so choices that depend on each other stay close together.
+func (s *orderSearch) revisit(key *key, changed span) {
+	k := s.keys[key]
+	switch {
+	case k == nil:
+		return
+	case len(k.changed) == 0:
+		s.pending = append(s.pending, k)
+	case k.changed[len(k.changed)-1] == changed:
+		return
 	}
+	k.changed = append(k.changed, changed)
+}
+
+// changedPairs sorts the writes of a key again, and returns the pairs of successive writes that
+// touch a changed span. Vertices move only within a span, so all other pairs are as before.
+func (s *orderSearch) changedPairs(k *keyWrites) (pairs []choice) {
+	slices.SortFunc(k.changed, func(a, b span) int { return cmp.Compare(a.low, b.low) })
+	from := func(position int32) int32 { // the index of the first write at or after a position
+		return int32(sort.Search(len(k.writes), func(i int) bool {
+			return s.commit(k.writes[i].writer) >= position
+		}))
+	}
+	var indices []span
+	for rest := k.changed; len(rest) > 0; {
+		merged := rest[0]
+		for ; len(rest) > 0 && rest[0].low <= merged.high; rest = rest[1:] {
+			merged.high = max(merged.high, rest[0].high)
+		}
+		first, next := from(merged.low), from(merged.high+1)
+		slices.SortFunc(k.writes[first:next], func(a, b *version) int {
+			return cmp.Compare(s.commit(a.writer), s.commit(b.writer))
+		})
+		indices = append(indices, span{first, min(next, int32(len(k.writes)-1))})
+	}
+	k.changed = k.changed[:0]
+	i := int32(1)
+	for _, within := range indices {
+		for i = max(i, within.low); i <= within.high; i++ {
+			pairs = append(pairs, choice{key: k.key, before: k.writes[i-1], after: k.writes[i]})
+		}
+	}
+	return pairs
 }
 
 // newOrderSearch begins with an order that is close to real time, since that is most likely right.
 func (a *analysis) newOrderSearch(g *digraph) *orderSearch {
+	commits := make([]int32, len(a.txns))
 	for _, t := range a.txns {
-		g.vertex(t.id, false) // some have no edge yet
+		commits[t.id] = g.vertex(t.id, true) // this adds the transactions that have no edge yet
 	}
 	n := len(g.node)
 	s := &orderSearch{
 		digraph: g, in: make([][]int32, n), position: make([]int32, n), marked: make([]bool, n),
-		all: a.txns, isPending: make(map[*key]bool),
+		all: a.txns, commits: commits, keys: make(map[*key]*keyWrites),
 	}
 	for v, arcs := range g.out {
 		for _, a := range arcs {
@@ -122,7 +172,7 @@ func (a *analysis) newOrderSearch(g *digraph) *orderSearch {
 	for _, t := range slices.SortedStableFunc(slices.Values(a.txns), func(a, b *transaction) int {
 		return cmp.Compare(end(a), end(b))
 	}) {
-		place(g.vertex(t.id, true))
+		place(commits[t.id])
 	}
 	for v := range int32(n) {
 		place(v)
@@ -138,7 +188,7 @@ func end(t *transaction) time.Duration {
 	return t.done.Time
 }
 
-func (s *orderSearch) commit(t *transaction) int32 { return s.position[s.vertex(t.id, true)] }
+func (s *orderSearch) commit(t *transaction) int32 { return s.position[s.commits[t.id]] }
 
 func (c choice) reverse() choice {
 	c.before, c.after = c.after, c.before
@@ -282,7 +332,7 @@ func (s *orderSearch) reorder(from, to int32) bool {
 	for i, v := range moved {
 		if s.position[v] = places[i]; s.node[v] < s.txns {
 			for _, step := range s.all[s.node[v]].steps {
-				s.revisit(step.key)
+				s.revisit(step.key, span{low, high})
 			}
 		}
 	}
