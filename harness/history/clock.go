@@ -8,23 +8,23 @@ import (
 	"cartwheel/harness"
 )
 
-// A Clock makes the times of a history from another tool fit its lines: the order of lines is the
-// order in which things happened, and times are for plots. Clocks that tick in milliseconds give
-// many lines one time, and clocks that are set give earlier ones. The zero value is ready.
+// A Clock rewrites the times of another tool's history so that they increase from line to line. The
+// order of the lines is the order of events, but a coarse clock gives many lines the same time, and
+// a clock that is adjusted steps back. The zero value is ready to use.
 type Clock struct {
 	lines      int
 	zero, last time.Duration
-	first      time.Duration // as the file has it
-	unit       time.Duration // of the file; 0: nanoseconds
+	first      time.Duration // the time of the first line in the file
+	unit       time.Duration // the unit of the file's times
 	notes      []string
 
 	latest, back time.Duration // the greatest time so far, and the greatest step back from it
 	backLine     int
 }
 
-// since1970 are the units of times since 1970, by the size of today's.
+// since1970 identifies the unit of a Unix timestamp by its magnitude.
 var since1970 = []struct {
-	from time.Duration // in the year 2008; twice that is in 2046
+	from time.Duration // a timestamp of the year 2008; twice this value is in 2046
 	unit time.Duration
 	name string
 }{
@@ -33,8 +33,8 @@ var since1970 = []struct {
 	{1.2e18, time.Nanosecond, "nanoseconds"},
 }
 
-// Set changes the time of the next line: it is later than that of the line before. Times since 1970
-// become times since the first line.
+// Set rewrites the time of the next line to be later than that of the previous line. Unix
+// timestamps become times since the first line.
 func (c *Clock) Set(op *harness.Op) {
 	if c.lines++; c.lines == 1 {
 		c.first, c.unit, c.last = op.Time, 1, -1
@@ -42,7 +42,7 @@ func (c *Clock) Set(op *harness.Op) {
 			if op.Time >= s.from && op.Time < 2*s.from {
 				c.zero, c.unit = op.Time, s.unit
 				c.notes = append(c.notes, fmt.Sprintf(
-					"times are %s since 1970: the first line is the beginning", s.name))
+					"times are %s since 1970: they are counted from the first line", s.name))
 			}
 		}
 	}
@@ -57,17 +57,17 @@ func (c *Clock) Set(op *harness.Op) {
 	op.Time = c.last
 }
 
-// StepBack returns the most by which a line was earlier than one above it, and that line's number.
+// StepBack returns the largest step back in time, and the number of the line at which it occurs.
 // by is 0 if the times agree with the order of the lines.
 func (c *Clock) StepBack() (by time.Duration, line int) { return c.back, c.backLine }
 
-// Notes are sentences on what was noticed, once all lines were set.
+// Notes returns remarks on the unit of the times. Call it after the last line.
 func (c *Clock) Notes() []string {
 	took := c.last - max(c.first, 0)
 	if n := time.Duration(c.lines); c.unit == 1 && c.zero == 0 && n >= 100 && took > n &&
 		took < 100*n {
-		return append(c.notes, fmt.Sprintf("%d lines within %v: times are taken for nanoseconds, "+
-			"and look like another unit; the verdict does not depend on the unit", c.lines, took))
+		return append(c.notes, fmt.Sprintf("%d lines within %v: times are read as nanoseconds, "+
+			"but look like another unit; the verdict does not depend on the unit", c.lines, took))
 	}
 	return c.notes
 }

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestLinesKeepTheirOrder(t *testing.T) {
+func TestClockMakesTimesIncreaseWithTheLines(t *testing.T) {
 	const ms = 1_797_749_440_000
 	for _, c := range []struct {
 		name     string
@@ -59,9 +59,9 @@ func TestLinesKeepTheirOrder(t *testing.T) {
 	}
 	var clock Clock
 	for i := range 1000 {
-		clock.Set(&harness.Op{Time: time.Duration(5 * i)}) // milliseconds of a run of 5 s
+		clock.Set(&harness.Op{Time: time.Duration(5 * i)}) // a run of 5 s with times in milliseconds
 	}
 	if notes := clock.Notes(); len(notes) != 1 || !strings.Contains(notes[0], "another unit") {
-		t.Errorf("notes %q on times that are no nanoseconds", notes)
+		t.Errorf("notes %q for times that are not nanoseconds", notes)
 	}
 }

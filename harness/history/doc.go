@@ -1,4 +1,4 @@
-// Package history writes, reads and validates the journal of a run.
+// Package history writes, reads and validates the history of a run.
 //
 // On disk a history is JSON lines, one [harness.Op] each; docs/HISTORY.md describes the format,
 // which other tools may write too. A [Writer] passes each line to the operating system before the
@@ -6,5 +6,5 @@
 // under way. A [Reader] accepts a last line that was cut short, and no other damage.
 //
 // Call [Validate] before a checker sees a history. If a process had two operations at once, for
-// example, a checker could call a correct store wrong, or a wrong one correct.
+// example, a checker could fail a correct store, or pass a faulty one.
 package history

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness"
 )
 
-// The examples of the documentation are one history, which is well formed.
+// The example lines of docs/HISTORY.md together form one history.
 func TestTheDocumentedHistoryIsWellFormed(t *testing.T) {
 	page, err := os.ReadFile("../../docs/HISTORY.md")
 	if err != nil {

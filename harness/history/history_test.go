@@ -96,7 +96,7 @@ func (b *brokenDisk) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestAFailedWriteIsNotForgotten(t *testing.T) {
+func TestAWriteErrorIsPermanent(t *testing.T) {
 	w := NewWriter(&brokenDisk{left: 100}, ticking(1))
 	var first error
 	for first == nil {
@@ -110,7 +110,7 @@ func TestAFailedWriteIsNotForgotten(t *testing.T) {
 	}
 }
 
-func TestConcurrentAppendsMakeOneOrder(t *testing.T) {
+func TestConcurrentAppendsAreSerialized(t *testing.T) {
 	var buf bytes.Buffer
 	w := NewWriter(&buf, ticking(1))
 	var wg sync.WaitGroup
@@ -138,7 +138,7 @@ func TestConcurrentAppendsMakeOneOrder(t *testing.T) {
 	}
 }
 
-func TestReadForgivesOnlyALineCutShortAtTheEnd(t *testing.T) {
+func TestReadToleratesOnlyATruncatedLastLine(t *testing.T) {
 	const good = `{"index":0,"time":1,"process":0,"kind":"invoke","f":"get"}` + "\n"
 	for _, tt := range []struct {
 		name, in  string
@@ -168,7 +168,7 @@ func TestReadForgivesOnlyALineCutShortAtTheEnd(t *testing.T) {
 	}
 }
 
-// TestReadInvertsWrite is a law: what a checker sees later is what the run recorded.
+// A checker that reads a stored history must see exactly what the run recorded.
 func TestReadInvertsWrite(t *testing.T) {
 	text := rapid.StringMatching(`[ -~äß<>&"\\]{0,12}`)
 	op := rapid.Custom(func(t *rapid.T) harness.Op {

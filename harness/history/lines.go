@@ -12,7 +12,7 @@ import (
 // the memory.
 const (
 	LineMax  = 64 << 20 // bytes of a line, or of an operation that has no line of its own
-	DepthMax = 500      // brackets inside each other
+	DepthMax = 500      // levels of nested brackets
 )
 
 // Errors for an operation beyond [LineMax] or [DepthMax].

@@ -8,9 +8,9 @@ type Pair struct {
 	Completion int // -1: it never completed, which means the same as Info
 }
 
-// A lane is something that has one operation at a time. Each client process is a lane. Faults may
-// overlap, so the injection and the healing of each fault are lanes. In the final phase each copy
-// of a key is a lane.
+// A lane is a sequence of operations that never overlap, so a completion belongs to the last
+// invocation of its lane. Each client process has a lane. So do the injection and the healing of
+// each fault, since faults may overlap, and each copy of a key in the final phase.
 type lane struct {
 	process int
 	a, b    string

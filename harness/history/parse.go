@@ -79,10 +79,10 @@ func tooDeep(text []byte) bool {
 	return depth > DepthMax
 }
 
-// ErrCut says that a text ends within an operation.
+// ErrCut means that the input ends in the middle of an operation.
 var ErrCut = errors.New("not an operation: it ends too early")
 
-// readable rewrites an error of the parser for a user who does not know Go.
+// readableJSON rewrites an error of the parser for a user who does not know Go.
 func readableJSON(err error) error {
 	var wrong *json.SemanticError
 	var broken *jsontext.SyntacticError
@@ -102,11 +102,11 @@ func readableJSON(err error) error {
 		}
 		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s", field,
 			strings.TrimSpace(wrong.JSONKind.String()+" "+string(wrong.JSONValue)),
-			wanted(wrong.GoType))
+			jsonType(wrong.GoType))
 	case errors.Is(err, jsontext.ErrDuplicateName) && errors.As(err, &broken):
 		return fmt.Errorf("not an operation: field %q is set twice", broken.JSONPointer.LastToken())
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
-		// not io.EOF, which would be the end of the history
+		// Callers would take io.EOF for the regular end of the history.
 		return ErrCut
 	case errors.As(err, &broken) && strings.HasSuffix(broken.Err.Error(), "after top-level value"):
 		return errors.New("not an operation: something follows the object; each needs a line of its own")
@@ -131,23 +131,25 @@ type words struct {
 
 // share replaces strings of an operation by equal ones from the table.
 func (w *words) share(op *harness.Op) {
-	op.Kind, op.Node, op.Phase = one(w, op.Kind), one(w, op.Node), one(w, op.Phase)
+	op.Kind, op.Node, op.Phase = intern(w, op.Kind), intern(w, op.Node), intern(w, op.Phase)
 	for _, s := range []*string{&op.F, &op.Key, &op.Value, &op.Action, &op.Element} {
-		*s = one(w, *s)
+		*s = intern(w, *s)
 	}
 	for i := range op.Siblings {
-		op.Siblings[i].Value = one(w, op.Siblings[i].Value)
-		op.Siblings[i].Write = one(w, op.Siblings[i].Write)
+		op.Siblings[i].Value = intern(w, op.Siblings[i].Value)
+		op.Siblings[i].Write = intern(w, op.Siblings[i].Write)
 	}
 	if op.Meta != nil {
-		op.Meta.Coordinator = one(w, op.Meta.Coordinator)
+		op.Meta.Coordinator = intern(w, op.Meta.Coordinator)
 		for i, r := range op.Meta.Replies {
-			op.Meta.Replies[i].Node, op.Meta.Replies[i].State = one(w, r.Node), one(w, r.State)
+			op.Meta.Replies[i].Node = intern(w, r.Node)
+			op.Meta.Replies[i].State = intern(w, r.State)
 		}
 	}
 }
 
-func one[S ~string](w *words, s S) S {
+// intern returns the table's copy of a string, and adds the string if it is new.
+func intern[S ~string](w *words, s S) S {
 	if len(s) > wordMax || s == "" {
 		return s
 	}
@@ -163,8 +165,8 @@ func one[S ~string](w *words, s S) S {
 	return s
 }
 
-// wanted names the type of a field in the words of JSON.
-func wanted(t reflect.Type) string {
+// jsonType describes the JSON value that a field of a Go type needs.
+func jsonType(t reflect.Type) string {
 	switch zero := reflect.Zero(t); {
 	case zero.CanInt(), zero.CanUint():
 		return "a whole number, without quotes or a point"

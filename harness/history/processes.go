@@ -6,18 +6,18 @@ import (
 	"cartwheel/harness"
 )
 
-// Processes give a process of another tool's history a new number each time it goes on after an
-// operation of unknown outcome. That operation may still be running, and a process does one thing
-// at a time. Jepsen and our own runs number processes so; other tools keep the number.
+// Processes renumbers a process in another tool's history each time it continues after an
+// indeterminate operation. That operation may still be running, and a process must have only one at
+// a time. Jepsen and our own runs already renumber; other tools keep the number.
 type Processes struct {
-	Next int // the first new number, above all that the history has
+	Next int // the next new number; it must exceed every process number in the history
 
-	numbers map[int]int  // by the number in the file
-	gone    map[int]bool // those whose last operation has an unknown outcome
+	numbers map[int]int  // the current number of each process of the file
+	gone    map[int]bool // the processes whose last operation is indeterminate
 	times   int
 }
 
-// Set changes the process of the next line.
+// Set rewrites the process number of the next line.
 func (p *Processes) Set(op *harness.Op) {
 	if op.Process < 0 {
 		return
@@ -37,11 +37,11 @@ func (p *Processes) Set(op *harness.Op) {
 	p.gone[was] = op.Kind == harness.Info
 }
 
-// Notes are sentences on what was changed, once all lines were set.
+// Notes reports how often a process was renumbered. Call it after the last line.
 func (p *Processes) Notes() []string {
 	if p.times == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%d times a process went on after an operation of unknown outcome: "+
+	return []string{fmt.Sprintf("%d times a process continued after an operation of unknown outcome: "+
 		"from there on it has a new number", p.times)}
 }

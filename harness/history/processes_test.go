@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAProcessGoesOnUnderANewNumber(t *testing.T) {
+func TestAProcessIsRenumberedAfterAnIndeterminateOperation(t *testing.T) {
 	p := Processes{Next: 9}
 	var got []int
 	for _, op := range []harness.Op{
@@ -15,7 +15,7 @@ func TestAProcessGoesOnUnderANewNumber(t *testing.T) {
 		{Process: -1, Kind: info},
 		{Process: 1, Kind: info},
 		{Process: 2, Kind: inv},
-		{Process: 1, Kind: inv}, // the first may still be running
+		{Process: 1, Kind: inv}, // its first operation may still be running
 		{Process: 2, Kind: ok},
 		{Process: 1, Kind: info},
 		{Process: 1, Kind: inv},

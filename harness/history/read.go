@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 )
 
-// A Reader reads a journal line by line. Its memory does not grow with the length of the journal.
+// A Reader reads a history line by line. Its memory does not grow with the length of the history.
 // It is not safe for concurrent use.
 type Reader struct {
 	in    *Lines
@@ -61,22 +61,22 @@ func (r *Reader) Next() (harness.Op, error) {
 	return harness.Op{}, r.err
 }
 
-// Notes lists what was skipped, in sentences. It is complete after Next has returned io.EOF.
+// Notes describes the lines that were skipped. The list is complete after Next has returned io.EOF.
 func (r *Reader) Notes() []string { return r.notes }
 
-// Read returns all operations of a journal. After an error it returns those before the bad line.
+// Read returns all operations of a history. After an error it returns those before the bad line.
 func Read(r io.Reader) (ops []harness.Op, notes []string, err error) { return ReadSized(r, 0) }
 
 // sampleOps is the number of operations from which [ReadSized] estimates the length of a history.
 const sampleOps = 4096
 
-// ReadSized is [Read] for a journal of about sizeBytes; 0: unknown. It reserves memory for all
+// ReadSized is [Read] for a history of about sizeBytes; 0: unknown. It reserves memory for all
 // operations at once. A slice that grows step by step needs more than twice as much at its peak.
 func ReadSized(r io.Reader, sizeBytes int64) (ops []harness.Op, notes []string, err error) {
 	in := NewReader(r)
 	for {
 		if n := len(ops); n >= sampleOps && n == cap(ops) {
-			// The factor is limited, because the rest of the file may be anything.
+			// The factor is limited, because the rest of the file may not hold operations.
 			factor := min(1.02*float64(sizeBytes)/float64(in.bytes), 1000)
 			ops = slices.Grow(ops, max(1, int(float64(n)*factor)-n))
 		}
@@ -91,7 +91,7 @@ func ReadSized(r io.Reader, sizeBytes int64) (ops []harness.Op, notes []string, 
 	}
 }
 
-// ReadFile reads a journal from a file.
+// ReadFile reads a history from a file.
 func ReadFile(path string) (ops []harness.Op, notes []string, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -99,7 +99,7 @@ func ReadFile(path string) (ops []harness.Op, notes []string, err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	var size int64
-	if info, unknown := f.Stat(); unknown == nil {
+	if info, err := f.Stat(); err == nil {
 		size = info.Size()
 	}
 	ops, notes, err = ReadSized(f, size)

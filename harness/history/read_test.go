@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 )
 
-// Each script of testdata/malformed says in its first line what must be said of the rest.
+// The first line of each file in testdata/malformed is the error that the rest must cause.
 func TestMalformedLinesAreRefusedWithLineAndReason(t *testing.T) {
 	files, err := filepath.Glob("testdata/malformed/*.jsonl")
 	if err != nil || len(files) < 15 {
@@ -39,7 +39,7 @@ func TestMalformedLinesAreRefusedWithLineAndReason(t *testing.T) {
 				said = err.Error()
 			}
 			if !strings.Contains(said, want) {
-				t.Errorf("said %q, want %q", said, want)
+				t.Errorf("got %q, want %q", said, want)
 			}
 		})
 	}
@@ -55,7 +55,7 @@ func (e *endless) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestALineWithoutEndIsGivenUp(t *testing.T) {
+func TestAnEndlessLineIsRefused(t *testing.T) {
 	in := &endless{}
 	_, _, err := Read(in)
 	if err == nil || !strings.Contains(err.Error(), "line 1: longer than 64 MiB") {
@@ -98,7 +98,7 @@ func marshal(t testing.TB, op harness.Op) []byte {
 	return line
 }
 
-// FuzzRead wants an answer to everything, and what was read to be readable again.
+// FuzzRead checks that errors name a line, and that what was read can be written and read again.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(`{"index":0,"time":1,"process":0,"kind":"invoke","f":"get"}` + "\n{\"index\":"))
 	f.Add([]byte("\n\r\n[]\n"))

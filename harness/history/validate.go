@@ -24,7 +24,7 @@ const problemsMax = 10
 //   - no two puts of a key write the same value
 //
 // Otherwise the error lists the problems with their lines: those of the file that the history was
-// read from, or the places in ops, counted from 1.
+// read from, or the positions in ops, counted from 1.
 func Validate(ops []harness.Op) error { return validate(ops, true) }
 
 // WellFormed is [Validate] without the last rule: puts may repeat values, as in histories of other
@@ -55,12 +55,12 @@ type begun struct {
 // for concurrent use.
 type Validator struct {
 	unique   bool            // no two puts of a key may write the same value
-	line     int             // of the file; without one it counts
-	before   harness.Op      // the last line
+	line     int             // the current line of the file, or a count if operations have no Line
+	before   harness.Op      // the previous line
 	open     map[lane]*begun // invocations without completion
-	spare    []*begun        // of completed ones, to be used again
-	gone     map[int]int     // client processes that ended with an Info, and in which line
-	values   map[put]int     // puts, and in which line
+	spare    []*begun        // entries of completed operations, for reuse
+	gone     map[int]int     // client processes that ended with an Info, with its line number
+	values   map[put]int     // the line number of each put
 	phase    int
 	problems []error
 }
@@ -106,7 +106,7 @@ func (v *Validator) check(op *harness.Op) error {
 	case op.Process < harness.FinalProcess:
 		return fmt.Errorf("process %d: want -2, -1, or a client from 0", op.Process)
 	case op.Process == harness.NemesisProcess && (op.Fault == nil || op.Fault.ID == ""):
-		return errors.New("a nemesis line without its fault")
+		return errors.New("a line of the nemesis has no fault")
 	}
 	switch op.Kind {
 	case harness.Invoke:
@@ -118,7 +118,7 @@ func (v *Validator) check(op *harness.Op) error {
 	}
 }
 
-// order checks a line against the one before it.
+// order checks the index, time and phase of a line against the previous line.
 func (v *Validator) order(op *harness.Op) error {
 	if op.Time < 0 {
 		return fmt.Errorf("time %d is before the run began", op.Time)
@@ -225,7 +225,7 @@ func Differences(invoke, completion harness.Op) []string {
 	return diff
 }
 
-// canonical returns JSON without regard to white space and the order of names. A null is no value.
+// canonical returns JSON without white space and with sorted names. It returns "" for null.
 func canonical(text []byte) string {
 	v := jsontext.Value(text).Clone()
 	if v.Kind() == 'n' {

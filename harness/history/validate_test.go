@@ -30,7 +30,7 @@ const (
 	info = harness.Info
 )
 
-func TestValidateSaysWhatIsWrongAndWhere(t *testing.T) {
+func TestValidateNamesTheProblemAndItsLine(t *testing.T) {
 	fault := &harness.Fault{ID: "f1", Kind: "pause"}
 	other := &harness.Fault{ID: "f2", Kind: "pause"}
 	for _, tt := range []struct {
@@ -113,7 +113,7 @@ func TestValidateSaysWhatIsWrongAndWhere(t *testing.T) {
 			),
 		},
 		{
-			name: "nemesis without a fault", want: "line 1: a nemesis line",
+			name: "nemesis without a fault", want: "line 1: a line of the nemesis",
 			ops: script(harness.Op{Process: harness.NemesisProcess, Kind: inv}),
 		},
 		{
@@ -143,7 +143,7 @@ func TestValidateStopsAfterAFewProblems(t *testing.T) {
 	ops := make([]harness.Op, 1000)
 	err := Validate(ops)
 	if err == nil || strings.Count(err.Error(), "\n") != problemsMax {
-		t.Fatalf("got %v, want %d problems and a last word", err, problemsMax)
+		t.Fatalf("got %v, want %d problems and a note that there may be more", err, problemsMax)
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness"
 )
 
-// Values yields the JSON objects of a text, each with its line: those of an array, or objects that
-// take several lines or share one. yield's error ends it, and so does an object beyond
-// [LineMax] or [DepthMax].
+// Values calls yield with each JSON object of a text and its line number. The objects may be in an
+// array, span several lines or share one. Values stops at an error from yield, and at an object
+// that exceeds [LineMax] or [DepthMax].
 func Values(r io.Reader, yield func(line int, object jsontext.Value) error) error {
 	counted := &lineCounter{in: r}
 	in := jsontext.NewDecoder(counted)
@@ -55,8 +55,8 @@ func Values(r io.Reader, yield func(line int, object jsontext.Value) error) erro
 	}
 }
 
-// CutShort turns the error of [Values] into a note, if whole operations came before the one that
-// was cut short.
+// CutShort turns the error of [Values] into a note, if the text ends in the middle of an operation
+// and has complete operations before it.
 func CutShort(err error, operations int) (notes []string, rest error) {
 	if operations == 0 || !errors.Is(err, ErrCut) {
 		return nil, err
@@ -65,7 +65,7 @@ func CutShort(err error, operations int) (notes []string, rest error) {
 	return []string{line + " is cut short and was left out"}, nil
 }
 
-// ReadValues reads a history whose JSON objects do not have a line each, see [Values].
+// ReadValues reads a history whose JSON objects are not one to a line; see [Values].
 func ReadValues(r io.Reader) (ops []harness.Op, err error) {
 	var w words
 	err = Values(r, func(line int, object jsontext.Value) error {
@@ -77,8 +77,8 @@ func ReadValues(r io.Reader) (ops []harness.Op, err error) {
 	return ops, err
 }
 
-// OnLines reports whether the beginning of a text has one JSON object a line, which is what
-// [Reader] wants.
+// OnLines reports whether the beginning of a text has one JSON object per line, as [Reader]
+// requires.
 func OnLines(head []byte) bool {
 	first, _, whole := bytes.Cut(bytes.TrimLeft(head, " \t\r\n"+ByteOrderMark), []byte("\n"))
 	return !bytes.HasPrefix(first, []byte("[")) && (!whole || jsontext.Value(first).IsValid() ||
@@ -86,12 +86,12 @@ func OnLines(head []byte) bool {
 }
 
 // A lineCounter counts the lines of what it reads. It refuses to read more than [LineMax] bytes
-// ahead of the last byte that it was asked about.
+// beyond the offset of the last call of line.
 type lineCounter struct {
 	in    io.Reader
-	at    int64  // that byte
-	lines int    // that ended before it
-	ahead []byte // what was read from there on
+	at    int64  // the offset of the last call of line
+	lines int    // the lines that end before that offset
+	ahead []byte // the bytes read from that offset on
 }
 
 func (c *lineCounter) Read(p []byte) (int, error) {
@@ -104,7 +104,7 @@ func (c *lineCounter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// line returns the number of the line that a byte is on. Calls must not go back.
+// line returns the number of the line that has the byte at an offset. Offsets must not decrease.
 func (c *lineCounter) line(at int64) int {
 	passed := c.ahead[:at-c.at]
 	c.lines += bytes.Count(passed, []byte("\n"))

@@ -16,7 +16,7 @@ import (
 // ErrClosed is returned by Append after Close.
 var ErrClosed = errors.New("history: journal is closed")
 
-// A Writer appends operations to a journal, in the order of the calls of Append. It is safe for
+// A Writer appends operations to a history, in the order of the calls of Append. It is safe for
 // concurrent use.
 type Writer struct {
 	now func() time.Duration
@@ -87,7 +87,7 @@ func (w *Writer) Len() int {
 	return w.next
 }
 
-// Close syncs the journal to disk. It may be called again.
+// Close syncs the history to disk. It may be called again.
 func (w *Writer) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

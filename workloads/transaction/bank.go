@@ -61,10 +61,10 @@ func drawBankOp(c harness.GenContext, _ int) harness.Op {
 	}
 }
 
-// A ledger holds what the accounts may hold in the end, and what the nodes show.
+// A ledger has the range of each account's possible final balance, and the final reads.
 type ledger struct {
-	low, high map[string]int64 // they differ by the transfers of unknown outcome
-	transfers int              // that were acknowledged
+	low, high map[string]int64 // indeterminate transfers make the bounds differ
+	transfers int              // the number of acknowledged transfers
 	// the last final read of each account through each node
 	finals map[string]map[harness.NodeID]harness.Op
 }
@@ -98,7 +98,7 @@ func ledgerOf(h []harness.Op) ledger {
 	return l
 }
 
-// balance returns what a final read shows of its account.
+// balance returns the balance of a final read's own account.
 func balance(read harness.Op) (held int64, ok bool) {
 	var all []int64
 	i := slices.Index(read.Keys, read.Key)
@@ -127,8 +127,8 @@ func (l ledger) settled(account string) bool {
 	return wrong == 0 && len(held) == len(l.finals[account])
 }
 
-// checkFinalBalances finds what a constant total hides: transfers that were lost, or applied twice,
-// as a whole.
+// checkFinalBalances finds whole transfers that were lost or applied twice. These leave the total
+// unchanged, so the bank's checker cannot see them.
 func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
 	l := ledgerOf(h)
 	found := finding.Collect(finding.Terms{}, isolation.WrongBalance, replica.StaleReplica)

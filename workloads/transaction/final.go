@@ -12,7 +12,7 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// finalState checks the final reads of transactions as those of single keys.
+// finalState checks the final reads of a history of transactions with the checkers for single keys.
 type finalState struct{ property.FinalState }
 
 func newFinalState(registers bool) finalState {
@@ -36,15 +36,15 @@ func (f finalState) unsettled(ctx context.Context, h []harness.Op) []string {
 	return f.Unsettled(ctx, f.singleKeys(h))
 }
 
-// singleKeys turns each write of a transaction into an operation of its own, and gives final reads
-// the answer of a get.
+// singleKeys turns each write of a transaction into an operation of its own, and converts the
+// result of each final read to the form of a get.
 func (f finalState) singleKeys(h []harness.Op) (ops []harness.Op) {
 	for _, p := range history.Pairs(h) {
 		inv, done := h[p.Invoke], h[max(p.Invoke, p.Completion)]
 		if p.Completion < 0 {
 			done.Kind = harness.Info
 		}
-		var steps []txn.MicroOp // the isolation checker reports those that are malformed
+		var steps []txn.MicroOp // the isolation checker reports malformed steps
 		switch {
 		case inv.F == harness.ReplicaRead:
 			if json.Unmarshal(done.Result, &steps) == nil && len(steps) == 1 &&
@@ -73,7 +73,7 @@ func write(line harness.Op, s txn.MicroOp) harness.Op {
 	return line
 }
 
-// text returns a value as a get shows it.
+// text converts the JSON value of a read to the value that a get would return.
 func (f finalState) text(value json.RawMessage) string {
 	var elements []json.RawMessage
 	if f.Type == property.Register || json.Unmarshal(value, &elements) != nil {

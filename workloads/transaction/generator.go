@@ -11,7 +11,7 @@ import (
 
 const (
 	activeKeys   = 8  // keys in use at one time
-	writesPerKey = 32 // then a new key replaces it, which keeps reads of lists short
+	writesPerKey = 32 // a key is retired after that many, which keeps reads of lists short
 	stepsMax     = 4  // micro-operations in a transaction
 )
 
@@ -20,7 +20,7 @@ const (
 type txnGenerator struct {
 	registers bool
 	active    [activeKeys]activeKey
-	keys      int // used so far
+	keys      int // the number of keys used so far
 }
 
 type activeKey struct {
@@ -31,7 +31,7 @@ type activeKey struct {
 func (g txnGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	steps := make([]txn.MicroOp, 1+c.Rand.IntN(stepsMax))
 	for i := range steps {
-		k := &g.active[min(c.Rand.IntN(activeKeys), c.Rand.IntN(activeKeys))] // some are hotter
+		k := &g.active[min(c.Rand.IntN(activeKeys), c.Rand.IntN(activeKeys))] // favours low indices
 		if k.name == "" || k.writes-k.failed >= writesPerKey {
 			g.keys++
 			*k = activeKey{name: "k" + strconv.Itoa(g.keys)}

@@ -13,7 +13,7 @@ import (
 // not to the keys within Op.Args.
 type prefixer string
 
-// invoke performs a transaction. If the client's result does not fit it, the outcome is unknown.
+// invoke performs a transaction. If the result does not repeat its steps, the outcome is unknown.
 func (p prefixer) invoke(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 	var steps []txn.MicroOp
 	if err := json.Unmarshal(op.Args, &steps); err != nil {

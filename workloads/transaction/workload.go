@@ -54,7 +54,8 @@ func microOps(t harness.Terms, registers bool) (p workload.Parts, err error) {
 	return p, nil
 }
 
-// needs returns an error unless the store has one of the models, and its clients the functions.
+// needs returns an error unless the store claims one of the models and its clients have the
+// functions.
 func needs(t harness.Terms, models []harness.Promise, functions ...string) error {
 	if err := workload.Needs(t, functions); err != nil || slices.Contains(models, t.Promise) {
 		return err
@@ -69,7 +70,7 @@ func staggered(g harness.Generator) func(harness.Setup) harness.Generator {
 	}
 }
 
-// encode returns JSON that this package has built, which always has an encoding.
+// encode marshals a value that this package has built, which cannot fail.
 func encode(value any) json.RawMessage {
 	text, _ := json.Marshal(value)
 	return text

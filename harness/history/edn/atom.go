@@ -10,7 +10,7 @@ import (
 	"olympos.io/encoding/edn"
 )
 
-// The numbers of EDN, and those that Clojure's own reader takes beside them.
+// The number formats of EDN, and the additional ones that Clojure's reader accepts.
 var (
 	wholeNumber = regexp.MustCompile(`^([+-]?)(0[xX][0-9A-Fa-f]+|0[0-7]*|[1-9][0-9]*)N?$`)
 	ratio       = regexp.MustCompile(`^[+-]?[0-9]+/[0-9]+$`)
@@ -21,13 +21,14 @@ var (
 // numberMax is the longest number that is rewritten, in characters. Longer ones stay as they are.
 const numberMax = 1000
 
-// number writes a number in one way, so that equal ones are equal strings: 16, 0x10 and 16N are one
-// number in Clojure, and 16.0 is another. ok is false for what is no number.
+// number returns the canonical form of a number, so that equal numbers are equal strings. In
+// Clojure 16, 0x10 and 16N are equal, and 16.0 differs from them. ok is false if word is not a
+// number.
 func number(word string) (s string, ok bool) {
 	if len(word) > numberMax || word == "" || !strings.ContainsAny(word[:1], "+-0123456789") {
 		return word, false
 	}
-	if word[0] != '0' && strings.Trim(word, "0123456789") == "" { // nearly all numbers
+	if word[0] != '0' && strings.Trim(word, "0123456789") == "" { // the common case: only digits
 		return word, true
 	}
 	switch {
@@ -39,7 +40,7 @@ func number(word string) (s string, ok bool) {
 		return n.String(), true
 	case ratio.MatchString(word):
 		n, ok := new(big.Rat).SetString(word)
-		if !ok { // divided by 0
+		if !ok { // the denominator is 0
 			return word, false
 		}
 		return n.RatString(), true
@@ -55,7 +56,7 @@ func number(word string) (s string, ok bool) {
 		if err != nil {
 			return word, false
 		}
-		s = strconv.FormatFloat(f+0, 'g', -1, 64) // +0 makes 0 of -0
+		s = strconv.FormatFloat(f+0, 'g', -1, 64) // adding 0 turns -0 into 0
 		if !strings.ContainsAny(s, ".e") {
 			s += ".0"
 		}
@@ -66,8 +67,8 @@ func number(word string) (s string, ok bool) {
 
 var keyword = regexp.MustCompile(`^:[A-Za-z][\w.*+!?/-]*$`)
 
-// isAtom reports whether a string is what text makes of a number, a keyword, true, false, or a
-// string that keeps its quotes.
+// isAtom reports whether s is the converted form of a number, a keyword, true, false, or of a
+// string that keeps its quotes. Such a value is written back to EDN unchanged.
 func isAtom(s string) bool {
 	if len(s) > 1 && s[0] == '"' {
 		inner, err := unquoted(s)
@@ -77,11 +78,11 @@ func isAtom(s string) bool {
 	return isNumber && same == s || s == "true" || s == "false" || keyword.MatchString(s)
 }
 
-// unquoted returns the content of a string.
+// unquoted returns the content of an EDN string literal.
 func unquoted(form string) (s string, err error) {
 	if n := len(form) - 1; n > 0 && form[0] == '"' && strings.IndexAny(form[1:], `"\`) == n-1 &&
 		form[n] == '"' && utf8.ValidString(form) {
-		return form[1:n], nil // most have no escape, and a decoder is slow to set up
+		return form[1:n], nil // most strings have no escape, and a decoder is slow to set up
 	}
 	if err = edn.Unmarshal([]byte(form), &s); err != nil { // Clojure has \b, \f and \377, too
 		s, err = strconv.Unquote(strings.ReplaceAll(form, "\n", `\n`))

@@ -1,9 +1,9 @@
 // Package edn reads and writes histories in Jepsen's format, EDN. With it, Knossos and Elle can
 // check our histories, and our checkers can check theirs.
 //
-// [Read] accepts history.edn, in which each operation is a map, and the printed lines of history.txt
-// and jepsen.log. [ReadJSON] accepts the same fields in JSON. A [Shape] says what the operations
-// are:
+// [Read] accepts history.edn, in which each operation is a map, and the printed lines of
+// history.txt and jepsen.log. [ReadJSON] accepts the same fields in JSON. A [Shape] says what the
+// operations are:
 //
 //   - :read, :write, :cas, :add (or :broadcast) and :append on single keys
 //   - transactions with any number of micro-operations, as Elle and Maelstrom write them

@@ -24,7 +24,7 @@ func TestFunctionsAndValues(t *testing.T) {
 		name string
 		o    Options
 		in   string
-		want harness.Op // the completion, without what every one has
+		want harness.Op // the completion, without its kind, index, line and time
 	}{
 		{
 			name: "read nothing", in: line(0, "invoke", "txn", "[[:r 5 nil]]") + line(0, "ok", "txn",
@@ -54,7 +54,7 @@ func TestFunctionsAndValues(t *testing.T) {
 			name: "write", in: line(0, "invoke", "write", "3") + line(0, "ok", "write", "3"),
 			want: harness.Op{F: "put", Value: "3"},
 		},
-		{name: "write that says nothing at its end", in: line(0, "invoke", "w", "3") + line(0, "ok",
+		{name: "write whose completion has no value", in: line(0, "invoke", "w", "3") + line(0, "ok",
 			"w", "nil"), want: harness.Op{F: "put", Value: "3"}},
 		{name: "compare and set", in: line(0, "invoke", "cas", "[1 2]") + line(0, "ok", "cas",
 			"[1 2]"), want: harness.Op{F: "cas", Element: "1", Value: "2"}},
@@ -102,7 +102,7 @@ func TestFunctionsAndValues(t *testing.T) {
 	}
 }
 
-func TestMistakesAreToldWithTheirLine(t *testing.T) {
+func TestErrorsNameTheirLine(t *testing.T) {
 	good := line(0, "invoke", "read", "nil")
 	for _, c := range []struct{ name, in, want string }{
 		{"no EDN", good + "hello {\n" + good, "line 2"},
@@ -127,7 +127,7 @@ func TestMistakesAreToldWithTheirLine(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoOperationIsLeftOut(t *testing.T) {
+func TestCommentsAndNemesisLinesAreSkipped(t *testing.T) {
 	in := "[" + line(0, "invoke", "read", "nil") +
 		"; a comment\n\n{:process :nemesis, :type :info, :f :start, :value nil}\n" +
 		"#jepsen.history.Op{:process 0, :type :ok, :f :read, :value 1, :time 77, :error nil, :more {:x 1}}]\n{:process 0, :ty"
@@ -141,7 +141,7 @@ func TestWhatIsNoOperationIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestContentTellsEDNFromJSON(t *testing.T) {
+func TestEDNIsRecognisedByItsContent(t *testing.T) {
 	for text, want := range map[string]bool{
 		"{:process 0": true, "  [{:type :ok": true, "#jepsen.history.Op{:x": true,
 		"; comment": true, "{ :f": true,
@@ -153,7 +153,6 @@ func TestContentTellsEDNFromJSON(t *testing.T) {
 	}
 }
 
-// What Write tells Jepsen's tools, Read takes for the same.
 func TestReadInvertsWrite(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		word := rapid.StringMatching(`[a-z"\\ ]{1,6}|[1-9][0-9]{0,3}`)
@@ -218,8 +217,8 @@ func TestReadInvertsWrite(t *testing.T) {
 	})
 }
 
-// To Knossos a read of nil tells nothing, so a stale one of a register that is empty would be lost.
-func TestWhatIsNotThereIsWrittenAsOthersReadIt(t *testing.T) {
+// Knossos ignores a read of nil, so it would miss a stale read that finds a register empty.
+func TestMissingValuesAreWrittenAsJepsenExpects(t *testing.T) {
 	get := harness.Op{Process: 1, Kind: harness.OK, F: harness.Get, Key: "k", Time: 7}
 	seven := get
 	seven.Siblings = []harness.Sibling{{Value: "7"}}
@@ -293,7 +292,7 @@ func TestListsAreWrittenAsElleReadsThem(t *testing.T) {
 	}
 }
 
-func TestWriteRefusesWhatJepsenHasNoWordFor(t *testing.T) {
+func TestWriteRefusesDeletesAndSiblings(t *testing.T) {
 	for _, op := range []harness.Op{
 		{F: harness.Delete, Kind: harness.Invoke},
 		{F: harness.Get, Kind: harness.OK, Siblings: []harness.Sibling{{Value: "a"}, {Value: "b"}}},

@@ -9,17 +9,17 @@ import (
 	"cartwheel/harness/history"
 )
 
-// errOpen says that a text ends within a form.
+// errOpen means that the text ends in the middle of a form.
 var errOpen = errors.New("it ends too early")
 
-// forms splits text into forms, without understanding them: what Clojure prints is more than EDN,
-// and histories hold exceptions and objects in fields that nobody needs.
+// forms splits text into forms, the expressions of EDN, without parsing them. Clojure prints more
+// than EDN allows, and histories have exceptions and objects in fields that no checker needs.
 type forms struct {
 	text []byte
 	at   int
 
-	discards int  // discarded forms inside each other
-	deep     bool // the text ended early, because it is nested too deep
+	discards int  // the nesting depth of forms that #_ discards
+	deep     bool // scanning has stopped, because the text is nested too deep
 }
 
 // Classes of the bytes that end a name or a number. All others have class 0.
@@ -36,8 +36,8 @@ var class = [256]byte{
 	';': other, '"': other,
 }
 
-// next returns the next form, with its tag if it has one. io.EOF comes after the last, and before a
-// closing bracket.
+// next returns the next form, with its tag if it has one. It returns io.EOF at the end of the
+// text, and at a closing bracket.
 func (s *forms) next() ([]byte, error) {
 	if s.skip(); s.deep {
 		return nil, history.ErrTooDeep
@@ -53,7 +53,7 @@ func (s *forms) next() ([]byte, error) {
 	return s.text[start:s.at], err
 }
 
-// skip passes spaces, commas, comments and discarded forms.
+// skip advances past spaces, commas, comments and discarded forms.
 func (s *forms) skip() {
 	for s.at < len(s.text) {
 		switch rest := s.text[s.at:]; {
@@ -71,7 +71,7 @@ func (s *forms) skip() {
 				s.at, s.deep = len(s.text), true
 			}
 			if s.skip(); s.at < len(s.text) {
-				_ = s.form() // a text that ends here ends for whoever reads on
+				_ = s.form() // if the text ends here, the caller will notice
 			}
 			s.discards--
 		default:
@@ -80,7 +80,7 @@ func (s *forms) skip() {
 	}
 }
 
-// form passes one form. A closing bracket that nothing opened counts as one.
+// form advances past one form. An unmatched closing bracket counts as a form.
 func (s *forms) form() error {
 	depth := 0
 	for s.at < len(s.text) {
@@ -99,7 +99,7 @@ func (s *forms) form() error {
 			depth--
 			s.at++
 		default:
-			if tagged := s.atom(); tagged && depth == 0 { // its value follows
+			if tagged := s.atom(); tagged && depth == 0 { // the tagged value follows
 				if s.skip(); s.at == len(s.text) {
 					return errOpen
 				}
@@ -114,7 +114,7 @@ func (s *forms) form() error {
 	return errOpen
 }
 
-// quoted passes a string.
+// quoted advances past a string.
 func (s *forms) quoted() error {
 	for s.at++; s.at < len(s.text); s.at++ {
 		switch s.text[s.at] {
@@ -129,7 +129,7 @@ func (s *forms) quoted() error {
 	return errOpen
 }
 
-// atom passes a name, a number, a character or a tag, and reports whether it was a tag.
+// atom advances past a name, a number, a character or a tag, and reports whether it was a tag.
 func (s *forms) atom() (tagged bool) {
 	start := s.at
 	if s.text[s.at] == '\\' { // the character may be a bracket
@@ -148,7 +148,7 @@ func (s *forms) atom() (tagged bool) {
 // false for anything else.
 func inside(form []byte) (items [][]byte, ok bool) { return atMost(math.MaxInt, form) }
 
-// atMost is inside, but gives up on a form with more than n items.
+// atMost is like inside, but fails for a form with more than n items.
 func atMost(n int, form []byte) (items [][]byte, ok bool) {
 	form = bytes.TrimPrefix(untagged(form), []byte("#"))
 	if len(form) < 2 || class[form[0]] != opening {

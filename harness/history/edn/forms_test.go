@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// drawForm makes a form as Clojure prints it, and the string that text makes of it.
+// drawForm draws a random form as Clojure prints it, and its canonical text.
 func drawForm(t *rapid.T, depth int) string {
 	kinds := 7
 	if depth == 0 {
@@ -52,7 +52,7 @@ func drawForm(t *rapid.T, depth int) string {
 	}
 }
 
-// Whatever stands between them, the forms of a text are found as they were written.
+// The forms of a text are found unchanged, whatever separates them.
 func TestTextIsSplitIntoItsForms(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var want []string
@@ -73,7 +73,7 @@ func TestTextIsSplitIntoItsForms(t *testing.T) {
 	})
 }
 
-func TestOneValueGivesOneString(t *testing.T) {
+func TestEqualValuesGiveEqualStrings(t *testing.T) {
 	for _, same := range [][]string{
 		{`{"items":["1","2"]}`, "[1 2]", "(1, 2)", "[ 1\n2 ]", "[0x1 2N]"},
 		{`{"items":["1","2"]}`, "#{2 1}", "#{1 2}"},
@@ -105,8 +105,8 @@ func TestOneValueGivesOneString(t *testing.T) {
 	}
 }
 
-// What Clojure takes for two values are two strings: else a wrong answer would pass for a right one.
-func TestTwoValuesGiveTwoStrings(t *testing.T) {
+// Values that differ in Clojure must differ here, or a wrong answer could pass the check.
+func TestDifferentValuesGiveDifferentStrings(t *testing.T) {
 	seen := map[string]string{}
 	for _, form := range []string{
 		"nil", `""`, `"\"\""`, "1", `"1"`, `"\"1\""`, "1.0", "1M", `"1.0"`, ":a", `":a"`, `"a"`, `\a`,
@@ -120,7 +120,7 @@ func TestTwoValuesGiveTwoStrings(t *testing.T) {
 	}
 }
 
-// Neither time nor memory may grow by a factor for each bracket.
+// Time and memory must not grow exponentially with the depth of nesting.
 func TestNestedValuesStaySmall(t *testing.T) {
 	nested := func(depth int) []byte {
 		return []byte(strings.Repeat("[", depth) + `"x"` + strings.Repeat("]", depth))
@@ -134,7 +134,7 @@ func TestNestedValuesStaySmall(t *testing.T) {
 	}
 }
 
-// FuzzForms wants an end with everything, and no bytes lost.
+// FuzzForms checks that scanning always ends, and that each form is a part of the input.
 func FuzzForms(f *testing.F) {
 	f.Add([]byte(`[{:process 0, :type :ok, :value #{1 [2 "a\"]"]}} #_ x ; y`))
 	f.Add([]byte(`)}#`))

@@ -15,7 +15,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// inJSON finds Jepsen's word for the kind of an operation, which is "kind" in our own histories.
+// inJSON matches Jepsen's field "type", which our own histories call "kind".
 var inJSON = regexp.MustCompile(`"type"\s*:\s*":?(invoke|ok|fail|info)"`)
 
 // IsJSON reports whether the beginning of a file looks like a history with Jepsen's fields in JSON.
@@ -69,7 +69,7 @@ func fromJSON(in *jsontext.Decoder) (string, error) {
 	case '"':
 		return fromString(t.String()), nil
 	case '0':
-		return wholeIfWhole(t.String()), nil
+		return trimFraction(t.String()), nil
 	case '[', '{':
 		open, shut := "[", "]"
 		if t.Kind() == '{' {
@@ -90,17 +90,18 @@ func fromJSON(in *jsontext.Decoder) (string, error) {
 	}
 }
 
-// fromString writes a string as EDN. Programs without types write the number 1 as "1" here and
-// there, so in JSON these are one value.
+// fromString converts a JSON string to EDN. Programs without types sometimes write the number 1 as
+// "1", so in JSON the two count as equal.
 func fromString(s string) string {
 	if same, ok := number(s); ok && same == s {
-		return wholeIfWhole(s)
+		return trimFraction(s)
 	}
 	return quoted(s)
 }
 
-// wholeIfWhole writes 1.0 as 1: JSON has one kind of number, and programs choose how to write it.
-func wholeIfWhole(number string) string {
+// trimFraction converts 1.0 to 1. JSON has only one number type, and programs format it
+// differently.
+func trimFraction(number string) string {
 	if f, err := strconv.ParseFloat(number, 64); err == nil && f == math.Trunc(f) &&
 		math.Abs(f) < 1<<53 {
 		return strconv.FormatInt(int64(f), 10)

@@ -15,7 +15,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// repeated reads as its text, again and again.
+// repeated is a reader that repeats its text forever.
 type repeated struct {
 	text  string
 	given int
@@ -27,8 +27,8 @@ func (r *repeated) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// capped reports whether this process has a memory cap. Otherwise it runs the test in one that
-// has. The race detector needs more address space than any useful cap allows.
+// capped reports whether this process has a memory cap. If not, it runs the test in a child process
+// with one. The race detector needs more address space than any useful cap allows.
 func capped(t *testing.T) bool {
 	info, _ := debug.ReadBuildInfo()
 	if os.Getenv("UNDER_CAP") != "" || runtime.GOOS != "linux" ||
@@ -74,7 +74,6 @@ func TestEveryFormatRefusesAnEndlessOperation(t *testing.T) {
 	}
 }
 
-// The text is read in chunks, and one may end anywhere.
 func TestAChunkMayEndAnywhereInAnOperation(t *testing.T) {
 	const text = "; a {\n#_ [1] #op{:process 0 :type :invoke :f :add :value \"a\\\"}\"}\n"
 	for cut := range len(text) {

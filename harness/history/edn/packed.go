@@ -5,9 +5,9 @@ import (
 	"iter"
 )
 
-// packed holds the records of a history until all have been read: how to interpret the first one
-// may depend on the last. It keeps only the text of their fields, which takes less memory
-// than a []record with the text that it points into.
+// packed holds the records of a history until all have been read, because the meaning of the first
+// may depend on the last. It keeps only the text of their fields, which takes less memory than a
+// []record and the file that it points into.
 type packed struct {
 	chunks [][]byte
 	count  int

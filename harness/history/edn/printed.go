@@ -11,13 +11,13 @@ import (
 	"cartwheel/harness/history"
 )
 
-// printed begins a line of Jepsen's history.txt, or of its log with the name of the logger before
-// it: process, type and function. The value and perhaps an error follow (jepsen.print/op->str).
-// There are tabs between them, which some have made spaces of.
+// printed matches the process, type and function of an operation in Jepsen's history.txt, or after
+// the logger's name in its log. The value and perhaps an error follow (jepsen.print/op->str).
+// Jepsen separates the fields with tabs, but copies of logs often have spaces.
 var printed = regexp.MustCompile(
 	`^(?:.*?(?: -|\w:)\s+(?:jepsen\.\S+\s+)?)?(\d+|:[\w-]+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)`)
 
-// isPrinted reports whether one of the first lines is such a line.
+// isPrinted reports whether one of the first lines matches printed.
 func isPrinted(text []byte) bool {
 	for line := range bytes.Lines(text[:min(len(text), HeadBytes)]) {
 		line = bytes.TrimSpace(line)
@@ -31,7 +31,7 @@ func isPrinted(text []byte) bool {
 	return false
 }
 
-// printedRecords makes a record of each such line, and skips what else a log holds.
+// printedRecords returns a record for each line that matches printed, and skips all others.
 func printedRecords(r io.Reader) (all *packed, notes []string, err error) {
 	all = new(packed)
 	in := history.NewLines(r)

@@ -20,7 +20,7 @@ import (
 // Options of a reader.
 type Options struct {
 	// Independent says that values are [key value] pairs, as Jepsen's independent generators write
-	// them. Read finds out by itself if there is a read: its invocation has the value [key nil].
+	// them. Read detects them without this option if a read is invoked with [key nil].
 	Independent bool
 	Shape       Shape
 	// Sessions matters for transactions without invocations. It keeps the order of each process's
@@ -28,7 +28,7 @@ type Options struct {
 	Sessions bool
 }
 
-// HeadBytes are enough of a file for [Is] and [IsJSON]: a log may begin with other lines.
+// HeadBytes is how much of a file [Is] and [IsJSON] need. A log may begin with many other lines.
 const HeadBytes = 64 << 10
 
 // Is reports whether the beginning of a file looks like one of Jepsen's histories rather than JSON
@@ -45,11 +45,12 @@ func Is(head []byte) bool {
 }
 
 // Read returns the client operations of a history. An error names the line. Operations of the
-// nemesis and an incomplete last one are left out; notes says so. Each operation is held to
-// [history.LineMax] and [history.DepthMax].
+// nemesis and an incomplete last one are left out; notes says so. No operation may exceed
+// [history.LineMax] or [history.DepthMax].
 //
-// Operations keep their :index if it grows from one to the next; else it is their place in the
-// file, counted from 0 as jepsen.history does. Their times are those of the file, if it has any.
+// Operations keep their :index if it grows from one to the next; otherwise the index is the
+// position in the file, from 0, as in jepsen.history. Their times are those of the file, if it has
+// any.
 func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
 	in := bufio.NewReaderSize(r, HeadBytes)
 	head, err := in.Peek(HeadBytes)
@@ -60,7 +61,7 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 	if isPrinted(text) {
 		find = printedRecords
 	}
-	_, _ = in.Discard(len(head) - len(text)) // it is buffered
+	_, _ = in.Discard(len(head) - len(text)) // discarding buffered bytes cannot fail
 	all, notes, err := find(in)
 	if err != nil {
 		return nil, notes, err
@@ -68,7 +69,7 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 	return convert(all, notes, o)
 }
 
-// convert makes operations of records.
+// convert turns records into operations.
 func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, error) {
 	p := parser{
 		options: o, ops: make([]harness.Op, 0, all.count), open: map[int]begun{},
@@ -82,7 +83,7 @@ func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, er
 		p.grows = p.grows || f == harness.Add || f == harness.Append
 		p.written = p.written || f == harness.Put || f == harness.CAS
 		if n, err := strconv.Atoi(string(rec.process)); err == nil {
-			p.unnamed = max(p.unnamed, n+1)
+			p.firstNamed = max(p.firstNamed, n+1)
 		}
 	}
 	if p.options.Shape == Transactions && !hasInvocations(all) {
@@ -103,15 +104,15 @@ func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, er
 		}
 	}
 	if p.skipped > 0 {
-		notes = append(notes, fmt.Sprintf("%d lines of the nemesis or of no operation were left out",
+		notes = append(notes, fmt.Sprintf("%d lines of the nemesis or without an operation were left out",
 			p.skipped))
 	}
-	if p.silent > 0 {
+	if p.nilReads > 0 {
 		notes = append(notes, fmt.Sprintf(
-			"%d reads are :ok with nil, which says nothing about the value", p.silent))
+			"%d reads are :ok with nil, which says nothing about the value", p.nilReads))
 	}
 	if len(p.names) > 0 {
-		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.unnamed))
+		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.firstNamed))
 	}
 	p.number()
 	if slices.ContainsFunc(p.ops, func(op harness.Op) bool { return op.F == harness.Append }) {
@@ -120,7 +121,8 @@ func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, er
 	return p.ops, notes, nil
 }
 
-// emptyIsNone makes empty strings no value. Where text is appended, a key begins with an empty one.
+// emptyIsNone treats empty strings as missing values. In a history that appends text, the empty
+// string is the initial state of a key.
 func (p *parser) emptyIsNone() {
 	for i := range p.ops {
 		op := &p.ops[i]
@@ -133,9 +135,9 @@ func (p *parser) emptyIsNone() {
 	}
 }
 
-// independent reports whether all values are [key value] pairs. A read is invoked with the value
-// nil, so one that is invoked with [key nil] has such a pair. A transaction is a list of lists, so
-// one after a key is in such a pair.
+// independent reports whether all values are [key value] pairs. That needs evidence: a read that
+// is invoked with [key nil] instead of nil, or a transaction whose first item is a key instead of a
+// micro-operation.
 func independent(all *packed) (found bool) {
 	for _, r := range all.all() {
 		kind, f := harness.Kind(word(r.kind)), functions[word(r.f)]
@@ -159,7 +161,7 @@ func independent(all *packed) (found bool) {
 	return found
 }
 
-// functions are the words for what clients do.
+// functions maps Jepsen's names of client operations to ours.
 var functions = map[string]string{
 	"read": harness.Get, "r": harness.Get, "get": harness.Get,
 	"write": harness.Put, "w": harness.Put, "put": harness.Put,
@@ -168,12 +170,12 @@ var functions = map[string]string{
 	"broadcast": harness.Add, // Maelstrom checks its broadcast workload as a set
 }
 
-// word returns the name in a keyword, or in a string, as JSON has it.
+// word returns the name of a keyword without its colon. In JSON the keyword is a string.
 func word(form []byte) string {
 	form = bytes.Trim(form, `":`)
 	for _, common := range [...]string{"invoke", "ok", "read", "write", "add"} {
 		if string(form) == common {
-			return common // without a copy for each line
+			return common // this avoids an allocation for each line
 		}
 	}
 	return string(form)
@@ -184,25 +186,25 @@ func isNil(form []byte) bool { return len(form) == 0 || string(form) == "nil" }
 
 // begun is an invocation without a completion.
 type begun struct {
-	at int    // among the operations
-	f  []byte // as the file has it
+	at int    // its position in parser.ops
+	f  []byte // its :f in the file
 }
 
 type parser struct {
-	options Options
-	ops     []harness.Op
-	open    map[int]begun  // invocations without a completion, by process
-	indices []int          // the file's own, as far as all have one
-	names   map[string]int // numbers of processes that have names in the file
-	unnamed int            // numbers below are those of others
-	written bool           // clients write whole values, which may be sets
-	grows   bool           // clients add or append
-	skipped int
-	silent  int // reads that were answered with nil
-	clock   int64
+	options    Options
+	ops        []harness.Op
+	open       map[int]begun  // invocations without a completion, by process
+	indices    []int          // the :index of each operation, until one is missing or out of order
+	names      map[string]int // the numbers given to processes that have names in the file
+	firstNamed int            // the first number for a named process
+	written    bool           // the history has a write or a cas
+	grows      bool           // the history has an add or an append
+	skipped    int
+	nilReads   int // reads that were answered with nil
+	clock      int64
 }
 
-// record adds the operation of a record, whose place among all is its index if it has none.
+// record adds the operation of a record. place is the record's position, and its default index.
 func (p *parser) record(place int, r record) error {
 	process, err := p.process(r)
 	if err != nil {
@@ -222,7 +224,7 @@ func (p *parser) record(place int, r record) error {
 	}
 	inv, completes := p.open[process]
 	if kind == harness.Info && !completes {
-		p.skipped++ // it tells of no operation, as in knossos.history/complete
+		p.skipped++ // it belongs to no operation; knossos.history/complete skips it too
 		return nil
 	}
 	p.clock++ // without times, the order of operations is the time
@@ -253,7 +255,7 @@ func (p *parser) record(place int, r record) error {
 	case completes:
 		delete(p.open, process)
 		err = p.completion(&op, r, inv)
-	default: // a history.Validator tells that nothing began it
+	default: // a completion without an invocation, which a history.Validator reports
 		err = p.invocation(&op, r)
 	}
 	p.ops = append(p.ops, op)
@@ -261,7 +263,7 @@ func (p *parser) record(place int, r record) error {
 }
 
 // process returns the number of a client's process, or -1 for the nemesis. Jepsen's clients have
-// numbers; those of others may have names, and do what clients do.
+// numbers. A process with a name counts as a client if its function is a client operation.
 func (p *parser) process(r record) (int, error) {
 	name := word(r.process)
 	if n, err := strconv.Atoi(name); err == nil && n >= 0 {
@@ -280,7 +282,7 @@ func (p *parser) process(r record) (int, error) {
 		return 0, fmt.Errorf("process %.60s: want a number from 0 or a name", r.process)
 	}
 	if _, ok := p.names[name]; !ok {
-		p.names[name] = p.unnamed + len(p.names)
+		p.names[name] = p.firstNamed + len(p.names)
 	}
 	return p.names[name], nil
 }
@@ -387,13 +389,14 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 	if r.f == nil {
 		r.f = b.f
 	}
-	said := harness.Op{Key: inv.Key}
-	err := p.invocation(&said, r)
+	stated := harness.Op{Key: inv.Key}
+	err := p.invocation(&stated, r)
 	if err != nil || isNil(r.value) { // only the fields :f and :key can be compared
 		if f := word(r.f); f != word(b.f) && f != txn.Txn {
 			op.F = cmp.Or(functions[f], f)
 		}
-		if key, err := element(r.key); err == nil && !p.options.Independent && word(b.f) != txn.Txn {
+		keyInValue := p.options.Independent || word(b.f) == txn.Txn
+		if key, err := element(r.key); err == nil && !keyInValue {
 			op.Key = key
 		}
 		switch {
@@ -406,26 +409,26 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 		}
 		return nil
 	}
-	op.F, op.Key = said.F, said.Key
-	_, isNumber := number(said.Value + said.Element)
+	op.F, op.Key = stated.F, stated.Key
+	_, isNumber := number(stated.Value + stated.Element)
 	switch {
 	case op.F == harness.Get && op.Kind == harness.OK:
 		return p.answer(op, r)
-	case said.Value == "" && said.Element == "":
+	case stated.Value == "" && stated.Element == "":
 	case inv.Value == "" && inv.Element == "":
 		if op.Kind == harness.OK { // the client chose the value, as knossos.history/complete allows
-			op.Value, op.Element = said.Value, said.Element
-			inv.Value, inv.Element = said.Value, said.Element
+			op.Value, op.Element = stated.Value, stated.Element
+			inv.Value, inv.Element = stated.Value, stated.Element
 		}
 	case op.Kind == harness.OK, op.F == harness.CAS, isNumber:
 		// Any other value of a :fail or an :info may be an error, such as :timed-out.
-		op.Value, op.Element = said.Value, said.Element
+		op.Value, op.Element = stated.Value, stated.Element
 	}
 	return nil
 }
 
-// text is text for what a key holds. A set that was written is a value, and no list of the same
-// elements; in a history of adds it is what the key holds, however the elements are listed.
+// text converts the value of a key. In a history of writes, a set differs from a vector of the same
+// elements. In a history of adds, both are just ways to list the elements of the key.
 func (p *parser) text(value []byte) (string, error) {
 	if p.written && bytes.HasPrefix(value, []byte("#{")) {
 		return plain(value)
@@ -433,7 +436,7 @@ func (p *parser) text(value []byte) (string, error) {
 	return text(value)
 }
 
-// answer adds what a read showed.
+// answer sets the result of a read.
 func (p *parser) answer(op *harness.Op, r record) error {
 	f, value, err := p.call(op, r)
 	if err != nil {
@@ -450,13 +453,13 @@ func (p *parser) answer(op *harness.Op, r record) error {
 	return nil
 }
 
-// nilAnswer interprets a read that returned nil. It found nothing if the keys are sets, lists or
-// counters (Jepsen's set-full takes nil for the empty set), and in Elle's transactions, whose reads
-// are :r. For a register, Knossos takes it for a read that says nothing.
+// nilAnswer interprets a read that returned nil. For sets, lists and counters nil means empty, as
+// in Jepsen's set-full. So it does in Elle's transactions, whose reads are :r. For a register, nil
+// means that the result is unknown, as in Knossos, so the read counts as failed.
 func (p *parser) nilAnswer(op *harness.Op, f string, r record) {
 	if p.grows && !p.written || f == "r" || r.absent != nil {
 		return
 	}
-	p.silent++
+	p.nilReads++
 	op.Kind, op.Error = harness.Fail, "the read does not say what it saw"
 }

@@ -16,7 +16,7 @@ type record struct {
 	process, kind, f, value, key, time, index, reason, absent, final []byte
 }
 
-// field returns where the value of a key belongs; nil for those that say nothing to a checker.
+// field returns the record's field for a key of the map, or nil if checkers do not need the key.
 func (r *record) field(key string) *[]byte {
 	switch key {
 	case ":process":
@@ -43,7 +43,8 @@ func (r *record) field(key string) *[]byte {
 	return nil
 }
 
-// check refuses a map that is clearly no operation, before more of them fill the memory.
+// check refuses a map that is clearly not an operation, so that a wrong file does not fill the
+// memory.
 func (r *record) check() error {
 	if r.process == nil && r.kind == nil {
 		return errNoProcess
@@ -56,17 +57,17 @@ var errNoProcess = errors.New("process is missing: want a number from 0 or a nam
 // chunkBytes is how much of a file is read at a time.
 const chunkBytes = 1 << 20
 
-// records finds the maps of a text. They may stand in a list or vector, several on a line or one
-// on several lines.
+// records finds the maps of a text. They may be in a list or vector, share a line, or span several
+// lines.
 func records(r io.Reader) (all *packed, notes []string, err error) {
 	all = new(packed)
 	var buffer bytes.Buffer
-	var text []byte // its end: what was read and not yet used
+	var text []byte // the part of buffer that has not been scanned
 	line, ended := 1, false
 	for {
 		s := forms{text: text}
 		for s.skip(); s.at < len(text) && bytes.IndexByte([]byte("([])"), text[s.at]) >= 0; {
-			s.at++ // what surrounds the operations
+			s.at++ // a bracket of the list that encloses the operations
 			s.skip()
 		}
 		begins := line + bytes.Count(text[:s.at], []byte("\n"))
@@ -76,7 +77,7 @@ func records(r io.Reader) (all *packed, notes []string, err error) {
 			return nil, nil, fmt.Errorf("line %d: %w", begins, err)
 		case s.at > history.LineMax:
 			return nil, nil, fmt.Errorf("line %d: %w", begins, history.ErrTooLong)
-		case s.at == len(text) && !ended: // the form, or a comment before it, may go on
+		case s.at == len(text) && !ended: // the form, or a comment before it, may continue
 			if text, ended, err = readMore(r, &buffer, len(text)); err != nil {
 				return nil, nil, err
 			}
@@ -111,7 +112,7 @@ func cutShort(line int) (notes []string) {
 	return []string{fmt.Sprintf("line %d is cut short and was left out", line)}
 }
 
-// split sets the fields to those of a map. whole is false for a form that did not end.
+// split sets the fields to those of a map. whole is false if the form is incomplete.
 func (r *record) split(form []byte, whole bool) error {
 	noMap := func() error { return fmt.Errorf("not an operation: want a map, got %.40q", form) }
 	text := untagged(form)

@@ -23,14 +23,14 @@ const (
 	SingleKeys Shape = iota
 	// Transactions are lists of micro-operations, whatever their :f is. They become "txn".
 	Transactions
-	// AnyShape is Transactions if some operation has several micro-operations, else SingleKeys.
+	// AnyShape is SingleKeys if every transaction has one micro-operation, else Transactions.
 	AnyShape
 	// Bank is the :read and :transfer of Jepsen's bank test. They become "balances" and "transfer".
 	Bank
 )
 
-// needsTransactions reports whether a value is a transaction that has not exactly one
-// micro-operation, perhaps after an independent key.
+// needsTransactions reports whether a value is a transaction with several micro-operations or none,
+// perhaps after an independent key.
 func needsTransactions(f, value []byte) bool {
 	if len(f) > 0 && word(f) != txn.Txn {
 		return false
@@ -102,7 +102,7 @@ func (p *parser) customInvocation(op *harness.Op, r record) (err error) {
 		op.F = f
 		op.Keys, op.Args, err = transfer(r.value)
 	default:
-		err = fmt.Errorf("function :%.60s is none of a bank's :read and :transfer", f)
+		err = fmt.Errorf("function :%.60s is neither :read nor :transfer", f)
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func (p *parser) customCompletion(op *harness.Op, r record, b begun) (err error)
 			}
 		}
 	case op.F == txn.Txn && ok && isNil(r.value):
-		// The invocation says all about writes, but reads need a result.
+		// Writes need no result. Reads do, and an empty one makes the checker report that.
 		if op.Result = op.Args; hasRead(op.Args) {
 			op.Result = []byte("[]")
 		}
@@ -169,7 +169,7 @@ func (p *parser) microOps(op *harness.Op, value []byte) (text []byte, err error)
 	for i, step := range steps {
 		parts, ok := atMost(3, step)
 		if len(parts) == 2 && word(parts[0]) == txn.Read {
-			parts = append(parts, nil) // [:r k] is [:r k nil] to Clojure
+			parts = append(parts, nil) // Clojure destructures [:r k] like [:r k nil]
 		}
 		if !ok || len(parts) != 3 {
 			return nil, wrong()
@@ -227,7 +227,7 @@ func appendJSON(text, value []byte) ([]byte, error) {
 	items, ok := inside(value)
 	if !ok || value[0] != '[' && value[0] != '(' {
 		s, err := element(value)
-		if n, wrong := strconv.ParseInt(s, 10, 64); wrong == nil { // 5N
+		if n, wrong := strconv.ParseInt(s, 10, 64); wrong == nil { // a big integer such as 5N
 			return strconv.AppendInt(text, n, 10), err
 		}
 		return appendString(text, s), err

@@ -13,8 +13,8 @@ import (
 // empty is the empty string. It keeps its quotes, because without them it would be nil.
 const empty = `""`
 
-// text converts what a key holds to a string, in one way for writes and for reads. Lists, vectors
-// and sets of elements become {"items":[...]}, which is how our workloads write them.
+// text converts the value of a key to a string, in the same way for writes and reads. Lists,
+// vectors and sets of elements become {"items":[...]}, which is how our workloads write them.
 func text(value []byte) (string, error) {
 	value = bytes.TrimSpace(value)
 	if !bytes.HasPrefix(value, []byte("[")) && !bytes.HasPrefix(value, []byte("(")) &&
@@ -39,7 +39,7 @@ func text(value []byte) (string, error) {
 	return string(b), err
 }
 
-// element converts a value to a string: equal values give equal strings, and others do not. Strings
+// element converts a value to a string: only equal values give equal strings. Strings
 // lose their quotes unless they look like a number or a keyword.
 func element(value []byte) (string, error) {
 	value = bytes.TrimSpace(value)
@@ -56,8 +56,8 @@ func element(value []byte) (string, error) {
 	return unquoted(s)
 }
 
-// plain writes a form with single spaces, lists as vectors, and with sorted entries where their
-// order says nothing.
+// plain returns the canonical text of a form: single spaces, lists as vectors, and the entries of
+// sets and maps sorted.
 func plain(form []byte) (string, error) {
 	value := untagged(form)
 	tag := strings.TrimSpace(string(form[:len(form)-len(value)]))
@@ -103,7 +103,7 @@ func plain(form []byte) (string, error) {
 	return tag + open + strings.Join(words, " ") + shut, nil
 }
 
-// scalar is the opposite of text, for all but lists.
+// scalar is the inverse of text for values that are not collections.
 func scalar(s string) string {
 	switch {
 	case s == "":

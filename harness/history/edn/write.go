@@ -20,9 +20,9 @@ import (
 //   - custom functions with their arguments as :value, or their result once they have one, and
 //     with :key or :keys.
 //
-// Knossos takes a read of nil for one that tells nothing. So if a read found no value, a register
-// begins with a write of :absent, and the read shows that. Beside other keys the read shows nil,
-// and only our own Read understands the field :absent.
+// Knossos ignores a read of nil. So if a read found no value, the register begins with a write of
+// :absent, and the read returns :absent. In a history of several keys the read returns nil and has
+// the field :absent, which only [Read] understands.
 //
 // It returns an error for what the format cannot express: deletes, and answers with several
 // siblings.
@@ -35,19 +35,19 @@ func Write(w io.Writer, ops []harness.Op) error {
 		}
 	}
 	lists := slices.ContainsFunc(ops, func(op harness.Op) bool { return op.F == harness.Append })
-	none := unsaid
+	none := plainNil
 	if !lists && len(keys) == 1 {
 		none = noneOf(ops)
 	}
 	if none == absent && slices.ContainsFunc(ops, foundNothing) {
-		ops = slices.Concat(beginning(ops), ops)
+		ops = slices.Concat(initialWrite(ops), ops)
 	}
 	index := 0
 	for _, op := range ops {
 		if op.Process < 0 {
 			continue
 		}
-		f, value, err := none.told(op)
+		f, value, err := none.format(op)
 		if err != nil {
 			return fmt.Errorf("op %d: %w", op.Index, err)
 		}
@@ -56,7 +56,7 @@ func Write(w io.Writer, ops []harness.Op) error {
 		} else if lists {
 			micro := map[string]string{"append": ":append", "read": ":r"}[f]
 			if micro == "" {
-				return fmt.Errorf("op %d: a %s beside appends to lists", op.Index, op.F)
+				return fmt.Errorf("op %d: a %s cannot be written in a history of appends to lists", op.Index, op.F)
 			}
 			f, value = "txn", fmt.Sprintf("[[%s %s %s]]", micro, scalar(op.Key), value)
 		} else if len(keys) > 1 {
@@ -69,7 +69,7 @@ func Write(w io.Writer, ops []harness.Op) error {
 			fmt.Fprintf(out, ", :error %s", quoted(op.Error))
 		case op.F == harness.CAS && op.Kind == harness.Fail:
 			fmt.Fprint(out, ", :error ", otherValue)
-		case !lists && none == unsaid && op.F == harness.Get && foundNothing(op):
+		case !lists && none == plainNil && op.F == harness.Get && foundNothing(op):
 			fmt.Fprint(out, ", :absent true")
 		}
 		fmt.Fprintln(out, "}")
@@ -81,12 +81,12 @@ func Write(w io.Writer, ops []harness.Op) error {
 	return nil
 }
 
-// otherValue says that a cas failed because the value was another one. Jepsen's tools ignore it,
-// and Read understands it.
+// otherValue is the :error of a cas whose comparison failed. Jepsen's tools ignore it, and Read
+// understands it.
 const otherValue = ":other-value"
 
-// told returns the words of an operation.
-func (n none) told(op harness.Op) (f, value string, err error) {
+// format returns the :f and :value of an operation.
+func (n none) format(op harness.Op) (f, value string, err error) {
 	switch {
 	case op.IsCustom():
 		return custom(op)
@@ -108,7 +108,7 @@ func (n none) told(op harness.Op) (f, value string, err error) {
 	case op.IsOfElement():
 		return op.F, n.scalar(op.Element), nil
 	}
-	return "", "", fmt.Errorf("there is no word for a %s", op.F)
+	return "", "", fmt.Errorf("Jepsen's format has no function for a %s", op.F)
 }
 
 // seen converts the result of a read: nil, a scalar, or a vector of items.

@@ -139,7 +139,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 			text: one + edns(":a invoke write 2", ":a ok write 2") + read1,
 		},
 		{
-			name: "processes that are not clients", verdict: valid, want: "of no operation",
+			name: "processes that are not clients", verdict: valid, want: "without an operation",
 			text: one + edns("nil info start #{:n1}", ":admin info kill {[]}") + read1,
 		},
 		{

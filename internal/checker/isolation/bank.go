@@ -45,7 +45,7 @@ func isBalances(op harness.Op) bool {
 type transfers struct {
 	accounts   map[string]bool // named by any transfer, whatever its outcome
 	succeeded  int
-	firstAcked int  // the position in the history at which a transfer first moved money for certain
+	firstAcked int  // the position of the first acknowledgement of a transfer that moves money
 	possible   bool // some transfer may have moved money
 }
 

@@ -60,7 +60,7 @@ func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 			committed++
 		}
 	}
-	// An anomaly that the model allows also shows that reads and writes have met.
+	// An allowed anomaly is evidence too: some read or write conflicted with another.
 	tested := len(found.Counts) > 0 || slices.ContainsFunc(a.keys, (*key).tested)
 	doubts := a.doubts
 	switch {

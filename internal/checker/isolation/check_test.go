@@ -78,7 +78,7 @@ func TestTheShortestCycleOfAComponentIsReported(t *testing.T) {
 }
 
 // Every transaction misses the append of every other one.
-func TestAStoreThatKeepsNothingGivesALinearGraph(t *testing.T) {
+func TestTheGraphStaysLinearIfAllWritesAreLost(t *testing.T) {
 	const n = 2000
 	var text strings.Builder
 	for i := range n {
@@ -95,7 +95,7 @@ func TestAStoreThatKeepsNothingGivesALinearGraph(t *testing.T) {
 	}
 }
 
-func TestACheckThatIsCutShortIsUnknown(t *testing.T) {
+func TestACancelledCheckIsUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	h := parse(t, "ok 0 1: r x null; append y 1\nok 0 1: r y null; append x 1")

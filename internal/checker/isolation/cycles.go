@@ -82,7 +82,8 @@ func (d *dependencies) cycles(ctx context.Context, compared modelSet) []cycle {
 
 // under finds the cycles under an ordering. Those that need only a weaker ordering come first.
 func (s *cycleSearch) under(ctx context.Context, o ordering, edges []edge) {
-	if o == processOrder && !slices.ContainsFunc(edges, func(e edge) bool { return e.kind == process }) {
+	isProcess := func(e edge) bool { return e.kind == process }
+	if o == processOrder && !slices.ContainsFunc(edges, isProcess) {
 		o = anyOrder
 	}
 	for _, component := range s.components(edges, false) {

@@ -29,8 +29,8 @@ type digraph struct {
 	work   int // arcs followed so far
 }
 
-// An arc is an entry of an adjacency list: the adjacent vertex, and the index of the edge. The index
-// is -1 for the arc from a transaction's snapshot to its commit.
+// An arc is an entry of an adjacency list: the adjacent vertex, and the index of the edge. The
+// index is -1 for the arc from a transaction's snapshot to its commit.
 type arc struct{ vertex, edge int32 }
 
 func newDigraph(txns int32, edges []edge, split bool) *digraph {

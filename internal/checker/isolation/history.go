@@ -18,7 +18,7 @@ import (
 
 // A transaction is an invocation with its outcome.
 type transaction struct {
-	id        int32       // its node in graphs
+	id        int32       // the number of its node in graphs
 	inv, done *harness.Op // done is inv without a completion; both are nil under AssumeWrites
 	outcome   harness.Kind
 	committed bool   // the transaction succeeded, or a read shows one of its writes
@@ -34,7 +34,7 @@ type step struct {
 
 // A version is a value or an element of a key.
 type version struct {
-	value    string       // as JSON
+	value    string       // canonical JSON
 	writer   *transaction // nil: nobody wrote it
 	previous *version     // the writer's previous write of the same key
 	replaced bool         // the writer wrote the key again
@@ -59,17 +59,17 @@ type key struct {
 	open    []*version   // last writes of committed transactions whose order no read shows
 
 	readers                   int  // committed transactions that read it
-	readRecorded, readAssumed bool // one of them read another's write that the history has, or omits
+	readRecorded, readAssumed bool // a read showed another's write: a recorded one, an omitted one
 
 	ambiguous bool // a value does not identify its writer, so nothing can be inferred
 	broken    bool // its reads are anomalous, so only the order within the longest one is known
 
 	// State of the transaction that checkReads is examining.
 	user     *transaction
-	wasRead  bool
-	own      []*version // its writes so far
-	snapshot *step      // its last read
-	base     []*version // that read without its own writes
+	wasRead  bool       // user has read the key
+	own      []*version // user's writes of the key so far
+	snapshot *step      // user's last read of the key
+	base     []*version // snapshot without user's own writes
 }
 
 // An analysis is the state of one check.

@@ -95,8 +95,8 @@ func (a *analysis) search(ctx context.Context, d *dependencies, m model, limit i
 	return nil, true
 }
 
-// revisit notes that a span of the order may contradict the writes of a key. The search examines the
-// latest such key first, so choices that depend on each other stay close together.
+// revisit notes that a span of the order may contradict the writes of a key. The search examines
+// the latest such key first, so choices that depend on each other stay close together.
 func (s *orderSearch) revisit(key *key, changed span) {
 	k := s.keys[key]
 	switch {

@@ -51,7 +51,8 @@ type Amount struct {
 	Amount int64 `json:"amount"`
 }
 
-// ParseResult reads the result of a transaction. It must repeat what was sent.
+// ParseResult reads the result of a transaction. It must repeat the functions and keys that were
+// sent.
 func ParseResult(sent []MicroOp, result json.RawMessage) (got []MicroOp, err error) {
 	same := func(a, b MicroOp) bool { return a.F == b.F && a.Key == b.Key }
 	if json.Unmarshal(result, &got) != nil || !slices.EqualFunc(sent, got, same) {

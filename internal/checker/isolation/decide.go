@@ -19,7 +19,9 @@ var landmarks = []harness.Promise{
 
 // compared returns the models that a check decides: the landmarks and the wanted one.
 func compared(wanted model) modelSet {
-	return modelsWhere(func(m model) bool { return m == wanted || slices.Contains(landmarks, m.name) })
+	return modelsWhere(func(m model) bool {
+		return m == wanted || slices.Contains(landmarks, m.name)
+	})
 }
 
 // Limits of the arcs that a search for an order may follow, unless the verdict depends on it.
@@ -68,7 +70,7 @@ func (a *analysis) decide(ctx context.Context, d *dependencies, wanted model,
 			continue
 		}
 		// The example is the cycle of one order. Other orders may have only milder cycles, so its
-		// kind must not condemn a model that the search has not ruled out.
+		// kind must not count against a model that the search has not ruled out.
 		kind, mildest := f.example.kind(), f.model.mildestCycle()
 		if (forbidding(kind)^forbidding(mildest))&compared(wanted) != 0 {
 			kind = mildest

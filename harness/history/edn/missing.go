@@ -7,15 +7,16 @@ import (
 	"cartwheel/harness"
 )
 
-// A none is the word for no value.
+// A none is the EDN that [Write] uses for a missing value.
 type none string
 
 const (
-	unsaid none = "nil"     // right in Elle's lists; to Knossos a read of it tells nothing
-	absent none = ":absent" // with which a register then begins
+	plainNil none = "nil"     // correct for Elle's lists, but Knossos ignores a read of nil
+	absent   none = ":absent" // for registers, which then begin with a write of it
 )
 
-// noneOf returns what a read shows that finds nothing: in a set no elements, in a counter 0.
+// noneOf returns the value of a read that finds no key: [] for a set, 0 for a counter, and :absent
+// for a register.
 func noneOf(ops []harness.Op) none {
 	adds, numbers := false, false
 	for _, op := range ops {
@@ -41,15 +42,15 @@ func (n none) scalar(s string) string {
 	return scalar(s)
 }
 
-// foundNothing reports whether an operation tells that a register had no value.
+// foundNothing reports whether an operation shows that a register had no value.
 func foundNothing(op harness.Op) bool {
 	live := func(s harness.Sibling) bool { return !s.Tombstone }
 	return op.Process >= 0 && (op.F == harness.CAS && op.Element == "" ||
 		op.F == harness.Get && op.Kind == harness.OK && !slices.ContainsFunc(op.Siblings, live))
 }
 
-// beginning returns a write of no value, before a history.
-func beginning(ops []harness.Op) []harness.Op {
+// initialWrite returns a write of the missing value, to be placed before a history.
+func initialWrite(ops []harness.Op) []harness.Op {
 	put := harness.Op{Time: ops[0].Time, Kind: harness.Invoke, F: harness.Put}
 	for _, op := range ops {
 		put.Process = max(put.Process, op.Process+1)
