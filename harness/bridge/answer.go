@@ -14,39 +14,39 @@ import (
 	"cartwheel/harness"
 )
 
-// An answer is a client's answer to an operation.
+// An answer is a client's parsed response to an operation.
 type answer struct {
 	kind    harness.Kind
 	error   string
 	reading harness.Reading
 }
 
-// Fields that lines of a client may have.
+// The fields that are allowed in a client's responses.
 var (
 	answerFields   = []string{"kind", "siblings", "token", "write", "error", "result"}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
 	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects"}
 )
 
-// instead has advice for wrong fields that clients are likely to use.
-var instead = map[string]string{
-	"value":   `what a get shows is written "siblings":[{"value":"a"}]`,
-	"values":  `what a get shows is written "siblings":[{"value":"a"},{"value":"b"}]`,
+// fieldAdvice says what to write in place of the wrong fields that clients often use.
+var fieldAdvice = map[string]string{
+	"value":   `write the result of a get as "siblings":[{"value":"a"}]`,
+	"values":  `write the result of a get as "siblings":[{"value":"a"},{"value":"b"}]`,
 	"items":   `a set or list is one sibling: "siblings":[{"value":"{\"items\":[\"1\",\"2\"]}"}]`,
 	"f":       `an answer does not repeat the operation: {"kind":"ok"}`,
 	"key":     `an answer does not repeat the operation: {"kind":"ok"}`,
 	"type":    `the outcome is "kind": ok, fail or info`,
 	"status":  `the outcome is "kind": ok, fail or info`,
 	"ok":      `the outcome is "kind": ok, fail or info`,
-	"message": `the reason of fail and info is "error"`,
-	"context": `what came with the siblings is "token"; "context" is what a later put says of it`,
+	"message": `put the reason for fail or info into "error"`,
+	"context": `return the causal context as "token"; "context" is a field of requests`,
 }
 
 // parseAnswer reads the answer to an operation.
 func parseAnswer(text string, mask func(string) string) (answer, error) {
 	a, err := readAnswer(text)
 	if err != nil {
-		return answer{}, blame(err, mask(text), Words)
+		return answer{}, asViolation(err, mask(text), Words)
 	}
 	return a, nil
 }
@@ -96,8 +96,8 @@ func (a answer) check() error {
 	return nil
 }
 
-// outcome returns the error for an answer. A compare-and-set that failed without an error found
-// another value.
+// outcome converts an answer to an error. A compare-and-set that fails without a message means
+// that the key had a different value.
 func (a answer) outcome(f string) error {
 	switch {
 	case a.kind == harness.OK:
@@ -132,7 +132,7 @@ func siblingOf(raw []byte) (v harness.Sibling, err error) {
 	}
 	if text == binary && (text || !v.Tombstone) {
 		return v, &mistake{
-			what:   "has a sibling without its one value",
+			what:   "has a sibling without exactly one value",
 			remedy: `each has "value", or "bytes", or "tombstone":true; a missing key has none`,
 		}
 	}
@@ -148,7 +148,7 @@ func (o object) bytes(name string, to *[]byte) error {
 	if err != nil {
 		return &mistake{
 			what:   fmt.Sprintf("has a %q that is not base64", name),
-			remedy: "write it as Python does, by base64.b64encode(b).decode()",
+			remedy: "encode it, in Python with base64.b64encode(b).decode()",
 		}
 	}
 	*to = raw
@@ -158,8 +158,9 @@ func (o object) bytes(name string, to *[]byte) error {
 // notText marks values that are not UTF-8. No workload writes text that begins with it.
 const notText = "\uFFFDbase64:"
 
-// Text returns a value as histories show it. UTF-8 stays as it is. Other values, and text that
-// begins with the mark, become the mark and base64, so that different values stay different.
+// Text returns a value in the form that histories store. Valid UTF-8 is unchanged. Binary values,
+// and text that begins with the marker for them, become that marker followed by base64, so
+// distinct values stay distinct.
 func Text(value []byte) string {
 	if text := string(value); isText(text) {
 		return text
@@ -183,7 +184,7 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 		}
 	}
 	if err != nil {
-		return Able{}, blame(err, mask(text), Greets)
+		return Able{}, asViolation(err, mask(text), Greets)
 	}
 	if string(o["protocol"]) != strconv.Itoa(Version) {
 		return Able{}, broken(Speaks, "the client greeted with "+quote(mask(text)), `say "protocol":1`)
@@ -192,13 +193,13 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 	if len(able.Can) == 0 {
 		return Able{}, broken(
 			Names,
-			"the client can do nothing",
+			"the client lists no functions",
 			`say "can":["get","put"]; there are `+known,
 		)
 	}
 	for _, f := range able.Can {
 		if misnamed(f, able.Can) {
-			return Able{}, broken(Names, "the client can do "+quote(f),
+			return Able{}, broken(Names, "the client lists the function "+quote(f),
 				"there are "+known+", and the custom functions of workloads")
 		}
 	}
@@ -211,9 +212,8 @@ var synonyms = map[string]string{
 	"remove": harness.Delete,
 }
 
-// misnamed reports whether a function in a greeting is neither a standard one nor a plausible
-// custom one: the harness reserves its name, or it seems to mean a standard function that the
-// client does not list.
+// misnamed reports whether a function name in a greeting is probably a mistake: it is reserved,
+// malformed, or a synonym of a standard function that the client does not list.
 func misnamed(f string, can []string) bool {
 	meant := strings.ToLower(strings.TrimSpace(f))
 	meant = cmp.Or(synonyms[meant], meant)
@@ -224,8 +224,8 @@ func misnamed(f string, can []string) bool {
 		strings.ContainsAny(f, ", ")
 }
 
-// blame turns a mistake in a line into a [Broken] rule.
-func blame(err error, text, rule string) error {
+// asViolation converts a mistake in a line of output to a [Broken] error for a rule.
+func asViolation(err error, text, rule string) error {
 	var m *mistake
 	if !errors.As(err, &m) {
 		return err

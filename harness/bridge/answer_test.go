@@ -13,24 +13,24 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAnswersThatAreRefused(t *testing.T) {
+func TestMalformedAnswersAreRejected(t *testing.T) {
 	for _, c := range []struct{ text, rule, says string }{
 		{`ready`, Prints, "standard error"},
 		{`{'kind': 'ok'}`, Prints, "json.dumps"},
 		{`{"kind":"ok"`, Prints, "unexpected end of JSON input"},
-		{`{"kind":"ok",}`, Prints, "is no JSON: invalid character"},
-		{`{"kind":"ok"} {"kind":"ok"}`, Prints, "one line an answer"},
+		{`{"kind":"ok",}`, Prints, "is not JSON: invalid character"},
+		{`{"kind":"ok"} {"kind":"ok"}`, Prints, "one line per answer"},
 		{`["ok"]`, Prints, "want {...}"},
 		{"{\"kind\":\"ok\",\"siblings\":[{\"value\":\"\xff\"}]}", Words, `{"bytes":"<base64>"}`},
 		{`{"kind":"ok","siblings":[{"value":"\udcff"}]}`, Words, `{"bytes":"<base64>"}`},
 		{`{"kind":"ok","siblings":[{"value":"\x"}]}`, Prints, "in string escape code"},
-		{`{"kind":"ok","siblings":[{"value":5}]}`, Words, "text stands in quotes"},
+		{`{"kind":"ok","siblings":[{"value":5}]}`, Words, "put text in quotes"},
 		{
 			`{"kind":"ok","siblings":[{"value":{"items":["1"]}}]}`, Words,
 			`"{\"items\":[\"1\",\"2\"]}"`,
 		},
-		{`{"kind":"ok","siblings":[{}]}`, Words, "without its one value"},
-		{`{"kind":"ok","siblings":[{"value":"a","bytes":"YQ=="}]}`, Words, "without its one value"},
+		{`{"kind":"ok","siblings":[{}]}`, Words, "without exactly one value"},
+		{`{"kind":"ok","siblings":[{"value":"a","bytes":"YQ=="}]}`, Words, "without exactly one value"},
 		{`{"kind":"ok","siblings":"a"}`, Words, `a list in "siblings"`},
 		{`{"kind":"ok","value":"a"}`, Words, `"siblings":[{"value":"a"}]`},
 		{`{"kind":"ok","items":["a"]}`, Words, "one sibling"},
@@ -48,12 +48,12 @@ func TestAnswersThatAreRefused(t *testing.T) {
 	}
 	if _, err := parseAnswer(strings.Repeat("é", 5000), Options{}.mask); err == nil || len(err.Error()) > 600 ||
 		!utf8.ValidString(err.Error()) {
-		t.Errorf("a long line is not quoted in short: %v", err)
+		t.Errorf("a long line is not shortened in the error: %v", err)
 	}
 }
 
-// A spoken answer is one as encoding/json writes it.
-type spoken struct {
+// A jsonAnswer is an answer as encoding/json reads and writes it.
+type jsonAnswer struct {
 	Kind     harness.Kind      `json:"kind"`
 	Siblings []harness.Sibling `json:"siblings"`
 	Token    []byte            `json:"token"`
@@ -61,10 +61,10 @@ type spoken struct {
 	Error    string            `json:"error"`
 }
 
-func TestAnswersAreReadAsTheyWereWritten(t *testing.T) {
+func TestAnswersRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.String()
-		want := spoken{
+		want := jsonAnswer{
 			Kind:  harness.Info,
 			Error: text.Draw(t, "error"),
 			Write: text.Draw(t, "write"),
@@ -92,7 +92,7 @@ func TestAnswersAreReadAsTheyWereWritten(t *testing.T) {
 	})
 }
 
-func TestRequestsAreReadAsTheyWereWritten(t *testing.T) {
+func TestRequestsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.String()
 		want := harness.Op{
@@ -123,7 +123,7 @@ func TestRequestsAreReadAsTheyWereWritten(t *testing.T) {
 	})
 }
 
-func TestDifferentBytesAreDifferentText(t *testing.T) {
+func TestTextKeepsDistinctValuesDistinct(t *testing.T) {
 	value := rapid.OneOf(
 		rapid.SliceOf(rapid.Byte()),
 		rapid.Map(rapid.String(), func(s string) []byte { return []byte(s) }),
@@ -143,8 +143,8 @@ func TestDifferentBytesAreDifferentText(t *testing.T) {
 	}
 }
 
-// Whatever a client prints is either an answer, and then encoding/json reads the same in it, or
-// broken by a rule that is named.
+// Any line either parses to the same answer as with encoding/json, or gives an error that names a
+// rule.
 func FuzzAnswer(f *testing.F) {
 	for _, seed := range []string{
 		`{"kind":"ok"}`,
@@ -165,9 +165,9 @@ func FuzzAnswer(f *testing.F) {
 			}
 			return
 		}
-		var want spoken
+		var want jsonAnswer
 		if err := json.Unmarshal([]byte(text), &want); err != nil {
-			t.Fatalf("%q is no JSON: %v", text, err)
+			t.Fatalf("%q is not JSON: %v", text, err)
 		}
 		if got.kind != want.Kind || got.error != want.Error ||
 			!bytes.Equal(got.reading.Token, want.Token) ||

@@ -15,11 +15,10 @@ import (
 	"cartwheel/harness/bridge/bridgetest"
 )
 
-// TestBench is what 'make bench-client' runs: how many operations a second client programs do, one
-// or ten at once, on a store in this process. Those that have no store show what the bridge itself
-// takes.
+// TestBench measures the throughput of one and of ten client programs against an in-process store;
+// "make bench-client" runs it. The client without a store measures the overhead of the bridge.
 func TestBench(t *testing.T) {
-	long, err := time.ParseDuration(os.Getenv("CARTWHEEL_BENCH_CLIENT"))
+	duration, err := time.ParseDuration(os.Getenv("CARTWHEEL_BENCH_CLIENT"))
 	if err != nil {
 		t.Skip("make bench-client runs it")
 	}
@@ -36,12 +35,12 @@ func TestBench(t *testing.T) {
 	} {
 		for _, clients := range []int{1, 10} {
 			_, address := bridgetest.Serve(t)
-			before := worked(t)
-			times := load(t, b.o, bridge.Hello{Node: "n1", Address: address}, clients, long)
-			each := (worked(t) - before) / time.Duration(len(times))
+			before := cpuTime(t)
+			times := load(t, b.o, bridge.Hello{Node: "n1", Address: address}, clients, duration)
+			each := (cpuTime(t) - before) / time.Duration(len(times))
 			slices.Sort(times)
 			name := fmt.Sprintf("%s_%d", b.name, clients)
-			figure(name, float64(len(times))/long.Seconds(), "op/s")
+			figure(name, float64(len(times))/duration.Seconds(), "op/s")
 			figure(name+"_p50", times[len(times)/2].Seconds()*1e3, "ms")
 			figure(name+"_cpu", each.Seconds()*1e6, "us/op")
 		}
@@ -52,8 +51,9 @@ func figure(name string, value float64, unit string) {
 	fmt.Printf("figure %s %.3g %s\n", name, value, unit)
 }
 
-// worked is the processor time of this process, store included, and of clients that have ended.
-func worked(t *testing.T) (sum time.Duration) {
+// cpuTime returns the CPU time of this process, which includes the store, and of clients that have
+// exited.
+func cpuTime(t *testing.T) (sum time.Duration) {
 	t.Helper()
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
 		var u syscall.Rusage
@@ -65,13 +65,13 @@ func worked(t *testing.T) (sum time.Duration) {
 	return sum
 }
 
-// load has clients put and get by turns for that long, and returns how long each operation took.
+// load runs clients that alternate puts and gets for a duration, and returns the latencies.
 func load(
 	t *testing.T,
 	o bridge.Options,
 	h bridge.Hello,
 	clients int,
-	long time.Duration,
+	duration time.Duration,
 ) (all []time.Duration) {
 	t.Helper()
 	var mu sync.Mutex
@@ -86,7 +86,7 @@ func load(
 		defer func() { _ = c.Close() }()
 		opened = append(opened, c)
 	}
-	end := time.Now().Add(long)
+	end := time.Now().Add(duration)
 	for n, c := range opened {
 		work.Go(func() {
 			var times []time.Duration

@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness/bridge/bridgetest"
 )
 
-// greet is what a shell client does first.
+// greet is the start of a shell client: it reads the hello line and prints a greeting.
 const greet = `read -r hello; echo '{"protocol":1,"can":["get","put","cas"]}'; `
 
 var hello = bridge.Hello{
@@ -27,7 +27,7 @@ var hello = bridge.Hello{
 	Nodes:   map[harness.NodeID]string{"n1": "127.0.0.1:1"},
 }
 
-// shell runs a client of a few words.
+// shell returns the options for a client that is a shell script.
 func shell(script string) bridge.Options {
 	return bridge.Options{Command: []string{"sh", "-c", script}}
 }
@@ -48,7 +48,8 @@ func perform(ctx context.Context, c *bridge.Client, op harness.Op) harness.Op {
 
 var put = harness.Op{F: harness.Put, Key: "k", Value: "v"}
 
-// Whatever a client does to one operation, its outcome is told truly, and the next one works.
+// However a client misbehaves in one operation, the outcome is classified correctly, and the next
+// operation succeeds.
 func TestOutcomes(t *testing.T) {
 	const again = `; while read -r op; do echo '{"kind":"ok"}'; done`
 	for _, c := range []struct {
@@ -94,15 +95,15 @@ func TestOutcomes(t *testing.T) {
 			says: "standard error",
 		},
 		{
-			name: "print behind", first: `printf '{"kind":"ok"}\ndone\n'`, kind: harness.Info,
+			name: "output after the answer", first: `printf '{"kind":"ok"}\ndone\n'`, kind: harness.Info,
 			says: "answers each operation once",
 		},
 		{name: "no kind", first: `echo '{}'`, kind: harness.Info, says: `has no "kind"`},
 		{
-			name: "death", first: `echo 'out of ink' >&2; exit 3`, kind: harness.Info,
+			name: "exit", first: `echo 'out of ink' >&2; exit 3`, kind: harness.Info,
 			says: "exit status 3; it had printed: out of ink",
 		},
-		{name: "death by signal", first: `kill -9 $$`, kind: harness.Info, says: "signal: killed"},
+		{name: "killed by a signal", first: `kill -9 $$`, kind: harness.Info, says: "signal: killed"},
 		{
 			name: "end of its line missing", first: `printf '{"kind":"ok"}'; sleep 9`,
 			kind: harness.Info, says: "without the end of its line",
@@ -111,7 +112,7 @@ func TestOutcomes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			mark := filepath.Join(t.TempDir(), "mark") // the second process is in order
+			mark := filepath.Join(t.TempDir(), "mark") // only the first process misbehaves
 			o := shell(
 				greet + `if mkdir "$MARK" 2>/dev/null; then read -r op; ` + c.first + `; fi` +
 					again,
@@ -140,8 +141,8 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// What happens between two operations is no part of either: the second was not told.
-func TestNothingIsToldToAClientThatIsOutOfStep(t *testing.T) {
+// If a client misbehaves between two operations, the second is not sent and definitely fails.
+func TestNoOperationIsSentAfterUnexpectedOutput(t *testing.T) {
 	const first = `read -r op; echo '{"kind":"ok"}'; until test -e go; do sleep 0.01; done; `
 	for _, c := range []struct {
 		name, then string
@@ -172,7 +173,7 @@ func TestNothingIsToldToAClientThatIsOutOfStep(t *testing.T) {
 				t.Errorf("got %s %q, want fail with %q", got.Kind, got.Error, c.says)
 			}
 			if _, err := os.Stat(filepath.Join(dir, "told")); err == nil {
-				t.Error("the second operation was told")
+				t.Error("the second operation was sent")
 			}
 		})
 	}
@@ -215,13 +216,13 @@ func TestCommandsThatCannotBeStarted(t *testing.T) {
 	touch(t, filepath.Join(dir, "plain"))
 	for _, c := range []struct{ name, says string }{
 		{"", "no client command"},
-		{"./none.py", "is not there"},
+		{"./none.py", "does not exist"},
 		{"none.py", "neither in PATH nor a file in the working directory"},
 		{".", "is a folder"},
 		{"plain.py", "chmod +x plain.py, or give the command 'python3 plain.py'"},
 		{"./plain", "chmod +x ./plain"},
 		{"windows.py", "Windows line ends"},
-		{"lost.py", "/usr/bin/python0, which is not there"},
+		{"lost.py", "/usr/bin/python0, which does not exist"},
 		{"lost-env.py", "python0, which is not in PATH"},
 		{"bare.sh", "#!/usr/bin/env sh"},
 		{"mark.py", "byte order mark"},
@@ -284,7 +285,7 @@ func TestGreetings(t *testing.T) {
 			`say "protocol":1`,
 		},
 		{"no version", `echo '{"can":["get"]}'; cat >/dev/null`, bridge.Speaks, `say "protocol":1`},
-		{"nothing it can", `echo '{"protocol":1}'; cat >/dev/null`, bridge.Names, "can do nothing"},
+		{"no functions", `echo '{"protocol":1}'; cat >/dev/null`, bridge.Names, "lists no functions"},
 		{
 			"unknown function", `echo '{"protocol":1,"can":["get","write"]}'; cat >/dev/null`,
 			bridge.Names, `"write"`,
@@ -328,8 +329,7 @@ func TestGreetings(t *testing.T) {
 	}
 }
 
-// A client is killed with all that it has started, and one that does not want to end is not waited
-// for long.
+// Close kills a client that does not exit in time, together with its child processes.
 func TestAClientIsKilledWithItsChildren(t *testing.T) {
 	dir := t.TempDir()
 	o := shell(
@@ -362,14 +362,14 @@ func TestAClientIsKilledWithItsChildren(t *testing.T) {
 	}
 }
 
-// alive reports whether a process runs; one that nobody waits for does not.
+// alive reports whether a process exists and is not a zombie.
 func alive(pid string) bool {
 	state, err := exec.Command("ps", "-o", "stat=", "-p", pid).Output()
 	var exit *exec.ExitError
 	return !errors.As(err, &exit) && !bytes.HasPrefix(bytes.TrimSpace(state), []byte("Z"))
 }
 
-// A strict writer is one that two goroutines may not use at once.
+// A strictWriter fails if two goroutines write to it at once.
 type strictWriter struct {
 	busy sync.Mutex
 	text bytes.Buffer
@@ -397,13 +397,13 @@ func TestStandardErrorCannotControlTheTerminal(t *testing.T) {
 	}
 }
 
-func TestStandardErrorIsPassedOnWithinBounds(t *testing.T) {
+func TestStandardErrorIsRateLimited(t *testing.T) {
 	var w strictWriter
 	var clients sync.WaitGroup
 	for range 4 {
 		clients.Go(func() {
 			o := shell(greet + `yes "one of many" | head -n 100000 >&2; cat >/dev/null`)
-			o.Stderr = &w
+			o.Stderr, o.Farewell = &w, time.Minute // it must not be killed while it prints
 			c, err := o.Open(context.Background(), hello)
 			if err != nil {
 				t.Error(err)

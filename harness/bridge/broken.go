@@ -10,19 +10,19 @@ const (
 	Starts  = "is a program that can be started"
 	Greets  = "greets with its first line, before it connects to the store"
 	Speaks  = "speaks version 1 of the protocol"
-	Names   = "names functions that there are"
+	Names   = "lists only valid function names"
 	Prints  = "prints one JSON object a line, and nothing else"
-	Words   = "answers in the words of docs/HISTORY.md"
+	Words   = "answers with the fields of docs/HISTORY.md"
 	Answers = "answers each operation once"
-	Stays   = "stays until its input ends"
-	Ends    = "ends when its input ends"
+	Stays   = "keeps running until its input ends"
+	Ends    = "exits when its input ends"
 )
 
-// A Broken is the error of a client program that broke a rule of the protocol.
-type Broken struct { // what a client should do, for example "answers each operation once"
-	Rule    string // what this one did instead
-	Problem string // how to correct it
-	Remedy  string // what to write instead
+// A Broken is the error for a client program that violated a rule of the protocol.
+type Broken struct {
+	Rule    string // what a client should do, for example "answers each operation once"
+	Problem string // what this one did instead
+	Remedy  string // how to correct it
 	cause   error
 }
 
@@ -33,12 +33,12 @@ func broken(rule, problem, remedy string) *Broken {
 	return &Broken{Rule: rule, Problem: problem, Remedy: remedy}
 }
 
-// Error returns all three in one sentence.
+// Error returns the problem, the rule and the remedy in one sentence.
 func (b *Broken) Error() string {
 	return fmt.Sprintf("%s; a client %s: %s", b.Problem, b.Rule, b.Remedy)
 }
 
-// clientError is an error that the client itself answered.
+// clientError is an error that the client reported in its answer.
 type clientError struct {
 	text string
 	fail bool
@@ -47,7 +47,7 @@ type clientError struct {
 func (s clientError) Error() string  { return s.text }
 func (s clientError) Definite() bool { return s.fail }
 
-// quote returns the beginning of what a client printed.
+// quote quotes a client's output for an error message, shortened to 120 bytes.
 func quote(text string) string {
 	const most = 120
 	if len(text) <= most {
@@ -62,9 +62,9 @@ func quote(text string) string {
 
 const (
 	printAdvice = `write an answer such as {"kind":"ok"}, with a newline; ` +
-		`what is for people goes to standard error, in Python print(..., file=sys.stderr)`
+		`write log messages to standard error, in Python print(..., file=sys.stderr)`
 	greetingAdvice = `print {"protocol":1,"can":["get","put"]} first, with a newline, ` +
 		`and flush it, in Python print(..., flush=True)`
-	answerAdvice = `an operation that is late is given up; what was printed counts when its line ` +
+	answerAdvice = `a late operation times out; an answer counts only when its line ` +
 		`has ended and is flushed, in Python print(..., flush=True)`
 )

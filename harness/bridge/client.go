@@ -27,10 +27,10 @@ var (
 	errClosed  = errors.New("the client was closed")
 	errFloor   = errors.New("client programs do not support reads with a floor")
 	errNoText  = errors.New("client programs support only keys and values in UTF-8")
-	errOverdue = errors.New("there was no time left")
+	errOverdue = errors.New("the deadline had already passed")
 )
 
-// Able returns what the program can do, according to its first greeting.
+// Able returns the abilities that the program declared in its first greeting.
 func (c *Client) Able() Able { return c.able }
 
 // Get reads a key.
@@ -65,9 +65,9 @@ func (c *Client) Delete(
 	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
 }
 
-// Do passes an operation of any function to the program, even if the program did not list the
-// function. If the program gets the operation but does not answer correctly, the result is
-// indefinite, and the next operation starts a new process.
+// Do sends an operation to the program, even if the program did not list its function. If the
+// program receives the operation but does not answer correctly, the outcome is indeterminate, and
+// the next operation starts a new process.
 func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if err := c.ready(ctx, op); err != nil {
 		return harness.Reading{}, harness.NotDone(err)
@@ -83,21 +83,21 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		a, err = parseAnswer(text, c.options.mask)
 	}
 	if err == nil && a.reading.Result != nil && !op.IsCustom() {
-		err = blame(&mistake{
+		err = asViolation(&mistake{
 			what:   fmt.Sprintf(`answers a %s with a "result", which only custom functions have`, op.F),
-			remedy: instead["value"],
+			remedy: fieldAdvice["value"],
 		}, c.options.mask(text), Words)
 	}
 	if err == nil {
 		return a.reading, a.outcome(op.F)
 	}
-	told := c.process.explain(err, Answers, time.Since(began))
+	explained := c.process.explain(err, Answers, time.Since(began))
 	c.process.end(0)
 	c.process = nil
 	if harness.Definite(err) {
-		told = harness.NotDone(told)
+		explained = harness.NotDone(explained)
 	}
-	return harness.Reading{}, told
+	return harness.Reading{}, explained
 }
 
 // ready starts the program if necessary, and checks that the operation can be sent.
@@ -127,7 +127,7 @@ func (c *Client) Close() error {
 	if p == nil || !p.end(p.farewell) {
 		return nil
 	}
-	return broken(Ends, fmt.Sprintf("the client was there %v after the end of its input",
+	return broken(Ends, fmt.Sprintf("the client was still running %v after the end of its input",
 		p.farewell),
 		"leave the loop that reads operations when there is no further line")
 }

@@ -12,10 +12,11 @@ import (
 	"unicode/utf8"
 )
 
-// A mistake is what is wrong with a line, as the end of a sentence that begins with the line.
+// A mistake describes what is wrong with a line of output. Its text completes the sentence "the
+// client printed LINE, which ...".
 type mistake struct {
 	what   string
-	remedy string // what to do, if there is better advice than that of the rule
+	remedy string // optional; replaces the rule's general advice
 	syntax bool   // the line is not JSON
 }
 
@@ -23,7 +24,7 @@ func (m *mistake) Error() string { return m.what }
 
 const asBytes = `write such a value as {"bytes":"<base64>"} instead of {"value":...}`
 
-// An object is a JSON object: a line or a sibling.
+// An object is a parsed JSON object, such as a line of output or a sibling in it.
 type object map[string]json.RawMessage
 
 // objectOf parses an object that may have only the given fields. A null counts as a missing field.
@@ -34,20 +35,20 @@ func objectOf(text []byte, names []string) (o object, err error) {
 	err = json.Unmarshal(text, &o)
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) {
-		m := &mistake{what: "is no JSON: " + syntax.Error(), syntax: true}
+		m := &mistake{what: "is not JSON: " + syntax.Error(), syntax: true}
 		if strings.Contains(m.what, "after top-level value") {
-			m.remedy = "write one line an answer"
+			m.remedy = "write one line per answer"
 		}
 		return nil, m
 	}
 	if err != nil || o == nil {
-		return nil, &mistake{what: "is no object: want {...}", syntax: true}
+		return nil, &mistake{what: "is not an object: want {...}", syntax: true}
 	}
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if !slices.Contains(names, name) {
 			return nil, &mistake{
 				what:   fmt.Sprintf("has an unknown field %q", name),
-				remedy: cmp.Or(instead[name], "its fields are "+strings.Join(names, ", ")),
+				remedy: cmp.Or(fieldAdvice[name], "its fields are "+strings.Join(names, ", ")),
 			}
 		}
 	}
@@ -61,9 +62,9 @@ func (o object) read(name, want string, to any) error {
 	if !ok || json.Unmarshal(raw, to) == nil {
 		return nil
 	}
-	m := &mistake{what: fmt.Sprintf("holds something else than %s in %q", want, name)}
+	m := &mistake{what: fmt.Sprintf("does not have %s in %q", want, name)}
 	if want == "text" {
-		m.remedy = `text stands in quotes: "5", and a set or list as "{\"items\":[\"1\",\"2\"]}"`
+		m.remedy = `put text in quotes: "5", and a set or list as "{\"items\":[\"1\",\"2\"]}"`
 	}
 	return m
 }
@@ -78,7 +79,7 @@ func (o object) text(name string, to *string) error {
 	if strings.ContainsRune(*to, utf8.RuneError) && !bytes.ContainsRune(raw, utf8.RuneError) &&
 		!bytes.Contains(raw, []byte(`\ufffd`)) {
 		return &mistake{
-			what:   "holds half a character, as made from bytes that are not UTF-8",
+			what:   "has an unpaired surrogate, as from bytes that are not UTF-8",
 			remedy: asBytes,
 		}
 	}

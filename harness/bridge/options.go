@@ -24,7 +24,7 @@ type Options struct {
 	Env      []string          // NAME=value, in addition to the harness's own environment
 	Settings map[string]string // of the store; sent in the first line
 
-	// ^Stderr receives what clients print to standard error. Each line begins with the node and
+	// Stderr receives what clients print to standard error. Each line begins with the node and
 	// the process id, and is one call of Write; calls are never concurrent. Lines are cut after 4
 	// KiB. If a process prints more than 64 KiB at once, or more than 16 KiB a second, lines are
 	// dropped and counted. Default: everything is dropped.
@@ -40,14 +40,13 @@ type Options struct {
 
 // Hello is the first message to a client.
 type Hello struct {
-	Node    harness.NodeID            // the node to use
-	Address string                    // of the node, as host:port
-	Nodes   map[harness.NodeID]string // addresses of all nodes
-	// the kind of data: "register", "set", "counter", ...; optional
-	Workload string // the kind of data: "register", "set", "counter", ...; optional
+	Node     harness.NodeID            // the node to use
+	Address  string                    // of the node, as host:port
+	Nodes    map[harness.NodeID]string // addresses of all nodes
+	Workload string                    // the data type, such as "register" or "set"; optional
 }
 
-// Able is what a client can do, according to itself.
+// Able holds the abilities that a client declares in its greeting.
 type Able = harness.Abilities
 
 // Functions lists the standard functions. A client may also support custom functions of workloads.
@@ -72,8 +71,8 @@ func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
 	return &Client{options: o, hello: h, able: able, process: p}, nil
 }
 
-// greet starts a process and reads what it can do. All errors are definite, because no operation
-// was sent.
+// greet starts a process and reads its greeting. All errors are definite, because no operation was
+// sent.
 func (o Options) greet(ctx context.Context, h Hello) (*process, Able, error) {
 	limit := cmp.Or(o.Greeting, greetingDefault)
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -34,7 +34,7 @@ func (o *output) line() (string, error) {
 	for {
 		part, err := o.in.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
-			part, err = o.long(part)
+			part, err = o.readLongLine(part)
 		}
 		text := strings.TrimSpace(strings.TrimPrefix(string(part), byteOrderMark))
 		switch {
@@ -46,15 +46,15 @@ func (o *output) line() (string, error) {
 		case text == "":
 			continue
 		}
-		if behind, _ := o.in.Peek(o.in.Buffered()); len(bytes.TrimSpace(behind)) > 0 {
-			return "", unasked(o.mask(text))
+		if extra, _ := o.in.Peek(o.in.Buffered()); len(bytes.TrimSpace(extra)) > 0 {
+			return "", extraOutput(o.mask(text))
 		}
 		return text, nil
 	}
 }
 
-// long reads the rest of a line that is longer than the buffer.
-func (o *output) long(part []byte) ([]byte, error) {
+// readLongLine reads the rest of a line that is longer than the buffer.
+func (o *output) readLongLine(part []byte) ([]byte, error) {
 	whole := bytes.Clone(part)
 	for {
 		part, err := o.in.ReadSlice('\n')
@@ -72,37 +72,37 @@ func (o *output) long(part []byte) ([]byte, error) {
 	}
 }
 
-// quiet returns an error if the client has printed something since its last answer, or has ended.
-// It does not block.
-func (o *output) quiet() error {
+// checkIdle returns an error if the client has printed something since its last answer, or has
+// exited. It does not block.
+func (o *output) checkIdle() error {
 	raw, err := o.from.SyscallConn()
 	if err != nil {
 		return fmt.Errorf("look for output: %w", err)
 	}
-	var room [1 << 10]byte // much more than an error quotes, so that no secret is cut in two
+	var buf [1 << 10]byte // much more than an error quotes, so that no secret is cut in two
 	for {
-		n, trouble := 0, error(nil)
+		n, readErr := 0, error(nil)
 		err := raw.Read(func(fd uintptr) bool {
-			n, trouble = syscall.Read(int(fd), room[:])
+			n, readErr = syscall.Read(int(fd), buf[:])
 			return true
 		})
 		switch {
-		case errors.Is(trouble, syscall.EINTR):
-		case errors.Is(trouble, syscall.EAGAIN):
+		case errors.Is(readErr, syscall.EINTR):
+		case errors.Is(readErr, syscall.EAGAIN):
 			return nil
-		case err != nil || trouble != nil:
-			return fmt.Errorf("look for output: %w", errors.Join(err, trouble))
+		case err != nil || readErr != nil:
+			return fmt.Errorf("look for output: %w", errors.Join(err, readErr))
 		case n == 0:
 			return errEnded
-		case len(bytes.TrimSpace(room[:n])) > 0:
-			return unasked(o.mask(string(room[:n])))
+		case len(bytes.TrimSpace(buf[:n])) > 0:
+			return extraOutput(o.mask(string(buf[:n])))
 		}
 	}
 }
 
-func unasked(text string) error {
+func extraOutput(text string) error {
 	return broken(
 		Answers, "the client printed "+quote(text)+" and more than one line for an operation",
-		"write one line for each that was read; "+printAdvice,
+		"write one line per operation; "+printAdvice,
 	)
 }

@@ -16,28 +16,28 @@ import (
 	"cartwheel/harness"
 )
 
-// leftover is how long standard error is still read after all processes of the group have ended. A
+// stderrGrace is how long standard error is still read after the process group has ended. A
 // process that left the group may keep it open.
-const leftover = 100 * time.Millisecond
+const stderrGrace = 100 * time.Millisecond
 
 // A process is a running client program. Only one goroutine may use it.
 type process struct {
-	cmd     *exec.Cmd
-	in      *os.File
-	out     *output
-	printed *printed
-	gone    chan struct{} // closed when the process has ended and its children were killed
-	tasks   sync.WaitGroup
-	once    sync.Once
+	cmd    *exec.Cmd
+	in     *os.File
+	out    *output
+	stderr *stderrReader
+	gone   chan struct{} // closed when the process has ended and its children were killed
+	tasks  sync.WaitGroup
+	once   sync.Once
 
 	farewell time.Duration // see [Options]
 }
 
-// usual has default environment variables for clients. The harness's own environment and
+// defaultEnv has default environment variables for clients. The harness's own environment and
 // [Options].Env override them.
-var usual = []string{
+var defaultEnv = []string{
 	"PYTHONUNBUFFERED=1", // otherwise Python buffers answers until it has 8 KiB
-	// a program that does one thing at a time is twice as fast with one thread
+	// a sequential Go client is twice as fast with one thread
 	"GOMAXPROCS=1",
 }
 
@@ -54,7 +54,7 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 		Dir:         o.Dir,
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
 	}
-	p.cmd.Env = append(append(slices.Clone(usual), os.Environ()...), o.Env...)
+	p.cmd.Env = append(append(slices.Clone(defaultEnv), os.Environ()...), o.Env...)
 	var pipes [3][2]*os.File
 	for i := range pipes {
 		if pipes[i][0], pipes[i][1], err = os.Pipe(); err != nil {
@@ -66,20 +66,20 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 	if err := p.cmd.Start(); err != nil {
 		closeAll(pipes[:]...)
 		if errors.Is(err, syscall.ENOEXEC) {
-			err = broken(Starts, o.Command[0]+" is no program of this machine",
+			err = broken(Starts, o.Command[0]+" is not an executable for this machine",
 				"build it for this operating system and CPU")
 		}
 		return nil, harness.NotDone(fmt.Errorf("start client %s: %w", o.Command[0], err))
 	}
 	closeAll([2]*os.File{pipes[0][0]}, [2]*os.File{pipes[1][1]}, [2]*os.File{pipes[2][1]})
 	p.in, p.out = pipes[0][1], newOutput(pipes[1][0], o.mask)
-	p.printed = &printed{
+	p.stderr = &stderrReader{
 		from:   pipes[2][0],
 		to:     o.Stderr,
 		mask:   o.mask,
 		prefix: fmt.Sprintf("%s %d: ", node, p.cmd.Process.Pid),
 	}
-	p.tasks.Go(p.printed.read)
+	p.tasks.Go(p.stderr.read)
 	p.tasks.Go(func() {
 		_ = p.cmd.Wait() // the result is in ProcessState
 		p.killGroup()    // kills children that are left
@@ -107,7 +107,7 @@ var errEnded = errors.New("the client has ended")
 // ask sends an operation and returns the answer's line. A definite error means that the operation
 // was not sent. After an error the process cannot be used any more.
 func (p *process) ask(ctx context.Context, request []byte) (string, error) {
-	if err := p.out.quiet(); err != nil {
+	if err := p.out.checkIdle(); err != nil {
 		return "", harness.NotDone(err)
 	}
 	return p.exchange(ctx, request)
@@ -131,8 +131,8 @@ func (p *process) exchange(ctx context.Context, request []byte) (string, error) 
 	return text, err
 }
 
-// explain ends a process that was late or has ended by itself, and returns an error that says what
-// happened. The rule is [Greets] or [Answers].
+// explain stops a process that timed out or exited, and returns an error that says what happened.
+// The rule is [Greets] or [Answers].
 func (p *process) explain(err error, rule string, after time.Duration) error {
 	b := &Broken{Rule: rule, Remedy: answerAdvice, cause: err}
 	if rule == Greets {
@@ -150,12 +150,12 @@ func (p *process) explain(err error, rule string, after time.Duration) error {
 		b.Problem = fmt.Sprintf("the client ended before it answered, with %v", p.cmd.ProcessState)
 		if rule == Answers {
 			b.Rule, b.Remedy = Stays,
-				"handle the errors of the store, and read on until standard input ends"
+				"handle the errors of the store, and keep reading until standard input ends"
 		}
 	default:
 		return err
 	}
-	if last := p.printed.last; len(last) > 0 {
+	if last := p.stderr.last; len(last) > 0 {
 		b.Problem += "; it had printed: " + strings.Join(last, " | ")
 	}
 	return b
@@ -178,9 +178,9 @@ func (p *process) end(grace time.Duration) (killed bool) {
 		}
 		p.killGroup()
 		<-p.gone
-		_ = p.printed.from.SetReadDeadline(time.Now().Add(leftover)) // pipes have deadlines
+		_ = p.stderr.from.SetReadDeadline(time.Now().Add(stderrGrace)) // pipes have deadlines
 		p.tasks.Wait()
-		closeAll([2]*os.File{p.out.from, p.printed.from})
+		closeAll([2]*os.File{p.out.from, p.stderr.from})
 	})
 	return killed
 }
@@ -188,7 +188,7 @@ func (p *process) end(grace time.Duration) (killed bool) {
 // killGroup kills the client and all processes that it started.
 func (p *process) killGroup() {
 	select {
-	case <-p.gone: // another process may have this number by now
+	case <-p.gone: // the process id may have been reused
 	default:
 		// an error means that no process is left
 		_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)

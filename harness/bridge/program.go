@@ -23,8 +23,8 @@ func Split(command string) ([]string, error) {
 		return nil, fmt.Errorf("command %q: a quote or bracket is not closed", command)
 	case p.Position >= 0:
 		return nil, fmt.Errorf(
-			"command %q: no shell reads it, so it cannot have ; & | < or > outside of quotes; "+
-				"to have one, write sh -c '...'",
+			"command %q: it runs without a shell, so it cannot have ; & | < or > outside of quotes; "+
+				"to use them, write sh -c '...'",
 			command,
 		)
 	case len(words) == 0:
@@ -84,7 +84,7 @@ func examine(path, name string) (problem, remedy string) {
 		return "is neither in PATH nor a file in the working directory",
 			"say where it is, such as ./" + name
 	case err != nil:
-		return "is not there", "look for the file at " + path
+		return "does not exist", "put the file at " + path
 	case info.IsDir():
 		return "is a folder", "name the program in it"
 	case info.Mode()&0o111 == 0 && script:
@@ -101,7 +101,7 @@ func examine(path, name string) (problem, remedy string) {
 	if err != nil {
 		return "", "" // a program may be executable but not readable
 	}
-	defer func() { _ = f.Close() }() // it was read only
+	defer func() { _ = f.Close() }() // it was only read
 	head := make([]byte, 512)
 	n, err := io.ReadFull(f, head)
 	if n == 0 && errors.Is(err, io.EOF) {
@@ -127,19 +127,19 @@ func firstLine(head []byte, name, by string) (problem, remedy string) {
 		if by == "" {
 			by = "sh"
 		}
-		return "does not say what runs it", "begin it with the line #!/usr/bin/env " + by
+		return "names no interpreter", "begin it with the line #!/usr/bin/env " + by
 	}
 	if strings.HasSuffix(line, "\r") {
-		return "has Windows line ends, and so names an interpreter that is not there",
+		return "has Windows line ends, and so names an interpreter that does not exist",
 			fmt.Sprintf(`save it with Unix line ends: sed -i 's/\r$//' %s`, name)
 	}
 	words := strings.Fields(line)
 	if len(words) == 0 {
 		return "has a first line that names no interpreter",
-			"write #!/usr/bin/env python3, or what it is written in"
+			"write #!/usr/bin/env python3, or the script's interpreter"
 	}
 	if _, err := os.Stat(words[0]); err != nil {
-		return "wants to be run by " + words[0] + ", which is not there",
+		return "needs the interpreter " + words[0] + ", which does not exist",
 			"install it, or change the first line"
 	}
 	if filepath.Base(words[0]) == "env" {
@@ -148,7 +148,7 @@ func firstLine(head []byte, name, by string) (problem, remedy string) {
 				continue
 			}
 			if _, err := exec.LookPath(w); err != nil {
-				return "wants to be run by " + w + ", which is not in PATH",
+				return "needs the interpreter " + w + ", which is not in PATH",
 					"install it, or change the first line"
 			}
 			break

@@ -37,7 +37,7 @@ type WorkloadGreeting struct {
 	Guarantee string      // what its checker verifies; optional
 	Needs     []string    // the functions of its operations
 	Rate      float64     // default operations a second; optional
-	Final     *harness.Op // reads a key at the end; optional
+	Final     *harness.Op // the final read of each key; optional
 }
 
 // Examples of the lines that a workload program writes.
@@ -73,8 +73,8 @@ func (o Options) Workload(ctx context.Context, h WorkloadHello) (*Workload, erro
 	return w, nil
 }
 
-// Generate asks for the next operation of a process. completed has the completions since the last
-// call. The draw has no time.
+// Generate asks the program for the next operation of a client process. completed lists the
+// operations that completed since the last call. The caller sets the time of the result.
 func (w *Workload) Generate(ctx context.Context, process int, at time.Duration,
 	completed []harness.Op,
 ) (d harness.Draw, err error) {
@@ -92,8 +92,7 @@ func (w *Workload) Generate(ctx context.Context, process int, at time.Duration,
 	return d, err
 }
 
-// Check asks for the verdict on a history. The finding has a verdict, and the summary and the
-// anomalies that the program gave.
+// Check asks the program for its verdict on a history, with its summary and anomalies.
 func (w *Workload) Check(ctx context.Context, h []harness.Op) (f harness.Finding, err error) {
 	request := struct {
 		Do      string       `json:"do"`
@@ -165,12 +164,13 @@ func (w *Workload) call(ctx context.Context, rule string, request any, example s
 	return w.failed("could not be asked: " + err.Error())
 }
 
-// failed ends the process, and returns an error with what it did and its standard error.
+// failed stops the process, and returns an error that describes the failure and quotes the end of
+// its standard error.
 func (w *Workload) failed(what string) error {
 	p := w.process
 	w.process = nil
 	p.end(0)
-	if last := p.printed.last; len(last) > 0 {
+	if last := p.stderr.last; len(last) > 0 {
 		what += ", and its standard error ends with: " + strings.Join(last, " | ")
 	}
 	return errors.New("the workload program " + what)
@@ -207,7 +207,7 @@ func parseWorkloadGreeting(text []byte) (g WorkloadGreeting, err error) {
 
 // parseDraw reads an operation, {"wait":true} or {"done":true}.
 func parseDraw(text []byte, functions []string) (d harness.Draw, err error) {
-	switch o, _ := objectOf(text, []string{"wait", "done"}); { // an error: it is neither
+	switch o, _ := objectOf(text, []string{"wait", "done"}); { // otherwise it is an operation
 	case len(o) == 1 && string(o["wait"]) == "true":
 		d.State = harness.Pending
 	case len(o) == 1 && string(o["done"]) == "true":

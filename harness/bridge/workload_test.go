@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestLinesOfWorkloadsThatAreRefused(t *testing.T) {
+func TestMalformedWorkloadOutputIsRejected(t *testing.T) {
 	greeting := func(text []byte) error { _, err := parseWorkloadGreeting(text); return err }
 	operation := func(text []byte) error { _, err := parseDraw(text, []string{"a"}); return err }
 	verdict := func(text []byte) error { _, err := parseVerdict(text); return err }
@@ -28,13 +28,13 @@ func TestLinesOfWorkloadsThatAreRefused(t *testing.T) {
 		{greeting, `{"protocol":1,"needs":["a"],"final":{"f":"b"}}`, `"needs"`},
 		{greeting, `{"protocol":1,"needs":["a"],"final":{"f":"a","key":"k"}}`, `"final"`},
 		{operation, `{}`, `no "f"`},
-		{operation, `null`, "no object"},
+		{operation, `null`, "not an object"},
 		{operation, `{"f":"a","wait":true}`, `unknown field "wait"`},
 		{operation, `{"done":false}`, `unknown field "done"`},
 		{operation, `{"f":"a","key":5}`, `text in "key"`},
 		{verdict, `{"valid":true}`, "unknown field"},
 		{verdict, `{"verdict":"ok"}`, `no "verdict"`},
-		{verdict, `{"verdict":"invalid","anomalies":["lost"]}`, "no object"},
+		{verdict, `{"verdict":"invalid","anomalies":["lost"]}`, "not an object"},
 		{verdict, `{"verdict":"invalid","anomalies":[{"ops":[1.5]}]}`, "indices"},
 	} {
 		if err := c.parse([]byte(c.text)); err == nil || !strings.Contains(err.Error(), c.says) {
@@ -43,7 +43,7 @@ func TestLinesOfWorkloadsThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestAGeneratedOperationIsReadAsItWasWritten(t *testing.T) {
+func TestGeneratedOperationsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.String()
 		args, _ := line(rapid.MapOf(text, rapid.SliceOf(rapid.Int())).Draw(t, "args"))

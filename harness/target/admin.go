@@ -28,7 +28,7 @@ func (s Store) CommandFaults() (faults []string) {
 	return faults
 }
 
-// A hook is a command that runs under load, and its evidence.
+// A hook is an administrative command that runs under load, and the way to verify its effect.
 type hook struct {
 	Run     words  `yaml:"run"`
 	Prints  string `yaml:"prints"`
@@ -46,24 +46,25 @@ type membership struct {
 	Remove  words `yaml:"remove"`
 }
 
-// options returns how the store's nodes run, also those that join later.
+// options returns the container options of the store's nodes, including nodes that join later.
 func (f *file) options(r Run) docker.Options {
-	o := f.optionsAt(placeOf, r)
+	o := f.optionsAt(contextOf, r)
 	if len(f.Membership.Members) > 0 {
-		joining := f.optionsAt(joiningPlace, r)
+		joining := f.optionsAt(joiningContext, r)
 		o.Custom.Joining = &joining
 	}
 	return o
 }
 
-// changing returns a command whose templates are filled for the node that joins or leaves.
-func changing(words []string) thirdparty.Command {
+// membershipCommand returns a command whose templates are filled for the node that joins or
+// leaves.
+func membershipCommand(words []string) thirdparty.Command {
 	if len(words) == 0 {
 		return nil
 	}
 	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
 	) []string {
-		return joiningPlace(n, members, settings).filled(words...)
+		return joiningContext(n, members, settings).filled(words...)
 	}
 }
 
@@ -75,9 +76,10 @@ func (f *file) admin() Admin {
 		m.Settled = f.Quiescent
 	}
 	a.Membership = thirdparty.Membership{
-		Members: changing(m.Members), Settled: changing(m.Settled), Least: f.Least,
-		Add: changing(m.Add), Join: changing(m.Join),
-		Leave: changing(m.Leave), Remove: changing(m.Remove),
+		Least:   f.Least,
+		Members: membershipCommand(m.Members), Settled: membershipCommand(m.Settled),
+		Add: membershipCommand(m.Add), Join: membershipCommand(m.Join),
+		Leave: membershipCommand(m.Leave), Remove: membershipCommand(m.Remove),
 	}
 	for name, h := range f.Hooks {
 		made := thirdparty.Hook{

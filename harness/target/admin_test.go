@@ -32,7 +32,7 @@ func TestAdministrativeCommandsAreChecked(t *testing.T) {
 
 func TestTemplatesOfAJoiningNode(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "a:1", "n3": "c:1", "n5": "e:1"}
-	command := changing([]string{
+	command := membershipCommand([]string{
 		"{{.Joining}} {{.Number}} {{.First}} {{.Previous}}",
 		`{{list "NUMBER=ADDRESS"}}`,
 	})
@@ -43,8 +43,8 @@ func TestTemplatesOfAJoiningNode(t *testing.T) {
 	}
 }
 
-// The lines are those of the manuals: a node that is still joining is no member yet.
-func TestNodetoolCommandsReadItsStatus(t *testing.T) {
+// The sample output follows the manuals. A node that is still joining must not count as a member.
+func TestMembershipCommandsParseNodetoolStatus(t *testing.T) {
 	const id = "74863177-684b-45f4-99f7-d1006625dc9e"
 	nodetool := `[ "$1" = status ] || { echo "$@"; exit; }
 echo "--  Address    Load     Tokens  Owns  Host ID                               Rack

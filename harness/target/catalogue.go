@@ -39,8 +39,8 @@ func IsBuiltin(name string) bool {
 	return err == nil || name == OwnName
 }
 
-// Split divides "etcd:3.5" into the store's name or file, and its version, which may be empty. A
-// file that has a colon in its own name is left whole.
+// Split divides "etcd:3.5" into the store's name or file, and its version, which may be empty. The
+// name of an existing file is not split, even if it contains a colon.
 func Split(name string) (store, version string) {
 	i := strings.LastIndex(name, ":")
 	if i < 1 || !versionOK.MatchString(name[i+1:]) {

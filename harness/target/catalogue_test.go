@@ -25,7 +25,7 @@ func TestGoldenBuiltinStores(t *testing.T) {
 	times := "| `--target` | `notice` | with `--attach` | `settle` |\n| --- | --- | --- | --- |\n"
 	for _, s := range all[1:] {
 		if s.Tried == "" || s.Pace == nil {
-			t.Fatalf("%s does not say what has been run, or how fast it is", s.Name)
+			t.Fatalf("%s lacks the field tried, or its time limits", s.Name)
 		}
 		own, err := s.Pace(Defaults(s.Settings))
 		if err != nil {
@@ -71,7 +71,7 @@ func checkTable(t *testing.T, page, want string) {
 	}
 }
 
-// runWith runs a command that finds a script in place of one program.
+// runWith runs a command with a PATH in which a script replaces the given program.
 func runWith(t *testing.T, program, script string, command ...string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -94,7 +94,7 @@ func builtinStore(t *testing.T, name string) Store {
 	return s
 }
 
-// The texts are those of riak_core_console.erl. The exit status is 0 for all of them.
+// The messages are from riak_core_console.erl. riak-admin exits with 0 for all of them.
 func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 	for text, want := range map[string]bool{
 		"No transfers active":                                      true,
@@ -123,7 +123,7 @@ func TestScyllaDBGetsAKeyspaceWithoutTablets(t *testing.T) {
 	}
 }
 
-// No test can start these stores, so at least their scripts must be well-formed on every node.
+// Tests cannot start these stores, so this one checks the syntax of their scripts for every node.
 func TestScriptsOfOfficialImagesParse(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "192.0.2.1:1", "n2": "192.0.2.2:1"}
 	for _, name := range []string{"alternator", "cassandra", "riak", "scylladb"} {

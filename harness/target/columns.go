@@ -10,7 +10,8 @@ import (
 	"cartwheel/harness/target/cql"
 )
 
-// CQL returns the protocol of Cassandra and ScyllaDB. Clients connect by dial; nil: over TCP.
+// CQL returns the protocol of Cassandra and ScyllaDB. Clients connect with dial, or over TCP if it
+// is nil.
 func CQL(dial func(ctx context.Context, network, address string) (net.Conn, error)) Protocol {
 	return Clients(harness.Abilities{Can: harness.Functions()},
 		func(_ context.Context, h Hello) (harness.Client, error) {

@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// WithCommands returns the store with other [Store.Ready] and [Store.Quiescent] commands. Each is
-// split as in a shell and may contain templates. An empty one changes nothing.
+// WithCommands returns a copy of the store with new [Store.Ready] and [Store.Quiescent] commands.
+// Each is split as in a shell and may contain templates. An empty one keeps the store's command.
 func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 	parse := func(name, line string, into *[]string) error {
 		if line == "" {
@@ -19,7 +19,7 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		words, err := bridge.Split(line)
 		for _, word := range words {
 			if err == nil {
-				err = tried(word, max(s.Nodes, defaultNodes), s.Settings)
+				err = checkTemplate(word, max(s.Nodes, defaultNodes), s.Settings)
 			}
 		}
 		if *into = words; err != nil {
@@ -33,9 +33,9 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		pods.Options = func(r Run) docker.Options {
 			o := options(r)
 			if o.Custom != nil {
-				o.Custom.Ready = placer(placeOf).command(s.Ready, r.Terms.Settings)
+				o.Custom.Ready = contextFunc(contextOf).command(s.Ready, r.Terms.Settings)
 				if j := o.Custom.Joining; j != nil {
-					j.Custom.Ready = placer(joiningPlace).command(s.Ready, r.Terms.Settings)
+					j.Custom.Ready = contextFunc(joiningContext).command(s.Ready, r.Terms.Settings)
 				}
 			}
 			return o
@@ -46,7 +46,7 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 }
 
 // command returns the function that fills the templates of a command for a node.
-func (at placer) command(words []string, settings map[string]string) func(harness.NodeID,
+func (at contextFunc) command(words []string, settings map[string]string) func(harness.NodeID,
 	map[harness.NodeID]string) []string {
 	return func(n harness.NodeID, members map[harness.NodeID]string) []string {
 		return at(n, members, settings).filled(words...)

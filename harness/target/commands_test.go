@@ -20,7 +20,7 @@ func (s script) Exec(_ context.Context, _ harness.NodeID, command []string) (str
 	return answer.output, answer.status, nil
 }
 
-func TestTheStoreSaysWhenItIsReadyAndQuiescent(t *testing.T) {
+func TestReadyAndQuiescentCommands(t *testing.T) {
 	c := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "b:1"})
 	for name, protocol := range map[string]Protocol{
 		"leaderless": protocols()["riak"], "with a leader": protocols()["etcd"],
@@ -63,14 +63,14 @@ func TestTheStoreSaysWhenItIsReadyAndQuiescent(t *testing.T) {
 	}
 }
 
-func TestListsOfNodes(t *testing.T) {
+func TestListAndPeersTemplates(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "a:1", "n2": "b:1", "n3": "c:1"}
 	for text, want := range map[string]string{
 		`{{peers "ADDRESS:7000"}}`:             "a:7000,c:7000",
 		`{{peers "NUMBER=NODE" " "}}`:          "1=n1 3=n3",
 		`{{list "server.NUMBER=ADDRESS" ";"}}`: "server.1=a;server.2=b;server.3=c",
 	} {
-		if got, err := placeOf("n2", members, nil).fill(text); got != want {
+		if got, err := contextOf("n2", members, nil).fill(text); got != want {
 			t.Errorf("%s: got %q, %v, want %q", text, got, err, want)
 		}
 	}

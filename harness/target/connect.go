@@ -7,7 +7,7 @@ import (
 )
 
 type (
-	// A Run describes a run to a store: its workload, its terms and where output goes.
+	// A Run tells a store about a run: its workload, its settings and where output goes.
 	Run = engine.Session
 	// A Shell runs commands for nodes, usually in their containers.
 	Shell = engine.Shell
@@ -16,7 +16,7 @@ type (
 
 	// A Protocol is how clients talk to a store: Able says what they can do, and Open connects one.
 	Protocol = thirdparty.Protocol
-	// A Hello is what a client must know before its first operation.
+	// A Hello holds the addresses, workload and settings with which a client connects.
 	Hello = thirdparty.Hello
 	// A Prober is a cluster that can ask the store itself whether a node is ready.
 	Prober = thirdparty.Prober
@@ -31,7 +31,7 @@ const AnyValue = thirdparty.AnyValue
 func Defaults(all []Setting) map[string]string { return thirdparty.Defaults(all) }
 
 // Program returns the protocol for a client program, see package bridge. The program starts in
-// dir; empty: in the harness's working directory.
+// dir, or in the harness's working directory if dir is empty.
 func Program(command []string, dir string) Protocol { return thirdparty.Program(command, dir) }
 
 // Target returns the target that connects to the store's nodes in one run.
@@ -52,6 +52,6 @@ func templated(words []string) thirdparty.Command {
 	}
 	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
 	) []string {
-		return placeOf(n, members, settings).filled(words...)
+		return contextOf(n, members, settings).filled(words...)
 	}
 }

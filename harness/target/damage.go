@@ -16,22 +16,22 @@ type damage struct {
 	Survives []string `yaml:"survives"`
 }
 
-// damage checks that field.
-func (f *file) damage(all *problems) {
+// checkDamage validates the field damage.
+func (f *file) checkDamage(all *problems) {
 	for i, pattern := range f.Damage.Files {
 		field := fmt.Sprintf("damage.files[%d]", i)
 		_, err := path.Match(pattern, "")
 		all.need(err == nil, field, "%q: %v", pattern, err)
 		all.need(!slices.ContainsFunc(strings.Split(pattern, "/"), func(part string) bool {
 			return part == "" || part == "." || part == ".."
-		}), field, `%q: a pattern of files within the data directory, such as "*.log" or "wal/*"`,
+		}), field, `%q: want a pattern within the data directory, such as "*.log" or "wal/*"`,
 			pattern)
 	}
 	all.need(f.Damage.Nodes >= 0 && f.Damage.Nodes < nodesMax/2, "damage.nodes",
-		"%d: a minority of the nodes, 1 or more", f.Damage.Nodes)
+		"%d: want a minority of the nodes, 1 or more", f.Damage.Nodes)
 	for i, name := range f.Damage.Survives {
 		all.need(name == harness.DiskOld || name == harness.DiskEmpty,
-			fmt.Sprintf("damage.survives[%d]", i), "%q: %s or %s", name, harness.DiskOld,
+			fmt.Sprintf("damage.survives[%d]", i), "%q: want %s or %s", name, harness.DiskOld,
 			harness.DiskEmpty)
 	}
 }

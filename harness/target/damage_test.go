@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-func TestATargetFileSaysHowFilesMayBeDamaged(t *testing.T) {
+func TestDamageFieldIsParsedAndValidated(t *testing.T) {
 	read := func(field string) (Store, error) {
 		return parse("shop.yaml", ".", "", []byte(whole+"damage: "+field+"\n"))
 	}
@@ -19,12 +19,12 @@ func TestATargetFileSaysHowFilesMayBeDamaged(t *testing.T) {
 		t.Errorf("got %+v, %v", s.Damage, err)
 	}
 	for field, want := range map[string]string{
-		`{files: [/data/wal]}`: "damage.files[0]: \"/data/wal\": a pattern of files within",
+		`{files: [/data/wal]}`: "damage.files[0]: \"/data/wal\": want a pattern within",
 		`{files: [a, ../b]}`:   "damage.files[1]",
 		`{files: ["[a"]}`:      "syntax error in pattern",
 		`{files: [""]}`:        "damage.files[0]",
 		`{nodes: -1}`:          "damage.nodes",
-		`{survives: [fire]}`:   `"fire": old or empty`,
+		`{survives: [fire]}`:   `"fire": want old or empty`,
 		`{file: [a]}`:          "file",
 	} {
 		if _, err := read(field); err == nil || !strings.Contains(err.Error(), want) {

@@ -14,7 +14,7 @@ import (
 // fewest in which a majority survives the loss of one.
 const defaultNodes = 3
 
-// paceMax limits the times for which runs wait.
+// paceMax is the upper limit of startup, timeout, notice and settle.
 const paceMax = time.Hour
 
 // settings lists the settings in the file, sorted by name.
@@ -34,7 +34,7 @@ func modelNamed(name string) harness.Promise {
 	return model
 }
 
-// store returns the store that a valid file describes, in a version; empty: that of the file.
+// store returns the store that a valid file describes. An empty version means the file's own.
 func (f *file) store(dir, version string) (Store, error) {
 	s := Store{
 		Name: f.Name, Doc: f.About, Promise: modelNamed(f.Promises),
@@ -70,7 +70,7 @@ func (f *file) store(dir, version string) (Store, error) {
 	return s, nil
 }
 
-// A timeField is a time in a file, and the place of its value.
+// A timeField is a duration field of a file, and the destination of its parsed value.
 type timeField struct {
 	name, text string
 	value      *time.Duration
@@ -86,7 +86,7 @@ func (f *file) times(p *Pace) []timeField {
 	}
 }
 
-// pace returns how fast the store is.
+// pace returns the store's time limits for the given settings.
 func (f *file) pace(settings map[string]string) (p Pace, err error) {
 	for _, t := range f.times(&p) {
 		if *t.value, err = t.duration(settings); err != nil {
@@ -96,28 +96,28 @@ func (f *file) pace(settings map[string]string) (p Pace, err error) {
 	return p, nil
 }
 
-// duration reads a template whose result is a time. An empty one is 0.
+// duration fills the field's template and parses the result. An empty field is 0.
 func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 	if t.text == "" {
 		return 0, nil
 	}
-	text, err := place{Settings: settings}.fill(t.text)
+	text, err := nodeContext{Settings: settings}.fill(t.text)
 	if err != nil {
 		return 0, err
 	}
 	d, err := parseDuration(text)
 	most := paceMax
-	if t.name == "tombstones" { // no run waits for it
+	if t.name == "tombstones" { // runs do not wait this long
 		most = 10 * 365 * 24 * time.Hour
 	}
 	if err != nil || d < 0 || d > most {
-		return 0, fmt.Errorf("%q: a time from 0s to %v, such as 30s", text, most)
+		return 0, fmt.Errorf("%q: want a duration from 0s to %v, such as 30s", text, most)
 	}
 	return d, nil
 }
 
-// optionsAt returns how the store's nodes run: as the image says, changed by what the file adds.
-func (f *file) optionsAt(at placer, r Run) docker.Options {
+// optionsAt returns the container options of the store's nodes. They override those of the image.
+func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
 	o := docker.Options{Port: f.Port, Data: f.Data, Custom: &docker.Custom{
 		User: f.User, MainAlone: f.Pauses == "main",
 		Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {

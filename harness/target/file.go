@@ -10,7 +10,7 @@ import (
 	"cartwheel/internal/text/yamlfile"
 )
 
-// A file describes a store. docs/YOUR-STORE.md explains the fields.
+// A file is a decoded target file. docs/YOUR-STORE.md explains the fields.
 type file struct {
 	Name     string `yaml:"name"`
 	About    string `yaml:"about"`
@@ -70,7 +70,7 @@ func (w *words) UnmarshalText(line []byte) (err error) {
 }
 
 // ErrFile marks a file that does not describe a store.
-var ErrFile = errors.New("this file describes no store")
+var ErrFile = errors.New("invalid target file")
 
 // Read returns the store that a file describes. Errors name the line and the field.
 func Read(name string) (Store, error) { return read(name, "") }
@@ -115,7 +115,7 @@ func parse(name, dir, version string, data []byte) (Store, error) {
 		problems = f.problems()
 	}
 	if len(problems) > 0 {
-		return fail(located(root, problems))
+		return fail(withLines(root, problems))
 	}
 	for i := 0; i < len(f.Prepare) && dir != "."; i++ { // these commands are only printed
 		f.Prepare[i] = secret.HideScript(f.Prepare[i])

@@ -34,7 +34,7 @@ settings: {mode: [safe, fast], lag: [5s, ...]}
 client: ./client.py --verbose
 `
 
-func TestAFileIsAStore(t *testing.T) {
+func TestTargetFileIsReadInAnyEncoding(t *testing.T) {
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(whole)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestAFileIsAStore(t *testing.T) {
 				t.Errorf("got %v, %v", pace, err)
 			}
 			if _, err := s.Pace(map[string]string{"lag": "soon"}); err == nil {
-				t.Error("it settles soon")
+				t.Error("an invalid duration was accepted")
 			}
 			members := map[harness.NodeID]string{
 				"n1":  "10.0.0.1:8001",
@@ -117,7 +117,7 @@ settings: {version: [1.20, 1.10]}
 	}
 }
 
-func TestAFileThatIsWrongIsToldByLineAndField(t *testing.T) {
+func TestErrorsNameTheLineAndField(t *testing.T) {
 	const least = "name: a\nport: 1\nclient: x\n"
 	for _, c := range []struct{ text, want string }{
 		{"", "empty"},
@@ -128,27 +128,27 @@ func TestAFileThatIsWrongIsToldByLineAndField(t *testing.T) {
 		{"name: a\nport: 70000\nclient: x\n", "line 2: port: 70000"},
 		{"name: a\nclient: x\n", "port: 0"},
 		{"name: a\nport: 1\n", "client: no client for the store"},
-		{least + "protocol: etcd\n", "line 4: protocol: either a client or a protocol"},
+		{least + "protocol: etcd\n", "line 4: protocol: set either client or protocol"},
 		{
 			"name: a\nport: 1\nprotocol: ftp\n",
-			`line 3: protocol: there is none "ftp", only alternator, cql, etcd, k2v, mysql,`,
+			`line 3: protocol: unknown protocol "ftp": choose one of alternator, cql, etcd, k2v, mysql,`,
 		},
 		{least + "promises: everything\n", `line 4: promises: unknown consistency model "everything"`},
-		{least + "image: a\npackages: [b]\n", "line 5: packages: either"},
+		{least + "image: a\npackages: [b]\n", "line 5: packages: set either"},
 		{least + "packages: [b]\n", "line 4: packages: a command"},
 		{least + "packages: ['$(b)']\ncommand: c\n", "line 4: packages[0]"},
 		{least + "command: b\n", "line 4: command: it needs an image"},
 		{least + "image: a\ncommand: '{{.Nod}}'\n", "line 5: command: "},
 		{least + "image: a\ncommand: '{{.Settings.x}}'\n", "line 5: command: "},
 		{least + "image: a\nenvironment: {A: '{{'}\n", "line 5: environment.A: "},
-		{least + "image: a\nfiles: {relative: x}\n", `"relative": a file's whole path`},
-		{least + "module: a.example/b\ncommand: c\n", "line 4: module: which version?"},
+		{least + "image: a\nfiles: {relative: x}\n", `"relative": want the absolute path of a file`},
+		{least + "module: a.example/b\ncommand: c\n", "line 4: module: the version is missing"},
 		{least + "module: a.example/b@v1\n", "line 4: module: a command"},
 		{least + "module: -x@v1\ncommand: c\n", "line 4: module: malformed import path"},
-		{least + "module: a.example/b@v1\nimage: a\n", "line 4: module: either"},
+		{least + "module: a.example/b@v1\nimage: a\n", "line 4: module: set either"},
 		{least + "module: a.example/b@v1\nprogram: ../c\n", "line 5: program: "},
 		{least + "program: c\n", "line 4: program: "},
-		{least + "least: 4\n", "line 4: least: 4: 1 to the number of nodes, 3"},
+		{least + "least: 4\n", "line 4: least: 4: want 1 to the number of nodes, 3"},
 		{least + "data: relative\n", "line 4: data"},
 		{least + "pauses: some\n", "line 4: pauses"},
 		{least + "settings: {a: []}\n", "line 4: settings.a"},
@@ -156,7 +156,7 @@ func TestAFileThatIsWrongIsToldByLineAndField(t *testing.T) {
 		{least + "meanings: {a: b}\n", `line 4: meanings: there is no setting "a"`},
 		{least + "weaker: {a: lww}\n", `line 4: weaker: "a": write NAME=VALUE`},
 		{least + "settings: {a: [b]}\nweaker: {a=b: none}\n", `line 5: weaker: unknown consistency model`},
-		{least + "settle: soon\n", `line 4: settle: "soon": a time`},
+		{least + "settle: soon\n", `line 4: settle: "soon": want a duration`},
 		{least + "settle: 2h\n", "line 4: settle: "},
 		{least + "settle: '{{.Settings.x}}'\n", "line 4: settle: "},
 		{"name: caf\xe9\n", "save it as UTF-8"},
@@ -194,7 +194,7 @@ func TestStoresAreFoundByName(t *testing.T) {
 	}
 }
 
-func TestASettingAllowsWhatItLists(t *testing.T) {
+func TestSettingAllowsOnlyListedValues(t *testing.T) {
 	for _, c := range []struct {
 		values, value string
 		want          bool

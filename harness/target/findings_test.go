@@ -62,7 +62,7 @@ func TestGoldenFindings(t *testing.T) {
 		"| --- | --- | --- | --- | --- |\n"+strings.Join(best, ""))
 }
 
-func TestTheCommandOfAFindingNamesAVersionThatHasTheBug(t *testing.T) {
+func TestReproduceNamesTheAffectedVersion(t *testing.T) {
 	s, err := target.Named("nats")
 	if err != nil {
 		t.Fatal(err)

@@ -15,18 +15,19 @@ import (
 // versionOK matches what may follow the colon in "etcd:3.5". It is what an image's tag may be.
 var versionOK = regexp.MustCompile(`^` + reference.TagRegexp.String() + `$`)
 
-// A source is what the image of a store is made of.
+// A source says what a store's image is built from: an image, Debian packages or a Go module.
 type source struct {
 	image    string
 	packages []string
 	module   docker.Module // is built only if it has a version
-	wanted   string        // the version that a run has named; empty: that of the file
+	wanted   string        // the requested version; empty: the file's own
 }
 
-// startable reports whether the file says what nodes are made of.
+// startable reports whether the file names an image, packages or a module, so runs can start
+// nodes.
 func (f *file) startable() bool { return f.Image != "" || len(f.Packages) > 0 || f.Module != "" }
 
-// source returns what a version of the store is made of. The empty one is that of the file.
+// source returns the source of a version of the store. An empty version means the file's own.
 func (f *file) source(version string) (source, error) {
 	s := source{image: f.Image, packages: f.Packages, wanted: version}
 	s.module.Package, s.module.Version, _ = strings.Cut(f.Module, "@")
@@ -47,7 +48,8 @@ func (f *file) source(version string) (source, error) {
 	return s, nil
 }
 
-// moduleVersion writes 3.5 as Go wants it, v3.5. Names of branches and commits stay as they are.
+// moduleVersion adds the "v" that Go needs to a version such as 3.5. Branch names and commit
+// hashes are unchanged.
 func moduleVersion(version string) string {
 	if major, _, _ := strings.Cut(version, "."); len(major) <= 4 &&
 		strings.Trim(major, "0123456789") == "" {
@@ -62,8 +64,8 @@ func within(version, wanted string) bool {
 	return ok && (rest == "" || strings.ContainsAny(rest[:1], ".+~-"))
 }
 
-// build returns the image, and makes it if it is not there. Where Debian has the wanted version,
-// nothing is compiled.
+// build returns the image, and pulls or builds it if necessary. If Debian has the requested
+// version, the Go module is not compiled.
 func (s source) build(ctx context.Context, b docker.Build) (image string, err error) {
 	if s.image != "" {
 		return s.image, docker.Pull(ctx, s.image)
@@ -82,7 +84,7 @@ func (s source) build(ctx context.Context, b docker.Build) (image string, err er
 			return image, err
 		}
 		if s.module.Package == "" {
-			return "", fmt.Errorf("version %s: Debian has only %s of %s; bring another with --image",
+			return "", fmt.Errorf("version %s: Debian has only %s of %s; name another image with --image",
 				s.wanted, has, s.packages[0])
 		}
 		s.module.Version = moduleVersion(s.wanted)
@@ -91,7 +93,7 @@ func (s source) build(ctx context.Context, b docker.Build) (image string, err er
 	return docker.ModuleImage(ctx, b, s.module)
 }
 
-// version returns the version of the store in an image, or nothing if that is not known.
+// version returns the version of the store in an image, or "" if it is unknown.
 func (s source) version(ctx context.Context, image string) (string, error) {
 	if s.image == "" {
 		return docker.StoreVersion(ctx, image, s.packages)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAVersionChoosesWhatNodesAreMadeOf(t *testing.T) {
+func TestVersionSelectsImageTagOrModuleVersion(t *testing.T) {
 	pinned := file{Module: "a.example/b@v1.2.3"}
 	for _, c := range []struct {
 		file                  file
@@ -19,7 +19,7 @@ func TestAVersionChoosesWhatNodesAreMadeOf(t *testing.T) {
 		{pinned, "v1.4.1", "", "v1.4.1"},
 		{pinned, "main", "", "main"},
 		{pinned, "1234567", "", "1234567"}, // a commit
-		// Debian's package is asked first
+		// Debian's package takes precedence if it has the version.
 		{file{Module: "a.example/b", Packages: []string{"b"}}, "1.4", "", ""},
 	} {
 		s, err := c.file.source(c.wanted)
@@ -29,7 +29,7 @@ func TestAVersionChoosesWhatNodesAreMadeOf(t *testing.T) {
 	}
 }
 
-func TestAVersionIncludesItsReleases(t *testing.T) {
+func TestVersionPrefixMatchesPatchReleases(t *testing.T) {
 	for wanted, want := range map[string]bool{
 		"3": true, "3.4": true, "v3.4": true, "3.4.23": true, "3.4.2": false, "3.5": false,
 	} {

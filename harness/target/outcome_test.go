@@ -18,8 +18,9 @@ import (
 	"cartwheel/harness/target/tarantool"
 )
 
-// says is a server that answers every request the same, or closes the connection.
-func says(t *testing.T, ends, answer string) string {
+// fixedServer starts a server that sends the same answer to every request, or closes the
+// connection if the answer is empty. A request ends with the text "ends".
+func fixedServer(t *testing.T, ends, answer string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -52,9 +53,9 @@ func says(t *testing.T, ends, answer string) string {
 	return l.Addr().String()
 }
 
-// What is certain of a write is the worst that a client can get wrong.
-func TestWritesAreDoubtfulUnlessTheyCertainlyFailed(t *testing.T) {
-	closed := says(t, "", "")
+// Reporting a write that took effect as a definite failure would cause a false violation.
+func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
+	closed := fixedServer(t, "", "")
 	if l, err := net.Listen("tcp", "127.0.0.1:0"); err == nil {
 		closed = l.Addr().String()
 		_ = l.Close()
@@ -93,24 +94,24 @@ func TestWritesAreDoubtfulUnlessTheyCertainlyFailed(t *testing.T) {
 		definite bool
 	}{
 		{"etcd refuses the connection", etcdAt, closed, true, true},
-		{"etcd breaks it", etcdAt, says(t, "}", ""), true, false},
-		{"etcd timed out", etcdAt, says(t, "}", http("503 Unavailable",
+		{"etcd breaks it", etcdAt, fixedServer(t, "}", ""), true, false},
+		{"etcd timed out", etcdAt, fixedServer(t, "}", http("503 Unavailable",
 			`{"message":"request timed out"}`)), true, false},
-		{"etcd answers", etcdAt, says(t, "}", http("200 OK", `{}`)), false, false},
+		{"etcd answers", etcdAt, fixedServer(t, "}", http("200 OK", `{}`)), false, false},
 		{"Redis refuses the connection", redisAt, closed, true, true},
-		{"Redis breaks it", redisAt, says(t, "v\r\n", ""), true, false},
+		{"Redis breaks it", redisAt, fixedServer(t, "v\r\n", ""), true, false},
 		{
 			"Redis is a replica", redisAt,
-			says(t, "\r\n", "-READONLY You can't write against a read only replica.\r\n"), true,
+			fixedServer(t, "\r\n", "-READONLY You can't write against a read only replica.\r\n"), true,
 			true,
 		},
 		{
 			"the owner of a key in Redis Cluster breaks the connection",
-			moved(says(t, "v\r\n", "")), says(t, "\r\n", "-MOVED 7 n2:6379\r\n"), true, false,
+			moved(fixedServer(t, "v\r\n", "")), fixedServer(t, "\r\n", "-MOVED 7 n2:6379\r\n"), true, false,
 		},
 		{
 			"nobody knows the owner of the key", moved(closed),
-			says(t, "\r\n", "-MOVED 7 n9:6379\r\n"), true, true,
+			fixedServer(t, "\r\n", "-MOVED 7 n9:6379\r\n"), true, true,
 		},
 		{"Alternator refuses the connection", alternatorAt, closed, true, true},
 		{"Cassandra refuses the connection", cassandraAt, closed, true, true},

@@ -33,18 +33,20 @@ func Own() Store {
 				o.Release, o.Grown = "", false
 			}
 			reached := cartwheel.Seeded(sim.Names(tier.Seed)).On(o)
-			if tier.Wire.Round == 0 { // a monitor needs events in one order
+			if tier.Wire.Round == 0 { // the monitor needs a total order of events
 				m := monitor.New(cartwheel.Configure(o))
 				tier.Watch = m.Watch
 				reached.Monitored(m.Flaws)
 			}
 			switch {
 			case o.Release != "":
-				tier.Watch = before(tier.Watch, func(s *sim.Seams) error {
+				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error {
 					return cartwheel.Inherit(o.Release, s.ID, s.FS, s.Dir)
 				})
 			case o.Grown:
-				tier.Watch = before(tier.Watch, func(s *sim.Seams) error { return found(o, s) })
+				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error {
+					return bootstrapAlone(o, s)
+				})
 			}
 			fresh := func() (*sim.Cluster, error) {
 				return sim.NewStore(tier, cartwheel.Configure(o))
@@ -55,8 +57,8 @@ func Own() Store {
 	}
 }
 
-// before adds to a watch what happens before each process of a simulated cluster begins.
-func before(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.Open) sim.Open {
+// beforeStart extends a watch so that do runs before each process of a simulated cluster starts.
+func beforeStart(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.Open) sim.Open {
 	return func(open sim.Open) sim.Open {
 		if watch != nil {
 			open = watch(open)
@@ -70,9 +72,9 @@ func before(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.O
 	}
 }
 
-// found has the first member begin a cluster by itself, with one copy of each key. From then on
-// nodes are not told the members, only where to ask.
-func found(o harness.StoreOptions, s *sim.Seams) error {
+// bootstrapAlone makes the first member create a one-node cluster with one replica per key. All
+// nodes then start with seeds instead of a member list.
+func bootstrapAlone(o harness.StoreOptions, s *sim.Seams) error {
 	members := s.Members
 	for _, m := range members {
 		if m.ID != s.ID {

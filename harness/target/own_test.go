@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness/target/cartwheel"
 )
 
-// upgraded returns the flaws of a cluster that has run for a while. It begins on the disks of one
-// release, or on empty ones, and is audited for the data of another.
+// upgraded runs a cluster on the stored data of the release "disks", or on empty disks. It returns
+// the invariant violations that an audit for the data of the release "audit" finds.
 func upgraded(t *testing.T, disks, audit string) (flaws []harness.Flaw) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
@@ -46,7 +46,7 @@ func upgraded(t *testing.T, disks, audit string) (flaws []harness.Flaw) {
 	return flaws
 }
 
-func TestAnUpgradeKeepsWhatEachReleaseHasWritten(t *testing.T) {
+func TestUpgradeKeepsTheDataOfEachRelease(t *testing.T) {
 	for _, release := range cartwheel.Releases() {
 		if flaws := upgraded(t, release, release); len(flaws) > 0 {
 			t.Errorf("from %s: %v", release, flaws)
@@ -54,13 +54,13 @@ func TestAnUpgradeKeepsWhatEachReleaseHasWritten(t *testing.T) {
 	}
 }
 
-func TestDataThatAnUpgradeLosesAreMissed(t *testing.T) {
+func TestAuditDetectsDataLostInAnUpgrade(t *testing.T) {
 	flaws := upgraded(t, "", "83c09d4")
-	for _, says := range []string{"the whole archive", `key "archived-`, `key "released-`} {
+	for _, fixedServer := range []string{"the whole archive", `key "archived-`, `key "released-`} {
 		if !slices.ContainsFunc(flaws, func(f harness.Flaw) bool {
-			return strings.Contains(f.What, says)
+			return strings.Contains(f.What, fixedServer)
 		}) {
-			t.Errorf("nothing about %s in %v", says, flaws)
+			t.Errorf("nothing about %s in %v", fixedServer, flaws)
 		}
 	}
 }

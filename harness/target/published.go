@@ -10,21 +10,22 @@ import (
 // A Publication is a published result about a store. With an ID it is a finding: a violation that
 // "cartwheel findings" reproduces.
 type Publication struct {
-	What   string `yaml:"what"`   // a clause
-	By     string `yaml:"by"`     // who, and when
-	Source string `yaml:"source"` // its address
-	Test   string `yaml:"test"`   // arguments of "cartwheel test" that show it
+	What   string `yaml:"what"`   // the result, in one clause
+	By     string `yaml:"by"`     // the author and year
+	Source string `yaml:"source"` // a URL
+	Test   string `yaml:"test"`   // arguments of "cartwheel test" that reproduce it
 
 	ID       string `yaml:"id"`       // unique within the store
-	Anomaly  string `yaml:"anomaly"`  // the kind that the test must find
-	Defect   bool   `yaml:"defect"`   // otherwise it is documented behaviour
+	Anomaly  string `yaml:"anomaly"`  // the kind of anomaly that the test must find
+	Defect   bool   `yaml:"defect"`   // a bug, as opposed to documented behaviour
 	Version  string `yaml:"version"`  // of the store, if the test needs a certain one
 	Schedule string `yaml:"schedule"` // the faults in JSON, if the test needs certain ones
 	Fixed    string `yaml:"fixed"`    // a version in which the test passes
 	Passes   string `yaml:"passes"`   // further arguments with which the test passes
 }
 
-// Reproduce returns the command that shows a publication's result; see [Store.Trial] for the name.
+// Reproduce returns the command that reproduces a published result. The name is as for
+// [Store.Trial].
 func (s Store) Reproduce(name string, p Publication) string {
 	bare, _ := Split(name)
 	switch {
@@ -55,7 +56,7 @@ func (f *file) findings(all *problems) {
 			"a finding needs a test, and the anomaly that the test must find")
 		for field, version := range map[string]string{".version": p.Version, ".fixed": p.Fixed} {
 			all.need(version == "" || versionOK.MatchString(version), at+field,
-				"%q is no version, such as 3.5.21", version)
+				"%q is not a version such as 3.5.21", version)
 		}
 	}
 }

@@ -26,8 +26,8 @@ func RevisionImage(ctx context.Context, revision string) (image string, err erro
 	return docker.StoreImage(ctx, docker.Build{Root: dir})
 }
 
-// unpackRevision writes the files of a revision into dir. The repository is the one around the
-// working directory, and stays as it is.
+// unpackRevision writes the files of a Git revision into dir. It uses the repository that contains
+// the working directory, and does not modify it.
 func unpackRevision(ctx context.Context, revision, dir string) error {
 	git := func(args ...string) ([]byte, error) {
 		out, err := exec.CommandContext(ctx, "git", args...).Output()

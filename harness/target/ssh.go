@@ -21,7 +21,7 @@ func (s service) commands() Service {
 	return Service{Find: s.Find, Stop: s.Stop, Start: s.Start, Logs: s.Logs}
 }
 
-// check finds the problems of the commands. fills checks the templates of a field.
+// check validates the commands. fills validates the templates of a field.
 func (s service) check(all *problems, fills func(field string, texts ...string)) {
 	all.need(len(s.Find) > 0 || len(s.Stop)+len(s.Start) == 0, "ssh",
 		"stop and start need find, a command that prints the ids of the store's processes")
@@ -35,7 +35,7 @@ func (s service) check(all *problems, fills func(field string, texts ...string))
 func (s Store) Services(settings map[string]string) func(harness.NodeID,
 	map[harness.NodeID]string) Service {
 	return func(n harness.NodeID, members map[harness.NodeID]string) Service {
-		fill := placeOf(n, members, settings).filled
+		fill := contextOf(n, members, settings).filled
 		return Service{
 			Find: fill(s.SSH.Find...), Stop: fill(s.SSH.Stop...), Start: fill(s.SSH.Start...),
 			Logs: fill(s.SSH.Logs...),

@@ -33,7 +33,7 @@ type Store struct {
 	Prepare []string
 	// Damage says how disk faults may damage the files of attached nodes.
 	Damage docker.Damage
-	// Tried names the real servers and versions that have been tested, and what has not been.
+	// Tried says which real servers and versions the target has been tested with.
 	Tried string
 	// Untried is set if the clients have not been tested against a real server.
 	Untried   bool
@@ -48,8 +48,8 @@ type Store struct {
 	secrets fileSecrets
 }
 
-// Trial returns the command that tests the store, with further arguments. The name is the store's
-// on a command line, quoted for a shell.
+// Trial returns a command line that tests the store, with the extra arguments args. name is the
+// value of --target, already quoted for a shell.
 func (s Store) Trial(name, args string) string {
 	command := "cartwheel test"
 	if name != OwnName {
@@ -67,8 +67,8 @@ func (s Store) Trial(name, args string) string {
 	return command
 }
 
-// Attached returns the store with the defaults for nodes that a run attaches to. Those usually have
-// the store's stock configuration, and not that of its file.
+// Attached returns the store with the default settings for --attach. Existing nodes usually have
+// the store's stock configuration instead of the one in its target file.
 func (s Store) Attached() Store {
 	s.Settings = slices.Clone(s.Settings)
 	for i, o := range s.Settings {
@@ -86,7 +86,7 @@ func (s Store) Attached() Store {
 type Pace = harness.Pace
 
 // Weaker is a setting that weakens a store's guarantees. Runs still check the store's usual
-// consistency model unless they name another.
+// consistency model unless --promises names another.
 type Weaker struct {
 	Setting string // "NAME=VALUE"
 	Promise harness.Promise

@@ -13,43 +13,43 @@ import (
 	"cartwheel/harness"
 )
 
-// A place holds the values that a template in a store's file can use for one node.
-type place struct {
+// A nodeContext holds the values that the templates of a target file can use for one node.
+type nodeContext struct {
 	Node     harness.NodeID
 	Number   int // from 1
 	Address  string
 	First    string // the first node's address
 	Previous string // the address of the node before this one; empty for the first
-	Nodes    int    // how many there are
-	Others   int    // how many other nodes there are
+	Nodes    int    // the number of nodes
+	Others   int    // Nodes - 1
 	Joining  bool   // the node joins a running cluster
 	Settings map[string]string
 	members  map[harness.NodeID]string
 }
 
-// placeOf returns the place of a node. members has the addresses (host:port) at which nodes reach
-// each other.
-func placeOf(n harness.NodeID, members map[harness.NodeID]string,
+// contextOf returns the template values of a node. members has the addresses (host:port) at which
+// nodes reach each other.
+func contextOf(n harness.NodeID, members map[harness.NodeID]string,
 	settings map[string]string,
-) place {
+) nodeContext {
 	all := inOrder(members)
 	i, previous := slices.Index(all, n), ""
 	if i > 0 {
 		previous = host(members[all[i-1]])
 	}
-	return place{
+	return nodeContext{
 		Node: n, Number: 1 + i, Address: host(members[n]), Previous: previous,
 		First: host(members[all[0]]), Nodes: len(all), Others: len(all) - 1,
 		Settings: settings, members: members,
 	}
 }
 
-// joiningPlace returns the place of a node that joins or leaves a running cluster. First is one of
-// the other members, and it waits for no previous node.
-func joiningPlace(n harness.NodeID, members map[harness.NodeID]string,
+// joiningContext returns the template values of a node that joins or leaves a running cluster.
+// First is the address of another member, and Previous is empty.
+func joiningContext(n harness.NodeID, members map[harness.NodeID]string,
 	settings map[string]string,
-) place {
-	p := placeOf(n, members, settings)
+) nodeContext {
+	p := contextOf(n, members, settings)
 	p.Joining, p.Previous = true, ""
 	p.Number = p.number(n, p.Number-1)
 	if all := inOrder(members); all[0] == n && len(all) > 1 {
@@ -58,11 +58,12 @@ func joiningPlace(n harness.NodeID, members map[harness.NodeID]string,
 	return p
 }
 
-// A placer is [placeOf] or [joiningPlace].
-type placer func(harness.NodeID, map[harness.NodeID]string, map[string]string) place
+// A contextFunc is [contextOf] or [joiningContext].
+type contextFunc func(harness.NodeID, map[harness.NodeID]string, map[string]string) nodeContext
 
-// number returns the number of the i-th node. That of n5 stays 5 while others come and go.
-func (p place) number(n harness.NodeID, i int) int {
+// number returns the number of the i-th node. During membership changes it comes from the node's
+// name, so that n5 keeps the number 5.
+func (p nodeContext) number(n harness.NodeID, i int) int {
 	if digits, ok := strings.CutPrefix(string(n), "n"); ok && p.Joining {
 		if k, err := strconv.Atoi(digits); err == nil {
 			return k
@@ -88,12 +89,14 @@ func host(address string) string {
 
 // list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it. The default
 // separator is a comma.
-func (p place) list(text string, between ...string) string { return p.each("", text, between) }
+func (p nodeContext) list(text string, between ...string) string { return p.each("", text, between) }
 
-// peers is [place.list] without this node.
-func (p place) peers(text string, between ...string) string { return p.each(p.Node, text, between) }
+// peers is [nodeContext.list] without this node.
+func (p nodeContext) peers(text string, between ...string) string {
+	return p.each(p.Node, text, between)
+}
 
-func (p place) each(except harness.NodeID, text string, between []string) string {
+func (p nodeContext) each(except harness.NodeID, text string, between []string) string {
 	var all []string
 	for i, n := range inOrder(p.members) {
 		if n != except {
@@ -108,7 +111,7 @@ func (p place) each(except harness.NodeID, text string, between []string) string
 }
 
 // fill executes a template for one node.
-func (p place) fill(text string) (string, error) {
+func (p nodeContext) fill(text string) (string, error) {
 	t, err := template.New("").Option("missingkey=error").Funcs(
 		template.FuncMap{"list": p.list, "peers": p.peers}).Parse(text)
 	if err != nil {
@@ -123,7 +126,7 @@ func (p place) fill(text string) (string, error) {
 }
 
 // filled executes templates that are known to be valid, and resolves references to secrets.
-func (p place) filled(texts ...string) []string {
+func (p nodeContext) filled(texts ...string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
 		s, err := p.fill(text)
@@ -135,10 +138,10 @@ func (p place) filled(texts ...string) []string {
 	return out
 }
 
-// tried returns an error if a template is invalid. It fills the template for every node of an
-// example cluster and for every value of each setting, because a mistake inside an "if" shows only
-// when its condition holds.
-func tried(text string, nodes int, settings []Setting) error {
+// checkTemplate returns an error if a template is invalid. It fills the template for every node of
+// an example cluster and for every value of each setting, because a mistake inside an "if" shows
+// only when its condition holds.
+func checkTemplate(text string, nodes int, settings []Setting) error {
 	members := make(map[harness.NodeID]string, nodes)
 	for i := range nodes {
 		members[harness.NodeID(fmt.Sprintf("n%d", i+1))] = fmt.Sprintf("192.0.2.%d:1", i+1)
@@ -156,7 +159,7 @@ func tried(text string, nodes int, settings []Setting) error {
 	}
 	for _, n := range inOrder(members) {
 		for _, way := range ways {
-			for _, at := range []placer{placeOf, joiningPlace} {
+			for _, at := range []contextFunc{contextOf, joiningContext} {
 				if _, err := at(n, members, way).fill(text); err != nil {
 					return err
 				}

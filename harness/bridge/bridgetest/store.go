@@ -40,7 +40,7 @@ func Serve(t testing.TB) (s *Store, address string) {
 	return s, server.Listener.Addr().String()
 }
 
-// Keys returns how many keys there are.
+// Keys returns the number of keys.
 func (s *Store) Keys() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,7 +108,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func encode[V any](v V) []byte {
-	text, _ := json.Marshal(v) // strings and numbers
+	text, _ := json.Marshal(v) // strings and numbers always encode
 	return text
 }
 
@@ -130,6 +130,6 @@ func serve[V any](
 	case method == http.MethodDelete:
 		delete(all, key)
 	default:
-		_, _ = w.Write(show(v)) // the client may be gone
+		_, _ = w.Write(show(v)) // the client may have disconnected
 	}
 }

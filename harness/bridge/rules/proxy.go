@@ -11,28 +11,29 @@ import (
 	"time"
 )
 
-// A trap is a proxy between a client and its node. It passes on everything until the client sends
-// a certain word. The node still gets this word, but from then on the client receives nothing, on
-// any connection. If the trap is mute, connections stay open; otherwise they are closed.
-type trap struct {
-	listener net.Listener
-	node     string
-	words    [][]byte // the word, as text and in base64
-	mute     bool
-	sprung   atomic.Bool
-	stop     context.CancelFunc
-	tasks    sync.WaitGroup
+// A responseDropper is a proxy between a client and its node. It forwards all traffic until the
+// client sends a marker. The node still receives that request, but from then on the client
+// receives nothing on any connection. If mute is set, connections stay open; otherwise they are
+// closed.
+type responseDropper struct {
+	listener  net.Listener
+	node      string
+	words     [][]byte // the marker, as text and in base64
+	mute      bool
+	triggered atomic.Bool
+	stop      context.CancelFunc
+	tasks     sync.WaitGroup
 }
 
-// set starts a trap on a loopback address.
-func set(ctx context.Context, node, word string, mute bool) (*trap, error) {
+// startDropper starts a proxy on a loopback address. word is the marker.
+func startDropper(ctx context.Context, node, word string, mute bool) (*responseDropper, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("listen for a client: %w", err)
 	}
 	ctx, stop := context.WithCancel(ctx)
-	t := &trap{listener: l, node: node, words: forms(word), mute: mute, stop: stop}
-	context.AfterFunc(ctx, func() { _ = l.Close() }) // it ends Accept
+	t := &responseDropper{listener: l, node: node, words: forms(word), mute: mute, stop: stop}
+	context.AfterFunc(ctx, func() { _ = l.Close() }) // unblocks Accept
 	t.tasks.Go(func() {
 		for {
 			client, err := l.Accept()
@@ -45,17 +46,17 @@ func set(ctx context.Context, node, word string, mute bool) (*trap, error) {
 	return t, nil
 }
 
-func (t *trap) address() string { return t.listener.Addr().String() }
+func (t *responseDropper) address() string { return t.listener.Addr().String() }
 
 // close ends all connections and waits for them.
-func (t *trap) close() {
+func (t *responseDropper) close() {
 	t.stop()
 	t.tasks.Wait()
 }
 
-func (t *trap) serve(ctx context.Context, client net.Conn) {
-	defer func() { _ = client.Close() }() // data that was held back must not be sent
-	if t.sprung.Load() {
+func (t *responseDropper) serve(ctx context.Context, client net.Conn) {
+	defer func() { _ = client.Close() }() // withheld responses are discarded
+	if t.triggered.Load() {
 		if t.mute {
 			<-ctx.Done()
 		}
@@ -69,25 +70,26 @@ func (t *trap) serve(ctx context.Context, client net.Conn) {
 	var answers sync.WaitGroup
 	defer answers.Wait()
 	defer cancel()
-	context.AfterFunc(over, func() { _, _ = client.Close(), node.Close() }) // it ends both copies
+	// stops both directions
+	context.AfterFunc(over, func() { _, _ = client.Close(), node.Close() })
 	answers.Go(func() {
-		room := make([]byte, 32<<10)
+		buf := make([]byte, 32<<10)
 		for {
-			n, err := node.Read(room)
-			if !t.sprung.Load() {
+			n, err := node.Read(buf)
+			if !t.triggered.Load() {
 				// if the client is gone, reading from it fails, too
-				_, _ = client.Write(room[:n])
+				_, _ = client.Write(buf[:n])
 			}
 			if err != nil {
-				if !t.sprung.Load() {
+				if !t.triggered.Load() {
 					cancel()
 				}
 				return
 			}
 		}
 	})
-	t.listen(client, node)
-	if t.sprung.Load() {
+	t.forwardRequests(client, node)
+	if t.triggered.Load() {
 		if !t.mute {
 			_ = client.Close()
 		}
@@ -95,27 +97,27 @@ func (t *trap) serve(ctx context.Context, client net.Conn) {
 	}
 }
 
-// listen passes on what the client sends. It returns when the client closes the connection, or
-// when the trap is sprung and not mute.
-func (t *trap) listen(client, node net.Conn) {
-	room, heard := make([]byte, 32<<10), []byte(nil)
+// forwardRequests copies data from the client to the node. It returns when the client closes the
+// connection, or when the marker was seen and mute is not set.
+func (t *responseDropper) forwardRequests(client, node net.Conn) {
+	buf, recent := make([]byte, 32<<10), []byte(nil)
 	for {
-		n, err := client.Read(room)
-		heard = append(heard, room[:n]...)
+		n, err := client.Read(buf)
+		recent = append(recent, buf[:n]...)
 		for _, w := range t.words {
-			if bytes.Contains(heard, w) {
-				t.sprung.Store(true)
+			if bytes.Contains(recent, w) {
+				t.triggered.Store(true)
 			}
 		}
-		heard = heard[max(0, len(heard)-len(t.words[0])*2):] // a word may arrive in two parts
-		if _, gone := node.Write(room[:n]); err != nil || gone != nil ||
-			t.sprung.Load() && !t.mute {
+		recent = recent[max(0, len(recent)-len(t.words[0])*2):] // the marker may span two reads
+		if _, gone := node.Write(buf[:n]); err != nil || gone != nil ||
+			t.triggered.Load() && !t.mute {
 			return
 		}
 	}
 }
 
-// forms returns a word as text and as it may appear inside base64, which depends on its position.
+// forms returns a marker as text, and in base64 at each of the three possible alignments.
 func forms(word string) [][]byte {
 	all := [][]byte{[]byte(word)}
 	for before := range 3 {

@@ -20,7 +20,7 @@ import (
 type Result struct {
 	// what a client should do, for example "greets before it connects to the store"
 	Rule    string
-	OK      bool   // it does so
+	OK      bool   // the client follows the rule
 	Skipped bool   // the rule could not be checked; Problem says why
 	Problem string // what the client did instead
 	Remedy  string // how to correct it
@@ -33,12 +33,12 @@ var ErrNoStore = errors.New("nothing listens there")
 type limits struct {
 	answer time.Duration // for an operation on a healthy store
 	show   time.Duration // until a get shows what was written
-	// for an operation whose answer is held back; longer than clients wait in a run
+	// for an operation whose response is withheld; longer than the timeout of a run
 	silent time.Duration
-	many   time.Duration // for the 200 operations of the rule "many"
+	many   time.Duration // for checkManyOperations
 }
 
-var usual = limits{
+var defaultLimits = limits{
 	answer: 5 * time.Second, show: 3 * time.Second, silent: 6 * time.Second, many: 5 * time.Second,
 }
 
@@ -49,38 +49,39 @@ type rule struct {
 	try   func(context.Context, *trial) error
 }
 
-// waits is a rule whose check mostly waits, so it runs in parallel with the others.
-const waits = "says info of a write whose answer is late"
+// lateResponseRule names the rule whose check mostly waits, and so runs in parallel with the
+// others.
+const lateResponseRule = "answers info if a write's response is late"
 
 // rules returns the rules in the order of their checks. Simple rules come first, because others
 // rely on them.
 func rules() []rule {
 	get, put, cas, add, list := harness.Get, harness.Put, harness.CAS, harness.Add, harness.Append
 	return []rule{
-		{bridge.Ends, nil, ends},
-		{"shows no siblings of a key that is not there", []string{get}, missing},
-		{"shows what was put", []string{get, put}, shown},
-		{"replaces a value by a put", []string{get, put}, replaced},
-		{"removes a key by a delete", []string{get, put, harness.Delete}, deleted},
-		{"sets a value by cas if it is the expected one", []string{get, put, cas}, swapped},
-		{"answers a cas of another value by a bare fail", []string{get, put, cas}, unswapped},
-		{"shows the elements of an add as items", []string{get, add}, collect(add)},
-		{"shows the elements of an append as items", []string{get, list}, collect(list)},
-		{"keeps every value as it is", []string{get, put}, awkwardValues},
-		{"keeps every key apart", []string{get, put}, awkwardKeys},
-		{"answers an unknown function by fail, and lives on", nil, unknown},
-		{"does one operation after the other", []string{get}, many},
-		{"shows what another client wrote", []string{get, put}, together},
-		{"says no ok where it has no connection", nil, refused},
-		{"says info of a write whose answer is lost", nil, lost},
-		{waits, []string{put}, late},
+		{bridge.Ends, nil, checkExit},
+		{"returns no siblings for a missing key", []string{get}, checkMissingKey},
+		{"returns the value that was put", []string{get, put}, checkPut},
+		{"overwrites a value with a put", []string{get, put}, checkOverwrite},
+		{"removes a key with a delete", []string{get, put, harness.Delete}, checkDelete},
+		{"applies a cas if the value matches", []string{get, put, cas}, checkCASMatch},
+		{"answers fail without an error if a cas does not match", []string{get, put, cas}, checkCASMismatch},
+		{"returns the elements of an add as items", []string{get, add}, checkCollection(add)},
+		{"returns the elements of an append as items", []string{get, list}, checkCollection(list)},
+		{"preserves special characters in values", []string{get, put}, checkSpecialValues},
+		{"preserves special characters in keys", []string{get, put}, checkSpecialKeys},
+		{"answers fail to an unknown function, and keeps running", nil, checkUnknownFunction},
+		{"handles many operations in a row", []string{get}, checkManyOperations},
+		{"returns what another client wrote", []string{get, put}, checkTwoClients},
+		{"does not answer ok without a connection", nil, checkConnectionRefused},
+		{"answers info if a write's response is lost", nil, checkLostResponse},
+		{lateResponseRule, []string{put}, checkLateResponse},
 	}
 }
 
-// Try checks all rules and calls tell for each. It returns an error if it cannot continue:
+// Try checks all rules and calls tell with each result. It returns an error if it cannot continue:
 // [ErrNoStore] if nothing listens at the node's address, or the error of the context.
 func Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result)) error {
-	return try(ctx, o, h, usual, rules(), tell)
+	return try(ctx, o, h, defaultLimits, rules(), tell)
 }
 
 func try(
@@ -106,8 +107,8 @@ func try(
 		all = slices.Concat(all, txnRules())
 	}
 	for i, r := range all {
-		if r.name == waits && len(t.lacks(r)) == 0 {
-			all[i].try = t.beside(ctx, r.try)
+		if r.name == lateResponseRule && len(t.lacks(r)) == 0 {
+			all[i].try = t.inBackground(ctx, r.try)
 		}
 	}
 	for _, r := range all {
@@ -119,10 +120,10 @@ func try(
 			res = Result{
 				Rule:    r.name,
 				Skipped: true,
-				Problem: "the client does not say that it can do " + strings.Join(lacks, " and "),
+				Problem: "the client does not list " + strings.Join(lacks, " and "),
 			}
 		} else if err := r.try(ctx, t); err != nil {
-			res = judge(r.name, err)
+			res = resultOf(r.name, err)
 		}
 		if ctx.Err() == nil {
 			tell(res)
@@ -136,8 +137,8 @@ func (t *trial) lacks(r rule) []string {
 	return slices.DeleteFunc(slices.Clone(r.needs), t.can)
 }
 
-// judge converts the error of a check into a result.
-func judge(name string, err error) Result {
+// resultOf converts the error of a check into a result.
+func resultOf(name string, err error) Result {
 	var broken *bridge.Broken
 	var s skipped
 	switch {
@@ -150,7 +151,7 @@ func judge(name string, err error) Result {
 			Remedy:  broken.Remedy,
 		}
 	}
-	return Result{Rule: name, Problem: err.Error(), Remedy: "see what the store says of it"}
+	return Result{Rule: name, Problem: err.Error(), Remedy: "look for the cause in the store's log"}
 }
 
 // greeting checks the rules about starting and greeting. They need no store, so the client gets an
@@ -173,7 +174,7 @@ func (t *trial) greeting(ctx context.Context, tell func(Result)) bool {
 	}
 	for _, name := range first {
 		if err != nil && name == at {
-			tell(judge(name, err))
+			tell(resultOf(name, err))
 			return false
 		}
 		tell(Result{Rule: name, OK: true})

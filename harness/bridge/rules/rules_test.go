@@ -17,8 +17,7 @@ import (
 	"cartwheel/harness/bridge/bridgetest"
 )
 
-// TestMain lets more tests wait side by side than there are processors: what takes their time is
-// clients that wait for answers which do not come.
+// TestMain runs more tests in parallel than there are CPUs, because they mostly wait for timeouts.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if err := flag.Set("test.parallel", "6"); err != nil {
@@ -27,7 +26,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// results tries a client on a store of its own, up to the first broken rule.
+// results checks a client against a new store, up to the first violated rule. It also returns the
+// number of keys that are left in the store.
 func results(t *testing.T, l limits, tried []rule, o bridge.Options) (all []Result, left int) {
 	t.Helper()
 	store, address := bridgetest.Serve(t)
@@ -47,12 +47,12 @@ func results(t *testing.T, l limits, tried []rule, o bridge.Options) (all []Resu
 	return all, store.Keys()
 }
 
-func expectKept(t *testing.T, o bridge.Options, skipped int) {
+func expectPass(t *testing.T, o bridge.Options, skipped int) {
 	t.Helper()
-	expectEachKept(t, rules(), o, skipped)
+	expectRulesPass(t, rules(), o, skipped)
 }
 
-func expectEachKept(t *testing.T, tried []rule, o bridge.Options, skipped int) {
+func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) {
 	t.Helper()
 	patient := limits{
 		answer: 10 * time.Second, show: 5 * time.Second, silent: 7 * time.Second, many: time.Second,
@@ -77,7 +77,7 @@ func expectEachKept(t *testing.T, tried []rule, o bridge.Options, skipped int) {
 	}
 }
 
-func TestExamplesKeepAllRules(t *testing.T) {
+func TestExampleClientsFollowAllRules(t *testing.T) {
 	t.Parallel()
 	dir, err := filepath.Abs("../../../docs/examples")
 	if err != nil {
@@ -86,7 +86,7 @@ func TestExamplesKeepAllRules(t *testing.T) {
 	const skipped = 4 // cas, add, append
 	t.Run("client.py", func(t *testing.T) {
 		t.Parallel()
-		expectKept(
+		expectPass(
 			t,
 			bridge.Options{
 				Command: []string{filepath.Join(dir, "client.py")},
@@ -100,21 +100,21 @@ func TestExamplesKeepAllRules(t *testing.T) {
 		bridgetest.Need(t, "curl", "jq")
 		o := bridge.Options{Command: []string{filepath.Join(dir, "client.sh")}}
 		simple := slices.IndexFunc(rules(), func(r rule) bool {
-			return r.name == "keeps every value as it is"
+			return r.name == "preserves special characters in values"
 		})
 		for i, part := range [][]rule{
 			rules()[:simple], rules()[simple : simple+2],
 			rules()[simple+2:],
 		} {
-			t.Run(fmt.Sprint("part ", i+1), func(t *testing.T) { // it is slow: side by side
+			t.Run(fmt.Sprint("part ", i+1), func(t *testing.T) { // in parallel, as it is slow
 				t.Parallel()
-				expectEachKept(t, part, o, []int{skipped, 0, 0}[i])
+				expectRulesPass(t, part, o, []int{skipped, 0, 0}[i])
 			})
 		}
 	})
 	t.Run("client.go", func(t *testing.T) {
 		t.Parallel()
-		expectKept(
+		expectPass(
 			t,
 			bridge.Options{Command: []string{bridgetest.Build(t, filepath.Join(dir, "client.go"))}},
 			skipped,
@@ -122,24 +122,24 @@ func TestExamplesKeepAllRules(t *testing.T) {
 	})
 }
 
-func TestClientsThatDoAllKeepAllRules(t *testing.T) {
+func TestClientsWithAllFunctionsFollowAllRules(t *testing.T) {
 	t.Parallel()
 	env := []string{bridgetest.Python(t)}
 	t.Run("registers", func(t *testing.T) {
 		t.Parallel()
-		expectKept(t, bridge.Options{Command: []string{"testdata/full.py"}, Env: env}, 0)
+		expectPass(t, bridge.Options{Command: []string{"testdata/full.py"}, Env: env}, 0)
 	})
 	t.Run("siblings", func(t *testing.T) {
 		t.Parallel()
 		o := bridge.Options{Command: []string{"testdata/full.py", "siblings"}, Env: env}
-		expectKept(t, o, 4)
+		expectPass(t, o, 4)
 	})
 }
 
-// A mistake is one of testdata/mistakes.txt.
+// A mistake is a seeded bug from testdata/mistakes.txt.
 type mistake struct {
 	name, argument, rule, says string
-	edits                      [][2]string // lines of full.py, and what stands there instead
+	edits                      [][2]string // lines of full.py, and their replacements
 }
 
 func mistakes(t *testing.T) (all []mistake) {
@@ -178,7 +178,7 @@ func mistakes(t *testing.T) (all []mistake) {
 	return all
 }
 
-func TestMistakesAreFound(t *testing.T) {
+func TestSeededClientBugsAreDetected(t *testing.T) {
 	t.Parallel()
 	python := bridgetest.Python(t)
 	right, err := os.ReadFile("testdata/full.py")
@@ -220,7 +220,7 @@ func TestMistakesAreFound(t *testing.T) {
 	}
 }
 
-func TestAStoreThatIsNotThereIsToldAsSuch(t *testing.T) {
+func TestUnreachableStoreIsReported(t *testing.T) {
 	t.Parallel()
 	python := bridgetest.Python(t)
 	nowhere, err := closedPort()

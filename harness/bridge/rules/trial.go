@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness/bridge"
 )
 
-// A trial is the check of one client program.
+// A trial holds the state of the conformance test of one client program.
 type trial struct {
 	options bridge.Options
 	hello   bridge.Hello
@@ -28,9 +28,9 @@ type trial struct {
 	tasks sync.WaitGroup // the goroutine of other
 }
 
-// beside starts the check of a rule in the background, with its own keys and clients. It returns a
-// function that waits for the result.
-func (t *trial) beside(
+// inBackground starts the check of a rule with its own keys and clients. It returns a function
+// that waits for the result.
+func (t *trial) inBackground(
 	ctx context.Context,
 	try func(context.Context, *trial) error,
 ) func(context.Context, *trial) error {
@@ -55,7 +55,7 @@ func broken(remedy, format string, args ...any) error {
 
 func (t *trial) can(f string) bool { return slices.Contains(t.able.Can, f) }
 
-// at returns a greeting in which all nodes have the same address.
+// at returns a hello message in which all nodes have the given address.
 func (t *trial) at(address string) bridge.Hello {
 	h := bridge.Hello{Node: t.hello.Node, Address: address, Nodes: maps.Clone(t.hello.Nodes)}
 	for n := range h.Nodes {
@@ -71,7 +71,7 @@ func (t *trial) key() string {
 	return key
 }
 
-// do does an operation on a healthy store. It must succeed.
+// do runs an operation that must succeed, because the store is healthy.
 func (t *trial) do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if t.client == nil {
 		c, err := t.options.Open(ctx, t.hello)
@@ -82,7 +82,7 @@ func (t *trial) do(ctx context.Context, op harness.Op) (harness.Reading, error) 
 	}
 	got, err := t.doBy(ctx, t.client, op)
 	if b := (*bridge.Broken)(nil); errors.As(err, &b) && b.Rule != "" {
-		// otherwise the next operation would have to wait for the new process
+		// Reopen the client, so that its restart does not count against the next operation.
 		_ = t.client.Close()
 		t.client = nil
 	}
@@ -100,8 +100,8 @@ func (t *trial) doBy(
 		return got, err
 	}
 	kind := harness.Complete(op, err).Kind
-	return got, refusal{broken("answer ok where the store has done it; see what it says",
-		"a %s on a store that is well was answered %s: %v", op.F, kind, err), harness.Definite(err)}
+	return got, refusal{broken("answer ok if the store applied it; otherwise read the store's log",
+		"a %s on a healthy store was answered %s: %v", op.F, kind, err), harness.Definite(err)}
 }
 
 // A refusal is an operation that the client answered with fail or info. A store may refuse some
@@ -129,13 +129,13 @@ func (t *trial) put(ctx context.Context, key, value string, token []byte) error 
 	return err
 }
 
-// shows waits until a get shows exactly these values, in any order, and returns the token. Some
-// stores need a moment.
-func (t *trial) shows(ctx context.Context, key string, want ...string) ([]byte, error) {
+// awaitValues waits until a get returns exactly these values, in any order, and returns the token.
+// An eventually consistent store may need some time.
+func (t *trial) awaitValues(ctx context.Context, key string, want ...string) ([]byte, error) {
 	return t.until(ctx, t.do, key, want)
 }
 
-// A doer does an operation with a certain client.
+// A doer runs an operation with a particular client.
 type doer func(context.Context, harness.Op) (harness.Reading, error)
 
 func (t *trial) by(c *bridge.Client) doer {
@@ -213,6 +213,6 @@ func (t *trial) clean(ctx context.Context) {
 		}
 	}
 	if t.client != nil {
-		_ = t.client.Close() // rule "ends" checks this
+		_ = t.client.Close() // checkExit tests Close
 	}
 }

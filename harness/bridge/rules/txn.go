@@ -15,13 +15,14 @@ import (
 // registers.
 func txnRules() []rule {
 	return []rule{
-		{"returns the reads of a txn on lists", nil, transacts(txn.Append, "[1,2]")},
-		{"returns the reads of a txn on registers", nil, transacts(txn.Write, "2")},
+		{"returns the reads of a txn on lists", nil, checkTransaction(txn.Append, "[1,2]")},
+		{"returns the reads of a txn on registers", nil, checkTransaction(txn.Write, "2")},
 	}
 }
 
-// transacts reads a key, writes 1 and 2, and reads it again, all in one transaction.
-func transacts(write, want string) func(context.Context, *trial) error {
+// checkTransaction returns a check that reads a key, writes 1 and 2, and reads it again, all in
+// one transaction.
+func checkTransaction(write, want string) func(context.Context, *trial) error {
 	return func(ctx context.Context, t *trial) error {
 		key := t.key()
 		read := txn.MicroOp{F: txn.Read, Key: key}

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/bridge/bridgetest"
 )
 
-func TestTransactionsAreTried(t *testing.T) {
+func TestTransactionRulesAreChecked(t *testing.T) {
 	t.Parallel()
 	python := bridgetest.Python(t)
 	for mistake, want := range map[string]string{

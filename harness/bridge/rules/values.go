@@ -13,10 +13,10 @@ import (
 	"cartwheel/harness/bridge"
 )
 
-func missing(ctx context.Context, t *trial) error {
+func checkMissingKey(ctx context.Context, t *trial) error {
 	_, err := t.do(ctx, harness.Op{F: harness.Get, Key: t.key()})
 	if err == nil {
-		_, err = t.shows(ctx, t.keys[len(t.keys)-1])
+		_, err = t.awaitValues(ctx, t.keys[len(t.keys)-1])
 	}
 	return err
 }
@@ -27,11 +27,11 @@ func (t *trial) begin(ctx context.Context) (key string, token []byte, err error)
 	if err := t.put(ctx, key, "a", nil); err != nil {
 		return "", nil, err
 	}
-	token, err = t.shows(ctx, key, "a")
+	token, err = t.awaitValues(ctx, key, "a")
 	return key, token, err
 }
 
-func shown(ctx context.Context, t *trial) error {
+func checkPut(ctx context.Context, t *trial) error {
 	_, token, err := t.begin(ctx)
 	if err == nil && t.able.Contexts && len(token) == 0 {
 		return broken(`add "token" to every answer with siblings, or greet without "contexts":true`,
@@ -40,15 +40,15 @@ func shown(ctx context.Context, t *trial) error {
 	return err
 }
 
-// replaced checks a second put. With contexts, it must replace the value that it has seen, and
-// must not silently replace one that it has not seen.
-func replaced(ctx context.Context, t *trial) error {
+// checkOverwrite checks a second put. With contexts, a put must replace the value that its context
+// covers, and must keep any other as a sibling.
+func checkOverwrite(ctx context.Context, t *trial) error {
 	key, token, err := t.begin(ctx)
 	if err == nil {
 		err = t.put(ctx, key, "b", token)
 	}
 	if err == nil {
-		_, err = t.shows(ctx, key, "b")
+		_, err = t.awaitValues(ctx, key, "b")
 	}
 	if err != nil || !t.able.Contexts {
 		return err
@@ -59,37 +59,37 @@ func replaced(ctx context.Context, t *trial) error {
 	} else if err != nil {
 		return err
 	}
-	if _, err := t.shows(ctx, key, "b", "c"); err != nil {
-		return broken(`tell the store "context" as it is, and none if there is none`,
+	if _, err := t.awaitValues(ctx, key, "b", "c"); err != nil {
+		return broken(`pass "context" to the store unchanged, and omit it if the request has none`,
 			"a put without a context replaced a value that it had not seen: %v", err)
 	}
 	return nil
 }
 
-func deleted(ctx context.Context, t *trial) error {
+func checkDelete(ctx context.Context, t *trial) error {
 	key, token, err := t.begin(ctx)
 	if err == nil {
 		_, err = t.do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
 	}
 	if err == nil {
-		_, err = t.shows(ctx, key)
+		_, err = t.awaitValues(ctx, key)
 	}
 	return err
 }
 
-// swap does a compare-and-set on a key with the value "a". It returns the error of the operation,
-// and an error if a get then does not show the value then.
+// swap runs a compare-and-set on a key with the value "a". It returns the error of that operation,
+// and an error if the key does not have the value "then" afterwards.
 func (t *trial) swap(ctx context.Context, expected, then string) (failed, shown error) {
 	key, _, err := t.begin(ctx)
 	if err != nil {
 		return err, nil
 	}
 	_, failed = t.do(ctx, harness.Op{F: harness.CAS, Key: key, Element: expected, Value: "b"})
-	_, shown = t.shows(ctx, key, then)
+	_, shown = t.awaitValues(ctx, key, then)
 	return failed, shown
 }
 
-func swapped(ctx context.Context, t *trial) error {
+func checkCASMatch(ctx context.Context, t *trial) error {
 	failed, shown := t.swap(ctx, "a", "b")
 	if errors.Is(failed, harness.ErrOtherValue) {
 		return broken(`"element" is the value that is expected, "value" the one to set`,
@@ -98,21 +98,21 @@ func swapped(ctx context.Context, t *trial) error {
 	return cmp.Or(failed, shown)
 }
 
-func unswapped(ctx context.Context, t *trial) error {
+func checkCASMismatch(ctx context.Context, t *trial) error {
 	failed, shown := t.swap(ctx, "x", "a")
 	switch {
 	case failed == nil:
 		return broken(`answer {"kind":"fail"} if the store has another value`,
 			"a cas that expected another value was answered ok")
 	case !errors.Is(failed, harness.ErrOtherValue):
-		return broken(`answer {"kind":"fail"} without an "error", which would say that nobody looked`,
+		return broken(`answer {"kind":"fail"} without an "error", which means "not attempted"`,
 			"%v", failed)
 	}
 	return shown
 }
 
-// collect adds elements and reads them again.
-func collect(f string) func(context.Context, *trial) error {
+// checkCollection returns a check that adds or appends elements and reads them back.
+func checkCollection(f string) func(context.Context, *trial) error {
 	return func(ctx context.Context, t *trial) error {
 		key, want := t.key(), []string{"2", "1", "3"}
 		for _, e := range want {
@@ -144,8 +144,8 @@ func collect(f string) func(context.Context, *trial) error {
 	}
 }
 
-func awkwardValues(ctx context.Context, t *trial) error {
-	return t.each(ctx, []example{
+func checkSpecialValues(ctx context.Context, t *trial) error {
+	return t.roundTrip(ctx, []example{
 		{"quotes", `say "a" and 'b'`},
 		{"backslashes", `C:\new\table \u0041 \\`},
 		{"line ends", "one\ntwo\r\nthree\n"},
@@ -153,16 +153,16 @@ func awkwardValues(ctx context.Context, t *trial) error {
 		{"characters of other scripts", "Grüße, 世界"},
 		{"characters beyond 16 bits", "🛒🎡"},
 		{"a number", "007"},
-		{"a word of JSON", "null"},
+		{"a JSON keyword", "null"},
 		{"JSON", `{"value":["a",1,null],"kind":"fail"}`},
-		{"signs of shells and addresses", "$HOME `id` %41+&=#?*~;"},
+		{"special characters of shells and URLs", "$HOME `id` %41+&=#?*~;"},
 		{"64 KiB", strings.Repeat("0123456789abcdef", 4<<10)},
 	}, func(e example) (string, string) { return t.key(), e.text })
 }
 
-func awkwardKeys(ctx context.Context, t *trial) error {
+func checkSpecialKeys(ctx context.Context, t *trial) error {
 	stem := t.key()
-	return t.each(ctx, []example{
+	return t.roundTrip(ctx, []example{
 		{"a slash", "a/b"},
 		{"an escaped slash", "a%2Fb"},
 		{"a blank", "a b"},
@@ -176,8 +176,8 @@ func awkwardKeys(ctx context.Context, t *trial) error {
 	})
 }
 
-// about adds to an error which example caused it.
-func about(name string, err error) error {
+// withExample adds to an error the name of the example that caused it.
+func withExample(name string, err error) error {
 	var b *bridge.Broken
 	if !errors.As(err, &b) {
 		return fmt.Errorf("%s: %w", name, err)
@@ -190,9 +190,9 @@ func about(name string, err error) error {
 // An example is text that clients are likely to change by mistake.
 type example struct{ name, text string }
 
-// each puts all examples and then reads them again. If the store refuses one, that is not the
-// client's fault.
-func (t *trial) each(
+// roundTrip puts all examples and reads them back. An example that the store refuses is skipped,
+// because that is not the client's fault.
+func (t *trial) roundTrip(
 	ctx context.Context,
 	all []example,
 	pair func(example) (key, value string),
@@ -209,18 +209,18 @@ func (t *trial) each(
 			refused = append(refused, e.name)
 			continue
 		case err != nil:
-			return about(e.name, err)
+			return withExample(e.name, err)
 		}
 		entries = append(entries, entry{e.name, key, value})
 	}
 	for _, e := range entries {
-		if _, err := t.shows(ctx, e.key, e.value); err != nil {
-			return about(e.name, err)
+		if _, err := t.awaitValues(ctx, e.key, e.value); err != nil {
+			return withExample(e.name, err)
 		}
 	}
 	if len(refused) > 0 {
 		return skipped(
-			"the store refused " + strings.Join(refused, ", ") + "; all else came back as it was",
+			"the store refused " + strings.Join(refused, ", ") + "; all others were returned unchanged",
 		)
 	}
 	return nil

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// Command yes is a client without a store: what it takes is the bridge's own.
+// Command yes acknowledges every operation without a store, to measure the bridge's overhead.
 package main
 
 import (

@@ -44,7 +44,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 			"wrong",
 			[]string{"python3 " + wrong, "--at", "n1=" + address},
 			exitInvalid,
-			"BROKEN   says info of a write whose answer is lost",
+			"BROKEN   answers info if a write's response is lost",
 		},
 		{"not executable", []string{right, "--at", "n1=" + address}, exitInvalid, "chmod +x"},
 		{

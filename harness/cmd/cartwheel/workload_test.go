@@ -206,6 +206,6 @@ done
 	t.Setenv("CARTWHEEL_SECRET_TOKEN", "hunter2")
 	expect(t, []string{"check", "--budget", "200ms", "results/latest"}, exitUnknown,
 		"the workload program gave no answer")
-	expect(t, append(flags, "--workload", "./absent.py"), exitUsage, "./absent.py is not there")
+	expect(t, append(flags, "--workload", "./absent.py"), exitUsage, "./absent.py does not exist")
 	expect(t, []string{"test", "--workload", "./faulty.sh"}, exitUsage, "needs a third-party store")
 }

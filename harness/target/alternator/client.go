@@ -12,12 +12,12 @@ import (
 	"cartwheel/harness/target/httpjson"
 )
 
-// Options say how a client uses a node. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
 	Address   string            // host:port
-	Workload  string            // with "counter" an add is to a number, otherwise to a set
-	Eventual  bool              // reads ask one replica, and not a quorum
-	Transport http.RoundTripper // default: one connection of the client's own
+	Workload  string            // "counter": adds go to a number; otherwise to a set
+	Eventual  bool              // read from one replica instead of a quorum
+	Transport http.RoundTripper // default: one dedicated connection
 }
 
 // New returns a client of a node. It connects with the first request.
@@ -28,7 +28,7 @@ type client struct {
 	node *httpjson.Node
 }
 
-// An attribute is a value of DynamoDB. The one field that is set tells its type.
+// An attribute is a DynamoDB value. Exactly one field is set, which determines its type.
 type attribute struct {
 	S  *string     `json:",omitzero"`
 	N  *string     `json:",omitzero"`
@@ -64,7 +64,7 @@ func (a attribute) text() (string, error) {
 		items = append(items, text)
 	}
 	if items == nil {
-		return "", errors.New("the item has no value that a client could have written")
+		return "", errors.New("the item's attribute v is missing or has an unexpected type")
 	}
 	text, err := json.Marshal(map[string][]string{"items": items})
 	return string(text), err
@@ -116,7 +116,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 			":none": {L: []attribute{}}, ":more": {L: []attribute{{S: &op.Element}}},
 		}
 	default:
-		return harness.Reading{}, harness.NotDone(fmt.Errorf("no client of Alternator does %q", op.F))
+		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
 	return harness.Reading{}, c.call(ctx, "UpdateItem", r, nil)
 }

@@ -47,7 +47,7 @@ meanings:
 weaker:
   reads=serializable: eventual
 published:
-  - what: version 3.4.3 kept its promise for keys; its locks cannot exclude each other
+  - what: version 3.4.3 was strict serializable for keys; its locks do not ensure mutual exclusion
     by: Kyle Kingsbury, 2020
     source: https://jepsen.io/analyses/etcd-3.4.3
     test: --workload cas-register --nemesis partition,pause,kill

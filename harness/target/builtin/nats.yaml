@@ -19,7 +19,7 @@ files:
   /etc/node.conf: |
     max_payload: 1MB # the default; some versions refuse an empty file
     {{if eq .Settings.sync "always"}}jetstream { sync_interval: always }{{end}}
-once: # what "nats kv add" sends; the protocol is text
+once: # sends the request of "nats kv add" in the text protocol
   - - bash
     - -c
     - |

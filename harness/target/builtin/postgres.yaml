@@ -1,6 +1,6 @@
 name: postgres
 about: PostgreSQL on one node
-promises: strict-serializable # as one node; its manual promises serializable
+promises: strict-serializable # holds for one node; the manual guarantees serializable
 tried: 15.20 of Debian 12
 packages: [postgresql-15]
 command:

@@ -2,7 +2,8 @@ name: redis-cluster
 about: Redis Cluster, whose primaries share the keys and have a replica each
 promises: eventual
 tried: 7.0.15 of Debian 12
-packages: [redis-server, redis-sentinel] # as for Redis, so that both share an image
+# the same packages as the target redis, to share its image
+packages: [redis-server, redis-sentinel]
 nodes: 6
 command: >-
   redis-server --port 6379 --bind 0.0.0.0 --protected-mode no --dir /data

@@ -21,7 +21,7 @@ files:
     sentinel failover-timeout m 3000
 port: 6379
 data: /data
-pauses: main # Sentinel goes on, as it would on a machine of its own
+pauses: main # Sentinel keeps running, as it would on a separate machine
 ready:
   - sh
   - -c
@@ -45,7 +45,8 @@ published:
     source: https://aphyr.com/posts/283-call-me-maybe-redis
     test: --workload set --nemesis pause=coordinator --settle 15s
     anomaly: lost-element
-  # One node, because Sentinel may promote a replica that is behind, however the primary has synced.
+  # This test uses one node, because Sentinel may promote a lagging replica, whatever the primary
+  # has synced.
   - id: appendfsync
     what: without a sync for each write, a power loss loses acknowledged writes
     by: Redis's documentation

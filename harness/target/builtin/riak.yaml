@@ -112,7 +112,7 @@ attached:
   notice: 75s
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
-  quorum: with "strict" only a key's own nodes count, and not those that stand in for them (pr, pw)
+  quorum: with "strict" only a key's primary replicas count, and no fallback nodes (pr, pw)
   notice: the failure detection time; 1.25 times net_ticktime, which runs set to 10 s in place of 60 s
   settle: the deadline for replicas to converge after the last fault; handoff takes about 4 minutes with Riak's default timers
 weaker:

@@ -119,7 +119,7 @@ once:
 quiescent:
   - sh
   - -c
-  - | # nodes that a run attaches to lack node.py, and are taken to be quiescent
+  - | # attached nodes lack node.py, and count as quiescent
     cd /etc/swift && [ -e node.py ] || exit 0
     touch asked; while [ -e asked ]; do sleep 0.2; done
     ! grep . left

@@ -25,15 +25,15 @@ type attribute struct {
 	L  []attribute `json:",omitzero"`
 }
 
-// wrong reports whether the value has several types or none, or is an empty set.
-func (a attribute) wrong() bool {
+// invalid reports whether the value has several types or none, or is an empty set.
+func (a attribute) invalid() bool {
 	types := slices.DeleteFunc([]bool{a.S != nil, a.N != nil, a.SS != nil, a.L != nil},
 		func(has bool) bool { return !has })
 	return len(types) != 1 || a.SS != nil && len(a.SS) == 0 ||
-		slices.ContainsFunc(a.L, attribute.wrong)
+		slices.ContainsFunc(a.L, attribute.invalid)
 }
 
-// A call is the body of a request. The one table is "cartwheel", with the string k as its key.
+// A call is the body of a request. The only table is "cartwheel", whose key is the string k.
 type call struct {
 	TableName                             string
 	Key, Item, ExpressionAttributeValues  map[string]attribute
@@ -48,8 +48,8 @@ const validation exception = "ValidationException"
 
 func (e exception) Error() string { return string(e) }
 
-// RoundTrip serves a request of DynamoDB's API. The first part of its host names the node. If the
-// request or its answer is lost, it lasts until its context ends.
+// RoundTrip serves a request of DynamoDB's API. The first label of the host name selects the node.
+// If the request or its response is lost, RoundTrip blocks until the context ends.
 func (s *Store) RoundTrip(r *http.Request) (*http.Response, error) {
 	n, err := s.node(r.URL.Host)
 	if err != nil {
@@ -142,7 +142,7 @@ func (c call) key(action string) (string, error) {
 		return "", exception("ResourceNotFoundException")
 	}
 	for _, all := range []map[string]attribute{c.Key, c.Item, c.ExpressionAttributeValues} {
-		if slices.ContainsFunc(slices.Collect(maps.Values(all)), attribute.wrong) {
+		if slices.ContainsFunc(slices.Collect(maps.Values(all)), attribute.invalid) {
 			return "", fmt.Errorf("%w: a value is not of one type", validation)
 		}
 	}
@@ -184,7 +184,7 @@ func (s *Store) update(by harness.NodeID, key string, c call) error {
 	return err
 }
 
-// updated returns what the expressions make of a value, which is zero if there is none.
+// updated applies the call's expressions to the old value, which is zero for a missing item.
 func (c call) updated(old attribute) (attribute, error) {
 	values := c.ExpressionAttributeValues
 	if c.ConditionExpression != "" {
@@ -201,13 +201,13 @@ func (c call) updated(old attribute) (attribute, error) {
 		return old, fmt.Errorf("%w: %s", validation, c.UpdateExpression)
 	}
 	set, added, initial, appended := values[m[1]], values[m[2]], values[m[3]], values[m[4]]
-	if old.wrong() {
+	if old.invalid() {
 		old = initial
 	}
 	switch {
-	case !set.wrong():
+	case !set.invalid():
 		return set, nil
-	case old.wrong() && (added.N != nil || added.SS != nil):
+	case old.invalid() && (added.N != nil || added.SS != nil):
 		return added, nil
 	case old.SS != nil && added.SS != nil:
 		return attribute{SS: union(old.SS, added.SS)}, nil

@@ -16,15 +16,15 @@ import (
 
 const limit = 3 * time.Second // of an operation
 
-// A way is a store, and how clients use it.
-type way struct{ store, level, updates string }
+// A setup is a store and the settings of its clients.
+type setup struct{ store, level, updates string }
 
-func (w way) String() string { return w.store + " " + w.level + " " + w.updates }
+func (w setup) String() string { return w.store + " " + w.level + " " + w.updates }
 
-// open returns a function that does an operation on one key, through n2.
-func (w way) open(t *testing.T, workload string, o columntest.Options) func(harness.Op) harness.Op {
+// open returns a function that runs an operation on a fixed key through n2.
+func (w setup) open(t *testing.T, workload string, o columntest.Options) func(harness.Op) harness.Op {
 	t.Helper()
-	client, err := standIn(t, w.store, o).Protocol.Open(t.Context(), target.Hello{
+	client, err := fakeStore(t, w.store, o).Protocol.Open(t.Context(), target.Hello{
 		Address: "n2:1", Workload: workload,
 		Settings: map[string]string{"level": w.level, "updates": w.updates},
 	})
@@ -59,7 +59,7 @@ func add(element string) harness.Op  { return harness.Op{F: harness.Add, Element
 func push(element string) harness.Op { return harness.Op{F: harness.Append, Element: element} }
 func cas(old, to string) harness.Op  { return harness.Op{F: harness.CAS, Element: old, Value: to} }
 
-// shown is the value that a get has returned, or its error.
+// shown returns the value that a get returned, or its error.
 func shown(op harness.Op) string {
 	if len(op.Siblings) == 1 {
 		return op.Siblings[0].Value
@@ -67,7 +67,7 @@ func shown(op harness.Op) string {
 	return op.Error
 }
 
-func TestClientsKeepEveryKindOfValue(t *testing.T) {
+func TestClientsRoundTripEveryDataType(t *testing.T) {
 	const ok, fail = harness.OK, harness.Fail
 	for workload, steps := range map[string][]struct {
 		op   harness.Op
@@ -85,7 +85,7 @@ func TestClientsKeepEveryKindOfValue(t *testing.T) {
 		"list-append": {{push("b"), ok, `{"items":["b"]}`}, {push("a"), ok, `{"items":["b","a"]}`}},
 		"counter":     {{add("2"), ok, "2"}, {add("3"), ok, "5"}, {add("many"), fail, "5"}},
 	} {
-		for _, w := range []way{
+		for _, w := range []setup{
 			{"cassandra", "serial", ""},
 			{"cassandra", "all", ""},
 			{"cassandra", "one", "rewrite"},
@@ -105,13 +105,13 @@ func TestClientsKeepEveryKindOfValue(t *testing.T) {
 }
 
 var (
-	plain      = way{"cassandra", "quorum", ""}
-	paxos      = way{"scylladb", "serial", ""}
-	alternator = way{store: "alternator"}
+	plain      = setup{"cassandra", "quorum", ""}
+	paxos      = setup{"scylladb", "serial", ""}
+	alternator = setup{store: "alternator"}
 )
 
-func TestAWriteThatMayBeStoredIsUnknownAndSentOnce(t *testing.T) {
-	for _, w := range []way{plain, paxos, alternator} {
+func TestPossiblyAppliedWriteIsIndeterminateAndNotRetried(t *testing.T) {
+	for _, w := range []setup{plain, paxos, alternator} {
 		for _, answer := range []error{
 			columntest.Unavailable, columntest.WriteTimeout, columntest.WriteFailure,
 			columntest.Overloaded, columntest.ServerError, io.EOF,
@@ -126,8 +126,8 @@ func TestAWriteThatMayBeStoredIsUnknownAndSentOnce(t *testing.T) {
 	}
 }
 
-func TestAClientStaysWithANodeThatIsCutOff(t *testing.T) {
-	for w, want := range map[way]harness.Kind{
+func TestClientDoesNotFailOverFromAPartitionedNode(t *testing.T) {
+	for w, want := range map[setup]harness.Kind{
 		{"cassandra", "one", ""}: harness.OK,
 		plain:                    harness.Fail,
 		paxos:                    harness.Info,
@@ -156,13 +156,14 @@ func TestAWriteWithoutItsTableFails(t *testing.T) {
 	})
 }
 
-func TestASilentNodeCostsNoMoreThanTheDeadline(t *testing.T) {
+func TestUnresponsiveNodeDoesNotExceedTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var silent atomic.Bool
 		do := plain.open(t, "register", columntest.Options{
 			Send: func(_, to harness.NodeID) bool { return to != harness.Clients || !silent.Load() },
 		})
-		// The first put that gets no answer was sent. For the second there is no session.
+		// The first unanswered put was sent, so it is indeterminate. The second finds no session,
+		// so it fails.
 		for i, want := range []harness.Kind{harness.OK, harness.Info, harness.Fail, harness.OK} {
 			silent.Store(want != harness.OK)
 			begun := time.Now()

@@ -30,7 +30,7 @@ const (
 	bodyMax    = 1 << 20
 )
 
-// Dial opens a connection that speaks CQL. The first part of the address names the node.
+// Dial opens a CQL connection. The first label of the host name selects the node.
 func (s *Store) Dial(_ context.Context, _, address string) (net.Conn, error) {
 	n, err := s.node(address)
 	if err != nil {
@@ -42,12 +42,12 @@ func (s *Store) Dial(_ context.Context, _, address string) (net.Conn, error) {
 	return socket{near}, nil
 }
 
-// A socket is a pipe with an address of TCP, on which gocql insists.
+// A socket is a pipe with a TCP address, which gocql requires.
 type socket struct{ net.Conn }
 
 func (socket) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9042} }
 
-// A connection is what a node knows of a client.
+// A connection holds the server-side state of one client connection.
 type connection struct {
 	store    *Store
 	node     harness.NodeID
@@ -57,7 +57,7 @@ type connection struct {
 
 // serve answers frames until the connection is closed.
 func (c *connection) serve(conn net.Conn) {
-	defer func() { _ = conn.Close() }() // a pipe has no error to tell
+	defer func() { _ = conn.Close() }() // closing a pipe cannot fail
 	for {
 		header := reader{rest: make([]byte, headerSize)}
 		if _, err := io.ReadFull(conn, header.rest); err != nil {
@@ -72,7 +72,7 @@ func (c *connection) serve(conn net.Conn) {
 			return
 		}
 		if c.store.starting(c.node) {
-			return // the connection was to the process before
+			return // the node has restarted since the client connected
 		}
 		if !c.store.o.Send(harness.Clients, c.node) {
 			continue
@@ -123,8 +123,8 @@ func (c *connection) start(r *reader) error {
 	return r.end()
 }
 
-// query answers what a driver asks when it connects. Like a node in a container, it tells an
-// address that clients cannot reach.
+// query answers the queries that a driver sends when it connects. Like a node in a container, it
+// advertises an address that clients cannot reach.
 func (c *connection) query(r *reader) (body, error) {
 	text := r.longString()
 	if _, err := parametersOf(r, nil); err != nil {
@@ -172,11 +172,11 @@ func (c *connection) execute(r *reader) (body, error) {
 	return c.store.execute(c.node, st, p)
 }
 
-// parameters are those of a query (section 4.1.4).
+// parameters holds the parameters of a query (section 4.1.4 of the protocol specification).
 type parameters struct {
 	level  int
 	values []any
-	skip   bool // the result is to have no metadata
+	skip   bool // omit the metadata from the result
 }
 
 // Flags of a query. Timestamps of clients are refused, since they would hide the clocks of nodes.

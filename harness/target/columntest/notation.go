@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// A reader takes a frame's body apart, in the notation of section 3 of the specification.
+// A reader decodes the body of a frame, as defined in section 3 of the protocol specification.
 type reader struct {
 	rest   []byte
-	broken bool // something was missing
+	broken bool // a read went past the end
 }
 
 func (r *reader) take(n int) []byte {
@@ -57,7 +57,7 @@ func (r *reader) value(kind string) (v any) {
 	return v
 }
 
-// A body is that of an answer. Its methods append to it.
+// A body is the body of a response frame. Its methods append to it.
 type body []byte
 
 func (b body) short(n int) body     { return binary.BigEndian.AppendUint16(b, uint16(n)) }
@@ -86,7 +86,7 @@ func (b body) value(v any) body {
 	return b.int(-1)
 }
 
-// typeIDs has the option of each type (section 4.2.5.2).
+// typeIDs has the protocol's type ids for each CQL type (section 4.2.5.2).
 var typeIDs = map[string][]int{
 	"boolean": {0x04}, "counter": {0x05}, "uuid": {0x0C}, "text": {0x0D}, "inet": {0x10},
 	"list<text>": {0x20, 0x0D}, "set<text>": {0x22, 0x0D},
@@ -110,7 +110,7 @@ func (b body) columns(t table, all []column) body {
 	return b
 }
 
-// metadata appends what describes the rows of a result, or with skip only their width.
+// metadata appends the column metadata of a result, or only the column count if skip is set.
 func (b body) metadata(t table, all []column, skip bool) body {
 	if skip {
 		return b.int(noMetadata).int(len(all))
@@ -138,7 +138,7 @@ func rows(t table, all []column, skip bool, r row) body {
 	return b
 }
 
-// failure returns the body of an error (section 9). One of two replicas is said to have answered.
+// failure returns the body of an error (section 9). It reports that one of two replicas answered.
 func failure(code Code, message string) body {
 	b := body{}.int(int(code)).string(message)
 	switch code {

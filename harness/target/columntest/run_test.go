@@ -16,15 +16,15 @@ import (
 	"cartwheel/harness/target/columntest"
 )
 
-// standIn returns a built-in store whose clients talk to a stand-in. That has the tables of the
-// store's own file. The test's bubble fails if a client leaves a connection or a goroutine behind.
-func standIn(t *testing.T, name string, o columntest.Options) target.Store {
+// fakeStore returns a built-in store whose clients talk to a fake server with the tables of the
+// store's target file. The synctest bubble fails if a client leaks a connection or a goroutine.
+func fakeStore(t *testing.T, name string, o columntest.Options) target.Store {
 	t.Helper()
 	store, _ := withServer(t, name, o)
 	return store
 }
 
-// withServer is [standIn], and also returns the fake server.
+// withServer is [fakeStore], and also returns the fake server.
 func withServer(t *testing.T, name string, o columntest.Options) (target.Store, *columntest.Store) {
 	t.Helper()
 	store, err := target.Named(name)
@@ -38,7 +38,7 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	server := columntest.New(o)
 	t.Cleanup(func() {
 		server.Close()
-		time.Sleep(time.Second) // virtual: gocql pauses after it has failed to connect again
+		time.Sleep(time.Second) // virtual time; gocql sleeps after a failed reconnect
 	})
 	if store.Protocol = target.CQL(server.Dial); name == "alternator" {
 		store.Protocol = target.Alternator(server)
@@ -46,13 +46,13 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	return store, server
 }
 
-// play plays a whole run on virtual time. Now and then a write is stored and times out.
-func play(t *testing.T, name string, k suite.Knobs) (res harness.Result) {
+// runSuite runs a whole test in virtual time. Every 50th write is stored and then times out.
+func runSuite(t *testing.T, name string, k suite.Knobs) (res harness.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := fake.New(3)
 		var writes atomic.Int64
-		store := standIn(t, name, columntest.Options{
+		store := fakeStore(t, name, columntest.Options{
 			Send: cluster.Send, Unsafe: k.Settings == "isolation=unsafe_rmw",
 			Stored: func() error {
 				if writes.Add(1)%50 == 0 {
@@ -61,7 +61,7 @@ func play(t *testing.T, name string, k suite.Knobs) (res harness.Result) {
 				return nil
 			},
 		})
-		store.Pace = nil // the stand-in notices a cut at once
+		store.Pace = nil // the fake server detects a partition at once
 		k.Store, k.There = &store, cluster
 		var err error
 		if res, err = suite.Run(t.Context(), k, suite.Hooks{}); err != nil {
@@ -79,7 +79,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"cassandra", "set", rewrites, "eventual", checker.LostElement},
 		{"alternator", "counter", "", "", ""},
 		{"alternator", "set", unsafe, "eventual", checker.LostElement},
-		// the rest only in the long tests
+		// The remaining cases do not run with -short.
 		{"cassandra", "set", "updates=rewrite", "", ""},
 		{"cassandra", "counter", "", "", ""},
 		{"cassandra", "counter", "level=quorum", "eventual", ""},
@@ -100,7 +100,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		}
 		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.promises}, " "),
 			func(t *testing.T) {
-				res := play(t, c.store, suite.Knobs{
+				res := runSuite(t, c.store, suite.Knobs{
 					Workload: c.workload, Settings: c.settings, Promises: c.promises,
 					Nemesis: "partition=isolate", Seed: 5, Time: 12 * time.Second,
 				})
@@ -122,7 +122,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 	}
 }
 
-// slowNodes tells the fake server of restarts.
+// slowNodes is a cluster that reports restarts to the fake server.
 type slowNodes struct {
 	*fake.Cluster
 	server *columntest.Store
@@ -134,7 +134,7 @@ func (c slowNodes) Restart(ctx context.Context, n harness.NodeID) error {
 }
 
 // A real Cassandra opened its port 40 to 90 s after a start, and needed up to 30 s for its hints.
-func TestACorrectCassandraThatIsSlow(t *testing.T) {
+func TestSlowButCorrectCassandraPasses(t *testing.T) {
 	for _, k := range []suite.Knobs{
 		{Workload: "register", Nemesis: "kill=rolling"},
 		{Workload: "set", Nemesis: "partition=isolate", Settings: "level=one", Promises: "eventual"},

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-// Consistency levels. There is one data center, so the local ones mean the same.
+// Consistency levels. There is one data center, so the local levels equal the global ones.
 const (
 	levelOne         = 0x1
 	levelQuorum      = 0x4
@@ -37,7 +37,7 @@ var (
 		`(?: SET (\w+) = (?:(\w+) \+ )?\?)? WHERE (\w+) = \?(?: IF (\w+) = (\?|null))?$`)
 )
 
-// tablesOf returns the tables that a text creates, by their full names.
+// tablesOf returns the tables of a schema, by their qualified names.
 func tablesOf(schema string) map[string]table {
 	all := make(map[string]table)
 	for _, m := range creation.FindAllStringSubmatch(schema, -1) {
@@ -58,11 +58,11 @@ func tablesOf(schema string) map[string]table {
 type statement struct {
 	verb      string
 	table     table
-	column    column   // that is read or changed
-	adds      bool     // the value is added to the column's
-	condition column   // is compared with the value after the key, or with null; zero: none
-	bound     []column // for each question mark
-	key       int      // index in bound
+	column    column   // the column that is read or changed
+	adds      bool     // the statement adds to the column's value
+	condition column   // the column in the IF clause; zero if there is none
+	bound     []column // the column of each bind marker
+	key       int      // the index of the primary key in bound
 }
 
 func (s *Store) parse(text string) (st statement, err error) {
@@ -103,7 +103,7 @@ func (s *Store) parse(text string) (st statement, err error) {
 	return st, nil
 }
 
-// apply does a write to a row.
+// apply applies a write to a row.
 func (st statement) apply(r row, value any) {
 	name := st.column.name
 	had, _ := r[name].([]string)
@@ -135,7 +135,7 @@ func (s *Store) execute(by harness.NodeID, st statement, p parameters) (body, er
 	case p.level == levelQuorum, p.level == levelLocalQuorum, serial(p.level) && st.verb == "SELECT":
 		replicas = s.quorum()
 	default:
-		return nil, fmt.Errorf("%w: level %#x is none for %s", Invalid, p.level, st.verb)
+		return nil, fmt.Errorf("%w: level %#x is invalid for %s", Invalid, p.level, st.verb)
 	}
 	key := fmt.Sprint(st.table.name, "/", p.values[st.key])
 	if st.verb == "SELECT" {

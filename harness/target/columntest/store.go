@@ -17,21 +17,22 @@ import (
 // Options describe the store. Nodes is required.
 type Options struct {
 	Nodes []harness.NodeID
-	// Send reports whether a packet gets from one node to another, and from and to
-	// [harness.Clients]. Default: all do
+	// Send reports whether a packet gets from one node to another, or to or from
+	// [harness.Clients]. By default all packets arrive.
 	Send func(from, to harness.NodeID) bool
 	// Startup is how long a node refuses connections, after [New] and [Store.Restart].
 	Startup time.Duration
 	// Handoff is how long a coordinator keeps a hint for a replica that it can reach again.
 	Handoff time.Duration
-	// Schema is a text with the CREATE TABLE statements of the tables for CQL.
+	// Schema contains the CREATE TABLE statements of the CQL tables.
 	Schema string
 	// Scylla makes lightweight transactions return the old values even if they were applied.
 	Scylla bool
 	// Unsafe makes Alternator read and write in two steps, as its isolation "unsafe_rmw" does.
 	Unsafe bool
-	// Stored is called after each write. Its error is the answer, although the write stays: a
-	// [Code], or any other to close the connection. It may be called concurrently. Optional.
+	// Stored, if set, is called after each write, possibly concurrently. If it returns an error,
+	// the write stays applied, but the client gets that [Code]. Any other error closes the
+	// connection.
 	Stored func() error
 }
 
@@ -53,10 +54,10 @@ const (
 // Error returns the number.
 func (c Code) Error() string { return fmt.Sprintf("error %#04x", int(c)) }
 
-// latency is how long replicas take to answer the node that coordinates.
+// latency is the round-trip time between a coordinator and its replicas.
 const latency = 5 * time.Millisecond
 
-// A Store is the cluster.
+// A Store is a fake cluster.
 type Store struct {
 	o       Options
 	tables  map[string]table
@@ -68,7 +69,7 @@ type Store struct {
 	apart  map[harness.Link]time.Time   // when a node last failed to reach another
 }
 
-// A row has the values of its columns. A null one is missing.
+// A row maps column names to values. Null columns are omitted.
 type row map[string]any
 
 // A write is a change of a row, and the nodes that have it.
@@ -113,7 +114,7 @@ func (s *Store) starting(n harness.NodeID) bool {
 // Close waits until clients have closed all their connections.
 func (s *Store) Close() { s.serving.Wait() }
 
-// node returns the node that the first part of an address names, if it listens.
+// node returns the node that the first label of a host name selects, if it accepts connections.
 func (s *Store) node(address string) (harness.NodeID, error) {
 	host, _, err := net.SplitHostPort(address)
 	name, _, _ := strings.Cut(host, ".")
@@ -128,7 +129,7 @@ func (s *Store) node(address string) (harness.NodeID, error) {
 
 func (s *Store) quorum() int { return len(s.o.Nodes)/2 + 1 }
 
-// reached lists the nodes that a node can talk to, itself first.
+// reached lists the nodes that a node can reach, beginning with itself.
 func (s *Store) reached(by harness.NodeID) []harness.NodeID {
 	all := []harness.NodeID{by}
 	for _, n := range s.o.Nodes {
@@ -145,18 +146,19 @@ func (s *Store) reached(by harness.NodeID) []harness.NodeID {
 	return all
 }
 
-// hinted lists those of the reached nodes that have got a node's hints. The caller holds mu.
+// hinted lists the reachable nodes to which a node has already delivered its hints. The caller
+// holds mu.
 func (s *Store) hinted(by harness.NodeID, reached []harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(slices.Clone(reached), func(n harness.NodeID) bool {
 		return time.Since(s.apart[harness.Link{From: by, To: n}]) < s.o.Handoff
 	})
 }
 
-// errRefused says that a condition did not hold.
+// errRefused means that the condition of a conditional write was not met.
 var errRefused = errors.New("the condition does not hold")
 
-// access reads a row from so many replicas, and returns it. In the same step it applies change,
-// unless that is nil or the row does not meet the condition, which may be nil.
+// access reads a row from the given number of replicas, and returns it. It atomically applies
+// change if the row meets the condition. Both functions may be nil.
 func (s *Store) access(by harness.NodeID, key string, replicas int, condition func(row) bool,
 	change func(row),
 ) (row, error) {

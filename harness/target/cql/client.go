@@ -14,15 +14,16 @@ import (
 	"cartwheel/harness"
 )
 
-// Options say how a client uses a node. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
 	Address  string // host:port
-	Workload string // "set", "counter" and "list-append" have types of their own; others use text
+	Workload string // "set", "counter" and "list-append" use native types; others use text
 	// Level is the consistency level of reads and writes, such as "one" or "quorum". With "serial",
 	// the default, every write is a lightweight transaction.
 	Level string
-	// Rewrite keeps a set, list or counter in one text cell, which the client reads, changes and
-	// writes back. At "serial" counters are always kept so: a counter column takes no condition.
+	// Rewrite stores a set, list or counter in one text cell, which the client reads, changes and
+	// writes back. At the level "serial" counters always work this way, because a counter column
+	// does not support conditions.
 	Rewrite bool
 	// Dial opens a connection; default: over TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -122,7 +123,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 	case op.F == harness.CAS:
 		return r, c.transact(ctx, swapText, op.Value, op.Key, op.Element)
 	case op.F != harness.Add && op.F != harness.Append:
-		return r, harness.NotDone(fmt.Errorf("no client of CQL does %q", op.F))
+		return r, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	case c.column == texts:
 		return r, c.rewrite(ctx, op)
 	}

@@ -10,19 +10,20 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// A session is the driver, and the dialer that ties it to one node.
+// A session is a gocql session with a dialer that restricts it to one node.
 type session struct {
 	driver *gocql.Session
 
 	mu    sync.Mutex               // guards the fields below; never held while waiting
-	dial  func() (net.Conn, error) // nil once the session is open or given up
+	dial  func() (net.Conn, error) // nil once the session is open or abandoned
 	conns []net.Conn
 }
 
 // connect opens a session. It returns soon after ctx ends.
 func connect(ctx context.Context, o Options) (*session, error) {
 	s := &session{dial: func() (net.Conn, error) { return o.Dial(ctx, "tcp", o.Address) }}
-	// The driver would look a name up without a deadline. The dialer ignores this address.
+	// The address is a placeholder that the dialer ignores. With a host name, the driver would do
+	// a DNS lookup without a deadline.
 	config := gocql.NewCluster("127.0.0.1")
 	config.Dialer = s
 	config.ProtoVersion = 4 // the newest that both stores speak
@@ -52,7 +53,7 @@ func connect(ctx context.Context, o Options) (*session, error) {
 	return s, nil
 }
 
-var errSealed = errors.New("a session does not connect again")
+var errSealed = errors.New("the session does not reconnect")
 
 // DialContext connects to the session's node, whichever the driver asks for.
 func (s *session) DialContext(context.Context, string, string) (net.Conn, error) {
@@ -75,8 +76,8 @@ func (s *session) DialContext(context.Context, string, string) (net.Conn, error)
 	return conn, nil
 }
 
-// seal refuses further connections, and returns those that were made. A driver that connects again
-// by itself also looks for other nodes, so the client opens a new session instead.
+// seal refuses further connections, and returns the existing ones. When the driver reconnects it
+// also discovers other nodes, so the client opens a new session instead.
 func (s *session) seal() []net.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,11 +87,12 @@ func (s *session) seal() []net.Conn {
 
 func (s *session) hangUp() {
 	for _, conn := range s.seal() {
-		_ = conn.Close() // the driver may have been first
+		_ = conn.Close() // the driver may have closed it already
 	}
 }
 
-// close hangs up first, or the driver would wait for a silent node to answer a heartbeat.
+// close closes the connections first. Otherwise the driver would wait for an unresponsive node to
+// answer a heartbeat.
 func (s *session) close() {
 	s.hangUp()
 	if s.driver != nil {

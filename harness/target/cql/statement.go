@@ -51,7 +51,8 @@ func (c *client) transact(ctx context.Context, statement string, values ...any) 
 	}
 	var applied bool
 	err := c.attempt(ctx, func(s *gocql.Session) (err error) {
-		// By name, because ScyllaDB always adds the old values, and Cassandra only if it refuses.
+		// The result is scanned by column name, because ScyllaDB always adds the old values, and
+		// Cassandra adds them only if the condition fails.
 		applied, err = s.Query(statement, values...).Consistency(commit).SerialConsistency(paxos).
 			MapScanCASContext(ctx, map[string]any{})
 		return err
@@ -62,8 +63,8 @@ func (c *client) transact(ctx context.Context, statement string, values ...any) 
 	return err
 }
 
-// attempt calls do once, with an open session. It marks the errors that are definite for every kind
-// of statement, and gives up a session whose node has not answered.
+// attempt calls do once with an open session. It marks the errors that are definite for every kind
+// of statement, and closes the session if the node did not answer.
 func (c *client) attempt(ctx context.Context, do func(*gocql.Session) error) (err error) {
 	if c.session == nil {
 		if c.session, err = connect(ctx, c.o); err != nil {

@@ -6,8 +6,8 @@
 // after it is healed. Until then all nodes can agree on an incomplete response. A starting node
 // responds as a starting Riak node does.
 //
-// Keys of Riak's bucket type "siblings" and all of K2V keep
-// concurrent writes, those of the type "default" the last.
+// K2V and Riak's bucket type "siblings" keep concurrent writes as siblings. The bucket type
+// "default" keeps only the last write.
 //
 // It is safe for concurrent use. It waits without locks or goroutines of its own, so it also works
 // on virtual time.

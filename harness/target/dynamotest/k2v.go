@@ -19,7 +19,8 @@ const (
 	tokenHeader = "X-Garage-Causality-Token"
 )
 
-// K2V returns a node that speaks Garage's K2V. Only a key's own nodes count there.
+// K2V returns the handler of a node for Garage's K2V API. Only a key's owners count toward its
+// quorums.
 func (s *Store) K2V(n harness.NodeID) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{bucket}/{partition}", func(w http.ResponseWriter, r *http.Request) {
@@ -30,14 +31,14 @@ func (s *Store) K2V(n harness.NodeID) http.Handler {
 
 // deny answers with an error of K2V.
 func deny(w http.ResponseWriter, status int, code, message string) {
-	text, _ := json.Marshal(map[string]string{"code": code, "message": message}) // always possible
-	say(w, status, "application/json", string(text))
+	text, _ := json.Marshal(map[string]string{"code": code, "message": message}) // cannot fail
+	respond(w, status, "application/json", string(text))
 }
 
 func (s *Store) item(n harness.NodeID, w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyMax))
 	if err != nil {
-		return // the client has gone
+		return // the client disconnected
 	}
 	sum := sha256.Sum256(body)
 	sort := r.URL.Query().Get("sort_key")
@@ -60,7 +61,7 @@ func (s *Store) item(n harness.NodeID, w http.ResponseWriter, r *http.Request) {
 		deny(w, http.StatusBadRequest, "CausalityToken", "Invalid causality token")
 		return
 	}
-	d := demand{
+	d := request{
 		key:    k2vPrefix + url.PathEscape(r.PathValue("partition")) + "/" + sort,
 		quorum: quorum, primary: quorum, limit: defaultTimeout,
 	}
@@ -84,7 +85,7 @@ func (s *Store) item(n harness.NodeID, w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// showItem lists the values of an item. Equal ones count once.
+// showItem responds with the distinct values of an item.
 func showItem(w http.ResponseWriter, r *http.Request, o object, err error) {
 	switch {
 	case errors.Is(err, errNone):
@@ -111,7 +112,7 @@ func showItem(w http.ResponseWriter, r *http.Request, o object, err error) {
 			all = append(all, &text)
 		}
 	}
-	text, _ := json.Marshal(all) // always possible
+	text, _ := json.Marshal(all) // cannot fail
 	w.Header().Set(tokenHeader, o.clock.token())
-	say(w, http.StatusOK, "application/json", string(text))
+	respond(w, http.StatusOK, "application/json", string(text))
 }

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// A dot names a write: the nth that an actor has coordinated.
+// A dot identifies a write: the nth that an actor has coordinated.
 type dot struct {
 	actor string
 	n     uint64
 }
 
-// A clock covers the first writes of each actor.
+// A clock is a version vector: the number of each actor's writes that it covers.
 type clock map[string]uint64
 
 func (c clock) covers(d dot) bool { return c[d.actor] >= d.n }
 
-// with returns the clock that covers what both cover.
+// with returns the pointwise maximum of two clocks.
 func (c clock) with(o clock) clock {
 	sum := maps.Clone(c)
 	if sum == nil {
@@ -32,9 +32,9 @@ func (c clock) with(o clock) clock {
 	return sum
 }
 
-// token is the clock as clients see it.
+// token encodes the clock as the opaque context that clients get.
 func (c clock) token() string {
-	text, _ := json.Marshal(c) // a map of numbers, sorted by name
+	text, _ := json.Marshal(c) // cannot fail; keys are sorted
 	return base64.StdEncoding.EncodeToString(text)
 }
 
@@ -56,15 +56,15 @@ type value struct {
 	modified time.Time
 }
 
-// An object is all that a node has of a key. It is not changed after it was made.
+// An object is a node's immutable copy of a key.
 type object struct {
 	clock  clock
 	values []value
 }
 
-// merged returns what two copies know together: a value is gone if one copy covers it and does not
-// have it.
-func merged(a, b object, one bool) object {
+// merged merges two copies of a key. It drops a value that the other copy's clock covers but that
+// copy no longer has. With lastWins set, only the newest value remains.
+func merged(a, b object, lastWins bool) object {
 	has := func(o object, v value) bool {
 		return slices.ContainsFunc(o.values, func(w value) bool { return w.dot == v.dot })
 	}
@@ -79,13 +79,13 @@ func merged(a, b object, one bool) object {
 			out.values = append(out.values, v)
 		}
 	}
-	return out.resolved(one)
+	return out.resolved(lastWins)
 }
 
-// resolved sorts the siblings. With one set it keeps only the newest.
-func (o object) resolved(one bool) object {
+// resolved sorts the siblings. With lastWins set, it keeps only the newest.
+func (o object) resolved(lastWins bool) object {
 	slices.SortFunc(o.values, func(a, b value) int { return cmp.Compare(a.tag, b.tag) })
-	if one && len(o.values) > 1 {
+	if lastWins && len(o.values) > 1 {
 		o.values = []value{slices.MaxFunc(o.values, func(a, b value) int {
 			return cmp.Or(a.modified.Compare(b.modified), cmp.Compare(a.tag, b.tag))
 		})}
@@ -94,7 +94,7 @@ func (o object) resolved(one bool) object {
 }
 
 // put returns the object with a new value, which replaces those that its context covers.
-func (o object) put(v value, context clock, one bool) object {
+func (o object) put(v value, context clock, lastWins bool) object {
 	next := object{clock: o.clock.with(context).with(clock{v.dot.actor: v.dot.n})}
 	for _, w := range o.values {
 		if !context.covers(w.dot) {
@@ -102,10 +102,10 @@ func (o object) put(v value, context clock, one bool) object {
 		}
 	}
 	next.values = append(next.values, v)
-	return next.resolved(one)
+	return next.resolved(lastWins)
 }
 
-// gone reports whether there are only tombstones.
-func (o object) gone() bool {
+// allDeleted reports whether all siblings are tombstones.
+func (o object) allDeleted() bool {
 	return !slices.ContainsFunc(o.values, func(v value) bool { return !v.deleted })
 }

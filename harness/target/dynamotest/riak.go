@@ -24,39 +24,39 @@ const (
 	deletedHeader = "X-Riak-Deleted"
 	multipart     = "multipart/mixed"
 	bodyMax       = 1 << 20
-	// how long a request may take that does not say so itself
+	// the timeout of a request that specifies none
 	defaultTimeout = time.Minute
 )
 
-// Riak returns a node that speaks Riak's protocol.
+// Riak returns the handler of a node for Riak's HTTP API.
 func (s *Store) Riak(n harness.NodeID) http.Handler {
 	mux := http.NewServeMux()
-	keyed := func(w http.ResponseWriter, r *http.Request) { s.keyed(n, w, r) }
+	serveKey := func(w http.ResponseWriter, r *http.Request) { s.serveKey(n, w, r) }
 	for _, prefix := range []string{"/buckets/{bucket}", "/types/{type}/buckets/{bucket}"} {
-		mux.HandleFunc(prefix+"/keys/{key}", keyed)
+		mux.HandleFunc(prefix+"/keys/{key}", serveKey)
 		mux.HandleFunc("GET "+prefix+"/keys", s.listed)
 		mux.HandleFunc("GET "+prefix+"/props", properties)
 	}
 	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) {
-		say(w, http.StatusOK, "text/html", "OK")
+		respond(w, http.StatusOK, "text/html", "OK")
 	})
 	return s.starting(n, mux)
 }
 
-func say(w http.ResponseWriter, status int, kind, text string) {
+func respond(w http.ResponseWriter, status int, kind, text string) {
 	w.Header().Set("Content-Type", kind)
 	if status < http.StatusMultipleChoices && kind != "text/html" || status == http.StatusNoContent {
 		w.Header().Set("Vary", "Accept-Encoding")
 	}
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, text) // a client that has gone is no error of a store
+	_, _ = io.WriteString(w, text) // the client may have disconnected
 }
 
 // typeOf returns the bucket type of a request. Only two exist.
 func typeOf(w http.ResponseWriter, r *http.Request) (string, bool) {
 	kind := cmp.Or(r.PathValue("type"), "default")
 	if kind != "default" && kind != "siblings" {
-		say(w, http.StatusNotFound, "text/plain", "Unknown bucket type: "+kind)
+		respond(w, http.StatusNotFound, "text/plain", "Unknown bucket type: "+kind)
 		return "", false
 	}
 	return kind, true
@@ -67,21 +67,22 @@ func properties(w http.ResponseWriter, r *http.Request) {
 		text, _ := json.Marshal(map[string]any{"props": map[string]any{
 			"name": r.PathValue("bucket"), "allow_mult": kind != "default", "n_val": copies,
 			"r": "quorum", "w": "quorum", "pr": 0, "pw": 0, "notfound_ok": true, "dvv_enabled": true,
-		}}) // always possible
-		say(w, http.StatusOK, "application/json", string(text))
+		}}) // cannot fail
+		respond(w, http.StatusOK, "application/json", string(text))
 	}
 }
 
 func (s *Store) listed(w http.ResponseWriter, r *http.Request) {
 	if kind, ok := typeOf(w, r); ok {
 		keys := s.Keys(kind + "/" + r.PathValue("bucket") + "/")
-		text, _ := json.Marshal(map[string][]string{"keys": keys}) // always possible
-		say(w, http.StatusOK, "application/json", string(text))
+		text, _ := json.Marshal(map[string][]string{"keys": keys}) // cannot fail
+		respond(w, http.StatusOK, "application/json", string(text))
 	}
 }
 
-// demanded reads the query of a request. It is wrong if it asks for more copies than there are.
-func demanded(q url.Values, d demand, names ...string) (_ demand, ok bool) {
+// parseQuorums reads the quorums and the timeout of a request. It returns false if a quorum
+// exceeds the number of replicas.
+func parseQuorums(q url.Values, d request, names ...string) (_ request, ok bool) {
 	for _, name := range names {
 		n := copies + 1
 		switch text := q.Get(name); text {
@@ -113,27 +114,27 @@ func demanded(q url.Values, d demand, names ...string) (_ demand, ok bool) {
 	return d, true
 }
 
-// keyed serves all requests about one key.
-func (s *Store) keyed(n harness.NodeID, w http.ResponseWriter, r *http.Request) {
+// serveKey serves all requests for one key.
+func (s *Store) serveKey(n harness.NodeID, w http.ResponseWriter, r *http.Request) {
 	kind, ok := typeOf(w, r)
 	if !ok {
 		return
 	}
-	d := demand{
-		key: kind + "/" + r.PathValue("bucket") + "/" + r.PathValue("key"),
-		one: kind == "default", quorum: quorum, limit: defaultTimeout,
+	d := request{
+		key:      kind + "/" + r.PathValue("bucket") + "/" + r.PathValue("key"),
+		lastWins: kind == "default", quorum: quorum, limit: defaultTimeout,
 	}
 	names := map[string][]string{
 		http.MethodGet: {"r", "pr"}, http.MethodPut: {"w", "pw"}, http.MethodDelete: {"w", "pw"},
 	}[r.Method]
-	if d, ok = demanded(r.URL.Query(), d, names...); !ok {
-		say(w, http.StatusBadRequest, "text/plain", fmt.Sprintf(
+	if d, ok = parseQuorums(r.URL.Query(), d, names...); !ok {
+		respond(w, http.StatusBadRequest, "text/plain", fmt.Sprintf(
 			"Specified w/dw/pw/node_confirms values invalid for bucket n value of %d\n", copies))
 		return
 	}
 	context, err := parseClock(r.Header.Get(clockHeader))
 	if err != nil && r.Method != http.MethodGet {
-		say(w, http.StatusInternalServerError, "text/html", "<html>a stack trace</html>")
+		respond(w, http.StatusInternalServerError, "text/html", "<html>a stack trace</html>")
 		return
 	}
 	switch r.Method {
@@ -143,7 +144,7 @@ func (s *Store) keyed(n harness.NodeID, w http.ResponseWriter, r *http.Request) 
 	case http.MethodPut:
 		s.accept(n, w, r, d, context)
 	case http.MethodDelete:
-		if r.Header.Get(clockHeader) == "" { // it deletes what there is
+		if r.Header.Get(clockHeader) == "" { // without a context, Riak deletes all siblings
 			o, err := s.get(r.Context(), n, d)
 			if err != nil {
 				s.show(w, r, o, err)
@@ -156,47 +157,47 @@ func (s *Store) keyed(n harness.NodeID, w http.ResponseWriter, r *http.Request) 
 			s.show(w, r, object{}, err)
 			return
 		}
-		say(w, http.StatusNoContent, "text/html", "")
+		respond(w, http.StatusNoContent, "text/html", "")
 	default:
-		say(w, http.StatusMethodNotAllowed, "text/html", "")
+		respond(w, http.StatusMethodNotAllowed, "text/html", "")
 	}
 }
 
 // accept stores the body of a put.
-func (s *Store) accept(n harness.NodeID, w http.ResponseWriter, r *http.Request, d demand,
+func (s *Store) accept(n harness.NodeID, w http.ResponseWriter, r *http.Request, d request,
 	context clock,
 ) {
 	kind := r.Header.Get("Content-Type")
 	if kind == "" {
-		say(w, http.StatusBadRequest, "text/plain", "Missing Content-Type request header")
+		respond(w, http.StatusBadRequest, "text/plain", "Missing Content-Type request header")
 		return
 	}
 	if r.Header.Get("If-None-Match") == "*" {
-		if o, err := s.get(r.Context(), n, d); err == nil && !o.gone() {
-			say(w, http.StatusPreconditionFailed, "text/html", "<html>Precondition Failed</html>")
+		if o, err := s.get(r.Context(), n, d); err == nil && !o.allDeleted() {
+			respond(w, http.StatusPreconditionFailed, "text/html", "<html>Precondition Failed</html>")
 			return
 		}
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyMax))
 	if err != nil {
-		return // the client has gone
+		return // the client disconnected
 	}
 	o, err := s.put(r.Context(), n, d, value{kind: kind, body: body}, context)
 	switch {
 	case err != nil || r.URL.Query().Get("returnbody") == "true":
 		s.show(w, r, o, err)
 	default:
-		say(w, http.StatusNoContent, kind, "")
+		respond(w, http.StatusNoContent, kind, "")
 	}
 }
 
-// show answers with an object, or says why there is none.
+// show responds with an object, or with the error of the request.
 func (s *Store) show(w http.ResponseWriter, r *http.Request, o object, err error) {
 	if errors.Is(err, errNone) {
-		say(w, http.StatusNotFound, "text/plain", "not found\n")
+		respond(w, http.StatusNotFound, "text/plain", "not found\n")
 		return
 	} else if err != nil {
-		say(w, http.StatusServiceUnavailable, "text/plain", err.Error()+"\n")
+		respond(w, http.StatusServiceUnavailable, "text/plain", err.Error()+"\n")
 		return
 	}
 	h, context := w.Header(), o.clock
@@ -210,13 +211,13 @@ func (s *Store) show(w http.ResponseWriter, r *http.Request, o object, err error
 		}
 	}
 	h.Set(clockHeader, context.token())
-	if o.gone() && r.Method == http.MethodPut {
-		say(w, http.StatusNoContent, "application/octet-stream", "")
+	if o.allDeleted() && r.Method == http.MethodPut {
+		respond(w, http.StatusNoContent, "application/octet-stream", "")
 		return
 	}
-	if o.gone() {
+	if o.allDeleted() {
 		h.Set(deletedHeader, "true")
-		say(w, http.StatusNotFound, "text/plain", "not found\n")
+		respond(w, http.StatusNotFound, "text/plain", "not found\n")
 		return
 	}
 	last := slices.MaxFunc(o.values, func(a, b value) int { return a.modified.Compare(b.modified) })
@@ -228,24 +229,25 @@ func (s *Store) show(w http.ResponseWriter, r *http.Request, o object, err error
 	v := o.values[0]
 	if !accepts(r, v.kind) {
 		h.Del(clockHeader)
-		say(w, http.StatusNotAcceptable, "text/html", "<html>Not Acceptable</html>")
+		respond(w, http.StatusNotAcceptable, "text/html", "<html>Not Acceptable</html>")
 		return
 	}
 	h.Set("ETag", strconv.Quote(v.tag))
-	h.Set("Link", up(r))
+	h.Set("Link", bucketLink(r))
 	status := http.StatusOK
 	if r.Method == http.MethodPut && len(v.body) == 0 {
 		status = http.StatusNoContent
 	}
-	say(w, status, v.kind, string(v.body))
+	respond(w, status, v.kind, string(v.body))
 }
 
-// up is the link to the key's bucket.
-func up(r *http.Request) string {
+// bucketLink returns the Link header that points to the key's bucket.
+func bucketLink(r *http.Request) string {
 	return fmt.Sprintf("</buckets/%s>; rel=\"up\"", url.PathEscape(r.PathValue("bucket")))
 }
 
-// showSiblings answers with all values, or with their names.
+// showSiblings responds with all siblings, or only their tags if the client does not accept
+// multipart.
 func showSiblings(w http.ResponseWriter, r *http.Request, o object) {
 	h := w.Header()
 	h.Set("Vary", "Accept-Encoding")
@@ -261,22 +263,22 @@ func showSiblings(w http.ResponseWriter, r *http.Request, o object) {
 		for _, v := range o.values {
 			b.WriteString(v.tag + "\n")
 		}
-		say(w, http.StatusMultipleChoices, "text/plain", b.String())
+		respond(w, http.StatusMultipleChoices, "text/plain", b.String())
 		return
 	}
 	for _, v := range o.values {
 		fmt.Fprintf(&b, "\r\n--%s\r\nContent-Type: %s\r\nLink: %s\r\nEtag: %s\r\nLast-Modified: %s\r\n",
-			tag, v.kind, up(r), v.tag, v.modified.UTC().Format(http.TimeFormat))
+			tag, v.kind, bucketLink(r), v.tag, v.modified.UTC().Format(http.TimeFormat))
 		if v.deleted {
 			b.WriteString(deletedHeader + ": true\r\n")
 		}
 		fmt.Fprintf(&b, "\r\n%s", v.body)
 	}
 	fmt.Fprintf(&b, "\r\n--%s--\r\n", tag)
-	say(w, http.StatusMultipleChoices, multipart+"; boundary="+tag, b.String())
+	respond(w, http.StatusMultipleChoices, multipart+"; boundary="+tag, b.String())
 }
 
-// accepts reports whether a client wants answers of a kind. Quality values are not compared.
+// accepts reports whether the Accept header allows a media type. It ignores quality values.
 func accepts(r *http.Request, kind string) bool {
 	list := r.Header.Get("Accept")
 	if list == "" {

@@ -20,7 +20,7 @@ import (
 
 var nodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
-// open connects clients of a store to the stand-in.
+// open returns the protocol of a store, with clients that talk to the fake server.
 func open(name string, server *dynamotest.Store) target.Protocol {
 	if name == "garage" {
 		return target.Clients(k2v.Abilities(), func(_ context.Context, h target.Hello) (harness.Client,
@@ -41,8 +41,9 @@ func open(name string, server *dynamotest.Store) target.Protocol {
 	})
 }
 
-// play plays a whole run on virtual time. The store is the built-in one, but for its nodes.
-func play(t *testing.T, name string, k suite.Knobs, mistake string) (res harness.Result) {
+// runSuite runs a whole test in virtual time, with a built-in target and a fake server as its
+// nodes.
+func runSuite(t *testing.T, name string, k suite.Knobs, mistake string) (res harness.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		store, err := target.Named(name)
@@ -78,7 +79,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"riak", "register", "", "", ""},
 		{"riak", "register", "type=default", "", checker.LostWrite},
 		{"garage", "cart", "", "", ""},
-		// the rest only in the long tests
+		// The remaining cases do not run with -short.
 		{"riak", "cart", "", "", ""},
 		{"riak", "delete", "", "", ""},
 		{"garage", "delete", "", "", ""},
@@ -99,7 +100,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		}
 		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.mistake}, " "),
 			func(t *testing.T) {
-				res := play(t, c.store, suite.Knobs{
+				res := runSuite(t, c.store, suite.Knobs{
 					Workload: c.workload, Settings: c.settings, Nemesis: "partition=isolate",
 					Seed: 5, Time: 30 * time.Second,
 					Pace: target.Pace{Notice: 3 * time.Second, Settle: 30 * time.Second},

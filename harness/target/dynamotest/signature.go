@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// signed reports whether a request has the right signature of AWS, version 4, for the service
-// "k2v". Garage encodes a path once more before it is signed, unlike S3.
+// signed reports whether a request has a valid AWS Signature Version 4 for the service "k2v".
+// Unlike S3, Garage encodes the path a second time before signing.
 func signed(r *http.Request, secret string) bool {
 	text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 ")
 	parts := make(map[string]string)
@@ -22,11 +22,11 @@ func signed(r *http.Request, secret string) bool {
 		parts[name] = value
 	}
 	_, scope, _ := strings.Cut(parts["Credential"], "/")
-	place := strings.Split(scope, "/") // date, region, service, "aws4_request"
-	if !ok || len(place) != 4 || place[2] != "k2v" {
+	fields := strings.Split(scope, "/") // date, region, service, "aws4_request"
+	if !ok || len(fields) != 4 || fields[2] != "k2v" {
 		return false
 	}
-	lines := []string{r.Method, encoded(r.URL.EscapedPath(), "/"), queried(r)}
+	lines := []string{r.Method, encoded(r.URL.EscapedPath(), "/"), canonicalQuery(r)}
 	for name := range strings.SplitSeq(parts["SignedHeaders"], ";") {
 		value := r.Header.Get(name)
 		switch name {
@@ -40,7 +40,7 @@ func signed(r *http.Request, secret string) bool {
 	lines = append(lines, "", parts["SignedHeaders"], r.Header.Get("X-Amz-Content-Sha256"))
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
 	key := []byte("AWS4" + secret)
-	for _, part := range place {
+	for _, part := range fields {
 		key = mac(key, part)
 	}
 	want := mac(key, strings.Join([]string{
@@ -55,8 +55,8 @@ func mac(key []byte, text string) []byte {
 	return h.Sum(nil)
 }
 
-// queried returns the query in the order in which it is signed.
-func queried(r *http.Request) string {
+// canonicalQuery returns the query string in the sorted form that is signed.
+func canonicalQuery(r *http.Request) string {
 	var all []string
 	for name, values := range r.URL.Query() {
 		for _, value := range values {
@@ -67,7 +67,7 @@ func queried(r *http.Request) string {
 	return strings.Join(all, "&")
 }
 
-// encoded writes all but letters, digits, "-", "_", ".", "~" and what is kept as %XX.
+// encoded percent-encodes all bytes except letters, digits, "-_.~" and those in kept.
 func encoded(text, kept string) string {
 	var b strings.Builder
 	for _, c := range []byte(text) {

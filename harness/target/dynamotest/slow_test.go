@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness/target/dynamotest"
 )
 
-// containers are nodes of a fake Riak that start slowly, and can be asked for their transfers.
+// containers is a cluster of fake Riak nodes that start slowly, and answer the quiescent command.
 type containers struct {
 	*fake.Cluster
 	riak *dynamotest.Store
@@ -36,11 +36,11 @@ func (c containers) Exec(context.Context, harness.NodeID, []string) (string, int
 	return "", 0, nil
 }
 
-// The times are those of a real Riak with stock handoff timers.
-func TestACorrectRiakThatIsSlow(t *testing.T) {
+// The timings were measured on a real Riak with its default handoff timers.
+func TestSlowButCorrectRiakPasses(t *testing.T) {
 	for _, c := range []struct {
 		name, nemesis, settings string
-		blind                   bool // nodes cannot be asked for their transfers
+		blind                   bool // the target has no quiescent command
 		valid                   bool
 	}{
 		{"late handoff", "partition=bridge", "", false, true},
@@ -79,7 +79,7 @@ func TestACorrectRiakThatIsSlow(t *testing.T) {
 	}
 }
 
-func TestAStartingRiakAnswersAsARealOne(t *testing.T) {
+func TestStartupResponsesMatchRealRiak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		riak := dynamotest.New(dynamotest.Options{Nodes: nodes, Startup: 3 * time.Second})
 		client := http.Client{Transport: riak.Transport(riak.Riak)}

@@ -9,9 +9,9 @@ import (
 
 // The phases of a node that starts, as observed with OpenRiak 3.2. They are equally long here.
 const (
-	refusing = iota // nobody listens
-	unrouted        // the web server runs, and knows no routes
-	alone           // the node knows of no vnode that is up
+	refusing = iota // the port is closed
+	unrouted        // the web server runs, but has no routes yet
+	alone           // the node sees no running vnode
 	serving
 )
 
@@ -22,7 +22,7 @@ func (s *Store) Restart(n harness.NodeID) {
 	s.begun[n] = time.Now()
 }
 
-// phase returns how far a node has started. The caller holds mu.
+// phase returns the startup phase of a node. The caller holds mu.
 func (s *Store) phase(n harness.NodeID) int {
 	if up := time.Since(s.begun[n]); up < s.o.Startup {
 		return int(serving * up / s.o.Startup)
@@ -36,19 +36,19 @@ func (s *Store) phaseNow(n harness.NodeID) int {
 	return s.phase(n)
 }
 
-// starting answers in place of a Riak node that does not serve yet.
+// starting wraps a node's handler, and responds like a starting Riak node until the node serves.
 func (s *Store) starting(n harness.NodeID, node http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch phase := s.phaseNow(n); {
 		case phase == serving:
 			node.ServeHTTP(w, r)
 		case phase <= unrouted:
-			say(w, http.StatusNotFound, "text/html", "<html>404 Not Found</html>")
+			respond(w, http.StatusNotFound, "text/html", "<html>404 Not Found</html>")
 		case r.Method == http.MethodGet:
-			say(w, http.StatusInternalServerError, "text/plain",
+			respond(w, http.StatusInternalServerError, "text/plain",
 				"Error:\n{insufficient_vnodes,0,need,2}\n")
 		default:
-			say(w, http.StatusInternalServerError, "text/plain", "Error:\nall_nodes_down\n")
+			respond(w, http.StatusInternalServerError, "text/plain", "Error:\nall_nodes_down\n")
 		}
 	})
 }

@@ -17,13 +17,13 @@ import (
 const (
 	copies = 3
 	quorum = copies/2 + 1
-	// how long a node waits for the one that is to store a put, before it asks another
+	// how long a node waits for the coordinator of a forwarded put before it tries another
 	forwardLimit = 3 * time.Second
-	// how old a tombstone gets that all of a key's nodes have
+	// the age at which a tombstone that all owners have is collected
 	tombstoneAge = 3 * time.Second
 )
 
-// Mistakes that the store can be made to make.
+// Bugs that [Options.Mistake] can seed into the store.
 const (
 	// ShortContext leaves a sibling out of the context, so nobody can replace it.
 	ShortContext = "short-context"
@@ -36,39 +36,40 @@ const (
 // Options describe the store. Nodes is required.
 type Options struct {
 	Nodes []harness.NodeID
-	// Send reports whether a packet gets from one node to another, and from and to
-	// [harness.Clients]. Default: all do
+	// Send reports whether a packet gets from one node to another, or to or from
+	// [harness.Clients]. By default all packets arrive.
 	Send    func(from, to harness.NodeID) bool
-	Notice  time.Duration // how long nodes wait for one that is cut off, until others stand in
-	Handoff time.Duration // how long after a cut stand-ins hand over what they have
+	Notice  time.Duration // until fallback nodes replace an unreachable node
+	Handoff time.Duration // from the end of a partition until hinted handoff
 	Startup time.Duration // how long a node takes to serve, after [New] and [Store.Restart]
 	Mistake string        // default: none
-	Secret  string        // of the key with which requests to K2V are signed
+	Secret  string        // the secret key that signs K2V requests
 }
 
-// A Store is the cluster.
+// A Store is a fake cluster.
 type Store struct {
 	o Options
 
 	mu     sync.Mutex // guards the fields below; never held while waiting
-	places map[place]map[string]object
+	vnodes map[vnode]map[string]object
 	counts map[string]uint64 // writes so far, by actor
 	links  map[harness.Link]*link
-	late   []late
+	late   []delayedPut
 	begun  map[harness.NodeID]time.Time // when each node was last started
 }
 
-// A place is where a node keeps keys of their owner: itself, or one for which it stands in.
-type place struct{ at, of harness.NodeID }
+// A vnode is the storage on node "at" for the keys of owner "of". If they differ, "at" is a
+// fallback node.
+type vnode struct{ at, of harness.NodeID }
 
-// A link is what two nodes know of each other.
+// A link is the state of the connection between two nodes.
 type link struct {
 	open  bool
 	since time.Time
 }
 
-// late is a put that was sent to a node and has not arrived.
-type late struct {
+// A delayedPut is a put that was forwarded to a node and has not arrived yet.
+type delayedPut struct {
 	from, to harness.NodeID
 	after    time.Time
 	do       func()
@@ -80,7 +81,7 @@ func New(o Options) *Store {
 		o.Send = func(harness.NodeID, harness.NodeID) bool { return true }
 	}
 	s := &Store{
-		o: o, places: make(map[place]map[string]object), counts: make(map[string]uint64),
+		o: o, vnodes: make(map[vnode]map[string]object), counts: make(map[string]uint64),
 		links: make(map[harness.Link]*link), begun: make(map[harness.NodeID]time.Time),
 	}
 	for _, n := range o.Nodes {
@@ -94,16 +95,16 @@ func (s *Store) Waiting() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.catchUp()
-	return len(s.standIns())
+	return len(s.fallbacks())
 }
 
 // Keys lists the keys of a bucket that have a value.
 func (s *Store) Keys(bucket string) (keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, all := range s.places {
+	for _, all := range s.vnodes {
 		for name, o := range all {
-			if key, ok := strings.CutPrefix(name, bucket); ok && !o.gone() {
+			if key, ok := strings.CutPrefix(name, bucket); ok && !o.allDeleted() {
 				keys = append(keys, key)
 			}
 		}
@@ -132,8 +133,8 @@ func (s *Store) link(a, b harness.NodeID) link {
 	return *l
 }
 
-// believed reports whether a node takes another one for up.
-func (s *Store) believed(by, n harness.NodeID) bool {
+// believedUp reports whether the failure detector of node "by" considers n to be up.
+func (s *Store) believedUp(by, n harness.NodeID) bool {
 	l := s.link(by, n)
 	return l.open || time.Since(l.since) < s.o.Notice
 }
@@ -149,29 +150,30 @@ func (s *Store) owners(key string) (all []harness.NodeID) {
 	return all
 }
 
-// preference lists where a node looks for a key: at its owners, or at those that stand in for them.
-// A node that has few others stands in more than once.
-func (s *Store) preference(by harness.NodeID, key string) (list []place) {
+// preference returns the preference list of a key as one node sees it: the owners, with fallback
+// nodes for those that it believes to be down. Without enough other nodes it is the fallback
+// itself.
+func (s *Store) preference(by harness.NodeID, key string) (list []vnode) {
 	owners := s.owners(key)
 	others := slices.DeleteFunc(slices.Clone(s.o.Nodes), func(n harness.NodeID) bool {
-		return slices.Contains(owners, n) || !s.believed(by, n)
+		return slices.Contains(owners, n) || !s.believedUp(by, n)
 	})
 	for _, n := range owners {
-		if s.believed(by, n) {
-			list = append(list, place{n, n})
+		if s.believedUp(by, n) {
+			list = append(list, vnode{n, n})
 			continue
 		}
 		at := by
 		if len(others) > 0 {
 			at, others = others[0], others[1:]
 		}
-		list = append(list, place{at, n})
+		list = append(list, vnode{at, n})
 	}
 	return list
 }
 
-// primaries counts the owners of a list that need nobody to stand in for them.
-func primaries(list []place) (n int) {
+// primaries counts the entries of a preference list that are not fallbacks.
+func primaries(list []vnode) (n int) {
 	for _, p := range list {
 		if p.at == p.of {
 			n++
@@ -182,7 +184,7 @@ func primaries(list []place) (n int) {
 
 // A quorumError is the error of a request that too few nodes have answered.
 type quorumError struct {
-	what      string // "PR" or "PW"; empty: the time was up
+	what      string // "PR" or "PW"; empty for a timeout
 	had, want int
 }
 
@@ -195,24 +197,24 @@ func (l quorumError) Error() string {
 
 var errNone = errors.New("not found")
 
-// A demand is what a request asks for.
-type demand struct {
-	key     string // with its type and bucket
-	one     bool   // only the last write is kept
-	quorum  int
-	primary int
-	limit   time.Duration
+// A request holds the key, quorums and timeout of a client's request.
+type request struct {
+	key      string // with its type and bucket
+	lastWins bool   // only the last write is kept
+	quorum   int
+	primary  int
+	limit    time.Duration
 }
 
-// wait lets time pass, as long as the client waits.
+// wait sleeps for d, or until ctx ends.
 func wait(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	<-ctx.Done()
 }
 
-// get reads a key through a node. It repairs copies that are behind.
-func (s *Store) get(ctx context.Context, by harness.NodeID, d demand) (object, error) {
+// get reads a key through a node, with read repair.
+func (s *Store) get(ctx context.Context, by harness.NodeID, d request) (object, error) {
 	o, err := s.read(by, d)
 	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
 		wait(ctx, d.limit)
@@ -220,7 +222,7 @@ func (s *Store) get(ctx context.Context, by harness.NodeID, d demand) (object, e
 	return o, err
 }
 
-func (s *Store) read(by harness.NodeID, d demand) (object, error) {
+func (s *Store) read(by harness.NodeID, d request) (object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.catchUp()
@@ -230,13 +232,13 @@ func (s *Store) read(by harness.NodeID, d demand) (object, error) {
 	}
 	var shown, all object
 	answers := 0
-	var reached []place
+	var reached []vnode
 	for _, p := range list {
 		if !s.link(by, p.at).open {
 			continue
 		}
 		reached = append(reached, p)
-		all = merged(all, s.places[p][d.key], d.one)
+		all = merged(all, s.vnodes[p][d.key], d.lastWins)
 		if answers++; answers <= d.quorum {
 			shown = all
 		}
@@ -255,8 +257,8 @@ func (s *Store) read(by harness.NodeID, d demand) (object, error) {
 	return shown, nil
 }
 
-// put writes a value through a node. It returns what the key has then.
-func (s *Store) put(ctx context.Context, by harness.NodeID, d demand, v value, c clock) (object,
+// put writes a value through a node, and returns the resulting object.
+func (s *Store) put(ctx context.Context, by harness.NodeID, d request, v value, c clock) (object,
 	error,
 ) {
 	o, err := s.write(by, d, v, c)
@@ -266,7 +268,7 @@ func (s *Store) put(ctx context.Context, by harness.NodeID, d demand, v value, c
 	return o, err
 }
 
-func (s *Store) write(by harness.NodeID, d demand, v value, c clock) (object, error) {
+func (s *Store) write(by harness.NodeID, d request, v value, c clock) (object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.catchUp()
@@ -274,17 +276,18 @@ func (s *Store) write(by harness.NodeID, d demand, v value, c clock) (object, er
 	if n := primaries(list); n < d.primary {
 		return object{}, quorumError{"PW", n, d.primary}
 	}
-	i := slices.IndexFunc(list, func(p place) bool { return p.at == by })
+	i := slices.IndexFunc(list, func(p vnode) bool { return p.at == by })
 	if i < 0 {
-		i = int(s.counts[""]) % len(list) // any of them coordinates
+		i = int(s.counts[""]) % len(list) // choose a coordinator round-robin
 		s.counts[""]++
 	}
 	if first := list[i]; !s.link(by, first.at).open {
-		// The request arrives when the link is open again. Before that another node was asked.
-		s.late = append(s.late, late{by, first.at, time.Time{}, func() {
-			s.coordinate(first, []place{first}, d, v, c)
-		}}, late{by, by, time.Now().Add(forwardLimit), func() {
-			rest := slices.DeleteFunc(s.preference(by, d.key), func(p place) bool {
+		// The forwarded put arrives after the partition heals. Meanwhile the node retries with
+		// another coordinator, so the value is stored twice.
+		s.late = append(s.late, delayedPut{by, first.at, time.Time{}, func() {
+			s.coordinate(first, []vnode{first}, d, v, c)
+		}}, delayedPut{by, by, time.Now().Add(forwardLimit), func() {
+			rest := slices.DeleteFunc(s.preference(by, d.key), func(p vnode) bool {
 				return !s.link(by, p.at).open
 			})
 			if len(rest) > 0 {
@@ -300,8 +303,8 @@ func (s *Store) write(by harness.NodeID, d demand, v value, c clock) (object, er
 	return o, nil
 }
 
-// coordinate gives a write its dot at one place, and stores it at all others that this one reaches.
-func (s *Store) coordinate(first place, list []place, d demand, v value, c clock) (o object,
+// coordinate assigns a dot to a write at the first vnode, and replicates it to all reachable ones.
+func (s *Store) coordinate(first vnode, list []vnode, d request, v value, c clock) (o object,
 	stored int,
 ) {
 	actor := string(first.at + "/" + first.of)
@@ -309,82 +312,84 @@ func (s *Store) coordinate(first place, list []place, d demand, v value, c clock
 	v.dot = dot{actor, s.counts[actor]}
 	v.tag = fmt.Sprintf("%x%s", v.dot.n, strings.ReplaceAll(actor, "/", "for"))
 	v.modified = time.Now()
-	had := s.places[first][d.key]
+	had := s.vnodes[first][d.key]
 	if s.o.Mistake == Replaces {
 		c = c.with(had.clock)
 	}
-	o = had.put(v, c, d.one)
+	o = had.put(v, c, d.lastWins)
 	for _, p := range list {
 		if !s.link(first.at, p.at).open {
 			continue
 		}
 		stored++
-		s.store(p, d.key, merged(s.places[p][d.key], o, d.one))
+		s.store(p, d.key, merged(s.vnodes[p][d.key], o, d.lastWins))
 	}
-	return s.places[first][d.key], stored
+	return s.vnodes[first][d.key], stored
 }
 
-func (s *Store) store(p place, key string, o object) {
-	if s.places[p] == nil {
-		s.places[p] = make(map[string]object)
+func (s *Store) store(p vnode, key string, o object) {
+	if s.vnodes[p] == nil {
+		s.vnodes[p] = make(map[string]object)
 	}
-	s.places[p][key] = o
+	s.vnodes[p][key] = o
 }
 
-// catchUp does what has become due since the last request. The caller holds mu.
+// catchUp performs the delayed puts, handoffs and tombstone collection that are due. The caller
+// holds mu.
 func (s *Store) catchUp() {
-	s.late = slices.DeleteFunc(s.late, func(l late) bool {
+	s.late = slices.DeleteFunc(s.late, func(l delayedPut) bool {
 		due := s.link(l.from, l.to).open && !time.Now().Before(l.after)
 		if due {
 			l.do()
 		}
 		return due
 	})
-	for _, p := range s.standIns() {
+	for _, p := range s.fallbacks() {
 		if l := s.link(p.at, p.of); !l.open || time.Since(l.since) < s.o.Handoff {
 			continue
 		}
-		own := place{p.of, p.of}
-		for key, o := range s.places[p] {
-			s.store(own, key, merged(s.places[own][key], o, strings.HasPrefix(key, "default/")))
+		own := vnode{p.of, p.of}
+		for key, o := range s.vnodes[p] {
+			s.store(own, key, merged(s.vnodes[own][key], o, strings.HasPrefix(key, "default/")))
 		}
-		delete(s.places, p)
+		delete(s.vnodes, p)
 	}
-	if len(s.standIns()) == 0 {
+	if len(s.fallbacks()) == 0 {
 		s.collect()
 	}
 }
 
-func (s *Store) standIns() (all []place) {
-	for p := range s.places {
+func (s *Store) fallbacks() (all []vnode) {
+	for p := range s.vnodes {
 		if p.at != p.of {
 			all = append(all, p)
 		}
 	}
-	slices.SortFunc(all, func(a, b place) int {
+	slices.SortFunc(all, func(a, b vnode) int {
 		return strings.Compare(string(a.at+"/"+a.of), string(b.at+"/"+b.of))
 	})
 	return all
 }
 
-// collect removes old tombstones that all of a key's nodes have. Garage keeps them for a day.
+// collect removes old tombstones that all owners of a key have. It skips K2V, because Garage keeps
+// tombstones for a day.
 func (s *Store) collect() {
-	for p, all := range s.places {
+	for p, all := range s.vnodes {
 		for key, o := range all {
 			young := slices.ContainsFunc(o.values, func(v value) bool {
 				return time.Since(v.modified) < tombstoneAge
 			})
-			same := o.gone() && !young && !strings.HasPrefix(key, k2vPrefix)
+			same := o.allDeleted() && !young && !strings.HasPrefix(key, k2vPrefix)
 			owners := s.owners(key)
 			for _, n := range owners {
 				same = same && s.link(p.at, n).open &&
-					maps.Equal(s.places[place{n, n}][key].clock, o.clock)
+					maps.Equal(s.vnodes[vnode{n, n}][key].clock, o.clock)
 			}
 			if !same {
 				continue
 			}
 			for _, n := range owners {
-				delete(s.places[place{n, n}], key)
+				delete(s.vnodes[vnode{n, n}], key)
 			}
 		}
 	}

@@ -14,19 +14,19 @@ import (
 	"cartwheel/harness"
 )
 
-// latency is that of a request without a connection.
+// latency is the simulated duration of a request.
 const latency = time.Millisecond
 
-// Transport serves requests without connections. The first part of a request's host names the
-// node, and speak returns it, for example [Store.Riak]. A request that is lost on its way, or whose
-// answer is, lasts until its context ends.
-func (s *Store) Transport(speak func(n harness.NodeID) http.Handler) http.RoundTripper {
-	return transport{s, speak}
+// Transport serves requests in memory. The first label of the host name selects the node, and
+// handler, such as [Store.Riak], returns its handler. If a request or its response is lost, the
+// call blocks until its context ends.
+func (s *Store) Transport(handler func(n harness.NodeID) http.Handler) http.RoundTripper {
+	return transport{s, handler}
 }
 
 type transport struct {
-	store *Store
-	speak func(n harness.NodeID) http.Handler
+	store   *Store
+	handler func(n harness.NodeID) http.Handler
 }
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -44,7 +44,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	wait(r.Context(), latency)
 	w := httptest.NewRecorder()
 	if t.store.o.Send(harness.Clients, n) {
-		t.speak(n).ServeHTTP(w, r)
+		t.handler(n).ServeHTTP(w, r)
 		if t.store.o.Send(n, harness.Clients) && r.Context().Err() == nil {
 			return w.Result(), nil
 		}

@@ -40,7 +40,8 @@ type client struct {
 	serializable bool
 }
 
-// Names of fields are those of etcd. Keys and values are base64 in JSON, as Go encodes bytes.
+// The field names are those of etcd's API. Keys and values are base64 in JSON, which is how Go
+// encodes []byte.
 type (
 	pair struct {
 		Key      []byte `json:"key"`
@@ -140,19 +141,19 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		return harness.Reading{}, c.change(
 			ctx,
 			op.Key,
-			func(old string) (string, error) { return counted(old, op.Element) },
+			func(old string) (string, error) { return incremented(old, op.Element) },
 		)
 	case op.F == harness.Add || op.F == harness.Append:
 		return harness.Reading{}, c.change(
 			ctx,
 			op.Key,
-			func(old string) (string, error) { return grown(old, op.Element) },
+			func(old string) (string, error) { return appended(old, op.Element) },
 		)
 	}
 	return c.transact(ctx, op)
 }
 
-// change replaces a value by next of it. If the value has changed meanwhile, it starts again.
+// change replaces a key's value by next(value). It retries if the key has changed meanwhile.
 func (c *client) change(ctx context.Context, key string, next func(string) (string, error)) error {
 	for {
 		p, err := c.read(ctx, key, false)
@@ -182,7 +183,7 @@ func (c *client) swap(ctx context.Context, key []byte, is compare, value string)
 	return a.Succeeded, err
 }
 
-func counted(old, by string) (string, error) {
+func incremented(old, by string) (string, error) {
 	n, err := strconv.Atoi(by)
 	if err != nil {
 		return "", err
@@ -197,7 +198,7 @@ func counted(old, by string) (string, error) {
 	return strconv.Itoa(n), nil
 }
 
-func grown(old, element string) (string, error) {
+func appended(old, element string) (string, error) {
 	var value struct {
 		Items []string `json:"items"`
 	}

@@ -1,4 +1,4 @@
-// Package httpjson sends requests with JSON to one node of a store, for the clients of that store.
+// Package httpjson sends JSON requests to one node of a store. Built-in clients share it.
 //
 // It follows no redirect, uses no proxy, and sends no write twice. An error is [harness.Definite]
 // only if there was no connection. What a status proves depends on the store, so callers decide.

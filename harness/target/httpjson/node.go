@@ -19,7 +19,7 @@ const (
 	reasonMax = 300      // bytes of an answer that an error repeats
 )
 
-// A Node is a connection to one node. One goroutine uses it.
+// A Node is a connection to one node. It is not safe for concurrent use.
 type Node struct {
 	address string
 	http    *http.Client
@@ -45,7 +45,7 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// A Request is what is sent. Method and Path are required.
+// A Request is an HTTP request. Method and Path are required.
 type Request struct {
 	Method string
 	Path   string // with its query

@@ -20,7 +20,7 @@ import (
 	"cartwheel/harness"
 )
 
-// What the store must know: a bucket, and a key that may read and write it.
+// The bucket that must exist in Garage, and the access key that must be able to read and write it.
 const (
 	Bucket = "cartwheel"
 	Key    = "GKca27eee1ca27eee1ca27eee1"
@@ -29,15 +29,15 @@ const (
 
 const tokenHeader = "X-Garage-Causality-Token"
 
-// Options say how a client uses a node. Address and Region are required.
+// Options configure a client. Address and Region are required.
 type Options struct {
 	Address   string            // host:port
 	Region    string            // s3_region in the configuration of Garage
-	Transport http.RoundTripper // default: one connection of the client's own
+	Transport http.RoundTripper // default: one dedicated connection
 }
 
-// Abilities returns what clients can do, and what they may expect. After an error in the network
-// Garage may store a write twice, as the specification of K2V says.
+// Abilities returns the functions that clients support. It declares duplicates, because the K2V
+// specification lets Garage store a write twice after a network error.
 func Abilities() harness.Abilities {
 	return harness.Abilities{
 		Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true, Doubles: true,
@@ -57,7 +57,7 @@ func New(o Options) harness.Client {
 
 type client struct {
 	http   *http.Client
-	bucket string // its address
+	bucket string // the bucket's URL
 	region string
 	signer *v4.Signer
 }
@@ -115,7 +115,7 @@ func (c *client) Close() error {
 // answerMax limits the size of an answer. No workload has values of this size.
 const answerMax = 64 << 20
 
-// An answer is what a node has sent.
+// An answer is an HTTP response.
 type answer struct {
 	status int
 	header http.Header
@@ -145,7 +145,8 @@ func (c *client) request(ctx context.Context, method, key, value string, token [
 		digest, "k2v", c.region, time.Now())
 }
 
-// call sends a request and returns the answer if it is a success. A missing key is one for a get.
+// call sends a request, and returns an error unless it succeeded. For a get, a missing key counts
+// as success.
 func (c *client) call(ctx context.Context, method, key, value string, token []byte) (a answer,
 	err error,
 ) {
@@ -185,5 +186,5 @@ func (c *client) call(ctx context.Context, method, key, value string, token []by
 	return a, err
 }
 
-// reasonMax is how much is kept of an error's text that is not of K2V.
+// reasonMax limits how many bytes of a response that is not a K2V error are quoted.
 const reasonMax = 200

@@ -14,21 +14,21 @@ import (
 	"cartwheel/harness/target/k2v"
 )
 
-func served(t *testing.T, h http.Handler) harness.Client {
+func clientOf(t *testing.T, h http.Handler) harness.Client {
 	t.Helper()
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	return k2v.New(k2v.Options{Address: server.Listener.Addr().String(), Region: "garage"})
 }
 
-func standIn(secret string) http.Handler {
+func fakeServer(secret string) http.Handler {
 	return dynamotest.New(dynamotest.Options{
 		Nodes: []harness.NodeID{"n1", "n2", "n3"}, Secret: secret,
 	}).K2V("n1")
 }
 
 func TestSiblingsAndContexts(t *testing.T) {
-	c := served(t, standIn(k2v.Secret))
+	c := clientOf(t, fakeServer(k2v.Secret))
 	for _, key := range []string{"k", "schön /1", "a+b%?", "a.b~"} {
 		get := func(want ...string) []byte {
 			t.Helper()
@@ -70,11 +70,11 @@ func TestSiblingsAndContexts(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatWasRefusedHasCertainlyFailed(t *testing.T) {
+func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		text   string
-		failed bool // for certain
+		failed bool // definitely
 		says   string
 	}{
 		{503, `{"code":"ServiceUnavailable","message":"no quorum"}`, false, "no quorum"},
@@ -82,7 +82,7 @@ func TestOnlyWhatWasRefusedHasCertainlyFailed(t *testing.T) {
 		{404, `{"code":"NoSuchBucket","message":"Bucket not found"}`, true, "NoSuchBucket"},
 		{400, `{"code":"CausalityToken","message":"Invalid"}`, true, "CausalityToken"},
 	} {
-		client := served(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		client := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(c.status)
 			_, _ = io.WriteString(w, c.text)
 		}))
@@ -94,7 +94,7 @@ func TestOnlyWhatWasRefusedHasCertainlyFailed(t *testing.T) {
 			t.Errorf("get: %d %s: no error", c.status, c.text)
 		}
 	}
-	_, err := served(t, standIn("another")).Get(t.Context(), "k", harness.ReadOptions{})
+	_, err := clientOf(t, fakeServer("another")).Get(t.Context(), "k", harness.ReadOptions{})
 	if err == nil || !strings.Contains(err.Error(), "Invalid signature") {
 		t.Errorf("another secret: got %v", err)
 	}

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness"
 )
 
-// The bucket "cartwheel" by the names that NATS gives to its stream and subjects. Runs have a
-// prefix of their own for keys, so one bucket is enough.
+// The stream and the subject prefix that NATS derives from the bucket name "cartwheel". Each run
+// prefixes its keys, so one bucket is enough.
 const (
 	stream  = "KV_cartwheel"
 	subject = "$KV.cartwheel."
@@ -35,16 +35,16 @@ func New(address string, direct bool) harness.Client {
 type client struct {
 	address string
 	direct  bool
-	conn    *nats.Conn // nil: not yet
+	conn    *nats.Conn // nil until the first request
 }
 
-// An entry is what a bucket has for a key. Without one the revision is 0.
+// An entry is the value and revision of a key. The revision of a missing key is 0.
 type entry struct {
 	value    string
 	revision uint64
 }
 
-// An answer is that of JetStream to any request. Names of fields are those of NATS.
+// An answer is JetStream's response to any request, with the field names of NATS.
 type answer struct {
 	Error *struct {
 		Code        jetstream.ErrorCode `json:"err_code"`
@@ -62,9 +62,9 @@ type answer struct {
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
 	error,
 ) {
-	read := c.last
+	read := c.leaderGet
 	if c.direct {
-		read = c.anywhere
+		read = c.directGet
 	}
 	e, err := read(ctx, key)
 	if err != nil || e.revision == 0 {
@@ -73,8 +73,8 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 	return harness.Reading{Siblings: []harness.Sibling{{Value: e.value}}}, nil
 }
 
-// last asks the leader for a key.
-func (c *client) last(ctx context.Context, key string) (entry, error) {
+// leaderGet reads a key from the stream's leader.
+func (c *client) leaderGet(ctx context.Context, key string) (entry, error) {
 	a, err := c.call(ctx, "$JS.API.STREAM.MSG.GET."+stream, map[string]string{
 		"last_by_subj": subject + key,
 	})
@@ -87,9 +87,9 @@ func (c *client) last(ctx context.Context, key string) (entry, error) {
 	return entry{string(a.Message.Data), a.Message.Sequence}, a.failed()
 }
 
-// anywhere asks for a key by a direct get. The answer is the value, with all else in
-// headers.
-func (c *client) anywhere(ctx context.Context, key string) (entry, error) {
+// directGet reads a key from any replica. The body of the response is the value, and its headers
+// have the metadata.
+func (c *client) directGet(ctx context.Context, key string) (entry, error) {
 	m, err := c.request(ctx, nats.NewMsg("$JS.API.DIRECT.GET."+stream+"."+subject+key))
 	if err != nil {
 		return entry{}, err
@@ -129,13 +129,13 @@ func (c *client) Delete(
 	return harness.Reading{}, errors.Join(err, a.failed())
 }
 
-// Do compares and sets. It publishes on condition that the key still has the revision that it had
-// with the expected value.
+// Do runs a compare-and-set. It reads the key, and publishes the new value on condition that the
+// revision is unchanged.
 func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if op.F != harness.CAS {
-		return harness.Reading{}, harness.NotDone(fmt.Errorf("no client of NATS does %q", op.F))
+		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
-	is, err := c.last(ctx, op.Key)
+	is, err := c.leaderGet(ctx, op.Key)
 	if err != nil {
 		return harness.Reading{}, harness.NotDone(err)
 	}

@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness"
 )
 
-// server answers each request with what reply returns for its subject: headers, and a text. Without
-// either it closes the connection.
+// server starts a fake NATS server. It answers each request with the headers and body that reply
+// returns for its subject, and closes the connection if both are empty.
 func server(t *testing.T, reply func(subject string) (headers, text string)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -32,7 +32,7 @@ func server(t *testing.T, reply func(subject string) (headers, text string)) str
 	return l.Addr().String()
 }
 
-// serve speaks as much of the protocol as one client needs that sends requests.
+// serve implements the part of the NATS protocol that request and reply need.
 func serve(c net.Conn, reply func(subject string) (headers, text string)) {
 	defer func() { _ = c.Close() }()
 	say := func(format string, args ...any) { _, _ = fmt.Fprintf(c, format+"\r\n", args...) }
@@ -68,7 +68,7 @@ func serve(c net.Conn, reply func(subject string) (headers, text string)) {
 	}
 }
 
-func TestAnswersSayWhatHappened(t *testing.T) {
+func TestResponsesMapToOutcomes(t *testing.T) {
 	const (
 		get     = "$JS.API.STREAM.MSG.GET.KV_cartwheel"
 		direct  = "$JS.API.DIRECT.GET.KV_cartwheel.$KV.cartwheel.k"
@@ -146,7 +146,7 @@ func TestAnswersSayWhatHappened(t *testing.T) {
 	}
 }
 
-func TestAClientConnectsAgain(t *testing.T) {
+func TestClientReconnects(t *testing.T) {
 	var calls atomic.Int32 // each connection has a goroutine of its own
 	c := New(server(t, func(string) (string, string) {
 		if calls.Add(1) == 1 {

@@ -63,8 +63,8 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 	return harness.Reading{Siblings: []harness.Sibling{{Value: value}}}, nil
 }
 
-// items writes a set or a list in the form that histories use. Redis has no empty ones: the key is
-// missing then.
+// items encodes a set or list in the form that histories use. Redis deletes empty collections, so
+// an empty one becomes a missing key.
 func items(reply any, err error) (string, error) {
 	all, err := redis.Strings(reply, err)
 	if err != nil || len(all) == 0 {
@@ -115,7 +115,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	case op.F == harness.Append:
 		_, err = c.call(ctx, "RPUSH", op.Key, op.Element)
 	default:
-		err = harness.NotDone(fmt.Errorf("no client of Redis does %q", op.F))
+		err = harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
 	return harness.Reading{}, err
 }

@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness"
 )
 
-// NewMember returns a client of a node of Redis Cluster, which has a part of the keys. For other
-// keys the node names the one that has them, and the client asks that one, once. Nodes has the
-// addresses of all by the host names that they announce.
+// NewMember returns a client of one node of a Redis Cluster. If that node does not own a key, the
+// client follows its MOVED redirection once. nodes maps the host names that nodes announce to
+// their addresses.
 func NewMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string) harness.Client {
 	return &member{
 		node: n, nodes: nodes, workload: workload,
@@ -63,7 +63,7 @@ func (m *member) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	})
 }
 
-// follow calls the node, and then the one to which it refers, if any.
+// follow calls the client's node, and follows at most one redirection.
 func (m *member) follow(call func(harness.Client) (harness.Reading, error)) (harness.Reading,
 	error,
 ) {

@@ -22,7 +22,7 @@ const (
 // answerMax limits the size of an answer. No workload has values of this size.
 const answerMax = 64 << 20
 
-// An answer is what a node has sent.
+// An answer is an HTTP response.
 type answer struct {
 	status int
 	header http.Header
@@ -43,13 +43,13 @@ func (a answer) ok() bool {
 	}, a.status)
 }
 
-// missing reports whether the key has no value. A bucket type that does not exist has the same
-// status.
+// missing reports whether the key has no value. It checks the body, because an unknown bucket type
+// also gets 404.
 func (a answer) missing() bool {
 	return a.status == http.StatusNotFound && strings.TrimSpace(string(a.body)) == "not found"
 }
 
-// reasonMax is how much of an error's text is kept. Some are pages with a stack trace.
+// reasonMax limits how many bytes of an error response are quoted. Some contain a stack trace.
 const reasonMax = 200
 
 func (a answer) reason() string {

@@ -15,29 +15,28 @@ import (
 	"cartwheel/harness"
 )
 
-// DefaultType is the bucket type of buckets that have no other. Its buckets keep the last write
-// only, unless somebody has changed that.
+// DefaultType is Riak's default bucket type. Unless reconfigured, it keeps only the last write.
 const DefaultType = "default"
 
-// bucket is where all keys are. Runs have a prefix of their own, so one bucket is enough.
+// bucket holds all keys. Each run prefixes its keys, so one bucket is enough.
 const bucket = "cartwheel"
 
-// Options say how a client uses a node. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
 	Address string // host:port
 	Type    string // the bucket type; default: [DefaultType]
-	// Strict makes only the key's own nodes count towards a quorum, not those that stand in for
-	// them (pr and pw).
+	// Strict counts only a key's primary replicas toward a quorum, and no fallback nodes (pr and
+	// pw).
 	Strict    bool
-	Transport http.RoundTripper // default: one connection of the client's own
+	Transport http.RoundTripper // default: one dedicated connection
 }
 
-// Abilities returns what clients can do, and what they may expect.
+// Abilities returns the functions that clients support, and declares that puts may be duplicated.
 //
-// A node that is no owner of a key lets one store a put. If this one says nothing for three
-// seconds, it asks another, and then both may store it
-// (https://github.com/basho/riak_kv/issues/1188). Clients do not wait that long, so they do not
-// know the outcome of such a put.
+// A node that does not own a key forwards a put to an owner. If that owner does not answer within
+// three seconds, the node tries another, and both may store the put
+// (https://github.com/basho/riak_kv/issues/1188). Clients time out earlier, so such a put is
+// indeterminate.
 func Abilities() harness.Abilities {
 	return harness.Abilities{
 		Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true,
@@ -62,11 +61,11 @@ func New(o Options) harness.Client {
 
 type client struct {
 	http   *http.Client
-	keys   string // the address of all keys
+	keys   string // the URL prefix of keys
 	strict bool
 }
 
-// escaped escapes a part of a path. Riak takes a plus for a space, and Go would remove dots.
+// escaped escapes a path segment. Riak decodes "+" as a space, and Go would remove "." and "..".
 func escaped(part string) string {
 	if strings.Trim(part, ".") == "" {
 		return strings.ReplaceAll(part, ".", "%2E")
@@ -97,15 +96,15 @@ func (c *client) Put(
 		return harness.Reading{}, err
 	}
 	if len(a.body) == 0 && value != "" {
-		// Something has replaced the value already: an empty one, or a delete. The answer to a put
-		// does not tell them apart, so it shows nothing.
+		// An empty value or a delete has already replaced the value. The response does not say
+		// which, so the result has no siblings.
 		return harness.Reading{}, nil
 	}
 	return a.reading()
 }
 
-// Delete needs a token. Without one Riak reads the key itself, and deletes also what the client has
-// not seen.
+// Delete requires a token. Without one, Riak would also delete siblings that the client has not
+// seen.
 func (c *client) Delete(
 	ctx context.Context,
 	key string,
@@ -124,7 +123,8 @@ func (c *client) Close() error {
 	return nil
 }
 
-// quorum returns the query of a request, with the quorums that the key's own nodes must reach.
+// quorum returns the query of a request. For a strict client it sets the named parameters to
+// "quorum".
 func (c *client) quorum(names ...string) url.Values {
 	query := make(url.Values)
 	for _, name := range names {
@@ -135,7 +135,7 @@ func (c *client) quorum(names ...string) url.Values {
 	return query
 }
 
-// A request is what a call sends, apart from the key.
+// A request holds the query, context and body of a call.
 type request struct {
 	query url.Values
 	token []byte
@@ -155,10 +155,11 @@ func timeout(ctx context.Context) string {
 	return strconv.FormatInt(max(1, (left-left/10).Milliseconds()), 10)
 }
 
-// call sends a request and returns the answer if it is a success. A missing key is one for a get.
+// call sends a request, and returns an error unless it succeeded. For a get, a missing key counts
+// as success.
 func (c *client) call(ctx context.Context, method, key string, q request) (a answer, err error) {
 	if key == "" {
-		return a, harness.NotDone(errors.New("no key in Riak is empty"))
+		return a, harness.NotDone(errors.New("a key in Riak must not be empty"))
 	}
 	q.query.Set("timeout", timeout(ctx))
 	connected := false

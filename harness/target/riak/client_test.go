@@ -19,15 +19,15 @@ import (
 
 var nodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
-// served returns a client of a node that has a socket.
-func served(t *testing.T, h http.Handler, kind string) harness.Client {
+// clientOf serves a handler on a loopback port, and returns a client of it.
+func clientOf(t *testing.T, h http.Handler, kind string) harness.Client {
 	t.Helper()
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	return riak.New(riak.Options{Address: server.Listener.Addr().String(), Type: kind})
 }
 
-// values lists what a reading shows, and "-" for a tombstone.
+// values returns the sorted values of a reading, with "-" for a tombstone.
 func values(r harness.Reading) (all []string) {
 	for _, s := range r.Siblings {
 		if s.Tombstone {
@@ -40,7 +40,7 @@ func values(r harness.Reading) (all []string) {
 }
 
 func TestSiblingsAndContexts(t *testing.T) {
-	c := served(t, dynamotest.New(dynamotest.Options{Nodes: nodes}).Riak("n1"), "siblings")
+	c := clientOf(t, dynamotest.New(dynamotest.Options{Nodes: nodes}).Riak("n1"), "siblings")
 	var last harness.Reading
 	tokens := map[string][]byte{}
 	for _, step := range []struct {
@@ -87,8 +87,8 @@ func TestSiblingsAndContexts(t *testing.T) {
 	}
 }
 
-func TestAPutThatWasReplacedAtOnceShowsNothing(t *testing.T) {
-	c := served(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+func TestImmediatelyOverwrittenPutReturnsNoSiblings(t *testing.T) {
+	c := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(clockHeader, "clock")
 		w.WriteHeader(http.StatusNoContent)
 	}), "")
@@ -103,7 +103,7 @@ func TestAPutThatWasReplacedAtOnceShowsNothing(t *testing.T) {
 }
 
 func TestTheLastWriteWinsInPlainBuckets(t *testing.T) {
-	c := served(t, dynamotest.New(dynamotest.Options{Nodes: nodes}).Riak("n1"), "")
+	c := clientOf(t, dynamotest.New(dynamotest.Options{Nodes: nodes}).Riak("n1"), "")
 	for _, value := range []string{"a", "b"} {
 		if _, err := c.Put(t.Context(), "k", value, nil, harness.WriteOptions{}); err != nil {
 			t.Fatal(err)
@@ -115,10 +115,10 @@ func TestTheLastWriteWinsInPlainBuckets(t *testing.T) {
 	}
 }
 
-// Riak decodes a part of a path as a form, and Go removes dots.
+// Riak decodes path segments like form values, and Go removes "." and "..".
 func TestKeysAreEscaped(t *testing.T) {
 	var paths []string
-	c := served(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	c := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path, _, _ := strings.Cut(r.RequestURI, "?")
 		paths = append(paths, path)
 		w.WriteHeader(http.StatusNotFound)
@@ -136,11 +136,11 @@ func TestKeysAreEscaped(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatWasRefusedHasCertainlyFailed(t *testing.T) {
+func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		text   string
-		failed bool // for certain
+		failed bool // definitely
 	}{
 		{http.StatusServiceUnavailable, "request timed out\n", false},
 		{http.StatusServiceUnavailable, "PW-value unsatisfied: 1/2\n", false},
@@ -150,7 +150,7 @@ func TestOnlyWhatWasRefusedHasCertainlyFailed(t *testing.T) {
 		{http.StatusNotFound, "Unknown bucket type: siblings", true},
 		{http.StatusPreconditionFailed, "", true},
 	} {
-		client := served(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		client := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(c.status)
 			_, _ = io.WriteString(w, c.text)
 		}), "siblings")
@@ -166,7 +166,7 @@ func TestOnlyWhatWasRefusedHasCertainlyFailed(t *testing.T) {
 	}
 }
 
-func TestAWriteWithoutAConnectionHasCertainlyFailed(t *testing.T) {
+func TestWriteWithoutAConnectionDefinitelyFails(t *testing.T) {
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +181,7 @@ func TestAWriteWithoutAConnectionHasCertainlyFailed(t *testing.T) {
 		t.Errorf("nobody listens: %v", err)
 	}
 
-	breaks := served(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	breaks := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		panic(http.ErrAbortHandler)
 	}), "")
 	_, err = breaks.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
@@ -197,9 +197,9 @@ func TestAWriteWithoutAConnectionHasCertainlyFailed(t *testing.T) {
 	}
 }
 
-func TestANodeIsToldHowLongTheCallerWaits(t *testing.T) {
+func TestRequestCarriesTheCallersTimeout(t *testing.T) {
 	var query string
-	c := served(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	c := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query = r.URL.Query().Get("timeout")
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}), "")

@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness/target/dynamotest"
 )
 
-// An exchange is a request to a real Riak and its answer, as they were on the wire.
+// An exchange is a recorded request to a real Riak node, and its response.
 type exchange struct{ name, request, answer string }
 
 func exchanges(t *testing.T) (all []exchange) {
@@ -40,7 +40,7 @@ func exchanges(t *testing.T) (all []exchange) {
 
 const clockHeader = "X-Riak-Vclock"
 
-// wire puts a message into the form that it had: the file has lines without carriage returns.
+// wire restores the carriage returns in the header of a recorded message.
 func wire(text string) string {
 	head, body, _ := strings.Cut(text, "\n\n")
 	return strings.ReplaceAll(head, "\n", "\r\n") + "\r\n\r\n" + body
@@ -64,7 +64,8 @@ func parsed(t *testing.T, e exchange) (*http.Response, string) {
 	return r, body
 }
 
-// shape is what must be the same in an answer of the stand-in: no times, tags and contexts.
+// shape returns the parts of a response in which the fake server must match Riak. It omits times,
+// tags and contexts.
 func shape(t *testing.T, h http.Header, body string) (lines []string) {
 	t.Helper()
 	for _, name := range []string{
@@ -106,8 +107,7 @@ func shape(t *testing.T, h http.Header, body string) (lines []string) {
 	}
 }
 
-// The stand-in answers as a real Riak did.
-func TestTheStandInAnswersAsRiakDid(t *testing.T) {
+func TestFakeServerMatchesRecordedRiakResponses(t *testing.T) {
 	server := httptest.NewServer(dynamotest.New(dynamotest.Options{
 		Nodes: []harness.NodeID{"n1", "n2", "n3", "n4", "n5"},
 	}).Riak("n1"))
@@ -116,7 +116,7 @@ func TestTheStandInAnswersAsRiakDid(t *testing.T) {
 	if len(all) != 29 {
 		t.Fatalf("got %d exchanges", len(all))
 	}
-	clocks := []string{} // recorded ones, each followed by the stand-in's
+	clocks := []string{} // pairs of a recorded vclock and the fake server's
 	for _, e := range all {
 		want, wantBody := parsed(t, e)
 		conn, err := net.Dial("tcp", server.Listener.Addr().String())

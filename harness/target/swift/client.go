@@ -36,8 +36,8 @@ type client struct {
 	checked bool // the container is known to exist
 }
 
-// call sends a request for an object, but only to a proxy that knows the container. Without it
-// every object would seem to be missing.
+// call sends a request for an object, after checking once that the container exists. Without the
+// container, every object would appear to be missing.
 func (c *client) call(ctx context.Context, root, key string, r httpjson.Request, answer any) error {
 	if !c.checked {
 		head := httpjson.Request{Method: http.MethodHead, Path: "/v1" + container}
@@ -81,10 +81,10 @@ func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.Wri
 	return r, c.call(ctx, "/v1", key, httpjson.Request{Method: http.MethodDelete}, nil)
 }
 
-// Do reads the node's own copy. The built-in target adds that route to the proxy; others refuse it.
+// Do reads the node's local replica. Only the proxy of the built-in target has the route for this.
 func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if op.F != harness.GetLocal {
-		return harness.Reading{}, harness.NotDone(fmt.Errorf("no client of Swift does %q", op.F))
+		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
 	return c.read(ctx, "/local", op.Key)
 }

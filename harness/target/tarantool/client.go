@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness"
 )
 
-// The spaces of a node, as its description makes them. The first field is the key.
+// The spaces that the target file creates. The first field of each is the key.
 const (
 	values   = "values"
 	counts   = "counts"
@@ -40,7 +40,7 @@ func New(address, workload string) harness.Client {
 type client struct {
 	address string
 	space   string
-	conn    *tarantool.Connection // nil: not yet
+	conn    *tarantool.Connection // nil until the first request
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
@@ -106,12 +106,12 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		_, err = c.do(ctx, tarantool.NewReplaceRequest(elements).Tuple([]any{op.Key, op.Element}).
 			Context(ctx))
 	default:
-		err = harness.NotDone(fmt.Errorf("no client of Tarantool does %q", op.F))
+		err = harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
 	return harness.Reading{}, err
 }
 
-// do sends a request and returns the rows of the answer. It connects anew if the last connection
+// do sends a request and returns the rows of the response. It reconnects if the last connection
 // broke.
 func (c *client) do(ctx context.Context, r tarantool.Request) (rows [][]any, err error) {
 	if c.conn == nil || c.conn.ClosedNow() {

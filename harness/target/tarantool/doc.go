@@ -1,8 +1,8 @@
 // Package tarantool has clients for Tarantool whose nodes all take writes.
 //
-// Nodes exchange operations, not their results. So each workload uses the operation that commutes:
-// a counter is a row that upserts add to, and a set has a row for each element. A register is a row
-// that the newest value replaces, and there the order of arrival decides, at each node for itself.
+// Nodes replicate operations, not their results, so workloads use commutative operations where
+// they can: a counter is a row that upserts add to, and a set has one row per element. A register
+// is a row that is replaced, so each node keeps the write that it received last.
 //
 // An error that the node returns means that the write was not executed. After any other error it
 // may have taken effect.

@@ -30,7 +30,7 @@ func New(address, level string) harness.Client {
 	return NewNamed(address, level, "")
 }
 
-// NewNamed is [New] for a node with a name, its CLUSTER_HOSTNAME. Reads of its own copy need that.
+// NewNamed is like [New], and also takes the node's CLUSTER_HOSTNAME, which local reads need.
 func NewNamed(address, level string, name harness.NodeID) harness.Client {
 	return &client{
 		node:  httpjson.New(address, nil),
@@ -58,8 +58,8 @@ func id(key string) string { return uuid.NewSHA1(uuid.Nil, []byte(key)).String()
 
 func path(key string) string { return "/v1/objects/" + class + "/" + id(key) }
 
-// call sends a request, but only to a node that has the class. Without it a get would find nothing,
-// and a put would make a class that is not replicated.
+// call sends a request, after checking once that the node has the class. Without the class, a get
+// would find nothing, and a put would create an unreplicated class.
 func (c *client) call(ctx context.Context, r httpjson.Request, answer any) error {
 	if !c.checked {
 		if err := c.node.Call(ctx, httpjson.Request{
@@ -89,7 +89,7 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 // (NodeObject in usecases/replica/finder.go).
 func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if op.F != harness.GetLocal || c.name == "" {
-		return harness.Reading{}, harness.NotDone(fmt.Errorf("this client does no %q", op.F))
+		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
 	return c.read(ctx, path(op.Key)+"?node_name="+url.QueryEscape(string(c.name)))
 }
@@ -120,7 +120,7 @@ func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness
 		Method: http.MethodPost, Path: "/v1/batch/objects" + c.query,
 		Body: map[string][]object{"objects": {o}},
 	}, &answers); err != nil {
-		return r, judged(err)
+		return r, classify(err)
 	}
 	if len(answers) != 1 {
 		return r, fmt.Errorf("%d results for a batch of one object", len(answers))
@@ -132,20 +132,21 @@ func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness
 	if err == nil && result.Status != "SUCCESS" {
 		err = fmt.Errorf("the object has the status %q", result.Status)
 	}
-	return r, judged(err)
+	return r, classify(err)
 }
 
 func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
 	r harness.Reading, err error,
 ) {
 	err = c.call(ctx, httpjson.Request{Method: http.MethodDelete, Path: path(key) + c.query}, nil)
-	return r, judged(err)
+	return r, classify(err)
 }
 
 func (c *client) Close() error { return c.node.Close() }
 
-// judged marks the error of a write that ended in its first phase. Only the text tells.
-func judged(err error) error {
+// classify marks an error as definite if the write failed in its first phase. Only the message
+// reveals that.
+func classify(err error) error {
 	if err != nil && strings.Contains(err.Error(), "broadcast: cannot reach enough replicas") {
 		return harness.NotDone(err)
 	}

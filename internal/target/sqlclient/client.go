@@ -14,11 +14,11 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// A Dialect is what differs between databases.
+// A Dialect holds the connector, statements and error codes of one kind of database.
 type Dialect struct {
 	connector func(address string, settings map[string]string) (driver.Connector, error)
-	// Statements. Their parameters are: nothing; key; key; key and value; new value, key and old
-	// value.
+	// The parameters of the statements: create has none; get and delete have the key; put, append
+	// and increment have the key and the value; cas has the new value, the key and the old value.
 	create, get, delete, put, append, increment, cas string
 	// rolledBack reports whether an error proves that the transaction has no effect.
 	rolledBack func(error) bool
@@ -63,8 +63,9 @@ type client struct {
 	workload string
 }
 
-// connected calls f with a connection. Unlike sql.DB, a sql.Conn never repeats a statement.
-func (c *client) connected(ctx context.Context, f func(*sql.Conn) error) error {
+// withConn calls f with a connection, and marks definite errors. Unlike sql.DB, a sql.Conn never
+// retries a statement.
+func (c *client) withConn(ctx context.Context, f func(*sql.Conn) error) error {
 	conn, err := c.db.Conn(ctx)
 	if err != nil {
 		return harness.NotDone(err)
@@ -81,7 +82,7 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (
 	r harness.Reading, err error,
 ) {
 	var value string
-	err = c.connected(ctx, func(conn *sql.Conn) error {
+	err = c.withConn(ctx, func(conn *sql.Conn) error {
 		err := conn.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
 		if c.dialect.noTable(err) {
 			if _, err = conn.ExecContext(ctx, c.dialect.create); err == nil {
@@ -103,7 +104,7 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (
 
 // exec runs one statement, and returns the number of rows that it matched.
 func (c *client) exec(ctx context.Context, statement string, args ...any) (rows int64, err error) {
-	err = c.connected(ctx, func(conn *sql.Conn) error {
+	err = c.withConn(ctx, func(conn *sql.Conn) error {
 		result, err := conn.ExecContext(ctx, statement, args...)
 		if err == nil {
 			rows, err = result.RowsAffected()
@@ -144,7 +145,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 		element, _ := json.Marshal(op.Element) // a string always has an encoding
 		_, err = c.exec(ctx, c.dialect.append, op.Key, ","+string(element))
 	default:
-		err = c.connected(ctx, func(conn *sql.Conn) (err error) {
+		err = c.withConn(ctx, func(conn *sql.Conn) (err error) {
 			r.Result, err = c.transact(ctx, conn, op)
 			return err
 		})

@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// A failing connection returns an error for the statements that begin with a word.
-type failing struct {
+// A failingConn returns an error for statements that begin with a given keyword.
+type failingConn struct {
 	driver.Conn
 	word     string
 	err      error
@@ -23,7 +23,7 @@ type failing struct {
 	closed   bool
 }
 
-func (f *failing) run(statement string) error {
+func (f *failingConn) run(statement string) error {
 	if !strings.HasPrefix(statement, f.word) {
 		return nil
 	}
@@ -31,17 +31,17 @@ func (f *failing) run(statement string) error {
 	return f.err
 }
 
-func (f *failing) Connect(context.Context) (driver.Conn, error) { return f, nil }
-func (f *failing) Driver() driver.Driver                        { return nil }
-func (f *failing) Close() error                                 { f.closed = true; return nil }
-func (f *failing) Commit() error                                { return f.run("COMMIT") }
-func (f *failing) Rollback() error                              { return nil }
+func (f *failingConn) Connect(context.Context) (driver.Conn, error) { return f, nil }
+func (f *failingConn) Driver() driver.Driver                        { return nil }
+func (f *failingConn) Close() error                                 { f.closed = true; return nil }
+func (f *failingConn) Commit() error                                { return f.run("COMMIT") }
+func (f *failingConn) Rollback() error                              { return nil }
 
-func (f *failing) BeginTx(context.Context, driver.TxOptions) (driver.Tx, error) {
+func (f *failingConn) BeginTx(context.Context, driver.TxOptions) (driver.Tx, error) {
 	return f, f.run("BEGIN")
 }
 
-func (f *failing) ExecContext(_ context.Context, statement string, _ []driver.NamedValue) (
+func (f *failingConn) ExecContext(_ context.Context, statement string, _ []driver.NamedValue) (
 	driver.Result, error,
 ) {
 	if strings.HasPrefix(statement, "DELETE") {
@@ -83,7 +83,7 @@ func TestWritesAreIndeterminateUnlessTheyCertainlyFailed(t *testing.T) {
 		{MySQL(), transaction, "COMMIT", notReady, harness.Fail, true},
 		{MySQL(), transaction, "COMMIT", lockTimeout, harness.Fail, true},
 	} {
-		conn, d := &failing{word: c.at, err: c.err}, c.dialect
+		conn, d := &failingConn{word: c.at, err: c.err}, c.dialect
 		d.connector = func(string, map[string]string) (driver.Connector, error) { return conn, nil }
 		client, err := New(d, "", "register", nil)
 		if err != nil {

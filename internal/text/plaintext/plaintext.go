@@ -38,7 +38,8 @@ func Indent(s, prefix string) string {
 	return strings.ReplaceAll(Lines(s), "\n", "\n"+prefix)
 }
 
-// Quote returns s if it shows as it is, and otherwise s as a Go string literal.
+// Quote returns s unchanged if it needs no escaping and has no space at its ends. Otherwise it
+// returns s as a Go string literal.
 func Quote(s string) string {
 	if s != "" && s == strings.TrimSpace(s) && s == Line(s) {
 		return s
@@ -63,7 +64,7 @@ func ShellWord(s string) string {
 // Markdown escapes s for use within a line of GitHub Flavored Markdown.
 func Markdown(s string) string {
 	s = markdown.Replace(Line(s))
-	// A heading, a list or a quotation can begin only here, after digits at most.
+	// Markdown reads a heading, list or quotation only at the start of a line, or after digits.
 	rest := strings.TrimLeft(s, " 0123456789")
 	if strings.IndexAny(rest, "#+-.)>") == 0 {
 		s = s[:len(s)-len(rest)] + `\` + rest
@@ -88,15 +89,15 @@ func (w writer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// commands are recognized anywhere in a line by GitHub Actions (Runner.Common/ActionCommand.cs of
-// actions/runner), Azure Pipelines and TeamCity.
+// commands escapes the markers that GitHub Actions (Runner.Common/ActionCommand.cs of
+// actions/runner), Azure Pipelines and TeamCity recognize anywhere in a line.
 var commands = strings.NewReplacer("##[", `#\u0023[`, "##vso[", `#\u0023vso[`,
 	"##teamcity[", `#\u0023teamcity[`)
 
 // escape escapes one line, except for the characters in keep.
 func escape(s, keep string) string {
 	var b strings.Builder
-	// GitHub's other form is ::name::data, after white space at most.
+	// GitHub also recognizes ::name::data at the start of a line, after optional white space.
 	if rest, ok := strings.CutPrefix(strings.TrimSpace(s), "::"); ok &&
 		strings.Contains(rest, "::") {
 		s = strings.Replace(s, ":", `\u003a`, 1)
@@ -106,7 +107,7 @@ func escape(s, keep string) string {
 		switch {
 		case r == utf8.RuneError && size == 1:
 			fmt.Fprintf(&b, `\x%02x`, s[0])
-		case !active(r) || strings.ContainsRune(keep, r):
+		case !isControl(r) || strings.ContainsRune(keep, r):
 			b.WriteString(s[:size])
 		case r == '\n':
 			b.WriteString(`\n`)
@@ -122,8 +123,8 @@ func escape(s, keep string) string {
 	return commands.Replace(b.String())
 }
 
-// active reports whether a character does something other than show itself.
-func active(r rune) bool {
+// isControl reports whether a character controls the display instead of being visible.
+func isControl(r rune) bool {
 	switch {
 	case r < utf8.RuneSelf:
 		return r < ' ' || r == 0x7f

@@ -37,7 +37,8 @@ func TestEscapes(t *testing.T) {
 	}
 }
 
-// check holds for every text.
+// check verifies that an escaped text has no control characters, and that escaped JSON decodes to
+// the same string.
 func check(t interface{ Fatalf(string, ...any) }, s string) {
 	line := Line(s)
 	if !utf8.ValidString(line) || strings.Contains(line, "##[") || Line(line) != line ||
@@ -55,7 +56,7 @@ func check(t interface{ Fatalf(string, ...any) }, s string) {
 	}
 }
 
-func TestNothingActiveIsLeftAndJSONKeepsItsMeaning(t *testing.T) {
+func TestEscapingRemovesControlCharactersAndPreservesJSON(t *testing.T) {
 	part := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{
 		"#", "##[", ":", "::", " ", "\n", "\x1b", "\u202e", "\u0085", "\xc2", `\`,
 	}))

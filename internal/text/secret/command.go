@@ -69,7 +69,7 @@ func inCommand(words []string, depth int) [][]span {
 		if !script || !several {
 			all[i] = inText(word)
 		}
-		if several { // any such word may be a command line, but the other reading comes first
+		if several { // it may be a command line; matches of inText take precedence
 			all[i] = append(all[i], slices.DeleteFunc(inScript(word, depth+1), func(s span) bool {
 				return slices.ContainsFunc(all[i], s.overlaps)
 			})...)

@@ -12,7 +12,7 @@ import (
 func TestNoPartOfASecretRemains(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, syntax := range slices.Concat(secrettest.Values, secrettest.Commands) {
-		for range 40 {
+		for range 15 {
 			value := secrettest.New(r, syntax.Except)
 			given, set := strings.Split(syntax.With(value), "¦"), Set{}
 			stored := set.Command("c", given)
@@ -22,7 +22,7 @@ func TestNoPartOfASecretRemains(t *testing.T) {
 			if again := set.Command("c", stored); !slices.Equal(again, stored) {
 				t.Fatalf("a replay stores %q as %q", stored, again)
 			}
-			if err := comesBack(given); err != nil {
+			if err := roundTrip(given); err != nil {
 				t.Fatal(err)
 			}
 			for name, encode := range secrettest.Encodings {

@@ -11,7 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Words are separated by "|". In what is wanted, "#" stands for a reference.
+// commands maps a command to its concealed form, or to "" if it has no secret. "|" separates the
+// words, and "#" stands for a reference.
 var commands = map[string]string{
 	"c|--password|a b&c|--port|1":                      "c|--password|#|--port|1",
 	"c|--db-password=a b|-token=t0k":                   "c|--db-password=#|-token=#",
@@ -91,8 +92,8 @@ func TestFreeTextIsMasked(t *testing.T) {
 	}
 }
 
-// comesBack checks that the environment restores a command.
-func comesBack(words []string) error {
+// roundTrip checks that concealing a command and resolving its references restores it.
+func roundTrip(words []string) error {
 	if strings.Contains(strings.Join(words, ""), Prefix) {
 		return nil
 	}
@@ -114,24 +115,24 @@ func comesBack(words []string) error {
 	return nil
 }
 
-func TestCommandsComeBack(t *testing.T) {
+func TestConcealedCommandsRoundTrip(t *testing.T) {
 	parts := rapid.SampledFrom([]string{
 		"--password", "token", "=", " ", "|", "'", `"`, "abc", "://", ":", "@", "&", "$", "{", "}", "-u",
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		line := strings.Join(rapid.SliceOfN(parts, 1, 30).Draw(t, "parts"), "")
-		if err := comesBack(strings.Split(line, "|")); err != nil {
+		if err := roundTrip(strings.Split(line, "|")); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-func FuzzCommandsComeBack(f *testing.F) {
+func FuzzConcealedCommandsRoundTrip(f *testing.F) {
 	for line := range commands {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
-		if err := comesBack(strings.Split(line, "|")); err != nil {
+		if err := roundTrip(strings.Split(line, "|")); err != nil {
 			t.Fatal(err)
 		}
 	})

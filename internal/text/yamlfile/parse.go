@@ -82,7 +82,7 @@ func Parse(data []byte) (*Node, error) {
 			switch {
 			case err != nil:
 				return nil, err
-			case n.Kind == Null: // a --- with nothing behind it
+			case n.Kind == Null: // an empty document
 			case root.Kind != Null:
 				return nil, errorAt(document.Line,
 					"a second document begins: remove the --- or move the rest to another file")
@@ -127,7 +127,8 @@ func syntaxError(err error, text string) error {
 	return errorAt(at, "%s", what)
 }
 
-// oddSpace matches a space that YAML takes for a letter, in the indentation or after a name.
+// oddSpace matches a Unicode space, such as a no-break space, in the indentation or after a name.
+// YAML treats it as ordinary text.
 var oddSpace = regexp.MustCompile(`^[ -]*(?:[\w-]+:)?[^\P{Zs} ]`)
 
 const quoteTemplates = "put a value that has {{ }} in quotes"
@@ -135,7 +136,7 @@ const quoteTemplates = "put a value that has {{ }} in quotes"
 // A builder converts the parser's nodes, and counts them against the limits.
 type builder struct{ values, textBytes int }
 
-// tags are those that do not change what a value means here.
+// tags lists the standard YAML tags, which are accepted and ignored.
 var tags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!seq", "!!map", "!!merge"}
 
 func (b *builder) build(y *yaml.Node, depth int) (*Node, error) {
@@ -205,7 +206,7 @@ func (b *builder) mapping(n *Node, content []*yaml.Node, depth int) error {
 			merged = append(merged, value)
 		}
 	}
-	for _, from := range merged { // the mapping's own names win, and then the first merged one
+	for _, from := range merged { // own names take precedence, then earlier merges
 		if from.Kind != Mapping {
 			return errorAt(from.Line, "<< merges names with values, and nothing else")
 		}

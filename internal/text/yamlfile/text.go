@@ -36,8 +36,8 @@ func normalize(data []byte) (string, error) {
 	return text, nil
 }
 
-// dash replaces a dash while the parser runs. It is a noncharacter, which Unicode reserves for such
-// use within a program.
+// dash stands in for a "-" that the parser would reject, while the parser runs. It is a Unicode
+// noncharacter, which is reserved for such internal use.
 const dash = "\ufdd0"
 
 var (

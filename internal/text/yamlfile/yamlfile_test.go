@@ -128,7 +128,7 @@ func TestPathsFindLines(t *testing.T) {
 	}
 }
 
-// All memory that is allocated counts here, also what is freed again.
+// The limit applies to total allocation, including memory that is freed again.
 func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 	laughs := "a0: &a0 [x, x]\n"
 	for i := range 25 {
@@ -168,7 +168,7 @@ func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 	}
 }
 
-// Whatever a scalar looks like, wherever it stands and however the file was saved, it is its text.
+// A scalar is decoded to exactly its text, in any position, encoding and style of line ending.
 func TestScalarsKeepTheirText(t *testing.T) {
 	plain := rapid.OneOf(
 		rapid.StringMatching(`[-+]?(0[xob]?)?[0-9_]{1,22}(\.[0-9]{0,3})?(e[-+]?[0-9])?(:[0-5][0-9])?`),
@@ -207,7 +207,7 @@ func TestScalarsKeepTheirText(t *testing.T) {
 	})
 }
 
-// No file causes a panic, every refusal names a line, and line ends make no difference.
+// Parse never panics, each error names a line, and CRLF gives the same result as LF.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
 		"text: a\nlist: [1.10, -]\nmap: &m {a: b}\nnested:\n- map: {<<: *m}\n", "text: |\n  a\n---\n",

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A client that does all there is, of the store in bridgetest. Tests break it, a line at a time."""
+"""A correct client of the store in bridgetest, with all functions. Tests seed bugs into it."""
 import base64
 import http.client
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A client that does transactions on lists in its own memory. Its argument is a mistake to make."""
+"""A client that runs transactions on in-memory lists. Its argument names a bug to seed."""
 import json, sys
 
 mistake, lists = sys.argv[1], {}

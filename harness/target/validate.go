@@ -43,19 +43,19 @@ func (f *file) problems() (all problems) {
 	known := strings.Join(protocolNames(), ", ")
 	all.need(len(f.Client) > 0 || f.Protocol != "", "client",
 		"no client for the store: name a program, or one of the protocols %s", known)
-	all.need(len(f.Client) == 0 || f.Protocol == "", "protocol", "either a client or a protocol")
+	all.need(len(f.Client) == 0 || f.Protocol == "", "protocol", "set either client or protocol")
 	all.need(f.Protocol == "" || slices.Contains(protocolNames(), f.Protocol), "protocol",
-		"there is none %q, only %s", f.Protocol, known)
+		"unknown protocol %q: choose one of %s", f.Protocol, known)
 	for name, values := range f.Settings {
 		all.need(len(values) > 0 && values[0] != AnyValue, "settings."+name,
-			"which values may it have?")
+			"list its values, beginning with the default")
 	}
 	for name := range f.Meanings {
 		all.need(f.Settings[name] != nil, "meanings", "there is no setting %q", name)
 	}
 	for name, value := range f.Attached {
 		all.need(Setting{Values: f.Settings[name]}.Allows(value), "attached."+name,
-			"%q is no value of a setting %q", value, name)
+			"%q is not a value of the setting %q", value, name)
 	}
 	for setting, promise := range f.Weaker {
 		name, _, ok := strings.Cut(setting, "=")
@@ -64,7 +64,7 @@ func (f *file) problems() (all problems) {
 		all.need(err == nil, "weaker", "%v", err)
 	}
 	f.container(&all)
-	f.damage(&all)
+	f.checkDamage(&all)
 	f.module(&all)
 	f.templates(&all)
 	f.findings(&all)
@@ -75,49 +75,50 @@ func (f *file) problems() (all problems) {
 	return all
 }
 
-// container checks how nodes are started.
+// container validates the fields that say how nodes are started.
 func (f *file) container(all *problems) {
-	all.need(f.Image == "" || len(f.Packages) == 0, "packages", "either an image or packages")
+	all.need(f.Image == "" || len(f.Packages) == 0, "packages", "set either image or packages")
 	all.need(f.startable() || len(f.Command) == 0, "command",
 		"it needs an image, Debian packages or a Go module")
 	all.need(len(f.Packages) == 0 || len(f.Command) > 0, "packages",
-		"a command has to start the store in them")
+		"a command is needed to start the store")
 	for i, p := range f.Packages {
 		all.need(packageOK.MatchString(p), fmt.Sprintf("packages[%d]", i),
-			"%q is no name of a Debian package", p)
+			"%q is not the name of a Debian package", p)
 	}
-	all.need(f.Nodes >= 0 && f.Nodes <= nodesMax, "nodes", "%d: 1 to %d", f.Nodes, nodesMax)
+	all.need(f.Nodes >= 0 && f.Nodes <= nodesMax, "nodes", "%d: want 1 to %d", f.Nodes, nodesMax)
 	usual := cmp.Or(f.Nodes, defaultNodes)
-	all.need(f.Least >= 0 && f.Least <= max(0, usual), "least", "%d: 1 to the number of nodes, %d",
+	all.need(f.Least >= 0 && f.Least <= max(0, usual), "least",
+		"%d: want 1 to the number of nodes, %d",
 		f.Least, usual)
-	all.need(f.Port >= 1 && f.Port <= 65535, "port", "%d: the TCP port for clients, 1 to 65535",
+	all.need(f.Port >= 1 && f.Port <= 65535, "port", "%d: want the clients' TCP port, 1 to 65535",
 		f.Port)
 	all.need(f.Data == "" || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
-		"%q: a folder's whole path in the container", f.Data)
+		"%q: want the absolute path of a directory in the container", f.Data)
 	all.need(f.Pauses == "" || f.Pauses == "all" || f.Pauses == "main", "pauses",
-		"%q: all processes of a node, or main, the one that its container began with", f.Pauses)
+		"%q: want all (every process of a node) or main (the container's first one)", f.Pauses)
 	for path := range f.Files {
 		all.need(strings.HasPrefix(path, "/") && !strings.HasSuffix(path, "/"), "files",
-			"%q: a file's whole path in the container", path)
+			"%q: want the absolute path of a file in the container", path)
 	}
 }
 
 // module checks the program that is built from a Go module.
 func (f *file) module(all *problems) {
 	if f.Module == "" {
-		all.need(f.Program == "", "program", "it names what is built from a module, and there is none")
-		all.need(len(f.Tags) == 0, "tags", "they are for the build of a module, and there is none")
+		all.need(f.Program == "", "program", "it needs the field module")
+		all.need(len(f.Tags) == 0, "tags", "they need the field module")
 		return
 	}
 	path, version, pinned := strings.Cut(f.Module, "@")
 	err := module.CheckImportPath(path)
 	all.need(err == nil, "module", "%v", err)
 	all.need(version != "" || !pinned && len(f.Packages) > 0, "module",
-		"which version? Write %s@v1.2.3", path)
-	all.need(f.Image == "", "module", "either an image or a module")
-	all.need(len(f.Command) > 0, "module", "a command has to start its program")
+		"the version is missing: write %s@v1.2.3", path)
+	all.need(f.Image == "", "module", "set either image or module")
+	all.need(len(f.Command) > 0, "module", "a command is needed to start its program")
 	all.need(f.Program == "" || nameOK.MatchString(f.Program), "program",
-		"%q: a file's name, without a folder", f.Program)
+		"%q: want a file name without a directory", f.Program)
 }
 
 // templates checks all texts that may contain templates.
@@ -125,7 +126,7 @@ func (f *file) templates(all *problems) {
 	nodes, settings := min(max(f.Nodes, defaultNodes), nodesMax), f.settings()
 	fills := func(field string, texts ...string) {
 		for _, text := range texts {
-			err := tried(text, nodes, settings)
+			err := checkTemplate(text, nodes, settings)
 			all.need(err == nil, field, "%v", err)
 		}
 	}
@@ -147,8 +148,8 @@ func (f *file) templates(all *problems) {
 	}
 }
 
-// located adds line numbers to problems. A missing field has none.
-func located(root *yamlfile.Node, all problems) error {
+// withLines joins problems into one error, and adds line numbers. A missing field has no line.
+func withLines(root *yamlfile.Node, all problems) error {
 	errs := make([]error, len(all))
 	for i, p := range all {
 		errs[i] = fmt.Errorf("%s: %s", p.field, p.what)

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/bridge"
 )
 
-func unknown(ctx context.Context, t *trial) error {
-	const remedy = `answer {"kind":"fail","error":"..."} to what the client does not know`
+func checkUnknownFunction(ctx context.Context, t *trial) error {
+	const remedy = `answer {"kind":"fail","error":"..."} to unknown functions`
 	op := harness.Op{F: "juggle", Key: t.key()}
 	if _, err := t.do(ctx, op); err == nil {
 		return broken(remedy, "the unknown function %q was answered ok", op.F)
@@ -22,14 +22,14 @@ func unknown(ctx context.Context, t *trial) error {
 	return nil
 }
 
-// many does 200 operations with one process, or fewer if the client is slow. After the first it
-// pauses, because surplus output would arrive then.
-func many(ctx context.Context, t *trial) error {
+// checkManyOperations runs 200 operations in one process, or fewer if the client is slow. It
+// pauses after the first, so that any extra output has time to arrive.
+func checkManyOperations(ctx context.Context, t *trial) error {
 	c, err := t.options.Open(ctx, t.hello)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // rule "ends" checks this
+	defer func() { _ = c.Close() }() // checkExit tests Close
 	key, began := t.key(), time.Now()
 	for i := 0; i < 200 && time.Since(began) < t.limits.many; i++ {
 		if _, err := t.doBy(ctx, c, harness.Op{F: harness.Get, Key: key}); err != nil {
@@ -42,12 +42,12 @@ func many(ctx context.Context, t *trial) error {
 	return nil
 }
 
-func together(ctx context.Context, t *trial) error {
+func checkTwoClients(ctx context.Context, t *trial) error {
 	other, err := t.options.Open(ctx, t.hello)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = other.Close() }() // rule "ends" checks this
+	defer func() { _ = other.Close() }() // checkExit tests Close
 	key := t.key()
 	if err := t.put(ctx, key, "a", nil); err != nil {
 		return err
@@ -56,8 +56,8 @@ func together(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	// the first client must also show what others write later
-	if _, err := t.shows(ctx, key, "a"); err != nil {
+	// The first client must also see later writes of other clients.
+	if _, err := t.awaitValues(ctx, key, "a"); err != nil {
 		return err
 	}
 	if _, err := t.doBy(ctx, other, harness.Op{
@@ -66,12 +66,12 @@ func together(ctx context.Context, t *trial) error {
 	}); err != nil {
 		return err
 	}
-	_, err = t.shows(ctx, key, "b")
+	_, err = t.awaitValues(ctx, key, "b")
 	return err
 }
 
-// refused tries every standard function at an address where nothing listens.
-func refused(ctx context.Context, t *trial) error {
+// checkConnectionRefused tries every standard function at an address where nothing listens.
+func checkConnectionRefused(ctx context.Context, t *trial) error {
 	nowhere, err := closedPort()
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func refused(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }()       // rule "ends" checks this
+	defer func() { _ = c.Close() }()       // checkExit tests Close
 	for _, f := range bridge.Functions() { // only its workload knows a custom function's arguments
 		if !t.can(f) {
 			continue
@@ -95,14 +95,14 @@ func refused(ctx context.Context, t *trial) error {
 		switch {
 		case err == nil:
 			return broken(
-				"answer fail where nothing was sent, and ok only to what the store has answered",
-				"a %s was answered ok though nobody listened",
+				"answer fail if nothing was sent, and ok only if the store acknowledged it",
+				"a %s was answered ok without a connection",
 				f,
 			)
 		case errors.Is(err, harness.ErrOtherValue):
 			return broken(
 				`say with "error" why it failed`,
-				"a cas was answered as if there were another value, though nobody listened",
+				"a cas was answered as a mismatch without a connection",
 			)
 		case errors.As(err, &b) && !errors.Is(err, context.DeadlineExceeded):
 			return err
@@ -111,15 +111,15 @@ func refused(ctx context.Context, t *trial) error {
 	return nil
 }
 
-// lost tries each kind of write on a connection that is closed as soon as the store has received
-// the write.
-func lost(ctx context.Context, t *trial) error {
-	tried, why := false, error(skipped("the client does not say that it can write"))
+// checkLostResponse tries each kind of write on a connection that is closed as soon as the store
+// has received the write.
+func checkLostResponse(ctx context.Context, t *trial) error {
+	tried, why := false, error(skipped("the client lists no write function"))
 	for _, f := range []string{harness.Put, harness.CAS, harness.Add, harness.Append} {
 		if !t.can(f) {
 			continue
 		}
-		err := t.ensnare(ctx, f, false)
+		err := t.writeWithoutResponse(ctx, f, false)
 		if s := skipped(""); errors.As(err, &s) {
 			why = err
 			continue
@@ -134,11 +134,14 @@ func lost(ctx context.Context, t *trial) error {
 	return why
 }
 
-// late tries a put on a connection that stays open, but never returns an answer.
-func late(ctx context.Context, t *trial) error { return t.ensnare(ctx, harness.Put, true) }
+// checkLateResponse tries a put on a connection that stays open, but never returns a response.
+func checkLateResponse(ctx context.Context, t *trial) error {
+	return t.writeWithoutResponse(ctx, harness.Put, true)
+}
 
-// ensnare does a write whose answer never arrives. The client may answer only info, or nothing.
-func (t *trial) ensnare(ctx context.Context, f string, mute bool) error {
+// writeWithoutResponse sends a write whose response the proxy withholds. The client must answer
+// info, or time out.
+func (t *trial) writeWithoutResponse(ctx context.Context, f string, mute bool) error {
 	op := harness.Op{F: f, Key: t.key(), Value: strings.ToLower(rand.Text())}
 	word := op.Value
 	switch f {
@@ -153,18 +156,18 @@ func (t *trial) ensnare(ctx context.Context, f string, mute bool) error {
 	case harness.Add, harness.Append:
 		op.Value, op.Element = "", op.Value
 	}
-	trap, err := set(ctx, t.hello.Address, word, mute)
+	proxy, err := startDropper(ctx, t.hello.Address, word, mute)
 	if err != nil {
 		return err
 	}
-	defer trap.close()
-	c, err := t.options.Open(ctx, t.at(trap.address()))
+	defer proxy.close()
+	c, err := t.options.Open(ctx, t.at(proxy.address()))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // rule "ends" checks this
+	defer func() { _ = c.Close() }() // checkExit tests Close
 	_, err = t.attempt(ctx, c, op, t.limits.silent)
-	if !trap.sprung.Load() {
+	if !proxy.triggered.Load() {
 		return skipped(
 			"the write was not seen on its way to the store: it is encrypted, or goes elsewhere",
 		)
@@ -173,14 +176,14 @@ func (t *trial) ensnare(ctx context.Context, f string, mute bool) error {
 	var b *bridge.Broken
 	switch {
 	case err == nil:
-		return broken("answer ok only to what the store has acknowledged", happened, f, harness.OK)
+		return broken("answer ok only if the store acknowledged it", happened, f, harness.OK)
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil
 	case errors.As(err, &b):
 		return err
 	case harness.Definite(err), errors.Is(err, harness.ErrOtherValue):
 		return broken(
-			"answer info: the store may have done it; fail is what was not sent, or was refused",
+			"answer info: the store may have applied it; fail means unsent or refused",
 			happened,
 			f,
 			harness.Fail,
@@ -189,7 +192,7 @@ func (t *trial) ensnare(ctx context.Context, f string, mute bool) error {
 	return nil
 }
 
-func ends(ctx context.Context, t *trial) error {
+func checkExit(ctx context.Context, t *trial) error {
 	c, err := t.options.Open(ctx, t.hello)
 	if err != nil {
 		return err

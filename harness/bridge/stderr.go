@@ -16,7 +16,7 @@ import (
 const (
 	printedLine  = 4 << 10  // the rest of a longer line is dropped
 	printedBurst = 64 << 10 // at once
-	printedRate  = 16 << 10 // a second, after that
+	printedRate  = 16 << 10 // per second, after the burst
 )
 
 // How much of standard error an error message repeats.
@@ -25,8 +25,8 @@ const (
 	lastLineMax = 300
 )
 
-// A printed reads what a client prints to standard error.
-type printed struct {
+// A stderrReader reads a client's standard error, and forwards it with a rate limit.
+type stderrReader struct {
 	from   *os.File
 	to     io.Writer // may be nil
 	mask   func(string) string
@@ -38,12 +38,12 @@ type printed struct {
 	dropped int // lines dropped since the last line that was passed on
 }
 
-// turn is held while a client writes to Options.Stderr, so that only one writes at a time. It is a
-// channel because the write may wait for a disk.
-var turn = make(chan struct{}, 1)
+// stderrLock is held while a client writes to Options.Stderr, so that only one writes at a time.
+// It is a channel because the write may wait for a disk.
+var stderrLock = make(chan struct{}, 1)
 
 // read reads until the output ends.
-func (p *printed) read() {
+func (p *stderrReader) read() {
 	p.budget, p.at = printedBurst, time.Now()
 	in := bufio.NewReaderSize(p.from, 4*printedLine) // a secret may cross the limit of a line
 	for cut := false; ; {
@@ -55,13 +55,13 @@ func (p *printed) read() {
 		}
 		cut = errors.Is(err, bufio.ErrBufferFull)
 		if err != nil && !cut {
-			p.confess()
+			p.reportDropped()
 			return
 		}
 	}
 }
 
-func (p *printed) line(text string) {
+func (p *stderrReader) line(text string) {
 	if text == "" {
 		return
 	}
@@ -77,14 +77,14 @@ func (p *printed) line(text string) {
 		return
 	}
 	p.budget -= float64(len(text))
-	p.confess()
-	p.pass(text)
+	p.reportDropped()
+	p.forward(text)
 }
 
-// confess writes how many lines were dropped.
-func (p *printed) confess() {
+// reportDropped logs how many lines were dropped.
+func (p *stderrReader) reportDropped() {
 	if p.dropped > 0 {
-		p.pass(
+		p.forward(
 			fmt.Sprintf(
 				"(%d lines left out: more than %d KiB a second)",
 				p.dropped,
@@ -95,11 +95,11 @@ func (p *printed) confess() {
 	}
 }
 
-func (p *printed) pass(text string) {
+func (p *stderrReader) forward(text string) {
 	if p.to == nil {
 		return
 	}
-	turn <- struct{}{}
-	defer func() { <-turn }()
+	stderrLock <- struct{}{}
+	defer func() { <-stderrLock }()
 	_, _ = io.WriteString(p.to, p.prefix+text+"\n") // a full log must not stop the client
 }
