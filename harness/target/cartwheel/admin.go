@@ -181,8 +181,12 @@ func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
 			return "", err
 		}
 		looks = t.looking(all)
-		if reason != "" {
-			return reason, nil
+		equal := reason == ""
+		if !equal && !harness.Simulated(c.World()) { // in virtual time, waiting costs nothing
+			equal, err = alreadyEqual(ctx, c, all)
+		}
+		if !equal {
+			return reason, err
 		}
 	}
 	return looks, nil
