@@ -20,7 +20,6 @@ case $call in
 "go list -e "*) exit ;;
 "go list "*) echo a; exit ;;
 "go env "* | prepare* | "git log "* | "git status "* | "git archive "*) exit ;;
-tell*) cat; exit ;;
 "go test "*) echo "figure of a test" ;;
 esac
 echo "$call" >>"$CALLS"
@@ -114,9 +113,7 @@ func TestMakeFailsIfAnyStepFails(t *testing.T) {
 
 func TestMakeSetsNoTimeoutWhereTIMEOrSEEDSDecideTheLength(t *testing.T) {
 	run := fakeCheckout(t)
-	for _, target := range []string{
-		"test-partition", "test-soak", "test-replay", "bench-store", "bench-client", "fuzz-check",
-	} {
+	for _, target := range []string{"test-replay", "bench-store", "bench-client", "fuzz-check"} {
 		calls, _ := run(0, target)
 		if !slices.ContainsFunc(calls, func(call string) bool {
 			return strings.HasPrefix(call, "go test ") && strings.Contains(call, " -timeout 0")

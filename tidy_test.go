@@ -338,7 +338,7 @@ var layers = map[string][]string{
 	},
 	"workloads/spec/mark":    {},
 	"workloads/spec/prepare": {"harness/cluster/docker"},
-	"workloads/spec/tell":    {"harness/runner", "harness/screen", "internal/report/progress", "workloads/spec/mark"},
+	"workloads/spec/tell":    {"harness/checker/story", "harness/runner", "harness/screen", "internal/report/progress", "workloads/spec/mark"},
 	"workloads/together":     {"harness", "harness/generator", "harness/checker"},
 	"workloads/tombstone":    {},
 }
@@ -474,6 +474,17 @@ func TestTheCoreLinksNoStore(t *testing.T) {
 		if stores.MatchString(p) {
 			t.Errorf("package cartwheel depends on %s", p)
 		}
+	}
+}
+
+func TestSuitesOfTheReferenceStoreLinkNoDrivers(t *testing.T) {
+	out, err := exec.Command("go", "list", "-tags=nodrivers", "-deps", "./workloads/spec").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	drivers := regexp.MustCompile(`gocql|redigo|nats-io|tarantool|aws|pgx|mysql`)
+	if p := drivers.Find(out); p != nil {
+		t.Errorf("the tag nodrivers leaves a dependency on %s", p)
 	}
 }
 

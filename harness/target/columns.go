@@ -1,3 +1,5 @@
+//go:build !nodrivers
+
 package target
 
 import (

@@ -1,6 +1,10 @@
 package target
 
 import (
+	"context"
+	"maps"
+	"slices"
+
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/target/thirdparty"
@@ -54,4 +58,14 @@ func templated(words []string) thirdparty.Command {
 	) []string {
 		return contextOf(n, members, settings).filled(words...)
 	}
+}
+
+func protocolNames() []string { return slices.Sorted(maps.Keys(protocols())) }
+
+// Clients returns a protocol for clients that the calling program implements in Go.
+func Clients(
+	able harness.Abilities,
+	open func(ctx context.Context, h Hello) (harness.Client, error),
+) Protocol {
+	return thirdparty.Driver(able, open, nil)
 }

@@ -1,9 +1,9 @@
+//go:build !nodrivers
+
 package target
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/etcd"
@@ -62,14 +62,4 @@ func protocols() map[string]Protocol {
 			return weaviate.NewNamed(h.Address, h.Settings["level"], h.Node), nil
 		}, nil),
 	}
-}
-
-func protocolNames() []string { return slices.Sorted(maps.Keys(protocols())) }
-
-// Clients returns a protocol for clients that the calling program implements in Go.
-func Clients(
-	able harness.Abilities,
-	open func(ctx context.Context, h Hello) (harness.Client, error),
-) Protocol {
-	return thirdparty.Driver(able, open, nil)
 }

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
+	"cartwheel/workloads/spec/mark"
 )
 
 func TestCart(t *testing.T) {
@@ -19,15 +20,15 @@ func TestCart(t *testing.T) {
 	RunSpecs(t, "cart")
 }
 
-// The tree is built before flags are parsed, so it can know the time limit only.
+// Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
 var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
 
-// The self-test of the checkers: where the last write wins, adds are lost, with faults and
-// without. Replicas agree all the same, and nothing else is wrong.
-var _ = It("finds that carts lose adds where the last write wins", Label("partition", "fault"),
-	limit, func(ctx SpecContext) {
+// With last-write-wins, concurrent adds are lost even without faults. Replicas still converge, and
+// no other checker may fail.
+var _ = It("a cart loses items with last-write-wins, and the checkers detect it (control)",
+	Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 			Suite: "cart-lww", Workload: "cart-lww",
 			Nemesis: "partition",
@@ -47,7 +48,7 @@ var _ = It("finds that carts lose adds where the last write wins", Label("partit
 		}
 	})
 
-var _ = DescribeTable("an acknowledged add is never lost, and all replicas agree in the end",
+var _ = DescribeTable("a cart keeps every acknowledged add, and its replicas converge",
 	func(ctx SpecContext, nemesis string) {
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 			Suite:    spec.Suite("cart", nemesis),
@@ -58,7 +59,7 @@ var _ = DescribeTable("an acknowledged add is never lost, and all replicas agree
 	Entry("under partitions", Label("partition", "fault"), limit, "partition"),
 	Entry("under pauses", Label("pause", "fault"), limit, "pause"),
 	Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
-	Entry("while links lose, delay and reorder packets", Label("packet", "fault"), limit, "packet"),
+	Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit, "packet"),
 	Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 	Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),
 	Entry("under membership changes", Label("membership", "fault"), limit,
@@ -68,8 +69,9 @@ var _ = DescribeTable("an acknowledged add is never lost, and all replicas agree
 	Entry("under all faults at once", Label("chaos", "fault"), limit, "all"),
 )
 
-// What takes long: two minutes and a half in containers.
-var _ = It("that holds while five nodes become seven, then four, one of which is wiped and replaced, under partitions",
+// In containers this takes two and a half minutes.
+var _ = It("a cart keeps every acknowledged add under partitions, while the cluster "+
+	"grows to seven nodes, shrinks to four and replaces one",
 	Label("soak", "fault"), limit, func(ctx SpecContext) {
 		nemesis := "membership=tour,partition"
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
+	"cartwheel/workloads/spec/mark"
 )
 
 func TestCounter(t *testing.T) {
@@ -18,16 +19,15 @@ func TestCounter(t *testing.T) {
 	RunSpecs(t, "counter")
 }
 
-// The tree is built before flags are parsed, so it can know the time limit only.
+// Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
 var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
 
-// In one container specs run in this order, so that the last run, at which results/latest
-// points, is not the one that is to be found invalid.
-var _ = Describe("a counter on siblings", func() {
-	// The self-test of the checker. Replicas agree all the same, and no count is invented.
-	It("is found to lose increments where the last write wins", Label("partition", "fault"), limit,
+var _ = Describe("a counter", func() {
+	// Replicas must still converge, and no read may show increments that nobody made.
+	It("loses increments with last-write-wins, and the checkers detect it (control)",
+		Label("partition", "fault", mark.Control), limit,
 		func(ctx SpecContext) {
 			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    "counter-lww",
@@ -50,7 +50,7 @@ var _ = Describe("a counter on siblings", func() {
 			}
 		})
 
-	DescribeTable("counts every acknowledged increment, and all replicas agree in the end",
+	DescribeTable("keeps every acknowledged increment, and its replicas converge",
 		func(ctx SpecContext, nemesis string) {
 			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    spec.Suite("counter", nemesis),
@@ -61,7 +61,7 @@ var _ = Describe("a counter on siblings", func() {
 		Entry("under partitions", Label("partition", "fault"), limit, "partition"),
 		Entry("under pauses", Label("pause", "fault"), limit, "pause"),
 		Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
-		Entry("while links lose, delay and reorder packets", Label("packet", "fault"), limit,
+		Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit,
 			"packet"),
 		Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 		Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
+	"cartwheel/workloads/spec/mark"
 )
 
 func TestSession(t *testing.T) {
@@ -19,16 +20,15 @@ func TestSession(t *testing.T) {
 	RunSpecs(t, "session")
 }
 
-// The tree is built before flags are parsed, so it can know the time limit only.
+// Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
 var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
 
-// In one container specs run in this order, so that the last run, at which results/latest
-// points, is not the one that is to be found invalid.
 var _ = Describe("a session", func() {
-	// The self-test of the checker. Nothing else may be wrong.
-	It("is found to read less than it has seen without floors", Label("partition", "fault"), limit,
+	// No checker but that of the session guarantees may fail.
+	It("goes back in time if reads carry no context, and the checkers detect it (control)",
+		Label("partition", "fault", mark.Control), limit,
 		func(ctx SpecContext) {
 			res := spec.Find(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    "session-weak",
@@ -37,12 +37,10 @@ var _ = Describe("a session", func() {
 			Expect(res.Verdict).To(Equal(harness.Invalid), spec.Where(res))
 			for _, f := range res.Findings {
 				if f.Checker == "sessions" {
-					Expect(f.Counts).To(HaveKeyWithValue(checker.OwnWriteUnread, BeNumerically(">",
-						0)),
-						spec.Where(res))
-					Expect(f.Counts).To(HaveKeyWithValue(checker.ReadWentBack, BeNumerically(">",
-						0)),
-						spec.Where(res))
+					Expect(f.Counts).To(HaveKeyWithValue(checker.OwnWriteUnread,
+						BeNumerically(">", 0)), spec.Where(res))
+					Expect(f.Counts).To(HaveKeyWithValue(checker.ReadWentBack,
+						BeNumerically(">", 0)), spec.Where(res))
 					continue
 				}
 				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary,
@@ -50,10 +48,10 @@ var _ = Describe("a session", func() {
 			}
 		})
 
-	DescribeTable("reads what it has written and read, or fails",
+	DescribeTable("has read-your-writes and monotonic reads",
 		func(ctx SpecContext, workload, nemesis string) {
-			// Shorter runs often have one partition only, in which no read needs what its session
-			// has seen.
+			// Shorter runs often have only one partition, and then no read may meet a replica that
+			// is behind its session.
 			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    spec.Suite(workload, nemesis),
 				Workload: workload, Nemesis: nemesis, Time: 30 * time.Second,
@@ -63,11 +61,11 @@ var _ = Describe("a session", func() {
 		Entry("under partitions", Label("partition", "fault"), limit, "session",
 			"partition"),
 		Entry("under pauses", Label("pause", "fault"), limit, "session", "pause"),
-		Entry("where reads spare owners and links lose, delay and reorder packets",
+		Entry("with sampled read repair, under packet loss, delay and reordering",
 			Label("packet", "fault"), limit, "session-spared", "packet"),
 	)
 
-	DescribeTable("passes what clients do by mistake or for want of an answer",
+	DescribeTable("stays consistent under partitions",
 		func(ctx SpecContext, workload string) {
 			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 				Suite: workload, Workload: workload,
@@ -75,7 +73,7 @@ var _ = Describe("a session", func() {
 			})
 			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 		},
-		Entry("contexts mixed up", Label("partition", "fault"), limit, "session-mixed"),
-		Entry("puts that are retried", Label("partition", "fault"), limit, "session-repeated"),
+		Entry("when puts carry the context of another key", Label("partition", "fault"), limit, "session-mixed"),
+		Entry("when indeterminate puts are retried", Label("partition", "fault"), limit, "session-repeated"),
 	)
 })

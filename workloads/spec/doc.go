@@ -1,4 +1,4 @@
-// Package spec runs workloads from Ginkgo suites. These environment variables say how:
+// Package spec runs workloads from Ginkgo suites. Environment variables configure it:
 //
 //	CLUSTER  docker or sim. Default: docker if specs were chosen by label, else sim.
 //	         If Docker was the default but does not answer, the run is simulated, with a warning
@@ -12,5 +12,5 @@
 //
 // Each run prints a line for each step: the seed, faults as they are injected and healed, the
 // verdict and the path of the report. The suite decides whether the verdict is the expected one. It
-// ends with a table. Command tell, below, shows several suites as one.
+// ends with a table. Command tell runs several suites and merges their output.
 package spec

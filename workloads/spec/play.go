@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
@@ -17,7 +19,8 @@ import (
 )
 
 // Play runs a test and returns its result. The environment sets the seed, the cluster and the
-// results folder. It also sets the length of the load, unless k asks for a longer one.
+// results folder. It also sets the length of the load, unless k asks for a longer one. A
+// spec with the label [mark.Control] runs that load only if a short one shows no violation.
 func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool),
 	k suite.Knobs,
 ) harness.Result {
@@ -37,7 +40,7 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 	s, warning := s.Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
 	if suite.Simulated(s.Cluster) && k.Target != "" {
 		ginkgo.Skip(k.Target +
-			" cannot be simulated, and there is no Docker Engine or none is wanted")
+			" needs Docker: it cannot run in simulation")
 	}
 	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
 	run := runLog{ginkgo.GinkgoWriter, k.Suite}
@@ -49,34 +52,67 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 	}
 	run.say("%s", ginkgo.CurrentSpecReport().FullText())
 	ginkgo.AddReportEntry("run", k.Suite, ginkgo.ReportEntryVisibilityNever)
-	seeds := 1 // a plain "go test" has the same result each time
+	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
 	}
-	return untilConclusive(k, seeds, run, func(k suite.Knobs) harness.Result {
+	once := func(k suite.Knobs) harness.Result {
 		return runOnce(withKubernetes(ctx, lookup), k, run)
-	}, kinds...)
+	}
+	if isControl() {
+		if res, ok := tryShort(k, run, once, kinds); ok {
+			return res
+		}
+	}
+	return untilConclusive(k, seeds, run, once, kinds...)
+}
+
+func isControl() bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), mark.Control) }
+
+// shortLoad has room for one fault, which is enough for most controls.
+const shortLoad = 10 * time.Second
+
+// tryShort runs a control with a short load, and reports whether that result is final. A load is
+// not cut off instead, because lost writes show only in the final reads.
+func tryShort(k suite.Knobs, run runLog, once func(suite.Knobs) harness.Result, kinds []string,
+) (res harness.Result, ok bool) {
+	full := k.Time
+	if full <= shortLoad {
+		return res, false
+	}
+	k.Time = shortLoad
+	if res = once(k); inconclusive(res, kinds) {
+		run.say("the run is inconclusive; trying %v of load", full)
+		return res, false
+	}
+	return res, true
+}
+
+// inconclusive reports whether a run lacks only a required event or, as a control, its anomalies.
+func inconclusive(res harness.Result, kinds []string) bool {
+	return res.Thin || missedAnomalies(res, kinds)
 }
 
 // seedsMax limits the runs of a spec.
 const seedsMax = 3
 
-// untilConclusive runs the next seed as long as a run lacks nothing but a required event, or a
-// control lacks its anomalies. Some are a matter of chance, such as a put that is under way when a
-// partition begins. Every other result, and that of the last seed, stands.
-func untilConclusive(k suite.Knobs, seeds int, run runLog, play func(suite.Knobs) harness.Result,
+// untilConclusive tries the next seed while runs are inconclusive. Some events are a matter of
+// chance, such as a put that is in flight when a partition begins. Any other result is final, and
+// so is that of the last seed.
+func untilConclusive(k suite.Knobs, seeds int, run runLog, once func(suite.Knobs) harness.Result,
 	kinds ...string,
 ) harness.Result {
-	res := play(k)
-	for ; (res.Thin || missedAnomalies(res, kinds)) && seeds > 1; seeds-- {
+	res := once(k)
+	for ; inconclusive(res, kinds) && seeds > 1; seeds-- {
 		k.Seed++
 		run.say("the run is inconclusive; trying seed %d", k.Seed)
-		res = play(k)
+		res = once(k)
 	}
 	return res
 }
 
-// missedAnomalies reports whether a control has shown no anomaly, or only some of the kinds.
+// missedAnomalies reports whether a control has shown no anomaly, only some of the kinds, or not
+// its required events. It is false if the run has shown any other violation.
 func missedAnomalies(res harness.Result, kinds []string) bool {
 	shown := 0
 	for _, f := range res.Findings {
@@ -91,7 +127,8 @@ func missedAnomalies(res harness.Result, kinds []string) bool {
 			return false
 		}
 	}
-	return res.Plan.Control && res.Verdict != harness.Unknown && shown < max(len(kinds), 1)
+	return res.Plan.Control && res.Verdict != harness.Unknown &&
+		(shown < max(len(kinds), 1) || len(res.Missing) > 0)
 }
 
 // runOnce runs a test and prints its progress and result.
@@ -121,20 +158,32 @@ func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 		}
 		ginkgo.AddReportEntry("report", filepath.Join(res.Dir, report.IndexFile))
 	}
-	if len(res.Plan.Nodes) > 0 { // else there was no run
-		run.say("%s: %s", strings.ToUpper(res.Word()), strings.Join(res.Reasons[:min(1, len(res.Reasons))], ""))
+	if len(res.Plan.Nodes) > 0 { // otherwise the run never started
+		run.say("%s: %s", strings.ToUpper(res.Word()), headline(res, isControl()))
 		if res.Dir != "" {
 			run.say("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
 		mustPrint(report.Text(ginkgo.GinkgoWriter, res))
 	}
 	if err != nil { // the message alone: Gomega would print the structure of the error
-		ginkgo.Fail("the harness failed, which is no verdict: " + err.Error())
+		ginkgo.Fail("the harness failed, so the run has no verdict: " + err.Error())
 	}
 	return res
 }
 
-// cells describe a run of a third-party store in the table: which store, and what was asked of it.
+// headline returns the first reason for a verdict. If weak is set, an expected violation is
+// attributed to the weak setting instead of the store.
+func headline(res harness.Result, weak bool) string {
+	if len(res.Reasons) == 0 {
+		return ""
+	}
+	if _, what, ok := strings.Cut(res.Reasons[0], " violated "); ok && weak {
+		return "the checker detected that this weak setting violates " + what
+	}
+	return res.Reasons[0]
+}
+
+// cells returns the table cells for a third-party store: version, settings, faults and model.
 func cells(p harness.Plan, settings string) string {
 	return strings.Join([]string{
 		strings.TrimSpace(p.Target + " " + p.Terms.Version), cmp.Or(settings, "-"), p.Nemesis,
@@ -142,7 +191,7 @@ func cells(p harness.Plan, settings string) string {
 	}, between)
 }
 
-// Suite returns a name for a run that can also name its folder.
+// Suite returns a name for a run that is also a valid folder name.
 func Suite(workload, nemesis string) string {
 	if nemesis == "all" {
 		return workload + "-chaos"
@@ -160,9 +209,9 @@ func Expects(kind string) {
 
 // Tell prints a table of the runs of a suite, and below it why specs failed. Use it in
 // ReportAfterSuite.
-func Tell(r ginkgo.Report) { fmt.Print(listed(r)) }
+func Tell(r ginkgo.Report) { fmt.Print(formatRuns(r)) }
 
-func listed(r ginkgo.Report) string {
+func formatRuns(r ginkgo.Report) string {
 	var rows, failures strings.Builder
 	head := mark.Head
 	for _, s := range r.SpecReports {

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
+func TestTableListsRunsWithTheirReports(t *testing.T) {
 	entry := func(name, value string) types.ReportEntry {
 		return types.ReportEntry{Name: name, Value: types.WrapEntryValue(value)}
 	}
@@ -41,7 +41,7 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 !   invalid: a write was lost
 !   repeat: cartwheel test
 `
-	if got := listed(r); got != want {
+	if got := formatRuns(r); got != want {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
 	other := harness.Plan{
@@ -55,10 +55,10 @@ func TestTheRunsOfASuiteAreListedWithTheirReports(t *testing.T) {
 | run | store | settings | faults | promised | had to be | was | report |
 | cart-lww | etcd 3.4 | reads=any | kill | linearizable | lost-write | expected failure | results/a/index.html |
 `
-	if got := listed(r); got != stores {
+	if got := formatRuns(r); got != stores {
 		t.Errorf("got %q\nwant %q", got, stores)
 	}
-	if got := listed(ginkgo.Report{}); got != "" {
+	if got := formatRuns(ginkgo.Report{}); got != "" {
 		t.Errorf("got %q for no runs, want nothing", got)
 	}
 }

@@ -3,14 +3,15 @@ package spec
 import (
 	"io"
 	"testing"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
 )
 
-func TestOnlyARunThatProvesTooLittleIsFollowedByTheNextSeed(t *testing.T) {
+func TestOnlyInconclusiveRunsAreRetriedWithTheNextSeed(t *testing.T) {
 	thin := harness.Result{Verdict: harness.Unknown, Thin: true}
-	for _, runs := range [][]harness.Result{ // by seed; the last one stands
+	for _, runs := range [][]harness.Result{ // by seed; the last one is final
 		{{Verdict: harness.Valid}},
 		{{Verdict: harness.Invalid}},
 		{{Verdict: harness.Unknown}},
@@ -18,16 +19,16 @@ func TestOnlyARunThatProvesTooLittleIsFollowedByTheNextSeed(t *testing.T) {
 		{thin, {Verdict: harness.Invalid}},
 		{thin, thin, thin},
 	} {
-		played := 0
+		count := 0
 		got := untilConclusive(suite.Knobs{}, seedsMax, runLog{w: io.Discard},
-			func(k suite.Knobs) harness.Result { played++; return runs[k.Seed] })
-		if want := runs[len(runs)-1].Verdict; got.Verdict != want || played != len(runs) {
-			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, played, want, len(runs))
+			func(k suite.Knobs) harness.Result { count++; return runs[k.Seed] })
+		if want := runs[len(runs)-1].Verdict; got.Verdict != want || count != len(runs) {
+			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, count, want, len(runs))
 		}
 	}
 }
 
-func TestAControlEscapesOnlyIfNothingElseIsWrong(t *testing.T) {
+func TestControlIsInconclusiveOnlyIfNothingElseIsWrong(t *testing.T) {
 	for shown, want := range map[string]bool{"": true, "a": true, "ab": false, "ax": false} {
 		res := harness.Result{Verdict: harness.Valid, Plan: harness.Plan{Control: true}}
 		for _, kind := range shown {
@@ -42,5 +43,43 @@ func TestAControlEscapesOnlyIfNothingElseIsWrong(t *testing.T) {
 		if got := missedAnomalies(res, nil); got != (shown == "") {
 			t.Errorf("with %q, and any kind wanted: %t", shown, got)
 		}
+	}
+}
+
+func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
+	found := func(kind string, missing ...string) harness.Result {
+		return harness.Result{Verdict: harness.Invalid, Missing: missing, Findings: []harness.Finding{
+			{Verdict: harness.Invalid, Counts: map[string]int{kind: 1}},
+		}}
+	}
+	for name, c := range map[string]struct {
+		res   harness.Result
+		final bool
+	}{
+		"the expected anomaly":       {found("a"), true},
+		"another anomaly":            {found("x", "an event"), true},
+		"an unverified fault":        {harness.Result{Verdict: harness.Unknown}, true},
+		"no anomaly":                 {harness.Result{Verdict: harness.Valid}, false},
+		"without its required event": {found("a", "an event"), false},
+	} {
+		c.res.Plan.Control = true
+		_, final := tryShort(suite.Knobs{Time: time.Minute}, runLog{w: io.Discard},
+			func(k suite.Knobs) harness.Result {
+				if k.Time != shortLoad {
+					t.Errorf("got %v of load", k.Time)
+				}
+				return c.res
+			}, []string{"a"})
+		if final != c.final {
+			t.Errorf("%s: final is %t", name, final)
+		}
+	}
+}
+
+func TestHeadlineOfAControlNamesTheWeakSetting(t *testing.T) {
+	res := harness.Result{Reasons: []string{"the reference store violated durability: 2 were lost"}}
+	want := "the checker detected that this weak setting violates durability: 2 were lost"
+	if got := headline(res, true); got != want || headline(res, false) != res.Reasons[0] {
+		t.Errorf("got %q, and %q for other runs", got, headline(res, false))
 	}
 }

@@ -18,7 +18,7 @@ func TestTombstone(t *testing.T) {
 	RunSpecs(t, "tombstone")
 }
 
-// The tree is built before flags are parsed, so it can know the time limit only.
+// Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
 var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
@@ -26,7 +26,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 // A run has to collect a tombstone and then write its key again. Collection needs all nodes, so
 // under partitions it takes about 20 seconds, and a run of one minute often misses the event.
 var _ = DescribeTable(
-	"what was deleted stays so, and what is written anew stays, while tombstones are collected",
+	"tombstone collection neither resurrects deleted carts nor loses new writes",
 	func(ctx SpecContext, nemesis string, length time.Duration) {
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
 			Suite:    spec.Suite("cart-deleted", nemesis),

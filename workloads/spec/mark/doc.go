@@ -2,10 +2,14 @@
 // nothing, so that tell does not depend on the suites.
 package mark
 
-// How the output of a suite is marked, for programs that show several suites as one.
+// Control is the Ginkgo label of a spec that runs a weak setting, to show that the checkers detect
+// the resulting violation. Such specs run last, and try a short load first.
+const Control = "control"
+
+// Markers in the output of a suite, for programs that merge the output of several.
 const (
 	Event    = "|" // after a run's name: something happened
-	Progress = "~" // after a run's name: how far it is
+	Progress = "~" // after a run's name: its progress
 	Row      = "|" // between the cells of the table of runs
 	Failed   = "!" // before a line about a spec that failed
 

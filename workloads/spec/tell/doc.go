@@ -1,5 +1,12 @@
-// Command tell merges the output of several Ginkgo suites while they run. It reads what
-// "go test -json" prints. A terminal shows the progress of each run in place; a log gets it only
-// when nothing else was printed for ten seconds. Last come a table of the runs, why specs failed,
-// and the suites' own summaries. results/latest then points to the most interesting run.
+// Command tell runs the specs of several Ginkgo suites, and merges their output:
+//
+//	tell LABEL PARALLEL FOLDER...
+//
+// It runs the specs that have the label, each in its own process and PARALLEL at a time, in the
+// order of the folders. Controls come last. The test binaries are kept in bin/tools.
+//
+// A terminal shows the progress of each run in place; a log gets it only after ten seconds without
+// other output. At the end it prints a table of the runs, why specs failed, and a summary.
+// results/latest then points to a failed run, or else to the first one. The exit code is 1 unless
+// every spec has passed or skipped itself.
 package main

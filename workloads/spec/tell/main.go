@@ -1,18 +1,40 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"strconv"
 	"time"
 
 	"cartwheel/harness/screen"
 )
 
 func main() {
-	signal.Ignore(os.Interrupt) // the suites end by it, and their output is still wanted
-	t := newMerger(screen.New(screen.Plain(os.Stdout, os.LookupEnv)), time.Now)
-	if err := t.read(os.Stdin); err != nil { // "go test" has the exit code
+	// Ctrl-C also reaches the running specs. They clean up, and their output is still wanted.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	err := run(ctx, os.Args[1:], screen.New(screen.Plain(os.Stdout, os.LookupEnv)))
+	stop()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
 	}
+}
+
+func run(ctx context.Context, args []string, s *screen.Screen) error {
+	usage := errors.New("usage: tell LABEL PARALLEL FOLDER")
+	if len(args) < 3 {
+		return usage
+	}
+	parallel, err := strconv.Atoi(args[1])
+	if err != nil || parallel < 1 {
+		return usage
+	}
+	d := driver{label: args[0], seed: time.Now().Unix(), out: newMerger(s, time.Now)}
+	stop := d.out.reportSilence()
+	err = d.runSuites(ctx, args[2:], parallel)
+	stop()
+	return errors.Join(err, d.out.end())
 }

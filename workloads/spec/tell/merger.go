@@ -1,13 +1,9 @@
 package main
 
 import (
-	"bufio"
-	"encoding/json"
-	"errors"
+	"context"
 	"fmt"
-	"io"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,187 +13,182 @@ import (
 	"cartwheel/workloads/spec/mark"
 )
 
-// quietMax is the longest time without output.
-const quietMax = 10 * time.Second
-
-// An event is a line of "go test -json"; see "go doc test2json" and "go help buildjson".
-type event struct{ Action, Package, Test, Output string }
-
-func (e event) test() string { return e.Package + " " + e.Test }
+// silenceMax is the longest time without output.
+const silenceMax = 10 * time.Second
 
 var (
-	// a run's line, as package spec writes it; Ginkgo indents it
+	// runLine matches a line about a run, as package spec writes it. Ginkgo indents it.
 	runLine = regexp.MustCompile(`^ *([\w.-]+) +([|~]) (.*)$`)
-	// what stays for the end: the summaries of Ginkgo and of "go test"
-	summed = regexp.MustCompile(`^(Ran \d+ of \d+ Specs|SUCCESS!|FAIL! |ok  \t|FAIL\t)`)
+	// verdict matches the last event of a run.
+	verdict = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
 )
 
-// A merger shows the output of suites.
+// A process holds the output of one spec until its outcome is known.
+type process struct {
+	title   string
+	failure []string // why the spec failed, as the suite reported it
+	other   []string // shown if the spec fails without such a report, for example by a panic
+	skipped bool
+}
+
+// A merger shows the output of specs that run at the same time. It is safe for concurrent use.
 type merger struct {
 	display *progress.Display
 	now     func() time.Time
+	began   time.Time
 
-	last  time.Time       // when a line was shown
-	since time.Time       // when what happens now began
-	doing string          // what happens now
-	seen  map[string]bool // warnings, which each run has
+	mu       sync.Mutex
+	printed  time.Time       // when the last line was shown
+	status   string          // the latest event or progress of any run
+	since    time.Time       // when status was set
+	warnings map[string]bool // every run repeats them, but they are shown once
 
-	begun     map[string]string   // lines that have no end yet, by package
-	kept      map[string][]string // output that matters if its test fails
-	head      row                 // of the table: the longest of all suites
-	rows      []row
-	failed    []string
-	explained map[string]bool // packages of which failed has something
-	summary   []string
+	head                  row // the longest table header of all suites
+	rows                  []row
+	failures              []string
+	specs, passed, failed int
 }
 
 func newMerger(s *screen.Screen, now func() time.Time) *merger {
 	return &merger{
-		display: progress.NewDisplay(s, now), now: now, last: now(), since: now(),
-		doing: "linking the tests", head: headOf(mark.Head),
-		seen: make(map[string]bool), begun: make(map[string]string),
-		kept: make(map[string][]string), explained: make(map[string]bool),
+		display: progress.NewDisplay(s, now), now: now, began: now(), printed: now(), since: now(),
+		status: "linking the tests", head: headOf(mark.Head), warnings: make(map[string]bool),
 	}
 }
 
-// read shows all that r has, and at its end the table and the summaries.
-func (t *merger) read(r io.Reader) error {
-	lines := make(chan string)
-	var broken error
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	reading.Go(func() {
-		defer close(lines)
-		in := bufio.NewReader(r) // a line may be long
-		for {
-			line, err := in.ReadString('\n')
-			if line != "" {
-				lines <- line
-			}
-			if err != nil {
-				if !errors.Is(err, io.EOF) {
-					broken = fmt.Errorf("read the tests' output: %w", err)
-				}
+// reportSilence calls tick once a second, until stop is called.
+func (m *merger) reportSilence() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var ticking sync.WaitGroup
+	ticking.Go(func() {
+		for ticks := time.Tick(time.Second); ; m.tick() {
+			select {
+			case <-ticks:
+			case <-ctx.Done():
 				return
 			}
 		}
 	})
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case line, more := <-lines:
-			if !more {
-				t.end()
-				return broken
-			}
-			t.line(line)
-		case <-tick.C:
-			t.wait()
-		}
-	}
+	return func() { cancel(); ticking.Wait() }
 }
 
-// wait prints the latest status if nothing else was printed for a while.
-func (t *merger) wait() {
-	switch age := t.now().Sub(t.since); {
-	case t.now().Sub(t.last) < quietMax:
-	case age < quietMax:
-		t.print(t.doing)
+// tick prints the latest status if nothing else was printed for a while.
+func (m *merger) tick() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch age := m.now().Sub(m.since); {
+	case m.now().Sub(m.printed) < silenceMax:
+	case age < silenceMax:
+		m.print(m.status)
 	default:
-		t.print(fmt.Sprintf("%s: %v so far", t.doing, age.Round(time.Second)))
+		m.print(fmt.Sprintf("%s: %v so far", m.status, age.Round(time.Second)))
 	}
 }
 
-func (t *merger) print(line string) {
-	t.last = t.now()
-	fmt.Fprintln(t.display, line)
+func (m *merger) print(line string) {
+	m.printed = m.now()
+	fmt.Fprintln(m.display, line)
 }
 
-// line takes a line of "go test -json". Others are shown as they are.
-func (t *merger) line(text string) {
-	var e event
-	if json.Unmarshal([]byte(text), &e) != nil {
-		t.print(strings.TrimRight(text, "\n"))
-		return
-	}
-	switch e.Action {
-	case "build-output":
-		t.print(strings.TrimRight(e.Output, "\n"))
-	case "output":
-		whole := t.begun[e.Package] + e.Output
-		if line, ended := strings.CutSuffix(whole, "\n"); ended {
-			t.output(e, line)
-			whole = ""
-		}
-		t.begun[e.Package] = whole
-	case "fail":
-		if !t.explained[e.Package] { // otherwise the suite has said why
-			for _, line := range t.kept[e.test()] {
-				t.print(line)
-			}
-		}
-		delete(t.kept, e.test())
-	case "pass", "skip":
-		delete(t.kept, e.test())
-	}
+// expect adds to the number of specs that should run.
+func (m *merger) expect(specs int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.specs += specs
 }
 
-func (t *merger) output(e event, line string) {
-	switch m := runLine.FindStringSubmatch(line); {
-	case m != nil && m[2] == mark.Progress:
-		t.doing, t.since = fmt.Sprintf("%-18s  %s", m[1], m[3]), t.now()
-		if t.display.Status(m[1], "", t.doing) {
-			t.last = t.now()
+// line handles a line of a spec's output.
+func (m *merger) line(p *process, line string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch parts := runLine.FindStringSubmatch(line); {
+	case parts != nil && parts[2] == mark.Progress:
+		m.status, m.since = fmt.Sprintf("%-18s  %s", parts[1], parts[3]), m.now()
+		if m.display.Status(parts[1], "", m.status) {
+			m.printed = m.now()
 		}
-	case m != nil:
-		t.event(m[1], m[3])
-	case summed.MatchString(line):
-		t.summary = append(t.summary, line)
+	case parts != nil:
+		m.event(parts[1], parts[3])
 	case strings.HasPrefix(line, mark.Failed):
-		t.explained[e.Package] = true
-		t.failed = append(t.failed, strings.TrimPrefix(line[len(mark.Failed):], " "))
+		p.failure = append(p.failure, strings.TrimPrefix(line[len(mark.Failed):], " "))
 	case line == mark.Head || line == mark.HeadOfStores:
-		if head := headOf(line); len(head) > len(t.head) {
-			t.head = head
+		if head := headOf(line); len(head) > len(m.head) {
+			m.head = head
 		}
 	case strings.HasPrefix(line, mark.Row+" "):
-		t.rows = append(t.rows, rowOf(line))
+		m.rows = append(m.rows, rowOf(line))
 	default:
-		t.kept[e.test()] = append(t.kept[e.test()], line)
+		p.skipped = p.skipped || strings.HasPrefix(line, "Ran 0 of ") // Ginkgo's summary
+		p.other = append(p.other, line)
 	}
 }
 
-func (t *merger) event(run, text string) {
+func (m *merger) event(run, text string) {
 	if strings.HasPrefix(text, "!!!") {
-		if !t.seen[text] {
-			t.seen[text] = true
-			t.print(text)
+		if !m.warnings[text] {
+			m.warnings[text] = true
+			m.print(text)
 		}
 		return
 	}
 	if strings.HasPrefix(text, "report: ") {
-		return // the table has it
+		return // the table shows it
 	}
-	t.doing, t.since = fmt.Sprintf("%-18s  %s", run, text), t.now()
+	m.status, m.since = fmt.Sprintf("%-18s  %s", run, text), m.now()
 	if verdict.MatchString(text) {
-		t.doing = "waiting for the next run"
-		t.display.Status(run, "")
+		m.status = "waiting for the next run"
+		m.display.Status(run, "")
 	}
-	t.print(fmt.Sprintf("%-18s  %s", run, text))
+	m.print(fmt.Sprintf("%-18s  %s", run, text))
 }
 
-// verdict finds the last event of a run.
-var verdict = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
+// exited records the outcome of a spec. err is that of its process.
+func (m *merger) exited(p *process, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil {
+		if !p.skipped {
+			m.passed++
+		}
+		return
+	}
+	m.failed++
+	if len(p.failure) == 0 {
+		m.print(strings.Join(p.other, "\n"))
+		p.failure = []string{"", fmt.Sprintf("FAILED: %s: %v", p.title, err)}
+	}
+	m.failures = append(m.failures, p.failure...)
+}
 
-// end shows the table, why specs failed, and last the suites' own summaries.
-func (t *merger) end() {
-	t.display.Close()
-	if len(t.rows) > 0 {
-		t.print("\n" + table(t.head, t.rows))
-		pointLatest(t.rows)
+// end prints the table, why specs failed, and the summary. It returns an error if a spec failed.
+func (m *merger) end() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.display.Close()
+	if len(m.rows) > 0 {
+		m.print("\n" + table(m.head, m.rows))
 	}
-	for _, line := range slices.Concat(t.failed, []string{""}, t.summary) {
-		t.print(line)
+	for _, line := range m.failures {
+		m.print(line)
 	}
+	m.print(fmt.Sprintf("\nRan %d of %d specs in %v: %d passed, %d failed.", m.passed+m.failed,
+		m.specs, m.now().Sub(m.began).Round(time.Second), m.passed, m.failed))
+	success := m.passed > 0 && m.failed == 0
+	if success {
+		m.print(conclusion(m.rows))
+	}
+	if len(m.warnings) > 0 {
+		m.print("The runs were simulated, because no Docker Engine answered.")
+	}
+	if report := pointLatest(m.rows); report != "" {
+		m.print("Open the report:      " + report)
+	}
+	if success {
+		m.print("Test your own store:  make build && " +
+			"bin/cartwheel test --attach COMPOSE_PROJECT --client ./client.py")
+	}
+	if m.failed > 0 {
+		return fmt.Errorf("%d of %d specs failed", m.failed, m.specs)
+	}
+	return nil
 }

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"cartwheel/workloads/spec/mark"
+)
+
+// A driver builds suites and runs their specs.
+type driver struct {
+	label string
+	seed  int64 // the default of SEED, the same for all specs
+	out   *merger
+}
+
+// A spec is one Ginkgo spec in a test binary.
+type spec struct {
+	dir, binary string
+	title       string // begins with the suite's description, as Ginkgo's focus expects
+	control     bool
+}
+
+// runSuites runs the specs of the suites in dirs. It links a suite while the specs of the earlier
+// ones run, so that the first verdict does not wait for it. Once ctx ends, it starts no more.
+func (d driver) runSuites(ctx context.Context, dirs []string, parallel int) error {
+	var running errgroup.Group
+	start := func(s spec) {
+		running.Go(func() error {
+			if ctx.Err() == nil {
+				d.runSpec(s)
+			}
+			return nil
+		})
+	}
+	running.SetLimit(parallel)
+	var controls []spec
+	var errs []error
+	for _, dir := range dirs {
+		specs, err := d.build(ctx, dir)
+		if err != nil && ctx.Err() == nil {
+			errs = append(errs, fmt.Errorf("build the suite in %s: %w", dir, err))
+		}
+		d.out.expect(len(specs))
+		for _, s := range specs {
+			if s.control {
+				controls = append(controls, s)
+			} else {
+				start(s)
+			}
+		}
+	}
+	_ = running.Wait()             // the merger counts the failures
+	running.SetLimit(2 * parallel) // controls are short
+	for _, s := range controls {
+		start(s)
+	}
+	_ = running.Wait()
+	return errors.Join(append(errs, context.Cause(ctx))...)
+}
+
+// build links a suite and lists its specs. It names only the suite's files: with the package's own
+// unit tests, Go would recompile every package that imports the workload.
+func (d driver) build(ctx context.Context, dir string) ([]spec, error) {
+	files, err := filepath.Glob(filepath.Join(dir, "*_suite_test.go"))
+	if err != nil || len(files) == 0 {
+		return nil, cmp.Or(err, errors.New("no file is named *_suite_test.go"))
+	}
+	binary, err := filepath.Abs(filepath.Join("bin", "tools", filepath.Base(dir)+".test"))
+	if err != nil {
+		return nil, err
+	}
+	link := append([]string{"test", "-c", "-vet=off", "-ldflags=-s", "-o", binary}, files...)
+	if output, err := exec.CommandContext(ctx, "go", link...).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%w\n%s", err, output)
+	}
+	return d.list(spec{dir: dir, binary: binary})
+}
+
+// list returns the specs with the label, in the order of their source lines. It reads the JSON
+// report of a dry run; see Report in Ginkgo's package types.
+func (d driver) list(suite spec) (specs []spec, err error) {
+	file := fmt.Sprintf("%s.%d.json", suite.binary, os.Getpid())
+	defer func() { _ = os.Remove(file) }()
+	output, err := d.command(suite, "-ginkgo.dry-run", "-ginkgo.json-report="+file).CombinedOutput()
+	if err != nil {
+		return nil, fmt.Errorf("list its specs: %w\n%s", err, output)
+	}
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	type specReport struct {
+		ContainerHierarchyTexts, LeafNodeLabels []string
+		LeafNodeText, LeafNodeType, State       string
+		LeafNodeLocation                        struct{ LineNumber int }
+	}
+	var reports []struct {
+		SuiteDescription string
+		SpecReports      []specReport
+	}
+	if err := json.Unmarshal(data, &reports); err != nil {
+		return nil, fmt.Errorf("list its specs: %w", err)
+	}
+	for _, r := range reports {
+		slices.SortStableFunc(r.SpecReports, func(a, b specReport) int {
+			return cmp.Compare(a.LeafNodeLocation.LineNumber, b.LeafNodeLocation.LineNumber)
+		})
+		for _, listed := range r.SpecReports {
+			s := suite
+			s.title = strings.Join(slices.Concat([]string{r.SuiteDescription},
+				listed.ContainerHierarchyTexts, []string{listed.LeafNodeText}), " ")
+			s.control = slices.Contains(listed.LeafNodeLabels, mark.Control)
+			if listed.LeafNodeType == "It" && listed.State == "passed" && !slices.Contains(specs, s) {
+				specs = append(specs, s)
+			}
+		}
+	}
+	return specs, nil
+}
+
+// command returns a command that runs a suite. TIME has no upper limit, so Ginkgo's timeout is off.
+// Each spec has its own, which follows from TIME.
+func (d driver) command(s spec, flags ...string) *exec.Cmd {
+	c := exec.Command(s.binary, append(flags, "-ginkgo.label-filter="+d.label,
+		fmt.Sprint("-ginkgo.seed=", d.seed), "-ginkgo.timeout=0", "-ginkgo.fail-on-empty",
+		"-ginkgo.no-color")...)
+	c.Dir = s.dir
+	return c
+}
+
+// runSpec runs one spec, and passes its output and its outcome to the merger.
+func (d driver) runSpec(s spec) {
+	c := d.command(s, "-ginkgo.v", "-ginkgo.focus=^"+regexp.QuoteMeta(s.title)+"$")
+	p := &process{title: s.title}
+	pipe, err := c.StdoutPipe()
+	if c.Stderr = c.Stdout; err == nil {
+		err = c.Start()
+	}
+	if err == nil {
+		for lines := bufio.NewReader(pipe); err == nil; { // a line may be too long for a Scanner
+			var line string
+			if line, err = lines.ReadString('\n'); line != "" {
+				d.out.line(p, strings.TrimSuffix(line, "\n"))
+			}
+		}
+		err = c.Wait()
+	}
+	d.out.exited(p, err)
+}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness/screen"
+	"cartwheel/workloads/spec/mark"
+)
+
+// fakeGo "links" a suite by copying its file, which is a shell script.
+const fakeGo = `#!/bin/sh
+mkdir -p "${6%/*}" && cp "$7" "$6" && ! grep '^#broken' "$7"`
+
+// fakeSuite lists a control, a normal spec and one without the label. Its arguments are the suite's
+// name and the commands of the normal spec.
+const fakeSuite = `#!/bin/sh
+case "$*" in *-ginkgo.timeout=0*) ;; *) exit 3 ;; esac
+row() { echo "| $1 | $2 | $3 | $RESULTS/$1/index.html |"; mkdir -p "$RESULTS/$1"; }
+case $2 in
+-ginkgo.json-report=*) cat >"${2#*=}" <<END
+[{"SuiteDescription": "%[1]s", "SpecReports": [
+{"LeafNodeType": "It", "State": "passed", "LeafNodeText": "weak", "LeafNodeLabels": ["control"]},
+{"LeafNodeType": "It", "State": "passed", "LeafNodeText": "(b)", "ContainerHierarchyTexts": ["a"]},
+{"LeafNodeType": "It", "State": "skipped", "LeafNodeText": "other label"},
+{"LeafNodeType": "ReportAfterSuite", "State": "passed"}]}]
+END
+;;
+'-ginkgo.focus=^%[1]s weak$') echo noise; row %[1]s-weak failure "expected failure" ;;
+'-ginkgo.focus=^%[1]s a \(b\)$') %[2]s ;;
+*) exit 4 ;;
+esac
+status=$?
+case $2 in *focus*) echo "  %[1]s ~ load 1s"; echo "  %[1]s | ran ${2#*=}" ;; esac
+exit $status
+`
+
+// tell runs the command on the fake suites "one", which passes, and "two", whose normal spec runs
+// the commands. It returns the output.
+func tell(ctx context.Context, t *testing.T, commands string) (string, error) {
+	t.Helper()
+	dir := t.TempDir()
+	t.Chdir(dir)
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	t.Setenv("RESULTS", filepath.Join(dir, "results"))
+	for name, text := range map[string]string{
+		"go":                  fakeGo,
+		"one/a_suite_test.go": fmt.Sprintf(fakeSuite, "one", "row one valid valid"),
+		"two/a_suite_test.go": fmt.Sprintf(fakeSuite, "two", commands),
+	} {
+		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(name, []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var out bytes.Buffer
+	err := run(ctx, []string{"partition", "1", "one", "two"}, screen.New(&out))
+	return regexp.MustCompile(`specs in \w+`).ReplaceAllString(out.String(), "specs"), err
+}
+
+func TestControlsRunLastAndTheSummaryNamesTheFirstReport(t *testing.T) {
+	got, err := tell(t.Context(), t, "row two valid valid")
+	if err != nil {
+		t.Fatal(err)
+	}
+	order := regexp.MustCompile(`(?s)ran \^one a .*ran \^two a .*weak\$\n.*weak\$\n`)
+	const end = `
+run       expected  actual            report
+one       valid     valid             results/one/index.html
+two       valid     valid             results/two/index.html
+one-weak  failure   expected failure  results/one-weak/index.html
+two-weak  failure   expected failure  results/two-weak/index.html
+
+Ran 4 of 4 specs: 4 passed, 0 failed.
+The checkers found no violation in 2 runs, and detected the expected one in 2 controls.
+Open the report:      results/latest/index.html
+Test your own store:  make build && bin/cartwheel test --attach COMPOSE_PROJECT --client ./client.py
+`
+	if !order.MatchString(got) || !strings.HasSuffix(got, end) || strings.Contains(got, "noise") {
+		t.Errorf("got:\n%s\nwant the controls last, no other output of passed specs, and:%s", got, end)
+	}
+	if to, err := os.Readlink("results/latest"); err != nil || to != "one" {
+		t.Errorf("latest is %q (%v), want the first run", to, err)
+	}
+}
+
+func TestEveryKindOfFailureIsShownAndFailsTheCommand(t *testing.T) {
+	for commands, want := range map[string]string{
+		`row two valid "FAILED invalid"; echo "! FAILED: lost"; false`: "\nFAILED: lost\n",
+		`echo "panic: boom" >&2; false`:                                "panic: boom\n",
+		`kill -9 $$`:                                                   "FAILED: two a (b): signal: killed",
+		"\n#broken source\n":                                           "#broken source",
+	} {
+		got, err := tell(t.Context(), t, commands)
+		if err == nil || !strings.Contains(got+err.Error(), want) {
+			t.Errorf("%s: got %v, want an error and %q in:\n%s", commands, err, want, got)
+		}
+	}
+}
+
+func TestSkippedSpecDoesNotCountAsPassed(t *testing.T) {
+	got, err := tell(t.Context(), t, "echo Ran 0 of 3 Specs")
+	if want := "Ran 3 of 4 specs: 3 passed, 0 failed."; err != nil || !strings.Contains(got, want) {
+		t.Errorf("got %v, want %q in:\n%s", err, want, got)
+	}
+}
+
+func TestInterruptedCommandFails(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got, err := tell(ctx, t, "true"); err == nil || !strings.Contains(got, "Ran 0 of") {
+		t.Errorf("got %v, want an error and no runs:\n%s", err, got)
+	}
+}
+
+func TestLogGetsProgressOnlyAfterSilence(t *testing.T) {
+	var out bytes.Buffer
+	now := time.Unix(0, 0)
+	m := newMerger(screen.New(&out), func() time.Time { return now })
+	for second := 1; second <= 25; second++ {
+		now = now.Add(time.Second)
+		m.line(new(process), fmt.Sprintf("cart ~ load %ds", second))
+		m.tick()
+	}
+	if got := strings.Join(strings.Fields(out.String()), " "); got != "cart load 10s cart load 20s" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestTableListsFailedRunsFirst(t *testing.T) {
+	rows := []row{
+		{"a", "valid", "valid", ""},
+		{"b", "found", "expected failure", ""},
+		{"c", "found", "FAILED valid", ""},
+	}
+	table(headOf(mark.Head), rows)
+	if got := rows[0].run() + rows[1].run() + rows[2].run(); got != "cab" {
+		t.Errorf("got the order %s, want cab", got)
+	}
+}
+
+func TestTableHasMoreColumnsForThirdPartyStores(t *testing.T) {
+	got := table(headOf(mark.HeadOfStores), []row{
+		rowOf("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
+		rowOf("| cart | valid | valid | - |"),
+	})
+	const want = `run   store     settings  faults  model         expected  actual  report
+cart                                            valid     valid   -
+etcd  etcd 3.4  -         kill    linearizable  valid     valid   -`
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
