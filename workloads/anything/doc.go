@@ -2,6 +2,6 @@
 // The seed decides how often each occurs, and omits some altogether (Groce and others, "Swarm
 // Testing", 2012). The idea is that of CockroachDB's kvnemesis.
 //
-// Each operation carries its own [harness.Request]. On half of the keys all requests reach two of
-// the three owners, in whichever way they ask for that, so reads must be recent there.
+// Each operation carries its own [harness.Request]. On half of the keys, the options always make
+// a request reach two of the three owners, so reads of those keys must not be stale.
 package anything

@@ -13,10 +13,11 @@ import (
 // EpisodesName is the name of [Episodes].
 const EpisodesName = "episodes"
 
-// callsOfEpisode is about how many requests an episode makes.
+// callsOfEpisode is the approximate number of requests in an episode.
 const callsOfEpisode = 10
 
-// Episodes returns the workload in which a model draws the calls, and knows their answers.
+// Episodes returns the workload of model-based tests. Each operation is an episode: a sequence of
+// random calls whose answers are compared with those of a model.
 func Episodes() harness.Workload {
 	return harness.Workload{
 		Name: EpisodesName,
@@ -30,7 +31,7 @@ func Episodes() harness.Workload {
 		Invoke: harness.Workload{}.Perform,
 		Checkers: append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
 			checker.Surviving(checker.Episodes())),
-		Events: []harness.Event{{Name: "an episode ran to its end", Count: func(h []harness.Op) (n int) {
+		Events: []harness.Event{{Name: "a test sequence completed", Count: func(h []harness.Op) (n int) {
 			for _, op := range h {
 				if op.F == harness.Episode && op.Kind == harness.OK {
 					n++
@@ -41,7 +42,7 @@ func Episodes() harness.Workload {
 	}
 }
 
-// A series is the number of episodes so far.
+// A series generates episodes. Its value is the number generated so far.
 type series int
 
 func (n series) Next(c harness.GenContext) (harness.Draw, harness.Generator) {

@@ -12,26 +12,26 @@ import (
 )
 
 const (
-	defaultRate = 100 // operations a second, all clients together
+	defaultRate = 100 // operations per second, of all clients together
 	opsMax      = 600 // operations before new keys replace the old ones
-	siblingsMax = 100 // from so many on a store may refuse a write
-	answersMax  = 64  // that clients remember
+	siblingsMax = 100 // a store may refuse writes to a key with this many siblings
+	answersMax  = 64  // number of recent answers that clients remember
 )
 
-// Actions of writes: which context they carry.
+// The action of a write says which context it carries.
 const (
-	blind  = "blind"  // none
-	newest = "newest" // of the last answer about the key, whichever client got it
-	oldest = "oldest" // of the first one that is still remembered
+	blind  = "blind"  // no context
+	newest = "newest" // that of the last answer about the key, to any client
+	oldest = "oldest" // that of the oldest remembered answer about the key
 )
 
-// A mix is what the seed draws for a whole run: shares of the operations, but for cold.
+// A mix holds the probabilities of kinds of operations. The seed chooses it once for a run.
 type mix struct {
 	reads, deletes, blind, hot, rare float64
-	cold                             int // number of keys beside the hot ones
+	cold                             int // number of rarely used keys
 }
 
-// Generator lets every thread do anything.
+// Generator generates random gets, puts and deletes with random options.
 func Generator(s harness.Setup) harness.Generator {
 	r := rand.New(rand.NewPCG(s.Seed, 0xa11))
 	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, genState{mix: mix{
@@ -49,7 +49,7 @@ type genState struct {
 	written   []string // the key of each write since the keys were replaced
 }
 
-// key draws a key. Some begin with others, or have bytes that a store may use to separate things.
+// key draws a key. Some keys are prefixes of others, or contain common separator bytes.
 func (g genState) key(r *rand.Rand) string {
 	key := fmt.Sprintf("%s%d", oneOf(r, recent, "any-"), g.ops/opsMax)
 	if r.Float64() < g.hot {
@@ -84,7 +84,7 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 				before++
 			}
 		}
-		op.Request.MayBeFull = before+len(c.All) >= siblingsMax // later writes may overtake it
+		op.Request.MayBeFull = before+len(c.All) >= siblingsMax // later writes may arrive first
 		g.written = append(slices.Clip(g.written), op.Key)
 	}
 	if g.ops++; g.ops%opsMax == 0 {
@@ -118,7 +118,7 @@ func (m memory) after(op harness.Op) memory {
 	return append(slices.Clip(m[max(0, len(m)+1-answersMax):]), answer{op.Key, op.Token})
 }
 
-// context returns the one that a step asks for, if there is any.
+// context returns the remembered context that the step's action selects, or nil.
 func (m memory) context(s harness.Step) (found []byte) {
 	for _, a := range m {
 		if a.key == s.Key && (s.Action == newest || s.Action == oldest && found == nil) {

@@ -11,7 +11,7 @@ const owners = 3
 
 func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// request draws the options of an operation. rare is the share of unusual ones that are set.
+// request draws the options of an operation. rare is the probability of each unusual option.
 func request(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
 	sometimes := func(most int) int {
 		if r.Float64() < rare {
@@ -20,13 +20,13 @@ func request(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
 		return 0
 	}
 	n, most := 0, owners
-	if asked := sometimes(owners); asked > 0 && !isRecent(op.Key) {
+	if drawn := sometimes(owners); drawn > 0 && !isRecent(op.Key) {
 		// While members change, a write to one owner reports two copies, of which one is dropped.
 		// Checkers would expect it to survive the loss of a disk.
 		if op.IsWrite() {
-			asked = max(asked, 2)
+			drawn = max(drawn, 2)
 		}
-		n, most = asked, asked
+		n, most = drawn, drawn
 	}
 	acks, own, nodes, strict := r.IntN(most+1), sometimes(most), sometimes(most), r.IntN(2) == 0
 	switch {
@@ -45,7 +45,7 @@ func request(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
 	w := harness.WriteOptions{
 		N: n, W: acks, PW: own, DW: sometimes(most), NodeConfirms: nodes, Strict: strict,
 	}
-	if !isRecent(op.Key) || w.DW > 1 { // which is stronger
+	if !isRecent(op.Key) || w.DW > 1 { // DW > 1 overrides a weaker durability
 		w.Durability = oneOf(r, "", "all", "one")
 	}
 	return &harness.Request{Write: w}

@@ -10,11 +10,11 @@ import (
 // Name is the workload's name.
 const Name = "anything"
 
-// Workload returns the workload.
+// Workload returns the workload "anything".
 func Workload() harness.Workload {
 	return harness.Workload{
 		Name:      Name,
-		Doc:       "any request with any options, on hot, cold and odd keys; the seed draws the mix",
+		Doc:       "any request with any options, on hot, cold and unusual keys; the seed chooses the mix",
 		Generator: Generator,
 		Replay:    Replay,
 		Invoke:    harness.Workload{}.Perform,
@@ -31,7 +31,7 @@ func checkers(collects bool) []harness.Checker {
 	return append(checker.ShareIndex(all...), checker.Among("recency", isRecent, recency[0]))
 }
 
-// recent begins the keys whose reads must show every acknowledged write.
+// recent is the prefix of the keys whose reads must show every acknowledged write.
 const recent = "recent-"
 
 func isRecent(key string) bool { return strings.HasPrefix(key, recent) }

@@ -7,17 +7,19 @@ import (
 	"cartwheel/harness"
 )
 
+// In the workloads that test tombstone collection, a cart "rests" after a check-out has deleted it:
+// no client uses it for a random time, so that its tombstone can be collected.
 const (
-	cartsAtRest = 20 // many, because most of them rest
-	cartsKept   = 30 // more where the end shows what was written anew
+	cartsAtRest = 20 // carts in use; many, because most of them are resting
+	cartsKept   = 30 // the same if deletes stop early, so that more carts are refilled
 	// longest time for which a cart is left alone after a check-out
 	restMax = 15 * time.Second
 	// most check-outs of a cart before another replaces it
 	livesMax       = 3
 	emptyCartsInto = 6 // one in this many writes deletes the cart
-	// part of the load after which no cart is emptied, so that what was written anew stays
+	// fraction of the load after which no cart is deleted, so that final reads see the new items
 	keepAfter = 0.75
-	// operations a second on carts that rest; few, because collecting tombstones takes time
+	// operations per second; few, because collecting tombstones takes time
 	deletedRate = 25
 
 	// collectEvery is the time between two searches for tombstones. It is much shorter than the
@@ -26,8 +28,8 @@ const (
 	collectEvery = 2 * time.Second
 )
 
-// deleting returns a generator that deletes whole carts until a part of the load has passed, or
-// until its end if that part is 0.
+// deleting returns a generator that deletes whole carts until that fraction of the load has
+// passed. With 0, it deletes until the end.
 func deleting(until float64) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		return shopping(s, shop{rests: true, keeps: time.Duration(until * float64(s.Time))})
@@ -56,9 +58,8 @@ func (g shop) resting(c harness.GenContext, key string) bool {
 	return i < 0 || g.carts[i].until > c.Time
 }
 
-// lateFor reports whether a cart rests and the shopper saw no items there, so that it has nothing
-// to delete.
-func (g shop) lateFor(c harness.GenContext, s shopper) bool {
+// nothingToDelete reports whether the shopper has read a resting cart and found it empty.
+func (g shop) nothingToDelete(c harness.GenContext, s shopper) bool {
 	return len(s.items) == 0 && g.resting(c, s.key)
 }
 
@@ -79,8 +80,8 @@ func (g shop) rested(c harness.GenContext, key string) shop {
 	return g.opened()
 }
 
-// awake returns the carts that do not rest, and the current time. If all rest, it returns the one
-// that ends its rest first, and when.
+// awake returns the carts that are not resting, and the current time. If all are resting, it
+// returns the one whose rest ends first, and that time.
 func (g shop) awake(c harness.GenContext) (carts []basket, from time.Duration) {
 	first := g.carts[0]
 	for _, b := range g.carts {

@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness/generator/gentest"
 )
 
-// Carts that were checked out are left alone: for some of them longer than a collection takes,
-// until somebody looks again.
+// After a check-out, some carts must stay unused for longer than tombstone collection takes, and
+// then be used again.
 func TestCartsRestAfterACheckOut(t *testing.T) {
 	h, err := gentest.Simulate(Deleted().Generator(harness.Setup{Seed: 1}), gentest.Options{
 		Seed:    1,
@@ -39,11 +39,11 @@ func TestCartsRestAfterACheckOut(t *testing.T) {
 		func(op harness.Op) bool {
 			return op.F == harness.Delete && op.Action == "check out"
 		}) {
-		t.Errorf("%d carts were deleted, %d rested and were looked at again, %d writes followed a delete", len(deletes), rests, again)
+		t.Errorf("%d carts were deleted, %d were read again after a rest, %d writes followed a delete", len(deletes), rests, again)
 	}
 }
 
-// What is written anew late in the load stays, so that the end of a run shows it.
+// Carts are not deleted late in the load, so that the final reads can check the refilled ones.
 func TestCartsAreKeptAtTheEnd(t *testing.T) {
 	const load = time.Minute
 	h, err := gentest.Simulate(Deleted().Generator(harness.Setup{Seed: 1, Time: load}),

@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A required event that a schedule cannot bring about would make a good run unknown.
-func TestAMinorityMustAcknowledgeOnlyWhereItCan(t *testing.T) {
+// Requiring an event that the schedule cannot cause would make a correct run unknown.
+func TestMinorityAckIsRequiredOnlyIfPossible(t *testing.T) {
 	all := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	cut := func(name string, side ...harness.NodeID) harness.Fault {
 		f := harness.Fault{
@@ -27,7 +27,7 @@ func TestAMinorityMustAcknowledgeOnlyWhereItCan(t *testing.T) {
 		}
 		return f
 	}
-	beside := func(kind string, from time.Duration, nodes ...harness.NodeID) []harness.Fault {
+	overlapping := func(kind string, from time.Duration, nodes ...harness.NodeID) []harness.Fault {
 		return []harness.Fault{{
 			ID: "f2", Kind: kind, Nodes: nodes, Start: from,
 			Stop: from + 3*time.Second,
@@ -47,24 +47,24 @@ func TestAMinorityMustAcknowledgeOnlyWhereItCan(t *testing.T) {
 		{"a shape that splits nothing", 0, cut("bridge", "n1", "n2"), nil, false},
 		{
 			"one of them is paused as well", 0, cut("minority", "n1", "n2"),
-			beside("pause", 5*time.Second, "n2", "n3"), false,
+			overlapping("pause", 5*time.Second, "n2", "n3"), false,
 		},
 		{
 			"one of them is paused long afterwards", 0, cut("minority", "n1", "n2"),
-			beside("pause", 16*time.Second, "n2"), true,
+			overlapping("pause", 16*time.Second, "n2"), true,
 		},
 		{
 			"one of them is paused soon afterwards", 0, cut("minority", "n1", "n2"),
-			beside("pause", 6*time.Second, "n2"), false,
+			overlapping("pause", 6*time.Second, "n2"), false,
 		},
-		{"another cut follows", 0, cut("minority", "n1", "n2"), beside("partition", 6*time.Second,
+		{"another partition follows", 0, cut("minority", "n1", "n2"), overlapping("partition", 6*time.Second,
 			"n2"), true},
 		{
 			"one of the others is paused", 0, cut("minority", "n1", "n2"),
-			beside("pause", 2*time.Second, "n4"), true,
+			overlapping("pause", 2*time.Second, "n4"), true,
 		},
 		{
-			"members change meanwhile", 0, cut("minority", "n1", "n2"), beside("membership", 0,
+			"members change meanwhile", 0, cut("minority", "n1", "n2"), overlapping("membership", 0,
 				"n4"),
 			false,
 		},

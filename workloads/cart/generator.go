@@ -15,22 +15,22 @@ const (
 	// items added to a cart before another replaces it, so that values stay small
 	elementsMax   = 30
 	smallMax      = 5   // the same for small carts
-	defaultRate   = 100 // operations a second, all clients together
+	defaultRate   = 100 // operations per second, of all clients together
 	removeOneInto = 5   // one in this many writes removes an item, if there is one
 	checkOutInto  = 25  // one in this many writes deletes the cart, if it has items
-	setRate       = 40  // operations a second on a set; fewer, because its values only grow
+	setRate       = 40  // operations per second on a set; fewer, because its values only grow
 )
 
-// Generator lets every thread read a cart and then write it, again and again.
+// Generator makes every thread alternate between reading a cart and writing it.
 func Generator(s harness.Setup) harness.Generator { return inBucket("")(s) }
 
-// inBucket is the same for carts in a bucket. prefix is the bucket's name with a slash.
+// inBucket returns a [Generator] for carts in a bucket. prefix is the bucket's name with a slash.
 func inBucket(prefix string) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator { return shopping(s, shop{prefix: prefix}) }
 }
 
-// smallGenerator is the same for carts that are full soon. Nobody writes or reads a full cart, so
-// only hints can bring late writes to its owners.
+// smallGenerator replaces each cart after a few items. No client uses a replaced cart, so only
+// hinted handoff, not read repair, can bring missed writes to its owners.
 func smallGenerator(s harness.Setup) harness.Generator { return shopping(s, shop{full: smallMax}) }
 
 func shopping(s harness.Setup, g shop) harness.Generator {
@@ -47,12 +47,12 @@ func shopping(s harness.Setup, g shop) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, rate), s.Seed, g)
 }
 
-// readElementsMax bounds the items in all siblings of a set, of which each client may leave one. A
-// history has every read, so without a bound it would grow with the square of the operations.
+// readElementsMax limits the items that one read of a set returns, with a sibling from each client.
+// The history records every read, so without a limit it would grow quadratically.
 const readElementsMax = 30_000
 
-// setGenerator is the experiment of 2013 with Dynamo-like stores: all clients add to one set, and
-// nobody removes. Ten clients begin another after 3,000 adds. If locked, only one thread at a time
+// setGenerator repeats Jepsen's test of Riak (2013): all clients add to one set, and none removes.
+// A full set is replaced; with ten clients, after 3,000 adds. If locked, only one thread at a time
 // reads and writes the set, as if under a perfect lock.
 func setGenerator(prefix string, locked bool) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
@@ -77,7 +77,7 @@ type shop struct {
 	set    bool          // one cart at a time, from which nothing is removed
 	locked bool          // one client at a time
 	rests  bool          // a cart is not used for a while after its check-out, see deleted.go
-	keeps  time.Duration // carts that rest are not emptied after this time; 0: always
+	keeps  time.Duration // if carts rest, none is deleted after this time; 0: no such time
 }
 
 // A basket is a cart in use.
@@ -88,11 +88,11 @@ type basket struct {
 	until time.Duration // nobody uses it before this time
 }
 
-// A shopper is the state of one thread. It reads and writes by turns.
+// A shopper is the state of one thread. It alternates between reads and writes.
 type shopper struct {
-	looking bool // its get is under way
+	looking bool // its get is in flight
 	looked  bool // its get is complete, and it writes next
-	writing bool // its put or delete is under way
+	writing bool // its put or delete is in flight
 	key     string
 	items   []string
 	token   []byte // empty if the get failed: then it adds an item without a context
@@ -137,7 +137,7 @@ func (g shop) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	thread := c.Thread(process)
 	var op harness.Op
 	s := g.shopper(thread)
-	if s.looked && g.rests && g.lateFor(c, s) {
+	if s.looked && g.rests && g.nothingToDelete(c, s) {
 		s.looked = false // it reads another cart instead
 	}
 	at := c.Time

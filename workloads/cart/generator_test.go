@@ -13,10 +13,10 @@ import (
 
 func simulate(t *testing.T, seed uint64, faults bool) []harness.Op {
 	t.Helper()
-	return play(t, Generator, seed, faults)
+	return generate(t, Generator, seed, faults)
 }
 
-func play(t *testing.T, generator func(harness.Setup) harness.Generator, seed uint64,
+func generate(t *testing.T, generator func(harness.Setup) harness.Generator, seed uint64,
 	faults bool,
 ) []harness.Op {
 	t.Helper()
@@ -44,8 +44,8 @@ func decode(t *testing.T, value string) Value {
 	return v
 }
 
-// Each put carries the context of its thread's own last get, and the union of what that
-// get showed with one element added or removed; after a failed get it is blind.
+// Each put carries the context of its thread's last get, and the merged items of that get with one
+// added or removed. After a failed get, the put has no context.
 func TestEveryPutContinuesItsThreadsLastRead(t *testing.T) {
 	for seed := range uint64(5) {
 		h := simulate(t, seed, true)
@@ -121,13 +121,13 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 		if op.Action == "add" {
 			adds[op.Key]++
 		}
-		if n := len(decodeIf(op)); n > elementsMax+10 {
+		if n := len(itemsOfPut(op)); n > elementsMax+10 {
 			t.Fatalf("op %d writes %d items", op.Index, n)
 		}
 	}
 	full := 0
 	for key, n := range adds {
-		if n > elementsMax+10 { // one late writer a thread
+		if n > elementsMax+10 { // each thread may add one more to a full cart
 			t.Errorf("%s got %d elements", key, n)
 		}
 		if n >= elementsMax {
@@ -140,10 +140,9 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 	}
 }
 
-// Small carts are replaced so soon that nearly all that a run has filled are left alone by its end:
-// hints for them wait alone.
-func TestSmallCartsAreSoonLeftAlone(t *testing.T) {
-	h := gentest.Invocations(play(t, LateHints().Generator, 1, false))
+// Most small carts are no longer used at the end of a run, so no read can repair them.
+func TestSmallCartsAreReplacedEarly(t *testing.T) {
+	h := gentest.Invocations(generate(t, LateHints().Generator, 1, false))
 	adds, last := map[string]int{}, map[string]int{}
 	for i, op := range h {
 		if op.Action == "add" {
@@ -153,7 +152,7 @@ func TestSmallCartsAreSoonLeftAlone(t *testing.T) {
 	}
 	full, alone := 0, 0
 	for key, n := range adds {
-		if n > smallMax+10 { // one late writer a thread
+		if n > smallMax+10 { // each thread may add one more to a full cart
 			t.Errorf("%s got %d elements", key, n)
 		}
 		if n >= smallMax {
@@ -173,7 +172,7 @@ func TestSmallCartsAreSoonLeftAlone(t *testing.T) {
 	}
 }
 
-func decodeIf(op harness.Op) []string {
+func itemsOfPut(op harness.Op) []string {
 	var v Value
 	if op.F == harness.Put {
 		_ = json.Unmarshal([]byte(op.Value), &v)
@@ -212,9 +211,9 @@ func TestMergeIsTheUnionOfLiveSiblings(t *testing.T) {
 	}
 }
 
-// Under the lock nobody reads before the one before has written.
-func TestALockedSetIsReadAndWrittenByOneAtATime(t *testing.T) {
-	h := play(t, setGenerator("", true), 3, true)
+// With the lock, no thread reads until the previous one has written.
+func TestLockedSetHasOneClientAtATime(t *testing.T) {
+	h := generate(t, setGenerator("", true), 3, true)
 	holder := -1
 	for _, op := range h {
 		thread := op.Process % 10
@@ -236,7 +235,7 @@ func TestALockedSetIsReadAndWrittenByOneAtATime(t *testing.T) {
 
 func TestASetIsOneKeyThatOnlyGrows(t *testing.T) {
 	adds := 0
-	for _, op := range play(t, setGenerator("", false), 3, true) {
+	for _, op := range generate(t, setGenerator("", false), 3, true) {
 		if op.Key != "cart1" || op.Action == "remove" {
 			t.Fatalf("op %d: %s %s of %s", op.Index, op.F, op.Action, op.Key)
 		}
@@ -249,9 +248,9 @@ func TestASetIsOneKeyThatOnlyGrows(t *testing.T) {
 	}
 }
 
-func TestManyClientsBeginAnotherSetSooner(t *testing.T) {
+func TestSetIsReplacedSoonerWithManyClients(t *testing.T) {
 	adds := map[string]int{}
-	for _, op := range play(t, func(s harness.Setup) harness.Generator {
+	for _, op := range generate(t, func(s harness.Setup) harness.Generator {
 		s.Concurrency = 300
 		return setGenerator("", false)(s)
 	}, 3, false) {
@@ -265,7 +264,7 @@ func TestManyClientsBeginAnotherSetSooner(t *testing.T) {
 	}
 }
 
-// A check-out deletes exactly what its thread saw, and only where that was something.
+// A check-out uses the context of its thread's last get, and never deletes an empty cart.
 func TestACheckOutDeletesWhatItsThreadSaw(t *testing.T) {
 	checkOuts := 0
 	for seed := range uint64(5) {

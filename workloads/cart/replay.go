@@ -15,8 +15,8 @@ func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, memory{})
 }
 
-// looks identifies the last read of a cart by a thread.
-type looks struct {
+// A place is a cart and the thread that uses it.
+type place struct {
 	thread int
 	key    string
 }
@@ -29,16 +29,16 @@ type readResult struct {
 
 // memory has the reads after which the thread has not written yet. It is immutable: the map is
 // copied before it changes.
-type memory map[looks]readResult
+type memory map[place]readResult
 
-// Fill skips steps that make no sense any more: removing an item that the thread does not see, and
+// Fill skips steps that are impossible in the new run: removing an item that the thread does not see, and
 // deleting an empty cart.
 func (m memory) Fill(thread int, s harness.Step) (harness.Op, bool) {
 	op := harness.Op{F: s.F, Key: s.Key, Action: s.Action, Element: s.Element}
 	if s.F == harness.Get {
 		return op, true
 	}
-	seen := m[looks{thread, s.Key}]
+	seen := m[place{thread, s.Key}]
 	if s.F == harness.Delete {
 		op.Context = seen.token
 		return op, len(seen.items) > 0
@@ -64,7 +64,7 @@ func (m memory) Saw(thread int, op harness.Op) generator.Memory {
 		return m
 	}
 	m = maps.Clone(m)
-	at := looks{thread, op.Key}
+	at := place{thread, op.Key}
 	delete(m, at)
 	if op.F == harness.Get && op.Kind == harness.OK {
 		m[at] = readResult{Merge(op.Siblings), op.Token}

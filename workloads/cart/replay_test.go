@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// Nothing taken away, nothing changes: contexts and values come out again as they were.
+// Replaying all steps reproduces the same contexts and values.
 func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 	for seed := range uint64(5) {
 		want := simulate(t, seed, true)
@@ -45,21 +45,20 @@ func replay(t *testing.T, steps []harness.Step, seed uint64) []harness.Op {
 	return h
 }
 
-// Whatever is taken away, what is left is a run that shoppers could have made: a put's
-// context is a token that its thread was given for this cart and has not used, its items
-// are what came with it, and nobody removes what he does not see.
-func TestAnyPartOfTheStepsMakesSense(t *testing.T) {
+// Whichever steps are removed, each put uses an unused context that its thread got for this cart,
+// and the items that came with it. No thread removes an item that it has not seen.
+func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 	all := harness.StepsOf(simulate(t, 1, true), 10)
 	for seed := range uint64(5) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool {
 			return r.IntN(3) == 0
 		})
-		last := map[looks]harness.Op{}
+		last := map[place]harness.Op{}
 		blind, values := 0, map[string]bool{}
 		h := replay(t, steps, seed)
 		for _, op := range h {
-			at := looks{op.Process % 10, op.Key}
+			at := place{op.Process % 10, op.Key}
 			switch {
 			case op.Kind != harness.Invoke:
 				delete(last, at)

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	// lateRate is in bytes a second, less than one cart. Delivery begins with a sixteenth of it.
+	// lateRate slows hinted handoff, in bytes per second. It is less than one cart, and delivery
+	// starts at a sixteenth of it.
 	lateRate = 4 << 10
-	// littleRoomBytes is enough for hints of about five carts, or two for one owner. A partition
-	// causes more.
+	// littleRoomBytes limits a node's hints to about five carts, or two for one owner. A partition
+	// causes more hints than that.
 	littleRoomBytes = 4 << 10
 )
 
@@ -35,9 +36,9 @@ func Presets() []harness.Workload {
 	return workload.Presets(cart, []harness.Workload{
 		{
 			Name: "cart",
-			Doc:  "carts filled by read, merge and write; an acknowledged add is never lost",
+			Doc:  "clients read a cart, merge its siblings and write it back: no acknowledged add is lost",
 		},
-		// The experiment of 2013 with Dynamo-like stores under partitions. No event is required:
+		// Jepsen's test of Riak under partitions (2013). No event is required:
 		// package anomaly checks the numbers.
 		{
 			Name:      "set",
@@ -49,14 +50,14 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "set-lww",
-			Doc:       "one set where the last write wins: expected to lose acknowledged adds",
+			Doc:       "one set with last-write-wins: expected to lose acknowledged adds",
 			Control:   true,
 			Generator: setGenerator("lww/", false),
 			Events:    []harness.Event{},
 		},
 		{
 			Name:      "set-lww-locked",
-			Doc:       "the set where the last write wins, under a perfect lock: expected to lose adds under a partition",
+			Doc:       "the set with last-write-wins, under a perfect lock: expected to lose adds under a partition",
 			Control:   true,
 			Generator: setGenerator("lww/", true),
 			Events:    []harness.Event{},
@@ -72,7 +73,7 @@ func Presets() []harness.Workload {
 		// Carts are small, so that few are used long enough for reads to repair them.
 		{
 			Name:      "cart-late-hints",
-			Doc:       "the cart without anti-entropy, R = W = 1, and with slow hints: a change of members must lose none",
+			Doc:       "the cart with R = W = 1, slow hinted handoff and no anti-entropy: membership changes must lose no hint",
 			Read:      harness.ReadOptions{R: 1},
 			Write:     harness.WriteOptions{W: 1},
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintRate: lateRate},
@@ -82,12 +83,12 @@ func Presets() []harness.Workload {
 		// Routing in the client should save a hop (section 6.4 of the paper).
 		{
 			Name:  "cart-routed",
-			Doc:   "the cart whose clients route: some time after a change of members no put is forwarded",
+			Doc:   "the cart with routing in the client: soon after a membership change, no put is forwarded",
 			Store: harness.StoreOptions{Routed: true},
 		},
 		{
 			Name:  "cart-together",
-			Doc:   "the cart whose clients ask for several keys in one call: each has its own outcome",
+			Doc:   "the cart with batched requests: each key in a batch has its own outcome",
 			Store: harness.StoreOptions{Together: true},
 		},
 		// Nodes must find and repair damage on a disk even if nobody reads the data.
@@ -98,7 +99,7 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:   "cart-full",
-			Doc:    "the cart with room for few hints: what is refused must not count",
+			Doc:    "the cart with little space for hints: a refused hint must not count towards the quorum",
 			Store:  harness.StoreOptions{HintBytes: littleRoomBytes},
 			Events: []harness.Event{hinted},
 		},
@@ -114,10 +115,10 @@ func Presets() []harness.Workload {
 				hinted, collected, checker.SiblingsMerged(), checker.WrittenAfterCollection(),
 			},
 		},
-		// An owner that was away learns of a delete only by anti-entropy.
+		// An owner that was unreachable learns of a delete only by anti-entropy.
 		{
 			Name:      "cart-deleted-full",
-			Doc:       "the same without room for hints: tombstones must wait for owners that were away",
+			Doc:       "the same without hints: a tombstone is kept until every owner has it",
 			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintBytes: 1},
 			Generator: deleting(0),
 			Checkers:  cart.IfCollected,
@@ -126,7 +127,7 @@ func Presets() []harness.Workload {
 		// Many hints are older than a delete that all owners already know from anti-entropy.
 		{
 			Name:      "cart-deleted-late",
-			Doc:       "the same with slow hints: tombstones must wait for those that are older",
+			Doc:       "the same with slow hinted handoff: a tombstone is kept until older hints are delivered",
 			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintRate: lateRate},
 			Generator: deleting(0),
 			Checkers:  cart.IfCollected,
@@ -134,14 +135,14 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name:      "cart-lww",
-			Doc:       "the cart where the last write wins: expected to lose acknowledged adds",
+			Doc:       "the cart with last-write-wins: expected to lose acknowledged adds",
 			Control:   true,
 			Generator: inBucket("lww/"),
 			Events:    []harness.Event{hinted},
 		},
 		{
 			Name:        "cart-lww-held",
-			Doc:         "the cart where the last write wins, checked only for convergence: replicas agree on a winner",
+			Doc:         "the cart with last-write-wins, checked only for convergence: replicas agree on a winner",
 			Generator:   inBucket("lww/"),
 			Checkers:    lastWriteCheckers(false),
 			IfCollected: lastWriteCheckers(true),
@@ -168,7 +169,7 @@ func lastWriteCheckers(collects bool) []harness.Checker {
 	)...)
 }
 
-// events returns what must happen in a run, or it proves little.
+// events returns the required events. A run without them is unknown.
 func events() []harness.Event {
 	minority := checker.MinorityAck()
 	possible := minority.Needs

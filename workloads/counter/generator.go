@@ -12,17 +12,17 @@ import (
 
 const (
 	countersAtATime = 3 // few, so that several clients use the same counter
-	// operations on a counter before a new one replaces it. Later counting of the same session can
-	// hide a lost increment, so it must end
+	// operations on a counter before a new one replaces it. Counters are replaced because a
+	// session's later increment restores its lost ones, which would hide the loss
 	opsMax      = 150
-	defaultRate = 100 // operations a second, all clients together
+	defaultRate = 100 // operations per second, of all clients together
 	downOneInto = 4   // one in this many writes counts down
 )
 
-// Generator lets every thread read a counter and then count, again and again.
+// Generator makes every thread alternate between reading a counter and changing it by one.
 func Generator(s harness.Setup) harness.Generator { return inBucket("")(s) }
 
-// inBucket is the same for counters in a bucket. prefix is the bucket's name with a slash.
+// inBucket returns a [Generator] for counters in a bucket. prefix is the bucket's name with a slash.
 func inBucket(prefix string) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, genState{prefix: prefix})

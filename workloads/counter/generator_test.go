@@ -16,7 +16,7 @@ import (
 
 const threads = 10
 
-func play(t *testing.T, g harness.Generator, seed uint64, faults bool) []harness.Op {
+func generate(t *testing.T, g harness.Generator, seed uint64, faults bool) []harness.Op {
 	t.Helper()
 	h, err := gentest.Simulate(g, gentest.Options{
 		Seed: seed, Threads: threads, OpsMax: 2000,
@@ -33,12 +33,12 @@ func play(t *testing.T, g harness.Generator, seed uint64, faults bool) []harness
 
 func simulate(t *testing.T, seed uint64, faults bool) []harness.Op {
 	t.Helper()
-	return play(t, Generator(harness.Setup{Concurrency: threads, Seed: seed}), seed, faults)
+	return generate(t, Generator(harness.Setup{Concurrency: threads, Seed: seed}), seed, faults)
 }
 
-func replay(t *testing.T, steps []harness.Step, seed uint64) []harness.Op {
+func regenerate(t *testing.T, steps []harness.Step, seed uint64) []harness.Op {
 	t.Helper()
-	return play(t, Replay(harness.Setup{Concurrency: threads, Time: time.Hour}, steps), seed, true)
+	return generate(t, Regenerate(harness.Setup{Concurrency: threads, Time: time.Hour}, steps), seed, true)
 }
 
 func decode(t *testing.T, value string) Value {
@@ -50,9 +50,8 @@ func decode(t *testing.T, value string) Value {
 	return v
 }
 
-// checkPuts holds every put to what its session can know: it takes up what its thread read
-// last of the counter, with that read's context, and its own sum is by one more than
-// what the session has counted with an acknowledgement.
+// checkPuts checks that each put has the context and the sums of its thread's last read, and that
+// its session's own sum is one more than the session's acknowledged increments.
 func checkPuts(t *testing.T, h []harness.Op) (counts map[string]int) {
 	t.Helper()
 	type own struct {
@@ -120,19 +119,19 @@ func TestEveryPutAddsOneToWhatItsSessionKnows(t *testing.T) {
 		if n["blind"] == 0 || n["sessions"] <= threads ||
 			n[checker.Decrement] < n[checker.Increment]/6 ||
 			n[checker.Decrement] > n[checker.Increment]/2 {
-			t.Errorf("seed %d: %v; want blind puts, broken sessions, and about a quarter that counts down", seed, n)
+			t.Errorf("seed %d: %v; want blind puts, ended sessions, and about a quarter that counts down", seed, n)
 		}
 	}
 }
 
-// A store that keeps siblings as it should never makes the sum wrong, whatever fails.
+// On a store that keeps siblings correctly, no read is wrong, even if operations fail.
 func TestCountersOnACorrectStoreAreRight(t *testing.T) {
 	for seed := range uint64(10) {
 		h := simulate(t, seed, true)
 		for _, mode := range []checker.Mode{checker.Strict, checker.Sloppy} {
 			f := checker.Under(checker.Claims{Mode: mode}, checker.Counter())[0].Check(t.Context(),
 				h)
-			// Nobody has read the copies in the end, so nobody knows of losses.
+			// The history has no final reads, so the checker cannot rule out lost increments.
 			if f.Verdict != harness.Unknown || f.Figures["reads"] < 500 ||
 				f.Figures["unjudged"] > 0 {
 				t.Errorf("seed %d, %s: %s: %s, %v", seed, mode, f.Verdict, f.Summary, f.Figures)
@@ -167,26 +166,25 @@ func TestGeneratorIsAFunctionOfItsSeed(t *testing.T) {
 	}
 }
 
-// Nothing taken away, nothing changes: contexts and values come out again as they were.
+// Replaying all steps reproduces the same contexts and values.
 func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 	for seed := range uint64(5) {
 		want := simulate(t, seed, true)
-		got := replay(t, harness.StepsOf(want, threads), seed)
+		got := regenerate(t, harness.StepsOf(want, threads), seed)
 		if fmt.Sprint(want) != fmt.Sprint(got) {
 			t.Fatalf("seed %d: the replay differs", seed)
 		}
 	}
 }
 
-// Whatever is taken away, what is left is a run that counting clients could have made.
-func TestAnyPartOfTheStepsMakesSense(t *testing.T) {
+func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 	all := harness.StepsOf(simulate(t, 1, true), threads)
 	for seed := range uint64(5) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool {
 			return r.IntN(3) == 0
 		})
-		if n := checkPuts(t, replay(t, steps, seed)); n["blind"] < 50 ||
+		if n := checkPuts(t, regenerate(t, steps, seed)); n["blind"] < 50 ||
 			n[checker.Increment] < 300 {
 			t.Errorf("seed %d: %v; want many puts, some of them blind", seed, n)
 		}

@@ -25,11 +25,11 @@ func Presets() []harness.Workload {
 	return workload.Presets(counter, []harness.Workload{
 		{
 			Name: "counter",
-			Doc:  "counters kept on siblings by read, merge and write; an acknowledged increment is counted in the end",
+			Doc:  "clients read a counter, merge its siblings and write it back: no acknowledged increment is lost",
 		},
 		{
 			Name:      "counter-lww",
-			Doc:       "the counter where the last write wins: expected to lose acknowledged increments",
+			Doc:       "the counter with last-write-wins: expected to lose acknowledged increments",
 			Control:   true,
 			Generator: inBucket("lww/"),
 			Events:    []harness.Event{checker.Hinted()},

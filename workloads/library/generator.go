@@ -11,21 +11,21 @@ import (
 	"cartwheel/harness/generator"
 )
 
-// Types of keys, as the target knows them.
+// Key prefixes, from which the target's client infers the data type.
 const (
 	carts     = "carts"
 	sums      = "sums"
 	sets      = "sets"
 	counters  = "counters"
 	registers = "registers"
-	listed    = "listed" // elements are keys, which a listing shows
+	listed    = "listed" // each element is a key of its own, and a read lists them
 	expiring  = "listed-5s"
 
-	owners = "owners/" // bucket of the keys that ask their owners
+	owners = "owners/" // the bucket whose quorums count only owners, not fallback nodes
 )
 
 const (
-	defaultRate = 60 // operations a second, all clients together
+	defaultRate = 60 // operations per second, of all clients together
 	opsMax      = 60 // operations on a key before another replaces it
 	readOneInto = 3  // one in this many operations reads
 	amountMax   = 5  // largest number that is added at once
@@ -58,14 +58,14 @@ func only(kind string) func(harness.Setup) harness.Generator {
 
 // A genState is the state of all clients. It is immutable: slices are copied before they change.
 type genState struct {
-	values []value // in use, one of each type and bucket
-	writes int     // so far; names elements and values
+	values []value // the keys in use, one of each type and bucket
+	writes int     // writes so far; makes elements and values unique
 }
 
 // A value is a key in use.
 type value struct {
-	kind    string   // with its bucket
-	ops     int      // on keys of this kind so far; the key's number follows from it
+	kind    string   // the type, with its bucket
+	ops     int      // operations on keys of this kind so far; determines the key's number
 	present []string // elements that were added to the key and that nobody has removed
 }
 
@@ -121,7 +121,7 @@ func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, memory{})
 }
 
-// A memory is empty: clients need nothing of earlier answers.
+// A memory is empty, because no operation depends on earlier answers.
 type memory struct{}
 
 func (m memory) Fill(_ int, s harness.Step) (harness.Op, bool) {

@@ -24,7 +24,7 @@ func simulate(t *testing.T, g harness.Generator) []harness.Op {
 	return h
 }
 
-// TestElementsAreAddedOnceAndRemovedLater holds the generator to what the checkers need.
+// The checkers rely on each element being added once, and removed at most once after that.
 func TestElementsAreAddedOnceAndRemovedLater(t *testing.T) {
 	setup := harness.Setup{Concurrency: 5, Seed: 1}
 	h := simulate(t, Generator(setup))

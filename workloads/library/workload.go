@@ -10,28 +10,27 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// listedPartitions are few, because a listing asks for each, and a run lists a lot.
+// listedPartitions is small, because a listing reads every partition and a run lists often.
 const listedPartitions = 16
 
 // Presets returns the workloads of the client library.
 func Presets() []harness.Workload {
 	return workload.Presets(harness.Workload{Replay: Replay}, []harness.Workload{
-		// Half of the keys are in the bucket "owners", whose requests ask the owners themselves:
-		// every read there shows all that was acknowledged before. For the others this is so when
-		// the cluster is quiescent again.
+		// Half of the keys are in the bucket "owners", whose quorums count only owners. Every read
+		// there must show all acknowledged writes. For the other keys, only the final reads must.
 		{
 			Name: "library",
-			Doc: "carts, sets, counters and registers of the client library; what was " +
-				"acknowledged stays, and replicas agree",
+			Doc: "the client library's carts, sets, counters and registers: no acknowledged " +
+				"write is lost, and replicas converge",
 			Generator: Generator,
 			Checkers:  checkers(),
 		},
 		{
 			Name:      "listed",
-			Doc:       "keys are written, deleted and listed by prefix: a listing has all that were acknowledged, or fails",
+			Doc:       "keys are written, deleted and listed by prefix: a successful listing shows every acknowledged key",
 			Store:     harness.StoreOptions{Partitions: listedPartitions},
 			Generator: only(listed),
-			Checkers:  judging(checker.Contents(true)),
+			Checkers:  listingCheckers(checker.Contents(true)),
 		},
 		{
 			Name: "expiring",
@@ -40,13 +39,13 @@ func Presets() []harness.Workload {
 				Partitions: listedPartitions, TombstoneInterval: 2 * time.Second,
 			},
 			Generator: only(expiring),
-			Checkers:  judging(checker.ExpiringContents(5 * time.Second)),
+			Checkers:  listingCheckers(checker.ExpiringContents(5 * time.Second)),
 		},
 	})
 }
 
-// judging returns the checkers of listed keys.
-func judging(contents harness.Checker) []harness.Checker {
+// listingCheckers returns the checkers of the workloads that list keys.
+func listingCheckers(contents harness.Checker) []harness.Checker {
 	return append(checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
 		checker.Convergence(), checker.Audits())...),
 		checker.Surviving(checker.WithFinalReads(contents)))

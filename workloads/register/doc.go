@@ -3,12 +3,12 @@
 // Dynamo does not guarantee this in general. It holds under four conditions, which the workload
 // meets:
 //
-//   - R + W > N with strict quorums, so that every read meets the last write (section 4.5 of
+//   - R + W > N with strict quorums, so that every read overlaps the last write (section 4.5 of
 //     the paper)
-//   - reads repair replicas before they answer, so that a later read does not see less
+//   - reads repair replicas before they answer, so that no later read returns an older value
 //   - one writer for each key, who continues from its own last version, so that there are never
 //     siblings
-//   - no more writes to a key after a put of unknown outcome, because the next put could not
+//   - no more writes to a key after an indeterminate put, because the next put could not
 //     supersede a version that its writer has not seen
 //
 // Porcupine then checks each key.

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	perKey      = 5   // most clients of one key; the search for an order is exponential in them
+	perKey      = 5   // most clients of a key; checking takes time exponential in this number
 	opsMax      = 100 // operations on a key before its writer begins a new one
-	opsFew      = 4   // the same, for workloads that need many keys
-	defaultRate = 150 // operations a second, all clients together
+	opsFew      = 4   // replaces opsMax in workloads that need many keys
+	defaultRate = 150 // operations per second, of all clients together
 	ownReads    = 5   // one in this many operations of a writer is a get
 	lookBack    = 8   // one in this many gets reads the group's previous key
 	// for this many operations after a put of unknown outcome, half of the gets read the previous
@@ -25,12 +25,12 @@ const (
 // uses one key at a time.
 func Generator(s harness.Setup) harness.Generator { return staggered(s, genState{}) }
 
-// ownersGenerator is the generator of [Owners], in that bucket.
+// ownersGenerator is the generator of [Owners]. Its keys are in the bucket "owners".
 func ownersGenerator(s harness.Setup) harness.Generator {
 	return staggered(s, genState{prefix: "owners/"})
 }
 
-// lastGenerator is the generator of [LastWrite], in that bucket.
+// lastGenerator is the generator of [LastWrite]. Its keys are in the bucket "lww".
 func lastGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{prefix: "lww/"}) }
 
 // oneGenerator is the generator of [One]: half of the readers' gets read any earlier key.
@@ -64,8 +64,7 @@ type genState struct {
 	prefix   string // of all keys
 	putsOnly bool   // writers do not use contexts of their gets
 	most     int    // operations on a key before its writer begins a new one; default opsMax
-	// gets may read any earlier key of the group: every second one, or one in lookBack if most is
-	// set
+	// some gets read any earlier key of the group, see pastKeyOdds
 	keeps bool
 }
 
@@ -81,27 +80,26 @@ type group struct {
 	token []byte   // from the writer's last successful operation on key
 }
 
-// every returns how many gets there are for each one of the previous key. After a put of unknown
-// outcome more gets read it, because there they have the most to repair.
-func (g group) every() int {
+// previousKeyOdds returns n such that one in n gets reads the previous key. After an indeterminate
+// put more gets read it, because its replicas are then most likely to differ.
+func (g group) previousKeyOdds() int {
 	if g.doubt && g.ops < doubtOps {
 		return 2
 	}
 	return lookBack
 }
 
-// back returns how many gets there are for each one of an earlier key, if the genState keeps its
-// keys. With many keys there are fewer, because a read repairs what it finds, and some damage
-// should stay for a while.
-func (g genState) back() int {
+// pastKeyOdds returns n such that one in n gets reads any earlier key, if keeps is set. With many
+// keys such gets are rarer: a read repairs replicas, and some should stay stale for a while.
+func (g genState) pastKeyOdds() int {
 	if g.most > 0 {
 		return lookBack
 	}
 	return 2
 }
 
-// ready returns the genState with enough groups for all threads.
-func (g genState) ready(c harness.GenContext) genState {
+// withGroups returns the genState with enough groups for all threads.
+func (g genState) withGroups(c harness.GenContext) genState {
 	g.groups = slices.Clone(g.groups)
 	for len(g.groups) < (len(c.All)+perKey-1)/perKey {
 		g.keys++
@@ -113,7 +111,7 @@ func (g genState) ready(c harness.GenContext) genState {
 func (g genState) key(n int) string { return fmt.Sprintf("%sreg%d", g.prefix, n) }
 
 func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
-	g = g.ready(c)
+	g = g.withGroups(c)
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
 	at := thread % len(g.groups)
@@ -131,9 +129,9 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	case writer && c.Rand.IntN(ownReads) > 0:
 		g.values++
 		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), own.token
-	case g.keeps && len(own.past) > 0 && c.Rand.IntN(g.back()) == 0:
+	case g.keeps && len(own.past) > 0 && c.Rand.IntN(g.pastKeyOdds()) == 0:
 		op.Key = own.past[c.Rand.IntN(len(own.past))]
-	case own.before != "" && c.Rand.IntN(own.every()) == 0:
+	case own.before != "" && c.Rand.IntN(own.previousKeyOdds()) == 0:
 		op.Key = own.before
 	}
 	if op.Key == own.key {
@@ -148,7 +146,7 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}
-	g = g.ready(c)
+	g = g.withGroups(c)
 	at := c.Thread(op.Process)
 	if at >= len(g.groups) || g.groups[at].key != op.Key {
 		return g

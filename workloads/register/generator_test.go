@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// tokens completes operations with a token of their own, and now and then without an answer.
+// tokens completes each operation with a unique token, and makes a few fail or time out.
 func tokens(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind, op.Token = harness.OK, fmt.Append(nil, op.Index)
 	switch n := r.IntN(50); {
@@ -66,13 +66,12 @@ func TestEveryKeyHasOneWriterAndFewClients(t *testing.T) {
 	}
 }
 
-// The contexts of a key form one chain: each put continues the last of its writer's
-// operations that succeeded, so versions never branch.
+// Each put uses the context of its writer's last successful operation, so there are no siblings.
 func TestWritersContinueTheirOwnLastVersion(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		make func(harness.Setup) harness.Generator
-		gets bool // give context, too
+		gets bool // writers also use the contexts of gets
 	}{
 		{name: "strict", make: Generator, gets: true},
 		{name: "weak", make: weakGenerator},
@@ -102,7 +101,7 @@ func TestWritersContinueTheirOwnLastVersion(t *testing.T) {
 	}
 }
 
-func TestAKeyIsLeftAloneAfterAnIndeterminatePut(t *testing.T) {
+func TestKeyIsNotWrittenAfterAnIndeterminatePut(t *testing.T) {
 	left, rotated := map[string]bool{}, 0
 	begun := map[string]int{}
 	for _, op := range simulate(t, Generator, 10) {
@@ -122,13 +121,13 @@ func TestAKeyIsLeftAloneAfterAnIndeterminatePut(t *testing.T) {
 		t.Errorf("%d keys left, %d full; want some of both", len(left), rotated)
 	}
 	for key, n := range begun {
-		if n > 2*opsMax { // gets that look back, and those under way when it was full
+		if n > 2*opsMax { // includes gets after the key was replaced
 			t.Errorf("%s has %d operations", key, n)
 		}
 	}
 }
 
-func TestReadersLookBackAtTheKeyBefore(t *testing.T) {
+func TestReadersAlsoReadThePreviousKey(t *testing.T) {
 	var n int
 	done := map[string]bool{}
 	current := map[int]string{} // by group
@@ -142,13 +141,12 @@ func TestReadersLookBackAtTheKeyBefore(t *testing.T) {
 		}
 	}
 	if n < 50 {
-		t.Errorf("%d looks at finished keys, want some", n)
+		t.Errorf("%d reads of replaced keys, want some", n)
 	}
 }
 
-// Where reads alone repair there are many keys: most are left soon, and read again long after, by
-// whoever of the group looks back at any of them.
-func TestManyKeysAreLeftSoonAndReadAgainLater(t *testing.T) {
+// The workload that relies on read repair replaces its keys early, and reads some much later.
+func TestKeysAreReplacedEarlyAndReadAgainLater(t *testing.T) {
 	const threads = 10
 	h := gentest.Invocations(simulate(t, Mended().Generator, threads))
 	writer, current := map[string]int{}, map[int]string{}
@@ -180,10 +178,10 @@ func TestManyKeysAreLeftSoonAndReadAgainLater(t *testing.T) {
 		}
 	}
 	if len(keys) < 10*len(h)/(threads*opsMax) || older < len(keys)/4 {
-		t.Errorf("%d keys of %d operations, %d gets of ones that were left, %d of them long ago",
+		t.Errorf("%d keys of %d operations, %d gets of replaced keys, %d of them of older ones",
 			len(keys), len(h), back, older)
 	}
 	if 2*back > gets || puts < len(keys) {
-		t.Errorf("%d of %d gets look back: a read repairs what it finds, so few should", back, gets)
+		t.Errorf("%d of %d gets read replaced keys; want few, because they repair them", back, gets)
 	}
 }

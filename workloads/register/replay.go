@@ -15,7 +15,7 @@ func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, memory{})
 }
 
-// weakReplay is the same for [Weak]: writers continue only from their own puts.
+// weakReplay is [Replay] for [Weak]: writers use only the contexts of their own puts.
 func weakReplay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, memory{putsOnly: true})
 }

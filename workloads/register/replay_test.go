@@ -29,7 +29,7 @@ func replayed(t *testing.T, replay func(harness.Setup, []harness.Step) harness.G
 	}, 10)
 }
 
-// Nothing taken away, nothing changes: contexts and values come out again as they were.
+// Replaying all steps reproduces the same contexts and values.
 func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 	for _, c := range replays {
 		t.Run(c.name, func(t *testing.T) {
@@ -47,9 +47,9 @@ func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 	}
 }
 
-// Whatever is taken away: no put after one of unknown outcome, and each put continues
-// its thread's last successful operation on the key, or its last put.
-func TestAnyPartOfTheStepsMakesSense(t *testing.T) {
+// Whichever steps are removed, no put follows an indeterminate one, and each put uses the context
+// of its thread's last successful operation on the key (for the weak register, its last put).
+func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 	for _, c := range replays {
 		t.Run(c.name, func(t *testing.T) {
 			all := harness.StepsOf(simulate(t, c.make, 10), 10)

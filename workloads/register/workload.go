@@ -16,25 +16,25 @@ func Presets() []harness.Workload {
 	return workload.Presets(register, []harness.Workload{
 		{
 			Name:      "register",
-			Doc:       "one writer a key, strict quorums, reads that write back first: linearizable",
+			Doc:       "one writer per key, strict quorums and blocking read repair: linearizable",
 			Read:      read,
 			Write:     write,
 			Generator: Generator,
-			Events:    []harness.Event{checker.Repaired(), unserved(), checker.CutOff()},
+			Events:    []harness.Event{checker.Repaired(), noQuorum(), checker.CutOff()},
 		},
-		// Fallback nodes may help, but do not replace owners. Two such quorums share an owner, as
-		// strict ones do.
+		// Fallback nodes may store writes, but do not count towards PR and PW. So any two quorums
+		// share an owner, as strict ones do.
 		{
 			Name:      "register-owners",
-			Doc:       "one writer a key in a bucket with PR = PW = 2 and blocking repair: linearizable without being asked for",
+			Doc:       "one writer per key, in a bucket whose defaults are PR = PW = 2 and blocking read repair: linearizable",
 			Generator: ownersGenerator,
-			Events:    []harness.Event{unserved()},
+			Events:    []harness.Event{noQuorum()},
 		},
-		// The paper's read engine (section 6). An owner that lacks a write is noticed. Clients also
+		// The paper's read engine (section 6). One stale owner is enough to fail. Clients also
 		// read earlier keys until the end, when other nodes may own them.
 		{
 			Name:      "register-one",
-			Doc:       "one writer a key, reads of one owner, writes to all: linearizable, whichever owner is asked",
+			Doc:       "one writer per key, R = 1 and W = N: linearizable, whichever owner is read",
 			Read:      harness.ReadOptions{R: 1, Strict: true, Repair: "blocking"},
 			Write:     harness.WriteOptions{W: 3, Strict: true},
 			Generator: oneGenerator,
@@ -45,7 +45,7 @@ func Presets() []harness.Workload {
 		// at the end.
 		{
 			Name: "register-mended",
-			Doc: "one writer a key, strict quorums, and reads alone to repair: " +
+			Doc: "one writer per key, strict quorums, and only read repair: " +
 				"linearizable, whichever replicas missed writes",
 			Read:      read,
 			Write:     write,
@@ -57,17 +57,17 @@ func Presets() []harness.Workload {
 			)...),
 			Events: []harness.Event{checker.Repaired(), readLater()},
 		},
-		// The writer continues from what it has seen. So the context decides that a put supersedes
-		// the last one, and the time of the write does not matter.
+		// Each put carries the context of the previous one and therefore supersedes it, whatever
+		// their timestamps are.
 		{
 			Name:      "register-lww",
-			Doc:       "one writer a key where the last write wins: linearizable, however wrong the clocks are",
+			Doc:       "one writer per key with last-write-wins: linearizable under any clock skew",
 			Read:      read,
 			Write:     write,
 			Generator: lastGenerator,
-			Events:    []harness.Event{checker.Repaired(), unserved()},
+			Events:    []harness.Event{checker.Repaired(), noQuorum()},
 		},
-		// It loses nothing and replicas become equal, but a partition causes stale reads.
+		// No write is lost and replicas converge, but a partition causes stale reads.
 		{
 			Name:      "register-weak",
 			Doc:       "the register with R = W = 1 and no repair: expected to violate linearizability",
@@ -91,9 +91,9 @@ func checkers(mode checker.Mode) []harness.Checker {
 	)...)
 }
 
-// unserved counts operations that did not find a strict quorum. That is the price of
+// noQuorum counts operations that did not find a strict quorum. That is the price of
 // linearizability, under any fault that separates nodes.
-func unserved() harness.Event {
+func noQuorum() harness.Event {
 	return harness.Event{
 		Name: "an operation found no quorum",
 		Count: func(h []harness.Op) int {

@@ -1,8 +1,8 @@
 // Package session tests two session guarantees: read-your-writes and monotonic reads.
 //
 // Requests use single replicas, sloppy quorums and no repair, so quorums do not help. The
-// guarantees come from floors. Each client remembers the context of its last answer for a key and
-// sends it with the next read. The store must then show at least that, or fail (Terry et al.,
+// guarantees come from floors. A floor is the context of a client's last answer for a key, sent
+// with its next read. The store must then return at least those versions, or fail (Terry et al.,
 // Session Guarantees for Weakly Consistent Replicated Data, 1994). Section 5 of the Dynamo paper
 // only makes this more likely. Puts carry the same context, so they supersede what their session
 // has seen.

@@ -14,12 +14,12 @@ import (
 const (
 	keysAtATime = 2   // few, so that several sessions use the same key and come back to it
 	opsMax      = 200 // operations on a key before a new one replaces it
-	defaultRate = 100 // operations a second, all clients together
+	defaultRate = 100 // operations per second, of all clients together
 	putOneInto  = 3   // one in this many operations is a put
 	// for [Mixed]: one in this many puts uses the context of another key
 	mixOneIn = 8
 
-	// length of the last reads for [Mended]; all faults are healed before
+	// for [Mended]: length of the sweep, which reads every key after all faults are healed
 	sweepTime = time.Second
 )
 
@@ -27,7 +27,7 @@ const (
 func Generator(s harness.Setup) harness.Generator { return staggered(s, genState{floors: true}) }
 
 // sweepingGenerator is weakGenerator until shortly before the end. By then all faults are healed
-// and nodes know each other again. Then it reads every key once.
+// and no node believes another to be down. Then it reads every key once.
 func sweepingGenerator(s harness.Setup) harness.Generator {
 	return staggered(s, genState{sweep: s.Time - min(sweepTime, s.Time/4)})
 }
@@ -38,7 +38,7 @@ func mixedGenerator(s harness.Setup) harness.Generator {
 	return staggered(s, genState{floors: true, mixes: true})
 }
 
-// weakGenerator is Generator with reads without floors.
+// weakGenerator is [Generator] with reads that carry no floor.
 func weakGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{}) }
 
 func staggered(s harness.Setup, g genState) harness.Generator {
@@ -52,10 +52,10 @@ type genState struct {
 	values int // puts so far
 	floors bool
 	mixes  bool // one put in mixOneIn uses the context of another key
-	// time at which the last reads begin; nothing is written after it; 0: never
+	// time at which the sweep begins; nothing is written after it; 0: never
 	sweep  time.Duration
-	swept  int      // keys that the last reads have covered
-	missed []string // keys whose last read failed
+	swept  int      // keys that the sweep has read
+	missed []string // keys whose read in the sweep failed
 }
 
 // generation returns how often the keys were replaced before an operation.
@@ -74,7 +74,7 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		case len(g.missed) > 0:
 			op.Key, g.missed = g.missed[0], g.missed[1:]
 		default:
-			// a read under way may still fail, and must then be repeated
+			// a read in flight may still fail, and must then be repeated
 			return harness.Draw{State: harness.Pending, At: c.Time + 100*time.Millisecond}, g
 		}
 		return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
@@ -133,7 +133,7 @@ func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, memory{floors: true})
 }
 
-// weakReplay is the same with reads without floors.
+// weakReplay is [Replay] with reads that carry no floor.
 func weakReplay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, memory{})
 }

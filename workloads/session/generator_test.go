@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/history"
 )
 
-// completed completes operations with a token of their own, and now and then without an answer.
+// completed completes each operation with a unique token, and makes a few fail or time out.
 func completed(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind, op.Token = harness.OK, fmt.Append(nil, op.Index)
 	switch n := r.IntN(50); {
@@ -38,8 +38,8 @@ func simulate(t *testing.T, g harness.Generator) []harness.Op {
 	return h
 }
 
-// Every operation of a session carries the token of its last answer of the key; without
-// floors, only its puts do.
+// Every operation carries the token of its session's last answer for the key. Without floors, only
+// puts do.
 func TestOperationsCarryWhatTheirSessionHasSeen(t *testing.T) {
 	setup := harness.Setup{Concurrency: 5, Seed: 1}
 	steps := harness.StepsOf(simulate(t, Generator(setup)), 5)
@@ -94,9 +94,9 @@ func TestOperationsCarryWhatTheirSessionHasSeen(t *testing.T) {
 	}
 }
 
-// Shortly before the end nothing is written any more, and every key is read until it was, so
-// that whatever a read does not repair stays broken.
-func TestTheSweepReadsEveryKeyOnceItIsOver(t *testing.T) {
+// The sweep writes nothing, and retries each key until a read succeeds. So a replica that is still
+// stale afterwards shows a bug in read repair.
+func TestSweepReadsEveryKeyAndWritesNone(t *testing.T) {
 	const span = 20 * time.Second
 	setup := harness.Setup{Concurrency: 5, Seed: 1, Time: span}
 	h, err := gentest.Simulate(sweepingGenerator(setup), gentest.Options{

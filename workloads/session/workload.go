@@ -17,12 +17,12 @@ func Presets() []harness.Workload {
 		Generator: Generator,
 		Replay:    Replay,
 		Checkers:  checkers(checker.Claims{Mode: checker.Sloppy, Sessions: true}),
-		Events:    []harness.Event{waited(), checker.CutOff()},
+		Events:    []harness.Event{floorNeeded(), checker.CutOff()},
 	}
 	return workload.Presets(session, []harness.Workload{
 		{
 			Name: "session",
-			Doc:  "R = W = 1 without repair, reads with a floor: a session reads what it has written and read, or fails",
+			Doc:  "R = W = 1 without repair, and each read carries its session's last context: read-your-writes and monotonic reads",
 		},
 		{
 			Name:  "session-library",
@@ -31,15 +31,15 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name: "session-mixed",
-			Doc: "sessions that now and then put to one key with the context of another: " +
-				"refused, and nothing is superseded by it",
+			Doc: "sessions that sometimes put with the context of another key: " +
+				"such a put is refused and supersedes nothing",
 			Generator: mixedGenerator,
 			Checkers:  append(slices.Clone(session.Checkers), checker.Contexts()),
-			Events:    []harness.Event{waited(), checker.CutOff(), mixedUp()},
+			Events:    []harness.Event{floorNeeded(), checker.CutOff(), mixedUp()},
 		},
 		{
 			Name:      "session-repeated",
-			Doc:       "puts that are retried while their outcome is unknown: readers see each once",
+			Doc:       "indeterminate puts are retried: readers see each value once",
 			Read:      harness.ReadOptions{R: 2, Strict: true},
 			Write:     harness.WriteOptions{W: 2, Strict: true, Attempts: 4},
 			Generator: weakGenerator,
@@ -49,13 +49,13 @@ func Presets() []harness.Workload {
 		},
 		{
 			Name: "session-spared",
-			Doc: "R = W = 1, reads with a floor ask one owner, and the others only if they " +
-				"have to: a session reads what it has written and read, or fails",
+			Doc: "sessions whose reads ask one owner, and the others only if it is stale: " +
+				"read-your-writes and monotonic reads",
 			Read: harness.ReadOptions{R: 1, Repair: "sampled"},
 		},
 		{
 			Name:      "session-weak",
-			Doc:       "the sessions without a floor: expected to violate the session guarantees",
+			Doc:       "sessions whose reads carry no context: expected to violate the session guarantees",
 			Control:   true,
 			Generator: weakGenerator,
 			Replay:    weakReplay,
@@ -66,14 +66,14 @@ func Presets() []harness.Workload {
 		// bad disk may keep a write that nobody else has: it may not have answered the last read.
 		{
 			Name:      "mended",
-			Doc:       "strict quorums without hints and anti-entropy: reads alone make replicas equal",
+			Doc:       "strict quorums without hints and anti-entropy: read repair alone makes replicas converge",
 			Read:      harness.ReadOptions{R: 2, Strict: true},
 			Write:     harness.WriteOptions{W: 2, Strict: true},
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintBytes: 1},
 			Generator: sweepingGenerator,
 			Replay:    weakReplay,
 			Checkers:  checkers(checker.Claims{Mode: checker.Strict, Uncompared: true}),
-			Events:    []harness.Event{behind()},
+			Events:    []harness.Event{staleReplica()},
 		},
 	})
 }
@@ -85,11 +85,10 @@ func checkers(claims checker.Claims) []harness.Checker {
 	)...)
 }
 
-// behind counts reads that met a replica without the latest write, so that there was something to
-// repair.
-func behind() harness.Event {
+// staleReplica counts reads that found a replica without the latest write, and so could repair it.
+func staleReplica() harness.Event {
 	return harness.Event{
-		Name: "a read met a replica that was behind",
+		Name: "a read found a stale replica",
 		Count: func(h []harness.Op) int {
 			n := 0
 			for _, op := range h {
@@ -129,7 +128,7 @@ func mixedUp() harness.Event {
 // repeated counts puts that were acknowledged at the second attempt or later.
 func repeated() harness.Event {
 	return harness.Event{
-		Name: "a put was made again and acknowledged",
+		Name: "a retried put was acknowledged",
 		Count: func(h []harness.Op) int {
 			n := 0
 			for _, op := range h {
@@ -147,11 +146,11 @@ func repeated() harness.Event {
 	}
 }
 
-// waited counts reads whose first replica showed less than the floor, so that they had to ask
-// others. Without any, the floors were never needed.
-func waited() harness.Event {
+// floorNeeded counts reads whose first replica was older than the floor, so that they had to ask
+// other replicas. A run without such reads has not tested floors.
+func floorNeeded() harness.Event {
 	return harness.Event{
-		Name: "a session's read went on for what its session had seen",
+		Name: "a read asked more replicas to catch up with its session",
 		Count: func(h []harness.Op) int {
 			n := 0
 			for _, op := range h {
@@ -162,7 +161,7 @@ func waited() harness.Event {
 			}
 			return n
 		},
-		// A frozen node may not miss any write that its sessions need.
+		// Only partitions require it: a paused node may miss no write that a session needs.
 		Needs: func(p harness.Plan) bool {
 			return slices.ContainsFunc(p.Schedule, checker.PartitionsNodes)
 		},

@@ -4,7 +4,7 @@ package spec
 
 import "context"
 
-// withKubernetes adds nothing, so that suites need not compile a client of Kubernetes.
+// withKubernetes does nothing, so that suites need not compile the Kubernetes client.
 func withKubernetes(ctx context.Context, _ func(string) (string, bool)) context.Context {
 	return ctx
 }

@@ -45,12 +45,12 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
 	run := runLog{ginkgo.GinkgoWriter, k.Suite}
 	for line := range strings.Lines(strings.TrimSpace(warning)) {
-		run.say("%s", strings.TrimSpace(line))
+		run.eventf("%s", strings.TrimSpace(line))
 	}
 	if warning != "" {
 		ginkgo.AddReportEntry("SIMULATED", "there is no Docker Engine")
 	}
-	run.say("%s", ginkgo.CurrentSpecReport().FullText())
+	run.eventf("%s", ginkgo.CurrentSpecReport().FullText())
 	ginkgo.AddReportEntry("run", k.Suite, ginkgo.ReportEntryVisibilityNever)
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
@@ -82,7 +82,7 @@ func tryShort(k suite.Knobs, run runLog, once func(suite.Knobs) harness.Result, 
 	}
 	k.Time = shortLoad
 	if res = once(k); inconclusive(res, kinds) {
-		run.say("the run is inconclusive; trying %v of load", full)
+		run.eventf("the run is inconclusive; trying %v of load", full)
 		return res, false
 	}
 	return res, true
@@ -105,7 +105,7 @@ func untilConclusive(k suite.Knobs, seeds int, run runLog, once func(suite.Knobs
 	res := once(k)
 	for ; inconclusive(res, kinds) && seeds > 1; seeds-- {
 		k.Seed++
-		run.say("the run is inconclusive; trying seed %d", k.Seed)
+		run.eventf("the run is inconclusive; trying seed %d", k.Seed)
 		res = once(k)
 	}
 	return res
@@ -137,9 +137,9 @@ func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 	ginkgo.AddReportEntry("seed", k.Seed)
 	ginkgo.AddReportEntry("repeat", k.Command())
 	res, err := suite.Run(ctx, k, suite.Hooks{
-		Note: func(text string) { run.say("%s", text) },
+		Note: func(text string) { run.eventf("%s", text) },
 		Planned: func(p harness.Plan, _ string) {
-			run.say("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed,
+			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed,
 				len(p.Schedule))
 			mustPrint(report.Plan(ginkgo.GinkgoWriter, p))
 		},
@@ -159,9 +159,9 @@ func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 		ginkgo.AddReportEntry("report", filepath.Join(res.Dir, report.IndexFile))
 	}
 	if len(res.Plan.Nodes) > 0 { // otherwise the run never started
-		run.say("%s: %s", strings.ToUpper(res.Word()), headline(res, isControl()))
+		run.eventf("%s: %s", strings.ToUpper(res.Word()), headline(res, isControl()))
 		if res.Dir != "" {
-			run.say("report: %s", filepath.Join(res.Dir, report.IndexFile))
+			run.eventf("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
 		mustPrint(report.Text(ginkgo.GinkgoWriter, res))
 	}

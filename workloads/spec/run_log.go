@@ -17,14 +17,14 @@ type runLog struct {
 	run string
 }
 
-func (s runLog) say(format string, args ...any) { s.line(mark.Event, format, args...) }
+func (s runLog) eventf(format string, args ...any) { s.line(mark.Event, format, args...) }
 
-func (s runLog) line(sign, format string, args ...any) {
-	_, _ = fmt.Fprintf(s.w, "%-18s %s %s\n", s.run, sign, fmt.Sprintf(format, args...))
+func (s runLog) line(marker, format string, args ...any) {
+	_, _ = fmt.Fprintf(s.w, "%-18s %s %s\n", s.run, marker, fmt.Sprintf(format, args...))
 }
 
-// follow returns a callback that prints the progress of a run. Of its steps, only the injection of
-// a fault is an event that a log keeps.
+// follow returns a callback that prints the progress of a run. Only the injection of a fault is
+// marked as an event; other notes are marked as progress, which logs mostly omit.
 func (s runLog) follow() func(runner.Progress) {
 	status := func(line string, _ ...string) {
 		if line != "" {
@@ -33,7 +33,7 @@ func (s runLog) follow() func(runner.Progress) {
 	}
 	return progress.Follow(report.Fault, func(note string) {
 		if strings.Contains(note, " injected: ") {
-			s.say("%s", note)
+			s.eventf("%s", note)
 		} else {
 			status(note)
 		}

@@ -13,10 +13,10 @@ func TestTheLogNamesTheTargetsOfAFault(t *testing.T) {
 	cut := harness.Fault{ID: "f1", Kind: "partition", Name: "isolate", Links: []harness.Link{
 		{From: "n1", To: "n2"}, {From: "n2", To: "n1"},
 	}}
-	var told strings.Builder
-	tell := runLog{&told, "cart"}.follow()
+	var out strings.Builder
+	show := runLog{&out, "cart"}.follow()
 	load := func(at time.Duration, note string, active ...harness.Fault) {
-		tell(runner.Progress{
+		show(runner.Progress{
 			Phase: harness.Load, Elapsed: at, Remaining: 30*time.Second - at, OK: 7, Note: note,
 			Active: active,
 		})
@@ -31,7 +31,7 @@ func TestTheLogNamesTheTargetsOfAFault(t *testing.T) {
 		"~ load 1s of 30s, 0 operations/s, 7 ok, 0 failed, 0 unknown; partition isolate, n1 ⇹ n2",
 		"~ f1 healed: partition isolate",
 	}, "\n")
-	if got := strings.ReplaceAll(strings.TrimSpace(told.String()), "cart               ",
+	if got := strings.ReplaceAll(strings.TrimSpace(out.String()), "cart               ",
 		""); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// Settings are what the environment says about all runs of a suite.
+// Settings are the environment variables that apply to all runs of a suite.
 type Settings struct {
 	Cluster string        // docker, k8s or sim
 	Insists bool          // CLUSTER was set, so another cluster must not be used instead
-	Seed    uint64        // of operations and faults
-	Time    time.Duration // of the load
+	Seed    uint64        // for operations and faults
+	Time    time.Duration // length of the load
 	Results string        // folder for results; empty: nothing is written
 }
 
@@ -39,8 +39,7 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 		return nil
 	})
 	set("RESULTS", func(v string) error { s.Results = v; return nil })
-	// ^a plain "go test": it must be short, need nothing and leave nothing behind
-	if !chosen {
+	if !chosen { // a plain "go test" must be short, need no Docker and write no files
 		s.Cluster, s.Seed, s.Results, s.Time = "sim", 1, "", 10*time.Second
 	}
 	set("SEED", func(v string) (err error) {
@@ -49,7 +48,7 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 	})
 	set("TIME", func(v string) (err error) {
 		if s.Time, err = time.ParseDuration(v); err == nil && s.Time <= 0 {
-			err = errors.New("want more than nothing")
+			err = errors.New("must be positive")
 		}
 		return err
 	})
@@ -64,9 +63,10 @@ func (s Settings) Settle(reach func(cluster string) error) (_ Settings, warning 
 	}
 	s.Cluster = "sim"
 	return s, `
-!!! NO DOCKER ENGINE ANSWERS: this run uses the SIMULATED cluster, in one process and virtual time.
-!!! The store, the workload, the faults and the checkers are the same; processes, network and disks are not real.
-!!! "bin/cartwheel doctor" says how to get an engine; CLUSTER=docker fails without one, CLUSTER=sim says that this is meant.
+!!! NO DOCKER ENGINE ANSWERS: this run is SIMULATED, in one process and in virtual time.
+!!! The store, workload, faults and checkers are the same; processes, network and disks are not.
+!!! "bin/cartwheel doctor" explains how to get Docker. Set CLUSTER=docker to require it, or
+!!! CLUSTER=sim to choose the simulation without this warning.
 `
 }
 

@@ -32,7 +32,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 			Cluster: "docker", Seed: 9,
 			Time: 30 * time.Second, Results: results,
 		}},
-		{name: "empty is none", env: map[string]string{
+		{name: "empty means unset", env: map[string]string{
 			"CLUSTER": "", "SEED": "", "TIME": "",
 			"RESULTS": "",
 		}, labels: "pause", want: Settings{
@@ -62,7 +62,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestWithoutAnEngineTheSimulationPlaysUnlessSomebodyInsists(t *testing.T) {
+func TestWithoutDockerRunsAreSimulatedUnlessCLUSTERIsSet(t *testing.T) {
 	none, some := func(string) error {
 		return errors.New("no engine")
 	}, func(string) error { return nil }
@@ -76,7 +76,7 @@ func TestWithoutAnEngineTheSimulationPlaysUnlessSomebodyInsists(t *testing.T) {
 		{name: "engine", s: Settings{Cluster: "docker"}, reach: some, want: "docker"},
 		{name: "no engine", s: Settings{Cluster: "docker"}, reach: none, want: "sim", warns: true},
 		{
-			name: "no engine, insisting", s: Settings{Cluster: "docker", Insists: true},
+			name: "no engine, CLUSTER=docker", s: Settings{Cluster: "docker", Insists: true},
 			reach: none,
 			want:  "docker",
 		},
@@ -91,7 +91,7 @@ func TestWithoutAnEngineTheSimulationPlaysUnlessSomebodyInsists(t *testing.T) {
 	}
 }
 
-func TestARunMayTakeLongerThanItsLoad(t *testing.T) {
+func TestLimitExceedsTheLoad(t *testing.T) {
 	for value, want := range map[string]time.Duration{
 		"":   8*time.Minute + 10*time.Second,
 		"2m": 10 * time.Minute, "soon": 8 * time.Minute,

@@ -7,13 +7,13 @@ import (
 	"cartwheel/harness"
 )
 
-// settings returns those of all parts together. A default yields to what another part sets.
+// settings merges the store settings of all parts. An explicit value overrides a default.
 func settings(parts []harness.Workload) (all harness.StoreOptions, err error) {
 	for i, p := range parts {
 		for _, other := range parts[:i] {
 			if p.Store != other.Store && (exclusive(p.Store) || exclusive(other.Store)) ||
 				!merge(&other.Store, p.Store) {
-				return all, fmt.Errorf("%s and %s %w: their nodes have other settings", other.Name,
+				return all, fmt.Errorf("%s and %s %w: they need different node settings", other.Name,
 					p.Name, ErrApart)
 			}
 		}
@@ -22,11 +22,11 @@ func settings(parts []harness.Workload) (all harness.StoreOptions, err error) {
 	return all, nil
 }
 
-// exclusive reports whether settings change what other workloads do or are promised: replicas need
-// not become equal without anti-entropy, and the library's sessions choose contexts themselves.
+// exclusive reports whether settings would change the behaviour or guarantees of other workloads.
+// Without anti-entropy replicas need not converge, and library sessions choose their own contexts.
 func exclusive(o harness.StoreOptions) bool { return o.NoAntiEntropy || o.Sessions }
 
-// merge adds settings to others, and reports whether they agree where both have one.
+// merge copies the non-zero fields of from into to. It returns false if two values conflict.
 func merge(to *harness.StoreOptions, from harness.StoreOptions) bool {
 	have, more := reflect.ValueOf(to).Elem(), reflect.ValueOf(from)
 	for i := range more.NumField() {

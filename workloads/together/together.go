@@ -21,9 +21,8 @@ const mark = "@"
 // ErrApart means that workloads cannot share a run.
 var ErrApart = errors.New("cannot run together")
 
-// Workload plays all parts at the same time. Each is judged by its own checkers, on its own keys.
-// Nodes get the settings of all parts. What must have happened in a run of one workload is not
-// required here.
+// Workload runs all parts at the same time. Each has its own keys and its own checkers. Nodes get
+// the settings of all parts. The parts' required events are dropped.
 func Workload(parts ...harness.Workload) (harness.Workload, error) {
 	store, err := settings(parts)
 	if err != nil {
@@ -75,8 +74,8 @@ func each(parts []harness.Workload, f func(harness.Workload) harness.Generator) 
 	return generator.Mix(all...)
 }
 
-// A part is the generator of one workload. It sees only its own operations, and not that their
-// keys are marked.
+// A part is the generator of one workload. It sees only its own operations, without the suffix
+// that marks their keys.
 type part struct {
 	harness.Generator
 	mark string
@@ -99,8 +98,8 @@ func (g part) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	return part{g.Generator.Update(c, op), g.mark}
 }
 
-// ofNodes are the checkers that judge nodes, whatever clients do. One of each is enough.
-var ofNodes = []string{"audits", "progress"}
+// nodeCheckers check the state of nodes, not operations, so a run needs each only once.
+var nodeCheckers = []string{"audits", "progress"}
 
 func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
 	for i, p := range parts {
@@ -111,9 +110,9 @@ func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
 		for _, c := range p.Checkers {
 			b, needs := c.(harness.Briefed)
 			switch {
-			case slices.Contains(ofNodes, c.Name()) && i == 0:
+			case slices.Contains(nodeCheckers, c.Name()) && i == 0:
 				all = append(all, c)
-			case slices.Contains(ofNodes, c.Name()):
+			case slices.Contains(nodeCheckers, c.Name()):
 			case needs:
 				own = append(own, briefed{c, b, p})
 			default:
@@ -126,7 +125,7 @@ func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
 	return all
 }
 
-// A briefed checker gets the plan as it is for its workload.
+// A briefed checker gets a plan with the name and quorums of its own workload.
 type briefed struct {
 	harness.Checker
 	needs harness.Briefed

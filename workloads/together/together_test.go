@@ -24,7 +24,7 @@ func both(t *testing.T) harness.Workload {
 	return w
 }
 
-// simulate plays a generator against nodes that answer every read with "nothing there".
+// simulate runs a generator against a store in which every read finds nothing.
 func simulate(t *testing.T, g harness.Generator) []harness.Op {
 	t.Helper()
 	h, err := gentest.Simulate(g, gentest.Options{
@@ -40,7 +40,7 @@ func simulate(t *testing.T, g harness.Generator) []harness.Op {
 	return h
 }
 
-func TestEachWorkloadHasKeysOfItsOwn(t *testing.T) {
+func TestEachWorkloadHasItsOwnKeys(t *testing.T) {
 	w, setup := both(t), harness.Setup{Concurrency: 6, Seed: 1, Time: time.Minute}
 	load := simulate(t, w.Generator(setup))
 	for name, h := range map[string][]harness.Op{
@@ -64,8 +64,8 @@ func TestEachWorkloadHasKeysOfItsOwn(t *testing.T) {
 	}
 }
 
-// TestEachWorkloadIsJudgedByItsOwnRules: what a cart may do is a fault of a register.
-func TestEachWorkloadIsJudgedByItsOwnRules(t *testing.T) {
+// A stale read is allowed for a cart, but is a violation for a register.
+func TestEachWorkloadUsesItsOwnCheckers(t *testing.T) {
 	w := both(t)
 	for key, want := range map[string]harness.Verdict{
 		"k@cart": harness.Valid, "k@register": harness.Invalid,
@@ -93,12 +93,12 @@ func TestEachWorkloadIsJudgedByItsOwnRules(t *testing.T) {
 	}
 }
 
-func TestSomeRunApart(t *testing.T) {
+func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 	for name, parts := range map[string][]harness.Workload{
-		"twice the same": {cart.Workload(), cart.Workload()},
-		"other nodes":    {cart.Workload(), session.Mended()},
-		"other clients":  {session.Library(), cart.Workload()},
-		"other limits":   {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
+		"duplicate": {cart.Workload(), cart.Workload()},
+		"no anti-entropy":    {cart.Workload(), session.Mended()},
+		"library sessions":  {session.Library(), cart.Workload()},
+		"different hint limits":   {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
 	} {
 		if _, err := Workload(parts...); !errors.Is(err, ErrApart) {
 			t.Errorf("%s: %v", name, err)

@@ -1,4 +1,4 @@
 // Package tombstone tests the collection of tombstones. Clients delete whole carts and fill them
-// again, while the store collects. The workload is in package cart. The suite is a package of its
-// own, so that it can run in parallel with the other, long cart suites.
+// again, while the store collects tombstones. This package has only the suite; the workload is in
+// package cart.
 package tombstone

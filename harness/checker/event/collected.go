@@ -27,7 +27,7 @@ func TombstoneCollected() harness.Event {
 // tombstone nor a value.
 func WrittenAfterCollection() harness.Event {
 	return harness.Event{
-		Name: "a key was written anew after its tombstone was collected",
+		Name: "a key was written again after its tombstone was collected",
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,

@@ -53,7 +53,7 @@ func PartitionsNodes(f harness.Fault) bool {
 // shows that the partition affected real requests.
 func CutOff() harness.Event {
 	return harness.Event{
-		Name: "a client cut off from a node got no answer of it",
+		Name: "a partition made a client's request fail",
 		Count: func(h []harness.Op) int {
 			faults := timeline.Windows(h)
 			return countPairs(h, func(inv, done harness.Op) bool {
@@ -76,7 +76,7 @@ func CutOff() harness.Event {
 // acknowledged put used the context of a response with two or more live siblings.
 func SiblingsMerged() harness.Event {
 	return harness.Event{
-		Name: "branched versions were merged",
+		Name: "a client merged siblings",
 		Count: func(h []harness.Op) int {
 			return countInIndex(h, func(x *index.Index) int {
 				n := 0

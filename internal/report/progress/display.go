@@ -31,8 +31,8 @@ func NewDisplay(s *screen.Screen, now func() time.Time) *Display {
 	}
 }
 
-// Status replaces the block of a run, or prints its line if that is due and not empty. It reports
-// whether it showed anything.
+// Status shows the state of a run. On a terminal it replaces the run's block. In a log it prints
+// a non-empty line, at most once in [LineEvery]. It reports whether it showed anything.
 func (d *Display) Status(run, line string, block ...string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -57,7 +57,7 @@ func (d *Display) Status(run, line string, block ...string) bool {
 	return true
 }
 
-// Write prints whole lines above the blocks, as they are.
+// Write prints complete lines above the blocks, without escaping them.
 func (d *Display) Write(lines []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -72,7 +72,7 @@ func (d *Display) Above(f func() error) error {
 	return d.screen.Above(f)
 }
 
-// Close removes the blocks. A later status is not shown.
+// Close removes the blocks. Later calls of Status show nothing.
 func (d *Display) Close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

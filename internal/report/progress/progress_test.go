@@ -32,8 +32,7 @@ func follow(d *Display) func(runner.Progress) {
 		func(line string, block ...string) { d.Status("", line, block...) })
 }
 
-// A log gets a line every five seconds, and every note once.
-func TestLogGetsALineNowAndThen(t *testing.T) {
+func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 	var buf bytes.Buffer
 	p := snapshot()
 	show := follow(NewDisplay(screen.New(&buf), func() time.Time {
@@ -58,9 +57,9 @@ settle 20s of at most 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u0
 	}
 }
 
-// playOn does what a terminal does with the few sequences that a screen uses, and
-// returns what can be seen in the end.
-func playOn(t *testing.T, text string) []string {
+// render emulates a terminal for the escape sequences that a screen uses, and returns the visible
+// rows.
+func render(t *testing.T, text string) []string {
 	t.Helper()
 	var rows []string
 	for text != "" {
@@ -78,7 +77,7 @@ func playOn(t *testing.T, text string) []string {
 		}
 		line, rest, ok := strings.Cut(text, "\n")
 		if !ok {
-			t.Fatalf("a line without end: %q", text)
+			t.Fatalf("a line without a newline: %q", text)
 		}
 		rows, text = append(rows, line), rest
 	}
@@ -101,7 +100,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	if err := s.Above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
 		t.Fatal(err)
 	}
-	rows := playOn(t, buf.String())
+	rows := render(t, buf.String())
 	want := []string{
 		"f1 injected: partition halves [n1 n2]", "level=WARN msg=slow", "the plan",
 	}
@@ -120,8 +119,8 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	}
 	s.Close()
 	s.Status("", "late", "late")
-	if rows := playOn(t, buf.String()); len(rows) != len(want) {
-		t.Errorf("got %q after close, want the notes alone", rows)
+	if rows := render(t, buf.String()); len(rows) != len(want) {
+		t.Errorf("got %q after close, want only the notes", rows)
 	}
 }
 

@@ -1,3 +1,3 @@
-// Command prepare makes the image "host" or "store" of the nodes while the suites are still being
+// Command prepare builds the nodes' image "host" or "store" while the suites are still being
 // compiled. It prints nothing: a run that finds no image tries again, and reports what is wrong.
 package main
