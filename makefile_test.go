@@ -26,9 +26,9 @@ echo "$call" >>"$CALLS"
 test "$FAIL" -ne $(($(wc -l <"$CALLS")))
 `
 
-// fakeCheckout returns a function that runs make in a folder with our Makefile and scripts, in which
-// all programs are fakes. The call with the number fail fails; 0 means none. As in make 3.81, the
-// shell gets no options.
+// fakeCheckout returns a function that runs make on a copy of our Makefile and scripts, with fake
+// programs. fail is the number of the call that fails, or 0. As in make 3.81, the shell gets no
+// options.
 func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, err error) {
 	t.Helper()
 	dir := t.TempDir()

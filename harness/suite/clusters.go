@@ -90,17 +90,31 @@ func (p prepared) execute(ctx context.Context) (harness.Result, error) {
 	return p.inDocker(ctx)
 }
 
+// imageNoteAfter is longer than it takes to find that an image is up to date.
+const imageNoteAfter = 5 * time.Second
+
+// storeImage returns the store's image, and builds it if necessary. Only a long wait gets a note.
+func (p prepared) storeImage(ctx context.Context) (string, error) {
+	noted := make(chan struct{})
+	timer := time.AfterFunc(imageNoteAfter, func() {
+		defer close(noted)
+		p.Notef("waiting for the store's image, which is built only once")
+	})
+	defer func() {
+		if !timer.Stop() {
+			<-noted
+		}
+	}()
+	return p.store.Pods.Image(ctx, docker.Build{Overlay: p.Test.Overlay, Logger: p.hooks.Logger})
+}
+
 // inDocker builds the store's image, unless one is given, and does the run in new containers.
 func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	k, h := p.Test, p.hooks
 	image := k.Image
 	if image == "" {
-		p.Notef("building the store's image")
 		var err error
-		if image, err = p.store.Pods.Image(ctx, docker.Build{
-			Overlay: k.Overlay,
-			Logger:  h.Logger,
-		}); err != nil {
+		if image, err = p.storeImage(ctx); err != nil {
 			return engine.Failed(err)
 		}
 	}

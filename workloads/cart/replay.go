@@ -31,8 +31,8 @@ type readResult struct {
 // copied before it changes.
 type memory map[place]readResult
 
-// Fill skips steps that are impossible in the new run: removing an item that the thread does not see, and
-// deleting an empty cart.
+// Fill skips steps that are impossible in the new run: removing an item that the thread does not
+// see, and deleting an empty cart.
 func (m memory) Fill(thread int, s harness.Step) (harness.Op, bool) {
 	op := harness.Op{F: s.F, Key: s.Key, Action: s.Action, Element: s.Element}
 	if s.F == harness.Get {

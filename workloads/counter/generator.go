@@ -22,7 +22,7 @@ const (
 // Generator makes every thread alternate between reading a counter and changing it by one.
 func Generator(s harness.Setup) harness.Generator { return inBucket("")(s) }
 
-// inBucket returns a [Generator] for counters in a bucket. prefix is the bucket's name with a slash.
+// inBucket returns a [Generator] for counters in a bucket. prefix is its name with a slash.
 func inBucket(prefix string) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, genState{prefix: prefix})

@@ -36,9 +36,10 @@ func simulate(t *testing.T, seed uint64, faults bool) []harness.Op {
 	return generate(t, Generator(harness.Setup{Concurrency: threads, Seed: seed}), seed, faults)
 }
 
-func regenerate(t *testing.T, steps []harness.Step, seed uint64) []harness.Op {
+func replay(t *testing.T, steps []harness.Step, seed uint64) []harness.Op {
 	t.Helper()
-	return generate(t, Regenerate(harness.Setup{Concurrency: threads, Time: time.Hour}, steps), seed, true)
+	g := Replay(harness.Setup{Concurrency: threads, Time: time.Hour}, steps)
+	return generate(t, g, seed, true)
 }
 
 func decode(t *testing.T, value string) Value {
@@ -170,7 +171,7 @@ func TestGeneratorIsAFunctionOfItsSeed(t *testing.T) {
 func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 	for seed := range uint64(5) {
 		want := simulate(t, seed, true)
-		got := regenerate(t, harness.StepsOf(want, threads), seed)
+		got := replay(t, harness.StepsOf(want, threads), seed)
 		if fmt.Sprint(want) != fmt.Sprint(got) {
 			t.Fatalf("seed %d: the replay differs", seed)
 		}
@@ -184,7 +185,7 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool {
 			return r.IntN(3) == 0
 		})
-		if n := checkPuts(t, regenerate(t, steps, seed)); n["blind"] < 50 ||
+		if n := checkPuts(t, replay(t, steps, seed)); n["blind"] < 50 ||
 			n[checker.Increment] < 300 {
 			t.Errorf("seed %d: %v; want many puts, some of them blind", seed, n)
 		}

@@ -95,10 +95,10 @@ func TestEachWorkloadUsesItsOwnCheckers(t *testing.T) {
 
 func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 	for name, parts := range map[string][]harness.Workload{
-		"duplicate": {cart.Workload(), cart.Workload()},
-		"no anti-entropy":    {cart.Workload(), session.Mended()},
-		"library sessions":  {session.Library(), cart.Workload()},
-		"different hint limits":   {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
+		"duplicate":             {cart.Workload(), cart.Workload()},
+		"no anti-entropy":       {cart.Workload(), session.Mended()},
+		"library sessions":      {session.Library(), cart.Workload()},
+		"different hint limits": {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
 	} {
 		if _, err := Workload(parts...); !errors.Is(err, ErrApart) {
 			t.Errorf("%s: %v", name, err)
