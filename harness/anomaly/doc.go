@@ -1,6 +1,6 @@
 // Package anomaly has moved to cartwheel/harness/lab/anomaly.
 //
-// Deprecated: import that.
+// Deprecated: use cartwheel/harness/lab/anomaly.
 package anomaly
 
 import (

@@ -1,6 +1,6 @@
 // Package core has moved to cartwheel/harness/counterexample.
 //
-// Deprecated: import that.
+// Deprecated: use cartwheel/harness/counterexample.
 package core
 
 import (

@@ -1,6 +1,6 @@
 // Package paper has moved to cartwheel/harness/lab/paper.
 //
-// Deprecated: import that.
+// Deprecated: use cartwheel/harness/lab/paper.
 package paper
 
 import (

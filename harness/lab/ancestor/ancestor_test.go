@@ -19,15 +19,15 @@ func many(o ancestor.Options, seeds uint64) (sum ancestor.Outcome) {
 	return sum
 }
 
-// The table of our reference, which another simulation has made: what part of the acknowledged adds
-// each rule loses, and how many siblings it shows.
-func TestWhatEachClockLoses(t *testing.T) {
+// The test compares each rule's loss rate and sibling count with the results of an independent
+// simulation.
+func TestLossRateOfEachClock(t *testing.T) {
 	settings := []struct{ clients, coordinators int }{{2, 1}, {2, 3}, {8, 3}, {8, 1}}
 	for _, c := range []struct {
 		rule     ancestor.Rule
 		lost     [4]float64 // percent
 		siblings [4]int
-		exact    bool // about siblings
+		exact    bool // the sibling count must match to within one
 	}{
 		{ancestor.Literal, [4]float64{29.5, 13.5, 44, 63.7}, [4]int{1, 2, 3, 1}, true},
 		{ancestor.Raised, [4]float64{37.1, 7.7, 14.2, 79.2}, [4]int{1, 2, 7, 1}, false},
@@ -53,7 +53,7 @@ func TestWhatEachClockLoses(t *testing.T) {
 	}
 }
 
-func TestDotsLoseNothingAndShowNothingThatWasSuperseded(t *testing.T) {
+func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := ancestor.Options{
 			Clients: rapid.IntRange(1, 6).Draw(t, "clients"), Coordinators: rapid.IntRange(1,
@@ -65,8 +65,8 @@ func TestDotsLoseNothingAndShowNothingThatWasSuperseded(t *testing.T) {
 			got.Added != o.Clients*o.Adds {
 			t.Fatalf("dotted: %+v", got)
 		}
-		// a node that forgets what it stood in for counts anew, and that loses writes under this
-		// rule
+		// Use only owners: a fallback node restarts its counter, which loses writes under this
+		// rule.
 		o.Coordinators = min(o.Coordinators, 3)
 		o.Rule, o.Rand = ancestor.Shared, rand.New(rand.NewPCG(seed, 1))
 		if got := ancestor.Play(o); got.Lost > 0 {
@@ -75,8 +75,8 @@ func TestDotsLoseNothingAndShowNothingThatWasSuperseded(t *testing.T) {
 	})
 }
 
-// A sole client that reads what it has written makes no siblings, as long as clocks are whole.
-// Truncated, one clock no longer covers another that it follows.
+// A single client that reads its own writes creates no siblings with complete clocks. A truncated
+// clock no longer covers its predecessor, so siblings appear.
 func TestTruncationMakesFalseSiblings(t *testing.T) {
 	for _, rule := range []ancestor.Rule{ancestor.Literal, ancestor.Raised} {
 		o := ancestor.Options{Rule: rule, Clients: 1, Coordinators: 12, Adds: 60}

@@ -19,7 +19,7 @@ type past struct {
 // An event is a put, as its coordinator executes it.
 type event struct {
 	node  int
-	epoch uint64 // only for dots: changes when the node has not held the key without a break
+	epoch uint64 // only for dots: changes whenever the node has dropped the key
 	step  uint64
 	past  past
 	write write

@@ -1,5 +1,5 @@
-// Package ancestor shows why the store uses dots. It has the clocks that came before them, and an
-// experiment that counts what each of them loses:
+// Package ancestor shows why the store uses dots. It implements the vector clocks that preceded
+// dots, and an experiment that counts what each of them loses:
 //
 //   - the paper's vector clock, exactly as described
 //   - the same with counters that never repeat
@@ -7,7 +7,7 @@
 //   - clocks that drop old entries (section 4.4 of the paper)
 //
 // [Play] lets clients add items to one cart, without any fault. Every add is acknowledged and
-// nothing is removed. So the clock alone is to blame for each missing item, and for each version
-// that is shown beside its successor. Results depend only on the options and the random numbers.
-// The store does not use this package.
+// nothing is removed. So the clock is the only cause of a missing item, or of a read that returns
+// a version together with its successor. Results depend only on the options and the random
+// numbers. The store does not use this package.
 package ancestor

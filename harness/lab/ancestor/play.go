@@ -15,10 +15,10 @@ type Rule int
 
 // All rules, the oldest first.
 const (
-	// ^the paper's vector clock: the coordinator adds one to its entry in the context. Versions
+	// the paper's vector clock: the coordinator adds one to its entry in the context. Versions
 	// with equal clocks count as the same
 	Literal Rule = iota
-	Raised       // the same, but a coordinator never uses a counter twice
+	Raised       // like Literal, but a coordinator never uses a counter twice
 	Shared       // one vector for all siblings of a key
 	Dotted       // a dot for each sibling, as in package version
 )
@@ -48,7 +48,7 @@ func (r Rule) empty() replicated {
 type Options struct {
 	Rule    Rule
 	Clients int // each reads, adds an item and writes, again and again
-	// nodes that accept writes: first the owners, then stand-ins, which store nothing
+	// nodes that accept writes: first the owners, then fallback nodes, which store nothing
 	Coordinators int
 	Adds         int        // by each client
 	Limit        int        // most entries of a clock, for Literal and Raised; 0: no limit
@@ -61,14 +61,14 @@ type Outcome struct {
 	Lost     int // acknowledged items that no copy has at the end
 	Siblings int // the most siblings that a read returned
 	Reads    int
-	False    int // reads that returned a version beside its successor
+	False    int // reads that returned a version together with its successor
 	Entries  int // of the longest clock
 }
 
-// LossRate returns the part of the acknowledged adds that was lost, 0 to 1.
+// LossRate returns the fraction of the acknowledged adds that was lost, 0 to 1.
 func (o Outcome) LossRate() float64 { return float64(o.Lost) / float64(o.Added) }
 
-// FalseRate returns the part of the reads that returned a superseded version, 0 to 1.
+// FalseRate returns the fraction of the reads that returned a superseded version, 0 to 1.
 func (o Outcome) FalseRate() float64 { return float64(o.False) / float64(o.Reads) }
 
 // Add returns the sum of two experiments.
@@ -136,7 +136,7 @@ func (s items) len() (n int) {
 }
 
 // Play runs the experiment once. The third copy gets each write a little later than the other two.
-// A stand-in does not store the writes that it accepts. It passes them on and forgets them.
+// A fallback node does not store the writes that it accepts. It passes them on and forgets them.
 func Play(o Options) Outcome {
 	w := &experiment{Options: o, copies: make([]replicated, copies), clients: make([]client,
 		o.Clients)}
@@ -179,7 +179,7 @@ func (w *experiment) act(c *client) {
 		state = w.copies[at].put(e)
 		order = append([]int{at}, slices.DeleteFunc(order, func(i int) bool { return i == at })...)
 	} else {
-		e.epoch = w.step // a stand-in begins a new epoch with each write
+		e.epoch = w.step // a fallback node starts a new epoch with each write
 		state = w.Rule.empty().put(e)
 	}
 	w.outcome.Entries = max(w.outcome.Entries, state.entries())
@@ -194,7 +194,7 @@ func (w *experiment) act(c *client) {
 	c.read, c.left = false, c.left-1
 }
 
-// read merges two copies and checks whether they have versions that should be gone.
+// read merges two copies and counts the read as false if it returns a superseded version.
 func (w *experiment) read() (past, items) {
 	a := w.Rand.IntN(copies)
 	b := (a + 1 + w.Rand.IntN(copies-1)) % copies

@@ -19,7 +19,7 @@ type Scenario struct {
 	Nemesis    string
 	R, W       int    // 0: the workload's
 	Quorum     string // "strict", "sloppy"; "": the workload's
-	Mutant     string // the planted bug that it needs; "": none
+	Mutant     string // the seeded bug that the scenario needs; "": none
 	Durability string // of writes: "all", "one", "none"; "": the store's default
 	// how long a write may stay only in memory; 0: the store's default
 	FlushAfter    time.Duration
@@ -35,11 +35,12 @@ type Scenario struct {
 	Often bool
 
 	Verdict harness.Verdict // the required verdict; "": any
-	Loss    float64         // the least part of the acknowledged writes that must be lost, 0 to 1
-	Want    []Band          // all of them must hold
+	// Minimum fraction of the acknowledged writes that must be lost, 0 to 1.
+	Loss float64
+	Want []Band // all of them must hold
 }
 
-// A Band is the range in which a checker's number must be.
+// A Band is the range in which one of a checker's figures must lie.
 type Band struct {
 	Checker, Figure string
 	Min, Max        float64
@@ -67,7 +68,7 @@ func atLeast(checker, figure string, x float64) Band {
 type Outcome struct {
 	Seed    uint64
 	Figures Figures  // all zero if clients add no elements
-	Misses  []string // what was not as published; empty if everything was
+	Misses  []string // differences from the published result; empty if there are none
 }
 
 // Figures are the numbers that publications give for such runs.
@@ -76,8 +77,8 @@ type Figures struct {
 	Siblings                                            int // the most siblings in one answer
 }
 
-// LossRate returns the part of the acknowledged writes that was lost, 0 to 1. Without writes it is
-// 0.
+// LossRate returns the fraction of the acknowledged writes that was lost, 0 to 1. Without writes
+// it is 0.
 func (f Figures) LossRate() float64 { return float64(f.Lost) / float64(max(f.Acknowledged, 1)) }
 
 // Judge compares a result with the published one.
@@ -109,7 +110,7 @@ func (s Scenario) Judge(res harness.Result) Outcome {
 	}
 	if o.Figures.LossRate() < s.Loss {
 		o.Misses = append(o.Misses,
-			fmt.Sprintf("%.1f %% of what was acknowledged is lost, want %.1f %% at least",
+			fmt.Sprintf("%.1f %% of acknowledged writes were lost, want at least %.1f %%",
 				100*o.Figures.LossRate(), 100*s.Loss))
 	}
 	for _, b := range s.Want {

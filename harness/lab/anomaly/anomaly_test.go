@@ -31,7 +31,7 @@ func result(v harness.Verdict, lost float64) harness.Result {
 	}
 }
 
-func TestARunMustGoAsPublished(t *testing.T) {
+func TestJudgeComparesWithThePublishedResult(t *testing.T) {
 	losing := Scenario{Verdict: harness.Invalid, Want: []Band{{"elements", "lost", 2, 6}}}
 	unproven := result(harness.Invalid, 4)
 	unproven.Faults[0].Evidence.Healed = 0
@@ -60,7 +60,7 @@ func TestARunMustGoAsPublished(t *testing.T) {
 			res: result(harness.Valid, 0), want: "no figure lost",
 		},
 		{name: "any verdict", s: Scenario{}, res: result(harness.Unknown, 0)},
-		{name: "the fault did not bite", s: losing, res: unproven, want: "f1 was not verified"},
+		{name: "the fault was not verified", s: losing, res: unproven, want: "f1 was not verified"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := c.s.Judge(c.res)
@@ -82,7 +82,7 @@ func TestARunMustGoAsPublished(t *testing.T) {
 	}
 }
 
-func TestBandsSayWhatTheyWant(t *testing.T) {
+func TestBandString(t *testing.T) {
 	for want, b := range map[string]Band{
 		"lost 0": exactly("elements", "lost", 0), "lost ≥ 2": atLeast("elements", "lost", 2),
 		"lost 1 to 3": {"elements", "lost", 1, 3},
@@ -94,7 +94,7 @@ func TestBandsSayWhatTheyWant(t *testing.T) {
 	}
 }
 
-// The reference experiment cuts two nodes off from three, both ways, for a quarter of the load.
+// The reference experiment partitions two nodes from three, in both directions, during the load.
 func TestTheReferencePartition(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	faults := Scenario{Split: true}.Schedule(nodes, time.Minute)
@@ -116,7 +116,7 @@ func TestTheReferencePartition(t *testing.T) {
 	}
 }
 
-func TestEveryScenarioNamesWhatThereIs(t *testing.T) {
+func TestScenariosReferToExistingNames(t *testing.T) {
 	for _, s := range Catalogue() {
 		t.Run(s.ID+" "+s.Title, func(t *testing.T) {
 			w, err := suite.Workload(s.Workload)

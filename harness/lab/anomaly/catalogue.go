@@ -18,7 +18,7 @@ func Catalogue() []Scenario {
 	return all
 }
 
-// lastWrites returns scenarios in which the last write wins, according to the times of writes.
+// lastWrites returns the scenarios for last-write-wins conflict resolution.
 func lastWrites() []Scenario {
 	return []Scenario{
 		{
@@ -28,19 +28,21 @@ func lastWrites() []Scenario {
 			Loss: 0.2,
 		},
 		{
-			ID: "KA-02", Title: "the last write wins, under a perfect lock: a partition loses what one side has added",
+			ID:        "KA-02",
+			Title:     "last write wins with a perfect lock: a partition loses one side's adds",
 			Published: "Riak, last write wins, perfect lock, R=W=quorum: 1985 acknowledged, 176 survivors, 1815 lost, 91.4 % (" + jepsen2013 + ")",
 			Workload:  "set-lww-locked", Nemesis: "partition", Split: true,
 			Verdict: harness.Invalid, Loss: 0.05,
 		},
 		{
-			ID: "KA-03", Title: "the same with quorums of owners: a write after a read that failed throws away what it has not seen",
+			ID:        "KA-03",
+			Title:     "last write wins with strict quorums: a write after a failed read discards unseen adds",
 			Published: "Riak, last write wins, perfect lock, R=W=PR=PW=quorum: 1971 acknowledged, 170 survivors, 1807 lost, 91.7 % (" + jepsen2013 + ")",
 			Workload:  "set-lww-locked", Nemesis: "partition", Quorum: "strict", R: 2, W: 2,
 			Split: true, Often: true, Verdict: harness.Invalid, Loss: 0.05,
 		},
 		{
-			ID: "KA-04", Title: "the same with all replicas asked: writes that have failed win by their time",
+			ID: "KA-04", Title: "last write wins with R=W=N: failed writes win by their timestamps",
 			Published: "Cassandra, R=W=all, even with a lock: 30 to 70 % lost (Jepsen, 2013)",
 			Workload:  "set-lww-locked", Nemesis: "partition", Quorum: "strict", R: 3, W: 3,
 			Split: true, Often: true, Verdict: harness.Invalid, Loss: 0.1,
@@ -58,20 +60,21 @@ func partitioned() []Scenario {
 			Want: []Band{exactly("elements", "lost", 0), atLeast("siblings", "siblings_max", 2)},
 		},
 		{
-			ID: "KA-06", Title: "whoever reaches a quorum of any nodes is served, once it is known who is silent",
+			ID:        "KA-06",
+			Title:     "sloppy quorums stay available once the failure detector has noticed the partition",
 			Published: "Riak, sloppy quorum: requests time out at the start of a partition until fallbacks are set up (Jepsen, 2013)",
 			Workload:  "cart", Nemesis: "partition", Split: true, Verdict: harness.Valid,
 			Want: []Band{atLeast("availability", "owed", 100), exactly("availability", "unserved",
 				0)},
 		},
 		{
-			ID: "KA-07", Title: "a side without the owners shows less than was acknowledged",
+			ID: "KA-07", Title: "sloppy quorums return stale reads on the side without the owners",
 			Published: "Riak, sloppy quorum: reads say \"not found\" though the data exists (Jepsen, 2013)",
 			Workload:  "cart", Nemesis: "partition", Split: true, Verdict: harness.Valid,
 			Want: []Band{atLeast("recency", "measured/stale-read", 1)},
 		},
 		{
-			ID: "KA-07", Title: "quorums of owners fail there and show nothing stale",
+			ID: "KA-07", Title: "strict quorums fail on that side instead of returning stale reads",
 			Published: "the same",
 			Workload:  "register", Nemesis: "partition", Split: true, Verdict: harness.Valid,
 			Want: []Band{atLeast("availability", "fail/f1", 1)},
@@ -89,7 +92,8 @@ func partitioned() []Scenario {
 			Want: []Band{exactly("elements", "lost", 0)},
 		},
 		{
-			ID: "KA-20", Title: "a store that takes a missed quorum for a failure is found out",
+			ID:        "KA-20",
+			Title:     "a store that reports a missed quorum as a definite failure is detected",
 			Published: "the same",
 			Workload:  "cart", Nemesis: "partition", Mutant: "M19", Verdict: harness.Invalid,
 		},
@@ -100,13 +104,13 @@ func partitioned() []Scenario {
 			Want: []Band{{"siblings", "siblings_max", 1, 10}, exactly("elements", "lost", 0)},
 		},
 		{
-			ID: "KA-23", Title: "one clock for all siblings makes them explode",
+			ID: "KA-23", Title: "one clock for all siblings causes sibling explosion",
 			Published: "Riak before 2.0: dozens of siblings from a few interleaved writers, very easily",
 			Workload:  "set", Nemesis: "none", Mutant: "M03", Verdict: harness.Invalid,
 			Want: []Band{atLeast("siblings", "siblings_max", 20)},
 		},
 		{
-			ID: "KA-28", Title: "R=W=1 is no register",
+			ID: "KA-28", Title: "R=W=1 is not linearizable",
 			Published: "a register emulated by clients has to be caught by a linearizability checker (DataStax's suite, expected to fail)",
 			Workload:  "register-weak", Nemesis: "partition", Verdict: harness.Invalid,
 		},
@@ -117,27 +121,29 @@ func partitioned() []Scenario {
 func skewed() []Scenario {
 	return []Scenario{
 		{
-			ID: "KA-13", Title: "contexts decide before clocks do: a clock that is 10 s ahead loses nothing",
+			ID:        "KA-13",
+			Title:     "contexts take precedence over timestamps: a clock 10 s ahead loses nothing",
 			Published: "Scylla 4.2, inserts into a set with skewed stamps: acknowledged ones lost, the more the greater the skew, some from one second on (Jepsen's report)",
 			Workload:  "set-lww-locked", Nemesis: "clock", Quorum: "strict", R: 2, W: 2,
 			Skew: 10 * time.Second, Verdict: harness.Valid,
 			Want: []Band{exactly("elements", "lost", 0)},
 		},
 		{
-			ID: "KA-13", Title: "where stamps alone decide, right clocks lose nothing",
+			ID: "KA-13", Title: "timestamps only: correct clocks lose nothing",
 			Published: "the same",
 			Workload:  "set-lww-locked", Nemesis: "none", Quorum: "strict", R: 2, W: 2,
 			Mutant: "M101", Verdict: harness.Valid,
 			Want: []Band{exactly("elements", "lost", 0)},
 		},
 		{
-			ID: "KA-13", Title: "there a clock that is 1 s ahead loses most: writes come more often than that",
+			ID:        "KA-13",
+			Title:     "timestamps only: a clock 1 s ahead loses most writes, which are less than 1 s apart",
 			Published: "the same",
 			Workload:  "set-lww-locked", Nemesis: "clock", Quorum: "strict", R: 2, W: 2,
 			Skew: time.Second, Mutant: "M101", Verdict: harness.Invalid, Loss: 0.4,
 		},
 		{
-			ID: "KA-13", Title: "and one that is 10 s ahead does as well",
+			ID: "KA-13", Title: "timestamps only: a clock 10 s ahead also loses most writes",
 			Published: "the same",
 			Workload:  "set-lww-locked", Nemesis: "clock", Quorum: "strict", R: 2, W: 2,
 			Skew: 10 * time.Second, Mutant: "M101", Verdict: harness.Invalid, Loss: 0.5,
@@ -145,12 +151,12 @@ func skewed() []Scenario {
 	}
 }
 
-// kept returns scenarios about the worth of an acknowledgement: on how many disks a write is, and
-// how it reaches owners that were away.
+// kept returns the scenarios for durability: on how many disks an acknowledged write is, and how
+// it reaches owners that were down.
 func kept() []Scenario {
 	return []Scenario{
 		{
-			ID: "KA-25", Title: "acknowledged before it is on disk: a loss of power takes it back",
+			ID: "KA-25", Title: "writes acknowledged before fsync are lost in a power failure",
 			Published: "NATS 2.12.1, flushed every two minutes: 49.7 % of what was acknowledged lost when the power fails (Jepsen's report)",
 			Workload:  "cart", Nemesis: "kill=all", Durability: "none", FlushAfter: 2 * time.Minute,
 			Verdict: harness.Invalid, Loss: 0.01,
@@ -176,7 +182,7 @@ func kept() []Scenario {
 			Want: []Band{exactly("elements", "lost", 0)},
 		},
 		{
-			ID: "KA-27", Title: "without hints, and without anti-entropy, owners stay behind",
+			ID: "KA-27", Title: "without hints and anti-entropy, owners stay stale",
 			Published: "the same",
 			Workload:  "cart-hints", Nemesis: "partition", HintBytes: 1, Split: true,
 			Verdict: harness.Invalid,
@@ -184,8 +190,8 @@ func kept() []Scenario {
 		{
 			ID: "KA-27", Title: "anti-entropy alone brings every write to its owners, too",
 			Published: "the same",
-			// It is unknown because no write was hinted. If a checker had found something, it
-			// would be invalid.
+			// The verdict is unknown because no write was hinted. An anomaly would make it
+			// invalid.
 			Workload: "cart-full", Nemesis: "partition", HintBytes: 1, Split: true,
 			Verdict: harness.Unknown,
 			Want:    []Band{exactly("elements", "lost", 0)},

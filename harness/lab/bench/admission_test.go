@@ -9,33 +9,31 @@ import (
 	"cartwheel/store/client"
 )
 
-// What the comparison of admission control is about: the rate of foreground puts is a fifth of what
-// the cluster serves, and the backlog is hints that a node gets when it is back, and anti-entropy
-// beside them.
+// Settings of the admission control benchmark. Clients put at a fifth of the cluster's maximum
+// rate while a restarted node receives its backlog of hints and runs anti-entropy.
 const (
 	admissionClients = 16
 	admissionSize    = 1024
 	admissionTarget  = "5ms"
 )
 
-// TestBenchAdmission is what 'make bench-admission' runs: the latency of puts with nothing else to
-// do, and while a node gets a backlog of hints, with admission control and without it (section 6.5
-// of the Dynamo paper).
+// TestBenchAdmission implements 'make bench-admission'. It measures put latency on an idle cluster
+// and during hinted handoff, with and without admission control (section 6.5 of the Dynamo paper).
 func TestBenchAdmission(t *testing.T) {
 	binary := os.Getenv("CARTWHEEL_BENCH_ADMISSION")
 	if binary == "" {
 		t.Skip("'make bench-admission' runs it")
 	}
 	each := timeOf(t, 10*time.Second)
-	rate := 0.0 // the same in both
+	rate := 0.0 // measured once and used for both settings
 	for _, setting := range []string{"off", admissionTarget} {
 		name := map[bool]string{true: "off", false: "on"}[setting == "off"]
 		quiet, busy := admitted(t, binary, setting, name, each, &rate)
 		for _, q := range percentiles {
-			calm, beside := quiet.Quantile(q.percent), busy.Quantile(q.percent)
+			calm, loaded := quiet.Quantile(q.percent), busy.Quantile(q.percent)
 			figure("admission_"+name+"_quiet_"+q.name, calm.Seconds()*1000, "ms")
-			figure("admission_"+name+"_busy_"+q.name, beside.Seconds()*1000, "ms")
-			figure("admission_"+name+"_ratio_"+q.name, beside.Seconds()/calm.Seconds(), "1")
+			figure("admission_"+name+"_busy_"+q.name, loaded.Seconds()*1000, "ms")
+			figure("admission_"+name+"_ratio_"+q.name, loaded.Seconds()/calm.Seconds(), "1")
 		}
 		figure("admission_"+name+"_quiet_second_p999", quiet.median.Seconds()*1000, "ms")
 		figure("admission_"+name+"_busy_second_p999", busy.median.Seconds()*1000, "ms")
@@ -44,13 +42,13 @@ func TestBenchAdmission(t *testing.T) {
 	}
 }
 
-// A measured load, and the 99.9th percentile of its median second.
+// A measured is a load together with the median of its per-second 99.9th percentiles.
 type measured struct {
 	Load
 	median time.Duration
 }
 
-// puts makes them at a rate.
+// puts measures puts at a fixed rate.
 func (b bench) puts(ctx context.Context, rate float64, put Op) (m measured) {
 	m.Load, m.median = OpenEachSecond(ctx, admissionClients, b.each, rate, put)
 	b.check(m.Load, nil)
@@ -79,8 +77,8 @@ func admitted(t *testing.T, binary, setting, name string, each time.Duration, ra
 	if err := b.cluster.Start(ctx, 2); err != nil {
 		t.Fatal(err)
 	}
-	// What a feedback loop does before it has seen anything is not what it is for; nor is the
-	// coming of a node.
+	// Warm up, so that the measurement excludes the node's startup and the controller's first
+	// reaction.
 	b.check(Open(ctx, admissionClients, 3*time.Second, *rate, r.Put), nil)
 	before := hints(t, b.cluster)
 	busy = b.puts(ctx, *rate, r.Put)
@@ -90,7 +88,7 @@ func admitted(t *testing.T, binary, setting, name string, each time.Duration, ra
 	return quiet, busy
 }
 
-// hints counts those that wait for the last node.
+// hints counts the hints that the first two nodes hold for the third.
 func hints(t *testing.T, c *Cluster) (sum uint64) {
 	t.Helper()
 	for _, address := range c.Addresses[:2] {

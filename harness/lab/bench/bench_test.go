@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// busy are the flags of daemons that many clients ask at once, for data that are written again and
-// again: docs/PERFORMANCE.md says what each is worth, and what it costs.
+// busy are the daemon flags for many concurrent clients that overwrite the same keys.
+// docs/PERFORMANCE.md gives the benefit and the cost of each.
 var busy = []string{"--group-commit=2ms", "--memtable-bytes=2097152", "--bucket=:repair=sampled"}
 
 // TestBench is what 'make bench-store' runs. CARTWHEEL_BENCH_STORE is the daemon's binary,
@@ -25,7 +25,7 @@ func TestBench(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { // after the clients
+	t.Cleanup(func() { // runs after the clients have closed
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
@@ -39,9 +39,9 @@ func TestBench(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	figure("processors_per_daemon", float64(len(c.seat(0))), "1")
+	figure("processors_per_daemon", float64(len(c.cpusOf(0))), "1")
 	b := bench{t: t, cluster: c, empty: empty, each: each}
-	// Daemons that have just begun are a tenth slower: their heaps still grow.
+	// Warm up: freshly started daemons are 10% slower while their heaps grow.
 	b.check(Closed(t.Context(), 16, 2*each, b.dial(Dial, 16, 100).Put), nil)
 	for _, clients := range []int{16, 64} {
 		for _, size := range []int{100, 1024} {
@@ -51,10 +51,10 @@ func TestBench(t *testing.T) {
 	apart := b.dial(DialApart, 16, 100)
 	b.closed("put", "_apart", 16, apart.Put)
 	b.closed("get", "_apart", 16, apart.Get)
-	b.closed("get", "_all_owners", 16, b.dial(Dial, 16, 100).GetFromAll) // as reads of the paper do
+	b.closed("get", "_all_owners", 16, b.dial(Dial, 16, 100).GetFromAll) // as in the paper
 }
 
-// timeOf is how long each load lasts, unless it says so itself.
+// timeOf returns the duration of each load: CARTWHEEL_BENCH_TIME, or the given default.
 func timeOf(t *testing.T, each time.Duration) time.Duration {
 	t.Helper()
 	if v := os.Getenv("CARTWHEEL_BENCH_TIME"); v != "" {
@@ -69,14 +69,14 @@ func timeOf(t *testing.T, each time.Duration) time.Duration {
 type bench struct {
 	t       *testing.T
 	cluster *Cluster
-	empty   *Cluster // of nodes that keep nothing; nil where nothing is compared with them
+	empty   *Cluster // baseline of nodes that store nothing; nil if unused
 	each    time.Duration
 }
 
 // A starter is StartCluster or StartUntuned.
 type starter func(context.Context, string, string, int, ...string) (*Cluster, error)
 
-// begin starts three daemons with flags of their own, and fills them; end stops them.
+// begin starts three daemons with the given flags and writes all keys. end stops them.
 func begin(t *testing.T, start starter, binary string, clients, size int, each time.Duration,
 	flags ...string,
 ) (b bench, r *Requests, end func()) {
@@ -100,8 +100,8 @@ func begin(t *testing.T, start starter, binary string, clients, size int, each t
 	return bench{t: t, cluster: c, each: each}, r, end
 }
 
-// run measures one number of clients and one size of values. The loads whose figures are compared
-// follow each other at once.
+// run measures one combination of client count and value size. Loads that are compared with each
+// other run back to back.
 func (b bench) run(clients, size int) {
 	ctx := b.t.Context()
 	r := b.dial(Dial, clients, size)
@@ -118,19 +118,19 @@ func (b bench) run(clients, size int) {
 	figure("empty_calls_per_second"+suffix, calls.Rate(), "1/s")
 	figure("empty_quorums_per_second"+suffix, quorums.Rate(), "1/s")
 	figure("synced_commits_per_second"+suffix, commits.Rate(), "1/s")
-	// How many times the time of its parts an operation takes: a put cannot do with less than a
-	// call and a commit, a get with less than a call.
+	// The cost of an operation relative to its lower bound. A put needs at least one call and one
+	// commit, and a get at least one call.
 	figure("put_over_floor"+suffix, (1/put)/(1/calls.Rate()+1/commits.Rate()), "1")
 	figure("get_over_floor"+suffix, calls.Rate()/get, "1")
 	figure("put_over_commit"+suffix, commits.Rate()/put, "1")
 	figure("put_over_call"+suffix, calls.Rate()/put, "1")
-	// The same beside what the messages of a quorum cost by themselves, as ordinary calls: below 1
-	// is faster than they are.
+	// The cost relative to a quorum of empty, ordinary gRPC calls. Below 1 the store is faster
+	// than those calls.
 	figure("put_over_quorum"+suffix, quorums.Rate()/put, "1")
 	figure("get_over_quorum"+suffix, quorums.Rate()/get, "1")
 }
 
-// dial makes clients that have written all their keys, for as long as the test lasts.
+// dial returns clients that have written all their keys. They are closed when the test ends.
 func (b bench) dial(by func(c *Cluster, clients, valueSizeBytes int) (*Requests, error), clients,
 	size int,
 ) *Requests {
@@ -149,7 +149,8 @@ func (b bench) dial(by func(c *Cluster, clients, valueSizeBytes int) (*Requests,
 	return r
 }
 
-// suffixOf is how names of figures end; that of the case that others compare is empty.
+// suffixOf returns the suffix of figure names for a size and client count. It is empty for the
+// standard case.
 func suffixOf(size, clients int) string {
 	if size == 100 && clients == 16 {
 		return ""
@@ -157,17 +158,18 @@ func suffixOf(size, clients int) string {
 	return fmt.Sprintf("_%db_%d", size, clients)
 }
 
-// measure finds how much is served, and the latencies at half of it. It returns operations a
-// second.
+// measure measures the maximum throughput, and the latencies at half of it. It returns operations
+// a second.
 func (b bench) measure(name, suffix string, clients int, op Op) float64 {
 	rate := b.closed(name, suffix, clients, op)
 	open := Open(b.t.Context(), clients, b.each, rate/2, op)
 	b.check(open, nil)
-	open.tell(name+"_", suffix)
+	open.print(name+"_", suffix)
 	return rate
 }
 
-// closed finds how much is served, and at what cost. It returns operations a second.
+// closed measures the maximum throughput and the CPU time per operation. It returns operations a
+// second.
 func (b bench) closed(name, suffix string, clients int, op Op) float64 {
 	before, err := b.cluster.CPU()
 	if err != nil {
@@ -181,7 +183,8 @@ func (b bench) closed(name, suffix string, clients int, op Op) float64 {
 	return l.Rate()
 }
 
-// check wants nearly all requests to succeed: a cluster that refuses work is not fast.
+// check fails the test if more than 0.1% of the requests failed, because refused requests would
+// distort the figures.
 func (b bench) check(l Load, err error) {
 	b.t.Helper()
 	if err != nil {
@@ -192,14 +195,14 @@ func (b bench) check(l Load, err error) {
 	}
 }
 
-// percentiles are those that are told.
+// percentiles are the latency percentiles to print.
 var percentiles = []struct {
 	name    string
 	percent float64
 }{{"p50", 50}, {"p99", 99}, {"p999", 99.9}}
 
-// tell prints the latencies of a load; prefix and suffix are around each one's name.
-func (l Load) tell(prefix, suffix string) {
+// print prints the latency percentiles of a load, each named prefix + percentile + suffix.
+func (l Load) print(prefix, suffix string) {
 	for _, q := range percentiles {
 		figure(prefix+q.name+suffix, l.Quantile(q.percent).Seconds()*1000, "ms")
 	}

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// TestBenchBuilds is what 'make bench-builds' runs: clusters of several command lines, separated by
-// commas, loaded by turns. On a machine whose speed changes from minute to minute that is how to
-// tell whether a change makes the store faster.
+// TestBenchBuilds implements 'make bench-builds'. It starts one cluster for each of several
+// comma-separated command lines and loads them in alternation. Interleaving makes builds
+// comparable on a machine whose speed varies from minute to minute.
 func TestBenchBuilds(t *testing.T) {
 	const rounds = 10
 	commands := os.Getenv("CARTWHEEL_BENCH_BUILDS")
 	if commands == "" {
 		t.Skip("'make bench-builds' runs it")
 	}
-	t.Chdir("../../..") // which the paths are relative to
+	t.Chdir("../../..") // the paths in the commands are relative to the module's root
 	each := timeOf(t, 10*time.Second) / rounds
 	var puts, gets []*turn
 	for command := range strings.SplitSeq(commands, ",") {
@@ -33,7 +33,7 @@ func TestBenchBuilds(t *testing.T) {
 	}
 	b := bench{t: t, each: each}
 	for round := range rounds {
-		for i := range puts { // who begins changes
+		for i := range puts { // rotate which build goes first
 			i = (i + round) % len(puts)
 			b.take(puts[i])
 			b.take(gets[i])
@@ -41,9 +41,9 @@ func TestBenchBuilds(t *testing.T) {
 	}
 	for i := range puts {
 		suffix := fmt.Sprintf("_build%d", i+1)
-		puts[i].tell("put", suffix)
+		puts[i].print("put", suffix)
 		figure("put_over_build1"+suffix, puts[i].load.Rate()/puts[0].load.Rate(), "1")
-		gets[i].tell("get", suffix)
+		gets[i].print("get", suffix)
 		figure("get_over_build1"+suffix, gets[i].load.Rate()/gets[0].load.Rate(), "1")
 	}
 }

@@ -20,7 +20,7 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// tick is the unit in which Linux counts the processor time of processes (USER_HZ).
+// tick is the unit in which Linux counts the CPU time of processes (USER_HZ).
 const tick = 10 * time.Millisecond
 
 // A Cluster is several nodes on this machine, each a process.
@@ -30,7 +30,7 @@ type Cluster struct {
 	dirs      []string
 	daemons   []*exec.Cmd
 	env       []string // environment of the nodes, without GOMAXPROCS
-	seated    bool     // each node stays on processors of its own
+	pinned    bool     // each node is pinned to its own CPUs
 }
 
 // StartCluster starts the nodes with their data and logs below dir, and with additional flags. It
@@ -43,15 +43,15 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...s
 	if err != nil {
 		return nil, err
 	}
-	c.seated = true
-	if err := sit(ctx, c.seat(nodes)); err != nil {
+	c.pinned = true
+	if err := pinSelf(ctx, c.cpusOf(nodes)); err != nil {
 		return nil, err
 	}
 	return c, c.startAll(ctx)
 }
 
-// StartUntuned is StartCluster as a user would do it: with no flags but those given, and on
-// whichever processors the kernel chooses.
+// StartUntuned is like StartCluster but adds no flags and pins no CPUs, as in a default
+// installation.
 func StartUntuned(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster,
 	error,
 ) {
@@ -112,9 +112,9 @@ func (c *Cluster) start(ctx context.Context, node int) (err error) {
 	}
 	defer func() { err = errors.Join(err, log.Close()) }() // the daemon has its own handle
 	args, env := c.args[node], c.env
-	if c.seated {
-		own := c.seat(node)
-		args = seated(args, own)
+	if c.pinned {
+		own := c.cpusOf(node)
+		args = pinnedCommand(args, own)
 		env = append(slices.Clone(env), "GOMAXPROCS="+strconv.Itoa(len(own)))
 	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
@@ -126,8 +126,8 @@ func (c *Cluster) start(ctx context.Context, node int) (err error) {
 	return nil
 }
 
-// seat returns the processors of a node. The number after the last node stands for the clients.
-func (c *Cluster) seat(node int) []int { return seat(processors(), node, len(c.daemons)) }
+// cpusOf returns the CPUs of a node. The index after the last node stands for the clients.
+func (c *Cluster) cpusOf(node int) []int { return assignCPUs(processors(), node, len(c.daemons)) }
 
 // Stop ends a node. Nodes are counted from 0.
 func (c *Cluster) Stop(node int) error {
@@ -167,7 +167,7 @@ func serving(ctx context.Context, address string) (err error) {
 	}
 }
 
-// CPU returns the processor time that all nodes have used.
+// CPU returns the CPU time that all nodes have used.
 func (c *Cluster) CPU() (sum time.Duration, err error) {
 	for _, d := range c.daemons {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", d.Process.Pid))

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestProcessorTimeIsReadWhateverTheProgramIsCalled(t *testing.T) {
+func TestCPUTimeIsParsedForAnyProgramName(t *testing.T) {
 	const rest = " S 1 7 7 0 -1 4194560 900 0 3 0 250 50 0 0 20 0 9 0 8800"
 	for _, name := range []string{"(cartwheeld)", "(a b)", "(a) S 1 2 (b)"} {
 		if got, err := processorTime([]byte("7 " + name + rest)); err != nil ||

@@ -20,12 +20,13 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 )
 
-// quorumOf is the service that an empty node asks the others for, too, before it answers.
+// quorumOf is the health service name for which an empty node calls the other nodes before it
+// answers.
 const quorumOf = "quorum"
 
-// An emptyNode answers health checks and keeps nothing. It shows what the messages of a request
-// cost by themselves: one call of the client, and one to each of the other nodes, of which the
-// first answer is waited for (N=3, R=2 or W=2).
+// An emptyNode answers health checks and stores nothing. It measures the cost of a request's
+// messages alone: the client's call, and one call to each other node, of which it waits for the
+// first answer (N=3, R=2 or W=2).
 type emptyNode struct {
 	grpc_health_v1.UnimplementedHealthServer
 	others []grpc_health_v1.HealthClient
@@ -41,7 +42,7 @@ func (n emptyNode) Check(_ context.Context,
 	answers := make(chan error, len(n.others))
 	for _, other := range n.others {
 		go func() {
-			// the second answer comes behind the reply
+			// The second answer arrives after the reply, so do not use the request's context.
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			_, err := other.Check(ctx, &grpc_health_v1.HealthCheckRequest{})
@@ -51,8 +52,8 @@ func (n emptyNode) Check(_ context.Context,
 	return reply, <-answers
 }
 
-// TestEmptyNode tests nothing: it is the process of an empty node, whose address and those of the
-// others are its arguments.
+// TestEmptyNode is not a test but the main function of an empty node's process. Its arguments are
+// its own address and those of the other nodes.
 func TestEmptyNode(t *testing.T) {
 	if flag.NArg() == 0 {
 		t.Skip("startEmpty runs it")
@@ -82,7 +83,7 @@ func TestEmptyNode(t *testing.T) {
 // startEmpty runs three empty nodes, each a process with as many processors as a daemon has. The
 // caller closes them.
 func startEmpty(ctx context.Context, dir string) (*Cluster, error) {
-	c := &Cluster{daemons: make([]*exec.Cmd, 3), env: os.Environ(), seated: true}
+	c := &Cluster{daemons: make([]*exec.Cmd, 3), env: os.Environ(), pinned: true}
 	for i := range c.daemons {
 		address, err := freeAddress()
 		if err != nil {
@@ -100,7 +101,7 @@ func startEmpty(ctx context.Context, dir string) (*Cluster, error) {
 	return c, c.startAll(ctx)
 }
 
-func TestAnEmptyQuorumIsOneCallAndTwoBehindIt(t *testing.T) {
+func TestEmptyQuorumNeedsAnotherNode(t *testing.T) {
 	c, err := startEmpty(context.WithoutCancel(t.Context()), t.TempDir())
 	if err != nil {
 		t.Fatal(err)

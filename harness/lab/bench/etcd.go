@@ -80,7 +80,7 @@ func StartEtcd(ctx context.Context, binary, dir string, nodes int) (*Etcd, error
 }
 
 // etcdEnvironment returns this process's environment without settings for etcd, because etcd
-// refuses them beside flags. On some processors, such as ARM, etcd starts only with
+// rejects them in combination with flags. On some processors, such as ARM, etcd starts only with
 // ETCD_UNSUPPORTED_ARCH.
 func etcdEnvironment() []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
@@ -131,10 +131,11 @@ func (e *Etcd) logs() (err error) {
 	return err
 }
 
-// CPU returns the processor time that all members have used.
+// CPU returns the CPU time that all members have used.
 func (e *Etcd) CPU() (time.Duration, error) { return e.members.CPU() }
 
-// Close kills the members, so that one that hangs cannot delay it. Nobody needs their data.
+// Close kills the members instead of stopping them gracefully, so that a hung member cannot delay
+// it. Their data is not needed.
 func (e *Etcd) Close() (err error) {
 	e.kill()
 	for i, d := range e.members.daemons {
@@ -142,7 +143,7 @@ func (e *Etcd) Close() (err error) {
 			continue
 		}
 		e.members.daemons[i] = nil
-		// it was killed now, or has ended before and logged why
+		// Ignore exit errors: the member was just killed, or exited earlier and logged the reason.
 		var exit *exec.ExitError
 		if waitErr := d.Wait(); waitErr != nil && !errors.As(waitErr, &exit) && !errors.Is(waitErr,
 			context.Canceled) {
@@ -153,8 +154,8 @@ func (e *Etcd) Close() (err error) {
 }
 
 // EtcdRequests sends the same requests to etcd as Requests to our store. The clients share one
-// connection to each member, with the same options. They use the members by turns, as etcd's own
-// client does. Followers forward puts to the leader.
+// connection to each member, with the same options. They use the members round-robin, as etcd's
+// own client does. Followers forward puts to the leader.
 type EtcdRequests struct {
 	clients int
 	conns   []*grpc.ClientConn // to each member
@@ -167,7 +168,8 @@ func DialEtcd(e *Etcd, clients, valueSizeBytes int) (*EtcdRequests, error) {
 	for _, address := range e.members.Addresses {
 		conn, err := rpc.Dial(address,
 			grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rawCodec{})),
-			// No pings while it is idle: etcd closes such a connection (its server/embed/etcd.go).
+			// Send no pings on an idle connection, or etcd closes it (see its
+			// server/embed/etcd.go).
 			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second}))
 		if err != nil {
 			return nil, errors.Join(err, r.Close())

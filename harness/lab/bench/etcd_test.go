@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-func TestRequestsToEtcdAreEncodedAsItsContractSays(t *testing.T) {
+func TestEtcdRequestsMatchItsProtoFiles(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		got  []byte

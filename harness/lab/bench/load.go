@@ -44,10 +44,10 @@ func Closed(ctx context.Context, clients int, d time.Duration, op Op) Load {
 	})
 }
 
-// Open sends rate requests a second, and the clients take turns. Latency is measured from the time
-// when a request was due, and not from when its client was free to send it. So a stall of the
-// cluster counts for all requests that had to wait. Measuring otherwise is the mistake known as
-// coordinated omission.
+// Open sends rate requests a second, spread round-robin over the clients. Latency is measured from
+// the time when a request was due, and not from when its client was free to send it. So a stall of
+// the cluster counts for all requests that had to wait. Measuring otherwise is the mistake known
+// as coordinated omission.
 func Open(ctx context.Context, clients int, d time.Duration, rate float64, op Op) Load {
 	begin := time.Now()
 	return drive(ctx, clients, begin, op, func(client, n int) (time.Time, bool) {

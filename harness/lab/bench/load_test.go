@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// One request of one client takes a second; 100 a second are due. A closed loop sees one slow
-// request in a thousand, an open one the hundred that were late.
-func TestAnOpenLoopChargesAStallToAllThatWaited(t *testing.T) {
+// 100 requests a second are due, and one request takes a second. A closed loop records one slow
+// request, while an open loop also records the hundred that it delayed.
+func TestOpenLoopAvoidsCoordinatedOmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stall := func(_ context.Context, _, n int) error {
 			time.Sleep(time.Millisecond)
@@ -55,8 +55,8 @@ func TestAClosedLoopCountsWhatSucceeded(t *testing.T) {
 	})
 }
 
-// One second of nine stands still: the median second is as any other, the whole load is late.
-func TestTheMedianSecondKnowsNoStall(t *testing.T) {
+// A stall in one of nine seconds raises the overall percentile, but not that of the median second.
+func TestMedianSecondIgnoresASingleStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
 		all, median := OpenEachSecond(t.Context(), 1, 9*time.Second, 100, func(context.Context, int,

@@ -15,9 +15,9 @@ const (
 	peerRounds  = 3
 )
 
-// TestBenchPeer is what 'make bench-peer' runs: our daemons and as many of etcd on the same
-// machine, loaded by turns, so that what else the machine does meets both and their ratio can be
-// told. While one is loaded the other is idle. Neither is tuned.
+// TestBenchPeer implements 'make bench-peer'. It runs three daemons and three etcd members on the
+// same machine, both untuned. It loads the two clusters in alternation, so that other activity on
+// the machine affects both equally and their ratio is meaningful.
 func TestBenchPeer(t *testing.T) {
 	binary := os.Getenv("CARTWHEEL_BENCH_PEER")
 	if binary == "" {
@@ -57,12 +57,12 @@ func TestBenchPeer(t *testing.T) {
 	figure("processors", float64(len(processors())), "1")
 	b := bench{t: t, cluster: c, each: each / peerRounds}
 	for _, size := range []int{100, 1024} {
-		b.beside(e, size)
+		b.compare(e, size)
 	}
 }
 
-// beside measures both stores with values of a size.
-func (b bench) beside(e *Etcd, size int) {
+// compare measures both stores with values of the given size.
+func (b bench) compare(e *Etcd, size int) {
 	ctx := b.t.Context()
 	ours, err := Dial(b.cluster, peerClients, size)
 	if err != nil {
@@ -85,28 +85,28 @@ func (b bench) beside(e *Etcd, size int) {
 	gets := [2]*turn{newTurn(b.cluster.CPU, ours.Get), newTurn(e.CPU, theirs.Get)}
 	for round := range peerRounds {
 		for _, both := range [][2]*turn{puts, gets} {
-			for i := range both { // who begins changes
+			for i := range both { // alternate which store goes first
 				b.take(both[(round+i)%2])
 			}
 		}
 	}
-	tell("put", suffix, puts)
-	tell("get", suffix, gets)
+	printComparison("put", suffix, puts)
+	printComparison("get", suffix, gets)
 }
 
-// A turn is one kind of request to one store, and what has come of it in all rounds.
+// A turn is one kind of request to one store, with its results summed over all rounds.
 type turn struct {
 	op   Op
 	cpu  func() (time.Duration, error)
 	load Load
-	used time.Duration // of the processors, by the daemons
+	used time.Duration // CPU time of the servers
 }
 
 func newTurn(cpu func() (time.Duration, error), op Op) *turn {
 	return &turn{op: op, cpu: cpu, load: newLoad()}
 }
 
-// take measures a store for one round more.
+// take runs one more round of s and adds its results.
 func (b bench) take(s *turn) {
 	before, err := s.cpu()
 	if err != nil {
@@ -121,16 +121,16 @@ func (b bench) take(s *turn) {
 
 func (s *turn) cpuPerOp() float64 { return float64(s.used.Microseconds()) / float64(s.load.Done) }
 
-func (s *turn) tell(name, suffix string) {
+func (s *turn) print(name, suffix string) {
 	figure(name+"_ops_per_second"+suffix, s.load.Rate(), "1/s")
-	s.load.tell(name+"_", suffix)
+	s.load.print(name+"_", suffix)
 	figure(name+"_cpu_per_op"+suffix, s.cpuPerOp(), "us")
 }
 
-// tell prints the figures of ours, the peer's, and ours over the peer's.
-func tell(name, suffix string, both [2]*turn) {
+// printComparison prints the figures of the reference store and of etcd, and their ratios.
+func printComparison(name, suffix string, both [2]*turn) {
 	for i, who := range []string{"own_", "peer_"} {
-		both[i].tell(who+name, suffix)
+		both[i].print(who+name, suffix)
 	}
 	own, peer := both[0], both[1]
 	figure(name+"_over_peer"+suffix, own.load.Rate()/peer.load.Rate(), "1")

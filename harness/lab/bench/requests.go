@@ -22,7 +22,7 @@ const keysPerClient = 200
 // Requests sends the requests of several clients to a cluster. Each client writes its own keys,
 // with the context of its last write of the key.
 type Requests struct {
-	connected []*client.Client // the clients take turns with them
+	connected []*client.Client // shared round-robin among the clients
 	contexts  [][keysPerClient]store.Context
 	value     []byte
 	size      int

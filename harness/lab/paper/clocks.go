@@ -24,7 +24,7 @@ var settings = [4]struct{ clients, coordinators int }{{2, 1}, {2, 3}, {8, 3}, {8
 // clocks lets clients fill carts without any fault, with each kind of clock. Then it does the same
 // with the paper's clock when old entries are dropped.
 func clocks(ctx context.Context, o Options) (r Result, err error) {
-	play := func(e ancestor.Options) (sum ancestor.Outcome) {
+	run := func(e ancestor.Options) (sum ancestor.Outcome) {
 		for run := range o.runs(50) {
 			e.Rand = o.rand(run)
 			sum = sum.Add(ancestor.Play(e))
@@ -39,7 +39,7 @@ func clocks(ctx context.Context, o Options) (r Result, err error) {
 	for _, rule := range ancestor.Rules {
 		row := []string{rule.String()}
 		for i, s := range settings {
-			got := play(ancestor.Options{
+			got := run(ancestor.Options{
 				Rule: rule, Clients: s.clients,
 				Coordinators: s.coordinators, Adds: adds,
 			})
@@ -61,7 +61,7 @@ func clocks(ctx context.Context, o Options) (r Result, err error) {
 		lost.Rows = append(lost.Rows, row)
 	}
 	cut := Table{
-		Title: "the paper's clock, one client at a time, truncated: reads that show a version beside the one that has superseded it",
+		Title: "the paper's clock, one client at a time, truncated: reads that return a superseded version",
 		Head: []string{
 			"nodes that coordinate", "whole clock", "10 pairs", "5 pairs", "3 pairs",
 			"most siblings with 10 pairs",
@@ -70,7 +70,7 @@ func clocks(ctx context.Context, o Options) (r Result, err error) {
 	for _, nodes := range []int{3, 8, 12, 20} {
 		row, most := []string{fmt.Sprint(nodes)}, 0
 		for _, limit := range []int{0, 10, 5, 3} {
-			got := play(ancestor.Options{
+			got := run(ancestor.Options{
 				Rule: ancestor.Literal, Clients: 1, Coordinators: nodes,
 				Adds: 3 * adds, Limit: limit,
 			})
@@ -88,8 +88,8 @@ func clocks(ctx context.Context, o Options) (r Result, err error) {
 	}
 	r.Tables = []Table{lost, cut}
 	r.Remarks = []string{
-		"No node fails and no message is lost: what is missing, the clocks have lost. docs/store/guide/dots.md says how.",
-		"Truncation does no harm while fewer nodes coordinate a key than a clock has pairs. With more, nothing is lost, but what was superseded comes back.",
+		"No node fails and no message is lost, so the clocks cause every loss. docs/store/guide/dots.md explains how.",
+		"Truncation is harmless while a clock has room for every node that coordinates the key. With more nodes nothing is lost, but superseded versions reappear.",
 	}
 	return r, nil
 }

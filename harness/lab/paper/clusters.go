@@ -34,8 +34,8 @@ type sample struct {
 	siblings int           // values in the answer to a get, without tombstones
 }
 
-// play lets clients fill carts and returns the results of all operations.
-func (t trial) play(ctx context.Context, seed uint64) (out []sample, err error) {
+// run lets clients fill carts and returns the results of all operations.
+func (t trial) run(ctx context.Context, seed uint64) (out []sample, err error) {
 	w, err := suite.Workload("cart")
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func samples(h []harness.Op) (out []sample) {
 // all runs a trial with several seeds.
 func (t trial) all(ctx context.Context, o Options) (out []sample, err error) {
 	for run := range o.runs(3) {
-		more, err := t.play(ctx, o.Seed+uint64(run))
+		more, err := t.run(ctx, o.Seed+uint64(run))
 		if err != nil {
 			return nil, err
 		}
@@ -134,7 +134,7 @@ func usual(strict bool) (harness.ReadOptions, harness.WriteOptions) {
 // versions counts the versions that reads return: by the number of clients, and then under faults
 // with a single client.
 func versions(ctx context.Context, o Options) (r Result, err error) {
-	t := Table{Title: "gets that showed so many versions", Head: []string{
+	t := Table{Title: "gets by the number of versions returned", Head: []string{
 		"clients", "faults",
 		"gets", "1 or none", "2", "3", "4 and more",
 	}}
@@ -182,7 +182,7 @@ func versions(ctx context.Context, o Options) (r Result, err error) {
 		Name: "versions", Title: "Gets that showed more than one version",
 		X: "clients on five carts", Y: "of the gets, %", Logarithmic: true, Series: []Series{line},
 	}}
-	r.Remarks = []string{"All clients share five carts at a time, where a customer of the paper's has a cart alone: what is compared is what divergence grows with, not its level."}
+	r.Remarks = []string{"Here all clients share five carts at a time, while in the paper each customer has their own. Compare what increases divergence, not its level."}
 	return r, nil
 }
 
@@ -227,13 +227,13 @@ func routing(ctx context.Context, o Options) (r Result, err error) {
 	}
 	t.Rows = append(t.Rows, ratio, []string{"the paper's ratio", "2.27", "2.25", "2.52", "2.12"})
 	r.Tables = []Table{t}
-	r.Remarks = []string{"By servers means here: any node is asked, and a put is forwarded by one that does not own the key. There is no load balancer in between, which is a hop of the paper's."}
+	r.Remarks = []string{"With routing by servers, a request goes to any node, which forwards a put if it does not own the key. The paper also has a load balancer, which adds a hop."}
 	return r, nil
 }
 
-// strikes are the faults for availability: a node is cut off, one hangs, and up to two of five
-// die. Some of it happens at the same time.
-const strikes = "partition=isolate,pause=one,kill=minority"
+// availabilityFaults isolates one node, pauses one, and kills up to two of five. The faults may
+// overlap.
+const availabilityFaults = "partition=isolate,pause=one,kill=minority"
 
 // availability counts the requests that succeed under these faults.
 func availability(ctx context.Context, o Options) (r Result, err error) {
@@ -250,9 +250,9 @@ func availability(ctx context.Context, o Options) (r Result, err error) {
 		nemesis                string
 	}{
 		{"quiet", "sloppy, no faults", "route", false, true, "none"},
-		{"sloppy", "sloppy", "route", false, true, strikes},
-		{"strict", "strict", "route", true, true, strikes},
-		{"bound", "sloppy", "know one node", false, false, strikes},
+		{"sloppy", "sloppy", "route", false, true, availabilityFaults},
+		{"strict", "strict", "route", true, true, availabilityFaults},
+		{"bound", "sloppy", "know one node", false, false, availabilityFaults},
 	} {
 		read, write := usual(c.strict)
 		all, err := trial{
@@ -280,6 +280,6 @@ func availability(ctx context.Context, o Options) (r Result, err error) {
 		r.Numbers = append(r.Numbers, Number{"available_" + c.name, 100 * share, "%"})
 	}
 	r.Tables = []Table{t}
-	r.Remarks = []string{"Here something is broken most of the time; two years of the paper's were not like that. What is compared is how much sloppy quorums, and clients that go elsewhere, save."}
+	r.Remarks = []string{"Here a fault is active most of the time, unlike in the paper's two years. Compare how many requests sloppy quorums and client failover save."}
 	return r, nil
 }

@@ -12,13 +12,13 @@ type Figure struct {
 	Section   string // of the paper
 	Title     string // the question, in one line
 	Published string // the result in the paper
-	play      func(context.Context, Options) (Result, error)
+	run       func(context.Context, Options) (Result, error)
 }
 
 // Options say how to run an experiment.
 type Options struct {
 	Seed uint64 // for everything random
-	// ^how often random experiments are repeated, each time with another seed; default: 10, and 3
+	// how often random experiments are repeated, each time with another seed; default: 10, and 3
 	// for simulated clusters
 	Runs int
 }
@@ -41,14 +41,14 @@ type Result struct {
 	Remarks []string // how to read the numbers, in sentences
 }
 
-// A Table is meant for people.
+// A Table is a result formatted for people to read.
 type Table struct {
 	Title string
 	Head  []string
 	Rows  [][]string
 }
 
-// A Number is meant for programs.
+// A Number is a named result for programs to read.
 type Number struct {
 	Name  string
 	Value float64
@@ -83,11 +83,11 @@ func Figures() []Figure {
 		},
 		{
 			"strategies", "6.2, figures 7 and 8",
-			"how evenly do the strategies of partitioning load 30 nodes, by what every node must know?", "strategy 3 is best, strategy 2 worst; strategy 3 needs a thousandth of the membership information of strategy 1", strategies,
+			"how evenly do the strategies of partitioning load 30 nodes, by the size of the membership information?", "strategy 3 is best, strategy 2 worst; strategy 3 needs a thousandth of the membership information of strategy 1", strategies,
 		},
 		{"versions", "6.3", "how many versions does a read show, by the number of concurrent writers?", "1: 99.94 %, 2: 0.00057 %, 3: 0.00047 %, 4: 0.00009 % (as printed; they do not add up); caused by concurrent writers, not by failures", versions},
 		{
-			"routing", "6.4, table 2", "what do clients gain that coordinate by themselves?",
+			"routing", "6.4, table 2", "how much faster is client-driven coordination?",
 			"99.9th percentile 68.9 and 68.5 ms (reads, writes) by servers, 30.4 and 30.4 by clients; average 3.9 and 4.02, against 1.55 and 1.9", routing,
 		},
 		{
@@ -100,7 +100,7 @@ func Figures() []Figure {
 
 // Play runs the experiment.
 func (f Figure) Play(ctx context.Context, o Options) (Result, error) {
-	r, err := f.play(ctx, o)
+	r, err := f.run(ctx, o)
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", f.Name, err)
 	}

@@ -57,6 +57,6 @@ func imbalance(ctx context.Context, o Options) (r Result, err error) {
 		Name: "imbalance", Title: "Nodes that are out of balance",
 		X: "load, of the highest", Y: "of the nodes, %", Series: []Series{line},
 	}}
-	r.Remarks = []string{"How far it falls is what can be compared: the level follows from how many keys are popular, which the paper does not tell."}
+	r.Remarks = []string{"Compare only how far the imbalance falls. Its level depends on the number of popular keys, which the paper does not give."}
 	return r, nil
 }

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-// figure plays one by its name and returns its numbers.
+// figure runs the named experiment and returns its numbers.
 func figure(t *testing.T, name string, o Options) (numbers map[string]float64, r Result) {
 	t.Helper()
 	all := Figures()
@@ -30,7 +30,7 @@ func figure(t *testing.T, name string, o Options) (numbers map[string]float64, r
 	return numbers, r
 }
 
-func TestClocksLoseWhatDotsKeep(t *testing.T) {
+func TestVectorClocksLoseWritesAndDotsDoNot(t *testing.T) {
 	n, _ := figure(t, "clocks", Options{Seed: 1, Runs: 5})
 	for _, s := range settings {
 		at := fmt.Sprintf("_%d_%d", s.clients, s.coordinators)
@@ -80,7 +80,7 @@ func TestImbalanceFallsWithTheLoad(t *testing.T) {
 	}
 }
 
-// usualTrial is short: it is what comes out that is held here, not how exactly.
+// usualTrial returns a short trial. The tests check trends and not exact numbers.
 func usualTrial(clients int, routed bool) trial {
 	read, write := usual(false)
 	return trial{
@@ -91,7 +91,7 @@ func usualTrial(clients int, routed bool) trial {
 
 func TestDivergenceGrowsWithTheWriters(t *testing.T) {
 	branched := func(clients int) (share float64) {
-		all, err := usualTrial(clients, true).play(t.Context(), 1)
+		all, err := usualTrial(clients, true).run(t.Context(), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +112,7 @@ func TestDivergenceGrowsWithTheWriters(t *testing.T) {
 func TestClientsThatRouteAreFaster(t *testing.T) {
 	var means [2]float64
 	for i, routed := range []bool{false, true} {
-		all, err := usualTrial(10, routed).play(t.Context(), 1)
+		all, err := usualTrial(10, routed).run(t.Context(), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -128,20 +128,20 @@ func TestClientsThatRouteAreFaster(t *testing.T) {
 	}
 }
 
-// A seed gives the same samples, with clients that route as well.
+// The same seed gives the same samples, even with client-side routing.
 func TestATrialReplays(t *testing.T) {
 	o := usualTrial(6, true)
-	o.nemesis, o.time = strikes, 10*time.Second
-	first, err := o.play(t.Context(), 3)
+	o.nemesis, o.time = availabilityFaults, 10*time.Second
+	first, err := o.run(t.Context(), 3)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := o.play(t.Context(), 3)
+	again, err := o.run(t.Context(), 3)
 	if err != nil || !slices.Equal(first, again) {
 		t.Errorf("%d samples, then %d others: %v", len(first), len(again), err)
 	}
 	if len(succeeded(first, true)) == len(first) || len(first) < 100 {
-		t.Errorf("%d samples: the faults did not bite", len(first))
+		t.Errorf("%d samples: the faults had no effect", len(first))
 	}
 }
 
@@ -150,7 +150,7 @@ func TestSloppyQuorumsSaveRequests(t *testing.T) {
 		o := usualTrial(8, true)
 		o.read, o.write = usual(strict)
 		o.nemesis, o.time = "kill=minority", 30*time.Second
-		all, err := o.play(t.Context(), 1)
+		all, err := o.run(t.Context(), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,7 +161,7 @@ func TestSloppyQuorumsSaveRequests(t *testing.T) {
 	}
 }
 
-func TestSamplesAreOfTheLoadAlone(t *testing.T) {
+func TestSamplesCoverOnlyTheLoadPhase(t *testing.T) {
 	got := samples([]harness.Op{
 		{Index: 0, Time: 1, Process: 0, Kind: harness.Invoke, F: harness.Put, Phase: harness.Load},
 		{Index: 1, Time: 2, Process: 1, Kind: harness.Invoke, F: harness.Get, Phase: harness.Load},

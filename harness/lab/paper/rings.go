@@ -16,8 +16,8 @@ const (
 	tolerance    = 0.15 // a node is out of balance if its load differs more from the mean
 )
 
-// A scheme is a strategy. make returns its finest placement for which nodes need to know at most
-// sizeBytes, or an empty one if there is none.
+// A scheme is a partitioning strategy. make returns its finest placement whose membership
+// information fits in sizeBytes, or an empty one if none does.
 type scheme struct {
 	name string
 	make func(o Options, run, sizeBytes int) (strategy.Placement, error)
@@ -81,11 +81,11 @@ func finest(sizeBytes int, make func(tokens int) strategy.Placement) (best strat
 	}
 }
 
-// strategies compares how evenly the strategies spread the load if nodes know the same number of
-// bytes, and what it costs when a node joins.
+// strategies compares how evenly the strategies spread the load for a given size of membership
+// information, and what a join costs with each.
 func strategies(ctx context.Context, o Options) (r Result, err error) {
 	even := Table{Title: fmt.Sprintf(
-		"mean load / highest load, %d nodes, N = %d, by what every node must know", ringNodes,
+		"mean load / highest load, %d nodes, N = %d, by size of membership information", ringNodes,
 		ringReplicas), Head: []string{"strategy"}}
 	chart := Chart{
 		Name: "strategies", Title: "Efficiency of load balancing",
@@ -134,7 +134,7 @@ func strategies(ctx context.Context, o Options) (r Result, err error) {
 	}
 	r.Tables, r.Charts = []Table{even, join}, []Chart{chart}
 	r.Remarks = append(r.Remarks,
-		"Strategy 2 is as even as 1 at equal tokens; it is worst because every node must know its partitions besides. Keys of a range that is cut must be found by a scan, and its hash trees made anew: what took strategy 1 a day.")
+		"With equal tokens strategy 2 is as even as strategy 1. It ranks last because every node must also store the partitions. Splitting a range requires a scan for its keys and new hash trees, which took a day with strategy 1.")
 	return r, nil
 }
 
@@ -202,8 +202,7 @@ func joins(o Options) (t Table, err error) {
 	return t, nil
 }
 
-// add adds a result to a mean over runs. For cuts it keeps the highest number, since they hardly
-// differ.
+// add adds one run to an average. For cuts it keeps the maximum, since they hardly vary.
 func add(sum *strategy.Step, s strategy.Step, runs int) {
 	sum.Moved += s.Moved / float64(runs)
 	sum.Cut = max(sum.Cut, s.Cut)

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-// Sizes of what a node must know: a position on the 128-bit ring of MD5, and the number of a node.
+// Sizes in the membership information: a position on the 128-bit ring of MD5, and a node number.
 const (
 	positionSizeBytes = 16
 	nodeSizeBytes     = 2
@@ -30,7 +30,7 @@ type Range struct {
 type Placement struct {
 	Nodes     int
 	Ranges    []Range // in the order of their ends; the first begins where the last ends
-	SizeBytes int     // what every node must know to route a request
+	SizeBytes int     // size of the membership information that every node needs to route requests
 }
 
 // A token is a position on the ring that belongs to a node.
@@ -196,7 +196,7 @@ func endOf(q, partitions int) uint64 {
 	return uint64(float64(q+1) / float64(partitions) * whole)
 }
 
-// share returns the part of the ring that range i covers, 0 to 1.
+// share returns the fraction of the ring that range i covers, 0 to 1.
 func (p Placement) share(i int) float64 {
 	before := p.Ranges[(i+len(p.Ranges)-1)%len(p.Ranges)].End
 	if len(p.Ranges) == 1 {
@@ -206,8 +206,8 @@ func (p Placement) share(i int) float64 {
 	return float64(p.Ranges[i].End-before) / whole
 }
 
-// Loads returns the part of all replicas that each node has. The sum is 1. With many keys and no
-// hot ones, it is also the part of the requests that the node serves.
+// Loads returns the fraction of all replicas that each node holds. The sum is 1. With many keys
+// and no hot ones, it is also the fraction of the requests that the node serves.
 func (p Placement) Loads() []float64 {
 	loads := make([]float64, p.Nodes)
 	for i, r := range p.Ranges {
@@ -228,8 +228,8 @@ func Efficiency(loads []float64) float64 {
 	return sum / float64(len(loads)) / slices.Max(loads)
 }
 
-// Imbalance returns the part of the nodes whose load differs from the mean by more than tolerance.
-// In the paper's figure 6 the tolerance is 0.15.
+// Imbalance returns the fraction of the nodes whose load differs from the mean by more than
+// tolerance. In the paper's figure 6 the tolerance is 0.15.
 func Imbalance(loads []float64, tolerance float64) float64 {
 	mean, off := 0.0, 0
 	for _, l := range loads {
@@ -253,8 +253,8 @@ func (p Placement) Owners(at uint64) []int {
 
 // A Step is the cost of a change from one placement to another.
 type Step struct {
-	Moved float64 // the part of all replicas that must be copied, 0 to 1
-	// ^new ranges: nodes must scan for their keys and build new hash trees
+	Moved float64 // the fraction of all replicas that must be copied, 0 to 1
+	// number of new ranges, for which nodes must scan for keys and build new hash trees
 	Cut int
 }
 

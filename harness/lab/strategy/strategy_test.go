@@ -61,7 +61,7 @@ func TestEveryPositionHasItsOwners(t *testing.T) {
 	})
 }
 
-// Loads are what keys drawn at random find.
+// Loads must match the distribution of random keys.
 func TestLoadsAreThoseOfRandomKeys(t *testing.T) {
 	p := strategy.RandomTokens(seeded(1), 5, 3, 4)
 	const keys = 200_000
@@ -78,8 +78,8 @@ func TestLoadsAreThoseOfRandomKeys(t *testing.T) {
 	}
 }
 
-// What is known of the strategies by simulation, ours and others': more tokens are evener, and 256
-// owner sets are as even as a thousand tokens a node.
+// The expected values come from our own and published simulations: more tokens give a more even
+// load, and 256 owner sets are as even as a thousand tokens per node.
 func TestEvennessOfTheStrategies(t *testing.T) {
 	mean := func(make func(seed uint64) strategy.Placement) (sum float64) {
 		const seeds = 40
@@ -126,9 +126,9 @@ func TestEvennessOfTheStrategies(t *testing.T) {
 	}
 }
 
-// A node that joins needs its share; strategy 1 cuts a range for each of its tokens, and fixed
-// partitions are never cut.
-func TestWhatAJoinMoves(t *testing.T) {
+// A joining node receives about its share of the data. Strategy 1 splits a range for each of its
+// tokens, while fixed partitions are never split.
+func TestDataMovedByAJoin(t *testing.T) {
 	const nodes, replicas, perNode, partitions = 10, 3, 16, 256
 	fair := 1.0 / (nodes + 1)
 	for seed := range uint64(10) {
@@ -153,7 +153,7 @@ func TestWhatAJoinMoves(t *testing.T) {
 	}
 }
 
-func TestAsManyNodesAsTheyNeedAreRefused(t *testing.T) {
+func TestOwnerSetsRejectInvalidSizes(t *testing.T) {
 	if _, err := strategy.OwnerSets(2, 3, 256); err == nil {
 		t.Error("three replicas on two nodes")
 	}

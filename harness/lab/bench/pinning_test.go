@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestProcessesSitApartWhereThereIsRoom(t *testing.T) {
+func TestProcessesGetSeparateCPUsIfThereAreEnough(t *testing.T) {
 	for _, c := range []struct {
 		status string
-		want   string // of three daemons, and of the clients
+		want   string // CPUs of three daemons and of the clients
 	}{
 		{"Name:\tbench\nCpus_allowed_list:\t0-1\nMems_allowed_list:\t0\n", "[[0] [1] [0] [1]]"},
 		{"Name:\tbench\nCpus_allowed_list:\t5\n", "[[5] [5] [5] [5]]"},
@@ -17,7 +17,7 @@ func TestProcessesSitApartWhereThereIsRoom(t *testing.T) {
 	} {
 		var got [][]int
 		for i := range 4 {
-			got = append(got, seat(listOf(c.status), i, 3))
+			got = append(got, assignCPUs(listOf(c.status), i, 3))
 		}
 		if fmt.Sprint(got) != c.want {
 			t.Errorf("%q: got %v, want %s", c.status, got, c.want)

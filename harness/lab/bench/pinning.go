@@ -12,13 +12,13 @@ import (
 	"sync"
 )
 
-// Real nodes have machines of their own. Here they share one. So each gets its own processors, if
-// there are enough. Otherwise the scheduler moves processes between processors, and each put takes
-// a sixth longer.
+// Real nodes have their own machines, but here they share one. Each is therefore pinned to its own
+// CPUs, if there are enough. Otherwise the scheduler moves processes between CPUs, and each put
+// takes a sixth longer.
 
-// seat returns the processors for one of several processes, by its number. Further processes share
-// the processors of the first ones.
-func seat(all []int, number, processes int) (own []int) {
+// assignCPUs returns the CPUs for the process with the given index. Processes beyond the given
+// count share the CPUs of the first ones.
+func assignCPUs(all []int, number, processes int) (own []int) {
 	n := max(1, len(all)/processes)
 	for i := range n {
 		own = append(own, all[(number*n+i)%len(all)])
@@ -61,9 +61,9 @@ func listOf(status string) (all []int) {
 	return all
 }
 
-// seated returns the command line that runs args only on some processors. Without taskset(1) it
+// pinnedCommand returns the command line that runs args on the given CPUs. Without taskset(1) it
 // returns args.
-func seated(args []string, on []int) []string {
+func pinnedCommand(args []string, on []int) []string {
 	taskset, err := exec.LookPath("taskset")
 	if err != nil {
 		return args
@@ -71,16 +71,16 @@ func seated(args []string, on []int) []string {
 	return slices.Concat([]string{taskset, "--cpu-list", joined(on)}, args)
 }
 
-// sit moves this process, which runs the clients, to some processors. Without taskset(1) it does
+// pinSelf pins this process, which runs the clients, to the given CPUs. Without taskset(1) it does
 // nothing.
-func sit(ctx context.Context, on []int) error {
+func pinSelf(ctx context.Context, on []int) error {
 	taskset, err := exec.LookPath("taskset")
 	if err != nil {
 		return nil
 	}
 	if out, err := exec.CommandContext(ctx, taskset, "--all-tasks", "--cpu-list", "--pid",
 		joined(on), strconv.Itoa(os.Getpid())).CombinedOutput(); err != nil {
-		return fmt.Errorf("give the clients their processors: %w: %s", err, out)
+		return fmt.Errorf("pin the clients to their CPUs: %w: %s", err, out)
 	}
 	return nil
 }
