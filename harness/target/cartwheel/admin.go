@@ -16,23 +16,23 @@ import (
 )
 
 // admins is the client number of the harness's own connections. Workload clients are numbered from
-// 0, so the harness's questions do not change their numbers.
+// 0, so the harness's admin calls do not shift their numbers.
 const admins = -1
 
-// ask sends a question to the admin service of a node.
+// ask calls the admin service of a node.
 func ask[T any](ctx context.Context, c harness.Cluster, n harness.NodeID,
 	question func(context.Context, *client.Admin) (T, error),
 ) (T, error) {
 	return askAs(ctx, c, admins, n, question)
 }
 
-// method makes a question of a method without arguments.
+// method adapts an Admin method without arguments to the signature that ask expects.
 func method[T any](m func(*client.Admin, context.Context) (T, error),
 ) func(context.Context, *client.Admin) (T, error) {
 	return func(ctx context.Context, a *client.Admin) (T, error) { return m(a, ctx) }
 }
 
-// askAs sends it over the connection of a client with that number.
+// askAs is like ask but uses the connection of the client with the given number.
 func askAs[T any](ctx context.Context, c harness.Cluster, number int, n harness.NodeID,
 	question func(context.Context, *client.Admin) (T, error),
 ) (answer T, err error) {
@@ -49,7 +49,8 @@ func askAs[T any](ctx context.Context, c harness.Cluster, number int, n harness.
 	return answer, nil
 }
 
-// ownClient returns a client of a node for the harness's own requests, and what closes it.
+// ownClient returns a client of a node for the harness's own requests, and a function that closes
+// it.
 func (t *Target) ownClient(c harness.Cluster, n harness.NodeID) (*client.Client, func() error,
 	error,
 ) {
@@ -61,7 +62,7 @@ func (t *Target) ownClient(c harness.Cluster, n harness.NodeID) (*client.Client,
 	return kv, func() error { return errors.Join(kv.Close(), closer()) }, nil
 }
 
-// statusOf asks a node how it is.
+// statusOf returns the status of a node.
 func statusOf(ctx context.Context, c harness.Cluster, n harness.NodeID) (client.Status, error) {
 	return ask(ctx, c, n, method((*client.Admin).Status))
 }
@@ -114,8 +115,7 @@ func (t *Target) ReadReplica(ctx context.Context, c harness.Cluster, n harness.N
 ) (harness.Reading, error) {
 	r, err := readReplica(ctx, c, n, key)
 	if err == nil && !r.Owner {
-		// An owner may have run on this machine before its disk was emptied. This node is another
-		// one.
+		// The owner may have been the node that ran on this machine before its disk was wiped.
 		err = fmt.Errorf("ask %s for its copy: %s does not own the key", n, r.Node)
 	}
 	if err != nil {
@@ -136,8 +136,8 @@ func (t *Target) ReadReplica(ctx context.Context, c harness.Cluster, n harness.N
 	}, nil
 }
 
-// listThrough lists the elements of a key of ListedKeys through a node. When all is quiet, all
-// nodes list the same.
+// listThrough lists the elements of a key of ListedKeys through a node. In a quiescent cluster all
+// nodes return the same list.
 func (t *Target) listThrough(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	key string,
 ) (out harness.Reading, err error) {

@@ -18,7 +18,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A node is a server that says what a test wants it to say.
+// A node is a fake server with answers that the test sets.
 type node struct {
 	storepb.UnimplementedKVServer
 	storepb.UnimplementedAdminServer
@@ -88,7 +88,7 @@ func start(t *testing.T, nodes ...*node) *pods {
 		s := grpc.NewServer(rpc.ServerOptions()...)
 		storepb.RegisterKVServer(s, n)
 		storepb.RegisterAdminServer(s, n)
-		var wg sync.WaitGroup // one a server: cleanups wait for their own
+		var wg sync.WaitGroup // one per server, so each cleanup waits only for its own
 		wg.Go(func() { _ = s.Serve(l) })
 		t.Cleanup(func() { s.Stop(); wg.Wait() })
 	}
@@ -126,7 +126,7 @@ func TestReadyMeansThatTheRightNodeTakesWrites(t *testing.T) {
 	}
 }
 
-func TestAReplicaIsShownAsItIs(t *testing.T) {
+func TestReadReplicaReturnsTheNodesCopy(t *testing.T) {
 	id := store.WriteID{7}
 	copied := &storepb.ReadReplicaReply{
 		Node: "n2", Owner: true, Context: []byte("token"), State: []byte("bytes"),
@@ -142,7 +142,7 @@ func TestAReplicaIsShownAsItIs(t *testing.T) {
 		string(got.Token) != "token" || got.State != digest([]byte("bytes")) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	owners, err := New().Replicas(t.Context(), c, "k") // n1 is down, n2 tells
+	owners, err := New().Replicas(t.Context(), c, "k") // n1 is down, so n2 answers
 	if err != nil || len(owners) != 3 || owners[0] != "n3" || owners[1] != "n1" ||
 		owners[2] != "n2" {
 		t.Errorf("owners: got %v, %v", owners, err)
@@ -157,7 +157,7 @@ func TestQuietWhenEveryNodeIsSettled(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		other *node
-		want  string // of the reason
+		want  string // the reason that Quiet returns
 		bad   bool
 	}{
 		{name: "all", other: settled},
@@ -204,8 +204,8 @@ func TestQuietWhenEveryNodeIsSettled(t *testing.T) {
 	}
 }
 
-// What a put's error proves decides whether it is recorded as failed or as unknown.
-func TestAPutsErrorKeepsItsOath(t *testing.T) {
+// A put's error decides whether the history records it as failed or as indeterminate.
+func TestPutErrorIsRecordedAsDefiniteOrIndeterminate(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	for _, c := range []struct {
@@ -225,7 +225,7 @@ func TestAPutsErrorKeepsItsOath(t *testing.T) {
 		},
 		{name: "never left", kind: harness.Fail},
 		{
-			name: "an error without an oath", kind: harness.Info,
+			name: "an error not marked definite", kind: harness.Info,
 			node: &node{put: func(*storepb.PutRequest) (*storepb.PutReply, error) {
 				return nil, status.Error(codes.Unavailable, "connection broken")
 			}},
@@ -254,8 +254,9 @@ func TestAPutsErrorKeepsItsOath(t *testing.T) {
 	}
 }
 
-// Without its name nobody could tell which of two deletes of unknown outcome left a tombstone.
-func TestADeleteIsNamedWhateverCameOfIt(t *testing.T) {
+// A delete's write id is recorded even after an error. It is the only way to match a tombstone to
+// one of several indeterminate deletes.
+func TestDeleteRecordsItsWriteIDEvenAfterAnError(t *testing.T) {
 	for _, broken := range []error{nil, status.Error(codes.Unavailable, "connection broken")} {
 		var asked store.WriteID
 		n := &node{delete: func(r *storepb.DeleteRequest) (*storepb.PutReply, error) {
@@ -283,7 +284,7 @@ func TestADeleteIsNamedWhateverCameOfIt(t *testing.T) {
 	}
 }
 
-// An attended cluster has a door for the harness.
+// An attended cluster has separate admin addresses.
 type attended struct {
 	*pods
 	admin map[harness.NodeID]string
@@ -291,9 +292,8 @@ type attended struct {
 
 func (a attended) AdminAddress(n harness.NodeID) string { return a.admin[n] }
 
-// Clients never take the harness's way, nor does the harness take theirs where it has one of its
-// own.
-func TestTheHarnessAsksApartFromClients(t *testing.T) {
+// Clients never use the admin address. The harness always uses it if there is one.
+func TestOnlyTheHarnessUsesTheAdminAddress(t *testing.T) {
 	front, back := &node{status: &storepb.StatusReply{Node: "n1", Fault: "asked among clients"}},
 		&node{status: &storepb.StatusReply{Node: "n1"}}
 	c, elsewhere := start(t, front), start(t, back)

@@ -13,8 +13,8 @@ import (
 )
 
 // Audit makes a node compare its hash trees with its records, and asks what else it has noticed
-// since it started. The node repairs what it finds, so a second audit finds less. It also
-// reports the answers of all nodes that have broken their contract since the last audit.
+// since it started. The node repairs what it finds, so a second audit finds less. It also reports
+// any node's violations of the API contract since the last audit.
 func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw,
 	error,
 ) {
@@ -56,13 +56,13 @@ func (t *Target) tombstoneFlaws(report client.TreeReport) []harness.Flaw {
 	return []harness.Flaw{{
 		Kind: harness.TombstoneLeft, Count: report.Check.Tombstones,
 		What: fmt.Sprintf(
-			"%d tombstones that are still there after %d searches by every node, though all was quiet",
-			report.Check.Tombstones, looksToTake),
+			"%d tombstones that are still there after %d searches by every node in a quiescent cluster",
+			report.Check.Tombstones, searchesNeeded),
 	}}
 }
 
-// The layouts of two nodes are read one after the other. A search for tombstones may change the
-// layout's version in between, so only a difference that stays counts.
+// The layouts of two nodes are read one after the other, and tombstone collection may add a layout
+// version in between. So only a difference that persists counts.
 const (
 	differsMost  = 2 * time.Second // gossip reaches all nodes sooner
 	differsEvery = 250 * time.Millisecond
@@ -93,8 +93,8 @@ func layouts(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, othe
 	}
 }
 
-// auditLayout checks a node's layout: its own rules, whether it equals that of the first machine,
-// and whether the node remembers who has left.
+// auditLayout checks a node's layout: that it is well-formed, equals that of the first machine,
+// and records the nodes that have left.
 func (t *Target) auditLayout(ctx context.Context, c harness.Cluster,
 	n harness.NodeID,
 ) ([]harness.Flaw, error) {
@@ -123,8 +123,8 @@ func (t *Target) auditLayout(ctx context.Context, c harness.Cluster,
 	return out, nil
 }
 
-// layoutFlaws returns the flaws of a layout by itself. Shares may differ if nodes have different
-// zones or capacities.
+// layoutFlaws returns the invariant violations within one layout. Shares may be uneven if nodes
+// have different zones or capacities.
 func layoutFlaws(l client.Layout, m client.Members, gone []store.NodeID) (out []harness.Flaw) {
 	owns := map[store.NodeID]int{}
 	twice := 0
@@ -165,7 +165,7 @@ func layoutFlaws(l client.Layout, m client.Members, gone []store.NodeID) (out []
 			})
 		}
 	}
-	// a node may be missing here if its leave has not settled, or lost against another change
+	// A node may still be a member if its leave has not settled, or lost to a concurrent change.
 	for _, n := range gone {
 		isMember := slices.ContainsFunc(m.Nodes, func(s transport.MemberState) bool {
 			return s.ID == n
@@ -200,12 +200,12 @@ func flaws(st client.Status, report client.TreeReport) (out []harness.Flaw) {
 	return out
 }
 
-// sameMax is how often a node may repair the same difference. Once is normal. It happens again
-// each time a fault keeps one owner from dropping a tombstone that the others have dropped.
+// sameMax is how often a node may repair the same difference. Once is normal. It repeats each time
+// a fault keeps one owner from dropping a tombstone that the others have dropped.
 const sameMax = 3
 
-// usage compares what a node has used since it started with its limits. Counts that depend on
-// timing are checked only if exact is set: on real machines nodes are interrupted.
+// usage compares a node's counters since startup with their limits. Timing-dependent counters are
+// checked only if exact is set, because real machines can stall a node.
 func usage(st client.Status, exact bool) (out []harness.Flaw) {
 	if most, limit := st.Counters["hints_at_once"],
 		st.Counters["hints_at_once_limit"]; most > limit {

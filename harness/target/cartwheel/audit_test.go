@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/transport"
 )
 
-func TestEveryFindingOfANodeBecomesAFlaw(t *testing.T) {
+func TestNodeFindingsBecomeViolations(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		counters map[string]uint64
@@ -53,7 +53,7 @@ func TestEveryFindingOfANodeBecomesAFlaw(t *testing.T) {
 	}
 }
 
-func TestWhatANodeHasUsedBeyondItsLimitsIsAFlaw(t *testing.T) {
+func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 	st := client.Status{Counters: map[string]uint64{
 		"hints_at_once": 4, "hints_at_once_limit": 4,
 		"repair_same": sameMax,
@@ -74,7 +74,7 @@ func TestWhatANodeHasUsedBeyondItsLimitsIsAFlaw(t *testing.T) {
 			harness.Starved: 7, harness.StuckHints: 5, harness.AstrayHints: 2,
 			harness.EndlessRepair: sameMax + 1,
 		}},
-		// a machine that was busy explains the rest
+		// On a real machine, overload can explain the other counters.
 		{exact: false, want: map[string]int{
 			harness.HintFlood: 2, harness.Starved: 7,
 			harness.AstrayHints: 2, harness.EndlessRepair: sameMax + 1,
@@ -90,7 +90,7 @@ func TestWhatANodeHasUsedBeyondItsLimitsIsAFlaw(t *testing.T) {
 	}
 }
 
-func TestALayoutIsHeldAgainstWhatItHasToBe(t *testing.T) {
+func TestLayoutInvariants(t *testing.T) {
 	members := []store.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
 	known := func(capacity int) (m client.Members) {
 		m.Live, m.Removed = make([]transport.LiveVersion, 1), []store.NodeID{"n4"}
@@ -110,7 +110,7 @@ func TestALayoutIsHeldAgainstWhatItHasToBe(t *testing.T) {
 		partitions [][]store.NodeID
 		capacity   int
 		gone       []store.NodeID
-		removed    store.NodeID // besides
+		removed    store.NodeID // an additional removed node
 		want       []string
 	}{
 		{name: "all is well", partitions: even, capacity: 1, gone: []store.NodeID{"n4"}},

@@ -20,7 +20,8 @@ const LastWriteWins = "lww/"
 // quorums. Workloads that use it leave all request options to the defaults of the bucket.
 const Owners = "owners/"
 
-// buckets returns those of a cluster that the harness starts, in the syntax of the --bucket flag.
+// buckets returns the buckets of a cluster that the harness starts, in the syntax of the --bucket
+// flag.
 func buckets(o harness.StoreOptions) []string {
 	all := []string{"lww:last-write-wins", "owners:r=2,w=2,pr=2,pw=2,repair=blocking"}
 	if o.Durability != "" {
@@ -32,7 +33,7 @@ func buckets(o harness.StoreOptions) []string {
 	return all
 }
 
-// settings returns what a model has to know of such a cluster.
+// settings returns the cluster's configuration for package model.
 func settings(o harness.StoreOptions) model.Cluster {
 	c := model.Cluster{
 		Owners: strings.TrimSuffix(Owners, "/"), LastWrite: strings.TrimSuffix(LastWriteWins, "/"),
@@ -46,12 +47,12 @@ func settings(o harness.StoreOptions) model.Cluster {
 		c.Buckets, err = append(c.Buckets, b), errors.Join(err, wrong)
 	}
 	if err != nil {
-		panic(err) // the texts are the harness's own
+		panic(err) // the harness generated these strings
 	}
 	return c
 }
 
-// Alone sets up a simulated node that begins a cluster by itself, with one copy of each key.
+// Alone configures a simulated node to start a one-node cluster, with one copy of each key.
 func Alone(o harness.StoreOptions) func(*storenode.Config) {
 	return func(c *storenode.Config) { c.N, c.Partitions = 1, o.Partitions }
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Containers and simulations must run the same store.
-func TestBothWorldsDeclareTheSameBuckets(t *testing.T) {
+func TestSimAndDockerDeclareTheSameBuckets(t *testing.T) {
 	var c storenode.Config
 	Configure(harness.StoreOptions{})(&c)
 	var fromCommand store.Buckets
@@ -39,8 +39,8 @@ func TestBothWorldsDeclareTheSameBuckets(t *testing.T) {
 	}
 }
 
-// What a workload wants of the store reaches it in both worlds.
-func TestBothWorldsSetTheStoreUpAlike(t *testing.T) {
+// A workload's store options must reach both simulated and containerized nodes.
+func TestSimAndDockerGetTheSameSettings(t *testing.T) {
 	o := harness.StoreOptions{
 		NoAntiEntropy: true, HintBytes: 4096, HintRate: 512, CacheBytes: 1,
 		MemtableBytes: 1 << 17,
@@ -62,7 +62,7 @@ func TestBothWorldsSetTheStoreUpAlike(t *testing.T) {
 	}
 }
 
-// A new field of the options fails here until it has its row.
+// Every field of StoreOptions needs a row in the settings table.
 func TestEveryOptionIsASetting(t *testing.T) {
 	var o harness.StoreOptions
 	fields := reflect.ValueOf(&o).Elem()

@@ -11,14 +11,14 @@ import (
 // Port is where a node serves clients and other nodes.
 const Port = 7070
 
-// AdminPort is where a node answers questions of the harness, which faults of clients' links do
-// not cut.
+// AdminPort is the node's port for the harness's admin calls. Faults on client links do not block
+// it.
 const AdminPort = 7071
 
 // Data is the directory of a node's volume in its container.
 const Data = "/data"
 
-// ClockFile is the file in a node's container that says how wrong its clock is.
+// ClockFile is the file in a node's container that sets the skew of its clock.
 const ClockFile = "/clock/skew"
 
 // ClockEnv is the environment variable that makes a node use [ClockFile].

@@ -11,18 +11,18 @@ import (
 	"cartwheel/store/client"
 )
 
-// wrongMax is how many answers that break the contract are kept.
+// wrongMax is the number of contract violations that are kept for the next audit.
 const wrongMax = 10
 
-// expect notes what is wrong with an answer of a node, unless it holds. The contract is what the
-// store's API documents beyond the values, which are for the checkers.
+// expect records a violation of the API contract by node n, unless holds is true. The contract is
+// everything the API documents other than the values, which the checkers cover.
 func (t *Target) expect(n harness.NodeID, holds bool, format string, args ...any) {
 	if !holds {
 		t.violated("api-contract", n, fmt.Sprintf(format, args...))
 	}
 }
 
-// violated notes a wrong answer of a node, under the name of an invariant.
+// violated records a node's violation of the named invariant.
 func (t *Target) violated(invariant string, n harness.NodeID, what string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -33,7 +33,7 @@ func (t *Target) violated(invariant string, n harness.NodeID, what string) {
 	}
 }
 
-// noted returns what expect and the monitor have noted since the last call.
+// noted returns the violations that expect and the monitor have recorded since the last call.
 func (t *Target) noted() (all []harness.Flaw) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -44,7 +44,7 @@ func (t *Target) noted() (all []harness.Flaw) {
 	return all
 }
 
-// checked requests hold every answer to what was asked.
+// checked wraps a client and checks every response against the options of its request.
 type checked struct {
 	requests
 	target *Target
@@ -75,7 +75,7 @@ func (c checked) Delete(ctx context.Context, key store.Key, past store.Context,
 	return r, err
 }
 
-// judge looks at the answer or, if a quorum was missed, at the error.
+// judge checks the response or, if the quorum was missed, the error.
 func (c checked) judge(op string, key store.Key, options any, m store.Meta, err error,
 	ofAnswer func() string,
 ) {
@@ -90,12 +90,13 @@ func (c checked) judge(op string, key store.Key, options any, m store.Meta, err 
 		m, wrong = missed.Meta, model.WrongFailure(op, missed)
 	}
 	if wrong != "" {
-		c.target.expect(c.node, false, "%s of key %q: %s. It asked for %+v, and was told %+v", op,
+		c.target.expect(c.node, false, "%s of key %q: %s. Options: %+v, response: %+v", op,
 			key, wrong, options, m)
 	}
 }
 
-// checkStats holds a client to its options. At most one read in ten may be hedged.
+// checkStats checks a client's counters against its options. At most one read in ten may be
+// hedged.
 func (t *Target) checkStats(n harness.NodeID, s client.Stats) {
 	routed := t.routing == client.ClientDriven
 	t.expect(n, (routed || s.Direct+s.Refreshes == 0) && s.HedgeWins <= s.Hedged &&

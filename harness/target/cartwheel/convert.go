@@ -71,7 +71,7 @@ func versions(siblings []store.Sibling) []harness.Sibling {
 	return out
 }
 
-// name returns the name of a write, or "" if it has none.
+// name returns a write id as text, or "" if it is unset.
 func name(id store.WriteID) string {
 	if id.IsZero() {
 		return ""
@@ -79,7 +79,7 @@ func name(id store.WriteID) string {
 	return id.String()
 }
 
-// meta converts how a request was served. It returns nil if the store did not say.
+// meta converts a response's metadata. It returns nil if the store sent none.
 func meta(m store.Meta) *harness.Meta {
 	if m.Coordinator == "" && len(m.Replies) == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestKnobsReachTheStore(t *testing.T) {
+func TestRequestOptionsAreConverted(t *testing.T) {
 	for _, c := range []struct {
 		in   harness.ReadOptions
 		want store.ReadOptions

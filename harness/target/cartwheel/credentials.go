@@ -20,7 +20,7 @@ import (
 	"cartwheel/store/transport"
 )
 
-// rotator returns nil if a cluster has no credentials.
+// rotator returns the cluster as a Rotator, or nil if it has no credentials.
 func rotator(c harness.Cluster) harness.Rotator {
 	if r, able := c.(harness.Rotator); able && len(r.Strangers()) > 0 {
 		return r
@@ -28,7 +28,8 @@ func rotator(c harness.Cluster) harness.Rotator {
 	return nil
 }
 
-// rotate does a step of replacing the credentials. Then a node must know who is an operator.
+// rotate performs one step of credential rotation, and checks that the node then admits operators
+// and nobody else.
 func (t *Target) rotate(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	step harness.Rotation,
 ) (string, error) {
@@ -48,14 +49,15 @@ func (t *Target) rotate(ctx context.Context, c harness.Cluster, n harness.NodeID
 		if err != nil && !denied {
 			return "", err
 		}
-		t.expect(n, denied || who == admins, "it takes a wrong token or a client for an operator")
+		t.expect(n, denied || who == admins,
+			"it grants operator access to a wrong token or a client")
 		t.expect(n, !denied || who != admins, "it refuses the operators' token")
 	}
 	return "admits operators, and nobody else", nil
 }
 
-// renew replaces the authority of a cluster at rest, where a connection that fails has no other
-// cause. A node must go by the newest files that it can use.
+// renew replaces the certificate authority of a quiescent cluster, in which a failed connection
+// can have no other cause. The node must use the newest valid files at each step.
 func (t *Target) renew(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	r := rotator(c)
 	if r == nil {
@@ -82,7 +84,8 @@ func (t *Target) renew(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	return nil
 }
 
-// checkAccessControl calls all that only nodes and operators may, as somebody who is neither.
+// checkAccessControl calls every peer and admin method as an ordinary client, and expects each
+// call to be denied.
 func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster,
 	n harness.NodeID,
 ) error {
@@ -114,7 +117,7 @@ func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster,
 	return closer()
 }
 
-// overStream makes an empty call on a stream of its own.
+// overStream makes one call with an empty request over a new call stream.
 func overStream(ctx context.Context, conn grpc.ClientConnInterface, method string) error {
 	s, err := storepb.NewTrunkClient(conn).Carry(ctx)
 	if err != nil {

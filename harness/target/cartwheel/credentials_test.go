@@ -15,10 +15,11 @@ import (
 	"cartwheel/harness/cluster/sim"
 )
 
-// A careless cluster leaves out a step of replacing credentials, or has clients with a limit.
+// A careless cluster has a seeded bug: it skips one step of credential rotation, or limits the
+// size of clients' messages.
 type careless struct {
 	*sim.Cluster
-	skips    int // the number of the step, from 1
+	skips    int // the number of the skipped step, counted from 1
 	steps    int
 	bytesMax int
 }
@@ -52,7 +53,7 @@ func (l limited) Invoke(ctx context.Context, method string, asks, answer any, o 
 func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC(t *testing.T) {
 	for name, c := range map[string]struct {
 		cluster careless
-		says    string // of the first flaw; "": there is none
+		says    string // expected text of the first violation; "": none
 	}{
 		"sound":                   {},
 		"the old authority stays": {careless{skips: 3}, "the former authority is trusted: false"},
@@ -69,7 +70,7 @@ func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC(t *testing.T) {
 				if err := cluster.Start(ctx); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(5 * time.Second) // in which the nodes find each other
+				time.Sleep(5 * time.Second) // let the nodes find each other
 				if err := errors.Join(target.renew(ctx, cluster, "n3"),
 					target.checkLarge(ctx, cluster, "n3"), cluster.Stop(ctx)); err != nil {
 					t.Fatal(err)

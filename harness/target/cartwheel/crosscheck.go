@@ -11,13 +11,14 @@ import (
 	"cartwheel/store/ring"
 )
 
-// audited are counters of which the audit wants a low number. A missing one would pass for 0.
+// audited are the counters that the audit requires to be low. Each must exist, because a missing
+// one would read as 0.
 var audited = []string{
 	"hints_astray", "hints_at_once", "peer_calls_wasted", "repair_checks_broken", "repair_same",
 	"storage_amnesia", "tree_drift",
 }
 
-// crosscheck compares what a node that is at rest tells its operators in several ways.
+// crosscheck checks that the admin calls of a quiescent node agree with each other.
 func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	st client.Status, trees client.TreeReport,
 ) error {
@@ -32,7 +33,7 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 	t.expect(n, len(hints) == 0 && moves.Hints == 0 && st.Counters["hint_bytes_held"] == 0,
 		"it has no hints, and counts %v and %d bytes", hints, st.Counters["hint_bytes_held"])
 	t.expect(n, moves.Held == 0, "it keeps %d records of partitions that it has given up", moves.Held)
-	t.expect(n, len(moves.Work) == 0, "it is at rest, and says that it works on %+v", moves.Work)
+	t.expect(n, len(moves.Work) == 0, "it is quiescent but reports work on %+v", moves.Work)
 	t.expect(n, !st.Draining, "it is still being drained")
 	uncaused := []string{"gossip_damaged", "protocol_refused"}
 	if t.settings.RequestsMax == 0 {
@@ -42,7 +43,8 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 		t.expect(n, st.Counters[name] == 0, "it counts %d %s without a cause", st.Counters[name], name)
 	}
 	_, gated := st.Counters["admission_granted_beyond"]
-	t.expect(n, gated == (t.settings.Admission >= 0), "admission is %t, against its setting", gated)
+	t.expect(n, gated == (t.settings.Admission >= 0),
+		"admission control is %t, which contradicts its setting", gated)
 	for _, name := range audited {
 		_, is := st.Counters[name]
 		t.expect(n, is, "it does not count %s", name)
@@ -57,12 +59,13 @@ func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.No
 	}
 	if n == c.Nodes()[0] {
 		t.checkArchives(ctx, c, n, trees)
-		_, _ = t.misuse(ctx, c, n) // a node that has left refuses everything for another reason
+		_, _ = t.misuse(ctx, c, n) // a node that has left refuses all requests anyway
 	}
 	err = errors.Join(t.rehearse(ctx, c, n), t.checkWaiting(ctx, c, n), t.checkAccessControl(ctx,
 		c, n),
 		t.checkPast(ctx, c, n))
-	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] { // these end the rest
+	// Last, because these end the quiescence.
+	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] {
 		err = errors.Join(t.restoreAll(ctx, c), t.renew(ctx, c, n))
 	}
 	return err
@@ -90,7 +93,7 @@ func (t *Target) checkMembers(n harness.NodeID, l client.Layout, m client.Member
 	}
 }
 
-// checkPlan adds up what a plan says would move.
+// checkPlan checks that the shares and moves of a membership plan add up.
 func (t *Target) checkPlan(n harness.NodeID, p client.Plan) {
 	after := 0
 	for _, s := range p.Shares {
@@ -107,12 +110,12 @@ func (t *Target) checkPlan(n harness.NodeID, p client.Plan) {
 	t.expect(n, after == p.Replicas, "its plan shares out %d of %d replicas", after, p.Replicas)
 }
 
-// checkArchives has a node write some partitions to files and read them again, and try one
-// that it does not own.
+// checkArchives makes a node archive and restore some partitions, and expects it to refuse to
+// archive one that it does not own.
 func (t *Target) checkArchives(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	trees client.TreeReport,
 ) {
-	// If a call fails, so do the other questions of the audit.
+	// Ignore the error: if this call fails, so do the audit's other calls.
 	_, _ = ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
 		l, err := a.Ring(ctx)
 		if err != nil || len(trees.Trees) == 0 || t.collects > 0 {

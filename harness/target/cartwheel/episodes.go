@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/client"
 )
 
-// play plays an episode.
+// play runs one model-based test sequence (see package model).
 func (s *session) play(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	seed, err := strconv.ParseUint(op.Element, 10, 64)
 	if err != nil {
@@ -25,7 +25,8 @@ func (s *session) play(ctx context.Context, op harness.Op) (harness.Reading, err
 	return harness.Reading{}, err
 }
 
-// rehearse has a node that is at rest plan changes of members, which are not committed.
+// rehearse makes a quiescent node stage random membership changes without committing them, and
+// checks the plans against a model.
 func (t *Target) rehearse(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	_, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
 		m, err := a.Members(ctx)

@@ -11,18 +11,19 @@ import (
 	"cartwheel/store/client"
 )
 
-// A cluster may begin as one node with one copy of each key, and grow to five. The workloads'
-// quorums do not fit it until then, so it has a load of its own: a client that reads and overwrites
-// some keys through the members in turn, while each join is under way.
+// A cluster may start as one node with one copy of each key, and grow to five. The workloads'
+// quorums cannot be met before then, so this phase has its own load. During each join, one client
+// reads and overwrites a few keys through each member in turn.
 
 const (
 	earlyKeyCount = 20
-	// Keys after these are written only by the first node alone, so only transfers can copy them.
+	// The keys from this index on are written only while the cluster has one node, so only
+	// transfers can copy them.
 	earlyKeysBusy = 10
-	updatesAtOnce = 5 // between two checks of whether a join is over
+	updatesAtOnce = 5 // updates between two checks of whether a join is complete
 )
 
-// earlyKeys are what was written while the cluster grew.
+// earlyKeys tracks the writes made while the cluster grows.
 type earlyKeys struct {
 	last    [earlyKeyCount]string // acknowledged value; empty: none, or unknown after an error
 	updates int
@@ -41,7 +42,8 @@ func (e *earlyKeys) values() map[string][]string {
 	return values
 }
 
-// update reads a key through a node, which must show the last acknowledged write, and replaces it.
+// update reads a key through a node, checks that it has the last acknowledged value, and
+// overwrites it.
 func (t *Target) update(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	i int,
 ) (err error) {
@@ -51,7 +53,8 @@ func (t *Target) update(ctx context.Context, c harness.Cluster, n harness.NodeID
 	}
 	e, key := &t.early, store.Key(earlyKey(i))
 	e.updates++
-	// Clients with one source of names would name their writes alike, which makes them retries.
+	// Each client needs its own random source. Otherwise their write ids would be equal, and the
+	// store would treat the writes as retries.
 	kv := client.New(conn, client.Options{Rand: t.rand(admins - e.updates)})
 	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
 	read, err := kv.Get(ctx, key, store.ReadOptions{})
@@ -83,8 +86,8 @@ func (t *Target) writeAlone(ctx context.Context, c harness.Cluster, n harness.No
 	return nil
 }
 
-// grow makes a node a member under load. It returns nil when the change is over on it and on those
-// before it.
+// grow joins a node to the cluster under load. It returns nil once the change is complete on that
+// node and on all earlier members.
 func (t *Target) grow(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	if err := t.Join(ctx, c, n); err != nil {
 		return err
@@ -92,7 +95,8 @@ func (t *Target) grow(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 	members := c.Nodes()[:slices.Index(c.Nodes(), n)+1]
 	for range updatesAtOnce {
 		at := t.early.updates
-		// The key changes at another pace than the node, so that each key meets each node.
+		// Keys and nodes rotate with different periods, so that each key is updated through each
+		// node.
 		via, key := members[at%(len(members)-1)], (at+at/earlyKeysBusy)%earlyKeysBusy
 		if err := t.update(ctx, c, via, key); err != nil {
 			return err

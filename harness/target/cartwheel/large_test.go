@@ -8,11 +8,13 @@ import (
 	"cartwheel/store"
 )
 
-// largeSiblings of the largest value make a message larger than gRPC's default limit of 4 MiB.
+// largeSiblings is how many values of the maximum size exceed gRPC's default message limit of 4
+// MiB.
 const largeSiblings = 4
 
-// checkLarge writes and reads a key that needs such messages, between nodes and to a client.
-// Its result does not depend on a seed, so searches leave it to this package's tests.
+// checkLarge writes and reads a key that needs messages above that limit, between nodes and to the
+// client. The result does not depend on a seed, so this package's tests run it and randomized
+// searches do not.
 func (t *Target) checkLarge(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
 	const key = "large"
 	owners, err := t.Replicas(ctx, c, key)

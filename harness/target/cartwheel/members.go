@@ -23,7 +23,7 @@ func machines(nodes []store.NodeID) (out []harness.NodeID) {
 	return out
 }
 
-// everywhere lists all machines, also added ones.
+// everywhere lists all machines, including spares.
 func everywhere(c harness.Cluster) []harness.NodeID {
 	out := c.Nodes()
 	if r, ok := c.(harness.Resizer); ok {
@@ -106,7 +106,8 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 		if lost == "" {
 			return nil, nil
 		}
-		// A removal there would be a rival of the replacement, and one of the two would be void.
+		// Wait until this node knows of the replacement. Otherwise the removal would conflict with
+		// it, and one of the two changes would be discarded.
 		successor, _ := memberOn(m, by)
 		if _, stays := memberOn(m, gone); stays && successor != who.Node {
 			return nil, fmt.Errorf("%s has not heard that %s is replaced", m.Node, gone)
@@ -152,8 +153,8 @@ func memberOn(m client.Members, n harness.NodeID) (store.NodeID, bool) {
 	return "", false
 }
 
-// change asks the best informed node for a change of members. wishes gets what this node knows and
-// returns the change; an empty list means that there is nothing to do.
+// change stages and commits a membership change on the node with the newest layout. wishes
+// receives that node's view and returns the change, or an empty list if there is nothing to do.
 func (t *Target) change(ctx context.Context, c harness.Cluster,
 	wishes func(client.Members) ([]client.Wish, error),
 ) error {
@@ -170,7 +171,8 @@ func (t *Target) change(ctx context.Context, c harness.Cluster,
 		return err
 	}
 	if err = t.commit(ctx, c, at, number); err == nil && list[0].Kind == client.WishForceRemove {
-		// That cannot be undone. If the node lets an operator try, the audit finds the member.
+		// A forced removal cannot be aborted. Try anyway: if the node allows it, the audit finds
+		// the removed member.
 		_, _ = ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
 			return a.Abort(ctx, number+1)
 		})
@@ -178,7 +180,7 @@ func (t *Target) change(ctx context.Context, c harness.Cluster,
 	return err
 }
 
-// stage makes wishes the plan of a node, and returns its number.
+// stage replaces a node's plan with the wishes, and returns the plan's version number.
 func (t *Target) stage(ctx context.Context, c harness.Cluster, at harness.NodeID,
 	wishes []client.Wish,
 ) (uint64, error) {

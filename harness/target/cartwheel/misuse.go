@@ -12,15 +12,16 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A misuse is a request that must be refused, and why. One that is just within a limit has a
-// damaged context, at which a node looks last. So none of them changes anything.
+// A misuse is a request that must be refused, with the expected error. Requests that are just
+// within a limit carry a damaged context, which a node checks last. So no misuse changes any data.
 type misuse struct {
 	what string
 	send func() error
 	want error
 }
 
-// misuse sends a node all such requests. Other faults may keep it from answering some.
+// misuse sends every misuse to a node and checks its errors. Active faults may keep the node from
+// answering some.
 func (t *Target) misuse(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
 	l, err := ask(ctx, c, n, method((*client.Admin).Ring))
 	if err != nil {
@@ -74,7 +75,8 @@ func ofClients(ctx context.Context, kv *client.Client, replicas int) (all []misu
 			return err
 		}, want})
 	}
-	for past, want := range []error{store.ErrBadContext, store.ErrInvalid} { // at a limit, past it
+	// First exactly at each limit, then beyond it.
+	for past, want := range []error{store.ErrBadContext, store.ErrInvalid} {
 		n := replicas + past
 		get(want, 1-past, store.ReadOptions{})
 		get(want, store.KeySizeBytesMax+past, store.ReadOptions{})

@@ -17,14 +17,14 @@ type addresser interface {
 	DropAddress(n harness.NodeID)
 }
 
-// Move gives a member's machine a second address, and makes it the member's.
+// Move adds a second address to a member's machine, and changes the member's address to it.
 func (t *Target) Move(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	_, err := t.move(ctx, c, n)
 	return err
 }
 
-// FinishMove takes the old address away once all members have acknowledged the new one. If the
-// change was lost, it asks for it again.
+// FinishMove removes the old address once all members have acknowledged the new one. If the change
+// was lost, it requests it again.
 func (t *Target) FinishMove(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	switch settled, err := t.move(ctx, c, n); {
 	case err != nil:
@@ -32,11 +32,11 @@ func (t *Target) FinishMove(ctx context.Context, c harness.Cluster, n harness.No
 	case !settled:
 		return fmt.Errorf("not all members know the new address of %s", n)
 	}
-	c.(addresser).DropAddress(n) // move has checked that it is one
+	c.(addresser).DropAddress(n) // move has checked this type assertion
 	return nil
 }
 
-// move asks for the change unless it was made, and reports whether it has settled.
+// move requests the address change unless it was already made, and reports whether it has settled.
 func (t *Target) move(ctx context.Context, c harness.Cluster, n harness.NodeID) (settled bool,
 	err error,
 ) {

@@ -11,7 +11,8 @@ import (
 
 var _ harness.Preparer = (*Target)(nil)
 
-// Prepare gives a simulated cluster its past, if it has one: an earlier release, or fewer nodes.
+// Prepare runs what precedes the load on a simulated cluster, if anything: restoring the data of
+// an earlier release, or growing from one node.
 func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	switch {
 	case !harness.Simulated(c.World()):
@@ -26,7 +27,8 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 	return nil
 }
 
-// checkPast wants on a node at rest what was written of its keys before the run.
+// checkPast checks that a quiescent node still holds the values that were written to its keys
+// before the run.
 func (t *Target) checkPast(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
 	var values map[string][]string
 	switch {

@@ -14,8 +14,8 @@ import (
 
 var _ harness.Rivals = (*Target)(nil)
 
-// WeighTwice has two operators, at two nodes, give a member different capacities at the same
-// moment. One of the two versions must win everywhere.
+// WeighTwice commits two different capacities for one member concurrently, on two nodes. The same
+// one of the two layout versions must win everywhere.
 func (t *Target) WeighTwice(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	at, known, err := t.bestInformed(ctx, c)
 	if err != nil {
@@ -43,7 +43,7 @@ func (t *Target) WeighTwice(ctx context.Context, c harness.Cluster, n harness.No
 	return fmt.Errorf("neither operator could commit: %w", errors.Join(errs[:]...))
 }
 
-// Abort has an operator undo the change that is under way, unless it has come too far.
+// Abort aborts the pending membership change, unless it has progressed too far.
 func (t *Target) Abort(ctx context.Context, c harness.Cluster) error {
 	at, known, err := t.bestInformed(ctx, c)
 	if err != nil {

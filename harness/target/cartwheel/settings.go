@@ -23,9 +23,9 @@ type setting struct {
 	node  any    // points to the field of a simulated node that gets the value
 }
 
-// table lists the settings, bound to options and to the configuration of a simulated node. A row
-// without flag and node is one of the harness itself, or has its own code in [daemonFlags] and
-// [Configure].
+// table lists the settings, bound to o and to a simulated node's configuration c. A row without
+// flag and node either configures the harness itself, or is handled by special code in
+// [daemonFlags] and [Configure].
 func table(o *harness.StoreOptions, c *storenode.Config) []setting {
 	return []setting{
 		{"default-read-quorum", &o.R, "read-quorum", &c.R},
@@ -56,7 +56,7 @@ func table(o *harness.StoreOptions, c *storenode.Config) []setting {
 	}
 }
 
-// value returns a field as a value that reads and prints text.
+// value wraps a field in a flag.Value, to parse and format it.
 func value(field any) flag.Value {
 	var f flag.FlagSet
 	switch p := field.(type) {
@@ -159,7 +159,7 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 		}
 		c.Buckets, c.Durability = known.Buckets, known.Durability
 		c.ObjectBuffer = o.FlushAfter > 0
-		if o.Upgrading && c.Rand != nil { // a monitor asks without a process
+		if o.Upgrading && c.Rand != nil { // Rand is nil when the monitor reads the config
 			c.Protocol = transport.Current
 			c.Protocol.Max += int(c.Rand.Named("harness: release") % 2)
 		}

@@ -32,8 +32,8 @@ type Connector interface {
 	Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, error)
 }
 
-// An Attended cluster has separate addresses for the harness's own questions. So the harness can
-// still ask a node that is cut off from its clients.
+// An Attended cluster has separate addresses for the harness's admin calls, so the harness can
+// still reach a node that is partitioned from its clients.
 type Attended interface {
 	// AdminAddress is where to reach the node's admin service, as host:port; empty: at the
 	// address for clients.
@@ -42,30 +42,30 @@ type Attended interface {
 
 // A Target reaches the nodes of our store on a cluster.
 type Target struct {
-	names    store.Rand    // names writes; nil: at random
+	names    store.Rand    // generates write ids; nil: random ids
 	collects time.Duration // how often nodes search for tombstones; 0: never
 	clients  atomic.Int64  // clients opened so far; the number of the next one
-	backups  atomic.Int64  // written so far
+	backups  atomic.Int64  // number of backups so far
 	routing  client.Routing
 	hedge    time.Duration // when reads ask a second node; 0: never
 	sessions bool          // clients use sessions of the client library
 	together bool          // clients send requests for several keys in one call
 	settings harness.StoreOptions
 	monitor  func() []harness.Flaw // nil: there is none
-	early    earlyKeys             // of a cluster that grows; only Prepare changes them
+	early    earlyKeys             // of a growing cluster; only Prepare changes them
 
 	mu            sync.Mutex // guards the fields below
 	left          map[store.NodeID]bool
 	tombstoneWait tombstoneWait
-	written       map[harness.NodeID]backup // the last one of each node
-	wrong         []harness.Flaw            // answers that the next audit reports
+	written       map[harness.NodeID]backup // each node's latest backup
+	wrong         []harness.Flaw            // contract violations for the next audit
 }
 
-// New returns a target whose clients choose random names for their writes.
+// New returns a target whose clients use random write ids.
 func New() *Target { return &Target{} }
 
-// Seeded returns a target whose clients take the names of their writes from r, so that a simulated
-// run can be repeated. The names depend on the order in which clients are opened.
+// Seeded returns a target whose clients derive their write ids from r, so that simulation is
+// deterministic. The ids depend on the order in which clients are opened.
 func Seeded(r store.Rand) *Target { return &Target{names: r} }
 
 // Routed makes clients send requests directly to the nodes of a key's preference list, and to the
@@ -90,8 +90,8 @@ func (t *Target) On(o harness.StoreOptions) *Target {
 	return t
 }
 
-// Monitored adds to each audit what a monitor has seen since the last. Call it before the target is
-// used.
+// Monitored makes each audit include the violations that a monitor has seen since the previous
+// one. Call it before the target is used.
 func (t *Target) Monitored(flaws func() []harness.Flaw) { t.monitor = flaws }
 
 // Name returns "cartwheel".
@@ -164,7 +164,7 @@ func (l *links) end() (err error) {
 	return err
 }
 
-// rand returns the source of names for one client.
+// rand returns the source of write ids for one client.
 func (t *Target) rand(number int) store.Rand {
 	if t.names == nil {
 		return nil
@@ -199,7 +199,7 @@ func dial(c harness.Cluster, number int, n harness.NodeID) (grpc.ClientConnInter
 	return conn, conn.Close, nil
 }
 
-// requests are gets, puts and deletes, by the client itself or by a session of its own.
+// requests is the get, put and delete API of a client or of a client session.
 type requests interface {
 	Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult, error)
 	Put(ctx context.Context, key store.Key, value []byte, c store.Context,
@@ -208,7 +208,8 @@ type requests interface {
 		o store.WriteOptions) (store.WriteResult, error)
 }
 
-// librarySession is a session of the client library. It knows itself what its writes replace.
+// librarySession adapts a session of the client library. It ignores the context argument, because
+// the session tracks contexts itself.
 type librarySession struct{ *client.Session }
 
 func (k librarySession) Put(ctx context.Context, key store.Key, value []byte, _ store.Context,
@@ -305,8 +306,8 @@ func (s *session) Delete(ctx context.Context, key string, token []byte,
 
 func (s *session) Close() error { return s.close() }
 
-// Blames reports whether an error calls a request or stored data wrong. What is too large, or has
-// too many siblings, is so because of what others have written.
+// Blames reports whether an error says that the request or the stored data is invalid. "Too large"
+// and "too many siblings" do not count, because other clients' writes can cause them.
 func (s *session) Blames(err error) bool { return blames(err) }
 
 func blames(err error) bool {
@@ -315,8 +316,8 @@ func blames(err error) bool {
 	}, func(wrong error) bool { return errors.Is(err, wrong) })
 }
 
-// failed returns what an error says about how the request was served. The error itself says
-// whether it is definite.
+// failed returns err together with the metadata and the write id that it carries. The error itself
+// reports whether it is definite.
 func failed(err error) (harness.Reading, error) {
 	var r harness.Reading
 	var missed *store.QuorumError

@@ -15,19 +15,20 @@ import (
 	"cartwheel/store/ring"
 )
 
-// archivesMax is how many partitions a backup has. Each is a file of its own.
+// archivesMax limits the number of partitions in a backup. Each is a separate file.
 const archivesMax = 32
 
-// A backup is what a node wrote in a task.
+// A backup describes the archives that a node wrote in a restore task.
 type backup struct {
-	node  store.NodeID // another one runs on the machine after its disk was emptied
+	node  store.NodeID // a new node runs on the machine if its disk is wiped
 	name  string
 	parts []ring.Partition
-	keys  []int // of each
+	keys  []int // number of keys in each partition
 }
 
-// Tasks returns what operators can do. A backup may bring back what was deleted once tombstones
-// are collected, so it is not restored then. A run is over before a grace of an hour.
+// Tasks returns the operator tasks that the store supports. Restore is left out if tombstones can
+// be collected during the run, because a backup could then bring deleted values back. No run
+// outlasts a grace period of an hour.
 func (t *Target) Tasks() []string {
 	all := []string{harness.TaskDrain, harness.TaskBackup, harness.TaskMisuse, harness.TaskRotate}
 	if t.collects > 0 && t.settings.TombstoneGrace < time.Hour {
@@ -36,14 +37,14 @@ func (t *Target) Tasks() []string {
 	return append(all, harness.TaskRestore)
 }
 
-// BeginTask does the first half of a task.
+// BeginTask starts an operator task, for example by draining the node.
 func (t *Target) BeginTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	task string,
 ) (string, error) {
 	return t.task(ctx, c, n, task, false)
 }
 
-// EndTask does the second half.
+// EndTask completes an operator task, for example by undoing the drain.
 func (t *Target) EndTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	task string,
 ) (string, error) {
@@ -70,7 +71,7 @@ func (t *Target) task(ctx context.Context, c harness.Cluster, n harness.NodeID, 
 	return t.backup(ctx, c, n)
 }
 
-// copyDisk makes a node copy all that it stores.
+// copyDisk makes a node back up all its data, and checks that it refuses to overwrite that backup.
 func (t *Target) copyDisk(ctx context.Context, c harness.Cluster, n harness.NodeID,
 ) (string, error) {
 	name := t.nameBackup()
@@ -145,8 +146,8 @@ func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID
 	return fmt.Sprintf("wrote %d keys of %d partitions to files", keys, len(b.parts)), nil
 }
 
-// restoreAll has each node merge its last backup once more. At the end of a run much that is in it
-// has been superseded, and pruned from vectors. The monitor sees if any of it comes back.
+// restoreAll makes each node merge its last backup again. By the end of a run, much of the backup
+// has been superseded and pruned from version vectors. The monitor detects if any of it reappears.
 func (t *Target) restoreAll(ctx context.Context, c harness.Cluster) error {
 	t.mu.Lock()
 	nodes := slices.Sorted(maps.Keys(t.written))

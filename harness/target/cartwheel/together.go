@@ -7,19 +7,19 @@ import (
 	"cartwheel/store/client"
 )
 
-// A together sends each request in the middle of others, by the calls of the client library for
-// several keys. If one got the outcome of another, the history would show it. The others change
-// nothing: reads of the key before, and writes that every node refuses.
+// A together sends each request in a batch (GetMany or WriteMany), between two decoys. If the
+// library mixed up their outcomes, the history would show it. The decoys change nothing: they read
+// the previous key, or are writes that every node refuses.
 type together struct {
 	kv   *client.Client
-	last store.Key // that was read
+	last store.Key // the key of the previous read
 }
 
 func (t *together) Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult,
 	error,
 ) {
 	keys := []store.Key{key, key, key}
-	if t.last != "" && len(o.Floor) == 0 { // a floor is of one key
+	if t.last != "" && len(o.Floor) == 0 { // a floor is valid for only one key
 		keys[0], keys[2] = t.last, t.last
 	}
 	t.last = key

@@ -10,18 +10,18 @@ import (
 	"cartwheel/store/client"
 )
 
-// looksToTake is how many searches for tombstones each node must complete after all replicas are
-// equal. By then every owner has every tombstone, and a search deletes what it confirms before it
-// ends.
-const looksToTake = 3
+// searchesNeeded is how many searches for tombstones each node must complete after all replicas
+// are equal. By then every owner has every tombstone, and a search deletes what it confirms before
+// it ends.
+const searchesNeeded = 3
 
-// A tombstoneWait waits after the load until all tombstones must have been collected. It has three
-// steps, according to what the nodes report: no hints or requests are left; each pair of nodes has
-// compared equal since; each node has searched often enough since.
+// A tombstoneWait waits after the load until all tombstones must have been collected. It follows
+// the nodes' status through three stages: no hints or requests are left; every pair of nodes has
+// since compared equal; every node has since searched often enough.
 type tombstoneWait struct {
 	// uptime of each node when no hints or requests were left; nil: not yet
 	calm map[harness.NodeID]time.Duration
-	// searches of each node when all pairs had compared equal; nil: not yet
+	// each node's search count when all pairs had compared equal; nil: not yet
 	equal  map[harness.NodeID]uint64
 	looked bool // all nodes have searched often enough
 }
@@ -55,7 +55,7 @@ func (t *Target) looking(all map[harness.NodeID]client.Status) string {
 		}
 	}
 	left := slices.DeleteFunc(nodes, func(n harness.NodeID) bool {
-		return v.equal != nil && all[n].Counters["tombstones_looks"] >= v.equal[n]+looksToTake
+		return v.equal != nil && all[n].Counters["tombstones_looks"] >= v.equal[n]+searchesNeeded
 	})
 	if v.looked = len(left) == 0; v.looked {
 		return ""

@@ -8,11 +8,11 @@ import (
 	"cartwheel/store/client"
 )
 
-// said is what two nodes say of themselves.
+// said holds the status of each node.
 type said map[harness.NodeID]client.Status
 
-// at is a node that runs for so long, has compared equal with its peer so long ago, and has looked
-// so often.
+// at returns a status with the given uptime, time since the last clean comparison with the peer,
+// and number of tombstone searches.
 func at(uptime, clean time.Duration, looks uint64) client.Status {
 	return client.Status{
 		Uptime: uptime, Peers: []client.PeerStatus{{
@@ -23,9 +23,9 @@ func at(uptime, clean time.Duration, looks uint64) client.Status {
 	}
 }
 
-// Nobody's looks count before nothing is left to be delivered and, after that, each pair has
+// Searches count only after all hints and requests are done, and every pair of nodes has then
 // compared equal.
-func TestLooksCountOnceAllIsDeliveredAndCompared(t *testing.T) {
+func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 	const both, one = "tombstones are still looked for by n1, n2",
 		"tombstones are still looked for by n2"
 	with := func(st client.Status, change func(*client.Status)) client.Status {
@@ -58,7 +58,7 @@ func TestLooksCountOnceAllIsDeliveredAndCompared(t *testing.T) {
 			"n1": at(50, 5, 90),
 			"n2": at(55, 6, 90),
 		}, both},
-		// n2's comparison began as all was delivered
+		// n2's comparison began at the instant when the last delivery ended, which is too early.
 		{"one has compared since", said{"n1": at(60, 9, 91), "n2": at(65, 10, 91)}, both},
 		{"a node has compared nothing", said{"n1": at(70, 9, 92), "n2": with(at(75, 1, 92),
 			func(st *client.Status) {
@@ -69,10 +69,14 @@ func TestLooksCountOnceAllIsDeliveredAndCompared(t *testing.T) {
 			"n2": at(85, 9, 200),
 		}, both},
 		{"one has looked often enough", said{
-			"n1": at(90, 9, 100+looksToTake),
-			"n2": at(95, 9, 200+looksToTake-1),
+			"n1": at(90, 9, 100+searchesNeeded),
+			"n2": at(95, 9, 200+searchesNeeded-1),
 		}, one},
-		{"both have", said{"n1": at(99, 9, 100+looksToTake), "n2": at(99, 9, 200+looksToTake)}, ""},
+		{
+			"both have",
+			said{"n1": at(99, 9, 100+searchesNeeded), "n2": at(99, 9, 200+searchesNeeded)},
+			"",
+		},
 		{"once is enough", said{"n1": at(99, 9, 0), "n2": with(at(99, 9, 0),
 			func(st *client.Status) {
 				st.Hints = 1
@@ -87,7 +91,7 @@ func TestLooksCountOnceAllIsDeliveredAndCompared(t *testing.T) {
 	}
 }
 
-func TestNobodyWaitsForLooksWhereNothingIsCollected(t *testing.T) {
+func TestNoTombstoneWaitIfCollectionIsOff(t *testing.T) {
 	target := New().On(harness.StoreOptions{})
 	if got := target.looking(said{"n1": at(10, 1, 0), "n2": at(10, 1, 0)}); got != "" ||
 		target.tombstoneWait.looked {

@@ -18,20 +18,21 @@ import (
 	"cartwheel/store/client"
 )
 
-// releases has the disks that each release has left, see harness/compat/testdata/record/disks.go.
+// releases holds the disks that each earlier release wrote. See
+// harness/compat/testdata/record/disks.go.
 //
 //go:embed releases/*.zip
 var releases embed.FS
 
-// The cluster that has written them.
+// The size of the cluster that wrote those disks.
 const (
 	ReleasedNodes      = 5
 	releasedPartitions = 16
 )
 
-// Releases returns the names of those whose disks a simulated cluster can begin on.
+// Releases returns the names of the releases whose disks a simulated cluster can start from.
 func Releases() (names []string) {
-	files, _ := releases.ReadDir("releases") // the compiler has found it
+	files, _ := releases.ReadDir("releases") // go:embed guarantees the directory
 	for _, f := range files {
 		names = append(names, f.Name()[:len(f.Name())-len(".zip")])
 	}
@@ -46,8 +47,8 @@ func released(name string) (fs.FS, error) {
 	return zip.NewReader(bytes.NewReader(b), int64(len(b)))
 }
 
-// Inherit makes dir what a release has left of a node's files, if it has left any and dir does not
-// exist yet.
+// Inherit copies a node's files from a release's disks to dir. It does nothing if dir exists or
+// the release has no files for the node.
 func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	all, err := released(release)
 	if err != nil {
@@ -82,13 +83,14 @@ func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	return errors.Join(parent.Sync(), parent.Close())
 }
 
-// restoreReleased has a node restore the archives that a release has left it.
+// restoreReleased makes a node restore the archives on its disk from an earlier release. Only the
+// intact one may succeed.
 func (t *Target) restoreReleased(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	st, err := statusOf(ctx, c, n)
 	if err != nil {
 		return err
 	}
-	if missesPeers(st) { // it has offered its hints to a node that had not begun
+	if missesPeers(st) { // it tried to deliver hints to a node that had not started
 		return fmt.Errorf("%s has not found all others", n)
 	}
 	all, err := released(t.settings.Release)
@@ -108,7 +110,7 @@ func (t *Target) restoreReleased(ctx context.Context, c harness.Cluster, n harne
 	return nil
 }
 
-// releasedValues returns what a release has written, by key.
+// releasedValues returns the values that a release wrote to its disks, by key.
 func releasedValues(release string) (values map[string][]string, err error) {
 	all, err := released(release)
 	if err != nil {

@@ -17,23 +17,23 @@ import (
 	"cartwheel/store/crdt"
 )
 
-// Types of keys whose values merge by themselves. A key of such a type is TYPE/NAME, with a bucket
-// before it or without.
+// Types of keys that hold CRDTs or listings. Such a key has the form TYPE/NAME, optionally
+// preceded by a bucket.
 const (
 	CartKeys     = "carts"     // [harness.Add] and [harness.Remove] change items
 	SumKeys      = "sums"      // a cart with one item, and [harness.Add] adds to its quantity
 	SetKeys      = "sets"      // [harness.Add] and [harness.Remove] change elements
 	CounterKeys  = "counters"  // [harness.Add] adds a number
 	RegisterKeys = "registers" // [harness.Put] sets the value
-	// Elements are keys of their own, below this one, and to read it is to list them. With a time
-	// in the name, such as "listed-5s", each has that time to live.
+	// Each element is a separate key below this one, and a read lists them. A duration in the
+	// name, as in "listed-5s", sets the elements' time to live.
 	ListedKeys = "listed"
 )
 
-// theItem is the only one in a cart of SumKeys.
+// theItem is the only item in a cart of SumKeys.
 const theItem = "item"
 
-// typeOf returns the type of a key; none for a key whose siblings clients merge.
+// typeOf returns the type of a key, or "" for a plain key whose siblings the clients merge.
 func typeOf(key string) string {
 	name, _, _ := strings.Cut(path.Base(path.Dir(key)), "-")
 	switch name {
@@ -57,7 +57,7 @@ func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error
 		switch cart := s.kv.Cart(key); {
 		case op.Element == "":
 			err = cart.Clear(ctx)
-		case len(op.Element)%2 == 0: // both do it
+		case len(op.Element)%2 == 0: // exercise both removal methods
 			err = cart.RemoveItems(ctx, op.Element)
 		default:
 			err = cart.Remove(ctx, op.Element)
@@ -154,7 +154,7 @@ func (s *session) removeKey(ctx context.Context, key store.Key) error {
 	return err
 }
 
-// merged shows what a copy of such a key holds.
+// merged decodes and merges the siblings of a typed key into one value.
 func merged(kind string, siblings []store.Sibling) (harness.Reading, error) {
 	var live [][]byte
 	for _, s := range client.Live(siblings) {
@@ -186,8 +186,8 @@ func shown(value string, err error) (harness.Reading, error) {
 	return harness.Reading{Siblings: []harness.Sibling{{Value: value}}}, nil
 }
 
-// cartText shows an item once for each piece. So a wrong quantity is an element too many, or one
-// that is lost.
+// cartText formats a cart as a list that repeats an item if its quantity is above one. A wrong
+// quantity then appears as a duplicate or lost element.
 func cartText(kind string, items map[string]int) string {
 	if kind == SumKeys {
 		return strconv.Itoa(items[theItem])
@@ -206,6 +206,6 @@ func list(elements []string) string {
 	if elements == nil {
 		elements = []string{}
 	}
-	text, _ := json.Marshal(map[string][]string{"items": elements}) // strings always have a form
+	text, _ := json.Marshal(map[string][]string{"items": elements}) // strings always marshal
 	return string(text)
 }

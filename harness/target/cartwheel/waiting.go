@@ -14,8 +14,9 @@ import (
 	"cartwheel/store/transport"
 )
 
-// checkWaiting asks the first node for a role twice, as a new node that has moved in between. A
-// plan that joins it must have the later address. With credentials only nodes may ask.
+// checkWaiting gossips to the first node twice as a new node, with a different address each time.
+// A plan that joins the new node must use the later address. With credentials, the gossip must be
+// denied, because the harness is not a node.
 func (t *Target) checkWaiting(ctx context.Context, c harness.Cluster, n harness.NodeID,
 ) (err error) {
 	if n != c.Nodes()[0] {
@@ -48,7 +49,7 @@ func (t *Target) checkWaiting(ctx context.Context, c harness.Cluster, n harness.
 		return s.ID == id && s.Address == last
 	}), "it does not join a node at the address that it gave last: %+v, %v", plan.Shares, err)
 	if err != nil {
-		return nil // which is noted
+		return nil // expect has recorded the error
 	}
 	_, err = a.Abort(ctx, 0)
 	return err

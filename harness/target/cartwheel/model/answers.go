@@ -14,7 +14,7 @@ func unless(holds bool, wrong string) string {
 	return wrong
 }
 
-// took counts the replies of those that did what they were asked, and these nodes.
+// took counts the successful replies that satisfy which, and the distinct nodes that sent them.
 func took(m store.Meta, which func(store.Reply) bool) (replies, nodes int) {
 	var seen []store.NodeID
 	for _, r := range m.Replies {
@@ -26,19 +26,20 @@ func took(m store.Meta, which func(store.Reply) bool) (replies, nodes int) {
 	return len(seen), len(slices.Compact(seen))
 }
 
-// A quorum is what a request has asked for; 0 leaves a number to the store.
+// A quorum holds the quorum options of a request. 0 means the store's default.
 type quorum struct {
 	n, acks, owners, nodes int
 	mode                   store.Mode
 }
 
-// wrong returns the first thing that is wrong with an acknowledgement, or "".
+// wrong returns the first way in which a response's metadata contradicts the quorum, or "".
 func (q quorum) wrong(m store.Meta, siblings int) string {
 	_, nodes := took(m, func(store.Reply) bool { return true })
 	_, owners := took(m, func(r store.Reply) bool { return r.For == "" })
 	_, others := took(m, func(r store.Reply) bool { return r.For != "" })
 	return cmp.Or(
-		unless(m.N == cmp.Or(q.n, m.N) && m.Need >= max(q.acks, 1), "it went by other numbers"),
+		unless(m.N == cmp.Or(q.n, m.N) && m.Need >= max(q.acks, 1),
+			"it used a different N or quorum"),
 		unless(nodes >= max(m.Need, q.nodes), "too few nodes have answered"),
 		unless(owners >= q.owners && (q.mode != store.Strict || owners >= m.Need),
 			"too few owners have answered"),
@@ -49,10 +50,10 @@ func (q quorum) wrong(m store.Meta, siblings int) string {
 			"siblings are counted wrong"),
 		unless(!slices.ContainsFunc(m.Replies, func(r store.Reply) bool {
 			return r.Node == r.For || r.RTT < 0 || r.RTT > m.Total
-		}), "a reply cannot have been so"))
+		}), "a reply has an impossible node or round-trip time"))
 }
 
-// WrongRead returns the first thing in which the answer to a get contradicts its options, or "".
+// WrongRead returns the first way in which the response to a get contradicts its options, or "".
 func WrongRead(o store.ReadOptions, r store.ReadResult) string {
 	m := r.Meta
 	repaired, _ := took(m, func(r store.Reply) bool { return r.State == store.ReplicaRepaired })
@@ -60,14 +61,14 @@ func WrongRead(o store.ReadOptions, r store.ReadResult) string {
 	mayBlock := o.Repair == store.RepairBlocking || o.Repair == store.RepairDefault
 	return cmp.Or(
 		quorum{o.N, o.R, o.PR, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),
-		unless(o.R == 0 || m.Need == o.R, "it went by other numbers"),
+		unless(o.R == 0 || m.Need == o.R, "it used a different N or quorum"),
 		unless(m.Repairs == repaired && (repaired == 0 || mayBlock), "repairs are counted wrong"),
 		unless(len(r.Siblings) == 0 || knowing > 0, "it shows what no replica has"),
 		unless(knowing >= m.Need || searched(o, m), "it stopped looking for the key too early"))
 }
 
-// searched reports whether a read that too few replicas have shown the key has waited for as many
-// as it had to.
+// searched reports whether a read that found the key on too few replicas waited for as many
+// answers as its not-found mode requires.
 func searched(o store.ReadOptions, m store.Meta) bool {
 	enough := m.N
 	switch {
@@ -92,7 +93,7 @@ func WrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) s
 	m := r.Meta
 	hints, _ := took(m, func(r store.Reply) bool { return r.For != "" })
 	_, nodes := took(m, func(store.Reply) bool { return true })
-	durable := 0 // nodes that run already may have any default
+	durable := 0 // an existing cluster may have any default durability
 	switch o.Durability {
 	case store.DurabilityOne:
 		durable = 1
@@ -101,9 +102,9 @@ func WrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) s
 	}
 	return cmp.Or(
 		quorum{o.N, max(o.W, o.DW), o.PW, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),
-		unless(o.W == 0 || m.Need == max(o.W, o.DW), "it went by other numbers"),
+		unless(o.W == 0 || m.Need == max(o.W, o.DW), "it used a different N or quorum"),
 		unless(max(durable, o.DW) <= m.Durable && m.Durable <= nodes, "too few disks have it"),
 		unless(m.Hinted == hints, "hints are counted wrong"),
-		unless(!r.WriteID.IsZero() && len(r.Context) > 0, "it has no name or no context"),
+		unless(!r.WriteID.IsZero() && len(r.Context) > 0, "it has no write id or no context"),
 		unless(len(past) > 0 || len(r.Siblings) <= store.SiblingsMax, "the key was full"))
 }

@@ -6,7 +6,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestAWriteIsHeldToItsOptions(t *testing.T) {
+func TestWrongWriteChecksTheOptions(t *testing.T) {
 	type options = store.WriteOptions
 	for _, c := range []struct {
 		asked options
@@ -14,8 +14,8 @@ func TestAWriteIsHeldToItsOptions(t *testing.T) {
 		want  string
 	}{
 		{options{W: 2, PW: 1, DW: 2, NodeConfirms: 2}, nil, ""},
-		{options{W: 3}, nil, "it went by other numbers"},
-		{options{N: 2}, nil, "it went by other numbers"},
+		{options{W: 3}, nil, "it used a different N or quorum"},
+		{options{N: 2}, nil, "it used a different N or quorum"},
 		{options{PW: 2}, nil, "too few owners have answered"},
 		{options{Mode: store.Strict}, nil, "too few owners have answered"},
 		{options{NodeConfirms: 3}, nil, "too few nodes have answered"},

@@ -1,22 +1,22 @@
 // Package model is a model-based test of the reference store. It generates random calls and
 // arguments, and compares the responses with a model of what it has written.
 //
-// An episode is a dozen calls of the client library, one after the other, on keys that no other
-// client uses. Its quorums overlap, so every answer is determined:
+// An episode (a test sequence) is a dozen calls of the client library, one after the other, on
+// keys that no other client uses. Its quorums overlap, so every answer is determined:
 //
-//	keys.go      plain keys, and gets by every call that makes one
-//	writes.go    their puts and deletes, with any context that an answer gave
+//	keys.go      plain keys, read through every API call that can read them
+//	writes.go    their puts and deletes, with the context of any earlier response
 //	edges.go     foreign contexts, full keys and sessions, a floor out of reach, writes without ids
 //	lists.go     listings of those keys, page by page
 //	values.go    carts, sets, counters and registers, changed by two clients (kinds.go)
-//	options.go   any options in any bucket, also wrong ones
+//	options.go   any options in any bucket, including invalid ones
 //	link.go      loses requests and answers, repeats old answers, and knows which writes took effect
 //
-// An injected fault makes the state of a key uncertain, so the first real error ends an episode. In
-// other workloads, the history checkers cover what happens after such errors.
+// An injected fault makes the state of a key uncertain, so the first real error ends an episode.
+// In other workloads, the history checkers cover what happens after such errors.
 //
 // answers.go checks every response against the options of its request. plans.go stages membership
 // changes.
 //
-// Calls block, and keep nothing afterwards. A seed gives the same calls.
+// The functions block and keep no state between calls. The same seed gives the same calls.
 package model

@@ -19,7 +19,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// confuse uses a context for another key, which may differ only in its last byte.
+// confuse sends a key's context with a put of a nearly identical key, which must be refused.
 func (k *keyring) confuse(ctx context.Context) error {
 	of := pick(k.dice, k.keys...)
 	if len(of.views) == 0 {
@@ -33,7 +33,7 @@ func (k *keyring) confuse(ctx context.Context) error {
 		k.name(of.name))
 }
 
-// flood adds siblings until the key takes no more, and then merges them.
+// flood adds siblings until the key is full, and then merges them.
 func (k *keyring) flood(ctx context.Context) error {
 	of := k.keys[0]
 	put := func(past store.Context) (store.WriteResult, error) {
@@ -53,7 +53,7 @@ func (k *keyring) flood(ctx context.Context) error {
 	k.note(err, "Put(%s, with a context of %d bytes), up to sibling %d", k.name(of.name), len(past), n)
 	full := errors.Is(err, store.ErrSiblings)
 	if err := cmp.Or(k.disturbed(ctx),
-		k.expect(len(res.Siblings) <= store.SiblingsMax, "The key was full, and took it."),
+		k.expect(len(res.Siblings) <= store.SiblingsMax, "The key was full but accepted the put."),
 		k.expect(err == nil || full && n > store.SiblingsMax, "The key had room for it.")); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (k *keyring) flood(ctx context.Context) error {
 	return k.did(ctx, err, nil, "Get, and Put with its context")
 }
 
-// plain writes without the client library, and so without ids, as programs in other languages may.
+// plain writes through raw gRPC, without write ids, as programs in other languages may.
 func (k *keyring) plain(ctx context.Context) error {
 	kv, name := storepb.NewKVClient(rpc.Requesting(k.link)), k.keys[0].name
 	request := func() context.Context { return store.WithRequest(ctx, fmt.Sprint(k.Uint32())) }
@@ -88,21 +88,23 @@ func (k *keyring) plain(ctx context.Context) error {
 		k.expect(len(res.Siblings) == 2, "It shows %d siblings.", len(res.Siblings)))
 }
 
-// unseen reads with a floor that no replica can reach. The read must say so when its time is over.
+// unseen reads with a session floor that no replica can reach. The read must fail with a
+// SessionError at its timeout.
 func (k *keyring) unseen(ctx context.Context) error {
 	name, o := k.keys[0].name, k.read
 	nobody := version.Dot{Actor: version.Actor{Node: k.Uint64(), Epoch: 1}, Counter: 1}
 	o.Floor = version.Token{Vector: version.Vector{}.With(nobody)}.Encode(name)
 	o.Timeout = pick(k.dice, 50*time.Millisecond, 300*time.Millisecond)
 	_, err := k.kv.Get(ctx, name, o)
-	k.note(err, "Get(%s, a floor of nobody's, within %v)", k.name(name), o.Timeout)
+	k.note(err, "Get(%s, an unreachable floor, within %v)", k.name(name), o.Timeout)
 	if late, is := errors.AsType[*store.SessionError](err); is {
 		return k.expect(late.Meta.Total < o.Timeout+time.Second, "It went on for %v.", late.Meta.Total)
 	}
 	return cmp.Or(k.disturbed(ctx), k.ended(err, store.ErrSession))
 }
 
-// fillSession fills a session with keys, whose reads need no node. It then takes no others.
+// fillSession reads the maximum number of keys in one session, answered by the link without a
+// node. The session must then refuse another key.
 func (k *keyring) fillSession(ctx context.Context) (err error) {
 	k.link.empty = true
 	get := func(n int) error {

@@ -19,21 +19,22 @@ import (
 	"cartwheel/store/clock"
 )
 
-// A Cluster is what the model has to know of the store's settings.
+// A Cluster holds the store's settings that the model depends on.
 type Cluster struct {
-	Buckets      store.Buckets    // of all nodes; the first two fields below name some
-	Owners       string           // a bucket whose defaults make quorums of owners overlap
-	LastWrite    string           // one in which the last write wins
-	Durability   store.Durability // of writes whose bucket does not say
-	R, W         int              // of requests whose bucket does not say; 0: the store's default
+	// The buckets of all nodes; Owners and LastWrite name two of them.
+	Buckets      store.Buckets
+	Owners       string           // a bucket whose defaults give overlapping quorums of owners
+	LastWrite    string           // a last-write-wins bucket
+	Durability   store.Durability // default for buckets that set none
+	R, W         int              // defaults for buckets that set none; 0: the store's default
 	ObjectBuffer bool             // writes may ask for no durability
 	SlowHints    bool             // large values would not be delivered in time
 	Virtual      bool             // time is simulated, so waits are exact
 }
 
-// A Wrong is the error of an answer that cannot be right.
+// A Wrong is the error for a response that contradicts the model.
 type Wrong struct {
-	Calls []string // so far; the last one got the answer
+	Calls []string // all calls so far; the last one got the wrong response
 	Why   string
 }
 
@@ -45,11 +46,11 @@ func (w *Wrong) Sentence() string {
 	return strings.Join(w.Calls, "; ") + ". " + strings.TrimSuffix(w.Why, ".")
 }
 
-// lasts is the longest time of an episode.
+// lasts is the time limit of an episode.
 const lasts = 3 * time.Second
 
-// Play plays the episode of a seed, of one of [harness.Themes]. Each seed has keys of its own. The
-// error is a *[Wrong], or says what has cut the episode short.
+// Play runs the episode for a seed and one of [harness.Themes]. Each seed uses its own keys. The
+// error is a *[Wrong], or else the failure that ended the episode early.
 func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64,
 ) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, lasts)
@@ -89,7 +90,7 @@ func (e *episode) client(wall clock.Clock) *client.Client {
 	return kv
 }
 
-// chance returns the random choices of the next client.
+// chance returns the deterministic random source for the next client.
 func (e *episode) chance() store.Rand {
 	number := uint64(len(e.clients))
 	return func(names ...uint64) uint64 {
@@ -100,7 +101,7 @@ func (e *episode) chance() store.Rand {
 	}
 }
 
-// prefix draws the begin of all keys of the episode. It leaves room for 8 more bytes.
+// prefix draws the common prefix of the episode's keys. It leaves room for 8 more bytes.
 func (e *episode) prefix(bucket string) store.Key {
 	p := fmt.Sprintf("m%x.", e.seed)
 	if bucket != "" {
@@ -110,7 +111,7 @@ func (e *episode) prefix(bucket string) store.Key {
 	return store.Key(p + pick(e.dice, "", "", "a/b/", "\x00", "\xff\xff", long[:70], long))
 }
 
-// did notes a call, and returns nil if it has ended as wanted.
+// did logs a call. It returns nil if the call ended with the error want and no fault interfered.
 func (e *episode) did(ctx context.Context, err, want error, format string, args ...any) error {
 	e.note(err, format, args...)
 	if err := e.disturbed(ctx); err != nil {
@@ -128,7 +129,7 @@ func (e *episode) disturbed(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// A transcript has the calls so far.
+// A transcript is the log of an episode's calls.
 type transcript struct{ calls []string }
 
 func (t *transcript) note(err error, format string, args ...any) {
@@ -143,10 +144,10 @@ func (t *transcript) ended(err, want error) error {
 	if want == nil {
 		return t.expect(err == nil, "It failed: %v.", err)
 	}
-	return t.expect(errors.Is(err, want), "It had to fail with %q, and its error is %v.", want, err)
+	return t.expect(errors.Is(err, want), "It should have failed with %q, but its error is %v.", want, err)
 }
 
-// expect returns a *Wrong about the last call, unless something holds.
+// expect returns a *Wrong about the last call, unless holds is true.
 func (t *transcript) expect(holds bool, format string, args ...any) error {
 	if holds {
 		return nil
@@ -154,7 +155,7 @@ func (t *transcript) expect(holds bool, format string, args ...any) error {
 	return &Wrong{t.calls, brief(fmt.Sprintf(format, args...))}
 }
 
-// brief shortens the filling of long keys and values, and makes one line of text.
+// brief shortens the padding of long keys and values, and joins the text into one line.
 func brief(text string) string {
 	for strings.Contains(text, "~~~~") {
 		text = strings.ReplaceAll(text, "~~~~", "~~~")
@@ -168,7 +169,7 @@ func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
 
 func pick[T any](d dice, all ...T) T { return all[d.IntN(len(all))] }
 
-// some draws one to three, which may be the same.
+// some draws one to three elements, possibly with repeats.
 func some[T any](d dice, all ...T) []T {
 	out := make([]T, 1+d.IntN(3))
 	for i := range out {

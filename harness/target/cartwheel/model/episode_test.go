@@ -27,7 +27,7 @@ var settings = model.Cluster{
 	},
 }
 
-// A bug changes a request on its way, so that it seems to be the store's.
+// A bug modifies requests in transit, to simulate a bug in the store.
 type bug struct {
 	grpc.ClientConnInterface
 	change func(asks any)
@@ -47,7 +47,7 @@ func on[Message any](change func(*Message)) func(any) {
 	}
 }
 
-// first returns the first error of some seeds on a cluster without faults.
+// first runs seeds on a fault-free cluster and returns the first error.
 func first(t *testing.T, theme string, seeds uint64, change func(any)) (err error) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
@@ -80,7 +80,7 @@ func first(t *testing.T, theme string, seeds uint64, change func(any)) (err erro
 
 const plans = "plans"
 
-func TestASoundStoreGivesTheAnswersOfTheModel(t *testing.T) {
+func TestCorrectStoreMatchesTheModel(t *testing.T) {
 	for _, theme := range append(harness.Themes(), plans) {
 		if err := first(t, theme, 40, func(any) {}); err != nil {
 			t.Errorf("%s:\n%v", theme, err)
@@ -88,7 +88,7 @@ func TestASoundStoreGivesTheAnswersOfTheModel(t *testing.T) {
 	}
 }
 
-func TestWhatAStoreIgnoresIsFound(t *testing.T) {
+func TestIgnoredRequestFieldsAreDetected(t *testing.T) {
 	type (
 		get    = storepb.GetRequest
 		put    = storepb.PutRequest

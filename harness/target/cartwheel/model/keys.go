@@ -14,16 +14,17 @@ import (
 	"cartwheel/store/version"
 )
 
-// A key is one of an episode, as the store must have it.
+// A key is the model of one key: the state that the store must have.
 type key struct {
-	name  store.Key
-	live  map[store.WriteID][]byte // siblings that are no tombstones
-	ever  map[store.WriteID][]byte // also those that are superseded, but not expired ones
-	views []view                   // answers about it that showed something
-	seen  []view                   // those of them that the session got
+	name store.Key
+	live map[store.WriteID][]byte // siblings that are not tombstones
+	// All values written, including superseded ones but not expired ones.
+	ever  map[store.WriteID][]byte
+	views []view // responses about the key that had siblings
+	seen  []view // the views that the session received
 }
 
-// A view is an answer. A write with its context supersedes what it shows.
+// A view is one response. A write with its context supersedes the siblings that it shows.
 type view struct {
 	context store.Context
 	shows   []store.Sibling
@@ -36,11 +37,12 @@ type keyring struct {
 	keys    []*key // sorted
 	session *client.Session
 	bucket  string
-	timed   bool // values expire, and the last write may win
-	alike   bool // siblings pile up, with few different values
-	read    store.ReadOptions
-	write   store.WriteOptions
-	values  int // so far
+	timed   bool // use TTLs and, sometimes, the last-write-wins bucket
+	// Write without contexts and with few distinct values, so equal siblings accumulate.
+	alike  bool
+	read   store.ReadOptions
+	write  store.WriteOptions
+	values int // number of values written so far
 }
 
 func (e *episode) keys(ctx context.Context, timed bool) error {
@@ -92,7 +94,7 @@ func (e *episode) keys(ctx context.Context, timed bool) error {
 	return k.list(ctx)
 }
 
-// name is how a transcript calls a key.
+// name abbreviates a key for the transcript.
 func (k *keyring) name(of store.Key) string {
 	return fmt.Sprintf("K+%q", strings.TrimPrefix(string(of), string(k.prefix)))
 }
@@ -121,7 +123,7 @@ func (k *keyring) get(ctx context.Context) error {
 
 // covers reports whether a context includes those of all views.
 func covers(of store.Key, c store.Context, views []view) bool {
-	all, _ := version.DecodeToken(of, c) // one that is damaged covers nothing
+	all, _ := version.DecodeToken(of, c) // a damaged context covers nothing
 	return !slices.ContainsFunc(views, func(v view) bool {
 		one, _ := version.DecodeToken(of, v.context)
 		return !all.Vector.Includes(one.Vector)
@@ -159,7 +161,7 @@ func (k *keyring) getOne(ctx context.Context, of *key) error {
 			"It gave %q and %t, and the key has %q.", value, found, values))
 }
 
-// shown judges a read, and remembers it.
+// shown checks a read against the model and records it as a view.
 func (k *keyring) shown(of *key, res store.ReadResult) error {
 	if len(res.Siblings) > 0 {
 		of.views = append(of.views, view{res.Context, res.Siblings})
@@ -177,9 +179,11 @@ func (k *keyring) holds(of *key, live []store.Sibling) error {
 	}
 	name := k.name(of.name)
 	t := transcript{slices.DeleteFunc(slices.Clone(k.calls), func(call string) bool {
-		return strings.Contains(call, "K+") && !strings.Contains(call, name) // of another key
+		// Omit calls on other keys.
+		return strings.Contains(call, "K+") && !strings.Contains(call, name)
 	})}
-	return t.expect(false, "It shows %q of %s, in %d siblings, and there is %q.", sorted(got), name,
+	return t.expect(false, "It shows %q of %s, in %d siblings, but the model has %q.", sorted(got),
+		name,
 		len(live), sorted(of.live))
 }
 

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/crdt"
 )
 
-// An add is a part of a value. A change removes only adds that its client has read.
+// An add is one addition to a CRDT. A removal affects only the adds that its client has read.
 type add struct {
 	item string
 	n    int64
@@ -31,13 +31,13 @@ func among(items []string) func(add) bool {
 	return func(a add) bool { return slices.Contains(items, a.item) }
 }
 
-// A kind is a type of value, as one client uses it.
+// A kind is one client's operations on one CRDT type.
 type kind struct {
 	name string
 	edit func() edit
-	// both remove siblings of other types; not all types have clear
+	// Both remove siblings of other types. clear is nil for types that lack it.
 	mend, clear func(context.Context) error
-	// read returns what the value has of each item, and sum what it must have.
+	// read returns the value's amount of each item. sum computes the expected amount after an add.
 	read func(context.Context) (map[string]int64, error)
 	sum  func(before int64, a add) int64
 }

@@ -19,7 +19,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A linkFault is what a link does to one attempt at a write.
+// A linkFault is a fault that the link injects into one attempt of a write.
 type linkFault string
 
 const (
@@ -28,34 +28,34 @@ const (
 	overloaded  linkFault = "node overloaded"
 )
 
-// A trip is one write of a client, with all its attempts.
+// A trip records one client write with all its attempts.
 type trip struct {
-	mishaps []linkFault // of the first attempts
-	before  func()      // is called before the first; optional
-	// answers its reads, as replicas would that are behind; optional
+	mishaps []linkFault // faults to inject into the first attempts
+	before  func()      // optional; called before the first attempt
+	// optional stale response to the write's reads, as from lagging replicas
 	stale *storepb.GetReply
 
 	began   time.Time
-	idled   time.Duration // until the read that it begins with; negative: it has made no call
+	idled   time.Duration // delay before its first call; negative until that call
 	sent    []store.Write
-	stored  []store.WriteID // different ones
-	answers []view          // only their contexts
+	stored  []store.WriteID // distinct write ids that were stored
+	answers []view          // only the contexts are set
 }
 
-// A link is the connection of an episode.
+// A link is an episode's connection. It records requests and injects faults.
 type link struct {
 	grpc.ClientConnInterface
 
-	mu       sync.Mutex // guards the rest, and all trips, while calls are under way
+	mu       sync.Mutex // guards the fields below and all trips
 	trips    map[store.Key]*trip
-	read     store.ReadOptions // of the last get
-	got      *storepb.GetReply // its answer
-	pageKeys uint32            // pages are no longer, as a node may decide; 0: no limit
-	empty    bool              // answers all gets itself
+	read     store.ReadOptions // options of the last get
+	got      *storepb.GetReply // response to the last get
+	pageKeys uint32            // caps the page size, as a node may; 0: no limit
+	empty    bool              // answer all gets with "not found", without a node
 	failed   error
 }
 
-// await returns the trip on which the next writes of a key are.
+// await starts a new trip that records the next writes of a key.
 func (l *link) await(key store.Key, mishaps ...linkFault) *trip {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,21 +66,22 @@ func (l *link) await(key store.Key, mishaps ...linkFault) *trip {
 	return l.trips[key]
 }
 
-// disturbance returns an error that was neither a mishap nor a refusal of a wrong request.
+// disturbance returns a call's error that was neither injected by the link nor the refusal of an
+// invalid request, or nil.
 func (l *link) disturbance() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.failed
 }
 
-// fail notes such an error. Of several it keeps the same, in whatever order they come.
+// fail records a disturbance. Of several, it keeps the same one regardless of their order.
 func (l *link) fail(err error) {
 	if l.failed == nil || err.Error() < l.failed.Error() {
 		l.failed = err
 	}
 }
 
-// calm forgets that error, for an episode that does not depend on earlier calls.
+// calm clears the disturbance, for an episode whose calls are independent.
 func (l *link) calm() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,12 +154,13 @@ func (l *link) staleFor(asks any) *storepb.GetReply {
 	return nil
 }
 
-// sends notes a request. For a write it returns the trip, and what is to happen.
+// sends records a request. For a write it returns the trip, the fault to inject and the hook to
+// call first.
 func (l *link) sends(asks any) (t *trip, m linkFault, before func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var w store.Write
-	switch q := asks.(type) { // the node refuses what cannot be decoded
+	switch q := asks.(type) { // ignore decoding errors, which the node reports
 	case *storepb.GetRequest:
 		l.read = rpc.ReadOptionsOf(q.GetOptions())
 	case *storepb.ListRequest:
@@ -192,7 +194,8 @@ func refusal(err error) bool {
 	}, func(wrong error) bool { return errors.Is(err, wrong) })
 }
 
-// mishaps draws those of a write that is sent so often at most. They may outlast its attempts.
+// mishaps draws the faults for a write with the given maximum number of attempts. They may affect
+// every attempt.
 func (e *episode) mishaps(attempts int) (all []linkFault) {
 	if e.oneIn(8) {
 		return slices.Repeat([]linkFault{lostAnswer}, attempts)
@@ -205,7 +208,8 @@ func (e *episode) mishaps(attempts int) (all []linkFault) {
 	return all
 }
 
-// arrived judges how a write has ended whose call tries so often, at least if no node refuses it.
+// arrived checks the outcome of a write against its trip. attempts is the number of tries that the
+// call makes unless a node refuses it.
 func (e *episode) arrived(ctx context.Context, t *trip, attempts int, err error) error {
 	if err != nil && len(t.sent) == 0 && !client.Definite(err) {
 		return e.expect(false, "It was not sent, and may still take effect.")

@@ -9,7 +9,7 @@ import (
 	"cartwheel/store"
 )
 
-// list goes through the keys that have a value, from any of them on, in pages of any length.
+// list lists the keys with a random prefix, start and page size, and compares them with the model.
 func (k *keyring) list(ctx context.Context) error {
 	prefix := k.prefix + pick[store.Key](k.dice, "", "", "", "0", "0\xff", "\xff")
 	after := pick(k.dice, "", "", prefix, pick(k.dice, k.keys...).name, prefix[:len(prefix)-1])
@@ -38,13 +38,13 @@ func (k *keyring) list(ctx context.Context) error {
 		got, err = k.pages(ctx, prefix, after, limit)
 	}
 	return cmp.Or(k.disturbed(ctx), k.ended(err, nil),
-		k.expect(slices.Equal(got, want), "It lists %s, and there are %s.", got, want))
+		k.expect(slices.Equal(got, want), "It lists %s, but the model has %s.", got, want))
 }
 
 func (k *keyring) pages(ctx context.Context, prefix, after store.Key, limit int) (got []string,
 	err error,
 ) {
-	for range len(k.keys) + 2 { // more would have shown something twice
+	for range len(k.keys) + 2 { // more pages than this would repeat a key
 		page, err := k.kv.List(ctx, prefix, after, limit)
 		k.note(err, "List(%s, after %q, %d)", k.name(prefix), after, limit)
 		for _, key := range page.Keys {

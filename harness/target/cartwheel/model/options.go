@@ -12,11 +12,11 @@ import (
 	"cartwheel/store/ring"
 )
 
-// quorumOf returns R or W of a request to n owners that leaves it to the node's setting.
+// quorumOf returns the default R or W for a request to n owners, given the node's setting.
 func quorumOf(setting, n int) int { return min(cmp.Or(setting, 2), n) }
 
-// options makes requests that set any options, in any bucket. Each must be refused, or served as
-// it, its bucket and the node say, in this order.
+// options sends requests with random options to a random bucket. Each must be either refused or
+// served with its own options, falling back to the bucket's and then the node's.
 func (e *episode) options(ctx context.Context) error {
 	name := pick(e.dice, e.Buckets...).Name
 	if e.oneIn(2) {
@@ -31,10 +31,10 @@ func (e *episode) options(ctx context.Context) error {
 		var err error
 		switch {
 		case i == 0:
-			prefix := key[:e.IntN(len(name)+2)] // a monitor knows how many owners had to answer
+			prefix := key[:e.IntN(len(name)+2)] // the monitor checks how many owners had to answer
 			_, err = e.kv.List(ctx, prefix, key, 1)
 			err = e.did(ctx, err, nil, "List(%q, after the key, 1)", prefix)
-		case i < 3 || e.oneIn(3): // first while there is nothing to be found
+		case i < 3 || e.oneIn(3): // the first reads are of a missing key
 			err = e.read(ctx, key, b)
 		default:
 			past, err = e.write(ctx, key, b, past)
@@ -60,12 +60,12 @@ func (c Cluster) bucketOf(key store.Key) (found store.Bucket) {
 	return found
 }
 
-// number draws an option that counts nodes. Half are left out, and few are out of range.
+// number draws a quorum option. Half of the draws are unset, and a few are out of range.
 func (e *episode) number() int {
 	return e.IntN(2) * pick(e.dice, 1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 4, -1)
 }
 
-// fits returns the error that a request to n owners must have, if it needs so many.
+// fits returns ErrInvalid if n or any of the quorums in needs is out of range for the bucket.
 func fits(b store.Bucket, n int, needs ...int) error {
 	for _, need := range needs {
 		if need < 0 || need > n || n > cmp.Or(b.N, ring.DefaultReplicas) {
@@ -95,7 +95,8 @@ func (e *episode) read(ctx context.Context, key store.Key, b store.Bucket) error
 	return e.served(WrongRead(all, res), res.Meta)
 }
 
-// write makes a put or, after one, maybe a delete. It returns the context for the next.
+// write makes a put or, if there is a context, possibly a delete. It returns the context for the
+// next write.
 func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past store.Context,
 ) (store.Context, error) {
 	o := store.WriteOptions{

@@ -14,9 +14,10 @@ import (
 	"cartwheel/store/ring"
 )
 
-// Plan stages some changes of members on a node, and discards them. Each must be refused as a
-// whole, or added to the plan. No change may be under way, and nobody else may use the node's plan.
-// judge is given each plan. The error is a *[Wrong], or that of a call.
+// Plan stages random membership changes on a node and then discards them. Each batch must be
+// either refused as a whole or added to the plan. No change may be pending, and nobody else may
+// use the node's plan. judge is called with each plan. The error is a *[Wrong], or that of a
+// failed call.
 func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64,
 	judge func(client.Plan),
 ) (err error) {
@@ -51,7 +52,7 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64,
 			return err
 		}
 	}
-	// An operator who has not seen the last change, or one who counts wrong.
+	// A commit with a stale or wrong version number must be refused.
 	number := pick(p.dice, m.Live[0].Number, m.Live[0].Number-1, m.Live[0].Number+1000)
 	if _, err = a.Commit(ctx, number); err != nil && !errors.Is(err, store.ErrInvalid) {
 		return err
@@ -68,7 +69,7 @@ type planner struct {
 	joiners int
 }
 
-// A draft is a plan: its wishes, and the roles that follow from them.
+// A draft is the model of a plan: its wishes and the resulting roles.
 type draft struct {
 	wishes []client.Wish
 	roles  map[store.NodeID]ring.Role
@@ -106,13 +107,13 @@ func (p *planner) draw() client.Wish {
 	return w
 }
 
-// with returns the plan with more wishes, or the error that refuses them.
+// with returns the model's plan with more wishes added, or the error that the node must return.
 func (p *planner) with(more []client.Wish) (draft, error) {
 	d, forced := draft{slices.Concat(p.now.wishes, more), maps.Clone(p.now.roles)}, 0
 	for _, w := range more {
 		r, is := d.roles[w.Node]
 		_, taken := d.roles[w.Other]
-		if w.Kind == client.WishForceRemove { // it may be named twice
+		if w.Kind == client.WishForceRemove { // a node may be force-removed twice
 			is = slices.Contains(p.members, w.Node)
 		}
 		if is == (w.Kind == client.WishJoin) || taken {
@@ -142,7 +143,8 @@ func (p *planner) with(more []client.Wish) (draft, error) {
 	return d, nil
 }
 
-// shown wants a share for each role, and none for anybody else.
+// shown checks that a plan has the model's wishes, a share for each role, and no partitions for
+// other nodes.
 func (p *planner) shown(plan client.Plan, refused error) error {
 	if refused != nil {
 		return nil

@@ -16,16 +16,16 @@ import (
 	"cartwheel/store/version"
 )
 
-// A value is an episode in which two clients change one value that merges by itself.
+// A value is an episode in which two clients change one CRDT.
 type value struct {
 	*episode
 	key  store.Key
 	by   [2]kind
 	adds []*add
-	past []snapshot // of each read
+	past []snapshot // one per read
 
-	written version.Vector // by all changes
-	author  [2]bool        // a client has one, and no reason to take another
+	written version.Vector // the union of the vectors of all written values
+	author  [2]bool        // whether each client has an author that it must reuse
 }
 
 type snapshot struct {
@@ -63,11 +63,11 @@ func (e *episode) values(ctx context.Context) error {
 	return nil
 }
 
-// merges reports whether the result of concurrent changes is certain. Of a register either may win.
+// merges reports whether concurrent changes have a predictable result. In a register either may
+// win.
 func (v *value) merges() bool { return v.by[0].name != "Register" }
 
-// change makes one edit. If there is something to do meanwhile, that comes between its read and its
-// write.
+// change makes one edit. If meanwhile is not nil, it runs between the edit's read and its write.
 func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
 	edit, seen := v.by[who].edit(), slices.Clone(v.adds)
 	var t *trip
@@ -92,12 +92,13 @@ func (v *value) change(ctx context.Context, who int, meanwhile func()) error {
 		v.signed(who, t))
 }
 
-// signed wants a client to keep its author while nothing goes wrong. Each makes the value larger.
+// signed checks that a client reuses its author unless a fault occurred, because each new author
+// makes the value larger.
 func (v *value) signed(who int, t *trip) error {
 	before := len(v.written)
 	for _, w := range t.sent {
 		if len(w.Value) > 0 {
-			parts, _ := version.DecodeSet(w.Value[1:]) // the next read decodes it, too
+			parts, _ := version.DecodeSet(w.Value[1:]) // the next read reports a decoding error
 			v.written = v.written.Join(parts.Vector)
 		}
 	}
@@ -107,7 +108,8 @@ func (v *value) signed(who int, t *trip) error {
 	return v.expect(!calm || !had || !fresh, "It has taken a new author.")
 }
 
-// edited applies an edit if it has taken effect. What it wrote may keep nothing that is removed.
+// edited applies an edit to the model if it was stored. It checks that the written value contains
+// no removed parts.
 func (v *value) edited(e edit, seen []*add, t *trip, err error) error {
 	if err != nil && len(t.stored) == 0 {
 		return nil
@@ -123,7 +125,7 @@ func (v *value) edited(e edit, seen []*add, t *trip, err error) error {
 	if len(t.sent) == 0 || len(t.sent[0].Value) == 0 {
 		return nil
 	}
-	parts, _ := version.DecodeSet(t.sent[0].Value[1:]) // the next read decodes it, too
+	parts, _ := version.DecodeSet(t.sent[0].Value[1:]) // the next read reports a decoding error
 	return v.expect(len(parts.Versions) <= most, "It wrote %d parts, and %d are needed at most.",
 		len(parts.Versions), most)
 }
@@ -141,14 +143,14 @@ func (v *value) read(ctx context.Context, who int) error {
 		}
 	}
 	return cmp.Or(v.did(ctx, err, nil, "%c: a read", 'A'+who),
-		v.expect(maps.Equal(got, want), "It got %s, and there is %s.", text(got), text(want)))
+		v.expect(maps.Equal(got, want), "It got %s, but the model has %s.", text(got), text(want)))
 }
 
 func text(value map[string]int64) string {
 	return strings.TrimPrefix(fmt.Sprintf("%#v", value), "map[string]int64")
 }
 
-// spoil puts something else beside the value, which keeps clients from using it until one mends it.
+// spoil adds a sibling of another type. Reads must then fail until a client calls Mend or Clear.
 func (v *value) spoil(ctx context.Context, who int) error {
 	if v.author = [2]bool{}; v.oneIn(3) {
 		return v.did(ctx, v.by[who].mend(ctx), nil, "%c: Mend()", 'A'+who)

@@ -13,14 +13,14 @@ import (
 	"cartwheel/store/client"
 )
 
-// A change is a write, and the answers whose versions it supersedes.
+// A change is a write together with the views whose versions it supersedes.
 type change struct {
 	store.Write
 	of   *key
 	past []view
 }
 
-// Times to live: one that a write waits for, and some that outlast the episode.
+// Times to live: one short enough for the episode to wait for, and two that outlast the episode.
 const briefly = 40 * time.Millisecond
 
 var lives = []time.Duration{briefly, 2 * lasts, store.TTLMax}
@@ -65,7 +65,7 @@ func (k *keyring) describe(c change) string {
 	return fmt.Sprintf("%s, after %q", text, past)
 }
 
-// put makes one write, by any call that can.
+// put makes one write through a randomly chosen API call.
 func (k *keyring) put(ctx context.Context) error {
 	c := k.draw(pick(k.dice, k.keys...))
 	var res store.WriteResult
@@ -116,7 +116,8 @@ const updateAttempts = 5
 
 func (v view) any() bool { return len(v.shows) > 0 }
 
-// wrote judges what was sent and answered, and applies it to the key if it was stored.
+// wrote checks a write's request and response, and applies the write to the model if it was
+// stored.
 func (k *keyring) wrote(c change, t *trip, res store.WriteResult, err error) error {
 	for _, w := range t.sent {
 		if w.Options != c.Options {
@@ -141,7 +142,8 @@ func (k *keyring) wrote(c change, t *trip, res store.WriteResult, err error) err
 	if err != nil {
 		return nil
 	}
-	for _, s := range client.Live(res.Siblings) { // the coordinator may not know what is superseded
+	// The coordinator may still hold superseded versions.
+	for _, s := range client.Live(res.Siblings) {
 		if was, is := c.of.ever[s.WriteID]; s.WriteID != id && (!is || !bytes.Equal(was, s.Value)) {
 			return k.expect(false, "Its answer shows %q, which was not written or has expired.",
 				s.Value)
@@ -156,7 +158,7 @@ func (k *keyring) wrote(c change, t *trip, res store.WriteResult, err error) err
 		k.name(c.Key))
 }
 
-// expire waits until the values that live briefly are gone, by any clock that is right.
+// expire waits until values with the short TTL have expired on every correct clock.
 func expire(ctx context.Context, all ...change) error {
 	if !slices.ContainsFunc(all, func(c change) bool { return c.Options.TTL == briefly }) {
 		return nil
@@ -169,7 +171,8 @@ func expire(ctx context.Context, all ...change) error {
 	}
 }
 
-// many writes to all keys at once, and repeats the writes that fail as the library advises.
+// many writes to all keys in one batch, and retries some failed writes with their write ids, as
+// the library recommends.
 func (k *keyring) many(ctx context.Context) error {
 	var all []change
 	var writes []store.Write
