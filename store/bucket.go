@@ -108,8 +108,9 @@ func ParseBucket(s string) (Bucket, error) {
 	name, list, found := strings.Cut(s, ":")
 	b := Bucket{Name: name}
 	if !found || list == "" {
-		return b, fmt.Errorf("bucket %q: want NAME:KNOB,KNOB..., for example carts:r=2,w=2: %w", s,
-			ErrInvalid)
+		return b,
+			fmt.Errorf("bucket %q: want NAME:OPTION,OPTION..., for example carts:r=2,w=2: %w", s,
+				ErrInvalid)
 	}
 	numbers := map[string]*int{
 		"n": &b.N, "r": &b.R, "w": &b.W, "pr": &b.PR, "pw": &b.PW,

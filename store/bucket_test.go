@@ -22,7 +22,7 @@ func TestAKeyBelongsToTheBucketBeforeItsFirstSlash(t *testing.T) {
 	}
 }
 
-func TestBucketsAreReadAsTheyAreWritten(t *testing.T) {
+func TestParseBucket(t *testing.T) {
 	for text, want := range map[string]Bucket{
 		"cache:last-write-wins": {Name: "cache", LastWriteWins: true},
 		":r=3":                  {R: 3},
@@ -37,7 +37,7 @@ func TestBucketsAreReadAsTheyAreWritten(t *testing.T) {
 		}
 	}
 	for text, word := range map[string]string{
-		"carts": "NAME:KNOB", "carts:": "NAME:KNOB", "c:r=x": "r=x", "c:q=1": "want n, r, w",
+		"carts": "NAME:OPTION", "carts:": "NAME:OPTION", "c:r=x": "r=x", "c:q=1": "want n, r, w",
 		"c:mode=lazy":    "strict",
 		"c:repair=later": "blocking", "c:not-found=maybe": "basic-quorum",
 		"c:durability=some": "none", "c:last-write-wins=no": "last-write-wins",
@@ -49,7 +49,7 @@ func TestBucketsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-func TestBucketsThatCannotBeAreAllNamed(t *testing.T) {
+func TestValidateReportsEveryInvalidBucket(t *testing.T) {
 	err := Buckets{
 		{Name: "a", N: 4},
 		{Name: "a", R: 2},

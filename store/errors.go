@@ -38,7 +38,7 @@ var (
 	ErrNoQuorum   = errors.New("quorum not reached") // see QuorumError
 	// a checksum failed; never reported as "not found"
 	ErrCorrupt = errors.New("stored data is corrupt")
-	// this node's disk; another node can coordinate
+	// this node's disk has failed; another node can coordinate
 	ErrReadOnly = errors.New("disk takes no writes")
 	ErrClosed   = errors.New("closed") // the component was closed
 	// this node sent nothing

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// What is taken for an error of one key is passed over, so an error of a node among them
-// would flood that node, and one of a key that is missing would hold up all others.
-func TestErrorsOfOneKeyAreToldFromThoseOfANode(t *testing.T) {
+// Background work skips a key after a per-key error. Mistaking a node-wide error for one would
+// flood the failing node, and the opposite mistake would let one key block all others.
+func TestOfOneKeySeparatesKeyErrorsFromNodeErrors(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want bool
@@ -31,9 +31,9 @@ func TestErrorsOfOneKeyAreToldFromThoseOfANode(t *testing.T) {
 	}
 }
 
-// A missed quorum decides alone: whatever refusals are joined to it, a write that was
-// handed to somebody may live.
-func TestOnlyProofMakesAnErrorDefinite(t *testing.T) {
+// If the error contains a QuorumError, only that decides. A write that was sent to any replica may
+// take effect, whatever other errors are joined to it.
+func TestDefiniteOnlyIfNothingWasWritten(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		err  error
@@ -44,11 +44,11 @@ func TestOnlyProofMakesAnErrorDefinite(t *testing.T) {
 			name: "refused by a disk that has failed", err: fmt.Errorf("put: %w", ErrReadOnly),
 			want: true,
 		},
-		{name: "handed to nobody", err: &QuorumError{Need: 2}, want: true},
-		{name: "handed to nobody in time", err: fmt.Errorf("%w: %w", &QuorumError{Need: 2},
+		{name: "sent to nobody", err: &QuorumError{Need: 2}, want: true},
+		{name: "sent to nobody in time", err: fmt.Errorf("%w: %w", &QuorumError{Need: 2},
 			context.DeadlineExceeded), want: true},
-		{name: "handed to one", err: &QuorumError{Need: 2, Sent: 1}},
-		{name: "handed to one, another refused", err: fmt.Errorf("%w: %w", &QuorumError{
+		{name: "sent to one", err: &QuorumError{Need: 2, Sent: 1}},
+		{name: "sent to one, another refused", err: fmt.Errorf("%w: %w", &QuorumError{
 			Need: 2,
 			Sent: 1,
 		}, ErrDown)},

@@ -48,11 +48,12 @@ type NotFoundMode uint8
 const (
 	// the bucket's mode, which is to count by default
 	NotFoundDefault NotFoundMode = iota
-	// it counts as one of the R answers: fast, but can miss a key that few replicas have
+	// "not found" counts toward R: fast, but can miss a key that few replicas have
 	NotFoundCounts
 	// the read waits for R nodes that hold the key, or until all have answered
 	NotFoundDoesNotCount
-	// the same, but the read also ends once a majority of the N owners answered "not found"
+	// like NotFoundDoesNotCount, but the read also ends once a majority of the N owners answered
+	// "not found"
 	NotFoundBasicQuorum
 )
 

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// A pause is at least as long as asked for and at most a quarter longer, and depends on its name
-// and number alone.
+// Jitter adds between 0 and 25% to a duration, and depends only on its name and number.
 func TestJitterAddsUpToAQuarter(t *testing.T) {
 	r := Rand(func(names ...uint64) uint64 {
 		seed := uint64(7)

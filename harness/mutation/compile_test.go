@@ -18,14 +18,14 @@ import (
 	"testing"
 )
 
-// A program is the store's packages and what they import, to be checked again and again with a file
-// or two changed.
+// A program holds the store's packages and their imports, so that they can be type-checked
+// repeatedly with a few files changed.
 type program struct {
 	root     string
-	packages []listed // each after those that it imports
+	packages []listed // in dependency order
 	files    *token.FileSet
-	parsed   map[string]*ast.File // by path, as they are
-	built    types.Importer       // packages as they are
+	parsed   map[string]*ast.File // unchanged files, by path
+	built    types.Importer       // imports the unchanged packages
 }
 
 // A listed package is one of those that "go list" prints.
@@ -65,8 +65,8 @@ func load(t *testing.T, root string, patterns ...string) *program {
 	return p
 }
 
-// check returns what the compiler would say against the packages with some files changed, by name.
-// Only what the change can reach is looked at.
+// check type-checks the program with the changed files, which are keyed by name. It checks only
+// the packages that the change can affect.
 func (p *program) check(changed map[string]string) error {
 	again := imports{p.built, map[string]*types.Package{}}
 	for _, l := range p.packages {
@@ -115,7 +115,7 @@ func (p *program) parse(name string, changed map[string]string, reached *bool) (
 	return p.parsed[name], nil
 }
 
-// imports finds packages that were checked anew before those that are as they were.
+// imports is an importer that prefers re-checked packages to the unchanged ones.
 type imports struct {
 	types.Importer
 	changed map[string]*types.Package
@@ -128,7 +128,8 @@ func (i imports) Import(path string) (*types.Package, error) {
 	return i.Importer.Import(path)
 }
 
-// A bug that does not compile is found by nobody, and a hunt for all of them takes hours.
+// A mutant that does not compile is never detected, and a full campaign would take hours to show
+// that.
 func TestEveryBugCompiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")

@@ -26,7 +26,7 @@ func pieces(text string) []piece {
 	var s scanner.Scanner
 	files := token.NewFileSet()
 	file := files.AddFile("", -1, len(text))
-	// incomplete statements are no error
+	// Ignore scanner errors, because the text may be a fragment.
 	s.Init(file, []byte(text), func(token.Position, string) {}, 0)
 	for {
 		pos, tok, lit := s.Scan()
@@ -61,8 +61,7 @@ func optional(p []piece) bool {
 }
 
 // match reports whether code begins with want, and where the match ends. If renamed is not nil,
-// names may differ, but each must stand for the same other name everywhere. renamed gets these
-// names.
+// identifiers may differ as long as they map consistently, and match records the mapping in it.
 func match(code, want []piece, renamed map[string]string) (end int, ok bool) {
 	for len(want) > 0 {
 		switch {
@@ -90,7 +89,7 @@ func match(code, want []piece, renamed map[string]string) (end int, ok bool) {
 	return end, true
 }
 
-// A place is where an edit fits.
+// A place is a range of source code that an edit matches.
 type place struct {
 	file       string // below the module's root, with slashes
 	start, end int
@@ -102,7 +101,7 @@ type place struct {
 func (e Edit) find(files map[string]string) []place {
 	want := pieces(e.From)
 	if len(want) == 0 {
-		return nil // a comment alone would fit everywhere
+		return nil // a pattern without tokens would match everywhere
 	}
 	var same, renamed []place
 	for _, name := range slices.Sorted(maps.Keys(files)) {

@@ -31,13 +31,13 @@ type Row struct {
 	Mutant   Mutant    `json:"mutant"`
 	Killed   bool      `json:"killed"` // the last attempt found the bug
 	Attempts []Attempt `json:"attempts"`
-	// Unseen has the runs with the faults that must not show the bug, one for each attempt, with
-	// the same seed.
+	// Unseen holds the runs under Mutant.Unseen, the faults that must not trigger the bug. There
+	// is one for each attempt, with the same seed.
 	Unseen []Attempt `json:"unseen,omitempty"`
 }
 
-// Elsewhere reports whether the bug also showed with the faults that must not show it. Runs that
-// are not valid count as if it did.
+// Elsewhere reports whether the bug also appeared under the faults that must not trigger it. Any
+// verdict other than valid counts as an appearance.
 func (r Row) Elsewhere() bool {
 	return slices.ContainsFunc(r.Unseen, func(a Attempt) bool { return a.Verdict != harness.Valid })
 }
@@ -115,7 +115,8 @@ func (r Row) Spent() (length, took time.Duration) {
 	return length, took
 }
 
-// KilledRatio returns the part of the mutants that was killed, 0 to 1. Without mutants it is 0.
+// KilledRatio returns the fraction of the mutants that was killed, 0 to 1. Without mutants it is
+// 0.
 func (x Matrix) KilledRatio() float64 {
 	n := 0
 	for _, r := range x.Mutants {
@@ -138,9 +139,9 @@ func (x Matrix) controls(v harness.Verdict) (n int) {
 	return n
 }
 
-// Verdict is invalid if a mutant was not killed, if one also showed with the faults that must not
-// show it, or if the correct store was found invalid. It is unknown if the correct store has no
-// valid run for a combination of workload and faults that a mutant used, or if nothing ran.
+// Verdict is invalid if a mutant was not killed, if one also appeared under the faults that must
+// not trigger it, or if the correct store was found invalid. It is unknown if the correct store
+// has no valid run for a combination of workload and faults that a mutant used, or if nothing ran.
 // Otherwise it is valid.
 func (x Matrix) Verdict() harness.Verdict {
 	if len(x.Mutants) == 0 {

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// A Mutant is a bug to plant, and how the harness must find it.
+// A Mutant is a bug to seed, together with how the harness must detect it.
 type Mutant struct {
 	ID    string `json:"id"`    // "M48"; never changes
 	Title string `json:"title"` // a few words for tables
@@ -19,22 +19,22 @@ type Mutant struct {
 	Mechanism string `json:"mechanism"`
 	Checker   string `json:"checker"`  // the checker that must report it
 	Kind      string `json:"kind"`     // the kind of anomaly that it must report
-	Workload  string `json:"workload"` // the workload that shows the bug
-	Nemesis   string `json:"nemesis"`  // the faults that show it
-	// Unseen has faults with which the same workload must not show the bug; optional.
+	Workload  string `json:"workload"` // the workload that triggers the bug
+	Nemesis   string `json:"nemesis"`  // the faults that trigger it
+	// optional faults under which the same workload must not trigger the bug
 	Unseen string `json:"unseen,omitempty"`
 	Gate   bool   `json:"gate,omitempty"`   // every CI run tests it
 	Docker bool   `json:"docker,omitempty"` // tested in containers, too
 	Edits  []Edit `json:"edits"`
 }
 
-// same reports whether both plant the same bug with the same edits, and test it in the same way.
-// Results for one then hold for the other. Gate and Docker may differ.
+// same reports whether both mutants seed the same bug with the same edits and test it in the same
+// way, so that they can share results. Gate and Docker may differ.
 func (m Mutant) same(o Mutant) bool {
 	return m.sameBug(o) && slices.Equal(m.Edits, o.Edits)
 }
 
-// sameBug is same without comparing the edits, because they change when the store's code moves.
+// sameBug is like same but ignores the edits, which change when the store's code is refactored.
 func (m Mutant) sameBug(o Mutant) bool {
 	m.Gate, m.Docker, m.Edits = o.Gate, o.Docker, o.Edits
 	return reflect.DeepEqual(m, o)

@@ -55,7 +55,7 @@ func TestParseReadsFieldsAndEdits(t *testing.T) {
 	}
 }
 
-func TestParseNamesWhatIsWrong(t *testing.T) {
+func TestParseErrorsNameTheCause(t *testing.T) {
 	for _, c := range []struct{ name, old, new, want string }{
 		{"unknown field", "kind: rude", "sort: rude", `no field "sort"`},
 		{"missing field", "kind: rude\n", "", "no kind"},
@@ -133,7 +133,7 @@ func TestApplyWritesAnOverlayAndLeavesTheSourceAlone(t *testing.T) {
 	}
 }
 
-// everyBug returns the catalogue and the tree that it is of.
+// everyBug returns the module's root and the catalogue.
 func everyBug(t *testing.T) (root string, all []Mutant) {
 	t.Helper()
 	root, err := filepath.Abs("../..")
@@ -146,8 +146,7 @@ func everyBug(t *testing.T) (root string, all []Mutant) {
 	return root, all
 }
 
-// Every mutant of the catalogue fits the store as it is now and names a workload, a
-// nemesis and a checker that there are.
+// Every mutant applies to the current source, and names an existing workload, nemesis and checker.
 func TestCatalogueFitsTheStore(t *testing.T) {
 	root, all := everyBug(t)
 	for _, m := range all {
@@ -171,8 +170,8 @@ func TestCatalogueFitsTheStore(t *testing.T) {
 	}
 }
 
-// Each of the catalogue's bugs is planted or left out for a reason.
-func TestNoBugIsForgotten(t *testing.T) {
+// Each of the catalogue's 108 bugs is either seeded or listed as left out.
+func TestEveryBugIsSeededOrLeftOut(t *testing.T) {
 	all, err := Catalogue()
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +195,7 @@ func TestNoBugIsForgotten(t *testing.T) {
 	}
 }
 
-func TestWhatIsLeftOutHasAReason(t *testing.T) {
+func TestLeftOutEntriesNeedAReason(t *testing.T) {
 	got, err := parseLeftOut("# why\nM1\ta bug\tabsent\tthere is none\n\n")
 	if want := []LeftOut{{"M1", "a bug", Absent, "there is none"}}; err != nil || !slices.Equal(got,
 		want) {
@@ -213,7 +212,7 @@ func TestWhatIsLeftOutHasAReason(t *testing.T) {
 	}
 }
 
-func TestTheDigestOfTheSourceFollowsTheCodeAlone(t *testing.T) {
+func TestSourceDigestCoversOnlyNonTestCode(t *testing.T) {
 	root := t.TempDir()
 	put := func(name, text string) string {
 		t.Helper()

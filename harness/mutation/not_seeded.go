@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A LeftOut is a bug of the catalogue that is not planted.
+// A LeftOut is a bug of the catalogue that is not seeded.
 type LeftOut struct {
 	ID     string
 	Title  string
@@ -15,19 +15,19 @@ type LeftOut struct {
 	Reason string // one sentence
 }
 
-// Why is the kind of reason not to plant a bug.
+// Why classifies the reason for not seeding a bug.
 type Why string
 
-// Reasons not to plant a bug.
+// Reasons for not seeding a bug.
 const (
 	Absent     Why = "absent"     // the store does not have the mechanism
 	Equivalent Why = "equivalent" // the bug would have no visible effect
-	// no history of clients can show it, but a test of the package does
+	// no client history can reveal it, but a unit test does
 	Unseen Why = "unseen"
-	Open   Why = "open" // it could be planted, but is not yet
+	Open   Why = "open" // it could be seeded, but is not yet
 )
 
-// LeftOuts returns the bugs of the catalogue that are not planted, by id. All others are in
+// LeftOuts returns the bugs of the catalogue that are not seeded, by id. All others are in
 // [Catalogue].
 func LeftOuts() ([]LeftOut, error) {
 	text, err := catalogue.ReadFile("catalogue/left-out.tsv")

@@ -34,9 +34,9 @@ type Options struct {
 	Seed    uint64   // first seed; the n-th run of every mutant uses Seed+n
 	Runs    int      // most runs of each mutant; default 1
 	Workers int      // trials at the same time; default 1
-	// least number of runs of the correct store; workloads and faults of the mutants take turns
+	// minimum number of runs of the correct store, spread over the mutants' workloads and faults
 	Control int
-	// results of an earlier hunt with the same source; its trials are not repeated
+	// results of an earlier campaign on the same source; its trials are not repeated
 	Before Matrix
 	// Try does one trial. An error means that there was no verdict. After an error that wraps
 	// [ErrBuild], the mutant is not tried again. With several Workers, Try is called concurrently.
@@ -75,7 +75,7 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 		}
 		return true
 	}
-	before := slices.Clone(x.Mutants) // workers must not read the tally
+	before := slices.Clone(x.Mutants) // a copy, because the tally changes x while the workers run
 	mutants := campaign.Series(o.Workers,
 		func(ctx context.Context, i int, report func(tested)) error {
 			return o.testMutant(ctx, before[i], overlays[i], func(t Trial, a Attempt, row Row) {
@@ -98,11 +98,11 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 type tested struct {
 	trial   Trial
 	attempt Attempt
-	add     func(*Matrix) // enters it
+	add     func(*Matrix) // records the trial in the matrix
 }
 
-// testMutant tests a mutant until it is killed. Then it uses the same seeds with the faults that
-// must not show the bug. It reports each trial with the new row.
+// testMutant tests a mutant until it is killed. It then repeats the same seeds under the faults
+// that must not trigger the bug. It reports each trial with the updated row.
 func (o Options) testMutant(ctx context.Context, row Row, overlay string,
 	report func(Trial, Attempt, Row),
 ) error {
@@ -208,7 +208,7 @@ func (o Options) attempt(ctx context.Context, t Trial) (a Attempt, broken bool) 
 		a.Reason = res.Reasons[0]
 	}
 	if err == nil && ctx.Err() != nil {
-		err = context.Cause(ctx) // a verdict of a run that was cut short is none
+		err = context.Cause(ctx) // an interrupted run has no usable verdict
 	}
 	if err == nil && res.Verdict == "" {
 		err = errors.New("the run ended without a verdict")

@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness"
 )
 
-// planted is a mutant of a file that the test writes.
+// planted returns a mutant of the file x.go, which run creates.
 func planted(id string) Mutant {
 	return Mutant{
 		ID: id, Title: "title " + id, Mechanism: "Mechanism of " + id + ".", Checker: "lost-writes",
@@ -38,7 +38,7 @@ func result(v harness.Verdict, checker, kind string) harness.Result {
 	return res
 }
 
-// run plays trials by a function and returns what was tried.
+// run calls Run with try as the trial function, and also returns the trials that it made.
 func run(t *testing.T, ctx context.Context, o Options, try func(context.Context,
 	Trial) (harness.Result, error),
 ) (Matrix, []Trial, error) {
@@ -55,7 +55,7 @@ func run(t *testing.T, ctx context.Context, o Options, try func(context.Context,
 
 func valid() (harness.Result, error) { return result(harness.Valid, "", ""), nil }
 
-func TestOnlyTheNamedKindByTheNamedCheckerKills(t *testing.T) {
+func TestKillNeedsTheExpectedCheckerAndKind(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		res    harness.Result
@@ -100,7 +100,7 @@ func TestOnlyTheNamedKindByTheNamedCheckerKills(t *testing.T) {
 	}
 }
 
-// A mutant is tried until it is killed, and the control goes through the same runs once.
+// A mutant is tried until it is killed. The control then repeats each distinct run once.
 func TestTheControlGoesThroughEveryRunOfAMutant(t *testing.T) {
 	other := planted("M3")
 	other.Workload = "register"
@@ -134,9 +134,9 @@ func TestTheControlGoesThroughEveryRunOfAMutant(t *testing.T) {
 	}
 }
 
-// A bug that only one fault is said to reveal is looked for under another, with every seed that it
-// took to find it.
-func TestABugThatShowsElsewhereSpoilsTheMatrix(t *testing.T) {
+// A bug that only one fault should trigger is also run under its Unseen faults, with every seed
+// that was used to find it.
+func TestBugUnderUnseenFaultsFailsTheMatrix(t *testing.T) {
 	for _, c := range []struct {
 		elsewhere harness.Result
 		want      harness.Verdict
@@ -175,7 +175,7 @@ func TestABugThatShowsElsewhereSpoilsTheMatrix(t *testing.T) {
 	}
 }
 
-func TestAControlThatIsNotValidSpoilsTheMatrix(t *testing.T) {
+func TestMatrixNeedsAValidControl(t *testing.T) {
 	for _, c := range []struct {
 		control, want harness.Verdict
 		alarms        int
@@ -240,7 +240,7 @@ func TestAMutantThatDoesNotCompileIsTriedOnce(t *testing.T) {
 	}
 }
 
-func TestWhatIsKnownIsReturnedWhenTheCallerGivesUp(t *testing.T) {
+func TestCancelledRunReturnsPartialResults(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	x, tried, err := run(t, ctx, Options{Mutants: []Mutant{planted("M1"), planted("M2")}},
 		func(_ context.Context, tr Trial) (harness.Result, error) {
@@ -255,7 +255,7 @@ func TestWhatIsKnownIsReturnedWhenTheCallerGivesUp(t *testing.T) {
 	}
 }
 
-func TestTheMatrixIsPrintedForPeopleAndMachines(t *testing.T) {
+func TestMatrixIsWrittenAsTextAndJSON(t *testing.T) {
 	x := Matrix{
 		Mutants: []Row{
 			{Mutant: planted("M1"), Killed: true, Attempts: []Attempt{
@@ -296,7 +296,7 @@ func TestTheMatrixIsPrintedForPeopleAndMachines(t *testing.T) {
 	}
 }
 
-func TestAHuntGoesOnWhereItWasCutShort(t *testing.T) {
+func TestInterruptedCampaignResumes(t *testing.T) {
 	killer := func(_ context.Context, tr Trial) (harness.Result, error) {
 		if tr.Mutant == Control {
 			return valid()
@@ -362,7 +362,7 @@ func TestTheControlMayRunMoreThanTheMutants(t *testing.T) {
 
 var rewrite = flag.Bool("rewrite", false, "write docs/DETECTION.md anew from the published matrix")
 
-// The page is made from the file that is kept beside it.
+// docs/DETECTION.md must match what published.json generates.
 func TestGoldenDetection(t *testing.T) {
 	p, err := Load("../../" + PublishedFile)
 	if err != nil {
@@ -384,8 +384,8 @@ func TestGoldenDetection(t *testing.T) {
 	}
 }
 
-// A hunt for a few bugs is published beside what is known of the others; what has changed
-// since it was measured says so.
+// Results for a few mutants are merged with the earlier results for the others. A mutant that
+// changed since its measurement is shown as not measured.
 func TestAPartOfTheCatalogueIsPublished(t *testing.T) {
 	all, err := Catalogue()
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// SourceOf returns a digest of all source code below root except tests. If two hunts have the same
-// digest, they tested the same store with the same harness.
+// SourceOf returns a digest of all source code below root except tests. If two campaigns have the
+// same digest, they tested the same store with the same harness.
 func SourceOf(root string) (string, error) {
 	sum := sha256.New()
 	// WalkDir visits files in lexical order, so the digest does not vary.

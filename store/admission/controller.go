@@ -7,7 +7,8 @@ const (
 	// ShareMax is the highest limit: 4096 records, or 64 MiB, a second. At ShareMax nothing is
 	// limited.
 	ShareMax = 4096
-	// ShareMin is always granted: 16 records a second. On a small machine, clients notice 64.
+	// ShareMin is always granted: 16 records a second. On a small machine, 64 a second already
+	// raise client latency.
 	ShareMin = ShareMax / 256
 	// SliceBytes is how many bytes one slice covers.
 	SliceBytes = 16 << 10
@@ -85,8 +86,8 @@ func (c *Controller) P99(now time.Duration) time.Duration {
 	return c.p99
 }
 
-// advance makes all decisions that are due. After a long silence it makes only those of one
-// window.
+// advance makes all decisions that are due. After a long idle period it catches up on at most one
+// window of ticks.
 func (c *Controller) advance(now time.Duration) {
 	if late := now - c.next; late > windowLong*tick {
 		c.next = now - windowLong*tick

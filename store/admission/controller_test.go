@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// beside returns a controller whose foreground has begun long ago.
-func beside(share float64) *Controller {
+// controllerWithShare returns a controller that is already seeing client requests.
+func controllerWithShare(share float64) *Controller {
 	c := NewController(50*time.Millisecond, 0)
 	c.quiet, c.share = 0, share
 	return c
 }
 
-// A second of foreground operations, all equally late, and what is left of the share after it.
-func TestTheShareFollowsTheForeground(t *testing.T) {
+// Each case feeds client requests of a fixed latency and checks the share after each second.
+func TestShareFollowsClientLatency(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		rate    int // foreground operations a second
+		rate    int // client requests a second
 		latency time.Duration
-		late    int // of them, in a thousand, that are ten times as late
+		late    int // requests per thousand that take ten times as long
 		seconds int
 		stall   bool // the engine stalls all the time
 		from    float64
@@ -47,21 +47,23 @@ func TestTheShareFollowsTheForeground(t *testing.T) {
 			seconds: 3, from: 256, want: "326 416 530",
 		},
 		{
-			name: "a little is as much as before where that is much", rate: 100,
+			name: "growth per tick is capped", rate: 100,
 			latency: time.Millisecond, seconds: 3, from: 2048, want: "2304 2560 2816",
 		},
 		{
-			name: "one that is half as late as it may be keeps it", rate: 100,
+			name: "latency above half the target holds the share", rate: 100,
 			latency: 30 * time.Millisecond, seconds: 2, from: 256, want: "256 256",
 		},
 		{
-			name: "too few to judge take nothing", rate: 4, latency: time.Second, seconds: 2,
-			from: ShareMax, want: "4096 4096",
+			name: "too few samples do not reduce the share", rate: 4, latency: time.Second,
+			seconds: 2,
+			from:    ShareMax, want: "4096 4096",
 		},
 		{
-			name: "nor give they anything back", rate: 4, latency: time.Second, seconds: 2,
-			from: 256,
-			want: "256 256",
+			name: "too few slow samples do not raise the share", rate: 4, latency: time.Second,
+			seconds: 2,
+			from:    256,
+			want:    "256 256",
 		},
 		{
 			name: "nothing in the foreground: no limit", rate: 0, seconds: 3, from: 256,
@@ -73,7 +75,7 @@ func TestTheShareFollowsTheForeground(t *testing.T) {
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := beside(test.from)
+			c := controllerWithShare(test.from)
 			if test.stall {
 				c.Stalled(0, true)
 			}
@@ -97,8 +99,9 @@ func TestTheShareFollowsTheForeground(t *testing.T) {
 	}
 }
 
-// What went on without a limit is too much for most, so that is not where a foreground begins.
-func TestAForegroundBeginsBesideLittle(t *testing.T) {
+// Unlimited background work would slow most clients, so the first client request after an idle
+// period drops the share to shareFirst.
+func TestFirstClientRequestLowersTheShare(t *testing.T) {
 	c := NewController(50*time.Millisecond, 0)
 	for _, at := range []time.Duration{time.Second, time.Hour} {
 		if share, limited := c.Share(at); share != ShareMax || limited {
@@ -116,7 +119,7 @@ func TestAForegroundBeginsBesideLittle(t *testing.T) {
 	}
 }
 
-func TestALongSilenceEndsInNoLimitAndSoonDecided(t *testing.T) {
+func TestLongIdlePeriodRemovesTheLimit(t *testing.T) {
 	c := NewController(time.Millisecond, 0)
 	c.Stalled(0, true)
 	c.Stalled(time.Second, false)
@@ -128,10 +131,10 @@ func TestALongSilenceEndsInNoLimitAndSoonDecided(t *testing.T) {
 	}
 }
 
-// What was seen before a cut does not cut again: else each cut would go down to the floor while the
-// window remembers.
-func TestACutIsJudgedByWhatComesAfterIt(t *testing.T) {
-	c := beside(ShareMax)
+// Latencies from before a reduction must not cause another. Otherwise one slow tick would reduce
+// the share to the minimum while it stays in the window.
+func TestReductionDiscardsEarlierLatencies(t *testing.T) {
+	c := controllerWithShare(ShareMax)
 	for n := range 100 {
 		c.Observe(time.Duration(n)*time.Millisecond, time.Second)
 	}
@@ -158,7 +161,7 @@ func TestQuantilesAreAnEighthTooHighAtMost(t *testing.T) {
 		}
 	}
 	w := window{steps: make([]step, 2)}
-	w.add(time.Hour) // the last bucket takes it
+	w.add(time.Hour) // beyond the range, so it counts in the last bucket
 	w.next()
 	w.next()
 	if _, count := w.quantile(0.5); count != 0 {

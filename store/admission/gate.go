@@ -29,12 +29,13 @@ func (k Kind) String() string {
 	return [...]string{"arrival", "hint", "transfer", "repair", "rebuild", "reap"}[k]
 }
 
-// headStart is how much longer each kind waits than the next higher one that asks at the same
-// time. Work of low priority is therefore delayed, but never for ever.
+// headStart is the queueing delay added for each step down in priority. Low-priority work is
+// therefore delayed, but never starved.
 const headStart = 250 * time.Millisecond
 
-// waitMax limits how long an arrival waits. The sender waits for the reply and has few requests
-// under way, so it slows down. If it waited beyond its deadline it would send the same data again.
+// waitMax limits how long data from another node waits for slices. The sender has few requests in
+// flight, so the delay slows it down. A delay beyond its deadline would make it send the data
+// again.
 const waitMax = 250 * time.Millisecond
 
 // Options of a gate.
@@ -51,14 +52,15 @@ type Gate struct {
 	controller *Controller
 	overload   overload
 	line       []*waiter
-	paid       time.Duration // slices granted so far are paid for at this time
-	stats      Stats
+	// Time at which the slices granted so far are used up, at the current rate.
+	paid  time.Duration
+	stats Stats
 }
 
 // A waiter is a request for slices.
 type waiter struct {
 	due  time.Duration // decides the order of waiters
-	turn chan struct{} // signals that it is now first; has room for one message
+	turn chan struct{} // signals that the waiter is now first in line; buffered
 }
 
 // New returns a gate without a limit until client requests begin.
@@ -159,7 +161,8 @@ func (g *Gate) ask(ctx context.Context, k Kind, slices float64) error {
 	}
 }
 
-// pause waits without the lock: the first waiter until d has passed, others until they are first.
+// pause releases the lock and waits. The first waiter in line waits for d, and the others until
+// they become first.
 func (g *Gate) pause(ctx context.Context, w *waiter, first bool, d time.Duration) error {
 	g.mu.Unlock()
 	defer g.mu.Lock()
@@ -206,7 +209,7 @@ func (g *Gate) leave(w *waiter) {
 	}
 }
 
-// spend pays for slices, or returns how long to wait until earlier slices are paid for.
+// spend takes the slices, or returns how long to wait until the rate limit allows more.
 func (g *Gate) spend(slices float64) (wait time.Duration) {
 	now := g.now()
 	share, limited := g.controller.Share(now)
@@ -226,12 +229,13 @@ type Stats struct {
 	Granted [Kinds]float64       // slices
 	Waited  [Kinds]time.Duration // sum over all waiters
 	Stalls  uint64               // times that the engine held up writes
-	Unpaid  uint64               // arrivals that went on without slices after the longest wait
-	Cuts    uint64               // times that the controller reduced the share
-	// slices granted while client requests had been late for two seconds
+	// Arrivals that proceeded without slices because their wait timed out.
+	Unpaid uint64
+	Cuts   uint64 // times that the controller reduced the share
+	// slices granted while client latency had been above the target for two seconds
 	Late float64
-	// those of Late that were granted faster than the controller may allow then. Above 0, the
-	// controller does not work.
+	// the part of Late that exceeded the highest rate a working controller can allow in that
+	// state; above 0 means a bug in the controller
 	Beyond float64
 	Share  float64       // slices a second now; ShareMax: no limit
 	P99    time.Duration // of client latencies, as of the last decision

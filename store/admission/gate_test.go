@@ -39,7 +39,7 @@ func TestAnOpenGateLetsAllThroughAtOnce(t *testing.T) {
 	})
 }
 
-func TestAStalledEngineLeavesTheFloorAndNoMore(t *testing.T) {
+func TestStallLimitsWorkToTheMinimumShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(t)
 		g.Stalled(true)
@@ -58,14 +58,14 @@ func TestAStalledEngineLeavesTheFloorAndNoMore(t *testing.T) {
 			t.Errorf("stats: %+v", s)
 		}
 		g.Stalled(false)
-		time.Sleep(3 * time.Second) // nothing in the foreground
+		time.Sleep(3 * time.Second) // no client requests
 		if s := g.Stats(); s.Share != ShareMax {
 			t.Errorf("share is %v after the stall, want %v", s.Share, ShareMax)
 		}
 	})
 }
 
-// All kinds ask all the time: each gets something, in the order of precedence.
+// With all kinds asking continuously, each gets some slices, and higher priorities get more.
 func TestNoKindIsStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(t)
@@ -95,7 +95,7 @@ func TestNoKindIsStarved(t *testing.T) {
 	})
 }
 
-func TestAWaitEndsWithItsContextAndTheNextGoesOn(t *testing.T) {
+func TestCancelledWaiterDoesNotBlockTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(t)
 		g.Stalled(true)
@@ -133,9 +133,9 @@ func TestAGateNeedsATargetAndAClock(t *testing.T) {
 	}
 }
 
-// What has arrived waits for slices as all else does, but not for long: its sender would send it
-// again.
-func TestAnArrivalWaitsForAWhile(t *testing.T) {
+// Data from another node waits for slices like other work, but only briefly, because its sender
+// would otherwise time out and resend it.
+func TestArrivalWaitIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(t)
 		g.Stalled(true)
@@ -150,7 +150,8 @@ func TestAnArrivalWaitsForAWhile(t *testing.T) {
 			t.Errorf("an eighth of a second's slices took %v, %d unpaid", waited, g.Stats().Unpaid)
 		}
 		began = time.Now()
-		if err := g.Arrived(t.Context(), ShareMin*SliceBytes); err != nil { // pays for a second
+		// Uses up one second of slices.
+		if err := g.Arrived(t.Context(), ShareMin*SliceBytes); err != nil {
 			t.Fatal(err)
 		}
 		paid := time.Since(began)

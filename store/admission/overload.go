@@ -2,27 +2,28 @@ package admission
 
 import "time"
 
-// The node is overloaded if all requests of the last overloadTicks ticks were late, at
-// least overloadOps of them, and these are at least a fiftieth of all requests in the controller's
-// window. The controller must then have reduced the share at least once. It may have raised it a
-// little since.
+// The node counts as overloaded if every request of the last overloadTicks ticks exceeded the
+// target latency, there were at least overloadOps of them, and they are at least 2% of the
+// requests in the controller's window. The controller must then have reduced the share at least
+// once, although it may have raised it a little since.
 const (
 	overloadTicks = 8
 	overloadOps   = 2 * samplesMin
-	overloadShare = ShareMax/2 + overloadTicks*gain // highest share that is possible then
+	// Highest share that a working controller allows during overload.
+	overloadShare = ShareMax/2 + overloadTicks*gain
 )
 
-// An overload checks the controller from outside. It counts the slices that were granted while
-// client requests were late, without looking at the controller's state.
+// An overload is an independent check of the controller. It counts the slices granted while client
+// requests exceeded the target latency, without using the controller's state.
 type overload struct {
 	target time.Duration
-	// the newest is last
+	// request counts per tick, oldest first
 	ticks [windowLong + overloadTicks]struct{ seen, late int }
 	next  time.Duration // start of the next tick
-	// slices granted so far are paid for at this time, at overloadShare
+	// time at which the slices granted so far are used up, at the rate overloadShare
 	paid    time.Duration
 	beyond  float64
-	granted float64 // during overload
+	granted float64 // slices granted during overload
 }
 
 // observe notes that a client request has ended, and how long it took.

@@ -9,10 +9,9 @@ import (
 	"time"
 )
 
-// TestNothingIsGrantedBeyondWhatALateForegroundLeaves: whatever the foreground does, a controller
-// that takes slices away keeps within the bound, however much is asked for, and the bound was
-// tried.
-func TestNothingIsGrantedBeyondWhatALateForegroundLeaves(t *testing.T) {
+// Under random client load and unlimited demand, the controller never exceeds overloadShare during
+// overload. The test also checks that overload did occur.
+func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 	var late, beyond float64
 	for seed := range uint64(6) {
 		synctest.Test(t, func(t *testing.T) {
@@ -27,7 +26,8 @@ func TestNothingIsGrantedBeyondWhatALateForegroundLeaves(t *testing.T) {
 					}
 				})
 			}
-			for ctx.Err() == nil { // stretches of one kind of foreground each
+			// Each period has its own request rate and share of slow requests.
+			for ctx.Err() == nil {
 				rate, chance := 1+r.ExpFloat64()*100, []float64{0, 0.05, 0.5, 1, 1}[r.IntN(5)]
 				for end := time.Now().Add(time.Duration(r.IntN(10)) * time.Second); time.Now().Before(end); {
 					time.Sleep(time.Duration(r.ExpFloat64() / rate * float64(time.Second)))
@@ -49,14 +49,14 @@ func TestNothingIsGrantedBeyondWhatALateForegroundLeaves(t *testing.T) {
 	}
 }
 
-// TestWhatIsGrantedAsEverBesideALateForegroundIsSeen: without any limit, what comes sooner than
-// the bound is counted, if the foreground has been late for long enough.
-func TestWhatIsGrantedAsEverBesideALateForegroundIsSeen(t *testing.T) {
+// Slices granted faster than overloadShare are counted, but only after client requests have been
+// slow for long enough.
+func TestOverloadCheckDetectsUnthrottledGrants(t *testing.T) {
 	const target = 50 * time.Millisecond
 	for _, c := range []struct {
 		name  string
-		late  int // operations a tick
-		other int // of these, in time
+		late  int // slow requests per tick
+		other int // fast requests per tick
 		ticks int
 		want  bool
 	}{

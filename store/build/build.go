@@ -15,8 +15,8 @@ const revisionShown = 12
 // Template is the version template of all cobra commands: one line.
 const Template = "{{.Name}} {{.Version}}\n"
 
-// made names the commit where the toolchain does not: in linked worktrees and submodules. The
-// Makefile sets it.
+// made is the commit for builds in linked worktrees and submodules, where the toolchain records
+// none. The Makefile sets it.
 var made string
 
 // archived names the commit in a source archive, where "git archive" writes it.
@@ -28,12 +28,13 @@ var archived string
 func Version() string {
 	info, _ := debug.ReadBuildInfo() // nil if the program was built without modules
 	if strings.HasPrefix(archived, "$") {
-		return describe(info, made) // this is no archive
+		// The placeholder is unexpanded, so this is not a source archive.
+		return describe(info, made)
 	}
 	return describe(info, cmp.Or(made, strings.TrimSpace(archived)))
 }
 
-// describe puts the version together. Known is the commit, for builds that have not recorded it.
+// describe formats the version. known is the commit to use if the build info has none.
 func describe(info *debug.BuildInfo, known string) string {
 	version, commit := "(devel)", ", no commit known"
 	if info != nil {

@@ -38,7 +38,7 @@ type Options struct {
 	// to addresses in NO_PROXY and on this machine: grpc.WithNoProxy() makes it ignore both.
 	DialOptions []grpc.DialOption
 
-	Routing Routing // who finds the nodes for a key; default ServerDriven
+	Routing Routing // whether the client or the server routes requests; default ServerDriven
 	// how often a ClientDriven client fetches the layout; default 10s (paper, section 6.4)
 	RefreshInterval time.Duration
 	// Connect returns the connection of a ClientDriven client to a member. The caller closes it.
@@ -57,7 +57,7 @@ type Client struct {
 	close  func() error
 	writes atomic.Uint64 // number of write ids drawn from Options.Rand
 	calls  atomic.Uint64 // number of request ids drawn from Options.Rand
-	turns  atomic.Uint64 // the next request goes first to this connection, modulo their number
+	turns  atomic.Uint64 // round-robin counter that selects the first connection to try
 	router *router       // nil: ServerDriven
 	hedger hedger
 	work   sync.WaitGroup // running calls, including reads that were slower than their hedge
@@ -191,15 +191,15 @@ func (c *Client) Delete(ctx context.Context, key store.Key, past store.Context,
 type request = store.Write
 
 func (c *Client) write(ctx context.Context, w request) (store.WriteResult, error) {
-	w, err := c.name(w)
+	w, err := c.prepareWrite(w)
 	if err != nil {
 		return store.WriteResult{}, err
 	}
 	return c.send(ctx, w)
 }
 
-// name assigns an id to a write that has none. It rejects an oversized value before it is sent.
-func (c *Client) name(w request) (request, error) {
+// prepareWrite assigns an id to a write that has none, and rejects an oversized value.
+func (c *Client) prepareWrite(w request) (request, error) {
 	var err error
 	if n := len(w.Value); n > store.ValueSizeBytesMax {
 		return w, &Error{Op: opOf(w), Key: w.Key, Err: fmt.Errorf(

@@ -37,8 +37,8 @@ func (c *conn) NewStream(context.Context, *grpc.StreamDesc, string,
 	return nil, status.Error(codes.Unimplemented, "unary only")
 }
 
-// sworn is a status as a server makes it, or this side's transport.
-func sworn(t *testing.T, code codes.Code, reason, definite string) error {
+// statusError returns a gRPC status with an ErrorInfo, as a server or the transport makes it.
+func statusError(t *testing.T, code codes.Code, reason, definite string) error {
 	t.Helper()
 	st, err := status.New(code, "no").WithDetails(&errdetails.ErrorInfo{
 		Reason: reason, Domain: "cartwheel", Metadata: map[string]string{"definite": definite},
@@ -54,7 +54,7 @@ func answering(err error) *conn {
 }
 
 func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
-	unsent := sworn(t, codes.Unavailable, "NOT_SENT", "true")
+	unsent := statusError(t, codes.Unavailable, "NOT_SENT", "true")
 	for _, c := range []struct {
 		name    string
 		answers []error
@@ -78,7 +78,7 @@ func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
 		},
 		{
 			"refused",
-			[]error{sworn(t, codes.ResourceExhausted, "OVERLOADED", "true"), nil},
+			[]error{statusError(t, codes.ResourceExhausted, "OVERLOADED", "true"), nil},
 			[]int{1, 0},
 			store.OutcomeNotWritten,
 		},
@@ -105,7 +105,7 @@ func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
 	}
 }
 
-// A stated conn knows its state, as gRPC's does.
+// A stated conn reports a connectivity state, as a gRPC connection does.
 type stated struct {
 	*conn
 	state connectivity.State
@@ -113,11 +113,11 @@ type stated struct {
 
 func (s *stated) GetState() connectivity.State { return s.state }
 
-func TestAddressesTakeTurns(t *testing.T) {
+func TestAddressesAreUsedRoundRobin(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		inOrder bool
-		down    int // this one cannot be reached
+		down    int // index of the unreachable address, or -1
 		want    []int64
 	}{
 		{"all are up", false, -1, []int64{3, 3, 3}},
@@ -177,9 +177,9 @@ func TestACallHasADeadline(t *testing.T) {
 	})
 }
 
-// Every write has a name of its own, drawn as the options say, and the value that the
-// reply elides is filled in.
-func TestWritesAreNamedAndElidedValuesFilledIn(t *testing.T) {
+// Every write gets a unique id from Options.Rand, and the client fills in the value that the reply
+// omits.
+func TestWritesGetIDsAndElidedValuesAreFilledIn(t *testing.T) {
 	seen := map[string]bool{}
 	echo := &conn{f: func(_ context.Context, args, reply any) error {
 		id := args.(*storepb.PutRequest).GetWriteId()
@@ -218,8 +218,8 @@ func TestAClosedClientSendsNothing(t *testing.T) {
 	}
 }
 
-// A reply that cannot be read says nothing of the write.
-func TestAnUnreadableReplyIsNoProof(t *testing.T) {
+// After a malformed reply, the outcome of the write is unknown.
+func TestMalformedReplyHasUnknownOutcome(t *testing.T) {
 	cl := New(&conn{f: func(_ context.Context, _, reply any) error {
 		reply.(*storepb.PutReply).Versions = []*storepb.Version{{WriteId: []byte("short")}}
 		return nil
@@ -243,7 +243,7 @@ func TestErrorsNameTheCallAndTheKey(t *testing.T) {
 		Err:      errors.New("no"),
 		definite: true,
 	})) != store.OutcomeNotWritten {
-		t.Error("a wrapped error lost its oath")
+		t.Error("a wrapped error is no longer definite")
 	}
 	if _, err := Dial(Options{}); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("dial without addresses: %v", err)

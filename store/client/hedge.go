@@ -18,8 +18,8 @@ const HedgeP95 time.Duration = -1
 
 const (
 	latencyWindow = 128 // number of recent reads
-	latencyFewest = 20  // fewest reads for HedgeP95
-	hedgeBurst    = 10  // most hedges in a row; ten reads allow one more
+	latencyFewest = 20  // reads needed before HedgeP95 takes effect
+	hedgeBurst    = 10  // most hedges in a row; every ten reads earn one more
 )
 
 // A hedger decides when to hedge a read. It limits hedges to one in ten reads: if the whole
@@ -28,7 +28,7 @@ type hedger struct {
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	took   []time.Duration
 	next   int // index in took to replace next
-	tenths int // allowed hedges, in tenths; at most 10*hedgeBurst
+	tenths int // hedge budget in tenths of a hedge; at most 10*hedgeBurst
 }
 
 // delay returns how long to wait before a read that starts now is hedged. false: do not hedge it.

@@ -12,7 +12,7 @@ import (
 	"cartwheel/store"
 )
 
-// slow makes a node take so long for everything.
+// slow delays every call to the node.
 func (r *ringed) slow(node string, took time.Duration) {
 	r.hold = func(ctx context.Context, n string) {
 		if n != node {
@@ -30,7 +30,7 @@ func (r *ringed) slow(node string, took time.Duration) {
 func TestASlowReadIsHedgedAndTheFirstAnswerWins(t *testing.T) {
 	routed(t, func(r *ringed, c *Client) {
 		c.opts.HedgeAfter = 20 * time.Millisecond
-		for range 100 { // leave for ten
+		for range 100 { // earn the budget for ten hedges
 			if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err != nil {
 				t.Fatal(err)
 			}
@@ -67,12 +67,12 @@ func TestASlowReadIsHedgedAndTheFirstAnswerWins(t *testing.T) {
 		}
 		r.answer = func(string, any) error { return status.Error(codes.Internal, "boom") }
 		if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err == nil {
-			t.Error("two errors make no answer")
+			t.Error("the read succeeded although both nodes failed")
 		}
 	})
 }
 
-// When all is slow, hedges do not double the load.
+// Hedging must not double the load when every read is slow.
 func TestHedgesAreOneInTenReads(t *testing.T) {
 	routed(t, func(r *ringed, c *Client) {
 		c.opts.HedgeAfter = 20 * time.Millisecond
@@ -88,7 +88,7 @@ func TestHedgesAreOneInTenReads(t *testing.T) {
 	})
 }
 
-func TestThePaceFollowsRecentReads(t *testing.T) {
+func TestHedgeDelayFollowsRecentLatencies(t *testing.T) {
 	var p hedger
 	for i := range latencyFewest {
 		if _, ok := p.delay(HedgeP95); ok {

@@ -8,7 +8,7 @@ import (
 
 // A program that uses the client links gRPC and small packages of ours, and no part of a node. If
 // this test fails, what the client needs belongs into package rpc or admin.
-func TestTheClientIsLight(t *testing.T) {
+func TestClientLinksNoServerPackages(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "-f",
 		"{{if not .Standard}}{{.ImportPath}}{{end}}", ".").Output()
 	if err != nil {

@@ -48,7 +48,7 @@ func (c *Client) WriteMany(ctx context.Context, writes []store.Write) []WriteOut
 	out := make([]WriteOutcome, len(writes))
 	named := make([]request, len(writes))
 	for i, w := range writes {
-		named[i], out[i].Err = c.name(w)
+		named[i], out[i].Err = c.prepareWrite(w)
 		out[i].WriteID = named[i].WriteID
 	}
 	c.many(ctx, len(writes), func(ctx context.Context, i int) {
@@ -60,8 +60,8 @@ func (c *Client) WriteMany(ctx context.Context, writes []store.Write) []WriteOut
 	return out
 }
 
-// many calls f for 0 to n-1, some of them at the same time, and returns after the last. Each has
-// an id of its own in logs, given in order, so that a simulated run can be repeated.
+// many calls f for 0 to n-1 with limited concurrency, and waits for all calls. Request ids are
+// assigned in index order, which keeps simulation deterministic.
 func (c *Client) many(ctx context.Context, n int, f func(ctx context.Context, i int)) {
 	var calls errgroup.Group
 	calls.SetLimit(manyAtOnce)
@@ -72,5 +72,5 @@ func (c *Client) many(ctx context.Context, n int, f func(ctx context.Context, i 
 			return nil
 		})
 	}
-	_ = calls.Wait() // outcomes have the errors
+	_ = calls.Wait() // f stores its errors in the outcomes
 }

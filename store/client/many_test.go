@@ -16,11 +16,11 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// Later keys answer first, every third is refused, and every third gets no answer.
+// Later keys answer first. A third of the requests are refused, and a third get no answer.
 func TestEachOfManyKeysHasItsOwnOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count = 3 * manyAtOnce
-		refused := sworn(t, codes.FailedPrecondition, "BAD_CONTEXT", "true")
+		refused := statusError(t, codes.FailedPrecondition, "BAD_CONTEXT", "true")
 		var running, most atomic.Int64
 		answer := func(key []byte) error {
 			var i int
@@ -70,7 +70,7 @@ func TestEachOfManyKeysHasItsOwnOutcome(t *testing.T) {
 	})
 }
 
-func TestAWriteOfManyIsRepeatedUnderItsID(t *testing.T) {
+func TestWriteManyRetryKeepsTheWriteID(t *testing.T) {
 	k := &oneKey{fate: func(put int) error {
 		return []error{status.Error(codes.Unavailable, "reset"), nil}[put-1]
 	}}

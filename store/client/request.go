@@ -17,7 +17,7 @@ func (c *Client) request(ctx context.Context) context.Context {
 	}
 	var id [8]byte
 	if c.opts.Rand != nil {
-		// Three names, while ids of writes use two, so the numbers differ.
+		// Write ids pass two numbers to Rand. Passing three here keeps the results distinct.
 		binary.BigEndian.PutUint64(id[:], c.opts.Rand(c.calls.Add(1), 0, 0))
 	} else if _, err := rand.Read(id[:]); err != nil {
 		return ctx

@@ -32,14 +32,14 @@ type router struct {
 	mu       sync.Mutex // guards the fields below; never held during a wait
 	layout   Layout
 	fetches  uint64 // number of layouts fetched
-	members  map[store.NodeID]*membership
+	members  map[store.NodeID]*memberConn
 	suspects []store.NodeID // sorted; nodes that did not answer, which are asked last
 	// connections to former members; closed at the end, because calls may still use them
 	retired []func() error
 }
 
-// A membership is the connection to a member.
-type membership struct {
+// A memberConn is the connection to a member.
+type memberConn struct {
 	store.Member
 	conn  grpc.ClientConnInterface
 	close func() error
@@ -48,7 +48,7 @@ type membership struct {
 func startRouter(o Options, seeds []grpc.ClientConnInterface) *router {
 	r := &router{
 		opts: o, seeds: seeds, fetching: semaphore.NewWeighted(1), wake: make(chan struct{}, 1),
-		members: map[store.NodeID]*membership{},
+		members: map[store.NodeID]*memberConn{},
 	}
 	var ctx context.Context
 	ctx, r.cancel = context.WithCancel(context.Background())
@@ -56,7 +56,7 @@ func startRouter(o Options, seeds []grpc.ClientConnInterface) *router {
 	return r
 }
 
-// Close waits until nothing is under way.
+// Close stops the background loop and closes the connections to members.
 func (r *router) Close() (err error) {
 	r.cancel()
 	r.work.Wait()
@@ -65,7 +65,7 @@ func (r *router) Close() (err error) {
 	for _, id := range sortedIDs(r.members) {
 		closers = append(closers, r.members[id].close)
 	}
-	r.retired, r.members = nil, map[store.NodeID]*membership{}
+	r.retired, r.members = nil, map[store.NodeID]*memberConn{}
 	r.mu.Unlock()
 	for _, c := range closers {
 		err = errors.Join(err, c())
@@ -73,7 +73,7 @@ func (r *router) Close() (err error) {
 	return err
 }
 
-func sortedIDs(members map[store.NodeID]*membership) (ids []store.NodeID) {
+func sortedIDs(members map[store.NodeID]*memberConn) (ids []store.NodeID) {
 	for id := range members {
 		ids = append(ids, id)
 	}
@@ -81,7 +81,7 @@ func sortedIDs(members map[store.NodeID]*membership) (ids []store.NodeID) {
 	return ids
 }
 
-// loop keeps the layout current and probes the suspects, which happens more often.
+// loop refreshes the layout periodically and, more often, probes the nodes that did not answer.
 func (r *router) loop(ctx context.Context) {
 	due := time.NewTimer(r.opts.RefreshInterval)
 	defer due.Stop()
@@ -96,14 +96,15 @@ func (r *router) loop(ctx context.Context) {
 			outdated = !r.refresh(ctx)
 		}
 		r.probe(ctx)
-		// No ticker: after a slow probe a tick and a wake would both wait, and chance would choose.
+		// Use no ticker: after a slow probe, both a tick and a wake-up could be ready, and select
+		// would choose at random.
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(min(suspectInterval, r.opts.RefreshInterval)):
 		case <-r.wake:
-			// other requests may fail at the same time: wait, so that one fetch is enough for all,
-			// and none is sent if the client is being closed
+			// Other requests may fail at the same time. Pause, so that one fetch serves them all
+			// and none is sent if the client is being closed.
 			select {
 			case <-ctx.Done():
 				return
@@ -117,7 +118,7 @@ func (r *router) loop(ctx context.Context) {
 // probe asks the suspects whether they are up again.
 func (r *router) probe(ctx context.Context) {
 	r.mu.Lock()
-	var asked []membership
+	var asked []memberConn
 	for _, id := range r.suspects {
 		if m := r.members[id]; m != nil {
 			asked = append(asked, *m)
@@ -137,7 +138,8 @@ func (r *router) probe(ctx context.Context) {
 func (r *router) fetch(ctx context.Context, conn grpc.ClientConnInterface) (Layout, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	// A request that needs the layout names itself, so its fetch differs from a probe.
+	// Send the request id, if there is one, so that a fetch for a request can be distinguished
+	// from a probe.
 	return layoutFrom(ctx, storepb.NewKVClient(rpc.Requesting(conn)))
 }
 
@@ -152,7 +154,7 @@ func (r *router) refresh(ctx context.Context) bool {
 	}
 	defer r.fetching.Release(1)
 	r.mu.Lock()
-	// a fetch that was under way may have been answered before this call
+	// One completed fetch is not enough, because it may have been answered before this call.
 	fresh := r.fetches > before+1
 	conns := slices.Clone(r.seeds)
 	for _, id := range sortedIDs(r.members) {
@@ -185,7 +187,7 @@ func (r *router) install(l Layout) {
 	r.fetches++
 	r.layout = l
 	was := r.members
-	r.members = map[store.NodeID]*membership{}
+	r.members = map[store.NodeID]*memberConn{}
 	for _, m := range l.Members {
 		if old := was[m.ID]; old != nil && old.Member == m {
 			r.members[m.ID] = old
@@ -197,7 +199,7 @@ func (r *router) install(l Layout) {
 		if err != nil {
 			continue // invalid address: other nodes pass requests on to this one
 		}
-		r.members[m.ID] = &membership{Member: m, conn: conn, close: close}
+		r.members[m.ID] = &memberConn{Member: m, conn: conn, close: close}
 	}
 	for _, id := range sortedIDs(was) {
 		r.retired = append(r.retired, was[id].close)

@@ -65,7 +65,7 @@ type stop struct {
 type target struct {
 	key  store.Key
 	read bool
-	// for writes: the replica that answered the read before it fastest (paper, section 5)
+	// for writes: the replica that answered the preceding read fastest (paper, section 5)
 	hint store.NodeID
 }
 
@@ -102,8 +102,8 @@ func (c *Client) route(t target) (stops []stop) {
 	return stops
 }
 
-// beginAnywhere lets the first request go to any of the addresses, so that programs which make
-// only one do not all ask the same node.
+// beginAnywhere picks a random address for the first request, so that short-lived programs do not
+// all use the same node.
 func (c *Client) beginAnywhere() error {
 	id, err := c.newWriteID()
 	c.turns.Store(uint64(binary.BigEndian.Uint32(id[:])))
@@ -119,18 +119,17 @@ func broken(conn grpc.ClientConnInterface) int {
 	return 0
 }
 
-// walk sends a request to one stop after the other. It goes on only if that cannot make the write
-// take effect twice. If a node reports that the layout has changed, walk first fetches the new
-// one.
+// walk tries the nodes in order. It moves to the next only if that cannot make a write take effect
+// twice. If a node reports that the layout has changed, walk first fetches the new one.
 //
-// A node that reaches no quorum may be cut off from the others, so walk tries one more node. It
-// does not try a third: too few nodes may be up.
+// A node that reaches no quorum may be partitioned from the others, so walk tries one more node.
+// It does not try a third, because the cause may be that too few nodes are up.
 func (c *Client) walk(ctx context.Context, t target, stops []stop, f func(context.Context,
 	grpc.ClientConnInterface) error,
 ) error {
 	var refusals error
 	var tried []store.NodeID
-	lonely := 0
+	missedQuorums := 0
 	for len(stops) > 0 {
 		s := stops[0]
 		stops = stops[1:]
@@ -142,9 +141,9 @@ func (c *Client) walk(ctx context.Context, t target, stops []stop, f func(contex
 		}
 		err := rpc.Decode(f(ctx, rpc.Requesting(s.conn)))
 		again := c.learn(s, t, err)
-		if alone(t, err) {
-			lonely++
-			again = lonely == 1 && len(stops) > 0
+		if missedQuorum(t, err) {
+			missedQuorums++
+			again = missedQuorums == 1 && len(stops) > 0
 		}
 		if !again {
 			return err
@@ -186,8 +185,8 @@ func (c *Client) learn(s stop, t target, err error) (again bool) {
 	return t.read && silent // reads change nothing
 }
 
-// alone reports whether a node could not reach a quorum, and the request certainly had no effect.
-func alone(t target, err error) bool {
+// missedQuorum reports whether the request reached no quorum and certainly had no effect.
+func missedQuorum(t target, err error) bool {
 	return errors.Is(err, store.ErrNoQuorum) && (t.read || store.Definite(err))
 }
 

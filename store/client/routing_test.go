@@ -21,7 +21,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// A ringed cluster has one partition. It journals who was asked for what, and answers as told.
+// A ringed is a fake cluster with one partition. It logs each call and replies with answer.
 type ringed struct {
 	mu      sync.Mutex
 	list    []string // preference list, the first three are owners
@@ -64,7 +64,7 @@ func (r *ringed) conn(node string) *conn {
 	}}
 }
 
-// asked returns the journal and begins a new one.
+// asked returns the log of calls and clears it.
 func (r *ringed) asked() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,7 +73,7 @@ func (r *ringed) asked() string {
 	return out
 }
 
-// routed runs f with a client that routes by itself, with a seed that is none of the members.
+// routed runs f with a ClientDriven client whose seed address is not a member.
 func routed(t *testing.T, f func(r *ringed, c *Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestAClientAsksThePreferenceListItself(t *testing.T) {
 		}
 		if _, err := c.Put(context.Background(), "k", nil, []byte("junk"),
 			store.WriteOptions{}); err != nil || r.asked() != "a put" {
-			t.Errorf("a context that is none is not the client's to refuse: %v", err)
+			t.Errorf("the client must leave an invalid context to the server: %v", err)
 		}
 		if s := c.Stats(); s.Direct != 4 || s.Redirects != 0 || s.Refreshes != 1 {
 			t.Errorf("counted %+v", s)
@@ -134,10 +134,10 @@ func TestAClientAsksThePreferenceListItself(t *testing.T) {
 	})
 }
 
-// What another node may be asked for, and what not.
-func TestARequestIsSentOnOnlyIfItWasNotServed(t *testing.T) {
+// The table lists the errors after which a get or a put may be sent to the next node.
+func TestFailoverOnlyIfTheRequestWasNotServed(t *testing.T) {
 	broken := status.Error(codes.Unavailable, "reset")
-	unsent := sworn(t, codes.Unavailable, "NOT_SENT", "true")
+	unsent := statusError(t, codes.Unavailable, "NOT_SENT", "true")
 	for _, c := range []struct {
 		name      string
 		err       error
@@ -147,20 +147,23 @@ func TestARequestIsSentOnOnlyIfItWasNotServed(t *testing.T) {
 		{"not reached", unsent, "a get, b get", "a put, b put", store.OutcomeOK},
 		{"connection broke", broken, "a get, b get", "a put", store.OutcomeUnknown},
 		{
-			"closed", sworn(t, codes.Unavailable, "CLOSED", "true"), "a get, b get", "a put, b put",
+			"closed", statusError(t, codes.Unavailable, "CLOSED", "true"), "a get, b get",
+			"a put, b put",
 			store.OutcomeOK,
 		},
 		{
-			"overloaded", sworn(t, codes.ResourceExhausted, "OVERLOADED", "true"), "a get, b get",
-			"a put, b put", store.OutcomeOK,
-		},
-		{
-			"not the owner", sworn(t, codes.FailedPrecondition, "NOT_OWNER", "true"),
+			"overloaded", statusError(t, codes.ResourceExhausted, "OVERLOADED", "true"),
 			"a get, b get",
 			"a put, b put", store.OutcomeOK,
 		},
 		{
-			"wrong ring, nothing sworn", sworn(t, codes.FailedPrecondition, "WRONG_RING", "false"),
+			"not the owner", statusError(t, codes.FailedPrecondition, "NOT_OWNER", "true"),
+			"a get, b get",
+			"a put, b put", store.OutcomeOK,
+		},
+		{
+			"wrong ring, not definite",
+			statusError(t, codes.FailedPrecondition, "WRONG_RING", "false"),
 			"a get", "a put", store.OutcomeUnknown,
 		},
 	} {
@@ -186,13 +189,13 @@ func TestARequestIsSentOnOnlyIfItWasNotServed(t *testing.T) {
 	}
 }
 
-// A node that is cut off from the others is no reason to fail, as long as another is not: one more
-// is asked, and no third.
-func TestANodeThatReachesTooFewOthersIsNotTheLastWord(t *testing.T) {
+// After a missed quorum the client tries exactly one more node, because the first may be
+// partitioned from the others.
+func TestMissedQuorumIsRetriedOnOneMoreNode(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		sent     int
-		lonely   string // nodes that reach too few
+		lonely   string // nodes that miss the quorum
 		get, put string
 		getEnds  store.Outcome
 		putEnds  store.Outcome
@@ -235,9 +238,9 @@ func TestANodeThatReachesTooFewOthersIsNotTheLastWord(t *testing.T) {
 	}
 }
 
-// The layout is fetched when a node says so, before the request goes on.
+// When a node reports a layout change, the client fetches the layout before it retries.
 func TestANewLayoutIsFetchedAtOnce(t *testing.T) {
-	moved := sworn(t, codes.FailedPrecondition, "WRONG_RING", "true")
+	moved := statusError(t, codes.FailedPrecondition, "WRONG_RING", "true")
 	routed(t, func(r *ringed, c *Client) {
 		r.list = []string{"e", "f", "c", "a"}
 		r.answer = func(node string, args any) error {
@@ -267,7 +270,7 @@ func TestTheLayoutIsFetchedOnASchedule(t *testing.T) {
 
 // A node that does not answer is asked last, until it answers again.
 func TestASilentNodeIsAskedLastUntilItIsBack(t *testing.T) {
-	unsent := sworn(t, codes.Unavailable, "NOT_SENT", "true")
+	unsent := statusError(t, codes.Unavailable, "NOT_SENT", "true")
 	routed(t, func(r *ringed, c *Client) {
 		down := true
 		r.answer = func(node string, _ any) error {
@@ -288,10 +291,10 @@ func TestASilentNodeIsAskedLastUntilItIsBack(t *testing.T) {
 	})
 }
 
-// What a client does when it is closed in the instant in which a node has fallen silent does not
-// depend on what is seen first.
+// Close can race with the wake-up that follows an unanswered call. No layout may be fetched,
+// whichever the router sees first.
 func TestAClientThatIsClosedFetchesNoLayout(t *testing.T) {
-	for range 50 { // one in two of them had fetched one
+	for range 50 { // without the pause, about half of the iterations fetched one
 		var asked *ringed
 		fetched := 0
 		routed(t, func(r *ringed, c *Client) {
@@ -304,7 +307,6 @@ func TestAClientThatIsClosedFetchesNoLayout(t *testing.T) {
 	}
 }
 
-// While there is no layout, the servers route.
 func TestWithoutALayoutTheServersRoute(t *testing.T) {
 	none := errors.New("none")
 	synctest.Test(t, func(t *testing.T) {
@@ -330,10 +332,11 @@ func TestTheOrderOfAPreferenceList(t *testing.T) {
 	}{
 		{"", nil, "[a b c d]"},
 		{"c", nil, "[c a b d]"},
-		{"d", nil, "[a b c d]"}, // no owner
+		{"d", nil, "[a b c d]"}, // the hint is not an owner
 		{"", []store.NodeID{"a", "b"}, "[c d a b]"},
 		{"b", []store.NodeID{"a", "b"}, "[c d b a]"},
-		{"x", []store.NodeID{"a", "b", "c", "d"}, "[a b c d]"}, // all are as good
+		// All are suspects, so the order stays.
+		{"x", []store.NodeID{"a", "b", "c", "d"}, "[a b c d]"},
 	} {
 		if got := fmt.Sprint(order(list, 3, c.hint, c.suspects)); got != c.want {
 			t.Errorf("hint %q, suspects %v: got %s, want %s", c.hint, c.suspects, got, c.want)

@@ -44,7 +44,7 @@ func (s *Session) Get(ctx context.Context, key store.Key, o store.ReadOptions) (
 		return store.ReadResult{}, &Error{Op: "get", Key: key, Err: err, definite: true}
 	}
 	if o.Timeout == 0 {
-		// so that "session not satisfied" arrives before the call times out
+		// Leave time for "session not satisfied" to arrive before the call times out.
 		o.Timeout = s.c.opts.Timeout * 3 / 4
 	}
 	res, err := s.c.Get(ctx, key, o)

@@ -36,9 +36,9 @@ func vectorOf(t *testing.T, key store.Key, c []byte) string {
 	return token.Vector.String()
 }
 
-// A session sends what it has seen with everything it asks, per key, and never less than
-// before, whatever order answers come in.
-func TestASessionAsksForNoLessThanItHasSeen(t *testing.T) {
+// Every request of a session carries all that the session has seen of the key. That floor never
+// shrinks, whatever the order of the replies.
+func TestSessionFloorNeverShrinks(t *testing.T) {
 	var asked []string
 	var next []byte
 	a := &conn{f: func(_ context.Context, args, reply any) error {
@@ -78,7 +78,7 @@ func TestASessionAsksForNoLessThanItHasSeen(t *testing.T) {
 	do(put("k"))
 	next = seen("k", 1, 2)
 	do(get("k", store.ReadOptions{}))
-	next = seen("k", 3) // an answer that began before the last one ended shows less of another node
+	next = seen("k", 3) // a reply that lacks node 2's writes, which the session has already seen
 	do(put("k"))
 	next = seen("k", 3, 2, 1)
 	do(get("k", store.ReadOptions{Floor: seen("k", 0, 0, 1)}))
@@ -96,7 +96,7 @@ func TestASessionAsksForNoLessThanItHasSeen(t *testing.T) {
 	}
 }
 
-func TestASessionDoesNotForgetSilently(t *testing.T) {
+func TestSessionRefusesKeysBeyondItsLimit(t *testing.T) {
 	a := &conn{f: func(_ context.Context, args, reply any) error {
 		r := args.(*storepb.GetRequest)
 		reply.(*storepb.GetReply).Context = seen(store.Key(r.GetKey()), 1)
@@ -118,8 +118,8 @@ func TestASessionDoesNotForgetSilently(t *testing.T) {
 	}
 }
 
-// A context that cannot be read is not remembered, and of a put it proves nothing.
-func TestASessionTrustsNoGarbledContext(t *testing.T) {
+// A damaged context is not stored in the session, and leaves the outcome of a put unknown.
+func TestSessionIgnoresDamagedContext(t *testing.T) {
 	s := New(&conn{f: func(_ context.Context, _, reply any) error {
 		if r, ok := reply.(*storepb.PutReply); ok {
 			r.Context = []byte("garbled")
@@ -135,7 +135,7 @@ func TestASessionTrustsNoGarbledContext(t *testing.T) {
 	}
 }
 
-func TestAnUnmetFloorIsAnErrorOfItsOwn(t *testing.T) {
+func TestUnmetFloorReturnsSessionError(t *testing.T) {
 	st, err := status.New(codes.Unavailable,
 		"behind").WithDetails(&storepb.SessionFailure{Meta: &storepb.Meta{Rounds: 7}})
 	if err != nil {

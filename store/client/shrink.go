@@ -53,9 +53,9 @@ func (r *Register) Mend(ctx context.Context) error {
 	return mend(ctx, r.c, r.key, crdt.DecodeRegister)
 }
 
-// clearValue writes an empty value. It still has the names of all authors. If these alone are too
-// large, it deletes what it reads: an add by somebody who has read the former value can then bring
-// that back.
+// clearValue writes an empty value, which still carries the version vector of all authors. If that
+// vector alone is too large, it deletes the key instead. A client that read the old value and then
+// adds to it can bring the old elements back.
 func clearValue[T interface {
 	Clear() T
 	Encode() []byte
@@ -89,10 +89,10 @@ func mend[T interface{ Encode() []byte }](ctx context.Context, c *Client, key st
 		v, err := decode(ours...)
 		return v.Encode(), err
 	})
-	return withRoom[T](err)
+	return withShrinkAdvice[T](err)
 }
 
-// readable returns the values that decode takes.
+// readable returns the sibling values that decode accepts.
 func readable[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (out [][]byte) {
 	for _, value := range values(live) {
 		if _, err := decode(value); err == nil {
@@ -102,7 +102,7 @@ func readable[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (o
 	return out
 }
 
-// merged merges the siblings of a key. If it cannot read one, the error says what helps.
+// merged merges the siblings of a key. If one cannot be decoded, the error suggests a remedy.
 func merged[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (T, error) {
 	v, err := decode(values(live)...)
 	if err != nil {
@@ -111,8 +111,8 @@ func merged[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (T, 
 	return v, err
 }
 
-// withRoom adds to the error of a value of type T that has become too large how to shrink it.
-func withRoom[T any](err error) error {
+// withShrinkAdvice adds advice on how to shrink a value of type T to an ErrTooLarge error.
+func withShrinkAdvice[T any](err error) error {
 	var e *Error
 	if !errors.Is(err, store.ErrTooLarge) || !errors.As(err, &e) {
 		return err

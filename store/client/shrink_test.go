@@ -25,7 +25,7 @@ func keyWith(values ...[]byte) *Client {
 	return New(w.conn(), Options{})
 }
 
-// items returns names that take 600 KB together, so that two such copies exceed a value.
+// items returns 600 KB of item names, so that two such lists exceed the value size limit.
 func items(side string) (names []string) {
 	for i := range 600 {
 		names = append(names, fmt.Sprint(side, i, strings.Repeat("x", 1000)))
@@ -33,8 +33,8 @@ func items(side string) (names []string) {
 	return names
 }
 
-// Two copies that were changed on both sides of a cut are too large together.
-func TestWhatIsTooLargeAfterAMergeCanShrink(t *testing.T) {
+// Two copies that grew on different sides of a partition are too large once merged.
+func TestOversizedMergedValueCanShrink(t *testing.T) {
 	ctx := context.Background()
 	author := func(n uint64) *crdt.Author { return &crdt.Author{ID: version.Actor{Node: n}} }
 	a, b, left, right := crdt.Cart{}, crdt.Cart{}, items("left"), items("right")
@@ -90,8 +90,8 @@ func TestWhatIsTooLargeAfterAMergeCanShrink(t *testing.T) {
 	}
 }
 
-// The names of authors stay in an empty cart. So many of them that no value can hold them must not
-// keep it from being used.
+// An empty cart keeps its version vector. Clear must work even if that vector alone exceeds the
+// value size limit.
 func TestACartOfTooManyAuthorsCanBeCleared(t *testing.T) {
 	var copies [][]byte
 	for side := range uint64(2) {
@@ -112,7 +112,7 @@ func TestACartOfTooManyAuthorsCanBeCleared(t *testing.T) {
 	}
 }
 
-// A foreign value is not removed unasked, and does not make the rest useless.
+// A sibling of another type is removed only by Mend or Clear, and Mend keeps the other siblings.
 func TestForeignValuesCanBeRemoved(t *testing.T) {
 	ctx, by := context.Background(), &crdt.Author{ID: version.Actor{Node: 1}}
 	foreign := []byte(`["milk"]`)

@@ -17,7 +17,7 @@ const (
 )
 
 // ErrKeep, returned by the function of an Update, ends the update without a write.
-var ErrKeep = errors.New("keep what is there")
+var ErrKeep = errors.New("keep the current value")
 
 // Update changes the value of a key without losing concurrent writes (paper, section 4.4). It
 // reads the key, calls change with the live siblings, and writes the result in their place. If the
@@ -85,7 +85,7 @@ func (c *Client) Update(ctx context.Context, key store.Key,
 func (c *Client) PutAgain(ctx context.Context, key store.Key, value []byte, past store.Context,
 	attempts int, o store.WriteOptions,
 ) (res store.WriteResult, sent int, err error) {
-	w, err := c.name(request{Key: key, Value: value, Context: past, Options: o})
+	w, err := c.prepareWrite(request{Key: key, Value: value, Context: past, Options: o})
 	if err != nil {
 		return store.WriteResult{}, 0, err
 	}
@@ -117,7 +117,7 @@ func (c *Client) prepare(ctx context.Context, key store.Key, change func([]store
 	if err != nil {
 		return request{}, &Error{Op: "update", Key: key, Err: &changeError{err}, definite: true}
 	}
-	return c.name(request{Key: key, Value: value, Context: read.Context})
+	return c.prepareWrite(request{Key: key, Value: value, Context: read.Context})
 }
 
 // Live returns the siblings that are not tombstones.

@@ -15,8 +15,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A cluster of one key answers gets with two siblings and a tombstone, and puts as the
-// script says.
+// oneKey is a fake store. It answers gets with two siblings and a tombstone, and puts with the
+// result of fate.
 type oneKey struct {
 	gets int
 	puts []*storepb.PutRequest
@@ -44,7 +44,7 @@ func (k *oneKey) conn() *conn {
 	}}
 }
 
-// union is a change that loses nothing.
+// union joins all siblings and adds "eggs".
 func union(live []store.Sibling) ([]byte, error) {
 	var all []string
 	for _, s := range live {
@@ -53,35 +53,35 @@ func union(live []store.Sibling) ([]byte, error) {
 	return []byte(strings.Join(append(all, "eggs"), "+")), nil
 }
 
-func TestUpdateRepeatsAnUnknownPutUnderItsName(t *testing.T) {
+func TestUpdateRetriesIndeterminatePutWithTheSameID(t *testing.T) {
 	lost := status.Error(codes.Unavailable, "reset")
 	for _, c := range []struct {
 		name    string
-		fates   []error // of the puts; the rest succeed
+		fates   []error // results of the first puts; later ones succeed
 		gets    int
-		puts    string // attempts by name: "aab" is a put, its repetition, and another put
+		puts    string // one letter per write id: "aab" is a put, its retry, and a new put
 		outcome store.Outcome
 	}{
 		{name: "at once", gets: 1, puts: "a"},
 		{name: "an unknown outcome", fates: []error{lost, lost}, gets: 1, puts: "aaa"},
 		{
 			name:  "a refusal that proves it unwritten",
-			fates: []error{sworn(t, codes.ResourceExhausted, "OVERLOADED", "true")}, gets: 2,
+			fates: []error{statusError(t, codes.ResourceExhausted, "OVERLOADED", "true")}, gets: 2,
 			puts: "ab",
 		},
 		{
 			name:  "a refusal of a repetition proves nothing of the first attempt",
-			fates: []error{lost, sworn(t, codes.ResourceExhausted, "OVERLOADED", "true")},
+			fates: []error{lost, statusError(t, codes.ResourceExhausted, "OVERLOADED", "true")},
 			gets:  1, puts: "aaa",
 		},
 		{
 			name: "never clear", fates: []error{
 				lost, lost, lost, lost,
-				sworn(t, codes.ResourceExhausted, "OVERLOADED", "true"),
+				statusError(t, codes.ResourceExhausted, "OVERLOADED", "true"),
 			},
 			gets: 1, puts: "aaaaa", outcome: store.OutcomeUnknown,
 		},
-		{name: "trying again cannot help", fates: []error{sworn(t, codes.InvalidArgument,
+		{name: "trying again cannot help", fates: []error{statusError(t, codes.InvalidArgument,
 			"TOO_LARGE", "true")}, gets: 1, puts: "a", outcome: store.OutcomeNotWritten},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -117,12 +117,12 @@ func TestUpdateRepeatsAnUnknownPutUnderItsName(t *testing.T) {
 	}
 }
 
-func TestAPutIsMadeAgainUnderItsName(t *testing.T) {
-	lost, refused := status.Error(codes.Unavailable, "reset"), sworn(t, codes.ResourceExhausted,
-		"OVERLOADED", "true")
+func TestPutAgainKeepsTheWriteID(t *testing.T) {
+	lost := status.Error(codes.Unavailable, "reset")
+	refused := statusError(t, codes.ResourceExhausted, "OVERLOADED", "true")
 	for _, c := range []struct {
 		name    string
-		fates   []error // of the attempts; the rest succeed
+		fates   []error // results of the first attempts; later ones succeed
 		sent    int
 		outcome store.Outcome
 	}{
@@ -157,7 +157,7 @@ func TestAPutIsMadeAgainUnderItsName(t *testing.T) {
 				}
 				for _, p := range k.puts {
 					if string(p.GetWriteId()) != string(k.puts[0].GetWriteId()) {
-						t.Error("an attempt has a name of its own")
+						t.Error("a retry has a different write id")
 					}
 				}
 			})
@@ -165,7 +165,7 @@ func TestAPutIsMadeAgainUnderItsName(t *testing.T) {
 	}
 }
 
-func TestUpdateLeavesThingsAloneWhenAskedTo(t *testing.T) {
+func TestUpdateWritesNothingIfChangeReturnsAnError(t *testing.T) {
 	odd := errors.New("no such item")
 	for want, change := range map[error]func([]store.Sibling) ([]byte, error){
 		nil: func([]store.Sibling) ([]byte, error) { return nil, ErrKeep },
@@ -186,7 +186,7 @@ func ExampleClient_Update() {
 		return
 	}
 	defer c.Close()
-	// Concurrent carts become one that has everything, and the eggs are in it.
+	// Merge the items of all concurrent carts, and add eggs.
 	_, err = c.Update(context.Background(), "cart:1", func(live []store.Sibling) ([]byte, error) {
 		var items []string
 		for _, s := range live {

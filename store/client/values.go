@@ -219,7 +219,7 @@ func readValue[T any](ctx context.Context, c *Client, key store.Key, decode func
 	return v, nil
 }
 
-// An authored value can tell whether it has all changes of an author.
+// An authored value can report whether it contains all changes of an author.
 type authored interface {
 	Knows(crdt.Author) bool
 	Encode() []byte
@@ -256,7 +256,7 @@ func change[T authored](ctx context.Context, c *Client, key store.Key, decode fu
 	case Definite(err):
 		c.keepAuthor(key, before)
 	}
-	return withRoom[T](err)
+	return withShrinkAdvice[T](err)
 }
 
 // takeAuthor returns the author for a key and removes it, so that concurrent callers use new

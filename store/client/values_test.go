@@ -18,13 +18,13 @@ import (
 	"cartwheel/store/version"
 )
 
-// A world is a key on some replicas that hear of each other late. Each read shows one of
-// them, each write reaches one; answers get lost.
+// A world is a fake store with one key on several replicas that sync only occasionally. Each read
+// or write reaches one replica, and replies can be lost.
 type world struct {
 	replicas []version.Set
 	made     uint64
 	draw     func(n int) int // 0 to n-1
-	silent   bool            // most writes are lost, and all answers to them
+	silent   bool            // most writes are lost, and no write gets a reply
 	refusal  error
 }
 
@@ -86,8 +86,8 @@ func (w *world) put(at int, r *storepb.PutRequest) {
 	})
 }
 
-// meet joins two replicas, or all.
-func (w *world) meet(all bool) {
+// syncReplicas merges one random replica into another or, with all, makes all replicas equal.
+func (w *world) syncReplicas(all bool) {
 	i, j := w.draw(len(w.replicas)), w.draw(len(w.replicas))
 	w.replicas[i] = version.Merge(w.replicas[i], w.replicas[j])
 	for k := range w.replicas {
@@ -102,10 +102,10 @@ func (w *world) meet(all bool) {
 	}
 }
 
-// Clients that read stale replicas, lose answers and repeat puts lose no change that was
-// acknowledged, and make none twice.
+// Despite stale reads, lost replies and retries, no acknowledged change is lost and none is
+// applied twice.
 func TestChangesAreMadeOnceHoweverStaleTheReads(t *testing.T) {
-	refusal := sworn(t, codes.ResourceExhausted, "OVERLOADED", "true")
+	refusal := statusError(t, codes.ResourceExhausted, "OVERLOADED", "true")
 	rapid.Check(t, func(rt *rapid.T) {
 		choices := rapid.SliceOfN(rapid.Byte(), 100, 200).Draw(rt, "choices")
 		w := &world{replicas: make([]version.Set, 3), refusal: refusal, draw: func(n int) int {
@@ -117,16 +117,17 @@ func TestChangesAreMadeOnceHoweverStaleTheReads(t *testing.T) {
 			return c % n
 		}}
 		var wrong error
-		// the pauses are virtual
-		synctest.Test(t, func(*testing.T) { wrong = w.play(context.Background(), w.draw(2) == 0) })
+		// Retry pauses use virtual time.
+		synctest.Test(t, func(*testing.T) { wrong = w.run(context.Background(), w.draw(2) == 0) })
 		if wrong != nil {
 			rt.Fatal(wrong)
 		}
 	})
 }
 
-// play lets two clients add to a cart or a counter, and reports what is not as they were told.
-func (w *world) play(ctx context.Context, cart bool) error {
+// run makes two clients add to a cart or a counter. It returns an error if the final value
+// contradicts the outcomes of the adds.
+func (w *world) run(ctx context.Context, cart bool) error {
 	draws := uint64(0)
 	names := Options{Rand: func(...uint64) uint64 { draws++; return draws }}
 	clients := []*Client{New(w.conn(), names), New(w.conn(), names)}
@@ -134,7 +135,7 @@ func (w *world) play(ctx context.Context, cart bool) error {
 	for range 8 {
 		c, item, by := clients[w.draw(2)], fmt.Sprint(w.draw(2)), 1+w.draw(3)
 		if w.silent = w.draw(3) == 0; w.draw(3) == 0 {
-			w.meet(false)
+			w.syncReplicas(false)
 		}
 		var err error
 		if cart {
@@ -150,7 +151,7 @@ func (w *world) play(ctx context.Context, cart bool) error {
 			unknown[item] += by
 		}
 	}
-	w.meet(true)
+	w.syncReplicas(true)
 	got := map[string]int{}
 	var err error
 	if cart {
@@ -170,13 +171,13 @@ func (w *world) play(ctx context.Context, cart bool) error {
 	return err
 }
 
-// perfect is a world without faults of one replica.
+// perfect returns a client of a fault-free store with one replica.
 func perfect() *Client {
 	w := &world{replicas: make([]version.Set, 1), draw: func(n int) int { return n - 1 }}
 	return New(w.conn(), Options{})
 }
 
-func TestTheOneLinersDoWhatTheySay(t *testing.T) {
+func TestCRDTHelpers(t *testing.T) {
 	ctx := context.Background()
 	must := func(err error) {
 		t.Helper()
@@ -221,7 +222,7 @@ func TestTheOneLinersDoWhatTheySay(t *testing.T) {
 	}
 }
 
-// A client goes on as the author that the value knows, so values do not grow with changes.
+// A client reuses its author for a key, so the value does not grow with each change.
 func TestAClientChangesAKeyAsOneAuthor(t *testing.T) {
 	w := &world{replicas: make([]version.Set, 1), draw: func(n int) int { return n - 1 }}
 	c := New(w.conn(), Options{})
@@ -245,7 +246,7 @@ func TestAClientChangesAKeyAsOneAuthor(t *testing.T) {
 	}
 }
 
-func TestGetOneResolvesWhatIsThere(t *testing.T) {
+func TestGetOneResolvesSiblings(t *testing.T) {
 	k := &oneKey{}
 	join := func(live [][]byte) (all []byte, _ error) {
 		for _, v := range live {
@@ -268,7 +269,7 @@ func TestGetOneResolvesWhatIsThere(t *testing.T) {
 		err != nil {
 		t.Errorf("of nothing: %q, %v, %v", v, found, err)
 	}
-	// A value that somebody wrote otherwise is not overwritten.
+	// A value of another type is not overwritten.
 	if err := c.Cart("k").Add(context.Background(), "eggs", 1); !errors.Is(err, store.ErrInvalid) ||
 		len(k.puts) > 0 {
 		t.Errorf("got %v after %d puts", err, len(k.puts))
@@ -286,12 +287,13 @@ func ExampleClient_Cart() {
 	if err := c.Cart("cart:1").Add(ctx, "milk", 2); err != nil {
 		fmt.Println(err)
 	}
-	items, err := c.Cart("cart:1").Items(ctx) // of both sides of a cut, once it has healed
+	// Includes adds from both sides of a healed partition.
+	items, err := c.Cart("cart:1").Items(ctx)
 	fmt.Println(items["milk"], err)
 }
 
-// A write that was stored although nobody said so must not be mistaken for the next one of
-// the same client, which was made without knowledge of it.
+// A write can be stored although its reply was lost. If the client reused the author, its next
+// write would get the same dot and one of the two would disappear.
 func TestAnAuthorIsNotUsedAfterAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at, fate := 0, 7

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestASkewedClockRunsBesideItsBase(t *testing.T) {
+func TestSkewedClockAddsItsOffset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &Skewed{Base: System}
 		for _, d := range []time.Duration{0, time.Hour, -time.Hour, time.Nanosecond} {

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestAFollowedClockIsWrongAsItsFileSays(t *testing.T) {
+func TestFollowedClockAppliesTheSkewInItsFile(t *testing.T) {
 	begun := time.Unix(1000, 0)
 	file := filepath.Join(t.TempDir(), "skew")
 	now := func(after time.Duration) time.Duration {
@@ -50,7 +50,7 @@ func TestAFollowedClockIsWrongAsItsFileSays(t *testing.T) {
 	}
 }
 
-func TestASkewsTextSaysItAll(t *testing.T) {
+func TestSkewTextRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := Skew{
 			Offset: time.Duration(rapid.Int64Range(-1e15, 1e15).Draw(t, "offset")),

@@ -16,8 +16,8 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// In these tests the owner at position 2 leaves. Whoever takes its place is moved to position
-// 3, so that the owners are 0, 1 and 2, and 0, 1 and 3.
+// inChange runs f during a layout change in which the owner at position 2 leaves. Its successor is
+// moved to position 3, so the old owners are 0, 1 and 2, and the new ones are 0, 1 and 3.
 func inChange(t *testing.T, f func(t *testing.T, w *world, v transition.Version)) {
 	t.Helper()
 	inWorld(t, 0, func(t *testing.T, w *world) {
@@ -48,7 +48,7 @@ func (w *world) update(change func(transition.History) (transition.History, erro
 	}
 }
 
-// pass lets all nodes note a step of the change.
+// pass records one step of the layout change for every node.
 func (w *world) pass(note func(h transition.History, n store.NodeID) transition.History) {
 	w.t.Helper()
 	w.update(func(h transition.History) (transition.History, error) {
@@ -59,7 +59,7 @@ func (w *world) pass(note func(h transition.History, n store.NodeID) transition.
 	})
 }
 
-// moveReads lets the change pass until reads go by the new version.
+// moveReads advances the layout change until reads use the new version.
 func (w *world) moveReads(v transition.Version) {
 	w.t.Helper()
 	w.pass(func(h transition.History, n store.NodeID) transition.History { return h.Acked(n, v) })
@@ -97,7 +97,7 @@ func TestAWriteNeedsItsQuorumInBothLayouts(t *testing.T) {
 		{name: "none but old owners", failing: []int{1, 3}, mode: store.Strict},
 		{name: "none but new owners", failing: []int{1, 2}, mode: store.Strict},
 		{
-			name: "a fallback for the one that both lack", failing: []int{1, 2, 3},
+			name: "a fallback replaces the failed common owner", failing: []int{1, 2, 3},
 			mode: store.Sloppy,
 			ok:   true,
 		},
@@ -116,9 +116,9 @@ func TestAWriteNeedsItsQuorumInBothLayouts(t *testing.T) {
 	}
 }
 
-// Until every node has the data of the new layout, reads go by the old one; afterwards nobody asks
-// the old.
-func TestReadsMoveWhenAllHaveSynced(t *testing.T) {
+// Reads use the old layout until every node has the data for the new one, and only the new layout
+// afterwards.
+func TestReadsUseNewLayoutAfterAllNodesSync(t *testing.T) {
 	inChange(t, func(t *testing.T, w *world, v transition.Version) {
 		asked := func() string {
 			w.mu.Lock()
@@ -128,7 +128,7 @@ func TestReadsMoveWhenAllHaveSynced(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
-			words := strings.Split(w.who(), ", ") // they were asked at one instant
+			words := strings.Split(w.who(), ", ") // the nodes were asked concurrently
 			slices.Sort(words)
 			return strings.Join(words, ", ")
 		}
@@ -150,15 +150,15 @@ func TestReadsMoveWhenAllHaveSynced(t *testing.T) {
 	})
 }
 
-// What a read has shown is not to be missed by a later one that goes by the other layout: the next
-// one, or, once reads have moved, the last one on a node that has not heard of it.
-func TestABlockingRepairSecuresTheResultInBothLayouts(t *testing.T) {
+// A later read must see the result even if it uses the other layout. That is the new layout or,
+// once reads have moved, the old layout on a node that has not learned of the move.
+func TestBlockingRepairReachesOwnersOfBothLayouts(t *testing.T) {
 	for _, moved := range []bool{false, true} {
 		inChange(t, func(t *testing.T, w *world, v transition.Version) {
 			milk := w.give(0, "milk")
 			if moved {
 				w.moveReads(v)
-				// a quorum of the new owners, which are the first to answer
+				// A quorum of the new owners holds the value and answers first.
 				w.at(3).records[w.list[3]] = milk
 				w.at(1).delay = 100 * time.Millisecond
 			}
@@ -194,14 +194,14 @@ func TestABlockingRepairSecuresTheResultInBothLayouts(t *testing.T) {
 			Repair: store.RepairBlocking, R: 2,
 		})
 		if !errors.Is(err, store.ErrNoQuorum) {
-			t.Errorf("nobody but one of the new owners can hold it, and got %v", err)
+			t.Errorf("only one new owner can store the result: got %v, want ErrNoQuorum", err)
 		}
 	})
 }
 
-// With R=1 a result has to be on all owners. Those of the old layout that nobody reads from any
-// more do not hold that up.
-func TestABlockingRepairDoesWithoutOldOwnersThatNobodyReads(t *testing.T) {
+// With R=1, blocking repair must reach all owners. Old owners that no longer serve reads do not
+// block it.
+func TestBlockingRepairSkipsOldOwnersThatServeNoReads(t *testing.T) {
 	get := func(w *world, v transition.Version) error {
 		w.moveReads(v)
 		w.give(0, "milk")
@@ -257,7 +257,7 @@ func TestARequestKeepsTheLayoutThatItBeganWith(t *testing.T) {
 		synctest.Wait()
 		select {
 		case err := <-ended:
-			t.Errorf("a write runs that began before the change, and the wait for it ended: %v",
+			t.Errorf("WritesEnded returned while an earlier write was still running: %v",
 				err)
 		default:
 		}
@@ -278,9 +278,9 @@ func TestARequestKeepsTheLayoutThatItBeganWith(t *testing.T) {
 	})
 }
 
-// A node that is about to leave may be gone before all owners have a write, or somebody a hint:
-// nobody heeds it by then.
-func TestWhoLeavesCoordinatesNoWrite(t *testing.T) {
+// A leaving node could be removed, and its messages rejected, before all owners have the write or
+// a hint.
+func TestLeavingNodeDoesNotCoordinateWrites(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		self int
@@ -304,14 +304,14 @@ func TestWhoLeavesCoordinatesNoWrite(t *testing.T) {
 				}
 				if _, err := w.put("milk", store.WriteOptions{Mode: c.mode}); err != nil ||
 					!strings.HasPrefix(w.who(), "forward ") {
-					t.Errorf("asked %q, %v; want the write handed on", w.who(), err)
+					t.Errorf("asked %q, %v; want the write forwarded", w.who(), err)
 				}
 				_, err := w.c.Forwarded(context.Background(), coordinator.Write{
 					Key:   key,
 					Value: []byte("milk"), Options: store.WriteOptions{Mode: c.mode},
 				})
 				if !errors.Is(err, store.ErrNotOwner) || !store.Definite(err) {
-					t.Errorf("handed here by one that does not know yet: %v", err)
+					t.Errorf("forwarded by a node with an old layout: %v", err)
 				}
 				if got := w.holdings(c.self); got != "" {
 					t.Errorf("it holds %q", got)
@@ -321,7 +321,7 @@ func TestWhoLeavesCoordinatesNoWrite(t *testing.T) {
 	}
 }
 
-func TestWhoIsNoMemberCoordinatesNothing(t *testing.T) {
+func TestNonMemberRefusesToCoordinate(t *testing.T) {
 	inWorld(t, 4, func(t *testing.T, w *world) {
 		w.update(func(h transition.History) (transition.History, error) {
 			return h.ForceRemove(w.list[0], 2, w.self)

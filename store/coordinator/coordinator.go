@@ -18,21 +18,21 @@ type Coordinator struct {
 	log   *slog.Logger
 	stats counters
 
-	ctx    context.Context // of calls to replicas, which may outlive their request; Close ends it
+	ctx    context.Context // for replica calls, which may outlive their request; Close cancels it
 	cancel context.CancelFunc
-	work   sync.WaitGroup // requests and their work after the reply
-	pool   *worker.Pool   // their goroutines
-	once   sync.Once      // closes it
+	work   sync.WaitGroup // tracks requests and their background work
+	pool   *worker.Pool   // runs replica calls and background work
+	once   sync.Once      // closes pool
 
-	mu       sync.Mutex // guards what follows, never a wait
+	mu       sync.Mutex // guards the fields below; never held while blocking
 	inFlight int
 	closed   bool
 }
 
-// idleMax is how many goroutines stay for the next requests.
+// idleMax is the number of idle goroutines that the pool keeps for later requests.
 const idleMax = 64
 
-// New returns a coordinator. It does nothing until it is asked.
+// New returns a coordinator. It starts no background work.
 func New(o Options) (*Coordinator, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -46,8 +46,8 @@ func New(o Options) (*Coordinator, error) {
 	return c, nil
 }
 
-// Close ends all requests and returns when nothing is left of them. Writes that some
-// owner lacks are parked as hints on this node, so Local must still be open.
+// Close cancels all requests and waits for their goroutines. Writes that have not reached every
+// owner are stored as hints on this node, so Local must still be open.
 func (c *Coordinator) Close() error {
 	c.mu.Lock()
 	c.closed = true
@@ -58,7 +58,8 @@ func (c *Coordinator) Close() error {
 	return nil
 }
 
-// enter begins a request, which ends with leave, or refuses it.
+// enter admits a request, unless the coordinator is closed or overloaded. The caller must call
+// leave when an admitted request ends.
 func (c *Coordinator) enter() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +75,7 @@ func (c *Coordinator) enter() error {
 	return nil
 }
 
-// start runs f behind a request that has entered and not left.
+// start runs f in the background. It may only be called between a request's enter and leave.
 func (c *Coordinator) start(f func()) {
 	c.work.Add(1)
 	c.pool.Go(func() {
@@ -90,11 +91,11 @@ func (c *Coordinator) leave() {
 	c.work.Done()
 }
 
-// up reports whether a node is worth asking. This node always is.
+// up reports whether the failure detector considers a node reachable. This node is always up.
 func (c *Coordinator) up(n store.NodeID) bool { return n == c.opts.Self || c.opts.Detector.Up(n) }
 
-// mayCoordinate returns an error if this node is no member. Changes of the layout wait only for
-// requests of members, so a write of another node could miss the new owners.
+// mayCoordinate returns an error if this node is not a member. Layout changes wait only for
+// requests that members coordinate, so a non-member's write could miss the new owners.
 func (c *Coordinator) mayCoordinate(h transition.History) error {
 	if !h.Coordinates(c.opts.Self) {
 		return fmt.Errorf("coordinator: %s has not joined, or has left: %w", c.opts.Self,

@@ -10,18 +10,19 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// defaults are what a request gets that does not say: its bucket's, or else the node's.
+// defaults holds the values for options that a request leaves unset. The bucket's settings take
+// precedence over the node's.
 type defaults struct {
 	bucket store.Bucket
 	n      int // replicas that the cluster keeps
-	r, w   int // the node's
+	r, w   int // the node's default quorums
 
-	durability   store.Durability // the node's
+	durability   store.Durability // the node's default durability
 	objectBuffer bool             // DurabilityNone is allowed
 }
 
-// defaults returns what a request for the key gets that does not say. While the cluster has fewer
-// members than copies are wanted, no request can ask for more copies than that.
+// defaults returns the default options for requests to the key. While the cluster has fewer
+// members than the configured N, the bucket's quorums are capped at the number of members.
 func (c *Coordinator) defaults(key store.Key, h transition.History) defaults {
 	n, bucket := c.replicas(h), c.opts.Buckets.Of(key)
 	if n < c.opts.Replicas {
@@ -38,8 +39,8 @@ func (c *Coordinator) defaults(key store.Key, h transition.History) defaults {
 	}
 }
 
-// replicas returns N: as configured or, if no live version of the layout has so many members, as
-// many as the one with the most copies keeps. Versions with fewer need all of theirs.
+// replicas returns the effective N: the largest replica count of any live layout version, capped
+// at the configured N. In a version with fewer members than that, every member is an owner.
 func (c *Coordinator) replicas(h transition.History) int {
 	n := 0
 	for _, v := range h.Live() {
@@ -55,10 +56,10 @@ func (d defaults) mode(m store.Mode) store.Mode {
 	return cmp.Or(m, d.bucket.Mode, store.Sloppy)
 }
 
-// replicas is the most that a request's N may be.
+// replicas returns the largest N that a request may ask for.
 func (d defaults) replicas() int { return cmp.Or(d.bucket.N, d.n) }
 
-// read returns the options with defaults filled in, or all that is wrong with them.
+// read fills in the defaults of a get's options and reports every invalid option.
 func (d defaults) read(o store.ReadOptions) (store.ReadOptions, error) {
 	o.N = cmp.Or(o.N, d.replicas())
 	o.R = cmp.Or(o.R, d.bucket.R, min(d.r, o.N))
@@ -78,7 +79,7 @@ func (d defaults) read(o store.ReadOptions) (store.ReadOptions, error) {
 		between("node confirms", o.NodeConfirms, 0, o.N), notNegative(o.Timeout))...)
 }
 
-// write does the same for a put or delete.
+// write fills in the defaults of a put's or delete's options and reports every invalid option.
 func (d defaults) write(o store.WriteOptions) (store.WriteOptions, error) {
 	o.N = cmp.Or(o.N, d.replicas())
 	o.W = cmp.Or(o.W, d.bucket.W, min(d.w, o.N))
@@ -97,7 +98,7 @@ func (d defaults) write(o store.WriteOptions) (store.WriteOptions, error) {
 			"durability none is an experiment, for nodes with an object buffer: %w",
 			store.ErrInvalid))
 	}
-	// What is counted by DW has to be on disk.
+	// DW counts replicas that have the write on disk, so it may raise the durability.
 	switch {
 	case o.DW > 1:
 		o.Durability = store.DurabilityAll

@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-func TestReadKnobsComeFromTheRequestThenTheBucketThenTheNode(t *testing.T) {
+func TestReadOptionPrecedence(t *testing.T) {
 	strict := store.Bucket{
 		N: 2, R: 1, PR: 1, NodeConfirms: 2, Mode: store.Strict,
 		Repair: store.RepairBlocking, NotFound: store.NotFoundBasicQuorum,
@@ -63,7 +63,7 @@ func TestReadKnobsComeFromTheRequestThenTheBucketThenTheNode(t *testing.T) {
 	}
 }
 
-func TestWriteKnobsComeFromTheRequestThenTheBucketThenTheNode(t *testing.T) {
+func TestWriteOptionPrecedence(t *testing.T) {
 	d := defaults{bucket: store.Bucket{
 		N: 2, W: 1, PW: 1, DW: 2, NodeConfirms: 2,
 		Mode: store.Strict,
@@ -90,8 +90,8 @@ func TestWriteKnobsComeFromTheRequestThenTheBucketThenTheNode(t *testing.T) {
 	}
 }
 
-// Every knob that is out of range is named, all at once.
-func TestKnobsOutOfRangeAreRefusedByName(t *testing.T) {
+// One error names every option that is out of range.
+func TestErrorNamesEveryInvalidOption(t *testing.T) {
 	d := defaults{bucket: store.Bucket{N: 2}, n: 3, r: 2, w: 2}
 	_, err := d.read(store.ReadOptions{
 		N: 3, R: 4, PR: -1, NodeConfirms: 4, Mode: 9, Repair: 9,
@@ -122,7 +122,7 @@ func TestKnobsOutOfRangeAreRefusedByName(t *testing.T) {
 	}
 }
 
-// A DW that is asked for is on disk, whatever the durability.
+// DW raises the durability where necessary, so that DW replicas have the write on disk.
 func TestTheDurabilityOfAWrite(t *testing.T) {
 	const none, one, all = store.DurabilityNone, store.DurabilityOne, store.DurabilityAll
 	for _, c := range []struct {
@@ -158,9 +158,9 @@ func TestTheDurabilityOfAWrite(t *testing.T) {
 	}
 }
 
-// A write that goes by fewer copies than another version of the layout has would reach too few of
-// that version's owners.
-func TestACopyCountsAsSoonAsAnyVersionOfTheLayoutHasIt(t *testing.T) {
+// A write that used the smallest replica count of the live layout versions would reach too few
+// owners of the other versions.
+func TestReplicaCountIsTheMaximumOfLiveLayouts(t *testing.T) {
 	c := &Coordinator{opts: Options{Replicas: 3}}
 	var members []store.Member
 	for _, id := range []store.NodeID{"a", "b", "c"} {

@@ -16,13 +16,13 @@
 //	     '---------------+----------------'
 //	                     |
 //	                     |----------------> FAILED too few nodes are up         outcome.go
-//	                     |----------------> FAILED this disk takes no write     write.go
+//	                     |----------------> FAILED the local write failed       write.go
 //	                     v
 //	.-----------------> ASKING -----------> FAILED no quorum is possible, or
-//	|                    |  |                      the caller's time is over    outcome.go
+//	|                    |  |                      the deadline has passed      outcome.go
 //	| a node failed, or  |  |
 //	| is silent: ask the |  |                      silence.go
-//	'-- next in its place   |                      fallback.go, hedge.go
+//	'-- next node instead   |                      fallback.go, hedge.go
 //	                        |
 //	                        v
 //	                     QUORUM                    outcome.go
@@ -32,17 +32,17 @@
 //	     |                                |  blocking repair: write it back to
 //	     |                                |  enough owners                      repair.go
 //	     v                                v
-//	   REPLY                            REPLY      report.go says who took part
+//	   REPLY                            REPLY      report.go lists the replicas
 //	     |                                |
 //	     v                                v
-//	go on until each owner           wait a little for late answers, repair
-//	has the state, or a hint         owners that are behind                     repair.go
-//	waits for it (write.go)
+//	continue until each owner        wait briefly for late answers, repair
+//	has the state, or a hint         stale owners                               repair.go
+//	is stored for it (write.go)
 //
-// placement.go says which nodes are owners and fallbacks of a key, also while the members change.
-// list.go lists the keys of all partitions, which needs no such machine: it asks all owners once.
-// defaults.go fills in the options that a request leaves open.
+// placement.go computes the owners and fallbacks of a key, including during membership changes.
+// list.go lists the keys of all partitions, without this state machine: it asks all owners once.
+// defaults.go fills in the options that a request leaves unset.
 //
-// A Coordinator is safe for concurrent use. It limits the requests in flight, which count until
-// their background work after the reply has ended. Close waits for that work.
+// A Coordinator is safe for concurrent use. It limits the number of requests in flight. A request
+// counts until its background work after the reply has ended. Close waits for that work.
 package coordinator

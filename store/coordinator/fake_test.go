@@ -20,8 +20,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A world is five nodes in a bubble: one coordinator, and four that are made of a map and
-// a behaviour. The preference list is list: three owners and two fallbacks.
+// A world is a five-node cluster in a synctest bubble: one real coordinator and four fake
+// replicas. list is the preference list, with three owners and two fallbacks.
 type world struct {
 	t     *testing.T
 	c     *coordinator.Coordinator
@@ -33,20 +33,21 @@ type world struct {
 
 	mu     sync.Mutex
 	nodes  map[store.NodeID]*replica
-	stamps []transition.Stamp // that peers were sent, in the same order
+	stamps []transition.Stamp // layout stamps sent to peers, in order
 	// what the peers were asked, in order: "put n2", "hint n4 for n2", "get n3", "forward n1"
 	asked []string
 	down  map[store.NodeID]bool
 
-	buffered      int  // peers that may acknowledge from memory
-	localBuffered bool // so may the coordinator's disk
+	buffered      int  // number of writes that let a peer acknowledge from memory
+	localBuffered bool // whether the last local write was buffered
 
 	forward func(to store.NodeID) (store.WriteResult, error)
-	keys    func(position int, want storage.KeyRange) (storage.KeyPage, error) // of a node
+	// Lists a node's keys.
+	keys func(position int, want storage.KeyRange) (storage.KeyPage, error)
 }
 
-// A replica is what one node holds, by the name of the owner it is for: its own name is
-// its own record.
+// A replica is a fake node. records is keyed by owner: the node's own name maps to its own record,
+// and any other name to a hint.
 type replica struct {
 	behaviour
 	records map[store.NodeID]version.Set
@@ -56,15 +57,15 @@ type replica struct {
 
 // A behaviour is how a node answers.
 type behaviour struct {
-	delay  time.Duration // before it answers
-	err    error         // what it answers
+	delay  time.Duration // time before it answers
+	err    error         // the error that it returns
 	silent bool          // it never answers: the caller waits for its deadline
-	taken  func()        // what happens when it has done what it was asked; nil: nothing
+	taken  func()        // optional; called after each successful request
 }
 
 const key = store.Key("cart:1")
 
-// inWorld runs f where self is the coordinator: a position in the preference list.
+// inWorld runs f in a new world. self is the coordinator's position in the preference list.
 func inWorld(t *testing.T, self int, f func(t *testing.T, w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -84,7 +85,8 @@ func inWorld(t *testing.T, self int, f func(t *testing.T, w *world)) {
 		}
 		w.self = w.list[self]
 		for i, n := range w.list {
-			// Each answers a little later than the one before it, so that there is an order.
+			// Each node is slightly slower than the previous one, which fixes the order of
+			// answers.
 			w.nodes[n] = &replica{behaviour: behaviour{delay: time.Duration(i+
 				1) * time.Millisecond}, records: map[store.NodeID]version.Set{}}
 		}
@@ -120,7 +122,7 @@ func (w *world) Up(n store.NodeID) bool {
 // at returns the node at a position of the preference list.
 func (w *world) at(i int) *replica { return w.nodes[w.list[i]] }
 
-// believeDown makes the detector call nodes down; they do not answer either.
+// believeDown marks nodes as down in the failure detector and makes them stop answering.
 func (w *world) believeDown(positions ...int) {
 	for _, i := range positions {
 		w.down[w.list[i]] = true
@@ -128,7 +130,7 @@ func (w *world) believeDown(positions ...int) {
 	}
 }
 
-// who translates a record of what was asked to positions: "put 1" rather than "put n4".
+// who returns the log of calls to peers, with positions for node names: "put 1" for "put n4".
 func (w *world) who() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -139,7 +141,7 @@ func (w *world) who() string {
 	return out
 }
 
-// answer behaves as the node does, and then does what was asked.
+// answer simulates a call to node n: it applies the node's delay or failure, and then runs f.
 func (w *world) answer(ctx context.Context, n store.NodeID, what string, f func(*replica)) error {
 	w.mu.Lock()
 	r := w.nodes[n]
@@ -191,7 +193,7 @@ func (r *replica) joined() (s version.Set) {
 	return s
 }
 
-// give puts a value into a node's record, as a write would that only it has.
+// give writes a value to the record of one node only.
 func (w *world) give(position int, value string) version.Set {
 	n := w.list[position]
 	r := w.nodes[n]
@@ -211,8 +213,8 @@ func (r *replica) event(position int, s version.Set, write storage.Write) versio
 	})
 }
 
-// holdings says what a node holds: "1:milk" for its own record as the node at position 1,
-// "2:milk" as a hint for the one at 2.
+// holdings describes a node's data. For the node at position 1, "1:milk" is its own record and
+// "2:milk" is a hint for the node at position 2.
 func (w *world) holdings(position int) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -287,7 +289,7 @@ func (l local) Put(ctx context.Context, _ ring.Partition, _ store.Key, hintFor s
 	s = r.joined()
 	l.mu.Unlock()
 	write.Made(s)
-	// the disk takes its time, whoever waits
+	// A disk write cannot be cancelled.
 	return s, l.answer(context.WithoutCancel(ctx), l.self, "", func(*replica) {})
 }
 
@@ -314,7 +316,7 @@ func (p peers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID,
 	return p.recall(p.get(ctx, to))(to)
 }
 
-// recall adds what a replica has pruned to what it shows.
+// recall adds a replica's pruned vector entries to the state that it returned.
 func (w *world) recall(s version.Set, err error) func(of store.NodeID) (version.Set, error) {
 	return func(of store.NodeID) (version.Set, error) {
 		w.mu.Lock()

@@ -6,32 +6,33 @@ import (
 	"cartwheel/store"
 )
 
-// A fallbackPlan decides which node to ask for each owner, and which one next if that fails or is
-// silent:
+// A fallbackPlan decides which node to ask for each owner, and which to ask next if that node
+// fails or does not answer in time. The order is:
 //
 //  1. the owner itself, if it is up
-//  2. a fallback of the preference list, each for one owner; strict quorums have none
-//  3. for a write, the coordinator, which keeps a hint on its own disk
-//  4. for a write, a node that has stored it already, and keeps a hint beside that
+//  2. an unused fallback node of the preference list (sloppy quorums only)
+//  3. for a write, the coordinator, which stores a hint on its own disk
+//  4. for a write, a node that has already stored the write, which also stores a hint
 //
-// Its methods append to steps; the request sends what is new there.
+// The methods only append to steps. The request then sends the steps that are new.
 type fallbackPlan struct {
 	place placement
 	mode  store.Mode
 	up    func(store.NodeID) bool
 	self  store.NodeID // the coordinator of a write; empty for a read, which leaves no hints
 
-	diskFailed bool   // the coordinator can keep no hints
-	steps      []step // in order
-	// owners for which a node is still to be found
+	diskFailed bool   // the coordinator's disk has failed and cannot store hints
+	steps      []step // in the order they were planned
+	// owners for which no node has been found yet
 	waiting []store.NodeID
 
-	// A read may spare owners (see hedge.go). Then the fallbacks have to wait, too.
+	// hedging is set while a read skips some owners (see hedge.go). No fallback node is asked
+	// during that time.
 	hedging bool
 	spared  []store.NodeID // owners that were not asked yet
 }
 
-// A step is an ask of the plan.
+// A step is a planned message to a node, with its progress.
 type step struct {
 	ask
 	state stepState
@@ -41,8 +42,8 @@ type stepState uint8
 
 const (
 	planned stepState = iota
-	sent              // or given up before that
-	done              // the node did what it was asked
+	sent              // sent, or abandoned before it was sent
+	done              // the node answered successfully
 )
 
 // begin plans the first ask for an owner.
@@ -58,11 +59,11 @@ func (p *fallbackPlan) add(node, owner store.NodeID) {
 	p.steps = append(p.steps, step{ask: ask{node, owner}})
 }
 
-// begun notes an ask that was sent without the plan: the coordinator's own write.
+// begun records a step that started outside the plan: the coordinator's local write.
 func (p *fallbackPlan) begun(a ask) { p.steps = append(p.steps, step{ask: a, state: sent}) }
 
-// done notes that a node did what it was asked. A node that has stored a write may keep the hints
-// that nobody else could.
+// done records a successful answer. It retries the waiting owners, because a node that has stored
+// a write can also store the hints that no other node accepted.
 func (p *fallbackPlan) done(a ask) {
 	for i := range p.steps {
 		if p.steps[i].ask == a {
@@ -74,8 +75,8 @@ func (p *fallbackPlan) done(a ask) {
 	}
 }
 
-// replace plans the next ask for the owner of one that failed, or has been silent for too long.
-// Only the newest ask for an owner is replaced.
+// replace plans a substitute for a node that failed or did not answer in time. It does nothing if
+// the owner is already served or a substitute was already planned.
 func (p *fallbackPlan) replace(a ask) {
 	if p.served(a.owner) || p.latest(a.owner) != a.node {
 		return
@@ -87,8 +88,8 @@ func (p *fallbackPlan) replace(a ask) {
 	p.standIn(a.owner)
 }
 
-// more lets a read that hedges ask more nodes: first the owners that it has spared, then fallbacks
-// for the owners that failed. It reports whether there was anything left to do.
+// more widens a hedged read by one stage. The first call plans the skipped owners, the second
+// plans fallbacks for the owners that failed. It returns false if no stage is left.
 func (p *fallbackPlan) more() bool {
 	switch {
 	case !p.hedging:
@@ -105,8 +106,8 @@ func (p *fallbackPlan) more() bool {
 	return true
 }
 
-// loseDisk lets other nodes keep the hints that were planned for the coordinator's disk, which has
-// failed.
+// loseDisk records that the coordinator's disk has failed, and moves the hints that were planned
+// for that disk to other nodes.
 func (p *fallbackPlan) loseDisk() {
 	p.diskFailed = true
 	for i, s := range p.steps {
@@ -117,7 +118,7 @@ func (p *fallbackPlan) loseDisk() {
 	}
 }
 
-// retry looks again for a node for each owner that waits for one.
+// retry searches again for a substitute for each waiting owner.
 func (p *fallbackPlan) retry() {
 	waiting := p.waiting
 	p.waiting = nil
@@ -128,7 +129,7 @@ func (p *fallbackPlan) retry() {
 	}
 }
 
-// standIn plans an ask to a node that stands in for an owner.
+// standIn plans a message to a substitute for the owner. If there is none, the owner waits.
 func (p *fallbackPlan) standIn(owner store.NodeID) {
 	if p.mode != store.Strict {
 		for _, n := range p.place.fallbacks() {
@@ -167,12 +168,12 @@ func (p *fallbackPlan) asked(node, owner store.NodeID) bool {
 	return p.has(func(s step) bool { return s.ask == ask{node, owner} })
 }
 
-// served reports whether an owner, or a node that stands in for it, did what it was asked.
+// served reports whether an owner or one of its substitutes has answered successfully.
 func (p *fallbackPlan) served(owner store.NodeID) bool {
 	return p.has(func(s step) bool { return s.owner == owner && s.state == done })
 }
 
-// latest returns the node that was asked last for an owner; nothing if none was.
+// latest returns the node most recently planned for an owner, or "" if there is none.
 func (p *fallbackPlan) latest(owner store.NodeID) store.NodeID {
 	for _, s := range slices.Backward(p.steps) {
 		if s.owner == owner {

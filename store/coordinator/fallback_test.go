@@ -8,15 +8,14 @@ import (
 	"cartwheel/store"
 )
 
-// TestThePlanAsksEachFallbackOnce walks a plan through failures and compares whom it asks, as
-// node>owner.
+// The test feeds failures to a plan and compares the asks that it makes, written as node>owner.
 func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		mode store.Mode
 		last store.NodeID
 		down string
-		fail string // asks that fail, as "node>owner"; all others are settled
+		fail string // asks that fail, as "node>owner"; all others succeed
 		want string
 
 		leaves string // nodes that are about to leave
@@ -24,36 +23,42 @@ func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 		{name: "all well", want: "a>a b>b c>c"},
 		{name: "an owner is down", down: "b", want: "a>a d>b c>c"},
 		{name: "two are down", down: "a b", want: "d>a e>b c>c"},
-		{name: "three are down: one has nobody", down: "a b c", want: "d>a e>b"},
-		{name: "three are down: the last resort", last: "a", down: "b c d", want: "a>a e>b a>c"},
+		{name: "three are down: one has no fallback", down: "a b c", want: "d>a e>b"},
+		{
+			name: "three are down: the coordinator stores a hint", last: "a", down: "b c d",
+			want: "a>a e>b a>c",
+		},
 		{name: "an owner fails", fail: "b>b", want: "a>a b>b c>c d>b"},
-		{name: "its stand-in fails too", fail: "b>b d>b", want: "a>a b>b c>c d>b e>b"},
+		{name: "its fallback fails too", fail: "b>b d>b", want: "a>a b>b c>c d>b e>b"},
 		{
 			name: "everything fails for it", last: "a", fail: "b>b d>b e>b a>b",
 			want: "a>a b>b c>c d>b e>b a>b c>b",
 		},
 		{
-			name: "even who has stored it refuses", last: "a", fail: "b>b d>b e>b a>b c>b",
+			name: "a node that stored the write also refuses the hint", last: "a",
+			fail: "b>b d>b e>b a>b c>b",
 			want: "a>a b>b c>c d>b e>b a>b c>b",
 		},
 		{
-			name: "a stand-in keeps a second hint", last: "a", down: "b c", fail: "e>c a>c",
+			name: "a fallback keeps a second hint", last: "a", down: "b c", fail: "e>c a>c",
 			want: "a>a d>b e>c a>c d>c",
 		},
 		{
-			name: "who stores it late keeps the hint", last: "a", down: "b d e", fail: "a>b",
+			name: "a node that stores the write late takes the hint", last: "a", down: "b d e",
+			fail: "a>b",
 			want: "a>a a>b c>c c>b",
 		},
 		{
-			name: "and keeps none beside its own copy", last: "c", leaves: "a", down: "b d e",
+			name: "a leaving owner takes no hint", last: "c", leaves: "a", down: "b d e",
 			fail: "c>b", want: "a>a c>b c>c",
 		},
 		{
-			name: "strict has no stand-ins", mode: store.Strict, down: "b", fail: "c>c",
+			name: "strict has no fallbacks", mode: store.Strict, down: "b", fail: "c>c",
 			want: "a>a c>c",
 		},
 		{
-			name: "strict parks at the last resort", mode: store.Strict, last: "a", down: "b",
+			name: "strict stores hints on the coordinator", mode: store.Strict, last: "a",
+			down: "b",
 			fail: "c>c", want: "a>a a>b c>c a>c",
 		},
 	} {
@@ -82,11 +87,11 @@ func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyTheNewestAskHasASuccessor(t *testing.T) {
+func TestFailedAskIsReplacedOnlyOnce(t *testing.T) {
 	p := fallbackPlan{place: place, mode: store.Sloppy, up: upBut("")}
 	p.begin("b")
-	p.replace(ask{"b", "b"}) // silent
-	p.replace(ask{"b", "b"}) // and then it failed as well
+	p.replace(ask{"b", "b"}) // the node is overdue
+	p.replace(ask{"b", "b"}) // and then returns an error
 	if len(p.steps) != 2 || p.steps[1].ask != (ask{"d", "b"}) {
 		t.Fatalf("got %v", p.steps)
 	}
@@ -96,8 +101,8 @@ func TestOnlyTheNewestAskHasASuccessor(t *testing.T) {
 	}
 }
 
-// A disk that has failed keeps no hints, neither those that were planned for it nor later ones.
-func TestHintsForALostDiskGoElsewhere(t *testing.T) {
+// A failed disk stores no hints, whether they were planned before or after the failure.
+func TestHintsMoveOffAFailedLocalDisk(t *testing.T) {
 	p := fallbackPlan{place: place, self: "a", up: upBut("b c e")}
 	p.begun(ask{"a", "a"})
 	p.begin("b")

@@ -9,8 +9,8 @@ import (
 	"cartwheel/store"
 )
 
-// writable reports whether a node may coordinate a write. This one may not while its disk takes
-// none, and hands writes on as if it were down; others find out for themselves.
+// writable reports whether a node may coordinate a write. While the local disk rejects writes,
+// this node counts as down and forwards them. Other nodes check their own disks.
 func (c *Coordinator) writable(n store.NodeID) bool {
 	if disk, ok := c.opts.Local.(interface{ Healthy() error }); ok && n == c.opts.Self &&
 		disk.Healthy() != nil {
@@ -19,19 +19,18 @@ func (c *Coordinator) writable(n store.NodeID) bool {
 	return c.up(n)
 }
 
-// canCoordinate reports whether a node can coordinate a write at all. One that is about to leave
-// cannot: it might be gone, and its word worth nothing any more, before every owner has the write
-// or somebody a hint for it.
+// canCoordinate reports whether a node is eligible to coordinate a write. A leaving node is not:
+// it could be removed, and its messages rejected, before every owner has the write or a hint.
 func (p placement) canCoordinate(node store.NodeID, mode store.Mode) bool {
 	return !p.leaves(node) && (p.isOwner(node) || mode != store.Strict && p.isFallback(node))
 }
 
-// coordinators returns the nodes that may coordinate a write which self was asked for,
-// the one to try first in front. If self may, it alone is returned: a hop is saved.
+// coordinators returns the nodes that may coordinate a write received by self, in the order to try
+// them. If self is eligible, only self is returned, which saves a network hop.
 //
-// In strict mode owners coordinate. In sloppy mode as many nodes as there are owners do, the first
-// that are up, so that the coordinator is always one of those that count. hint is the replica that
-// answered the client's read fastest (paper, section 5).
+// In strict mode only owners are eligible. In sloppy mode the first N reachable nodes are, so the
+// coordinator always counts toward the quorum. hint is the replica that answered the client's read
+// fastest, and is tried first (paper, section 5).
 func coordinators(p placement, self, hint store.NodeID, mode store.Mode,
 	up func(store.NodeID) bool,
 ) []store.NodeID {
@@ -50,9 +49,9 @@ func coordinators(p placement, self, hint store.NodeID, mode store.Mode,
 	return may
 }
 
-// standsInFor returns the owner whose hint self writes when it coordinates, or nothing
-// if self is an owner. Nodes may see each other differently: a node that was handed a
-// write although it sees all owners up stands in for the last.
+// standsInFor returns the owner for which self stores a hint when it coordinates, or "" if self is
+// an owner. Failure detectors can disagree: a fallback node that receives a forwarded write but
+// sees all owners up substitutes for the last owner.
 func standsInFor(p placement, self store.NodeID, up func(store.NodeID) bool) store.NodeID {
 	if p.isOwner(self) {
 		return ""
@@ -65,9 +64,9 @@ func standsInFor(p placement, self store.NodeID, up func(store.NodeID) bool) sto
 	return p.list[p.count-1]
 }
 
-// forward hands the write to the first of the nodes that takes it. The next one is tried
-// only after an error which proves that the write lives nowhere: two coordinators would
-// make two events of one write.
+// forward sends the write to the first node that accepts it. It tries the next node only after an
+// error that proves the write was not stored, because two coordinators would create two versions
+// of one write.
 func (c *Coordinator) forward(ctx context.Context, w Write, to []store.NodeID,
 	rep report,
 ) (store.WriteResult, error) {
@@ -100,7 +99,7 @@ func (c *Coordinator) forward(ctx context.Context, w Write, to []store.NodeID,
 	return store.WriteResult{}, fmt.Errorf("%w: %w", rep.failure(0), refusals)
 }
 
-// finalRefusal reports whether every other coordinator would refuse alike.
+// finalRefusal reports whether every other coordinator would return the same error.
 func finalRefusal(err error) bool {
 	return errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrTooLarge) ||
 		errors.Is(err, store.ErrBadContext) || errors.Is(err, store.ErrSiblings)

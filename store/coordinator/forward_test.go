@@ -6,7 +6,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestWhoCoordinates(t *testing.T) {
+func TestCoordinatorSelection(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		self store.NodeID
@@ -43,7 +43,7 @@ func TestWhoCoordinates(t *testing.T) {
 	}
 }
 
-func TestWhoStandsInForWhom(t *testing.T) {
+func TestFallbackCoordinatorChoosesAnOwner(t *testing.T) {
 	for _, c := range []struct {
 		self store.NodeID
 		down string
@@ -52,7 +52,7 @@ func TestWhoStandsInForWhom(t *testing.T) {
 		{"a", "b", ""},
 		{"d", "b", "b"},
 		{"d", "b c", "b"},
-		{"d", "", "c"}, // it was handed the write by a node that sees an owner down
+		{"d", "", "c"}, // forwarded by a node that sees an owner down
 	} {
 		if got := standsInFor(place, c.self, upBut(c.down)); got != c.want {
 			t.Errorf("%s with %q down stands in for %q, want %q", c.self, c.down, got, c.want)

@@ -10,16 +10,16 @@ import (
 	"cartwheel/store"
 )
 
-// A read of the paper asks all N owners and replies when R have answered (section 4.5): the others
-// make up for a slow one, and are repaired. They cost as much as the R, though, so a busy cluster
-// may spare them (store.RepairSampled). Then the read hedges: it asks the others only if an answer
-// is late or an error.
+// In the paper, a read asks all N owners and replies after R answers (section 4.5). The extra
+// owners hide a slow replica and get repaired, but they add load. With store.RepairSampled most
+// reads therefore skip ("spare") them and hedge: the extra owners are asked only if an answer is
+// late or is an error.
 
-// sampleEvery is how many reads that may spare owners there are to one that asks them all.
+// With store.RepairSampled, one read in sampleEvery asks all owners.
 const sampleEvery = 10
 
-// sampled says whether the n-th read asks all owners: one in sampleEvery, in no rhythm that keys
-// could be read in.
+// sampled reports whether the n-th read asks all owners. The choice is aperiodic, so a client that
+// cycles through its keys still gets every key sampled.
 func sampled(n uint64) bool {
 	// 2^64 divided by the golden ratio: its multiples are spread evenly
 	const golden = 0x9e3779b97f4a7c15
@@ -27,15 +27,16 @@ func sampled(n uint64) bool {
 	return share == 0
 }
 
-// spare returns the owners that the n-th read asks at once, and those that it asks only if it has
-// to. It spares none where an empty answer does not count, because any owner may have the key.
+// spare splits the owners into those that the n-th read asks immediately and those that it asks
+// only if needed. It skips no owner if "not found" does not count toward R, because any owner may
+// have the key.
 func (r *readRequest) spare(n uint64) (first, spared []store.NodeID) {
 	all := r.report.place.owners()
 	if r.options.Repair != store.RepairSampled || sampled(n) ||
 		r.options.NotFound != store.NotFoundCounts {
 		return all, nil
 	}
-	// This node first: it is asked without a message. Then those that will answer.
+	// Prefer this node, which needs no network call, and then the owners that are up.
 	rank := func(o store.NodeID) int {
 		switch {
 		case o == r.c.opts.Self:
@@ -52,8 +53,8 @@ func (r *readRequest) spare(n uint64) (first, spared []store.NodeID) {
 	return byRank[:need], byRank[need:]
 }
 
-// hedge lets the request ask the spared owners when it has waited for HedgeAfter, or for a quarter
-// of the time that the caller has left.
+// hedge sets the timer after which the skipped owners are asked: HedgeAfter, or a quarter of the
+// caller's remaining time if that is shorter.
 func (r *request) hedge(caller context.Context, spared []store.NodeID) {
 	if len(spared) == 0 {
 		return
@@ -66,8 +67,8 @@ func (r *request) hedge(caller context.Context, spared []store.NodeID) {
 	r.setAlarm(r.hedgeAfter)
 }
 
-// askMore asks the owners that a read has spared. If it has done so before, it asks fallbacks for
-// those that failed. It reports whether there was anything left to do; for a write there never is.
+// askMore widens a hedged read: first to the skipped owners, and on the next call to fallbacks for
+// the owners that failed. It returns false if no stage is left, and always for a write.
 func (r *request) askMore() bool {
 	hedged := len(r.plan.spared) > 0
 	if !r.plan.more() {

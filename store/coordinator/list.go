@@ -17,12 +17,12 @@ import (
 	"cartwheel/store/version"
 )
 
-// List returns the first keys with a prefix that come after the given one and have a value: up to
-// limit, or store.PageKeysDefault if that is 0.
+// List returns the keys that have the prefix and a value, starting after the given key. It returns
+// at most limit keys, or store.PageKeysDefault if limit is 0.
 //
-// Keys are placed by their hash, so it asks all owners of all partitions, and waits for all that
-// are up. Of each partition as many owners must answer as a read of its keys asks for, or it
-// fails. So it shows every key that such a read would find. Fallback nodes are not asked.
+// Keys are placed by hash, so List asks all owners of all partitions and waits for all that are
+// up. It fails unless a read quorum of every partition answers, so it returns every key that a
+// quorum read would find. Fallback nodes are not asked.
 func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit int) (store.KeyPage,
 	error,
 ) {
@@ -48,8 +48,8 @@ func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit i
 	}
 	began := c.opts.Now()
 	page, err := c.listOnce(ctx, h, prefix, after, limit, limit)
-	// A page is short if deleted and expired keys have taken its room. Pass them in growing steps,
-	// for a limited time. If a step fails, the client meets the error with its next page.
+	// Deleted and expired keys can leave a page short. Skip them in growing batches, for a limited
+	// time. If a batch fails, the client gets the error when it asks for the next page.
 	for step := limit; page.Next > after && len(page.Keys) < limit &&
 		c.opts.Now()-began < c.opts.ReplicaTimeout/4; {
 		after, step = page.Next, min(listGrowth*step, store.PageKeysMax)
@@ -62,7 +62,7 @@ func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit i
 	return page, err
 }
 
-// listGrowth is the factor between two steps of a listing.
+// listGrowth is the factor by which each batch of a listing is larger than the previous one.
 const listGrowth = 32
 
 // listOnce asks all owners for about step records, and returns up to limit keys that have a value.
@@ -83,12 +83,12 @@ func (c *Coordinator) listOnce(ctx context.Context, h transition.History, prefix
 	}), nil
 }
 
-// A listing is what the owners of all partitions said.
+// A listing holds the answers from the owners of all partitions.
 type listing struct {
 	layout *ring.Layout
-	n      int // owners of a partition
+	n      int // owners per partition
 	nodes  []listed
-	at     map[store.NodeID]int // their places in nodes
+	at     map[store.NodeID]int // each node's index in nodes
 }
 
 // A listed is the answer of one node.
@@ -114,8 +114,8 @@ func newListing(layout *ring.Layout, n int) listing {
 	return l
 }
 
-// share returns how many keys to ask of each node. A node has its part of the keys, which are
-// placed at random: twice as many and some more are nearly always enough.
+// share returns how many keys to request from each node. Keys are spread randomly, so twice a
+// node's expected share plus a margin is nearly always enough.
 func (l listing) share(limit int) int {
 	return min(limit, 2*limit*l.n/len(l.nodes)+20)
 }
@@ -164,7 +164,7 @@ func (c *Coordinator) complete(l *listing, prefix store.Key, h transition.Histor
 	return nil
 }
 
-// of returns why an owner has not told which keys it has in a partition, or nil if it has.
+// of returns the error that kept an owner from listing a partition, or nil.
 func (l *listing) of(owner store.NodeID, p ring.Partition) error {
 	node := l.nodes[l.at[owner]]
 	if slices.Contains(node.page.Unreadable, p) {
@@ -173,8 +173,7 @@ func (l *listing) of(owner store.NodeID, p ring.Partition) error {
 	return node.err
 }
 
-// quorums returns what reads of keys with the prefix ask for: there may be keys of several
-// buckets.
+// quorums returns the default read options of every bucket that can hold keys with the prefix.
 func (c *Coordinator) quorums(prefix store.Key, h transition.History) (out []store.ReadOptions,
 	err error,
 ) {
@@ -194,8 +193,8 @@ func (c *Coordinator) quorums(prefix store.Key, h transition.History) (out []sto
 	return out, nil
 }
 
-// page merges what the nodes said of each key. A node that has more keys has said nothing of those
-// behind its last one, so the page ends there.
+// page merges the nodes' answers key by key. If a node has more keys than it returned, the page
+// ends at that node's last key, because later keys would be incomplete.
 func (l listing) page(limit int, live func(store.Key, version.Set) bool) (out store.KeyPage) {
 	states := map[store.Key]version.Set{}
 	for _, node := range l.nodes {

@@ -13,12 +13,12 @@ import (
 	"cartwheel/store/version"
 )
 
-// Each node says which keys it has, such as "a1 b2 c3† ...": a key, how many writes of it the node
-// has seen, whether the last one was a delete, and whether there are more keys.
+// Each node's answer is written like "a1 b2 c3† ...". A word is a key and the number of its writes
+// that the node has seen. † marks a delete, and "..." means that more keys follow.
 func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		said [3]string // by the owners; "!": an error; "?": damaged records
+		said [3]string // each owner's answer; "!": an error; "?": damaged records
 		want string
 	}{
 		{"equal", [3]string{"a1 b1", "a1 b1", "a1 b1"}, "a b"},
@@ -55,7 +55,7 @@ func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
 	}
 }
 
-func TestAShortPagePassesDeletedKeysInFewSteps(t *testing.T) {
+func TestListSkipsDeletedKeysInFewBatches(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		const deleted = 3000
 		var limits []int

@@ -16,18 +16,18 @@ import (
 	"cartwheel/store/version"
 )
 
-// Local is this node's disk. What Put and Merge stored is durable when they return, unless a write
-// is Buffered. Calls may take long. They end when the context does.
+// Local is this node's storage. Data stored by Put and Merge is durable when they return, unless
+// the write is Buffered. Calls may block, and return when the context is cancelled.
 type Local interface {
-	// Get returns all that this node knows of a key, hints that it holds included.
+	// Get returns this node's state of a key, merged with the hints that it holds for the key.
 	Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error)
-	// Recall is Get with the entries that were pruned from the vector: what a session has seen may
-	// be among them.
+	// Recall is like Get but includes the entries pruned from the version vector, which a
+	// session's floor may refer to.
 	Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error)
-	// Put makes an event in this node's own record, or in the hint for an owner, and returns all
-	// that the node knows of the key then. It calls w.Made once, before it is on disk: nobody else
-	// hears of the event otherwise. An error that is not a *storage.WriteError, or from before
-	// that call, means that nothing was written.
+	// Put creates a new version in this node's own record, or in the hint for an owner, and
+	// returns the node's resulting state of the key. It calls w.Made once, before the version is
+	// on disk, so that the caller can replicate it. Nothing was written if the error occurred
+	// before that call or is not a *storage.WriteError.
 	Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
 		w storage.Write) (version.Set, error)
 	// Merge joins a state into this node's own record, or into the hint for an owner.
@@ -35,35 +35,36 @@ type Local interface {
 		s version.Set) (changed bool, err error)
 }
 
-// Peers reaches other nodes. An error that wraps store.ErrDown means that nothing was sent. Get
-// and Merge are given contexts with a deadline, and the version of the layout that the request
-// began with: a replica that knows it to be over refuses with store.ErrWrongRing.
+// Peers calls other nodes. An error that wraps store.ErrDown means that nothing was sent. Get and
+// Merge receive a context with a deadline, and the layout version that the request started with. A
+// replica that knows this version to be obsolete returns store.ErrWrongRing.
 type Peers interface {
-	// Get returns what the node knows of a key, hints that it holds included.
+	// Get returns the node's state of a key, merged with the hints that it holds for the key.
 	Get(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set,
 		error)
-	// Recall is Get with the entries that were pruned from the vector.
+	// Recall is like Get but includes the entries pruned from the version vector.
 	Recall(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set,
 		error)
 	// Merge joins a state into the node's own record, or into the hint that it holds for
 	// an owner. It returns when the result is durable there.
 	Merge(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
 		hintFor store.NodeID, s version.Set) error
-	// Buffer is Merge, and may return before the result is durable there.
+	// Buffer is like Merge but may return before the result is durable.
 	Buffer(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
 		hintFor store.NodeID, s version.Set) error
-	// Forward lets another node coordinate a write (see [Coordinator.Forwarded]). It puts
-	// a deadline on the call. store.Definite tells of its errors whether the write may live.
+	// Forward lets another node coordinate a write (see [Coordinator.Forwarded]). It puts a
+	// deadline on the call. After an error, store.Definite reports whether the write certainly had
+	// no effect.
 	Forward(ctx context.Context, to store.NodeID, w Write) (store.WriteResult, error)
 }
 
-// A Detector says which peers answer, as far as this node can tell.
+// A Detector reports which peers this node considers reachable.
 type Detector interface {
 	Up(n store.NodeID) bool
 }
 
-// A Placement knows the layouts, and is told how long a request goes by them: a change of the
-// layout waits for requests that began without it.
+// A Placement provides the layout versions and tracks the requests that use them. A layout change
+// waits for the requests that started before it.
 type Placement interface {
 	Now() transition.History
 	Write() (h transition.History, end func())
@@ -78,33 +79,34 @@ type Options struct {
 	Local     Local        // required
 	Peers     Peers        // required
 	Detector  Detector     // required
-	// Keys lists keys of a node's own records, of this one or another; required by List
+	// lists the keys of a node's own records, local or remote; required by List
 	Keys func(ctx context.Context, at transition.Stamp, of store.NodeID,
 		want storage.KeyRange) (storage.KeyPage, error)
 
-	// replicas that must answer a get that does not say; default 2, or N if that is less
+	// default read quorum; default 2, or N if that is less
 	R int
-	// replicas that must store a put that does not say; default 2, or N if that is less
+	// default write quorum; default 2, or N if that is less
 	W       int
 	Buckets store.Buckets // defaults for parts of the key space; default none
 
-	// of a write that does not say, and whose bucket does not; default all
+	// used if neither the write nor its bucket sets one; default all
 	Durability   store.Durability
-	ObjectBuffer bool // whether a write may be of DurabilityNone
+	ObjectBuffer bool // whether writes may use DurabilityNone
 
-	ReplicaTimeout time.Duration // for one call of a replica; default 1s
-	// an owner silent for so long is stood in for, its late answer still counts; default 250ms
+	ReplicaTimeout time.Duration // timeout of one replica call; default 1s
+	// time to wait for an owner before asking a fallback node; a late answer still counts; default
+	// 250ms
 	FallbackAfter time.Duration
-	// a read that asks no more owners than it needs asks the others when it has waited for so
-	// long; default 25ms
+	// time that a hedged read waits before it asks the owners it skipped; default 25ms
 	HedgeAfter time.Duration
-	// how long after its reply a get waits for more answers to repair from; default 100ms
+	// time that a get waits after its reply for late answers to use in read repair; default 100ms
 	StragglerWait time.Duration
-	// requests at once, with their work after the reply; more are refused; default 1024
+	// limit on concurrent requests, including their background work; further requests are refused;
+	// default 1024
 	InFlight int
 
-	Now    func() time.Duration // monotonic time since some moment, for round-trip times; required
-	Clock  clock.Clock          // says which versions have expired; default clock.System
+	Now    func() time.Duration // monotonic clock for round-trip times; required
+	Clock  clock.Clock          // used to expire versions; default clock.System
 	Logger *slog.Logger         // default discards
 }
 

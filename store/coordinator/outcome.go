@@ -8,23 +8,23 @@ import (
 	"cartwheel/store/quorum"
 )
 
-// A put succeeds when its quorum is reached. It fails
+// A put succeeds when its quorum is reached. It fails if
 //
-//   - if too few nodes are up to reach it: then nobody is asked (unmet)
-//   - if this node cannot store it (writeRequest.store)
-//   - if too few nodes are left that may still answer, or the caller's time is over (reachQuorum)
+//   - too few nodes are up to form the quorum, in which case nothing is sent (unmet)
+//   - this node cannot store it (writeRequest.store)
+//   - too few answers are outstanding, or the caller's deadline passes (reachQuorum)
 //
-// A put that failed may still become visible if it was sent to any node: QuorumError.Outcome
-// tells. Reads fail for the same reasons, except the second.
+// A failed put may still become visible if it was sent to any node; see QuorumError.Outcome. Reads
+// fail for the first and the third reason.
 
-// writeConditions are what a write waits for. DW counts nodes that have the write on disk, and
-// needs no condition of its own: above 1, every acknowledgement is from disk (see defaults.write),
-// and 1 is met by the coordinator, which always waits for its own disk.
+// writeConditions returns the quorum that a write waits for. DW needs no separate condition. With
+// DW > 1 every node syncs before it acknowledges (see defaults.write). DW = 1 is met by the
+// coordinator, which always waits for its own disk.
 func writeConditions(o store.WriteOptions) quorum.Conditions {
 	return quorum.Conditions{Acks: max(o.W, o.DW), Owners: o.PW, Nodes: o.NodeConfirms}
 }
 
-// readConditions are what a read waits for.
+// readConditions returns the quorum that a read waits for.
 func readConditions(o store.ReadOptions) quorum.Conditions {
 	c := quorum.Conditions{Acks: o.R, Owners: o.PR, Nodes: o.NodeConfirms}
 	if o.NotFound == store.NotFoundBasicQuorum {
@@ -33,14 +33,14 @@ func readConditions(o store.ReadOptions) quorum.Conditions {
 	return c
 }
 
-// A shortage is a condition that a request cannot meet.
+// A shortage describes a quorum condition that a request cannot meet.
 type shortage struct {
 	counted    string // what it counts: replicas, owners or nodes
 	have, need int
 }
 
-// unmet returns the first condition that even answers of all nodes that are up could not meet;
-// need is 0 if there is none.
+// unmet returns the first quorum condition that would fail even if every reachable node answered.
+// The result's need is 0 if all conditions can be met.
 func unmet(c quorum.Conditions, p placement, mode store.Mode, up func(store.NodeID) bool) shortage {
 	all := countUp(p.list, up)
 	wanted := c
@@ -73,7 +73,7 @@ func countUp(nodes []store.NodeID, up func(store.NodeID) bool) int {
 	return count
 }
 
-// tooFew returns the error of a request that nobody was asked for, because too few nodes are up.
+// tooFew returns the error for a request that was not sent because too few nodes are up.
 func (r *request) tooFew(s shortage) error {
 	r.noteDown()
 	missed := r.report.failure(0)
@@ -81,7 +81,7 @@ func (r *request) tooFew(s shortage) error {
 	return fmt.Errorf("only %d of %d %s are up: %w", s.have, s.need, s.counted, missed)
 }
 
-// noteDown reports the owners that are not asked because they are believed down.
+// noteDown adds the owners that are considered down to the report, as skipped.
 func (r *request) noteDown() {
 	for _, o := range r.report.place.owners() {
 		if !r.c.up(o) {
@@ -90,9 +90,8 @@ func (r *request) noteDown() {
 	}
 }
 
-// reachQuorum waits until enough nodes have done what they were asked. It returns an error once no
-// answer that is still to come could make up the quorum (whoever else can be asked has been), or
-// when the caller's time is over.
+// reachQuorum waits until the quorum is reached. It fails when the outstanding answers cannot
+// complete the quorum and no other node can be asked, or when the caller's context ends.
 func (r *request) reachQuorum(caller context.Context) error {
 	for {
 		switch r.votes.Verdict() {
@@ -113,7 +112,7 @@ func (r *request) reachQuorum(caller context.Context) error {
 	}
 }
 
-// cutShort is the error of a request whose caller does not wait any longer.
+// cutShort returns the error for a request whose context ended before it reached its quorum.
 func (r *request) cutShort(caller context.Context) error {
 	return fmt.Errorf("%w: %w", r.report.short(r.votes), caller.Err())
 }

@@ -8,8 +8,8 @@ import (
 	"cartwheel/store/quorum"
 )
 
-// What is asked for must be within reach in each version of the layout.
-func TestConditionsAreMeasuredByTheNodesThatAreUp(t *testing.T) {
+// The quorum must be reachable in every layout version.
+func TestUnmetConditionsCountOnlyNodesThatAreUp(t *testing.T) {
 	changing := placed([][]store.NodeID{{"a", "b", "c", "d", "e"}, {"a", "b", "d", "e"}}, 3)
 	for _, c := range []struct {
 		place placement

@@ -8,14 +8,14 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// A placement is where a request about a key goes: the preference list of the settled layout.
-// While the layout changes it is those of several, joined.
+// A placement lists the nodes that a request for a key may go to. It is the key's preference list
+// or, during a layout change, the union of the lists of several layout versions.
 type placement struct {
 	list   []store.NodeID   // the owners, then the fallbacks
-	count  int              // so many of the list are owners
-	n      int              // owners in the newest version of the layout
+	count  int              // number of owners at the start of list
+	n      int              // number of owners in the newest layout version
 	owning [][]store.NodeID // owners by version of the layout
-	// owners that are about to leave: they take no hints, so that they hold none when they go
+	// owners that are leaving; they get no hints, so that none are lost when they go
 	leave []store.NodeID
 }
 
@@ -23,8 +23,8 @@ type placement struct {
 // than copies are wanted has a copy on each.
 func first(list []store.NodeID, n int) []store.NodeID { return list[:min(n, len(list))] }
 
-// placed joins the preference lists of versions of a layout, of each of which the first n are
-// owners.
+// placed merges the preference lists of several layout versions. The first n nodes of each list
+// are owners.
 func placed(lists [][]store.NodeID, n int) placement {
 	owners := first(lists[0], n)
 	p := placement{
@@ -40,14 +40,14 @@ func placed(lists [][]store.NodeID, n int) placement {
 		p.list = union(p.list, owners)
 	}
 	p.count = len(p.list)
-	for _, l := range slices.Backward(lists) { // the newest knows best who is there to stay
+	for _, l := range slices.Backward(lists) { // prefer the fallbacks of the newest version
 		p.list = union(p.list, l[len(first(l, n)):])
 	}
 	return p
 }
 
-// staying takes those out of the fallbacks that do not stay, and notes which owners do not. A
-// fallback that is to leave would have to get rid of its hints first.
+// staying removes leaving nodes from the fallbacks and records which owners are leaving. A leaving
+// fallback node would have to hand off its hints before it could go.
 func (p placement) staying(stays func(store.NodeID) bool) placement {
 	list := slices.Clone(p.owners())
 	for _, n := range list {
@@ -81,8 +81,8 @@ func (p placement) isFallback(node store.NodeID) bool {
 	return slices.Contains(p.fallbacks(), node)
 }
 
-// placeWrite returns where a write of a key goes: to n owners in each live version of the layout,
-// or to those that stand in for them, which are to stay.
+// placeWrite returns the key's partition and the targets of a write: n owners in each live layout
+// version, and the fallback nodes that are not leaving.
 func placeWrite(h transition.History, key store.Key, n int) (ring.Partition, placement) {
 	p := h.Newest().Layout.Partition(key)
 	var lists [][]store.NodeID
@@ -96,8 +96,8 @@ func placeWrite(h transition.History, key store.Key, n int) (ring.Partition, pla
 	return p, place
 }
 
-// placeRead returns where a read goes, to n owners in the version that reads go by, and the owners
-// of all versions, who may have to hold its result.
+// placeRead returns the key's partition and the targets of a read: n owners in the layout version
+// that serves reads. It also returns the owners in all live versions, for blocking read repair.
 func placeRead(h transition.History, key store.Key, n int) (ring.Partition, placement,
 	resultOwners,
 ) {

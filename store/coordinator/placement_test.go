@@ -11,7 +11,7 @@ import (
 // place is the preference list a b c | d e of a key with three owners.
 var place = placed([][]store.NodeID{{"a", "b", "c", "d", "e"}}, 3)
 
-// upBut returns a belief in which all nodes but those are up.
+// upBut returns a failure detector that reports all nodes up except the listed ones.
 func upBut(down string) func(store.NodeID) bool {
 	return func(n store.NodeID) bool { return !slices.Contains(strings.Fields(down), string(n)) }
 }
@@ -24,8 +24,8 @@ func names(nodes []store.NodeID) string {
 	return strings.Join(out, " ")
 }
 
-// An owner that leaves is written to all the same, and a fallback that does is passed over.
-func TestWhoLeavesIsToHoldNoHints(t *testing.T) {
+// A leaving owner still receives writes. A leaving fallback node is skipped.
+func TestLeavingNodesGetNoHints(t *testing.T) {
 	for _, c := range []struct{ leaves, want, leave string }{
 		{leaves: "", want: "a b c | d e", leave: ""},
 		{leaves: "c", want: "a b c | d e", leave: "c"},

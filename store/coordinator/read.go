@@ -8,9 +8,9 @@ import (
 	"cartwheel/store/version"
 )
 
-// Get serves a read: any node may. It replies when R nodes have answered, with all
-// versions that none of the answers supersedes. With store.RepairBlocking the reply waits
-// until so many owners hold that result that every later quorum meets one of them.
+// Get serves a read, which any node can coordinate. After R nodes have answered, it returns all
+// versions that no answer supersedes. With store.RepairBlocking it first waits until enough owners
+// hold that result for every later quorum to include one of them.
 func (c *Coordinator) Get(ctx context.Context, key store.Key,
 	o store.ReadOptions,
 ) (store.ReadResult, error) {
@@ -51,7 +51,7 @@ func (c *Coordinator) Get(ctx context.Context, key store.Key,
 	return result, nil
 }
 
-// checkRead fills in defaults, refuses what no node would serve, and decodes the floor.
+// checkRead fills in defaults, validates the request and decodes the session floor.
 func (c *Coordinator) checkRead(key store.Key, o *store.ReadOptions, h transition.History) (
 	floor version.Vector, err error,
 ) {
@@ -63,7 +63,7 @@ func (c *Coordinator) checkRead(key store.Key, o *store.ReadOptions, h transitio
 	}
 	token, err := version.DecodeToken(key, o.Floor)
 	if err == nil && len(token.Vector) > 0 && o.Timeout == 0 {
-		o.Timeout = 2 * c.opts.ReplicaTimeout // a wait needs an end even if its caller set none
+		o.Timeout = 2 * c.opts.ReplicaTimeout // bound the retries if the caller did not
 	}
 	return token.Vector, err
 }
@@ -73,9 +73,9 @@ type readRequest struct {
 	request
 	options store.ReadOptions
 	floor   version.Vector // what the result must cover, see session.go
-	rounds  int            // how often nodes were asked again for that
-	found   []answer       // what nodes know of the key, one for each ask, in the order of answers
-	merged  version.Set    // the result: all that was found until it was concluded
+	rounds  int            // number of retries made to reach the floor
+	found   []answer       // successful answers, one per ask, in order of arrival
+	merged  version.Set    // the result: the merge of found at the last call of conclude
 	repair  repair
 }
 
@@ -90,14 +90,14 @@ func newReadRequest(c *Coordinator, h transition.History, key store.Key, o store
 		repair: repair{owners: owners},
 	}
 	r.kind = r
-	// Nobody takes what arrives after the work behind the reply. So there is room for all: every
-	// node has one ask open at most, and every owner is written back to before and after the
-	// reply.
+	// Nothing receives from the channel after finish returns, so it must buffer every possible
+	// answer: one outstanding read per node, and for each owner one write-back before the reply
+	// and one after it.
 	r.answers = make(chan answer, len(place.list)+2*(len(owners.byVersion)+1)*o.N)
 	return r
 }
 
-// run asks the owners and returns the reply. n counts the node's reads.
+// run asks the owners and returns the reply. n is the read's sequence number on this node.
 func (r *readRequest) run(caller context.Context, n uint64) (store.ReadResult, error) {
 	r.noteDown()
 	first, spared := r.spare(n)
@@ -121,7 +121,7 @@ func (r *readRequest) run(caller context.Context, n uint64) (store.ReadResult, e
 	return r.result(meta), nil
 }
 
-// stopAsking ends the search for nodes in the place of those that fail: enough have answered.
+// stopAsking stops replacing failed nodes. It is called once the quorum is decided.
 func (r *readRequest) stopAsking() {
 	r.plan = fallbackPlan{}
 	if r.alarm != nil {
@@ -154,10 +154,10 @@ func (r *readRequest) take(a answer) {
 		a.absent = a.set.IsZero() && r.options.NotFound != store.NotFoundCounts
 		r.keep(a)
 	}
-	r.count(a, readState(a.set, r.merged)) // before there is a result, conclude corrects it
+	r.count(a, readState(a.set, r.merged)) // provisional until conclude has run
 }
 
-// keep adds an answer to those found. A node that was asked again knows no less than before.
+// keep records an answer. A repeated answer from a node is merged with its earlier one.
 func (r *readRequest) keep(a answer) {
 	for i := range r.found {
 		if r.found[i].ask == a.ask {
@@ -168,7 +168,7 @@ func (r *readRequest) keep(a answer) {
 	r.found = append(r.found, a)
 }
 
-// conclude joins what was found so far to the result.
+// conclude merges the answers so far into the result, and marks the stale replicas in the report.
 func (r *readRequest) conclude() {
 	r.merged = join(r.found)
 	for _, a := range r.found {
@@ -176,7 +176,7 @@ func (r *readRequest) conclude() {
 	}
 }
 
-// result is what the reader gets.
+// result builds the reply to the client.
 func (r *readRequest) result(meta store.Meta) store.ReadResult {
 	siblings := r.c.visible(r.key, r.merged)
 	meta.Siblings, meta.VectorEntries = len(siblings), len(r.merged.Vector)
@@ -185,8 +185,8 @@ func (r *readRequest) result(meta store.Meta) store.ReadResult {
 	return store.ReadResult{Siblings: siblings, Context: token.Encode(r.key), Meta: meta}
 }
 
-// visible returns the siblings of a state that clients see now: all of them, or the last one
-// written where the bucket says so. The context of the reply covers the others too.
+// visible returns the siblings that clients see at the current time: all of them, or only the
+// latest in a last-write-wins bucket. The reply's context also covers the hidden ones.
 func (c *Coordinator) visible(key store.Key, s version.Set) []store.Sibling {
 	s = s.At(c.opts.Clock.Now().UnixNano())
 	if c.opts.Buckets.Of(key).LastWriteWins {
@@ -195,7 +195,7 @@ func (c *Coordinator) visible(key store.Key, s version.Set) []store.Sibling {
 	return s.Siblings()
 }
 
-// join returns all that was found.
+// join merges the states of all answers.
 func join(found []answer) (s version.Set) {
 	for _, a := range found {
 		s = version.Merge(s, a.set)
@@ -203,7 +203,7 @@ func join(found []answer) (s version.Set) {
 	return s
 }
 
-// readState says how an answer compares with the result of the read.
+// readState classifies a replica's answer as not found, up to date or stale.
 func readState(answer, result version.Set) store.ReplicaState {
 	switch {
 	case answer.IsZero():

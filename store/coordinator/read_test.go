@@ -17,22 +17,21 @@ func (w *world) read(o store.ReadOptions) (store.ReadResult, error) {
 	return w.c.Get(context.Background(), key, o)
 }
 
-// Every get here finds milk on the owner at 0, and bread, which no other write has seen,
-// on the owner at 1, unless it says otherwise.
+// Unless a case changes it, owner 0 holds "milk" and owner 1 holds the concurrent value "bread".
 func TestAGet(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		self    int
 		options store.ReadOptions
 		prepare func(w *world)
-		missed  int // answers that were needed, if it fails
+		missed  int // if the get must fail: the number of answers that it needed
 		values  []string
-		after   time.Duration // the reply
+		after   time.Duration // latency of the reply
 		replies string
 		finally [3]string // what the owners hold in the end
 	}{
 		{
-			name:   "the first two answers are joined, and all owners mended behind the reply",
+			name:   "the first two answers are joined, and all owners repaired after the reply",
 			values: []string{"bread", "milk"}, after: 2 * time.Millisecond,
 			replies: "0:stale 1:stale",
 			finally: [3]string{"0:bread+milk", "1:bread+milk", "2:bread+milk"},
@@ -44,7 +43,7 @@ func TestAGet(t *testing.T) {
 			finally: [3]string{"0:bread+milk", "1:bread+milk", "2:bread+milk"},
 		},
 		{
-			name: "without repair nothing is mended", options: store.ReadOptions{
+			name: "without repair nothing is repaired", options: store.ReadOptions{
 				R:      3,
 				Repair: store.RepairNone,
 			},
@@ -61,7 +60,7 @@ func TestAGet(t *testing.T) {
 			finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
-			name: "what a straggler shows is mended too", prepare: func(w *world) {
+			name: "what a straggler shows is repaired too", prepare: func(w *world) {
 				w.at(2).delay = 90 * time.Millisecond
 				w.give(2, "eggs")
 			},
@@ -87,7 +86,7 @@ func TestAGet(t *testing.T) {
 			finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
-			name: "a stand-in shows its hint", prepare: func(w *world) {
+			name: "a fallback shows its hint", prepare: func(w *world) {
 				w.believeDown(1)
 				w.at(3).records[w.list[1]] = w.at(1).joined()
 			},
@@ -99,7 +98,7 @@ func TestAGet(t *testing.T) {
 			},
 		},
 		{
-			name: "a silent owner is stood in for", prepare: func(w *world) {
+			name: "a fallback replaces a silent owner", prepare: func(w *world) {
 				w.at(1).silent, w.at(2).silent = true, true
 				w.at(3).records[w.list[1]] = w.at(1).joined()
 			},
@@ -119,7 +118,7 @@ func TestAGet(t *testing.T) {
 			missed:  2, replies: "1:skipped 2:skipped", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
-			name: "pr: a stand-in's answer is not an owner's", options: store.ReadOptions{
+			name: "pr: a fallback's answer is not an owner's", options: store.ReadOptions{
 				R:  2,
 				PR: 2,
 			},
@@ -151,7 +150,7 @@ func TestAGet(t *testing.T) {
 			finally: [3]string{"0:bread+milk", "1:bread+milk", ""},
 		},
 		{
-			name:    "sampled: one that is down is not asked for nothing",
+			name:    "sampled: an owner that is down is not asked",
 			options: store.ReadOptions{Repair: store.RepairSampled, Mode: store.Strict},
 			prepare: func(w *world) { w.believeDown(1) },
 			values:  []string{"milk"}, after: 3 * time.Millisecond,
@@ -165,7 +164,7 @@ func TestAGet(t *testing.T) {
 			replies: "0:ok 1:failed 2:notfound", finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
-			name:    "sampled: an owner that was spared comes before a stand-in",
+			name:    "sampled: an owner that was spared comes before a fallback",
 			options: store.ReadOptions{Repair: store.RepairSampled},
 			prepare: func(w *world) { w.at(1).err = errBroken; w.give(2, "eggs") },
 			values:  []string{"eggs", "milk"}, after: 5 * time.Millisecond,
@@ -175,14 +174,14 @@ func TestAGet(t *testing.T) {
 			},
 		},
 		{
-			name:    "sampled: a stand-in comes soon where the others are silent",
+			name:    "sampled: a fallback comes soon where the others are silent",
 			options: store.ReadOptions{Repair: store.RepairSampled},
 			prepare: func(w *world) { w.at(1).err, w.at(2).silent = errBroken, true },
 			values:  []string{"milk"}, after: 31 * time.Millisecond,
 			replies: "0:ok 1:failed 3/1:notfound", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
-			name:    "sampled: stand-ins come at once where all others refuse",
+			name:    "sampled: fallbacks come at once where all others refuse",
 			options: store.ReadOptions{Repair: store.RepairSampled},
 			prepare: func(w *world) { w.at(1).err, w.at(2).err = errBroken, errBroken },
 			values:  []string{"milk"}, after: 9 * time.Millisecond,
@@ -192,14 +191,14 @@ func TestAGet(t *testing.T) {
 			},
 		},
 		{
-			name:    "sampled: there is time for the others where there is little",
+			name:    "sampled: a short timeout leaves time for the skipped owners",
 			options: store.ReadOptions{Repair: store.RepairSampled, Timeout: 20 * time.Millisecond},
 			prepare: func(w *world) { w.at(1).silent = true },
 			values:  []string{"milk"}, after: 8 * time.Millisecond, replies: "0:ok 2:notfound",
 			finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
-			name:    "sampled: there is time for a stand-in, too",
+			name:    "sampled: there is time for a fallback, too",
 			options: store.ReadOptions{Repair: store.RepairSampled, Timeout: 20 * time.Millisecond},
 			prepare: func(w *world) { w.at(1).err, w.at(2).silent = errBroken, true },
 			values:  []string{"milk"}, after: 11 * time.Millisecond,
@@ -230,7 +229,7 @@ func TestAGet(t *testing.T) {
 			finally: [3]string{"0:bread+milk", "1:bread+milk", "2:bread+milk"},
 		},
 		{
-			name: "sampled: all are needed where nothing does not count",
+			name: "sampled: all owners are asked if not-found does not count",
 			options: store.ReadOptions{
 				Repair:   store.RepairSampled,
 				NotFound: store.NotFoundDoesNotCount,
@@ -275,7 +274,7 @@ func TestAGet(t *testing.T) {
 		{
 			name:    "blocking: enough owners hold the result before the reply",
 			options: store.ReadOptions{Repair: store.RepairBlocking},
-			// the write-back to 1 leaves with the second answer
+			// The write-back to node 1 is sent when the second answer arrives.
 			values: []string{"bread", "milk"}, after: 4 * time.Millisecond,
 			replies: "0:repaired 1:repaired 2:notfound", finally: [3]string{
 				"0:bread+milk",
@@ -296,19 +295,19 @@ func TestAGet(t *testing.T) {
 			},
 			values: []string{"milk"}, after: 3 * time.Millisecond,
 			replies: "0:ok 1:repaired 2:repaired",
-			// the bread was a straggler
+			// "bread" arrived after the reply.
 			finally: [3]string{"0:bread+milk", "1:bread+milk", "2:bread+milk"},
 		},
 		{
 			name:    "blocking: an owner that never answered may be the one that holds it",
 			options: store.ReadOptions{Repair: store.RepairBlocking},
-			// 0 and 2 answer: milk and nothing
+			// Node 0 answers "milk" and node 2 answers "not found".
 			prepare: func(w *world) { w.at(1).delay = 200 * time.Millisecond },
 			values:  []string{"milk"}, after: 6 * time.Millisecond, replies: "0:ok 2:repaired",
 			finally: [3]string{"0:milk", "1:bread+milk", "2:milk"},
 		},
 		{
-			name:    "blocking: a stand-in's copy is not an owner's",
+			name:    "blocking: a fallback's copy is not an owner's",
 			options: store.ReadOptions{Repair: store.RepairBlocking},
 			prepare: func(w *world) { w.believeDown(1, 2) },
 			missed:  2, replies: "1:skipped 2:skipped", finally: [3]string{"0:milk", "1:bread", ""},
@@ -393,7 +392,8 @@ func TestSampledRepairAsksEveryOwnerOnceInTenReads(t *testing.T) {
 			time.Sleep(time.Second)
 			return strings.Contains(w.who(), "get 2")
 		}
-		// The reads of any one rhythm, such as those of the same key of ten, get their share.
+		// Every periodic subset of the reads, such as every tenth, must be sampled at the same
+		// rate.
 		for rhythm := 1; rhythm <= 10; rhythm++ {
 			asked := 0
 			for n := range 100 * rhythm {
@@ -419,7 +419,7 @@ func TestSampledRepairAsksEveryOwnerOnceInTenReads(t *testing.T) {
 	})
 }
 
-func TestAKeyThatWasNeverWrittenIsAnAnswer(t *testing.T) {
+func TestGetOfMissingKeySucceeds(t *testing.T) {
 	for _, repair := range []store.RepairMode{store.RepairAsync, store.RepairBlocking} {
 		inWorld(t, 0, func(t *testing.T, w *world) {
 			res, err := w.read(store.ReadOptions{Repair: repair})

@@ -10,43 +10,44 @@ import (
 	"cartwheel/store/version"
 )
 
-// A read writes its result back to owners that are behind (read repair, section 5 of the paper):
-// after the reply, or before it where the reader asks that no later read shows less
-// (store.RepairBlocking).
+// Read repair writes the result of a read back to stale owners (section 5 of the paper). It
+// normally runs after the reply. With store.RepairBlocking it runs before the reply, so that no
+// later read returns older data.
 
-// resultOwners are the owners of a key in every live version of the layout. With blocking repair
-// enough owners of each version have to hold the result: later reads go by a newer version, and a
-// node that has not heard of that, because its disk takes no writes, still goes by an older one.
+// resultOwners lists the owners of a key in every live layout version. Blocking repair must store
+// the result on enough owners of each version. Later reads may use a newer version, and a node
+// whose disk rejects writes cannot record the change and still reads from an older one.
 type resultOwners struct {
 	byVersion [][]store.NodeID // oldest first
-	past      int              // so many of the versions are older than the one that reads go by
+	past      int              // number of versions older than the one that serves reads
 	removed   []store.NodeID   // members that were removed by force: no node reads from them
 }
 
-// former reports whether a node is an owner only in versions that reads have left behind.
+// former reports whether a node is an owner only in layout versions that no longer serve reads.
 func (o resultOwners) former(n store.NodeID) bool {
 	return !slices.ContainsFunc(o.byVersion[o.past:], func(owners []store.NodeID) bool {
 		return slices.Contains(owners, n)
 	})
 }
 
-// A repair is what a read knows of its write-backs.
+// A repair tracks the write-backs of one read.
 type repair struct {
-	owners resultOwners
-	mended []store.NodeID // owners that were written back to, or have left the key behind
-	open   int            // write-backs without an answer
-	count  int            // write-backs that succeeded
+	owners   resultOwners
+	repaired []store.NodeID // owners that were repaired, or that no longer own the key
+	open     int            // write-backs in flight
+	count    int            // write-backs that succeeded
 }
 
-// holdsResult reports whether no later read can miss the result because of this owner.
+// holdsResult reports whether an owner counts as holding the result: it returned the result, was
+// repaired, or no longer serves reads.
 func (r *readRequest) holdsResult(n store.NodeID) bool {
-	return slices.Contains(r.repair.mended, n) || slices.Contains(r.repair.owners.removed, n) ||
+	return slices.Contains(r.repair.repaired, n) || slices.Contains(r.repair.owners.removed, n) ||
 		slices.ContainsFunc(r.found, func(a answer) bool {
 			return a.ask == ask{n, n} && holds(a.set, r.merged)
 		})
 }
 
-// unmet returns a condition that the read cannot meet with the nodes that are up.
+// unmet returns a quorum condition that the read cannot meet with the nodes that are up.
 func (r *readRequest) unmet() shortage {
 	short := unmet(readConditions(r.options), r.report.place, r.options.Mode, r.c.up)
 	if short.need > 0 || r.options.Repair != store.RepairBlocking {
@@ -55,7 +56,8 @@ func (r *readRequest) unmet() shortage {
 	return r.holders(func(n store.NodeID) bool { return r.holdsResult(n) || r.c.up(n) })
 }
 
-// holders says of which version of the layout too few owners count as holders of the result.
+// holders returns the shortfall of the first layout version in which too few owners satisfy
+// counts, or the zero shortage if every version has enough.
 func (r *readRequest) holders(counts func(store.NodeID) bool) shortage {
 	for _, owners := range r.repair.owners.byVersion {
 		have, need := countUp(owners, counts), r.holdersNeeded(len(owners))
@@ -66,11 +68,11 @@ func (r *readRequest) holders(counts func(store.NodeID) bool) shortage {
 	return shortage{}
 }
 
-// holdersNeeded is how many of n owners must hold a result so that any R owners include one.
+// holdersNeeded returns how many of n owners must hold a result for any R owners to include one.
 func (r *readRequest) holdersNeeded(n int) int { return n - min(r.options.R, n) + 1 }
 
-// repairFirst writes the result back before the reply, until so many owners hold it that no later
-// read can miss it.
+// repairFirst runs blocking read repair: it writes the result back until enough owners hold it
+// that no later read can miss it.
 func (r *readRequest) repairFirst(caller context.Context) error {
 	for first := true; ; first = false {
 		short := r.holders(r.holdsResult)
@@ -104,7 +106,7 @@ func (r *readRequest) writeBackToAll() {
 	}
 }
 
-// writeBack joins a state into an owner's record.
+// writeBack merges a state into an owner's record, in the background.
 func (r *readRequest) writeBack(owner store.NodeID, s version.Set) {
 	r.repair.open++
 	r.c.start(func() {
@@ -123,26 +125,27 @@ func (r *readRequest) writeBack(owner store.NodeID, s version.Set) {
 	})
 }
 
-// repaired takes the answer to a write-back.
+// repaired handles the answer to a write-back.
 func (r *readRequest) repaired(a answer) {
 	r.repair.open--
 	switch {
 	case a.err == nil:
 		r.c.stats.readRepairs.Add(1)
 		r.repair.count++
-		r.repair.mended = append(r.repair.mended, a.node)
+		r.repair.repaired = append(r.repair.repaired, a.node)
 		r.report.mark(a.ask, store.ReplicaRepaired, a.rtt)
 	case errors.Is(a.err, store.ErrNotOwner) && r.repair.owners.former(a.node):
-		// It has dropped the older versions, as it may when no node reads by them any more.
-		r.repair.mended = append(r.repair.mended, a.node)
+		// The node has dropped the old layout versions, which it does only when no node reads from
+		// them any more.
+		r.repair.repaired = append(r.repair.repaired, a.node)
 	default:
 		r.c.log.Debug("read repair failed", "key", string(r.key), "target", a.node, "err", a.err)
 	}
 }
 
-// finish works on behind the reply. It waits a little for the nodes that have not answered, writes
-// all that was found back to the owners that are behind, and waits for the write-backs. Reads that
-// are still out after that end by their own deadline, which is how the detector learns of them.
+// finish runs read repair after the reply is sent. It waits briefly for late answers, writes the
+// merge of all answers back to the stale owners, and waits for those writes. Reads that are still
+// outstanding then run to their own deadline, so the failure detector sees their timeouts.
 func (r *readRequest) finish() {
 	defer r.stopTimers()
 	if r.options.Repair == store.RepairNone {
@@ -167,10 +170,10 @@ func (r *readRequest) finish() {
 	}
 }
 
-// holds reports whether a replica with the state has all of want.
+// holds reports whether the state have includes everything in want.
 func holds(have, want version.Set) bool { return version.Merge(have, want).Equal(have) }
 
-// behind returns the owners that have answered with less than want, in the order of answers.
+// behind returns the owners whose answers lack part of want, in order of arrival.
 func behind(p placement, found []answer, want version.Set) (out []store.NodeID) {
 	for _, a := range found {
 		if p.isOwner(a.node) && !holds(a.set, want) {

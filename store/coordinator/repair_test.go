@@ -6,7 +6,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// knownEvents makes sets by name: "x" has the event x, "xy" both as siblings.
+// knownEvents builds a version set from letters: "x" holds the write x, "xy" two siblings.
 func knownEvents(events string) (s version.Set) {
 	for _, e := range events {
 		actor := version.Actor{Node: uint64(e), Epoch: 1}
@@ -18,7 +18,7 @@ func knownEvents(events string) (s version.Set) {
 	return s
 }
 
-func TestWhoIsBehind(t *testing.T) {
+func TestStaleOwnersAreFound(t *testing.T) {
 	newer := knownEvents("x").Put(knownEvents("x").Vector,
 		version.Version{Dot: version.Dot{Actor: version.Actor{Node: 9, Epoch: 1}, Counter: 1}})
 	for _, c := range []struct {
@@ -42,11 +42,11 @@ func TestWhoIsBehind(t *testing.T) {
 			{ask: ask{"a", "a"}, set: knownEvents("x")},
 			{ask: ask{"b", "b"}, set: newer},
 		}, "a"},
-		{"stand-ins are not mended", []answer{
+		{"fallbacks are not repaired", []answer{
 			{ask: ask{"a", "a"}, set: knownEvents("x")},
 			{ask: ask{"d", "b"}, set: version.Set{}},
 		}, ""},
-		{"stand-ins are believed", []answer{
+		{"fallbacks are believed", []answer{
 			{ask: ask{"a", "a"}, set: version.Set{}},
 			{ask: ask{"d", "b"}, set: knownEvents("x")},
 		}, "a"},

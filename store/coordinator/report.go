@@ -12,19 +12,19 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A report collects what replicas contributed to a request, for the reply or the error.
+// A report records each replica's part in a request, for the metadata of the reply or error.
 type report struct {
 	op      string
 	place   placement
 	meta    store.Meta
 	replies []store.Reply
 	need    int // acknowledgements that the request asks for
-	sent    int // asks that left this node, or reached its disk
+	sent    int // messages sent to other nodes or written to the local disk
 	began   time.Duration
 	now     func() time.Duration
 }
 
-// newReport begins the report of a request that wants so many acknowledgements.
+// newReport starts the report of a request that requires need acknowledgements.
 func (c *Coordinator) newReport(op string, p ring.Partition, place placement, need int) report {
 	need = min(need, place.n)
 	return report{
@@ -38,14 +38,14 @@ func (r *report) skipped(owner store.NodeID) {
 	r.replies = append(r.replies, store.Reply{Node: owner, State: store.ReplicaSkipped})
 }
 
-// add notes an answer; state matters only if there was no error. An owner that was written
-// back to before its own answer came has its reply already.
+// add records an answer. state is used only if the answer is not an error. If read repair has
+// already recorded a reply for the node, that reply is kept.
 func (r *report) add(a answer, state store.ReplicaState) {
 	switch {
 	case a.err == nil:
 	case errors.Is(a.err, store.ErrDown):
 		state = store.ReplicaSkipped
-		r.sent-- // it was counted when it was asked, but nothing left this node
+		r.sent-- // it was counted as sent, but never left this node
 	case errors.Is(a.err, context.DeadlineExceeded):
 		state = store.ReplicaTimeout
 	case errors.Is(a.err, store.ErrOverloaded):
@@ -57,7 +57,7 @@ func (r *report) add(a answer, state store.ReplicaState) {
 	switch i := r.find(a.ask); {
 	case i < 0:
 		r.replies = append(r.replies, reply)
-	case r.replies[i].State == store.ReplicaSkipped: // it came up meanwhile and was asked after all
+	case r.replies[i].State == store.ReplicaSkipped: // the node has come back up and was asked
 		r.replies[i] = reply
 	}
 }
@@ -88,14 +88,14 @@ func (r *report) owners() int {
 	})
 }
 
-// standIns returns how many other nodes took part in the place of an owner.
+// standIns returns how many fallback nodes took part in place of an owner.
 func (r *report) standIns() int {
 	return r.tookPart(func(reply store.Reply) bool {
 		return reply.For != "" && !r.place.isOwner(reply.Node)
 	})
 }
 
-// tookPart counts the nodes that did what they were asked in one of the replies chosen.
+// tookPart counts the distinct nodes that have a successful reply which satisfies as.
 func (r *report) tookPart(as func(store.Reply) bool) (nodes int) {
 	counts := func(reply store.Reply) bool { return as(reply) && reply.State < store.ReplicaFailed }
 	for i, reply := range r.replies {
@@ -122,8 +122,7 @@ func (r *report) snapshot() store.Meta {
 	return m
 }
 
-// failure returns the error of a request that is given up now, with so many of the replicas
-// that it needs.
+// failure returns the error for a request that fails with only acks acknowledgements.
 func (r *report) failure(acks int) *store.QuorumError {
 	return &store.QuorumError{
 		Op: r.op, Need: r.need, Sent: max(0, r.sent), Acks: acks,
@@ -131,14 +130,14 @@ func (r *report) failure(acks int) *store.QuorumError {
 	}
 }
 
-// short returns the same for a request that is short of whatever condition the tracker says.
+// short is like failure, but takes the unmet condition and its counts from the quorum tracker.
 func (r *report) short(t quorum.Group) *store.QuorumError {
 	e := r.failure(0)
 	e.Counted, e.Acks, e.Need = t.Short()
 	return e
 }
 
-// fastest returns the owner that answered first, by round-trip time; nothing if none did.
+// fastest returns the owner with the lowest round-trip time, or "" if no owner answered.
 func fastest(p placement, replies []store.Reply) (node store.NodeID) {
 	var best time.Duration
 	for _, r := range replies {

@@ -8,7 +8,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestTheFastestOwnerIsTheHint(t *testing.T) {
+func TestFastestOwnerBecomesTheRoutingHint(t *testing.T) {
 	replies := []store.Reply{
 		{Node: "a", RTT: 3}, {Node: "b", RTT: 1, State: store.ReplicaFailed}, {
 			Node: "c", RTT: 2,

@@ -12,11 +12,11 @@ import (
 	"cartwheel/store/version"
 )
 
-// An ask is a message to a node on behalf of an owner: the node itself, or one that it stands in
-// for.
+// An ask is one message to a replica. node receives it, and is either the owner itself or a
+// substitute for that owner.
 type ask struct{ node, owner store.NodeID }
 
-// standsFor returns the owner that the node stands in for; nothing if it is the owner itself.
+// standsFor returns the owner that the node substitutes for, or "" if it is the owner itself.
 func (a ask) standsFor() store.NodeID {
 	if a.node == a.owner {
 		return ""
@@ -24,49 +24,49 @@ func (a ask) standsFor() store.NodeID {
 	return a.owner
 }
 
-// An answer is how an ask ended.
+// An answer is the outcome of an ask.
 type answer struct {
 	ask
 	err error
 	rtt time.Duration
 
-	buffered bool        // of a write: it may not be on disk yet
-	set      version.Set // of a read: what the node knows of the key
-	absent   bool        // of a read: the node knows nothing, and that is no acknowledgement
-	repair   bool        // of a write-back, which counts towards no quorum
+	buffered bool        // writes: the data may not be on disk yet
+	set      version.Set // reads: the node's state of the key
+	absent   bool        // reads: "not found", in a mode where that does not count toward R
+	repair   bool        // answers a read-repair write, which counts toward no quorum
 }
 
-// A request asks nodes on behalf of a key's owners and counts their answers; doc.go draws it.
-// Writes and reads embed it. One goroutine at a time owns it: the caller's until the reply, then
-// one that finishes the work.
+// A request sends asks for a key's owners and counts the answers; see the diagram in doc.go.
+// Writes and reads embed it. One goroutine owns it at a time: the caller's until the reply, then a
+// background goroutine.
 type request struct {
 	kind      kind // the write or read that embeds this
 	c         *Coordinator
 	key       store.Key
 	partition ring.Partition
-	id        string           // names the client's request in logs of all nodes
+	id        string           // identifies the client's request in the logs of all nodes
 	stamp     transition.Stamp // the layout that the request began with
 	plan      fallbackPlan
 	open      openAsks
 	answers   chan answer
 	votes     quorum.Group
 	report    report
-	alarm     *time.Timer // of a read: makes next return timeUp; nil: never set
-	storing   bool        // this node's own write is under way, which locks the key
-	// how long a read waits for the nodes that it has asked before it asks more
+	alarm     *time.Timer // reads: makes next return timeUp; nil until first set
+	storing   bool        // the local write is in progress and holds the key's lock
+	// how long a hedged read waits for answers before it asks more nodes
 	hedgeAfter time.Duration
 }
 
-// A kind is what writes and reads do differently.
+// A kind implements the steps in which writes and reads differ.
 type kind interface {
 	// send asks a node and returns its answer. It runs in a goroutine of its own.
 	send(a ask) answer
-	// take handles an answer. It passes all but those to write-backs on to count.
+	// take handles an answer. It must call count for every answer except those to read repair.
 	take(a answer)
 }
 
-// newRequest returns a request that has asked nobody yet. self is the last resort for hints of a
-// write, and empty for a read.
+// newRequest returns a request that has sent nothing yet. For a write, self is the coordinator,
+// which stores the hints that no fallback node accepts. For a read it is empty.
 func newRequest(c *Coordinator, key store.Key, h transition.Stamp, rep report,
 	want quorum.Conditions, mode store.Mode, self store.NodeID,
 ) request {
@@ -84,8 +84,8 @@ func newRequest(c *Coordinator, key store.Key, h transition.Stamp, rep report,
 	}
 }
 
-// sendPlanned sends the asks that are new in the plan. Those to this node wait while its own write
-// is under way.
+// sendPlanned sends the plan's unsent steps. Steps addressed to this node are held back while the
+// local write is in progress.
 func (r *request) sendPlanned() {
 	for i := range r.plan.steps {
 		s := &r.plan.steps[i]
@@ -96,9 +96,9 @@ func (r *request) sendPlanned() {
 	}
 }
 
-// ask sends an ask. Asks to this node itself take turns: a write locks the key, and if several
-// goroutines waited for that lock, the scheduler would choose their order and a simulated run
-// could not be repeated.
+// ask sends one message. Messages to this node run one at a time, because a write locks the key.
+// If several goroutines waited for that lock, the scheduler would choose their order and
+// simulation would not be deterministic.
 func (r *request) ask(a ask) {
 	r.report.sent++
 	r.votes.Asked(a.node, a.owner)
@@ -118,13 +118,13 @@ func (r *request) launch(a ask) {
 	})
 }
 
-// replicaContext is for one call to another node. It does not end with the caller's.
+// replicaContext returns the context for one replica call. It outlives the caller's context.
 func (r *request) replicaContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(store.WithRequest(r.c.ctx, r.id), r.c.opts.ReplicaTimeout)
 }
 
-// count counts an answer towards the quorum and notes it in the report. If the ask has failed, the
-// next node of the plan is asked. state is that of a node that has not failed.
+// count counts an answer toward the quorum and records it in the report. After a failure it asks
+// the next node of the plan. state is the replica state to record on success.
 func (r *request) count(a answer, state store.ReplicaState) {
 	r.open.remove(a.ask)
 	if a.node == r.c.opts.Self {
@@ -147,26 +147,26 @@ func (r *request) count(a answer, state store.ReplicaState) {
 	r.sendPlanned()
 }
 
-// replace asks the next node of the plan in the place of one that failed or is silent.
+// replace asks the next node of the plan in place of one that failed or did not answer in time.
 func (r *request) replace(a ask) {
 	r.plan.replace(a)
 	if len(r.plan.spared) > 0 {
-		r.askMore() // an owner that was spared knows more than a fallback
+		r.askMore() // prefer a skipped owner to a fallback node
 	}
 	r.sendPlanned()
 }
 
-// An event is what ended a wait.
+// An event is the reason why next returned.
 type event uint8
 
 const (
-	progress   event = iota // a node has answered, or was silent for too long and is replaced
+	progress   event = iota // a node answered, or was overdue and has been replaced
 	timeUp                  // the alarm went off
-	callerGone              // the caller's context is over
+	callerGone              // the caller's context ended
 )
 
-// next waits for one event. It handles answers and silence itself. Answers come first: a node
-// whose answer arrived while this node was busy with its own disk was not silent.
+// next waits for one event, and handles answers and overdue nodes itself. Queued answers take
+// priority, so that a node which answered during the local disk write is not treated as overdue.
 func (r *request) next(caller <-chan struct{}) event {
 	select {
 	case a := <-r.answers:
@@ -196,7 +196,7 @@ func (r *request) next(caller <-chan struct{}) event {
 	return progress
 }
 
-// setAlarm lets next return timeUp after so long.
+// setAlarm makes next return timeUp after the given duration.
 func (r *request) setAlarm(after time.Duration) {
 	if r.alarm == nil {
 		r.alarm = time.NewTimer(after)
@@ -205,7 +205,7 @@ func (r *request) setAlarm(after time.Duration) {
 	r.alarm.Reset(after)
 }
 
-// stopTimers is called when nothing is waited for any more.
+// stopTimers releases the timers of a request that has finished.
 func (r *request) stopTimers() {
 	r.open.stop()
 	if r.alarm != nil {
@@ -213,7 +213,8 @@ func (r *request) stopTimers() {
 	}
 }
 
-// reply returns what the client is told of a request that ended with this error or with none.
+// reply returns the metadata for the client, or err if it is not nil. In both cases it records
+// whether fewer owners took part than the quorum needs.
 func (r *request) reply(err error) (store.Meta, error) {
 	degraded := r.report.owners() < r.report.need
 	if err != nil {

@@ -6,14 +6,13 @@ import (
 	"cartwheel/store"
 )
 
-// A session's read must not show less than the session has seen (Terry et al., Session
-// Guarantees for Weakly Consistent Replicated Data, 1994): the floor. The quorum may consist of
-// replicas that are behind. Then the read goes on, with every node that may know more, until its
-// result covers the floor or its time is over.
+// A read in a session must include everything the session has seen, which is called its floor
+// (Terry et al., Session Guarantees for Weakly Consistent Replicated Data, 1994). A quorum can
+// consist of stale replicas. The read then retries on every node that may hold a copy, until its
+// result covers the floor or its deadline passes.
 
-// roundsPerPatience is how often replicas are asked again in the time after which a silent one
-// would be stood in for.
-const roundsPerPatience = 4
+// retriesPerFallback is the number of retry rounds per Options.FallbackAfter.
+const retriesPerFallback = 4
 
 // reachFloor joins the answers of a quorum, and asks again until the result covers the floor.
 func (r *readRequest) reachFloor(caller context.Context) error {
@@ -22,15 +21,15 @@ func (r *readRequest) reachFloor(caller context.Context) error {
 			return nil
 		}
 		if first {
-			for r.askMore() { // any owner that was spared may know more
+			for r.askMore() { // a skipped owner may have newer data
 			}
 			r.stopAsking()
-			r.setAlarm(r.c.opts.FallbackAfter / roundsPerPatience)
+			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallback)
 		}
 		switch r.next(caller.Done()) {
 		case timeUp:
 			r.askAgain()
-			r.setAlarm(r.c.opts.FallbackAfter / roundsPerPatience)
+			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallback)
 		case callerGone:
 			r.c.stats.unsatisfied.Add(1)
 			meta := r.report.snapshot()
@@ -40,7 +39,7 @@ func (r *readRequest) reachFloor(caller context.Context) error {
 	}
 }
 
-// askAgain asks every node that may know more and has answered all that it was asked.
+// askAgain re-reads from every reachable node that may hold a copy and has no read outstanding.
 func (r *readRequest) askAgain() {
 	r.rounds++
 	for _, a := range widest(r.report.place, r.options.Mode, r.found) {
@@ -50,8 +49,8 @@ func (r *readRequest) askAgain() {
 	}
 }
 
-// widest returns asks to all nodes that may hold a copy. A node that has answered is asked for the
-// same owner again.
+// widest returns an ask for each node that may hold a copy. A node that has already answered is
+// asked on behalf of the same owner as before.
 func widest(p placement, mode store.Mode, found []answer) []ask {
 	nodes := p.list
 	if mode == store.Strict {
@@ -59,7 +58,7 @@ func widest(p placement, mode store.Mode, found []answer) []ask {
 	}
 	out := make([]ask, len(nodes))
 	for i, n := range nodes {
-		// for want of a better one, a fallback stands in for some owner
+		// A fallback node that has not answered yet is assigned an arbitrary owner.
 		out[i] = ask{n, p.list[i%p.count]}
 		if p.isOwner(n) {
 			out[i].owner = n

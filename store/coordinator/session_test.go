@@ -9,8 +9,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A session has seen what the owner at 1 holds. The first R answers need not include it.
-func TestASessionsReadShowsNoLessThanItHasSeen(t *testing.T) {
+// The session has seen the value on owner 1, which the first R answers may not include.
+func TestSessionReadCoversItsFloor(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		options   store.ReadOptions
@@ -36,7 +36,7 @@ func TestASessionsReadShowsNoLessThanItHasSeen(t *testing.T) {
 			values: []string{"bread", "milk"}, after: 2 * time.Millisecond,
 		},
 		{
-			name:    "a stand-in of an owner that refuses has it, and owners were spared",
+			name:    "a fallback of an owner that refuses has it, and owners were spared",
 			options: store.ReadOptions{R: 2, Repair: store.RepairSampled},
 			prepare: func(w *world) {
 				w.at(3).records[w.list[1]] = w.at(1).joined()
@@ -50,7 +50,7 @@ func TestASessionsReadShowsNoLessThanItHasSeen(t *testing.T) {
 			values:  []string{"bread", "milk"}, after: 150 * time.Millisecond, askedWide: true,
 		},
 		{
-			name: "a stand-in has it", options: store.ReadOptions{R: 1},
+			name: "a fallback has it", options: store.ReadOptions{R: 1},
 			prepare: func(w *world) {
 				w.at(3).records[w.list[1]] = w.at(1).joined()
 				w.at(1).records = map[store.NodeID]version.Set{}
@@ -92,11 +92,11 @@ func TestASessionsReadShowsNoLessThanItHasSeen(t *testing.T) {
 		{
 			name: "the one that has it is down", options: store.ReadOptions{R: 1},
 			prepare: func(w *world) { w.believeDown(1) },
-			// without a deadline twice the time of a replica
+			// The default deadline is twice the replica timeout.
 			unmet: true, after: 2 * time.Second, askedWide: true,
 		},
 		{
-			name: "strict: a stand-in is not asked", options: store.ReadOptions{
+			name: "strict: a fallback is not asked", options: store.ReadOptions{
 				R:    1,
 				Mode: store.Strict, Timeout: 400 * time.Millisecond,
 			},

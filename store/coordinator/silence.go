@@ -13,13 +13,13 @@ type openAsks struct {
 	now     func() time.Duration
 	timeout time.Duration
 	list    []openAsk
-	late    int // so many of the list, from the front, have been silent for too long
+	late    int // number of overdue asks at the start of list
 	timer   *time.Timer
 }
 
 type openAsk struct {
 	ask
-	until time.Duration // by openAsks.now: from then on it is late
+	until time.Duration // when the ask becomes overdue, on the clock of openAsks.now
 }
 
 func (o *openAsks) add(a ask) {
@@ -56,7 +56,7 @@ func (o *openAsks) to(n store.NodeID) (ask, bool) {
 	return ask{}, false
 }
 
-// watch sets the timer for the first ask that is not late.
+// watch sets the timer for the first ask that is not yet overdue.
 func (o *openAsks) watch() {
 	switch {
 	case o.late == len(o.list):
@@ -68,7 +68,8 @@ func (o *openAsks) watch() {
 	}
 }
 
-// silence is ready when one more ask has been silent for too long, which silent then returns.
+// silence returns a channel that fires when the next ask becomes overdue. Call silent to get that
+// ask.
 func (o *openAsks) silence() <-chan time.Time {
 	if o.late == len(o.list) {
 		return nil

@@ -14,20 +14,19 @@ type Stats struct {
 	Writes      uint64 // puts and deletes coordinated here
 	Forwarded   uint64 // writes handed to another coordinator
 	Refused     uint64 // requests refused because too many were in flight
-	Failed      uint64 // requests that missed their quorum
-	Hinted      uint64 // states parked for an owner, here or elsewhere
-	ReadRepairs uint64 // replicas written back to by reads
-	Hedged      uint64 // reads that had spared some owners, and asked them in the end
-	Degraded    uint64 // requests for which fallbacks made up the number
-	Unsatisfied uint64 // reads of sessions that could not show what these had seen
-	InFlight    uint64 // requests now, those at work after their reply included
+	Failed      uint64 // requests that did not reach their quorum
+	Hinted      uint64 // hints stored, on this node or another
+	ReadRepairs uint64 // replicas updated by read repair
+	Hedged      uint64 // hedged reads that had to ask the owners they first skipped
+	Degraded    uint64 // requests that needed fallback nodes to reach their quorum
+	Unsatisfied uint64 // session reads that failed to reach their floor
+	InFlight    uint64 // current requests, including those with only background work left
 
-	// gets answered, by how many versions they showed; the last: so many or more
+	// successful gets by the number of siblings returned; the last entry includes higher numbers
 	Versions [VersionsCounted]uint64
 }
 
-// VersionsCounted bounds how finely gets are counted by the versions that they showed (section
-// 6.3).
+// VersionsCounted is the size of the histogram of siblings per get (paper, section 6.3).
 const VersionsCounted = 6
 
 // Stats returns the counts.

@@ -23,13 +23,12 @@ func opOf(w Write) string {
 	return "put"
 }
 
-// Write serves a put or delete that a client has sent to this node: here, or on the node that is
-// to coordinate it. It replies when W nodes have the write, on disk unless the options ask for
-// less. The reply shows all versions that the coordinator holds then, with a context that
-// supersedes exactly those.
+// Write serves a put or delete from a client, either on this node or by forwarding it to an
+// eligible coordinator. It replies when W nodes have the write, on disk unless the options ask for
+// lower durability. The reply lists all versions that the coordinator then holds, with a context
+// that supersedes exactly those.
 //
-// An error proves that nothing was written if store.Definite says so; any other write may
-// become visible later.
+// After an error the write may still become visible, unless store.Definite returns true.
 func (c *Coordinator) Write(ctx context.Context, w Write) (store.WriteResult, error) {
 	return c.write(ctx, w, false)
 }
@@ -66,9 +65,9 @@ func (c *Coordinator) write(ctx context.Context, w Write, forwarded bool) (store
 		to := coordinators(place, c.opts.Self, token.Hint, w.Options.Mode, c.writable)
 		if len(to) != 1 || to[0] != c.opts.Self {
 			defer c.leave()
-			end() // the other node goes by what it knows itself
+			end() // the other node uses its own view of the layout
 			if c.replicas(h) < c.opts.Replicas {
-				w.Options = asked // it may know that the cluster has grown
+				w.Options = asked // its defaults may be for a larger cluster
 			}
 			return c.forward(ctx, w, to, rep)
 		}
@@ -80,7 +79,7 @@ func (c *Coordinator) write(ctx context.Context, w Write, forwarded bool) (store
 	return c.coordinate(ctx, w, h.Stamp(), token, rep, leave)
 }
 
-// checkWrite fills in defaults and refuses what no node would take.
+// checkWrite fills in defaults, validates the request and decodes its context.
 func (c *Coordinator) checkWrite(w *Write, h transition.History) (version.Token, error) {
 	if err := checkKey(w.Key); err != nil {
 		return version.Token{}, err
@@ -113,7 +112,7 @@ func checkKey(key store.Key) error {
 	return nil
 }
 
-// coordinate serves a write on this node. It calls leave when the work behind the reply has ended.
+// coordinate serves a write on this node. It calls leave when the background work has ended.
 func (c *Coordinator) coordinate(ctx context.Context, w Write, at transition.Stamp,
 	token version.Token, rep report, leave func(),
 ) (store.WriteResult, error) {
@@ -136,7 +135,7 @@ func (c *Coordinator) coordinate(ctx context.Context, w Write, at transition.Sta
 		return store.WriteResult{}, err
 	}
 	if rep.place.isOwner(c.opts.Self) {
-		token.Hint = c.opts.Self // the next put had best continue this node's events
+		token.Hint = c.opts.Self // reusing the coordinator keeps the version vector small
 	}
 	siblings := c.visible(w.Key, r.state)
 	meta.Siblings, meta.VectorEntries = len(siblings), len(r.state.Vector)
@@ -147,11 +146,11 @@ func (c *Coordinator) coordinate(ctx context.Context, w Write, at transition.Sta
 	}, nil
 }
 
-// A writeRequest is one put or delete. It stores an event here, and hands the whole state to the
-// other owners, or as hints to nodes that stand in for them.
+// A writeRequest is one put or delete. It stores a new version locally and sends the key's whole
+// state to the other owners, or as hints to their substitutes.
 type writeRequest struct {
 	request
-	state    version.Set    // what this node holds with the event
+	state    version.Set    // this node's state of the key, including the new version
 	buffered bool           // other nodes may acknowledge from memory
 	durable  []store.NodeID // nodes that have it on disk
 }
@@ -163,7 +162,7 @@ func newWriteRequest(c *Coordinator, w Write, at transition.Stamp, rep report) *
 		buffered: w.Options.Durability != store.DurabilityAll,
 	}
 	r.kind = r
-	r.answers = make(chan answer, len(rep.place.list)) // one of each node; finish takes the others
+	r.answers = make(chan answer, len(rep.place.list)) // one per node; finish drains the rest
 	return r
 }
 
@@ -177,10 +176,10 @@ func (r *writeRequest) run(caller context.Context, w Write, past version.Vector)
 	return r.reply(r.reachQuorum(caller))
 }
 
-// store makes the event and writes it to this node's disk. The other owners are asked at the same
-// time, so a put takes as long as the slowest disk that it waits for, not as long as two. A node
-// that fails or is silent meanwhile is replaced once this disk is done. An error from before the
-// event is made is definite: no other node has heard of it.
+// store creates the new version and writes it to the local disk. The other owners are contacted
+// concurrently, so the latency is that of the slowest required disk and not the sum of two. Failed
+// or overdue nodes are replaced only after the local write ends. An error from before the version
+// is created is definite, because no other node has received it.
 func (r *writeRequest) store(ctx context.Context, w Write, past version.Vector) error {
 	c := r.c
 	owner := cmp.Or(standsInFor(r.report.place, c.opts.Self, c.up), c.opts.Self)
@@ -192,7 +191,7 @@ func (r *writeRequest) store(ctx context.Context, w Write, past version.Vector) 
 		Past: past, Value: w.Value, Tombstone: w.Tombstone, WriteID: w.WriteID,
 		TTL:           w.Options.TTL,
 		LastWriteWins: c.opts.Buckets.Of(w.Key).LastWriteWins, Buffered: own.buffered,
-		Made: func(state version.Set) { r.handOn(own.ask, state) },
+		Made: func(state version.Set) { r.replicate(own.ask, state) },
 	})
 	own.rtt = c.opts.Now() - began
 	made := r.storing
@@ -212,8 +211,8 @@ func (r *writeRequest) store(ctx context.Context, w Write, past version.Vector) 
 	return fmt.Errorf("%w: %w", r.report.failure(0), own.err)
 }
 
-// handOn asks the other owners, while this node's own write is under way.
-func (r *writeRequest) handOn(own ask, state version.Set) {
+// replicate sends the new state to the other owners while the local write is in progress.
+func (r *writeRequest) replicate(own ask, state version.Set) {
 	r.storing = true
 	r.state = state
 	r.report.sent++
@@ -263,14 +262,13 @@ func (r *writeRequest) take(a answer) {
 			r.c.stats.hinted.Add(1)
 		}
 	case a.node == r.c.opts.Self && a.standsFor() != "":
-		r.c.log.Warn("hint could not be parked", "key", string(r.key), "target", a.owner, "err",
+		r.c.log.Warn("hint could not be stored", "key", string(r.key), "target", a.owner, "err",
 			a.err)
 	}
 	r.count(a, store.ReplicaOK)
 }
 
-// finish works on behind the reply, until every owner has the state or a hint waits for it
-// somewhere.
+// finish continues after the reply, until every owner has the state or a hint is stored for it.
 func (r *writeRequest) finish() {
 	defer r.stopTimers()
 	for r.open.any() {
@@ -278,8 +276,8 @@ func (r *writeRequest) finish() {
 	}
 }
 
-// localContext is for work on this node's disk that must not be cut short by Close: it
-// is what saves a write whose replicas were not reached.
+// localContext returns a context for local disk writes that Close does not cancel. These writes
+// store the hints for replicas that were not reached.
 func (c *Coordinator) localContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(c.ctx), c.opts.ReplicaTimeout)
 }

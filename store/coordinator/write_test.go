@@ -49,7 +49,7 @@ func TestAPutIsAnsweredAfterWAndReachesAllOwners(t *testing.T) {
 	})
 }
 
-// Every put here is made at an owner; what differs is how the others behave.
+// The cases differ in how the nodes behave and in the options of the put.
 func TestAPutUnderFailures(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -57,8 +57,8 @@ func TestAPutUnderFailures(t *testing.T) {
 		options store.WriteOptions
 		prepare func(w *world)
 		outcome store.Outcome
-		after   time.Duration // the reply
-		asked   string        // the other nodes, once all is over
+		after   time.Duration // latency of the reply
+		asked   string        // all calls to peers, including those after the reply
 		parked  string        // held by the coordinator at the end
 		replies string
 	}{
@@ -94,7 +94,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:ok 1:ok 2:ok",
 		},
 		{
-			name:    "a stand-in fails: the next one is asked",
+			name:    "a fallback fails: the next one is asked",
 			options: store.WriteOptions{W: 3},
 			prepare: func(w *world) { w.believeDown(1); w.at(3).err = errBroken },
 			after:   9 * time.Millisecond, asked: "hint 3 for 1, put 2, hint 4 for 1",
@@ -102,7 +102,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:ok 1:skipped 2:ok 3/1:failed 4/1:ok",
 		},
 		{
-			name:    "a stand-in has no room for the hint: it does not count, the next one is asked",
+			name:    "a fallback has no room for the hint: it does not count, the next one is asked",
 			options: store.WriteOptions{W: 3},
 			prepare: func(w *world) { w.believeDown(1); w.at(3).err = errFull },
 			after:   9 * time.Millisecond, asked: "hint 3 for 1, put 2, hint 4 for 1",
@@ -110,7 +110,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:ok 1:skipped 2:ok 3/1:refused 4/1:ok",
 		},
 		{
-			name:    "no stand-in has room: the quorum is missed, though the coordinator keeps the hint",
+			name:    "no fallback has room: the quorum is missed, though the coordinator keeps the hint",
 			options: store.WriteOptions{W: 3},
 			prepare: func(w *world) {
 				w.believeDown(1)
@@ -122,7 +122,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:ok 1:skipped 2:ok 3/1:refused 4/1:refused",
 		},
 		{
-			name:    "no stand-in is left: the coordinator keeps the hint, which does not count twice",
+			name:    "no fallback is left: the coordinator keeps the hint, which does not count twice",
 			options: store.WriteOptions{W: 3},
 			prepare: func(w *world) {
 				w.at(1).err = errBroken
@@ -135,7 +135,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:ok 1:failed 2:ok 3/1:failed 4/1:failed",
 		},
 		{
-			name: "the coordinator's disk fails behind its write: who has stored the write keeps the hint",
+			name: "the coordinator's disk fails after its write: another replica stores the hint",
 			prepare: func(w *world) {
 				w.at(1).err, w.at(3).err, w.at(4).err = errBroken, errBroken, errBroken
 				w.at(2).taken = func() { w.at(0).err = errBroken }
@@ -162,7 +162,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "1:skipped 2:skipped",
 		},
 		{
-			name:    "pw: a stand-in's hint counts toward w and is no owner's",
+			name:    "pw: a fallback's hint counts toward w and is no owner's",
 			options: store.WriteOptions{W: 2, PW: 2},
 			prepare: func(w *world) { w.at(1).err, w.at(2).err = errBroken, errBroken },
 			outcome: store.OutcomeUnknown,
@@ -210,7 +210,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:failed 1:skipped",
 		},
 		{
-			name:    "strict: the coordinator's disk fails, who has stored the write keeps it for those that have not",
+			name:    "strict: the coordinator's disk fails, a replica stores the hints",
 			options: store.WriteOptions{Mode: store.Strict},
 			prepare: func(w *world) {
 				w.believeDown(1)
@@ -232,7 +232,7 @@ func TestAPutUnderFailures(t *testing.T) {
 			replies: "0:skipped 3/0:failed",
 		},
 		{
-			name:    "strict: a disk slower than any patience keeps its hint all the same, and is the only one",
+			name:    "strict: a disk slower than every timeout still stores the only hint",
 			options: store.WriteOptions{Mode: store.Strict, W: 1},
 			prepare: func(w *world) {
 				w.believeDown(1)
@@ -307,7 +307,7 @@ func TestAPutUnderFailures(t *testing.T) {
 				if got := w.replies(meta); got != c.replies {
 					t.Errorf("replies %q, want %q", got, c.replies)
 				}
-				time.Sleep(5 * time.Second) // the work behind the reply
+				time.Sleep(5 * time.Second) // let the background work finish
 				if got := sorted(w.who()); got != sorted(c.asked) {
 					t.Errorf("asked %q, want %q", got, c.asked)
 				}
@@ -322,7 +322,7 @@ func TestAPutUnderFailures(t *testing.T) {
 	}
 }
 
-// sorted makes lists of things asked at one instant comparable.
+// sorted sorts a list of calls, because concurrent calls are logged in any order.
 func sorted(asked string) string {
 	list := strings.Split(asked, ", ")
 	for i := range list {
@@ -335,7 +335,7 @@ func sorted(asked string) string {
 	return strings.Join(list, ", ")
 }
 
-func TestALocalFailureIsDefiniteUnlessTheEngineFailedInTheMiddle(t *testing.T) {
+func TestLocalFailureIsDefiniteUnlessTheWriteBegan(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		err      error
@@ -364,7 +364,7 @@ func TestALocalFailureIsDefiniteUnlessTheEngineFailedInTheMiddle(t *testing.T) {
 	}
 }
 
-func TestOthersAreAskedWhileTheDiskWorks(t *testing.T) {
+func TestReplicationOverlapsTheLocalWrite(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.at(0).delay = 10 * time.Millisecond
 		res, err := w.put("milk", store.WriteOptions{W: 3})
@@ -377,8 +377,8 @@ func TestOthersAreAskedWhileTheDiskWorks(t *testing.T) {
 	})
 }
 
-// An owner that was silent while the disk worked has answered by the time that is looked at.
-func TestASlowDiskMakesNobodySilent(t *testing.T) {
+// Answers that arrive during a slow local write must not be treated as overdue.
+func TestSlowLocalDiskTriggersNoFallbacks(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.at(0).delay = 900 * time.Millisecond
 		if _, err := w.put("milk", store.WriteOptions{}); err != nil {
@@ -396,21 +396,21 @@ func TestForwarding(t *testing.T) {
 	unsent := fmt.Errorf("no connection: %w", store.ErrDown)
 	for _, c := range []struct {
 		name     string
-		answers  []error // of the nodes in the order in which they are tried
+		answers  []error // each node's answer, in the order the nodes are tried
 		tried    string
 		definite bool
 		ok       bool
 	}{
 		{name: "the first takes it", answers: []error{nil}, tried: "forward 0", ok: true},
 		{
-			name: "one that never got it is passed over", answers: []error{unsent, nil},
+			name: "one that never got it is skipped", answers: []error{unsent, nil},
 			tried: "forward 0, forward 1", ok: true,
 		},
 		{
-			name: "one that refused is passed over", answers: []error{refused, refused, nil},
+			name: "one that refused is skipped", answers: []error{refused, refused, nil},
 			tried: "forward 0, forward 1, forward 2", ok: true,
 		},
-		{name: "one that has written nothing is passed over", answers: []error{
+		{name: "one that has written nothing is skipped", answers: []error{
 			&store.QuorumError{},
 			nil,
 		}, tried: "forward 0, forward 1", ok: true},
@@ -419,16 +419,17 @@ func TestForwarding(t *testing.T) {
 			tried: "forward 0, forward 1, forward 2", definite: true,
 		},
 		{
-			name: "an unclear outcome is the end", answers: []error{context.DeadlineExceeded},
+			name: "an unclear outcome is final", answers: []error{context.DeadlineExceeded},
 			tried: "forward 0",
 		},
 		{
-			name: "a missed quorum is the end", answers: []error{&store.QuorumError{Sent: 1}},
+			name: "a missed quorum is final", answers: []error{&store.QuorumError{Sent: 1}},
 			tried: "forward 0",
 		},
 		{
-			name: "what all would refuse is the end", answers: []error{store.ErrSiblings},
-			tried: "forward 0", definite: true,
+			name:    "an error that all nodes would return is final",
+			answers: []error{store.ErrSiblings},
+			tried:   "forward 0", definite: true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -473,7 +474,7 @@ func TestAForwardedWriteIsNeverForwardedAgain(t *testing.T) {
 	})
 }
 
-func TestWhatNoNodeWouldTakeIsRefusedAtTheDoor(t *testing.T) {
+func TestInvalidWritesAreRejected(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		other := version.Token{}.Encode("another key")
 		for _, c := range []struct {
@@ -523,8 +524,8 @@ func TestWhatNoNodeWouldTakeIsRefusedAtTheDoor(t *testing.T) {
 	})
 }
 
-// A caller that has gone away gets its answer at once; the owners get the state all the same.
-func TestACallerThatGoesAwayDoesNotStopTheFanOut(t *testing.T) {
+// A cancelled write returns at once, but the owners still receive the state.
+func TestCancelledWriteStillReplicates(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.at(1).delay, w.at(2).delay = 100*time.Millisecond, 100*time.Millisecond
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
@@ -543,9 +544,9 @@ func TestACallerThatGoesAwayDoesNotStopTheFanOut(t *testing.T) {
 	})
 }
 
-// Close gives up what is in flight, parks hints for those that were not reached, and
-// returns when nothing is left.
-func TestCloseParksWhatItCannotDeliver(t *testing.T) {
+// Close cancels requests in flight, stores hints for the owners that they did not reach, and waits
+// for the background work.
+func TestCloseStoresHintsForUnreachedOwners(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		for i := 1; i < 5; i++ {
 			w.at(i).silent = true
@@ -586,7 +587,7 @@ func TestRequestsAboveTheLimitAreRefused(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.at(1).silent, w.at(2).silent = true, true
 		for range 8 {
-			// they end with the coordinator
+			// Closing the coordinator ends these goroutines.
 			go func() { _, _ = w.put("milk", store.WriteOptions{}) }()
 		}
 		synctest.Wait()
@@ -604,13 +605,13 @@ func TestRequestsAboveTheLimitAreRefused(t *testing.T) {
 	})
 }
 
-// Who must have a write on disk before it acknowledges, and how many are said to.
-func TestAcknowledgementsComeFromDiskWhereTheyMust(t *testing.T) {
+// The test checks which nodes must sync before they acknowledge, and the count in Meta.Durable.
+func TestDurabilitySelectsWhichNodesSync(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		o        store.WriteOptions
 		buffered int  // other nodes that may answer from memory
-		local    bool // so may the coordinator
+		local    bool // whether the coordinator may answer from memory
 		durable  int
 	}{
 		{"all", store.WriteOptions{W: 3}, 0, false, 3},

@@ -26,7 +26,7 @@ func (a *Author) next() version.Dot {
 // knows reports whether a value contains all changes of the author, and at least one.
 func knows(s version.Set, a Author) bool { return a.Made > 0 && s.Vector.At(a.ID) == a.Made }
 
-// A kind is the first byte of every encoded value, so that a cart never passes for a counter.
+// A kind is the first byte of every encoded value, so that a cart is never decoded as a counter.
 type kind byte
 
 const (
@@ -52,7 +52,7 @@ func decode(k kind, values [][]byte, valid func(version.Version) bool) (joined v
 ) {
 	for _, b := range values {
 		if len(b) < 2 || kind(b[0]) != k {
-			return version.Set{}, fmt.Errorf("value of %d bytes is no %v: %w", len(b), k,
+			return version.Set{}, fmt.Errorf("value of %d bytes is not a %v: %w", len(b), k,
 				store.ErrInvalid)
 		}
 		s, err := version.DecodeSet(b[1:])

@@ -54,7 +54,7 @@ func (c Cart) RemoveItems(items ...string) Cart {
 	})}
 }
 
-// Clear returns the cart without items. It keeps the names of their adds, so that a merge does not
+// Clear returns the cart without items. It keeps the version vector, so that a merge does not
 // bring them back.
 func (c Cart) Clear() Cart { return Cart{version.Set{Vector: c.s.Vector}} }
 

@@ -23,8 +23,8 @@ type copier[T any] interface {
 	Encode() []byte
 }
 
-// history draws copies of a value that were changed and merged at random, each by an author of
-// its own.
+// history generates three copies of a value by random changes and merges. Each copy has its own
+// author.
 func history[T copier[T]](t *rapid.T, change func(T, *Author, int) T) []T {
 	copies := make([]T, 3)
 	authors := []*Author{author(1), author(2), author(3)}
@@ -61,7 +61,7 @@ func laws[T copier[T]](t *testing.T, decode func(...[]byte) (T, error), change f
 	})
 }
 
-func TestMergesFollowTheLaws(t *testing.T) {
+func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) {
 	items := []string{"milk", "eggs", "bread"}
 	t.Run("set", func(t *testing.T) {
 		laws(t, DecodeSet, func(s Set, by *Author, n int) Set {
@@ -91,8 +91,8 @@ func TestMergesFollowTheLaws(t *testing.T) {
 	})
 }
 
-// Against a model that knows every add and what each removal had seen: an element is there
-// exactly if one of its adds was not seen by a removal.
+// The test compares with a model in which an element is present exactly if one of its adds was not
+// observed by any removal.
 func TestAnAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 	type add struct {
 		item string
@@ -164,9 +164,9 @@ func TestACounterCountsEachChangeOnce(t *testing.T) {
 	}
 }
 
-// The clock of the second is an hour behind; its write is the last all the same for it has
-// seen the first. Without that, the later stamp wins.
-func TestTheLastWriteWinsAndAnAnswerIsLaterThanWhatItAnswers(t *testing.T) {
+// The second writer's clock is an hour behind, but its write wins because it has seen the first.
+// Between concurrent writes, the later timestamp wins.
+func TestRegisterOrdersByCausalityThenTimestamp(t *testing.T) {
 	noon := time.Unix(1e6, 0)
 	first := Register{}.Set(author(1), []byte("first"), noon)
 	answer := first.Set(author(2), []byte("answer"), noon.Add(-time.Hour))

@@ -42,8 +42,8 @@ func (s Set) Remove(elements ...string) Set {
 	return Set{without(s.s, func(v version.Version) bool { return gone[string(v.Value)] })}
 }
 
-// Clear returns the set without elements. It keeps the names of their adds, so that a merge does
-// not bring them back.
+// Clear returns the set without elements. It keeps the version vector, so that a merge does not
+// bring them back.
 func (s Set) Clear() Set { return Set{version.Set{Vector: s.s.Vector}} }
 
 // Has reports whether an element is in the set.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// An alertConn tells a client why the server has refused it.
+// An alertConn reports the TLS alert with which a server rejected the client's certificate.
 //
 // In TLS 1.3 the client's handshake ends before the server has looked at the client's certificate
 // (RFC 8446, section 2). If the server refuses it, it sends an alert with the reason and closes
@@ -34,7 +34,7 @@ func (c *alertConn) Write(b []byte) (int, error) {
 	if closed && !c.heard.Load() {
 		// does not block: the connection is closed
 		_, reason := c.Conn.Read(make([]byte, 1))
-		// crypto/tls returns an alert from the other side so
+		// This is how crypto/tls reports an alert from the peer.
 		if alert := (*net.OpError)(nil); errors.As(reason, &alert) && alert.Op == "remote error" {
 			err = reason
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // The server has refused the client and closed the connection before the client writes.
-func TestALateWriteStillTellsWhyTheClientIsRefused(t *testing.T) {
+func TestWriteAfterRejectionReturnsTheTLSAlert(t *testing.T) {
 	files := certtest.New(t).Write(t, t.TempDir(), "n1")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -26,7 +26,7 @@ func TestALateWriteStillTellsWhyTheClientIsRefused(t *testing.T) {
 			closed <- err
 			return
 		}
-		// it closes the connection when it fails
+		// ServerHandshake closes the connection when it fails.
 		if _, _, err = open(t, files).Server(false).ServerHandshake(conn); err == nil {
 			closed <- errors.New("the client was let in")
 		}

@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/credentials"
 )
 
-func TestAnAuthorityIsFoundAgain(t *testing.T) {
+func TestAuthorityCanBeReopened(t *testing.T) {
 	dir := t.TempDir()
 	year := credentials.Period{From: time.Now(), Until: time.Now().AddDate(1, 0, 0)}
 	open := func() *credentials.Authority {

@@ -28,12 +28,12 @@ type Files struct {
 func (f Files) check() error {
 	var errs []error
 	if f.CA == "" {
-		errs = append(errs, fmt.Errorf("certificates of authorities are missing: %w",
+		errs = append(errs, fmt.Errorf("the CA certificate file is missing: %w",
 			store.ErrInvalid))
 	}
 	if (f.Cert == "") != (f.Key == "") {
 		errs = append(errs, fmt.Errorf(
-			"a certificate and its key are given together or not at all: %w", store.ErrInvalid))
+			"a certificate and its key must be given together: %w", store.ErrInvalid))
 	}
 	return errors.Join(errs...)
 }

@@ -44,12 +44,12 @@ func serve(t *testing.T, c grpccredentials.TransportCredentials) string {
 	server := grpc.NewServer(grpc.Creds(c))
 	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = server.Serve(l) }) // what went wrong is seen by callers
+	wg.Go(func() { _ = server.Serve(l) }) // clients see any failure
 	t.Cleanup(func() { server.Stop(); wg.Wait() })
 	return l.Addr().String()
 }
 
-// call connects anew and returns the certificate that the server showed.
+// call opens a new connection and returns the server's certificate.
 func call(t *testing.T, address string, c grpccredentials.TransportCredentials) (*x509.Certificate,
 	error,
 ) {
@@ -69,7 +69,7 @@ func call(t *testing.T, address string, c grpccredentials.TransportCredentials) 
 	return p.AuthInfo.(grpccredentials.TLSInfo).State.PeerCertificates[0], nil
 }
 
-func TestWhoMayConnect(t *testing.T) {
+func TestClientAndServerVerifyEachOther(t *testing.T) {
 	ours, others := certtest.New(t), certtest.New(t)
 	server := ours.Write(t, t.TempDir(), "n1")
 	good, foreign := ours.Write(t, t.TempDir(), "c1"), others.Write(t, t.TempDir(), "c2")
@@ -78,7 +78,7 @@ func TestWhoMayConnect(t *testing.T) {
 		optional bool
 		files    credentials.Files
 		refused  bool
-		// of the error, where it is the client that refuses: a server may just hang up
+		// expected error text if the client rejects the server; a server may just disconnect
 		want string
 	}{
 		{name: "own authority", files: good},
@@ -125,8 +125,7 @@ func TestAServerForAnotherHostIsRefused(t *testing.T) {
 	}
 }
 
-// Both sides pass from one authority to another without a restart, by way of files that fit
-// nothing.
+// Both sides switch to a new authority without a restart, even if the files are briefly invalid.
 func TestNewHandshakesUseNewCertificates(t *testing.T) {
 	dir, old, next := t.TempDir(), certtest.New(t), certtest.New(t)
 	files := old.Write(t, dir, "n1")

@@ -38,13 +38,13 @@ func TestATokenFollowsItsFile(t *testing.T) {
 	write(next)
 	admits(next, true)
 	admits(old, false)
-	write("short") // half written: the one before counts
+	write("short") // a half-written file leaves the previous secret in use
 	admits(next, true)
 	admits("short", false)
 	admits("", false)
 }
 
-func TestWhatIsNoSecretIsRefused(t *testing.T) {
+func TestMissingOrShortTokenIsRefused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	if _, err := credentials.OpenToken(file); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("no file: got %v", err)

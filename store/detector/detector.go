@@ -188,7 +188,7 @@ func (d *Detector) ping(ctx context.Context, n store.NodeID) {
 	switch {
 	case err == nil:
 		d.Succeeded(n)
-	case ctx.Err() == nil: // not caused by Close
+	case ctx.Err() == nil: // the failure was not caused by Close
 		d.Failed(n)
 	}
 	d.mu.Lock()

@@ -13,7 +13,7 @@ import (
 	"cartwheel/store"
 )
 
-// A link is what pings meet.
+// A link is a fake network that counts pings and can block them.
 type link struct {
 	mu    sync.Mutex
 	cut   map[store.NodeID]bool
@@ -63,7 +63,7 @@ func start(t *testing.T, l *link, change func(*Options)) *Detector {
 	return d
 }
 
-func TestAnIdleNodeNoticesAPeerThatGoesAndComes(t *testing.T) {
+func TestIdleNodeDetectsPeerFailureAndRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l link
 		var cameUp []store.NodeID
@@ -109,10 +109,10 @@ func TestAPeerInUseIsNotProbed(t *testing.T) {
 	})
 }
 
-func TestAStoppedNodeAccusesNobody(t *testing.T) {
+func TestPausedNodeDoesNotMarkPeersDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l link
-		var stop atomic.Int64 // how much longer than the timers the process was stopped
+		var stop atomic.Int64 // simulates a pause: added to the clock, but not to timers
 		d := start(t, &l, func(o *Options) {
 			now := o.Now
 			o.Now = func() time.Duration { return now() + time.Duration(stop.Load()) }
@@ -120,7 +120,7 @@ func TestAStoppedNodeAccusesNobody(t *testing.T) {
 		defer d.Close()
 		time.Sleep(time.Second + time.Millisecond)
 		stop.Add(int64(4 * time.Second))
-		for range 5 { // the requests of before have all run out
+		for range 5 { // requests from before the pause have all timed out
 			d.Failed("n2")
 		}
 		time.Sleep(300 * time.Millisecond)
@@ -136,7 +136,7 @@ func TestAStoppedNodeAccusesNobody(t *testing.T) {
 	})
 }
 
-func TestCloseWaitsForProbesAndDoesNotAccuse(t *testing.T) {
+func TestCloseWaitsForProbesAndMarksNoPeerDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l link
 		var under atomic.Int32
@@ -150,7 +150,7 @@ func TestCloseWaitsForProbesAndDoesNotAccuse(t *testing.T) {
 			}
 		})
 		for under.Load() == 0 {
-			time.Sleep(10 * time.Millisecond) // virtual; ends when the first idle probe is out
+			time.Sleep(10 * time.Millisecond) // virtual time; waits for the first idle probe
 		}
 		for range 2 {
 			if err := d.Close(); err != nil {
@@ -172,8 +172,7 @@ func TestOptionsAreCheckedTogether(t *testing.T) {
 	}
 }
 
-// Who joins is watched from then on, who leaves is not up any more, and who stays is believed to be
-// as before.
+// After Watch, new peers are probed, removed peers are not up, and the others keep their state.
 func TestPeersComeAndGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &link{}

@@ -75,7 +75,8 @@ func (t *tracker) succeeded(n store.NodeID, now time.Duration) (cameUp bool) {
 // failed notes a request without an answer, and reports whether the peer went down.
 func (t *tracker) failed(n store.NodeID, now time.Duration) (wentDown bool) {
 	p := t.peers[n]
-	// After a stall, deadlines expire before the next beat. So check the gap here, too.
+	// After this node was paused, its requests time out before the next beat detects the pause. So
+	// check for the gap here too.
 	if p == nil || now < t.forgiveUntil || now-t.lastBeat > t.stall {
 		return false
 	}

@@ -12,7 +12,7 @@ import (
 	"cartwheel/store"
 )
 
-// TestScript plays the stories in testdata against the pure state machine.
+// TestScript runs the scripts in testdata against the pure state machine.
 func TestScript(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		tr := newTracker(Options{Self: "n1", Peers: []store.NodeID{
@@ -27,7 +27,7 @@ func TestScript(t *testing.T) {
 				if err != nil {
 					d.Fatalf(t, "%v", err)
 				}
-				fmt.Fprintf(&out, "%-26s -> %s\n", strings.TrimSpace(line), play(tr, at, f[1],
+				fmt.Fprintf(&out, "%-26s -> %s\n", strings.TrimSpace(line), apply(tr, at, f[1],
 					f[2:]))
 			}
 			return out.String()
@@ -37,8 +37,8 @@ func TestScript(t *testing.T) {
 
 func noJitter(store.NodeID, uint64) time.Duration { return 0 }
 
-// play makes one thing happen and says what the tracker makes of it.
-func play(tr *tracker, at time.Duration, event string, args []string) string {
+// apply feeds one event to the tracker and describes the result.
+func apply(tr *tracker, at time.Duration, event string, args []string) string {
 	if event == "beat" {
 		probes, stalled := tr.beat(at)
 		said := fmt.Sprintf("probe %v", probes)
@@ -68,9 +68,9 @@ func play(tr *tracker, at time.Duration, event string, args []string) string {
 	return fmt.Sprintf("%s down", n)
 }
 
-// While this node runs, a peer is down exactly if its last two round trips failed, or if it
-// was down before and none has succeeded since: a history read from the end says the same.
-func TestBeliefFollowsFromOurOwnRoundTrips(t *testing.T) {
+// Unless this node was paused, a peer is down exactly if its last Options.Failures requests
+// failed.
+func TestPeerIsDownAfterConsecutiveFailures(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := Options{Self: "n1", Peers: []store.NodeID{"n2"}, Failures: rapid.IntRange(1, 4).Draw(t,
 			"failures")}.withDefaults()

@@ -12,12 +12,12 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// exchange compares histories with a node, so that both know the same afterwards. With tell it
-// sends the history at once, because it is new.
+// exchange synchronizes this node's history with another node's. With tell it sends the full
+// history in the first message, instead of only the digest.
 func (g *Gossip) exchange(ctx context.Context, to store.Member, tell bool) error {
 	ctx, cancel := context.WithTimeout(ctx, g.opts.Timeout)
 	defer cancel()
-	for range 2 { // again if the reply shows that the other node knows less
+	for range 2 { // a second pass sends the history if the other node is behind
 		m := g.message(tell)
 		reply, err := g.opts.Peers.Gossip(ctx, to, m)
 		if err != nil {
@@ -48,7 +48,7 @@ func (g *Gossip) Receive(ctx context.Context, m Message) (Message, error) {
 	if err := g.learn(ctx, m); err != nil {
 		return Message{}, err
 	}
-	g.meet(m.From)
+	g.noteWaiting(m.From)
 	_, digest := g.opts.Keeper.Encoded()
 	return g.message(digest != m.Digest), nil
 }
@@ -73,7 +73,7 @@ func (g *Gossip) learn(ctx context.Context, m Message) error {
 	theirs, err := transition.DecodeNear(m.History, g.opts.Keeper.Now())
 	if err != nil {
 		g.damaged.Add(1)
-		// ErrInvalid, because nothing on this node is corrupt
+		// Use ErrInvalid and not ErrCorrupt, because this node's data is intact.
 		return fmt.Errorf("gossip of %s: %w: %w", m.From.ID, store.ErrInvalid, err)
 	}
 	_, err = g.opts.Keeper.Merge(ctx, theirs)
@@ -84,7 +84,7 @@ func (g *Gossip) learn(ctx context.Context, m Message) error {
 	return nil
 }
 
-// noteFork logs when a node turns out to belong to another cluster, and when that is over.
+// noteFork logs when a node is found to belong to another cluster, and when it no longer does.
 func (g *Gossip) noteFork(n store.NodeID, err error) {
 	isForked := errors.Is(err, transition.ErrForked)
 	g.mu.Lock()
@@ -100,7 +100,7 @@ func (g *Gossip) noteFork(n store.NodeID, err error) {
 	case isForked && !was:
 		g.log.Error("met a node of another cluster: check seeds and addresses, or wipe the one that should join", "peer", n, "err", err)
 	case err == nil && was:
-		g.log.Info("a node is of this cluster again", "peer", n)
+		g.log.Info("a node belongs to this cluster again", "peer", n)
 	}
 }
 
@@ -114,8 +114,8 @@ func (g *Gossip) Forked() map[store.NodeID]error {
 // waitingMax limits how many nodes Waiting and Forked can return.
 const waitingMax = 256
 
-// meet remembers a node that sent a message and is not a member, so that an operator can add it.
-func (g *Gossip) meet(m store.Member) {
+// noteWaiting records a non-member that sent a message, so that an operator can add it.
+func (g *Gossip) noteWaiting(m store.Member) {
 	h := g.opts.Keeper.Now()
 	_, isMember := member(h, m.ID)
 	g.mu.Lock()

@@ -48,8 +48,8 @@ type Options struct {
 	Interval time.Duration // between rounds; default 1s
 	Timeout  time.Duration // limit for one exchange; default 1s
 	Fanout   int           // nodes that get a new history at once; default 3
-	// every so many rounds a seed is asked, too; default 10. A node that has not joined asks a
-	// seed in every round
+	// a seed is also contacted once in this many rounds; default 10. A node that has not joined
+	// contacts a seed in every round
 	SeedEvery int
 	Logger    *slog.Logger // default discards
 }
@@ -92,7 +92,7 @@ func (o Options) validate() error {
 // kicksMax limits the queue of Kick. Beyond it, calls have no effect.
 const kicksMax = 16
 
-// A Gossip is the part of one node. It is safe for concurrent use.
+// A Gossip runs the gossip protocol on one node. It is safe for concurrent use.
 type Gossip struct {
 	opts    Options
 	log     *slog.Logger
@@ -133,7 +133,7 @@ func (g *Gossip) Changed() {
 	}
 }
 
-// Kick asks a member soon, because it seems to know more. It does not block.
+// Kick schedules an exchange with a member that seems to have a newer history. It does not block.
 func (g *Gossip) Kick(n store.NodeID) {
 	select {
 	case g.kicks <- n:

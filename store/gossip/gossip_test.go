@@ -23,7 +23,7 @@ import (
 type keeper struct {
 	mu sync.Mutex
 	h  transition.History
-	g  *Gossip // told of changes
+	g  *Gossip // notified of changes
 }
 
 func (k *keeper) Now() transition.History {
@@ -62,10 +62,10 @@ type world struct {
 	t     *testing.T
 	mu    sync.Mutex
 	nodes map[string]*keeper
-	cut   map[string]bool // addresses that nothing reaches or leaves
+	cut   map[string]bool // isolated addresses
 }
 
-// A line is how one node reaches others.
+// A line is one node's fake network connection to the others.
 type line struct {
 	w    *world
 	from string
@@ -140,14 +140,14 @@ func commit(ids ...store.NodeID) func(h transition.History) (transition.History,
 	}
 }
 
-// knows says whether a node knows all that another does.
+// knows reports whether two nodes have the same history.
 func (k *keeper) knows(other *keeper) bool {
 	_, a := k.Encoded()
 	_, b := other.Encoded()
 	return a == b
 }
 
-func TestANewNodeHearsOfTheClusterAndAllOfItsRole(t *testing.T) {
+func TestJoinSpreadsToAllNodes(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var nodes []*keeper
 		for _, id := range []store.NodeID{"n1", "n2", "n3", "n4"} {
@@ -176,7 +176,7 @@ func TestANewNodeHearsOfTheClusterAndAllOfItsRole(t *testing.T) {
 		if len(nodes[1].g.Waiting()) > 0 {
 			t.Error("the new node has a role and is still shown waiting")
 		}
-		time.Sleep(10 * time.Minute) // for as long as one likes, dead nodes are not forgotten
+		time.Sleep(10 * time.Minute) // unreachable members are never dropped
 		w.mu.Lock()
 		clear(w.cut)
 		w.mu.Unlock()
@@ -192,10 +192,9 @@ func TestANewNodeHearsOfTheClusterAndAllOfItsRole(t *testing.T) {
 	})
 }
 
-// Two members make notes that the other does not have. One exchange, in whichever direction, and
-// both have both. Whichever node an operator asks, it knows of those that wait, and of them soon
-// again after a restart.
-func TestANodeThatWaitsAsksAllMembersByTurns(t *testing.T) {
+// A node that waits to join contacts every member in turn. An operator can then add it on any
+// member, even on one that has restarted.
+func TestWaitingNodeContactsEveryMember(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var nodes []*keeper
 		for _, id := range []store.NodeID{"n1", "n2", "n3", "n4", "n6", "n7", "n8", "n9"} {
@@ -208,7 +207,7 @@ func TestANodeThatWaitsAsksAllMembersByTurns(t *testing.T) {
 				break
 			}
 		}
-		// rounds of a second and up to a quarter
+		// A round takes at most 1.25s.
 		time.Sleep(time.Duration(len(nodes)) * 1250 * time.Millisecond)
 		for i, k := range nodes {
 			if got := k.g.Waiting(); !slices.Equal(got, members("n5")) {
@@ -218,7 +217,7 @@ func TestANodeThatWaitsAsksAllMembersByTurns(t *testing.T) {
 	})
 }
 
-func TestOneExchangeJoinsBothSides(t *testing.T) {
+func TestOneExchangeMergesInBothDirections(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		h, err := commit("n1", "n2", "n3")(begin(t, "n1", "n2", "n4"))
 		if err != nil {
@@ -235,7 +234,7 @@ func TestOneExchangeJoinsBothSides(t *testing.T) {
 	})
 }
 
-func TestARemovedNodeIsToldAndNotBelieved(t *testing.T) {
+func TestRemovedNodeGetsTheHistoryButIsIgnored(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		h := begin(t, "n1", "n2", "n3", "n4")
 		removed, err := h.ForceRemove("n1", 2, "n4")
@@ -243,7 +242,8 @@ func TestARemovedNodeIsToldAndNotBelieved(t *testing.T) {
 			t.Fatal(err)
 		}
 		n1, n4 := w.start("n1", removed), w.start("n4", h)
-		if _, err := n4.change(commit("n4", "n2", "n3")); err != nil { // it has a mind of its own
+		// The removed node commits a conflicting change.
+		if _, err := n4.change(commit("n4", "n2", "n3")); err != nil {
 			t.Fatal(err)
 		}
 		_, before := n1.Encoded()
@@ -257,7 +257,7 @@ func TestARemovedNodeIsToldAndNotBelieved(t *testing.T) {
 	})
 }
 
-func TestAnotherClusterIsLoudAndNeverJoined(t *testing.T) {
+func TestForeignClusterIsReportedAndNeverMerged(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start("n1", begin(t, "n1", "n2", "n3"))
 		b := w.start("m1", begin(t, "m1", "m2", "m3"), address("n1"))
@@ -273,7 +273,7 @@ func TestAnotherClusterIsLoudAndNeverJoined(t *testing.T) {
 		a.g.noteFork("m1", transition.ErrForked)
 		a.g.noteFork("m1", nil)
 		if len(a.g.Forked()) > 0 {
-			t.Error("a node that was mended is still shown")
+			t.Error("a node that is no longer forked is still listed")
 		}
 	})
 }

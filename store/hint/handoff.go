@@ -296,7 +296,8 @@ func (h *Handoff) round(ctx context.Context, l *delivery) {
 // deliver sends a page of hints. After a failure it sends no more and waits for deliveries under
 // way. It returns the last hint that failed, or nil.
 func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *storage.Hint {
-	ended := make(chan int, p.window) // of each delivery: its index if it ends the round, or -1
+	// One result per delivery: its index if it ends the round, or -1.
+	ended := make(chan int, p.window)
 	open, last := 0, -1
 	var work sync.WaitGroup
 	defer work.Wait()
@@ -307,8 +308,8 @@ func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *st
 			h.opts.Admit(ctx, one.SizeBytes()) != nil {
 			break
 		}
-		// Without a wait, the scheduler would decide whether a delivery that fails at once has
-		// ended yet, and simulated runs would not repeat.
+		// Collect early results only if time has passed. Otherwise the scheduler would decide
+		// whether an immediate failure is seen here, and simulation would not be deterministic.
 		for waited := h.opts.Now() > now; open == p.window || waited && len(ended) > 0; {
 			take()
 		}
@@ -344,8 +345,8 @@ func (h *Handoff) try(ctx context.Context, one storage.Hint) bool {
 	return store.OfOneKey(err)
 }
 
-// underWay counts a delivery until end is called. It ignores the limit, so that the statistics
-// would show a violation.
+// underWay counts a delivery as in flight until end is called. It does not enforce the concurrency
+// limit, so that the statistics would reveal a violation.
 func (h *Handoff) underWay(target store.NodeID) (end func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -429,8 +430,8 @@ func (h *Handoff) hand(ctx context.Context, at transition.Stamp, to store.NodeID
 	return h.opts.Peers.Merge(ctx, at, to, one.Key, "", one.Set)
 }
 
-// drop deletes a hint that the nodes in took have acknowledged. It checks independently whether
-// all nodes that need the hint are among them.
+// drop deletes a hint that the nodes in took have acknowledged. As an independent check, it counts
+// the hint in Stats.Astray if a required recipient is not among them.
 func (h *Handoff) drop(ctx context.Context, now transition.History, one storage.Hint,
 	took ...store.NodeID,
 ) error {
@@ -468,7 +469,7 @@ type Stats struct {
 	Kept      uint64 // delivered but not deleted, because they had changed meanwhile
 	Rerouted  uint64 // delivered to the current owners, because the target no longer owns the key
 	SetBack   uint64 // rounds that ended early because of a failure
-	// deleted before all nodes that need them had acknowledged; anything but 0 is a bug
+	// hints deleted before all required recipients acknowledged them; above 0 means a bug
 	Astray uint64
 
 	AtOnce      uint64 // highest number of simultaneous deliveries to one target

@@ -22,20 +22,20 @@ import (
 	"cartwheel/store/version"
 )
 
-// Owners stands for all other nodes: what they hold, and how they are reached.
+// owners is a fake of all other nodes: their data and their reachability.
 type owners struct {
 	mu       sync.Mutex
-	down     map[store.NodeID]bool  // as believed
+	down     map[store.NodeID]bool  // according to the failure detector
 	cut      map[store.NodeID]bool  // requests are lost
-	refuse   map[store.Key]error    // requests are answered with this
+	refuse   map[store.Key]error    // the error to return for a key
 	held     map[string]version.Set // by node and key
 	under    map[store.NodeID]int
 	underMax int
 	calls    int
 	onMerge  func(to store.NodeID, key store.Key)
-	slow     map[store.Key]bool // requests take longer than they may
+	slow     map[store.Key]bool // requests for these keys time out
 	owners   []store.NodeID     // of every partition
-	dies     int                // if set: all later requests fail at once
+	dies     int                // if set, requests after this many fail immediately
 }
 
 func newOwners() *owners {
@@ -46,7 +46,7 @@ func newOwners() *owners {
 	}
 }
 
-// history is of a settled layout in which the owners own everything.
+// history returns a settled layout in which the owners own every partition.
 func (o *owners) history(t *testing.T) transition.History {
 	t.Helper()
 	var members []store.Member
@@ -78,7 +78,7 @@ func (o *owners) setCut(n store.NodeID, cut bool) {
 	o.cut[n] = cut
 }
 
-// Merge takes 10ms and waits for the deadline where the link is cut.
+// Merge takes 10ms, or blocks until the deadline if the link is cut.
 func (o *owners) Merge(ctx context.Context, _ transition.Stamp, to store.NodeID, key store.Key,
 	hintFor store.NodeID, s version.Set,
 ) error {
@@ -145,7 +145,7 @@ func openReplica(t *testing.T, fs vfs.FS) *storage.Replica {
 	return r
 }
 
-// park puts a hint and returns it.
+// park stores a hint and returns its state.
 func park(t *testing.T, r *storage.Replica, target store.NodeID, key store.Key) version.Set {
 	t.Helper()
 	if _, err := r.Put(context.Background(), part(key), key, target,
@@ -194,7 +194,7 @@ func closeAll(t *testing.T, closers ...interface{ Close() error }) {
 	}
 }
 
-func TestHintsOfAnEarlierLifeAreDelivered(t *testing.T) {
+func TestHintsAreDeliveredAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
 		r := openReplica(t, fs)
@@ -226,7 +226,7 @@ func TestHintsOfAnEarlierLifeAreDelivered(t *testing.T) {
 	})
 }
 
-func TestAnOwnerThatIsDownIsLeftAloneAndServedWhenItComesUp(t *testing.T) {
+func TestDeliveryWaitsUntilTheOwnerIsUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
 		o.setUp("n2", false)
@@ -290,8 +290,8 @@ func TestAFailureWithoutDelayEndsTheRoundAfterOneWindow(t *testing.T) {
 	}
 }
 
-// What is merged into a hint while it is under way reaches the owner too.
-func TestAHintThatChangesUnderWayIsKept(t *testing.T) {
+// A write that is merged into a hint during its delivery also reaches the owner.
+func TestHintChangedDuringDeliveryIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
 		park(t, r, "n2", "k")
@@ -315,7 +315,7 @@ func TestAHintThatChangesUnderWayIsKept(t *testing.T) {
 	})
 }
 
-func TestAHintThatItsOwnerCannotTakeDoesNotHoldUpTheRest(t *testing.T) {
+func TestRejectedHintDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
 		park(t, r, "n2", "a") // first in order
@@ -331,9 +331,8 @@ func TestAHintThatItsOwnerCannotTakeDoesNotHoldUpTheRest(t *testing.T) {
 	})
 }
 
-// A hint that takes too long to send, for its size or for what its owner makes of it, costs a
-// round and not the hints behind it.
-func TestAHintThatIsTooSlowDoesNotHoldUpThoseBehindIt(t *testing.T) {
+// A hint whose delivery times out ends the round, but does not block the hints after it.
+func TestSlowHintDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
 		want := map[store.Key]version.Set{}
@@ -357,9 +356,9 @@ func TestAHintThatIsTooSlowDoesNotHoldUpThoseBehindIt(t *testing.T) {
 	})
 }
 
-// A hint whose target owns the key no more, or is no member, goes to all who own it now. What it
-// carries was acknowledged.
-func TestAHintForOneThatOwnsTheKeyNoMoreGoesToTheOwners(t *testing.T) {
+// If a hint's target has left or no longer owns the key, all current owners get the hint, because
+// its write was acknowledged.
+func TestHintForFormerOwnerGoesToCurrentOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
 		o.owners = []store.NodeID{"n1", "n3"}
@@ -394,9 +393,9 @@ func n4ForN2(h transition.History) (transition.History, error) {
 	return h.Commit("n1", 2, []ring.Role{roles[0], roles[2], n4})
 }
 
-// While a change is pending that takes the key from the target, the hint is for the owners of the
-// old layout and the new: for the target too, because the change may be taken back.
-func TestAHintForOneThatIsLeavingGoesToTheOwnersOfBothLayouts(t *testing.T) {
+// While a pending change moves the key away from the target, the hint goes to the owners of both
+// layouts. That includes the target, because the change may be aborted.
+func TestHintForLeavingOwnerGoesToOwnersOfBothLayouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
 		parked := park(t, r, "n2", "k")
@@ -428,8 +427,8 @@ func TestAHintForOneThatIsLeavingGoesToTheOwnersOfBothLayouts(t *testing.T) {
 	})
 }
 
-// What is on its way to an owner of the old layout arrives before the node acks the new one: those
-// who copy from that owner begin when all have acked, and what came later they would never see.
+// A delivery to an old owner must complete before this node acks the new layout. New owners start
+// copying once all nodes have acked, and would miss data that arrives later.
 func TestAChangeWaitsForDeliveriesUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
@@ -462,9 +461,9 @@ func TestAChangeWaitsForDeliveriesUnderWay(t *testing.T) {
 	})
 }
 
-// A hint may go when its owner has it. When that is no owner by the newest layout all must have it
-// who are.
-func TestAHintIsOwedToItsTargetOrToTheOwners(t *testing.T) {
+// A hint may be deleted once its target has it. If the target is not an owner in the newest
+// layout, all owners of that layout must have it.
+func TestRecipientsAreTheTargetOrTheNewOwners(t *testing.T) {
 	o := newOwners()
 	was := o.history(t)
 	roles := was.Newest().Layout.Roles()
@@ -490,7 +489,7 @@ func TestAHintIsOwedToItsTargetOrToTheOwners(t *testing.T) {
 	}
 }
 
-// Who has joined is served by a loop of its own, who has left no more.
+// Watch starts a delivery loop for each new member, and stops the loops of removed members.
 func TestTargetsComeAndGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, o := openReplica(t, vfs.NewMem()), newOwners()
@@ -509,7 +508,7 @@ func TestTargetsComeAndGo(t *testing.T) {
 			t.Error("a kick of one that came back was not heard")
 		}
 		closeAll(t, h)
-		h.Watch([]store.NodeID{"n4"}) // harmless
+		h.Watch([]store.NodeID{"n4"}) // has no effect after Close
 	})
 }
 
@@ -528,7 +527,7 @@ func TestCloseEndsADeliveryUnderWay(t *testing.T) {
 		if held(r) != 1 {
 			t.Errorf("%d hints held, want the undelivered one", held(r))
 		}
-		h.Kick("n2") // harmless
+		h.Kick("n2") // has no effect after Close
 		closeAll(t, r)
 	})
 }

@@ -2,7 +2,7 @@ package hint
 
 import "time"
 
-// slowdown divides the rate at the start.
+// slowdown is the factor by which delivery starts below the full rate.
 const slowdown = 16
 
 // A pace limits the speed of delivery to one owner. It starts with one delivery at a time and a
@@ -14,7 +14,7 @@ type pace struct {
 
 	rate   float64
 	window int
-	paid   time.Duration // bytes sent so far are paid for at this time
+	paid   time.Duration // time at which the rate limit has caught up with the bytes sent so far
 }
 
 func newPace(bytesPerSecond, windowMax int) *pace {

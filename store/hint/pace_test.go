@@ -8,7 +8,7 @@ import (
 )
 
 // The pace begins slowly, doubles to its limits, and begins again after a failure.
-func TestAPaceBeginsSlowly(t *testing.T) {
+func TestPaceStartsSlowlyAndDoubles(t *testing.T) {
 	p := newPace(1600, 4)
 	for i, want := range []struct {
 		rate   float64
@@ -24,8 +24,8 @@ func TestAPaceBeginsSlowly(t *testing.T) {
 	}
 }
 
-// In no stretch of time is more sent than flows into the bucket in that time and one second, and
-// one hint.
+// The bytes sent in any interval are at most the rate times the interval plus one second, plus one
+// hint.
 func TestAPaceKeepsToItsRate(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type sent struct {

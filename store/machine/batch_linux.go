@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// batch turns SCHED_BATCH on or off for all threads, which pass it on to new ones. A thread that a
-// message wakes then does not preempt the sender, who has more to send. Other policies and the nice
-// value stay. See sched(7).
+// batch turns SCHED_BATCH on or off for all threads; new threads inherit it. With it, a thread
+// that is woken by a message does not preempt the sender, which may have more to send. Other
+// policies and the nice value are unchanged. See sched(7).
 func batch(on bool) error {
 	from, to := uint32(unix.SCHED_NORMAL), uint32(unix.SCHED_BATCH)
 	if !on {

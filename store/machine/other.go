@@ -4,7 +4,7 @@ package machine
 
 import "net"
 
-// Socket returns conn. Only Linux allows system calls past the C library.
+// Socket returns conn unchanged. Only Linux supports system calls that bypass the C library.
 func Socket(conn net.Conn) net.Conn { return conn }
 
 func batch(bool) error { return nil }

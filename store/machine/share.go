@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// lookupMax limits how long the name of one member is looked up.
+// lookupMax is the timeout for resolving one member's host name.
 const lookupMax = time.Second
 
-// A Share keeps this process to its part of the processors, where several members of a cluster run
-// on one machine. Otherwise their idle threads look for work on processors that the others need.
+// A Share limits this process to its share of the CPUs when several cluster members run on one
+// machine. Otherwise their idle threads spin on CPUs that the other nodes need.
 type Share struct {
 	members chan []string // the newest addresses that Keep has not seen
 }
@@ -22,13 +22,13 @@ type Share struct {
 // NewShare returns a share that does nothing until [Share.Keep] runs.
 func NewShare() *Share { return &Share{members: make(chan []string, 1)} }
 
-// Among tells the addresses of all members, as host:port. It does not block.
+// Among sets the addresses of all members, as host:port. It does not block.
 func (s *Share) Among(addresses []string) {
 	for {
 		select {
 		case s.members <- addresses:
 			return
-		case <-s.members: // outdated
+		case <-s.members: // discard the previous list
 		}
 	}
 }
@@ -53,9 +53,9 @@ func (s *Share) Keep(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// take sets the share of one of so many nodes.
+// take sets GOMAXPROCS and the scheduling policy for a machine that runs this many nodes.
 func take(nodes int, log *slog.Logger) {
-	runtime.SetDefaultGOMAXPROCS() // which follows the quota of a container
+	runtime.SetDefaultGOMAXPROCS() // the default respects a container's CPU quota
 	if nodes > 1 {
 		runtime.GOMAXPROCS(part(runtime.NumCPU(), runtime.GOMAXPROCS(0), nodes))
 	}
@@ -69,7 +69,7 @@ func take(nodes int, log *slog.Logger) {
 // part returns how many of a machine's processors one of its nodes uses.
 func part(processors, quota, nodes int) int { return min(quota, (processors+nodes-1)/nodes) }
 
-// local counts the addresses that lead to this machine. Names that cannot be looked up do not.
+// local counts the addresses that resolve to this machine. It skips names that do not resolve.
 func local(ctx context.Context, addresses []string) (n int) {
 	own := map[netip.Addr]bool{}
 	interfaces, _ := net.InterfaceAddrs() // without them, loopback still counts

@@ -34,7 +34,7 @@ func TestTheShareFollowsTheMembers(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		s := NewShare()
-		s.Among(nil) // nobody listens yet
+		s.Among(nil) // must not block before Keep runs
 		crowd := make([]string, runtime.NumCPU()+1)
 		for i := range crowd {
 			crowd[i] = "127.0.0.1:7070"

@@ -8,13 +8,13 @@ import (
 	"unsafe"
 )
 
-// Socket returns a connection that reads and writes without telling Go's scheduler. Anything but a
-// TCP connection is returned as it is.
+// Socket returns a connection that reads and writes with raw system calls, which bypass Go's
+// scheduler. A connection that is not TCP is returned unchanged.
 //
-// The scheduler's monitor thread sleeps while a process is idle, which a busy node is thousands of
-// times a second. An ordinary system call wakes it, and it then looks every 20 µs for calls that
-// block (sysmon in runtime/proc.go). That costs more than the message. Go's sockets never block, so
-// the monitor need not know of their calls.
+// The scheduler's monitor thread sleeps while the process is idle, which happens thousands of
+// times a second even on a busy node. An ordinary system call wakes the monitor, which then checks
+// every 20 µs for blocked calls (sysmon in runtime/proc.go). That costs more than the message
+// itself. Go's sockets are non-blocking, so the monitor does not need to watch these calls.
 func Socket(conn net.Conn) net.Conn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
@@ -29,7 +29,8 @@ type socket struct {
 	raw syscall.RawConn // waits until a call can succeed, and heeds deadlines and Close
 }
 
-// callBytesMax limits one call, during which the garbage collector cannot stop the thread.
+// callBytesMax limits the size of one system call, because the garbage collector cannot stop the
+// thread during it.
 const callBytesMax = 256 << 10
 
 func (s *socket) Read(b []byte) (n int, err error) {

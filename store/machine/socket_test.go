@@ -53,7 +53,7 @@ func TestAWriteLargerThanAllBuffersArrivesWhole(t *testing.T) {
 	}
 }
 
-func TestAResetIsNoOrderlyEnd(t *testing.T) {
+func TestResetIsNotReportedAsEOF(t *testing.T) {
 	near, far := pair(t)
 	if err := errors.Join(far.(*net.TCPConn).SetLinger(0), far.Close()); err != nil {
 		t.Fatal(err)

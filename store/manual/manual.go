@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// Add gives a program the hidden command "man FOLDER", which writes a page for each of its commands
-// into that folder. Packages of cartwheel are made with it. SOURCE_DATE_EPOCH sets the date of the
-// pages.
+// Add gives a program the hidden command "man FOLDER", which writes a page for each of its
+// commands into that folder. The distribution packages are built with it. SOURCE_DATE_EPOCH sets
+// the date of the pages.
 func Add(root *cobra.Command) {
 	root.AddCommand(&cobra.Command{
 		Use: "man FOLDER", Short: "Write the man pages", Hidden: true, Args: cobra.ExactArgs(1),
@@ -30,8 +30,8 @@ func Add(root *cobra.Command) {
 	})
 }
 
-// prepare makes Markdown of the help of a command and those below it, which is what package doc
-// expects.
+// prepare converts the help of a command and its subcommands to the Markdown that cobra's package
+// doc expects.
 func prepare(c *cobra.Command) {
 	c.DisableAutoGenTag = true
 	c.Long = markdown(c.Long)
@@ -45,8 +45,8 @@ var (
 	table   = regexp.MustCompile(`(?m)(^  .*\n?)+`)
 )
 
-// markdown keeps the lines of tables and lists, which help texts indent, and takes all characters
-// literally.
+// markdown converts a help text to Markdown. Indented lines (tables and lists) become code blocks,
+// and special characters elsewhere are escaped.
 func markdown(help string) string {
 	var b strings.Builder
 	for help != "" {

@@ -51,7 +51,7 @@ func (o DriverOptions) validate() error {
 type Driver struct {
 	opts    DriverOptions
 	log     *slog.Logger
-	changed chan struct{} // has a message when the history has changed since the last look
+	changed chan struct{} // signals that the history has changed since the loop last read it
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 
@@ -114,8 +114,8 @@ func (d *Driver) loop(ctx context.Context) {
 			return
 		case errors.Is(err, errOvertaken):
 		case err != nil:
-			// Count failures and not passes of this loop: two changes of the history can cause one
-			// pass or two, and the pauses of a simulated run would then differ.
+			// Seed the pause with the number of failures and not of loop passes. Two history
+			// changes can cause one pass or two, which would make simulation nondeterministic.
 			failures := d.failed.Add(1)
 			d.log.Warn("could not complete a step of a layout change, trying again", "step",
 				s.name, "version", s.version.Number, "err", err)
@@ -131,16 +131,16 @@ func (d *Driver) loop(ctx context.Context) {
 // errOvertaken ends a step that is no longer needed.
 var errOvertaken = errors.New("overtaken by another change")
 
-// A step is one that the node can take now.
+// A step is this node's next action in a layout change.
 type step struct {
 	name    string
 	version transition.Version
-	// nil: there is no step
+	// records the completed step in the history; nil if there is no step
 	note func(h transition.History, self store.NodeID, v transition.Version) transition.History
 }
 
-// first chooses one of the possible steps. ack comes first, because the newer version delays all
-// other steps until then.
+// first chooses among the possible steps. ack has priority, because an unacknowledged newer
+// version delays all other steps.
 func first(s transition.Step) step {
 	switch {
 	case s.Ack.Number > 0:

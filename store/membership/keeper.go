@@ -114,7 +114,7 @@ func (k *Keeper) Change(ctx context.Context, f func(transition.History) (transit
 		return was, err
 	}
 	k.note(b)
-	k.tell(was, h)
+	k.logChange(was, h)
 	return h, k.placement.Update(func(transition.History) (transition.History, error) {
 		return h, nil
 	})
@@ -124,7 +124,7 @@ func (k *Keeper) Change(ctx context.Context, f func(transition.History) (transit
 // tombstones.
 type Guard struct {
 	Self  store.NodeID
-	Holds func() bool // whether the disk has anything that may have been deleted
+	Holds func() bool // reports whether the disk has data that other nodes may have deleted
 	// called each time a rollback is detected; from then on the node must not return or send any
 	// of its data
 	Fence func(err error)
@@ -150,8 +150,8 @@ func (k *Keeper) Merge(ctx context.Context, other transition.History) (transitio
 	})
 }
 
-// tell logs a change for operators.
-func (k *Keeper) tell(was, h transition.History) {
+// logChange logs a change of the history for operators.
+func (k *Keeper) logChange(was, h transition.History) {
 	if !h.Joined() {
 		return
 	}

@@ -79,7 +79,7 @@ func commit(ids ...store.NodeID) func(transition.History) (transition.History, e
 	}
 }
 
-func TestNobodyHearsOfWhatIsNotOnDisk(t *testing.T) {
+func TestChangeIsPublishedOnlyAfterItIsOnDisk(t *testing.T) {
 	d := &fakeDisk{}
 	k := open(t, d, begin(t))
 	d.before = func() {
@@ -111,7 +111,7 @@ func TestNobodyHearsOfWhatIsNotOnDisk(t *testing.T) {
 	}
 }
 
-func TestADamagedHistoryIsNotPassedOver(t *testing.T) {
+func TestDamagedHistoryFailsOpen(t *testing.T) {
 	d := &fakeDisk{b: []byte("no history")}
 	if _, _, err := Open(t.Context(), d, func() (transition.History, error) {
 		return begin(t), nil
@@ -120,9 +120,9 @@ func TestADamagedHistoryIsNotPassedOver(t *testing.T) {
 	}
 }
 
-// The driver does each step when the history asks for it, tries again what has failed, and gives up
-// what was overtaken.
-func TestTheDriverTakesStepByStep(t *testing.T) {
+// The driver runs each step when the history requires it, retries failed steps, and abandons a
+// step that a newer change has superseded.
+func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := open(t, &fakeDisk{}, begin(t))
 		var did []string
@@ -210,10 +210,9 @@ func TestTheDriverTakesStepByStep(t *testing.T) {
 	})
 }
 
-// How long a step waits to be tried again follows from how often one has failed, and not from how
-// often the history was looked at: of a result and a change of the history that come at one instant
-// either is noticed first.
-func TestAPauseFollowsFromFailuresAlone(t *testing.T) {
+// The pause before a retry depends only on the number of failures. It must not depend on how often
+// the loop ran, because a step's result and a simultaneous history change arrive in either order.
+func TestRetryPauseDependsOnlyOnFailureCount(t *testing.T) {
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {
 			k := open(t, &fakeDisk{}, begin(t))
@@ -238,8 +237,8 @@ func TestAPauseFollowsFromFailuresAlone(t *testing.T) {
 			if _, err := k.Change(t.Context(), commit("n1", "n2", "n4")); err != nil {
 				t.Fatal(err)
 			}
-			// The last of these begins the copying, which fails at the instant at which there is
-			// something new.
+			// The last ack starts the sync, which fails at the same instant as the history
+			// changes.
 			for _, n := range k.Now().Waits() {
 				if _, err := k.Change(t.Context(), func(h transition.History) (transition.History,
 					error,
@@ -258,7 +257,7 @@ func TestAPauseFollowsFromFailuresAlone(t *testing.T) {
 	}
 }
 
-func TestWishesBecomeRoles(t *testing.T) {
+func TestStagedChangesProduceRoles(t *testing.T) {
 	zone := "b"
 	k := open(t, &fakeDisk{}, begin(t))
 	for _, c := range []struct {
@@ -333,7 +332,7 @@ func TestAPlanIsCommittedOnceAndForOneVersion(t *testing.T) {
 	}
 }
 
-// While a commit is written, operators may delete the plan and begin another, which stays.
+// A plan that an operator stages while the previous commit is being written must be kept.
 func TestACommitLeavesANewerPlanAlone(t *testing.T) {
 	k := open(t, &fakeDisk{}, begin(t))
 	var meanwhile func()
@@ -364,10 +363,10 @@ func TestACommitLeavesANewerPlanAlone(t *testing.T) {
 	}
 }
 
-// A plan that competes with a sweep stands, and voids the notes of the sweep. A node that had noted
-// the sweep, and knows, is none that has forgotten, whatever those say who do not know yet; what
-// was noted of a sweep behind the plan that stands is another matter.
-func TestASweepThatHasGivenWayFencesNobody(t *testing.T) {
+// A plan wins over a concurrent sweep and voids that sweep's notes. A node that noted the sweep
+// and knows the plan must not be fenced as rolled back by peers that lack the plan. A node that
+// lacks its note of a sweep after the winning plan must still be fenced.
+func TestSupersededSweepFencesNoNode(t *testing.T) {
 	first := begin(t)
 	sweep, err := first.Sweep("n2", 2)
 	if err != nil {
@@ -406,7 +405,7 @@ func TestASweepThatHasGivenWayFencesNobody(t *testing.T) {
 	if behind, err = behind.Sweep("n2", 3); err != nil {
 		t.Fatal(err)
 	}
-	for zone, known := range plans { // all but one of which gave way to z0
+	for zone, known := range plans { // z0 won over all the other plans
 		if _, err := guarded(known).Merge(t.Context(), behind.Acked("n1",
 			behind.Newest())); !errors.Is(err, transition.ErrOutdated) {
 			t.Errorf("a disk that knows of the plan %s, behind which a sweep was noted, is let in: %v", zone, err)
@@ -414,15 +413,15 @@ func TestASweepThatHasGivenWayFencesNobody(t *testing.T) {
 	}
 }
 
-// A node that comes back with a disk of the past learns nothing that would have others listen to it
-// again, unless there is nothing on that disk.
-func TestADiskOfThePastIsFenced(t *testing.T) {
+// A node with a rolled-back disk must not merge a history that would make others trust it again,
+// unless the disk is empty.
+func TestRolledBackDiskIsFenced(t *testing.T) {
 	past := begin(t)
 	swept, err := past.Sweep("n2", 2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	noted := swept.Acked("n1", swept.Newest()) // by this node, on the disk that it had
+	noted := swept.Acked("n1", swept.Newest()) // this node's note from before the rollback
 	for range 3 {
 		for _, n := range swept.Waits() {
 			s := swept.Next(n)

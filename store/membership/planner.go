@@ -15,12 +15,12 @@ import (
 // wishesMax is the largest number of wishes in a plan.
 const wishesMax = 1000
 
-// A Planner collects the wishes of operators until they are committed. They are only in this
+// A Planner stages operators' changes (wishes) until they are committed. They exist only in this
 // node's memory. A commit names the number of the new version, so a plan that was made for another
 // layout is refused.
 type Planner struct {
-	// Replicas is N as configured. A cluster that began with fewer nodes keeps fewer copies, and
-	// more with every node that joins. 0: the number stays.
+	// Replicas is the configured N. A cluster that started with fewer nodes keeps fewer copies,
+	// and adds one for each node that joins. 0 leaves the number of copies unchanged.
 	Replicas int
 
 	self    store.NodeID
@@ -29,7 +29,7 @@ type Planner struct {
 
 	mu      sync.Mutex // guards what follows; never held during a wait
 	wishes  []Wish
-	aborted uint64 // plans that were deleted
+	aborted uint64 // number of plans deleted so far
 }
 
 // NewPlanner returns a planner without wishes. waiting returns the nodes that wait for a role.
@@ -50,7 +50,7 @@ func (p *Planner) Stage(wishes []Wish) (Preview, error) {
 	defer p.mu.Unlock()
 	all := slices.Concat(p.wishes, wishes)
 	if len(all) > wishesMax {
-		return Preview{}, fmt.Errorf("stage: %d wishes, %d at most: commit or abort some: %w",
+		return Preview{}, fmt.Errorf("stage: %d changes, %d at most: commit or abort some: %w",
 			len(all), wishesMax, store.ErrInvalid)
 	}
 	v, err := p.preview(all)
@@ -107,11 +107,11 @@ func (p *Planner) preview(wishes []Wish) (Preview, error) {
 	return v, nil
 }
 
-// replicas returns how many copies a cluster with these roles keeps, if it has no more already.
+// replicas returns the configured N, capped at the number of roles.
 func (p *Planner) replicas(roles []ring.Role) int { return min(p.Replicas, len(roles)) }
 
-// Commit makes the plan the version with that number, and removes the wishes. It returns once the
-// version is on this node's disk. Gossip brings it to the others.
+// Commit turns the plan into the layout version with the given number, and clears the plan. It
+// returns once the version is on this node's disk. Gossip spreads it to the other nodes.
 func (p *Planner) Commit(ctx context.Context, number uint64) (transition.Version, error) {
 	p.mu.Lock()
 	wishes, aborted := p.wishes, p.aborted
@@ -139,8 +139,8 @@ func (p *Planner) Commit(ctx context.Context, number uint64) (transition.Version
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.aborted == aborted { // else these are wishes of a new plan
-		// keep those that were added meanwhile
+	if p.aborted == aborted { // otherwise p.wishes belongs to a newer plan
+		// Keep the wishes that were staged during the commit.
 		p.wishes = slices.Clone(p.wishes[len(wishes):])
 	}
 	for _, v := range h.Live() {

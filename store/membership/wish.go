@@ -10,7 +10,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A Kind is the kind of a wish.
+// A Kind is the type of a staged change.
 type Kind uint8
 
 // Kinds of wishes.
@@ -26,7 +26,7 @@ const (
 // String returns the name of the command for such wishes.
 func (k Kind) String() string {
 	names := [...]string{"join", "leave", "replace", "set", "force-remove"}
-	if int(k) >= len(names) { // wishes come from the network
+	if int(k) >= len(names) { // a kind received over the network may be out of range
 		return fmt.Sprintf("kind %d", k)
 	}
 	return names[k]
@@ -62,7 +62,7 @@ func (w Wish) String() string {
 	return s
 }
 
-// A plan is the result of wishes.
+// A plan is the result of applying wishes to the current roles.
 type plan struct {
 	roles  []ring.Role
 	forced []store.NodeID

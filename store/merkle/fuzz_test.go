@@ -10,12 +10,14 @@ import (
 	"cartwheel/store"
 )
 
-// FuzzDecode: bytes from a disk are the tree that was written there, or corrupt.
+// FuzzDecode checks that any input either decodes to a tree that round-trips, or is reported as
+// corrupt.
 func FuzzDecode(f *testing.F) {
 	f.Add(new(Tree).Encode())
 	f.Add(append([]byte{Format, 1}, make([]byte, 8*Fanout)...))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// The sum hides the inside from the fuzzer; give it bodies with a right one.
+		// The checksum would reject nearly every input, so also try the input with a valid
+		// checksum.
 		sealed := binary.BigEndian.AppendUint32(bytes.Clone(b), crc32.Checksum(b, castagnoli))
 		for _, b := range [][]byte{b, sealed} {
 			tree, err := Decode(b)

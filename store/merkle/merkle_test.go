@@ -13,7 +13,7 @@ import (
 	"cartwheel/store"
 )
 
-// A model is a tree beside the map that it is over.
+// A model is a tree together with a map of its leaves.
 type model struct {
 	tree   Tree
 	leaves map[store.Key]Sum
@@ -41,8 +41,8 @@ func (m *model) list(segments map[Segment]bool) (out []Leaf) {
 	return out
 }
 
-// leaf is one of a few sums of a key, or none. As in a store the sum depends on the key: those of
-// two keys in one segment never cancel out.
+// leaf returns the n-th test sum of a key, or the zero sum for 0. The sum depends on the key, as
+// in the store, so two keys in one segment never cancel out.
 func leaf(key store.Key, n int) Sum {
 	if n == 0 {
 		return Sum{}
@@ -51,7 +51,7 @@ func leaf(key store.Key, n int) Sum {
 	return Sum(h[:16])
 }
 
-// differences goes down two trees as nodes do.
+// differences compares two trees level by level, as anti-entropy does.
 func differences(a, b *model) []Difference {
 	if a.tree.Root() == b.tree.Root() {
 		return nil
@@ -67,7 +67,7 @@ func differences(a, b *model) []Difference {
 	return DifferLeaves(a.list(segments), b.list(segments))
 }
 
-// few keys, so that they meet in both trees, and a segment with two of them.
+// keys returns few enough keys that two random trees share some. Two of them are in one segment.
 func keys() []store.Key {
 	var out []store.Key
 	for n := range 30 {
@@ -89,7 +89,7 @@ func drawModel(t *rapid.T, all []store.Key, label string) *model {
 	return m
 }
 
-// Going down the trees finds exactly what a comparison of the two maps finds.
+// Descending the trees finds exactly the keys on which the two maps differ.
 func TestComparingFindsExactlyWhatDiffers(t *testing.T) {
 	all := keys()
 	rapid.Check(t, func(t *rapid.T) {
@@ -113,9 +113,9 @@ func TestComparingFindsExactlyWhatDiffers(t *testing.T) {
 	})
 }
 
-// A tree tells what it holds, not how it came to hold it: after any changes, removals too, it is
-// the tree of its leaves, and it comes back from its encoding.
-func TestATreeIsThatOfItsLeaves(t *testing.T) {
+// A tree depends only on its current leaves and not on the order of changes. It also survives
+// encoding and decoding.
+func TestTreeDependsOnlyOnItsLeaves(t *testing.T) {
 	all := keys()
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawModel(t, all, "changes")

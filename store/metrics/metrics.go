@@ -38,7 +38,7 @@ type Metrics struct {
 }
 
 // latencyBuckets are upper bounds in seconds. They include 300 ms, the limit in the paper's
-// example of an agreement (section 2.2).
+// example SLA (section 2.2).
 var latencyBuckets = []float64{
 	.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .2, .3,
 	.5, 1, 2.5, 5, 10,
@@ -66,8 +66,8 @@ func (m *Metrics) StreamInterceptor() grpc.StreamServerInterceptor {
 	return m.requests.StreamServerInterceptor()
 }
 
-// Show adds a node, and the methods of its servers, so that they appear from the first scrape on.
-// Call it once.
+// Show registers a node and the methods of its servers, so that their metrics appear in the first
+// scrape. Call it once.
 func (m *Metrics) Show(s Source, servers ...*grpc.Server) {
 	for _, server := range servers {
 		m.requests.InitializeMetrics(server)

@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/transport"
 )
 
-// expect scrapes a node that has the counts.
+// expect scrapes a node with the given counts and checks that the page contains the wanted lines.
 func expect(t *testing.T, counts map[string]uint64, wanted ...string) {
 	t.Helper()
 	m := New(slog.New(slog.DiscardHandler))
@@ -31,8 +31,8 @@ func expect(t *testing.T, counts map[string]uint64, wanted ...string) {
 	}
 }
 
-// A counter that falls is a restart to whoever watches it: what may fall has to be a gauge.
-func TestWhatMayFallIsNoCounter(t *testing.T) {
+// Prometheus treats a decreasing counter as a restart, so a value that can fall must be a gauge.
+func TestValuesThatCanFallAreGauges(t *testing.T) {
 	expect(t, map[string]uint64{
 		"storage_set_aside": 2, "gossip_forked": 1, "hints_held": 3, "storage_damaged": 4,
 	},

@@ -50,7 +50,7 @@ func (p *Placement) Update(change func(transition.History) (transition.History, 
 	first := !p.telling
 	p.telling = true
 	p.mu.Unlock()
-	if first { // otherwise the goroutine that is calling the subscribers passes this on, too
+	if first { // otherwise the goroutine that is already notifying delivers this update too
 		p.tell()
 	}
 	return nil

@@ -45,7 +45,7 @@ func grow(t *testing.T, p *Placement) transition.Version {
 	return p.Now().Newest()
 }
 
-func TestAWriteIsWaitedForIfItBeganWithoutTheVersion(t *testing.T) {
+func TestWritesEndedWaitsForOlderWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(settled(t))
 		_, endOld := p.Write()
@@ -70,7 +70,7 @@ func TestAWriteIsWaitedForIfItBeganWithoutTheVersion(t *testing.T) {
 	})
 }
 
-func TestAReadIsWaitedForIfItGoesByAnOlderVersion(t *testing.T) {
+func TestReadsEndedWaitsForOlderReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(settled(t))
 		v := grow(t, p)
@@ -105,9 +105,9 @@ func TestAReadIsWaitedForIfItGoesByAnOlderVersion(t *testing.T) {
 	})
 }
 
-// What was let in while the version before was live is waited for, also if it goes by the newer
-// one.
-func TestWhatIsBeingStoredIsWaitedFor(t *testing.T) {
+// JoinsEnded waits for incoming data that was accepted while an older version was live, even if it
+// was sent under the newer version.
+func TestJoinsEndedWaitsForIncomingData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(settled(t))
 		v := grow(t, p)
@@ -145,7 +145,7 @@ func TestWhatIsBeingStoredIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestAVersionThatIsNotKnownIsNotWaitedFor(t *testing.T) {
+func TestWaitingForUnknownVersionFails(t *testing.T) {
 	p, q := New(settled(t)), New(settled(t))
 	v := grow(t, q)
 	if err := p.WritesEnded(t.Context(), v); !errors.Is(err, store.ErrInvalid) {
@@ -168,9 +168,9 @@ func TestARefusedUpdateChangesNothing(t *testing.T) {
 	}
 }
 
-// Whoever updates at the same time: subscribers are told one after the other, and of the newest at
-// last.
-func TestSubscribersAreToldTheNewestAtLast(t *testing.T) {
+// With concurrent updates, calls to a subscriber never overlap and the last call has the newest
+// history.
+func TestSubscribersGetTheNewestHistoryLast(t *testing.T) {
 	p := New(settled(t))
 	var busy sync.Mutex
 	var numbers []uint64
@@ -188,7 +188,7 @@ func TestSubscribersAreToldTheNewestAtLast(t *testing.T) {
 			for range 20 {
 				_ = p.Update(func(h transition.History) (transition.History, error) {
 					if len(h.Live()) < transition.LiveMax {
-						// of nobody: one version more
+						// Removing no node just appends a version.
 						return h.ForceRemove("n1", h.Newest().Number+1)
 					}
 					return h, nil
@@ -203,7 +203,7 @@ func TestSubscribersAreToldTheNewestAtLast(t *testing.T) {
 	}
 }
 
-func TestANodeThatHasNotJoinedServesNobody(t *testing.T) {
+func TestZeroHistoryIsNotJoined(t *testing.T) {
 	p := New(transition.History{})
 	h, end := p.Write()
 	end()

@@ -6,13 +6,13 @@ import (
 	"cartwheel/store"
 )
 
-// A Group tracks a request that needs its quorum in each of several layouts, as a write does while
-// the cluster passes from one to the next. An answer counts in the layouts that have the owner on
-// whose behalf the node was asked: itself, or one that it stands in for.
+// A Group tracks a request that needs a quorum in each of several layouts, as a write does during
+// a layout change. Every node is asked on behalf of an owner: itself, or one that it substitutes
+// for. Its answer counts in the layouts that contain that owner.
 type Group []*Tracker
 
-// NewGroup returns the trackers of one request, given the owners in each layout. A layout with
-// fewer owners than are wanted needs all of them. It panics as [New] does.
+// NewGroup returns the trackers of one request, given the owners in each layout. In a layout with
+// fewer owners than the quorum, all owners are needed. It panics as [New] does.
 func NewGroup(want Conditions, mode store.Mode, owners [][]store.NodeID) Group {
 	g := make(Group, len(owners))
 	for i, o := range owners {
@@ -33,16 +33,17 @@ func (g Group) of(owner store.NodeID, f func(*Tracker)) {
 // Asked notes that a request on behalf of an owner went out to the node.
 func (g Group) Asked(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Asked(n) }) }
 
-// Acked notes that the node did what it was asked on behalf of the owner.
+// Acked records the node's acknowledgement on behalf of the owner.
 func (g Group) Acked(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Acked(n) }) }
 
-// Absent notes that the node has nothing to show, where that is no acknowledgement.
+// Absent records a "not found" answer that does not count as an acknowledgement.
 func (g Group) Absent(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Absent(n) }) }
 
-// Failed notes that the node refused, or that it is no longer waited for.
+// Failed records that the node returned an error or was given up on.
 func (g Group) Failed(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Failed(n) }) }
 
-// Verdict says whether the request is decided: reached in all, or lost in one.
+// Verdict returns Reached if every layout has its quorum, Lost if any cannot reach it, and
+// otherwise Pending.
 func (g Group) Verdict() Verdict {
 	out := Reached
 	for _, t := range g {
@@ -56,8 +57,7 @@ func (g Group) Verdict() Verdict {
 	return out
 }
 
-// Short names the condition that is not met, as [Tracker.Short] does, of the first layout in which
-// one is not.
+// Short returns [Tracker.Short] of the first layout that has not reached its quorum.
 func (g Group) Short() (counted string, have, need int) {
 	for _, t := range g {
 		if t.Verdict() != Reached {

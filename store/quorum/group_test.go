@@ -17,7 +17,7 @@ func TestAGroupNeedsItsQuorumInEachLayout(t *testing.T) {
 		acks   []step
 		failed []step // after them
 		is     Verdict
-		have   int // of the replicas counted, in the layout that lacks some
+		have   int // the count that Short reports
 	}{
 		{name: "both of the common owners", want: Conditions{Acks: 2}, acks: []step{
 			{"a", "a"},
@@ -39,20 +39,20 @@ func TestAGroupNeedsItsQuorumInEachLayout(t *testing.T) {
 			failed: []step{{"b", "b"}, {"d", "d"}}, is: Lost, have: 1,
 		},
 		{
-			name: "a stand-in counts where its owner is one", want: Conditions{Acks: 2},
+			name: "a fallback counts where its owner is one", want: Conditions{Acks: 2},
 			acks: []step{{"a", "a"}, {"f", "c"}}, is: Pending, have: 1,
 		},
-		{name: "stand-ins in both", want: Conditions{Acks: 2}, acks: []step{
+		{name: "fallbacks in both", want: Conditions{Acks: 2}, acks: []step{
 			{"a", "a"},
 			{"f", "c"},
 			{"g", "d"},
 		}, is: Reached, have: 2},
 		{
-			name: "a stand-in for a common owner counts in both", want: Conditions{Acks: 2},
+			name: "a fallback for a common owner counts in both", want: Conditions{Acks: 2},
 			acks: []step{{"a", "a"}, {"f", "b"}}, is: Reached, have: 2,
 		},
 		{
-			name: "strict: a stand-in counts nowhere", want: Conditions{Acks: 2},
+			name: "strict: a fallback counts nowhere", want: Conditions{Acks: 2},
 			mode: store.Strict,
 			acks: []step{{"a", "a"}, {"f", "b"}}, is: Pending, have: 1,
 		},

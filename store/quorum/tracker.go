@@ -15,7 +15,7 @@ type Verdict uint8
 const (
 	Pending Verdict = iota // more replies may decide it
 	Reached                // enough distinct nodes acknowledged
-	Lost                   // no outstanding request can bring the number up
+	Lost                   // the outstanding requests cannot complete the quorum
 )
 
 // String returns "pending", "reached" or "lost".
@@ -26,13 +26,14 @@ type Conditions struct {
 	Acks   int // nodes that count under the mode: R, or W or DW; 1 to the number of owners
 	Owners int // owners that acknowledge themselves: PR or PW; 0 to their number
 	Nodes  int // distinct nodes of any kind: node confirms; 0 to the number of owners
-	// AbsentEnough is for reads in which an empty answer is no acknowledgement: so many of
-	// them end the wait for a node that has the key. 0: all that were asked are waited for.
+	// AbsentEnough applies to reads in which "not found" is not an acknowledgement. After this
+	// many such answers, the read stops waiting for a node that has the key. With 0 it waits for
+	// all nodes.
 	AbsentEnough int
 }
 
-// Within returns the conditions as far as n owners can meet them. A cluster that has grown asks for
-// more than an older layout has.
+// Within caps the conditions at n owners. After a cluster has grown, a quorum can be larger than
+// an older layout's number of owners.
 func (c Conditions) Within(n int) Conditions {
 	return Conditions{
 		Acks: min(c.Acks, n), Owners: min(c.Owners, n), Nodes: min(c.Nodes, n),
@@ -45,10 +46,10 @@ type Tracker struct {
 	want   Conditions
 	mode   store.Mode
 	owners []store.NodeID
-	// Quorums are small: to search a list takes less than to make a map.
+	// Quorums are small, so slices are faster than maps.
 	asked  []store.NodeID // one entry for each request outstanding
-	acked  []store.NodeID // each node once, in this or the next
-	absent []store.NodeID // answered, and had nothing
+	acked  []store.NodeID // a node appears at most once in acked and absent together
+	absent []store.NodeID // nodes that answered "not found"
 }
 
 // New returns a tracker of the conditions. In strict mode only the owners count toward Acks, in
@@ -66,7 +67,7 @@ func New(want Conditions, mode store.Mode, owners []store.NodeID) *Tracker {
 // Asked notes that a request went out to the node.
 func (t *Tracker) Asked(n store.NodeID) { t.asked = append(t.asked, n) }
 
-// Acked notes that the node did what it was asked.
+// Acked records the node's acknowledgement.
 func (t *Tracker) Acked(n store.NodeID) {
 	t.answered(n)
 	if slices.Contains(t.acked, n) {
@@ -76,7 +77,7 @@ func (t *Tracker) Acked(n store.NodeID) {
 	t.absent = without(t.absent, n)
 }
 
-// Absent notes that the node has nothing to show, where that is no acknowledgement.
+// Absent records a "not found" answer that does not count as an acknowledgement.
 func (t *Tracker) Absent(n store.NodeID) {
 	t.answered(n)
 	if !slices.Contains(t.acked, n) && !slices.Contains(t.absent, n) {
@@ -84,12 +85,12 @@ func (t *Tracker) Absent(n store.NodeID) {
 	}
 }
 
-// Failed notes that the node refused, or that it is no longer waited for.
+// Failed records that the node returned an error or was given up on.
 func (t *Tracker) Failed(n store.NodeID) { t.answered(n) }
 
 func (t *Tracker) answered(n store.NodeID) { t.asked = without(t.asked, n) }
 
-// without takes the first n out of a list.
+// without removes the first occurrence of n from a list.
 func without(list []store.NodeID, n store.NodeID) []store.NodeID {
 	if i := slices.Index(list, n); i >= 0 {
 		return slices.Delete(list, i, i+1)
@@ -100,11 +101,11 @@ func without(list []store.NodeID, n store.NodeID) []store.NodeID {
 func (t *Tracker) isOwner(n store.NodeID) bool { return slices.Contains(t.owners, n) }
 func (t *Tracker) counts(n store.NodeID) bool  { return t.mode != store.Strict || t.isOwner(n) }
 
-// A tally is how many distinct nodes of some sets there are, as each condition counts them.
+// A tally counts distinct nodes toward each of the three conditions.
 type tally struct{ acks, owners, nodes int }
 
-// count counts the nodes that acknowledged and, if asked for, those that had nothing and
-// those that may still answer.
+// count tallies the nodes that acknowledged. The flags add those that answered "not found" and
+// those with a request outstanding.
 func (t *Tracker) count(absent, outstanding bool) (c tally) {
 	add := func(n store.NodeID) {
 		c.nodes++
@@ -141,15 +142,15 @@ func (t *Tracker) met(c tally) bool {
 // Acks returns the number of distinct nodes that acknowledged and count under the mode.
 func (t *Tracker) Acks() int { return t.count(false, false).acks }
 
-// Missing returns how many more acknowledgements are needed than requests that
-// could still bring them: how many further nodes to ask. It is never negative.
+// Missing returns how many more nodes must be asked for the quorum to be reachable. It is never
+// negative.
 func (t *Tracker) Missing() int {
 	c := t.count(true, true)
 	return max(0, t.want.Acks-c.acks, t.want.Owners-c.owners, t.want.Nodes-c.nodes)
 }
 
-// Short names the first condition that is not met, in the words of a store.QuorumError:
-// what is counted, how many there are and how many there must be.
+// Short describes the first unmet condition with the fields of a store.QuorumError: what is
+// counted, the current count and the required count.
 func (t *Tracker) Short() (counted string, have, need int) {
 	c := t.count(true, false)
 	switch {
@@ -168,7 +169,7 @@ func (t *Tracker) Verdict() Verdict {
 	case t.met(t.count(false, false)):
 		return Reached
 	case (enough || len(t.asked) == 0) && t.met(t.count(true, false)):
-		// nobody else can show the key, or so many have nothing that it is as good as absent
+		// All nodes have answered, or enough lack the key to treat it as absent.
 		return Reached
 	case t.Missing() > 0:
 		return Lost

@@ -11,8 +11,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Script: `replies need=2 mode=strict` with owners a b c and stand-ins x y. Lines "ask N",
-// "ack N", "none N" and "fail N" are shown with the verdict after them.
+// A script starts with a line like `replies need=2 mode=strict`. The owners are a, b and c, and
+// the fallback nodes x and y. The output shows the verdict after each "ask N", "ack N", "none N"
+// or "fail N".
 func TestScriptReplies(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, file string) {
 		datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
@@ -58,7 +59,7 @@ func TestScriptReplies(t *testing.T) {
 	})
 }
 
-// A dumb reference: keep every event and count from scratch.
+// The test compares the tracker with a naive model that recounts after every event.
 func TestTrackerAgreesWithCounting(t *testing.T) {
 	owners := []store.NodeID{"a", "b", "c"}
 	all := []store.NodeID{"a", "b", "c", "x", "y"}
@@ -76,7 +77,7 @@ func TestTrackerAgreesWithCounting(t *testing.T) {
 			case ev == "ask":
 				tr.Asked(n)
 				outstanding[n]++
-			case outstanding[n] == 0: // nobody answers unasked
+			case outstanding[n] == 0: // a node answers only if it was asked
 			case ev == "ack":
 				tr.Acked(n)
 				outstanding[n]--

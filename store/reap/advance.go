@@ -9,7 +9,7 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// advance takes the next step of a round that has confirmed something.
+// advance takes the next step of a round that holds confirmed tombstones or retired actors.
 func (r *Reaper) advance(ctx context.Context) error {
 	h := r.opts.Placement.Now()
 	if r.round.next(h) == askMembers {
@@ -20,7 +20,7 @@ func (r *Reaper) advance(ctx context.Context) error {
 	}
 	switch r.round.next(h) {
 	case settle:
-		return fmt.Errorf("version %d of the layout is pending: all members must hear of it",
+		return fmt.Errorf("version %d of the layout is pending: not all members have acknowledged it",
 			h.Newest().Number)
 	case firstSweep, secondSweep:
 		return r.sweep(ctx, h.Oldest().Number)
@@ -29,7 +29,7 @@ func (r *Reaper) advance(ctx context.Context) error {
 	}
 }
 
-// sweep appends a version to the layout, unless there is one after that number already.
+// sweep appends a sweep version to the layout history, unless a version newer than behind exists.
 func (r *Reaper) sweep(ctx context.Context, behind uint64) error {
 	_, err := r.opts.Keeper.Change(ctx, func(h transition.History) (transition.History, error) {
 		if h.Newest().Number > behind {

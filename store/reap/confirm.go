@@ -54,7 +54,8 @@ func (r *Reaper) gather(ctx context.Context) (searched bool, err error) {
 	// If the layout has changed during the search, the results are invalid: a new owner may have
 	// none of the records.
 	if now := r.opts.Placement.Now(); now.Newest().ID != h.Newest().ID {
-		return true, fmt.Errorf("version %d of the layout came in between", now.Newest().Number)
+		return true, fmt.Errorf("the layout changed to version %d during the search",
+			now.Newest().Number)
 	}
 	r.round = round{held: held, confirmed: h.Oldest()}
 	if len(held) > 0 {

@@ -19,37 +19,38 @@ import (
 	"cartwheel/store/version"
 )
 
-// A fleet is four nodes with real disks, three of which own a key, beside what each would hold had
-// nothing ever been pruned. Clients, messages, hints, crashes and the steps of a collection come in
-// any order.
+// A fleet is four nodes with real storage, three of which own a key, and a model of what each
+// would hold without pruning. Client requests, messages, hints, crashes and collection steps occur
+// in random order.
 type fleet struct {
 	*rand.Rand
-	t         *testing.T
-	h         transition.History
-	nodes     []store.NodeID // the owners, the one that collects first, and a stand-in
+	t *testing.T
+	h transition.History
+	// The three owners, starting with the collecting node, and then a fallback node.
+	nodes     []store.NodeID
 	disks     map[store.NodeID]*vfs.MemFS
 	on        map[store.NodeID]*machine
-	clear     map[place]version.Set // what was never pruned
+	clear     map[place]version.Set // the model: each record without pruning
 	flight    []message
 	seen      []version.Vector // contexts that clients hold
 	reaper    *Reaper
-	unasked   bool // every owner prunes by itself
-	impatient bool // hints are not waited for, though they stay
+	unasked   bool // seeded bug: each owner prunes without confirmation
+	impatient bool // seeded bug: the collection does not wait for hints
 	puts      int
 	wrong     string // the first difference that was found
 }
 
-// A machine is a node's disk, whoever opened it last.
+// A machine holds a node's replica, which is replaced at each restart.
 type machine struct{ *storage.Replica }
 
-// A place is a record: of the node itself, or the hint that it holds for another.
+// A place identifies a record: a node's own, or the hint that it holds for another node.
 type place struct{ node, hintFor store.NodeID }
 
-// A message is a state on its way, and what it would be.
+// A message is a state in flight, together with its unpruned counterpart.
 type message struct {
 	to         place
 	set, clear version.Set
-	at         uint64 // the version of the layout by which it was sent
+	at         uint64 // the layout version under which it was sent
 }
 
 const pruneKey = store.Key("k")
@@ -110,7 +111,7 @@ func (f *fleet) open(n store.NodeID, life uint64) {
 func (f *fleet) close() {
 	for _, n := range f.nodes {
 		if f.on[n].Stats().Amnesia > 0 {
-			f.t.Errorf("%s takes itself for one that has forgotten", n)
+			f.t.Errorf("%s wrongly reports forgotten events", n)
 		}
 		f.must(f.on[n].Close())
 	}
@@ -137,7 +138,7 @@ func (f *fleet) Change(_ context.Context, change func(transition.History) (trans
 	return h, err
 }
 
-// wires reach the disks of the others. Nothing is ever deleted.
+// wires implements Peers by calling the other nodes' storage. It supports only pruning.
 type wires struct {
 	Peers
 	*fleet
@@ -189,8 +190,7 @@ func (f *fleet) merge(to place, set, clear version.Set) {
 	f.clear[to] = version.Merge(f.clear[to], clear)
 }
 
-// put is a client's write: mostly of one who has read all, sometimes of one who has not, or long
-// ago.
+// put makes a client write. Its context is usually current, and sometimes stale or empty.
 func (f *fleet) put() {
 	at := place{node: f.nodes[f.IntN(3)]}
 	if f.IntN(4) == 0 {
@@ -253,7 +253,7 @@ func (f *fleet) act() {
 			f.merge(place{node: h.Target}, h.Set, f.clear[at])
 			_, err := f.on[f.nodes[3]].DropHint(f.t.Context(), h)
 			f.must(err)
-			delete(f.clear, at) // nothing else was joined into it
+			delete(f.clear, at) // the hint did not change during delivery
 		}
 	case n == 12:
 		n := f.nodes[f.IntN(4)]
@@ -267,7 +267,7 @@ func (f *fleet) act() {
 	}
 }
 
-// read is a client's, of two owners and perhaps the stand-in.
+// read makes a client read from two owners and sometimes from the fallback node.
 func (f *fleet) read(a, b store.NodeID) {
 	var got, want version.Set
 	for _, n := range []store.NodeID{a, b, f.nodes[3-f.IntN(2)]} {
@@ -295,7 +295,7 @@ func (f *fleet) collect() {
 		return
 	}
 	switch {
-	case !f.h.Settled(): // what was sent before has come, or is refused
+	case !f.h.Settled(): // after a sweep, earlier messages have arrived or are refused
 		for range 3 {
 			for _, n := range f.h.Waits() {
 				next := f.h.Next(n)
@@ -309,7 +309,7 @@ func (f *fleet) collect() {
 		_, err := f.reaper.gather(f.t.Context())
 		f.must(err)
 	default:
-		_ = f.reaper.advance(f.t.Context()) // what waits, or is lost, is tried again
+		_ = f.reaper.advance(f.t.Context()) // a blocked or failed step is retried later
 	}
 }
 
@@ -336,7 +336,8 @@ func dots(s version.Set) (out []version.Dot) {
 	return out
 }
 
-// check compares every record with what it would be, and asks for all that clients have ever seen.
+// check compares every record with the model, and checks every context that a client has seen as a
+// session floor.
 func (f *fleet) check() {
 	f.t.Helper()
 	var recalled, clear version.Vector
@@ -355,9 +356,9 @@ func (f *fleet) check() {
 	}
 }
 
-// play returns the first difference that a seed shows, and how many entries were pruned from all
-// vectors.
-func play(t *testing.T, seed uint64, change func(f *fleet)) (wrong string, pruned uint64) {
+// runSeed runs one seed. It returns the first difference from the model, and the number of pruned
+// vector entries.
+func runSeed(t *testing.T, seed uint64, change func(f *fleet)) (wrong string, pruned uint64) {
 	f := newFleet(t, seed)
 	defer f.close()
 	change(f)
@@ -368,12 +369,12 @@ func play(t *testing.T, seed uint64, change func(f *fleet)) (wrong string, prune
 	return f.wrong, f.reaper.Stats().Pruned
 }
 
-// Whatever comes between the steps, a store that prunes shows what one shows that does not, and
-// serves the sessions that the other serves.
-func TestAStoreThatPrunesShowsWhatOneShowsThatDoesNot(t *testing.T) {
+// In any interleaving, a store that prunes returns the same versions and serves the same sessions
+// as one that does not.
+func TestPruningIsInvisibleToClients(t *testing.T) {
 	all := uint64(0)
 	for _, seed := range seeds(20) {
-		wrong, pruned := play(t, seed, func(*fleet) {})
+		wrong, pruned := runSeed(t, seed, func(*fleet) {})
 		if wrong != "" {
 			t.Errorf("seed %d: %s", seed, wrong)
 		}
@@ -385,15 +386,15 @@ func TestAStoreThatPrunesShowsWhatOneShowsThatDoesNot(t *testing.T) {
 	}
 }
 
-// Each step of the barrier is needed: without it old versions are shown again, or sessions are
+// Skipping a step of the protocol must cause a failure: old versions reappear, or sessions are
 // refused.
-func TestNoStepOfPruningIsSpare(t *testing.T) {
+func TestEveryPruningStepIsNecessary(t *testing.T) {
 	for name, without := range map[string]func(*fleet){
 		"nobody is asked":          func(f *fleet) { f.unasked = true },
 		"hints are not waited for": func(f *fleet) { f.impatient = true },
 	} {
 		found := slices.ContainsFunc(seeds(60), func(seed uint64) bool {
-			wrong, _ := play(t, seed, without)
+			wrong, _ := runSeed(t, seed, without)
 			return wrong != ""
 		})
 		if !found {

@@ -24,7 +24,7 @@ type Reaper struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	round round // only for the loop
+	round round // used only by the loop's goroutine
 
 	mu    sync.Mutex // guards stats
 	stats Stats
@@ -36,7 +36,7 @@ type round struct {
 	held      []batch            // confirmed by all owners, not deleted yet
 	confirmed transition.Version // version in use when they were confirmed
 	ready     transition.Version // version in use when all members were ready; number 0: not yet
-	polls     int                // quarters of Options.Poll since the confirmation
+	polls     int                // time since the confirmation, in quarters of Options.Poll
 }
 
 // A batch has tombstones or retired actors of one partition that all owners have confirmed.
@@ -133,8 +133,8 @@ func (r *Reaper) note(change func(*Stats)) {
 	change(&r.stats)
 }
 
-// waitsMax is the number of polls after which the log says what the collection waits for. Every
-// sweep needs some polls.
+// waitsMax is the number of polls after which a blocked collection is logged. It is high because
+// even a normal sweep takes several polls.
 const waitsMax = 240
 
 func (r *Reaper) loop(ctx context.Context) {
@@ -180,11 +180,11 @@ func (r *Reaper) report(searched bool, err error) {
 	})
 }
 
-// pause returns the time until the next step, the n-th of all.
+// pause returns the time to wait before the loop's n-th step.
 func (r *Reaper) pause(n uint64) time.Duration {
 	switch {
 	case len(r.round.held) == 0:
-	// other members have to be asked, which costs more than a look at the history
+	// Poll less often when the next step calls other members than when it only reads the history.
 	case r.opts.Placement.Now().Settled():
 		r.round.polls += 4
 		return r.opts.Poll

@@ -19,11 +19,11 @@ import (
 type world struct {
 	h      transition.History
 	have   map[store.NodeID]map[store.Key]bool
-	keeps  map[store.NodeID]bool // whose actor of the record "w" is not retired
+	keeps  map[store.NodeID]bool // nodes on which the actor of the record "w" is not retired
 	drops  []string              // "node: keys", in order
-	refuse map[store.NodeID]bool // who drops nothing
-	lacks  store.NodeID          // who lacks the first key
-	waits  string                // what n3 is not ready for
+	refuse map[store.NodeID]bool // nodes on which DropAll fails
+	lacks  store.NodeID          // the node that lacks the first key
+	waits  string                // the reason why n3 is not ready
 	during func()                // called while owners are asked
 }
 
@@ -40,7 +40,7 @@ func (w *world) Change(_ context.Context, f func(transition.History) (transition
 	return h, err
 }
 
-// settle takes the pending change through.
+// settle completes the pending layout change on all nodes.
 func (w *world) settle() {
 	for range 3 {
 		for _, n := range w.h.Waits() {
@@ -50,7 +50,7 @@ func (w *world) settle() {
 	}
 }
 
-// A disk is one node's.
+// A disk is the fake storage of one node.
 type disk struct {
 	*world
 	id store.NodeID
@@ -91,7 +91,7 @@ func (d disk) DropAll(_ context.Context, _ ring.Partition, known []merkle.Leaf) 
 	return len(known), nil
 }
 
-// The record "w" has two entries more than it may, of which some may not go.
+// Retired reports the retired entries of the record "w", if the node has that record.
 func (d disk) Retired(_ context.Context, p ring.Partition, most int, _ store.Key,
 	_ int,
 ) (found []storage.Retired, next store.Key, err error) {
@@ -158,7 +158,7 @@ func (p peers) Prune(ctx context.Context, _ transition.Stamp, on store.NodeID, p
 	return disk{p.world, on}.Prune(ctx, part, known)
 }
 
-// entries is one that is retired.
+// entries holds one retired vector entry.
 var entries = version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 3}}
 
 // begin returns the world and the reaper of the first owner of partition 0, whose loop does not
@@ -220,7 +220,7 @@ func TestCollectionTakesItsSteps(t *testing.T) {
 	if err := r.advance(t.Context()); err != nil {
 		t.Error(err)
 	}
-	// The key that one owner lacked stays, and the first owner is the last to drop.
+	// The key that one owner lacked is kept. The first owner deletes last.
 	want := []string{
 		string(owners[2]) + ": b", string(owners[1]) + ": b",
 		string(owners[0]) + ": b",
@@ -233,7 +233,7 @@ func TestCollectionTakesItsSteps(t *testing.T) {
 	}
 }
 
-// twice collects with a sweep before and one after all are found to be ready.
+// twice runs the last steps of a round: the readiness check with the second sweep, then the drop.
 func (r *Reaper) twice(t *testing.T, w *world) error {
 	t.Helper()
 	if err := r.advance(t.Context()); err != nil || len(w.drops) > 0 && len(r.round.held) == 0 {
@@ -243,8 +243,8 @@ func (r *Reaper) twice(t *testing.T, w *world) error {
 	return r.advance(t.Context())
 }
 
-// Entries that all owners agree on go from their vectors in the same steps; an actor that one of
-// them may go on with stays.
+// Vector entries are pruned by the same steps as tombstones, and only if all owners agree that the
+// actor is retired.
 func TestRetiredActorsArePruned(t *testing.T) {
 	w, r, owners := begin(t)
 	for _, o := range owners {
@@ -271,9 +271,9 @@ func TestRetiredActorsArePruned(t *testing.T) {
 	}
 }
 
-// A plan that has settled ends what was on its way, as a sweep does, and leaves no note by which a
-// disk of the past is known.
-func TestAPlanIsNoNoteOfASweep(t *testing.T) {
+// A settled plan ends in-flight writes, as a sweep does. But it leaves no note that would detect a
+// rolled-back disk, so it cannot replace a sweep.
+func TestPlanDoesNotReplaceASweep(t *testing.T) {
 	plan := func(w *world) {
 		t.Helper()
 		roles := slices.Clone(w.h.Newest().Layout.Roles())
@@ -289,10 +289,10 @@ func TestAPlanIsNoNoteOfASweep(t *testing.T) {
 		if _, err := r.gather(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if before { // it overtakes the first sweep
+		if before { // the plan supersedes the first sweep
 			plan(w)
 			w.settle()
-		} else { // it comes behind the second
+		} else { // the plan follows the second sweep
 			w.settle()
 			if err := r.advance(t.Context()); err != nil {
 				t.Fatal(err)
@@ -317,9 +317,9 @@ func TestAPlanIsNoNoteOfASweep(t *testing.T) {
 	}
 }
 
-// What an owner could not drop is found again: the first owner keeps its tombstone until all others
-// have dropped theirs.
-func TestWhatAnOwnerCannotDropIsFoundAgain(t *testing.T) {
+// The first owner keeps its tombstone until all other owners have deleted theirs, so a later round
+// finds the key again after a failure.
+func TestFailedDropIsRetriedInALaterRound(t *testing.T) {
 	w, r, owners := begin(t)
 	w.refuse[owners[1]] = true
 	for range 2 {
@@ -331,7 +331,7 @@ func TestWhatAnOwnerCannotDropIsFoundAgain(t *testing.T) {
 			w.have[owners[2]]["a"] {
 			t.Fatalf("%v, left %v", err, w.have)
 		}
-		w.have[owners[2]] = map[store.Key]bool{"a": true, "b": true} // as the owners repair it
+		w.have[owners[2]] = map[store.Key]bool{"a": true, "b": true} // simulates anti-entropy
 	}
 	w.refuse = nil
 	if _, err := r.gather(t.Context()); err != nil {
@@ -344,8 +344,8 @@ func TestWhatAnOwnerCannotDropIsFoundAgain(t *testing.T) {
 	}
 }
 
-// Owners that change make what was confirmed worthless: a new one was not asked.
-func TestAChangeOfOwnersIsNoSweep(t *testing.T) {
+// A change of owners invalidates the confirmation, because the new owner was not asked.
+func TestChangeOfOwnersCancelsTheRound(t *testing.T) {
 	without := func(h transition.History, gone store.NodeID) transition.History {
 		roles := slices.DeleteFunc(slices.Clone(h.Newest().Layout.Roles()), func(r ring.Role) bool {
 			return r.ID == gone

@@ -20,7 +20,8 @@ import (
 // mistakes in the roles.
 func (l *Layout) Change(roles []Role) (*Layout, error) { return l.Grow(roles, l.replicas) }
 
-// Grow is Change with another number of owners for each partition (N), at least as many as before.
+// Grow is like Change but also sets the number of owners per partition (N), which must not
+// decrease.
 func (l *Layout) Grow(roles []Role, replicas int) (*Layout, error) {
 	if replicas < l.replicas {
 		return nil, fmt.Errorf("change layout: %d replicas, want no fewer than before: %d",
@@ -68,7 +69,7 @@ func Restore(roles []Role, owners [][]store.NodeID) (*Layout, error) {
 		for _, n := range list {
 			if !known[n] || seen[n] {
 				return nil, fmt.Errorf(
-					"restore layout: partition %d: %q is no member, or twice an owner", p, n)
+					"restore layout: partition %d: %q is not a member, or is listed twice", p, n)
 			}
 			seen[n] = true
 		}
@@ -100,14 +101,13 @@ func build(roles []Role, replicas int, owners [][]store.NodeID) *Layout {
 	return l
 }
 
-// flow computes the new owners as a flow of least cost. Each partition sends N units through zones
-// to nodes, and each node accepts as many units as it is to hold replicas. One unit goes to each
-// of the zones that the partition must be in; only the others may go to a zone that already has
-// one.
+// flow computes the new owners as a minimum-cost flow. Each partition sends N units through zones
+// to nodes, and each node accepts its target number of replicas. One unit must go to each zone
+// that the partition has to cover. Only the remaining units may share a zone.
 //
 // A replica that stays costs nothing. A replica that moves costs one move, plus a much smaller
-// cost for the node's rank in the partition's own order. The rank spreads the partitions of a node
-// over all others.
+// cost for the node's rank in the partition's rendezvous order. The rank spreads the partitions of
+// a node over all other nodes.
 func (l *Layout) flow(roles []Role, replicas int) [][]store.NodeID {
 	zoneOf, holds := map[string]int{}, map[store.NodeID]int{}
 	for _, r := range roles {
@@ -176,13 +176,13 @@ func (l *Layout) flow(roles []Role, replicas int) [][]store.NodeID {
 	return owners
 }
 
-// A route leads units of one partition to its zones.
+// A route holds the arcs that carry one partition's flow from the source to the zones.
 type route struct {
 	vertex, enter int
 	zones         []int // arcs, by zone
 }
 
-// keep leaves a replica on its node, along the first route with room.
+// keep assigns a replica to its current node, using the first route with spare capacity.
 func (n *network) keep(routes []route, zone, take, pass int) {
 	for _, r := range routes {
 		if n.arcs[r.enter].room > 0 && n.arcs[r.zones[zone]].room > 0 {
@@ -194,8 +194,8 @@ func (n *network) keep(routes []route, zone, take, pass int) {
 	}
 }
 
-// keepPlaces returns owners in the order of was: an owner that stays keeps its index. If there are
-// more than before, the others follow.
+// keepPlaces orders the new owners so that each one that is also in was keeps its index.
+// Additional owners are appended.
 func keepPlaces(was, owners []store.NodeID) []store.NodeID {
 	fresh := slices.DeleteFunc(slices.Clone(owners), func(n store.NodeID) bool {
 		return slices.Contains(was, n)

@@ -28,7 +28,7 @@ func drawRoles(t *rapid.T, atLeast int, label string) []Role {
 	return roles
 }
 
-// drawChange returns a layout and what some further roles make of it, maybe with more replicas.
+// drawChange generates a layout and its successor with random roles and possibly more replicas.
 func drawChange(t *rapid.T) (from, to *Layout) {
 	n := rapid.IntRange(1, 5).Draw(t, "replicas")
 	o := Options{
@@ -51,7 +51,7 @@ func drawChange(t *rapid.T) (from, to *Layout) {
 	return from, to
 }
 
-func TestChangedLayoutsPlaceEachReplicaApart(t *testing.T) {
+func TestReplicasAreOnDistinctNodesAndZones(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		_, to := drawChange(t)
 		zoneOf, zones := map[store.NodeID]string{}, map[string]bool{}
@@ -75,8 +75,8 @@ func TestChangedLayoutsPlaceEachReplicaApart(t *testing.T) {
 	})
 }
 
-// Without zones a node's share is that of its capacity to within one partition, unless that were
-// more partitions than there are; then the others have to make up for it.
+// Without zones, a node's share is proportional to its capacity to within one partition. The
+// exception is a share larger than the number of partitions, whose excess goes to the other nodes.
 func TestSharesFollowCapacity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, _ := drawChange(t)
@@ -109,8 +109,8 @@ func TestSharesFollowCapacity(t *testing.T) {
 	})
 }
 
-// Without zones nobody takes over more than it must to come to its new share.
-func TestNothingMovesThatCouldStay(t *testing.T) {
+// Without zones, a change moves the fewest replicas that achieve the new shares.
+func TestChangeMovesTheFewestReplicas(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, _ := drawChange(t)
 		roles := drawRoles(t, from.Replicas(), "moves")
@@ -134,9 +134,8 @@ func TestNothingMovesThatCouldStay(t *testing.T) {
 	})
 }
 
-// improvable reports whether some nodes could pass replicas round, each giving one and getting one,
-// so that fewer move: whether the residual graph of the layout has a cycle of negative cost (Klein
-// 1967). If not, no layout with the same shares moves fewer. Zones are not looked at.
+// improvable reports whether a layout with the same shares would move fewer replicas. That is the
+// case exactly if the residual graph has a cycle of negative cost (Klein 1967). It ignores zones.
 func improvable(from, to *Layout) bool {
 	type arc struct{ tail, head, cost int }
 	var arcs []arc
@@ -169,7 +168,7 @@ func improvable(from, to *Layout) bool {
 			return false
 		}
 	}
-	return true // distances fall for ever
+	return true // the distances never converged, so there is a negative cycle
 }
 
 func TestTheFirstOwnersAreSpread(t *testing.T) {
@@ -185,7 +184,7 @@ func TestTheFirstOwnersAreSpread(t *testing.T) {
 			led[to.Owners(p)[0]]++
 		}
 		if len(Moves(from, to)) == 0 {
-			return // nothing is touched
+			return // the layout is unchanged
 		}
 		fair := float64(to.Partitions()) / float64(len(roles))
 		for _, n := range slices.Sorted(maps.Keys(led)) {
@@ -196,7 +195,7 @@ func TestTheFirstOwnersAreSpread(t *testing.T) {
 	})
 }
 
-func TestAChangeDependsOnNothingElse(t *testing.T) {
+func TestChangeIsDeterministic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, to := drawChange(t)
 		again, err := from.Grow(rapid.Permutation(to.Roles()).Draw(t, "order"), to.Replicas())
@@ -217,7 +216,7 @@ func TestAChangeDependsOnNothingElse(t *testing.T) {
 	})
 }
 
-// The figures of a cluster as it is run: five nodes become seven, then four.
+// The test pins how many replicas move when five nodes grow to six and seven, then shrink to four.
 func TestGrowAndShrinkFigures(t *testing.T) {
 	from, err := New(Options{Members: members(5)})
 	if err != nil {

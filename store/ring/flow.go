@@ -8,7 +8,7 @@ type network struct {
 	arcs      []arc   // an arc i has its reverse at i^1
 	potential []int
 
-	// Of the last search; they are kept because a layout takes thousands.
+	// State of the last search, reused because one layout takes thousands of searches.
 	distance, came []int
 	line           queue
 }
@@ -81,7 +81,7 @@ func (n *network) augment() bool {
 
 type stop struct{ distance, vertex int }
 
-// before puts vertices at equal distances in numeric order, so every node computes the same.
+// before breaks ties by vertex number, so that every node computes the same layout.
 func (s stop) before(o stop) bool {
 	return s.distance < o.distance || s.distance == o.distance && s.vertex < o.vertex
 }

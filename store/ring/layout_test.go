@@ -65,7 +65,8 @@ func TestLoadIsEven(t *testing.T) {
 				held[m.ID]) < fair-1 || float64(held[m.ID]) > fair+1 {
 				t.Fatalf("%s holds %d replicas, want %.1f +- 1", m.ID, held[m.ID], fair)
 			}
-			// First places follow from the owners, so they are less exact: within a tenth and two.
+			// The first owner is chosen among the owners, so its balance is looser: within 10%
+			// plus two.
 			if fair := float64(l.Partitions()) / float64(len(o.Members)); float64(
 				led[m.ID]) > fair*1.1+2 {
 				t.Fatalf("%s is first owner of %d partitions, want about %.1f", m.ID, led[m.ID],
@@ -98,7 +99,8 @@ func TestKeysSpreadOverAllPartitions(t *testing.T) {
 	if len(seen) != DefaultPartitions {
 		t.Errorf("10,000 keys fall into %d partitions, want all %d", len(seen), DefaultPartitions)
 	}
-	// The ring is a contract between nodes and versions: these must never move.
+	// All nodes and releases must map keys to the same partitions, so these values must never
+	// change.
 	for key, want := range map[store.Key]Partition{"": 212, "cart:1": 217, "\x00\xff": 208} {
 		if got := l.Partition(key); got != want {
 			t.Errorf("partition of %q: got %d, want %d", key, got, want)

@@ -13,7 +13,7 @@ type claim struct {
 	name   string
 	weight int // above 0
 	lo, hi int // least and most that it may get
-	// what it has now; of equal remainders, the claim that would lose more is rounded up
+	// current amount; on equal remainders, the claim that would lose more is rounded up
 	has int
 }
 

@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// The numbers of the wire's enums are those of the store's.
+// The protobuf enums must have the same numbers as the enums of package store.
 func TestEnumsHaveEqualNumbers(t *testing.T) {
 	fold := func(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", "")) }
 	for n, name := range storepb.Reply_State_name {
@@ -34,7 +34,7 @@ func TestEnumsHaveEqualNumbers(t *testing.T) {
 		}
 	}
 	same("mode", storepb.Mode_name, func(n int32) string { return store.Mode(n).String() })
-	// names of one package have to differ
+	// Protobuf enum names must be unique in their package, hence the prefix.
 	same("durability", storepb.Durability_name, func(n int32) string {
 		return map[bool]string{true: "durability-"}[n > 0] + store.Durability(n).String()
 	})
@@ -85,7 +85,7 @@ func drawMeta(t *rapid.T) store.Meta {
 	return m
 }
 
-// over sends a message through its encoding.
+// over marshals a message and unmarshals it into another.
 func over[M proto.Message](t *rapid.T, m, into M) M {
 	b, err := proto.Marshal(m)
 	if err != nil {
@@ -97,8 +97,8 @@ func over[M proto.Message](t *rapid.T, m, into M) M {
 	return into
 }
 
-// Whatever a write leaves behind, its client sees what the coordinator saw, although the
-// value that it has just sent does not come back.
+// The client decodes the same result that the coordinator encoded, although the reply omits the
+// value that the client has just sent.
 func TestWriteResultsCrossTheWire(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := store.WriteResult{Siblings: drawSiblings(t), Context: rapid.SliceOfN(rapid.Byte(),
@@ -183,7 +183,7 @@ func TestReadsCrossTheWire(t *testing.T) {
 	})
 }
 
-// A knob that makes no sense must reach the server as one that makes none.
+// An out-of-range option must still be out of range when it reaches the server.
 func TestNumbersDoNotWrap(t *testing.T) {
 	for _, n := range []int{-1, 1 << 32, 1<<32 + 2} {
 		if got := writeOptionsFromProto(writeOptionsToProto(

@@ -24,35 +24,34 @@ import (
 // largest size fits.
 const MessageSizeBytesMax = 128 << 20
 
-// Flow control windows: how much may be under way to a reader that does not read. They are fixed,
-// because gRPC would otherwise send a ping after nearly every message to estimate the bandwidth.
+// Flow control windows: how much data may be in flight to a reader that is not reading. They are
+// fixed, because gRPC would otherwise send a ping after nearly every message to estimate the
+// bandwidth.
 const (
 	streamWindowBytes     = 1 << 20
 	connectionWindowBytes = 4 << 20
 )
 
 const (
-	// roundTripMax is how long TCP may take to connect. Links with longer round trips do not work.
-	// It is half of the time after which Linux repeats a lost first packet, so that after a network
-	// fault a new attempt comes sooner.
+	// roundTripMax is the timeout for the TCP handshake, so links with longer round trips do not
+	// work. It is half of Linux's SYN retransmission timeout, so that a new attempt starts sooner
+	// after a network fault.
 	roundTripMax = 500 * time.Millisecond
-	// connectMax is the limit for an attempt to connect. It waits for four answers at most: one of
-	// TCP, one or two of TLS, and the settings of HTTP/2, without which gRPC takes no connection
-	// for ready.
+	// connectMax is the timeout for one connection attempt, which takes at most four round trips:
+	// one for TCP, one or two for TLS, and one for the HTTP/2 settings that gRPC waits for.
 	connectMax = 4 * roundTripMax
 )
 
-// Dial returns a connection to host:port. It connects when it is first used, and again when it is
-// broken. It does not retry calls, because only the caller knows whether a write may be sent
-// twice. gRPC itself repeats those that certainly no server has processed (grpc.WithDisableRetry).
-// The connection goes straight to the address and follows no HTTPS_PROXY: gRPC uses none with a
-// dialer of one's own (grpc.WithContextDialer).
+// Dial returns a connection to host:port. It connects on first use and reconnects when broken. It
+// does not retry calls, because only the caller knows whether a write may be sent twice. gRPC
+// itself still retries calls that no server has processed (grpc.WithDisableRetry). The connection
+// ignores HTTPS_PROXY, because gRPC uses no proxy with a custom dialer (grpc.WithContextDialer).
 //
-// After a network fault the connection works again within two seconds. The pause between attempts
-// to connect is at most half a second. An attempt that TCP does not answer is given up, and so is
-// a connection whose packets are not acknowledged (on Linux the keepalive timeout also sets
-// TCP_USER_TIMEOUT, before TLS begins). Only a fault that begins amid TLS can take half a second
-// more.
+// After a network fault the connection recovers within two seconds. The pause between connection
+// attempts is at most half a second. An unanswered TCP handshake times out, and so does a
+// connection with unacknowledged packets (on Linux the keepalive timeout also sets
+// TCP_USER_TIMEOUT, before TLS begins). A fault that starts during the TLS handshake can add half
+// a second.
 func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 	opts := append([]grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -62,14 +61,14 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 			Time:    10 * time.Second,
 			Timeout: time.Second, PermitWithoutStream: true,
 		}),
-		grpc.WithContextDialer(straight),
+		grpc.WithContextDialer(dialDirect),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			// No jitter: gRPC would use the global random numbers.
 			Backoff: backoff.Config{
 				BaseDelay: 100 * time.Millisecond, Multiplier: 1.6,
 				MaxDelay: 500 * time.Millisecond,
 			},
-			MinConnectTimeout: connectMax, // despite its name the limit, while pauses are shorter
+			MinConnectTimeout: connectMax, // in effect the timeout, as it exceeds MaxDelay
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MessageSizeBytesMax),
 			grpc.MaxCallSendMsgSize(MessageSizeBytesMax)),
@@ -78,9 +77,8 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 		grpc.WithStatsHandler(departures{}),
 		grpc.WithUnaryInterceptor(markUnsent),
 	}, extra...)
-	// With passthrough the dialer resolves the name at each attempt, so that it finds a new
-	// address. gRPC takes the target for a URL, in which the zone of an IPv6 address needs an
-	// escape.
+	// With passthrough the dialer resolves the name at each attempt, so it finds a changed
+	// address. gRPC parses the target as a URL, so the "%" of an IPv6 zone must be escaped.
 	conn, err := grpc.NewClient("passthrough:///"+strings.ReplaceAll(address, "%", "%25"), opts...)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
@@ -91,19 +89,20 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 // DialFromOutside is Dial for clients, which may be in another network than the cluster. Like
 // other clients of gRPC it follows HTTPS_PROXY and NO_PROXY, unless extra has grpc.WithNoProxy.
 func DialFromOutside(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
-	// gRPC asks the same: https://github.com/grpc/grpc-go/blob/master/Documentation/proxy.md
+	// Decide as gRPC does: https://github.com/grpc/grpc-go/blob/master/Documentation/proxy.md
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{
 		Scheme: "https", Host: address,
 	}})
 	if proxy != nil || err != nil {
-		// Only gRPC's own dialer speaks to proxies. It reports an invalid HTTPS_PROXY, too.
+		// Only gRPC's own dialer supports proxies. It also reports an invalid HTTPS_PROXY.
 		extra = append([]grpc.DialOption{grpc.WithContextDialer(nil)}, extra...)
 	}
 	return Dial(address, extra...)
 }
 
-// straight connects to host:port. Without TCP's keepalive, since gRPC has its own.
-func straight(ctx context.Context, address string) (net.Conn, error) {
+// dialDirect connects to host:port without a proxy. It disables TCP keepalive, because gRPC has
+// its own.
+func dialDirect(ctx context.Context, address string) (net.Conn, error) {
 	return (&net.Dialer{Timeout: roundTripMax, KeepAlive: -1}).DialContext(ctx, "tcp", address)
 }
 
@@ -132,9 +131,9 @@ type departure struct{ left atomic.Bool }
 
 type departureKey struct{}
 
-// markUnsent marks the error of a call whose request never left. No node can have acted on it, so
-// the caller may send it to another node. If the request is larger than a message may be, gRPC
-// sends its header alone, and no node would take it.
+// markUnsent marks the error of a call whose request was never sent. No node can have acted on it,
+// so the caller may try another node. An oversized request is also a definite failure: gRPC sends
+// only its header, and no node would accept it.
 func markUnsent(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
 ) error {

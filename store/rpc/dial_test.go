@@ -52,8 +52,8 @@ func checkHealth(t *testing.T, conn *grpc.ClientConn) error {
 	return err
 }
 
-// far relays connections to an address. Each answer comes a round trip later, also that of TCP,
-// which loopback gives at once.
+// far starts a proxy to the address that simulates a long round trip. It also adds the delay of
+// the TCP handshake, which is instant on loopback.
 func far(t *testing.T, address string, roundTrip time.Duration) string {
 	t.Helper()
 	l := listen(t)
@@ -118,8 +118,8 @@ func TestAddressesMayHaveAZone(t *testing.T) {
 	}
 }
 
-// TestHelperDials is not a test: it is the process that the next one starts, since Go reads
-// HTTPS_PROXY once in a process.
+// TestHelperDials is the child process of TestOnlyClientsFollowAProxy. A new process is needed
+// because Go reads HTTPS_PROXY only once.
 func TestHelperDials(t *testing.T) {
 	address := os.Getenv("CARTWHEEL_TEST_DIAL")
 	if address == "" {
@@ -162,8 +162,8 @@ func TestOnlyClientsFollowAProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperDials$")
-	// Go never asks a proxy for 127.0.0.1, but does for 0.0.0.0, which is this machine as well
-	// (package net, Dial).
+	// Go bypasses the proxy for 127.0.0.1 but not for 0.0.0.0, which also means this machine (see
+	// net.Dial).
 	child.Env = append(os.Environ(), "CARTWHEEL_TEST_DIAL=0.0.0.0:"+port, "NO_PROXY=", "no_proxy=",
 		"HTTPS_PROXY=http://"+proxy.Addr().String())
 	if said, err := child.CombinedOutput(); err != nil {
@@ -171,8 +171,8 @@ func TestOnlyClientsFollowAProxy(t *testing.T) {
 	}
 }
 
-// gRPC sends the header of such a request, and then finds that it is too large.
-func TestARequestThatIsTooLargeIsCertainlyNotDone(t *testing.T) {
+// gRPC sends the request's header before it finds that the request is too large.
+func TestOversizedRequestFailsDefinitely(t *testing.T) {
 	conn, err := Dial(serveHealth(t))
 	if err != nil {
 		t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// FuzzMessages: whatever a peer or a client sends is understood or refused, and never more than
-// that. What is understood as a write crosses the wire again as it is.
+// FuzzMessages checks that every message is either converted or rejected, without a panic, and
+// that a valid put survives a round trip.
 func FuzzMessages(f *testing.F) {
 	for _, m := range []proto.Message{
 		&storepb.PutRequest{Key: []byte("k"), Value: []byte("v"), WriteId: make([]byte, 16)},
@@ -71,8 +71,8 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-// FuzzStatus: whatever a status claims, an error proves that a write was not made only if the other
-// side has sworn it in our name.
+// FuzzStatus checks that a status decodes to a definite error only if it has an ErrorInfo in the
+// store's domain that says so.
 func FuzzStatus(f *testing.F) {
 	for _, err := range []error{
 		Encode(store.ErrOverloaded, "r1"),
@@ -95,15 +95,15 @@ func FuzzStatus(f *testing.F) {
 		if err == nil {
 			t.Fatalf("%v became no error", st)
 		}
-		sworn := false
+		markedDefinite := false
 		for _, d := range st.Details() {
 			if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == domain {
-				sworn = info.GetMetadata()[metaDefinite] == "true"
+				markedDefinite = info.GetMetadata()[metaDefinite] == "true"
 				break
 			}
 		}
-		if store.Definite(err) && !sworn {
-			t.Errorf("%v proves that nothing was written, and nobody swore it", st)
+		if store.Definite(err) && !markedDefinite {
+			t.Errorf("%v is definite although the server did not mark it so", st)
 		}
 		_, _ = Request(err), Unanswered(err)
 	})

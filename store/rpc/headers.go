@@ -24,8 +24,8 @@ func Requesting(conn grpc.ClientConnInterface) grpc.ClientConnInterface {
 	return WithHeaders(conn)
 }
 
-// WithHeaders returns a connection that adds the id of the request to its calls, and these headers:
-// names and values in turn.
+// WithHeaders returns a connection that adds the request id and the given headers to its calls.
+// headers holds alternating names and values.
 func WithHeaders(conn grpc.ClientConnInterface, headers ...string) grpc.ClientConnInterface {
 	return &withHeaders{conn, headers}
 }

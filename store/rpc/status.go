@@ -106,9 +106,9 @@ func Encode(err error, request string) error {
 	return st.Err()
 }
 
-// NotSent converts the error of a request that was never sent. If one side refused the other's
-// certificate, the error is also store.ErrDenied, so that nobody waits or looks for a network
-// fault.
+// NotSent converts the error of a request that was never sent. If either side rejected the other's
+// certificate, the error also matches store.ErrDenied, so that callers do not mistake it for a
+// network fault.
 func NotSent(err error) error {
 	s := status.Convert(err)
 	info := &errdetails.ErrorInfo{
@@ -177,7 +177,7 @@ func Decode(err error) error {
 			e.causes = append(e.causes, &store.SessionError{Meta: metaFromProto(f.GetMeta())})
 		}
 	}
-	// If a context ends on this side there is no detail.
+	// A context that ends on the client side produces a status without details.
 	switch st.Code() {
 	case codes.DeadlineExceeded:
 		e.causes = append(e.causes, context.DeadlineExceeded)
@@ -185,7 +185,7 @@ func Decode(err error) error {
 		e.causes = append(e.causes, context.Canceled)
 	}
 	if store.Definite(e) && errorInfo(st).GetMetadata()[metaDefinite] != "true" {
-		// in doubt, the write may have taken effect
+		// Unless the server states that the failure is definite, the write may have taken effect.
 		e.causes = slices.DeleteFunc(e.causes, store.Definite)
 	}
 	return e

@@ -18,8 +18,8 @@ import (
 
 var errOdd = errors.New("something odd")
 
-// The table of the house rules on errors: what a server answers, and what its client may
-// believe of a put that ended so.
+// For each error, the table gives the gRPC code that the server returns and whether the client may
+// treat the failed put as definite (see "Errors" in docs/STYLE.md).
 func TestErrorsCrossTheWire(t *testing.T) {
 	quorum := func(sent int) *store.QuorumError {
 		return &store.QuorumError{
@@ -94,11 +94,11 @@ func TestErrorsCrossTheWire(t *testing.T) {
 		},
 		{name: "unknown", err: errOdd, code: codes.Internal},
 		{
-			name: "put handed to nobody", err: quorum(0), code: codes.Unavailable, definite: true,
+			name: "put sent to nobody", err: quorum(0), code: codes.Unavailable, definite: true,
 			is: []error{store.ErrNoQuorum},
 		},
 		{
-			name: "put handed to one, no ack", err: quorum(1), code: codes.Unavailable,
+			name: "put sent to one, no ack", err: quorum(1), code: codes.Unavailable,
 			is: []error{store.ErrNoQuorum},
 		},
 		{
@@ -161,14 +161,15 @@ func TestErrorsCrossTheWire(t *testing.T) {
 	}
 }
 
-// What no server of ours has sworn to proves nothing, whatever its code says.
-func TestWithoutAnOathAnErrorIsIndefinite(t *testing.T) {
+// An error is indefinite, whatever its code, unless one of the store's servers marked it definite.
+func TestUnmarkedErrorIsIndefinite(t *testing.T) {
 	foreign, err := status.New(codes.ResourceExhausted,
 		"quota").WithDetails(&errdetails.ErrorInfo{Reason: "OVERLOADED", Domain: "elsewhere"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	unsworn, err := status.New(codes.ResourceExhausted, "busy").WithDetails(&errdetails.ErrorInfo{
+	indefinite,
+		err := status.New(codes.ResourceExhausted, "busy").WithDetails(&errdetails.ErrorInfo{
 		Reason: "OVERLOADED", Domain: domain, Metadata: map[string]string{metaDefinite: "false"},
 	})
 	if err != nil {
@@ -186,7 +187,7 @@ func TestWithoutAnOathAnErrorIsIndefinite(t *testing.T) {
 		{"bad request by the library", status.Error(codes.InvalidArgument, "no"), false, nil},
 		{"message too large", status.Error(codes.ResourceExhausted, "no"), false, nil},
 		{"another service's detail", foreign.Err(), false, nil},
-		{"sworn to be indefinite", unsworn.Err(), false, nil},
+		{"marked indefinite", indefinite.Err(), false, nil},
 		{"no status at all", errOdd, false, errOdd},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -204,7 +205,7 @@ func TestWithoutAnOathAnErrorIsIndefinite(t *testing.T) {
 	}
 }
 
-func TestWhatNeverLeftIsDefiniteAndCountsAsSilence(t *testing.T) {
+func TestUnsentRequestIsDefiniteAndUnanswered(t *testing.T) {
 	for _, code := range []codes.Code{codes.Unavailable, codes.DeadlineExceeded} {
 		sent := NotSent(status.Error(code, "connection refused"))
 		if err := Decode(sent); !errors.Is(err, store.ErrDown) || !store.Definite(err) ||
@@ -218,8 +219,8 @@ func TestWhatNeverLeftIsDefiniteAndCountsAsSilence(t *testing.T) {
 	}
 }
 
-// gRPC tells of a failed handshake by its text alone.
-func TestARefusedCertificateIsToldFromACut(t *testing.T) {
+// gRPC reports a failed handshake only in the error text.
+func TestRejectedCertificateDiffersFromNetworkFault(t *testing.T) {
 	for text, denied := range map[string]bool{
 		`connection error: desc = "transport: authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority"`: true,
 		`connection error: desc = "error reading server preface: remote error: tls: bad certificate"`:                                                             true,
@@ -239,7 +240,7 @@ func TestARefusedCertificateIsToldFromACut(t *testing.T) {
 	}
 }
 
-func TestAMissingConnectionIsToldByItsReason(t *testing.T) {
+func TestConnectionErrorShowsOnlyItsCause(t *testing.T) {
 	for said, want := range map[string]string{
 		`connection error: desc = "transport: Error while dialing: dial tcp 127.0.0.1:1: connect: connection refused"`: "dial tcp 127.0.0.1:1: connect: connection refused",
 		"error reading from server: EOF": "error reading from server: EOF",

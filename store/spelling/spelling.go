@@ -11,16 +11,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Nearest returns the known name that differs from a name by one or two letters, or begins with
-// it, or "" if there is none.
+// Nearest returns the known name that is within two edits of name or starts with it, or "" if
+// there is none.
 func Nearest(name string, known []string) string {
-	// cobra has this search for the names of subcommands only
+	// cobra offers this search only for subcommands, so wrap each name in one.
 	all := &cobra.Command{}
 	for _, k := range known {
 		all.AddCommand(&cobra.Command{Use: k, Run: func(*cobra.Command, []string) {}})
 	}
 	for letters := 1; letters <= 2; letters++ {
-		all.SuggestionsMinimumDistance = letters // despite its name the largest
+		all.SuggestionsMinimumDistance = letters // despite its name, the maximum distance
 		if near := all.SuggestionsFor(name); len(near) > 0 {
 			return slices.MinFunc(near, func(a, b string) int {
 				return cmp.Compare(len(a), len(b))

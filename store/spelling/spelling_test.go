@@ -17,7 +17,7 @@ func TestTheNearestNameIsFound(t *testing.T) {
 	}
 }
 
-func TestOnlyVariablesOfTheCommandAreJudged(t *testing.T) {
+func TestUnknownChecksOnlyVariablesWithThePrefix(t *testing.T) {
 	got := Unknown([]string{"A_ID=1", "A_X=2", "B_X=3", "A_B=c=d", "PATH="}, "A_", []string{"A_ID"})
 	if want := []string{"A_B", "A_X"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -19,7 +19,7 @@ const (
 // Flags of an encoded version.
 const (
 	isTombstone = 1 << iota
-	expires     // its time follows the stamp
+	expires     // the expiry time follows the stamp
 )
 
 func (s Set) format() byte {
@@ -40,7 +40,7 @@ const vectorEntrySizeBytesAbout = 14
 
 // SizeBytesAbout estimates the number of bytes that Encode returns, to allocate a buffer.
 func (s Set) SizeBytesAbout() int {
-	const ends, head = 8, 48 // of a set; of a version
+	const ends, head = 8, 48 // fixed overhead of a set and of each version
 	size := ends + vectorEntrySizeBytesAbout*len(s.Vector)
 	for _, v := range s.Versions {
 		size += head + len(v.Value)
@@ -174,7 +174,7 @@ func appendVector(b []byte, v Vector) []byte {
 	return b
 }
 
-// seal appends the checksum of all bytes after the first ones.
+// seal appends the checksum of b[first:].
 func seal(b []byte, first int) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[first:], castagnoli))
 }

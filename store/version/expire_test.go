@@ -8,7 +8,8 @@ import (
 	"cartwheel/store"
 )
 
-// milk expires at 10, bread is concurrent and stays.
+// expiring returns a set with "milk", which expires at 10, and the sibling "bread", which does
+// not.
 func expiring() Set {
 	dot := func(node uint64) Dot { return Dot{Actor{node, 1}, 1} }
 	return Merge(
@@ -41,7 +42,7 @@ func TestAVersionBecomesATombstoneWhenItExpires(t *testing.T) {
 	}
 }
 
-// Earlier releases read all sets but those that need the new format.
+// Sets without an expiring version keep the old format, so that earlier releases can read them.
 func TestOnlyExpiringVersionsNeedTheNewFormat(t *testing.T) {
 	s := expiring()
 	b := s.Encode()

@@ -8,9 +8,9 @@ import (
 	"cartwheel/store"
 )
 
-// However copies meet, readers of a last-write-wins bucket are shown the same one version,
-// and there is one as long as there is any (a reduction that kept the clock and dropped the
-// value made keys unreadable elsewhere; bug M15).
+// In any merge order, readers of a last-write-wins bucket see the same single version, and a
+// non-empty set always shows one. Another store made keys unreadable with a merge that kept the
+// clock and dropped the value.
 func TestTheLastWriteIsTheSameInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var copies []Set

@@ -18,7 +18,8 @@ type Version struct {
 	Expires   int64         // when it becomes a tombstone, Unix nanoseconds; 0: never
 }
 
-// gone returns since when a version has no value, or false if it has one that never expires.
+// gone returns the time at which the version was deleted or expires. ok is false for a value that
+// never expires.
 func (v Version) gone() (since int64, ok bool) {
 	if v.Tombstone {
 		return v.Stamp, true
@@ -169,9 +170,9 @@ func (s Set) LastWritten() []store.Sibling {
 	return []store.Sibling{{Value: last.Value, Tombstone: last.Tombstone, WriteID: last.WriteID}}
 }
 
-// At returns what s is at a time in Unix nanoseconds: versions that have expired are tombstones.
-// What is stored and compared between nodes does not change with time, so use the result only to
-// answer readers.
+// At returns s as of a time in Unix nanoseconds, with expired versions turned into tombstones. The
+// state that nodes store and compare does not change with time, so use the result only to answer
+// readers.
 func (s Set) At(now int64) Set {
 	expired := func(v Version) bool { return v.Expires != 0 && v.Expires <= now }
 	if !slices.ContainsFunc(s.Versions, expired) {
@@ -186,8 +187,8 @@ func (s Set) At(now int64) Set {
 	return s
 }
 
-// Dead reports whether no version has had a value since a time in Unix nanoseconds, or one before.
-// It is false for a set without versions.
+// Dead reports whether every version was deleted or had expired by the given time in Unix
+// nanoseconds. It is false for a set without versions.
 func (s Set) Dead(since int64) bool {
 	return len(s.Versions) > 0 && !slices.ContainsFunc(s.Versions, func(v Version) bool {
 		at, ok := v.gone()

@@ -9,8 +9,8 @@ import (
 	"cartwheel/store"
 )
 
-// tokenFormat is the first byte of every context token. It differs from setFormat, so a set never
-// passes for a token.
+// tokenFormat is the first byte of every context token. It differs from setFormat, so a set is
+// never decoded as a token.
 const tokenFormat = 0xC1
 
 // A Token is the decoded form of a store.Context: what the client has seen of a key.

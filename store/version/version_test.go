@@ -14,11 +14,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A world is a few replicas of one key that obey the rules of package storage: a node
-// issues each dot once, and continues an actor only on a record it has held throughout.
+// A world models a few replicas of one key that follow the rules of package storage: a node issues
+// each dot once, and starts a new actor after it has dropped the record.
 type world struct {
 	sets    []Set
-	epochs  []uint64 // of the record; 0: none
+	epochs  []uint64 // each node's epoch for its record; 0: it has no record
 	counter []uint64 // node-wide
 	writes  int
 	seen    []Vector              // contexts that clients hold
@@ -111,8 +111,8 @@ func TestMergeIsAJoin(t *testing.T) {
 	})
 }
 
-// The promise of the store, in small: after all replicas have met, exactly the writes
-// whose clients' successors had not seen them are there.
+// After all replicas are merged, exactly those writes remain that no later write's context
+// covered.
 func TestNoWriteIsLostAndNoneComesBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
@@ -145,7 +145,7 @@ func TestEncodingIsCanonicalAndExact(t *testing.T) {
 	})
 }
 
-// Copies that differ in one byte of one field have other fingerprints, and so has another key.
+// Changing the key, or one byte of any field, changes the fingerprint.
 func TestFingerprintsTellCopiesApart(t *testing.T) {
 	dot := Dot{Actor{7, 1}, 3}
 	base := Set{}.Put(nil, Version{Dot: dot, Value: []byte("v")})
@@ -244,7 +244,8 @@ func FuzzDecodeSet(f *testing.F) {
 		if err == nil && len(b) > 0 && !bytes.Equal(s.Encode(), b) {
 			t.Errorf("accepted %x, which no Encode wrote: it writes %x", b, s.Encode())
 		}
-		// The sum hides the inside from the fuzzer; give it bodies with a right one.
+		// The checksum would reject nearly every input, so also try the input with a valid
+		// checksum.
 		if s, err := DecodeSet(seal(append([]byte{setFormat}, b...), 0)); err == nil {
 			if again, err := DecodeSet(s.Encode()); err != nil || !again.Equal(s) {
 				t.Errorf("decoded %v, which does not survive its own encoding: %v, %v", s, again,

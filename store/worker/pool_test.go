@@ -32,12 +32,12 @@ func TestFunctionsNeverWaitForEachOther(t *testing.T) {
 	})
 }
 
-func TestGoroutinesStayForTheNext(t *testing.T) {
+func TestIdleGoroutineIsReused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := worker.NewPool(1)
 		var n int
 		for range 100 {
-			// the race detector finds out whether two goroutines did it without an order
+			// n has no lock, so the race detector reports any unordered access.
 			p.Go(func() { n++ })
 			synctest.Wait()
 		}

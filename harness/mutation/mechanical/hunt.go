@@ -13,32 +13,34 @@ import (
 	"cartwheel/internal/search/campaign"
 )
 
-// Options say how to hunt. All but Tests are required.
+// Options configure a random-mutant campaign. All but Tests are required.
 type Options struct {
 	Sites []Site
-	// Search returns the trials of the hunt, counted from 0. It has as many as fit into Time.
-	Search  func(n int) Trial
-	Time    time.Duration // processor time, so that other work on the machine does not count
-	Tests   []Trial       // with which the hunt is compared
-	Bugs    int           // how many are tried, drawn at random from those that the hunt reaches
+	// Search returns the n-th trial of the randomized search, counted from 0. The search has as
+	// many trials as fit into Time.
+	Search func(n int) Trial
+	Time   time.Duration // CPU time, so that other load on the machine does not count
+	Tests  []Trial       // unit tests, whose detection rate is compared with that of the search
+	// Number of mutants, drawn at random from the sites that the search covers.
+	Bugs    int
 	Seed    uint64
 	Workers int           // trials at the same time
-	Grace   time.Duration // a trial hangs after this and five times its usual time
+	Grace   time.Duration // a trial counts as hung after this plus five times its usual duration
 	Tell    func(Hunted)  // called after each bug, not concurrently
 }
 
-// Hunted is what became of a bug.
+// Hunted is the result for one mutant.
 type Hunted struct {
 	Site
-	ByHunt, ByTests string // how it was found; empty: it was not
-	Effect          bool   // a trial of the hunt went otherwise than without the bug
+	ByHunt, ByTests string // how the search and the unit tests detected it; empty: undetected
+	Effect          bool   // the mutant changed the output of a search trial
 }
 
-// A Tally counts a hunt.
+// A Tally sums up the results of a campaign.
 type Tally struct {
 	Trials, Sites, Reached, Tried int
 	ByHunt, ByTests, ByEither     int
-	Effective                     int      // bugs with an effect
+	Effective                     int      // mutants that changed the output of a search trial
 	LeftOut                       []string // tests that fail without a bug
 }
 
@@ -51,8 +53,8 @@ func (t *Tally) add(h Hunted) {
 	t.ByEither += min(len(h.ByHunt+h.ByTests), 1)
 }
 
-// Hunt first searches without a bug, to see whose code is reached, and then with one bug after the
-// other.
+// Hunt runs the trials without a mutant to record their coverage, and then tests the mutants one
+// by one.
 func Hunt(ctx context.Context, o Options) (t Tally, err error) {
 	search, tests, err := o.survey(ctx)
 	if err != nil {
@@ -101,7 +103,7 @@ func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) 
 		Pool: campaign.Workers(o.Workers, func(ctx context.Context, t Trial) (Trial, error) {
 			err := t.survey(ctx)
 			if errors.Is(err, errFalseAlarm) {
-				err = nil // it needs more of a checkout than the copy has, and reaches nothing
+				err = nil // the test needs files that the copy lacks, so it is left out
 			}
 			return t, err
 		}),
@@ -114,7 +116,8 @@ func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) 
 	return search, tests, err
 }
 
-// find returns how the first of the trials fails with a bug, or "" if none does.
+// find runs the trials that cover the site with its mutant enabled. It returns how the first
+// failing trial failed, or "" if all pass.
 func (o Options) find(ctx context.Context, s Site, trials []Trial) (how string, effect bool,
 	err error,
 ) {

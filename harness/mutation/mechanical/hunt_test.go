@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// script stands for a program with bugs. It reaches some sites, and has a case for some bugs.
+// script returns a shell script that imitates an instrumented program. It reports the sites in
+// reaches as covered, and runs the shell case branch for the enabled mutant.
 func script(name, reaches, cases string) Trial {
 	return Trial{Name: name, Command: []string{"sh", "-c", `
 		test -z "$CARTWHEEL_REACHED" || echo ` + reaches + ` >>"$CARTWHEEL_REACHED"
@@ -26,7 +27,7 @@ func options(seed Trial) Options {
 	}
 }
 
-func TestABugMeetsTheTrialsThatReachIt(t *testing.T) {
+func TestMutantRunsOnlyTheTrialsThatCoverIt(t *testing.T) {
 	o := options(script("seed 5", "1 2 3 2",
 		`2) echo failed: seed 5 INVALID: lost;; 3) echo slower;;`))
 	o.Tests = []Trial{script("TestA", "3 4", `1|3|4) exit 2;;`), script("TestB", "1", `*) exit 1;;`)}

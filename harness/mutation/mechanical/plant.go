@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// told are functions that only describe something or judge options, which runs give right.
-var told = []string{"String", "Error", "validate", "withDefaults"}
+// unmutatedFuncs are functions that only format text or check options. Runs always pass valid
+// options, so they could not detect mutants there.
+var unmutatedFuncs = []string{"String", "Error", "validate", "withDefaults"}
 
 // An edit replaces a part of a file.
 type edit struct {
@@ -20,7 +21,7 @@ type edit struct {
 	text     string
 }
 
-// A planter puts switches into one file.
+// A planter instruments one file with a run-time switch for each mutant.
 type planter struct {
 	name  string
 	text  []byte
@@ -31,11 +32,11 @@ type planter struct {
 	edits []edit
 }
 
-// plant returns the file with switches.
+// plant returns the instrumented source of the file.
 func (p *planter) plant(f *ast.File) []byte {
 	for _, d := range f.Decls {
 		fn, ok := d.(*ast.FuncDecl)
-		if ok && fn.Body != nil && !slices.Contains(told, fn.Name.Name) {
+		if ok && fn.Body != nil && !slices.Contains(unmutatedFuncs, fn.Name.Name) {
 			ast.Inspect(fn.Body, p.visit)
 		}
 	}
@@ -62,7 +63,7 @@ func (p *planter) source(n ast.Node) string {
 	return strings.Join(strings.Fields(string(p.text[p.at(n.Pos()):p.at(n.End())])), " ")
 }
 
-// site notes a bug, and returns its number as text.
+// site records a mutation site and returns its number as text.
 func (p *planter) site(n ast.Node, what string) string {
 	p.sites = append(p.sites, Site{
 		ID: p.next, File: p.name, Line: p.file.Line(n.Pos()),
@@ -72,8 +73,8 @@ func (p *planter) site(n ast.Node, what string) string {
 	return strconv.Itoa(p.next - 1)
 }
 
-// wrap puts text before and after a node. Of several that begin or end at one place, the outer one
-// comes first, and its end last.
+// wrap inserts text before and after a node. Wrappers that begin or end at the same position nest
+// correctly: the outer one opens first and closes last.
 func (p *planter) wrap(n ast.Node, before, after string) {
 	from, to := p.at(n.Pos()), p.at(n.End())
 	p.edits = append(p.edits, edit{from, from, before})
@@ -95,17 +96,17 @@ func (p *planter) visit(n ast.Node) bool {
 	}
 	switch n := n.(type) {
 	case *ast.CallExpr:
-		if slices.Contains(wording, called(n)) || called(n) == "make" {
+		if slices.Contains(formatters, called(n)) || called(n) == "make" {
 			return false
 		}
 		p.arguments(n)
 	case *ast.ExprStmt:
-		return !tells(&ast.BlockStmt{List: []ast.Stmt{n}})
+		return !onlyReports(&ast.BlockStmt{List: []ast.Stmt{n}})
 	case *ast.KeyValueExpr: // the key may have to be a constant
 		ast.Inspect(n.Value, p.visit)
 		return false
 	case *ast.IfStmt:
-		if n.Else == nil && tells(n.Body) {
+		if n.Else == nil && onlyReports(n.Body) {
 			return false
 		}
 		if !aboutError(n.Cond) {
@@ -129,7 +130,7 @@ func (p *planter) visit(n ast.Node) bool {
 	return true
 }
 
-// constant changes a whole number or a truth value that is written out.
+// constant mutates an integer or boolean literal.
 func (p *planter) constant(e ast.Expr) {
 	_, literal := e.(*ast.BasicLit)
 	t, basic := p.types.TypeOf(e).(*types.Basic)
@@ -142,7 +143,7 @@ func (p *planter) constant(e ast.Expr) {
 	}
 }
 
-// arguments swaps the first two neighbours that are variables of one type.
+// arguments swaps the first two adjacent arguments that are variables of the same type.
 func (p *planter) arguments(call *ast.CallExpr) {
 	if slices.Contains(symmetric, called(call)) {
 		return
@@ -159,7 +160,8 @@ func (p *planter) arguments(call *ast.CallExpr) {
 	}
 }
 
-// variable reports whether an expression is a variable or a field of one, which can be read twice.
+// variable reports whether an expression is a variable or a field, and so is safe to evaluate
+// twice.
 func (p *planter) variable(e ast.Expr) bool {
 	switch e := e.(type) {
 	case *ast.Ident:
@@ -174,10 +176,10 @@ func (p *planter) variable(e ast.Expr) bool {
 // symmetric are functions to which the order of their arguments does not matter.
 var symmetric = []string{"min", "max", "Equal"}
 
-// wording are functions that make the text of a message.
-var wording = []string{"Errorf", "Sprintf"}
+// formatters are functions that build the text of a message.
+var formatters = []string{"Errorf", "Sprintf"}
 
-// calls finds the calls among statements whose results nobody uses.
+// calls adds a mutant that skips the call for each statement that is only a call.
 func (p *planter) calls(list []ast.Stmt) {
 	for _, s := range list {
 		e, ok := s.(*ast.ExprStmt)
@@ -185,29 +187,31 @@ func (p *planter) calls(list []ast.Stmt) {
 			continue
 		}
 		call, ok := e.X.(*ast.CallExpr)
-		if ok && !slices.Contains(kept, called(call)) && !slices.Contains(telling, called(call)) {
+		if ok && !slices.Contains(kept, called(call)) &&
+			!slices.Contains(reporters, called(call)) {
 			p.wrap(s, "if mutants.Call("+p.site(s, "the call is missing")+") { ", " }")
 		}
 	}
 }
 
-// kept are calls without which a program does not compile or hangs at once.
+// kept are calls that are never skipped, because the program would not compile or would hang at
+// once.
 var kept = []string{
 	"panic", "Lock", "Unlock", "RLock", "RUnlock", "Done", "Wait", "Go", "close", "cancel", "release",
 }
 
-// telling are calls that write to a log, count for statistics, or show how far some work is.
-var telling = []string{"Debug", "Info", "Warn", "Error", "Add", "show"}
+// reporters are calls that only log, update statistics or report progress.
+var reporters = []string{"Debug", "Info", "Warn", "Error", "Add", "show"}
 
-// tells reports whether a block only tells something.
-func tells(b *ast.BlockStmt) bool {
+// onlyReports reports whether a block consists only of calls to reporters.
+func onlyReports(b *ast.BlockStmt) bool {
 	return !slices.ContainsFunc(b.List, func(s ast.Stmt) bool {
 		e, ok := s.(*ast.ExprStmt)
 		if !ok {
 			return true
 		}
 		call, ok := e.X.(*ast.CallExpr)
-		return !ok || !slices.Contains(telling, called(call))
+		return !ok || !slices.Contains(reporters, called(call))
 	})
 }
 
@@ -221,8 +225,8 @@ func called(c *ast.CallExpr) string {
 	return ""
 }
 
-// aboutError reports whether a condition only asks for an error. Whoever negates it ends nearly
-// every request, which any run finds.
+// aboutError reports whether a condition only compares an error with nil. Negating it would fail
+// nearly every request, which is trivial to detect.
 func aboutError(e ast.Expr) bool {
 	b, ok := e.(*ast.BinaryExpr)
 	if !ok || b.Op != token.NEQ && b.Op != token.EQL {

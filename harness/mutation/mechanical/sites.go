@@ -15,11 +15,11 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// Variables of the environment that the program with the bugs reads.
+// Environment variables that the instrumented program reads.
 const (
 	// the number of the bug that is switched on
 	Variable = "CARTWHEEL_BUG"
-	// file to which the program appends the numbers of all bugs whose code it reaches
+	// file to which the program appends the numbers of the sites that it executes
 	Reached = "CARTWHEEL_REACHED"
 )
 

@@ -20,23 +20,24 @@ type Trial struct {
 	Dir     string
 	Command []string // its program was built with the overlay of [Write]
 	Input   string
-	// Failure returns what has failed according to the output, or ""; default: only the code tells.
+	// Failure extracts a failure from the output, or returns ""; default: only the exit code
+	// counts
 	Failure func(said string) string
 
-	reaches map[int]bool // sites, by ID
-	clean   ending       // without a bug
+	reaches map[int]bool // the covered sites, by ID
+	clean   ending       // the result without a mutant
 }
 
-// An ending is how a trial ended.
+// An ending is the result of one run of a trial.
 type ending struct {
-	said, how  string        // its output, and how it has failed, if it has
-	took, cost time.Duration // real time and processor time
+	said, how  string        // its output, and a description of its failure, if any
+	took, cost time.Duration // wall time and CPU time
 }
 
-// run runs the trial with one more variable. If it does not end within the limit, it has failed.
+// run runs the trial with an extra environment variable. Exceeding the limit is a failure.
 func (t Trial) run(ctx context.Context, variable string, limit time.Duration,
 ) (e ending, err error) {
-	scratch, err := os.MkdirTemp("", "trial-") // what is killed cannot tidy up
+	scratch, err := os.MkdirTemp("", "trial-") // a killed process cannot remove its files
 	if err != nil {
 		return e, err
 	}
@@ -54,7 +55,7 @@ func (t Trial) run(ctx context.Context, variable string, limit time.Duration,
 	if state == nil || ctx.Err() != nil {
 		return e, errors.Join(err, context.Cause(ctx))
 	}
-	_ = cmd.Cancel() // an error says that it has left no process behind
+	_ = cmd.Cancel() // fails if the trial left no process behind
 	e.said, e.took, e.cost = string(said), time.Since(begin), state.UserTime()+state.SystemTime()
 	switch {
 	case limited.Err() != nil:

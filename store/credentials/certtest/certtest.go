@@ -10,7 +10,7 @@ import (
 	"cartwheel/store/credentials"
 )
 
-// always is longer than any test takes, and works in simulated time, too.
+// always is a validity period that covers both real and simulated test time.
 var always = credentials.Period{
 	From:  time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
 	Until: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),

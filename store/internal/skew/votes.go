@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// votes are the peers' clocks. Each is the wall time that it showed when the monotonic clock was
-// zero, and so are the arguments and results of the methods.
+// votes holds the peers' clocks. A clock is represented by its origin: the wall time that it
+// showed when this node's monotonic clock was zero. The methods take and return origins.
 type votes struct {
-	majority int         // of the members, this node included; 0: the members are not known yet
-	peers    []time.Time // those that are known, ascending
+	// Size of a majority of the members, including this node; 0 until they are known.
+	majority int
+	peers    []time.Time // the known origins, in ascending order
 }
 
 // agreed returns own, unless a majority is ahead of it, or behind it, by more than the tolerance.

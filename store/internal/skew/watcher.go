@@ -18,7 +18,7 @@ const Tolerance = time.Second
 
 const (
 	tick = 250 * time.Millisecond // a peer that has not answered yet is asked this often
-	// between questions to a peer whose clock agrees, and to one whose clock does not
+	// polling intervals for a peer whose clock agrees with ours, and for one whose clock does not
 	interval, intervalSkewed = 5 * time.Second, time.Second
 	forgetAfter              = 10 * time.Second // an older answer does not count
 )
@@ -28,7 +28,7 @@ type Options struct {
 	Self   store.NodeID
 	Clock  clock.Clock          // the node's own wall clock
 	Now    func() time.Duration // monotonic
-	Rand   store.Rand           // randomizes the times of questions
+	Rand   store.Rand           // randomizes the polling times
 	Logger *slog.Logger
 }
 
@@ -52,9 +52,9 @@ type peer struct {
 	answered bool
 	at       time.Duration // when the last answer arrived
 	rtt      time.Duration // how long it took
-	// what its clock showed at least when the monotonic clock was zero; zero: unknown
+	// lower bound of the peer's wall time when the monotonic clock was zero; zero: unknown
 	origin time.Time
-	skewed bool // the log says that its clock disagrees
+	skewed bool // a warning about its clock has been logged
 }
 
 // New returns a Watcher that knows no members yet.
@@ -64,7 +64,7 @@ func New(o Options) *Watcher {
 	return w
 }
 
-// Start asks the peers until Close. Call it once.
+// Start polls the peers until Close. Call it once.
 func (w *Watcher) Start(ask Ask) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
@@ -82,7 +82,7 @@ func (w *Watcher) Start(ask Ask) {
 	})
 }
 
-// Close cancels the questions under way and waits for them.
+// Close cancels the requests in flight and waits for them.
 func (w *Watcher) Close() {
 	w.cancel()
 	w.wg.Wait()
@@ -123,13 +123,13 @@ func (w *Watcher) count() {
 
 // own reads both clocks. origin is what the wall clock would have shown when now was zero.
 func (w *Watcher) own() (origin time.Time, now time.Duration) {
-	// Round drops the monotonic reading, with which package time would hide a jump.
+	// Round strips the monotonic reading. With it, package time would hide clock jumps.
 	wall := w.opts.Clock.Now().Round(0)
 	now = w.opts.Now()
 	return wall.Add(-now), now
 }
 
-// offset estimates how far the peer's clock is ahead of one with that origin.
+// offset estimates how far the peer's clock is ahead of a clock with the origin own.
 func (p *peer) offset(own time.Time) time.Duration { return p.origin.Add(p.rtt / 2).Sub(own) }
 
 // round asks the peers that are due, at the same time.
@@ -169,7 +169,7 @@ func (w *Watcher) due() (due []*peer) {
 	return due
 }
 
-// note takes the answer to a question, and logs when the clocks begin or cease to disagree.
+// note records a peer's answer, and logs when the clocks start or stop disagreeing.
 func (w *Watcher) note(p *peer, wall time.Time, began time.Duration) {
 	own, now := w.own()
 	if now-began > Tolerance {

@@ -207,8 +207,8 @@ func (d *decoder) history() (h History) {
 	return h
 }
 
-// version reads the version with that number. id is that of the version before it. The oldest
-// version has no parent from which to compute its id, so there id is its own.
+// version reads the version with the given number. id is the id of its predecessor or, for the
+// oldest version, which has no predecessor, its own id.
 func (d *decoder) version(number, id uint64, oldest bool) Version {
 	kind := Kind(d.byte())
 	if kind > Sweep || number == 0 || number > 1<<62 {
@@ -232,7 +232,7 @@ func (d *decoder) version(number, id uint64, oldest bool) Version {
 	return v
 }
 
-// made returns newVersion of these arguments, or the same version from near.
+// made returns the result of newVersion, reusing an equal version from near if there is one.
 func (d *decoder) made(parent, number uint64, kind Kind, l *ring.Layout,
 	forced []store.NodeID,
 ) Version {
@@ -248,7 +248,7 @@ func (d *decoder) made(parent, number uint64, kind Kind, l *ring.Layout,
 // layout reads a layout, or returns one from near that has the same encoding.
 func (d *decoder) layout() *ring.Layout {
 	for _, v := range d.near {
-		// no encoding is a prefix of another
+		// No layout's encoding is a prefix of another's, so a prefix match identifies the layout.
 		if b := encodeLayout(nil, v.Layout); bytes.HasPrefix(d.left, b) {
 			d.take(uint64(len(b)))
 			return v.Layout

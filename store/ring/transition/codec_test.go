@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-// histories are those that the nodes of a model have come to know.
+// histories returns a sample of the histories that nodes hold during a run of the model.
 func histories(t *testing.T, seed uint64) (out []History) {
 	m := newModel(t, seed)
 	for i := range 3000 {
@@ -25,9 +25,9 @@ func histories(t *testing.T, seed uint64) (out []History) {
 	return out
 }
 
-// What a node reads back does all that was written: the same bytes, the same steps, the same
-// merges.
-func TestHistoriesComeBackFromTheirBytes(t *testing.T) {
+// A decoded history has the same encoding, the same next steps and the same merges as the
+// original.
+func TestHistoryEncodingRoundTrips(t *testing.T) {
 	pending := 0
 	for seed := range uint64(20) {
 		all := histories(t, seed)
@@ -85,12 +85,13 @@ func TestDamagedHistoriesNeverDecode(t *testing.T) {
 	}
 }
 
-// sign gives made-up bytes the checksum that a liar would give them.
+// sign appends a valid checksum to arbitrary bytes.
 func sign(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(slices.Clone(b), crc32.Checksum(b, castagnoli))
 }
 
-// A liar can compute a checksum. Its histories are errors, or valid ones of little memory.
+// A malicious peer can compute checksums. Any input with a valid one must be rejected as corrupt,
+// or decode to a canonical history.
 func FuzzDecode(f *testing.F) {
 	l, err := ring.New(ring.Options{Members: members("n1", "n2", "n3"), Partitions: 2})
 	if err != nil {
@@ -121,7 +122,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestLiesAreRefused(t *testing.T) {
+func TestMalformedHistoryWithValidChecksumIsRefused(t *testing.T) {
 	zero := History{}.Encode()
 	zero = zero[:len(zero)-4]
 	many := binary.AppendUvarint(slices.Clone(zero[:9]), 1<<40)

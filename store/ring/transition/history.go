@@ -13,7 +13,8 @@ import (
 type History struct {
 	// id of the first version; histories of different clusters never merge
 	cluster uint64
-	live    []Version               // by number, without gaps; all data is complete in the oldest
+	// Consecutive versions, oldest first; the owners in the oldest have all data.
+	live    []Version
 	ack     map[store.NodeID]uint64 // by node: the newest version that it acked
 	syncAck map[store.NodeID]uint64 // by node: the newest version that it sync-acked
 	// former members, kept for ever: their ids are never used again
@@ -115,9 +116,8 @@ func (h History) SweptBy(n store.NodeID, known History) uint64 {
 	return swept
 }
 
-// Coordinates reports whether the node may serve requests of clients. It may only while changes
-// wait for it. Before it joins and after it left, a change could settle while its writes are under
-// way.
+// Coordinates reports whether the node may serve clients. It may only while layout changes wait
+// for it. Otherwise a change could settle while the node's writes are still in flight.
 func (h History) Coordinates(self store.NodeID) bool {
 	return len(h.live) > 0 && slices.Contains(h.Waits(), self)
 }
@@ -143,8 +143,8 @@ func (h History) acked(number uint64) bool {
 	return h.all(func(n store.NodeID) bool { return h.ack[n] >= number })
 }
 
-// A Step is what a node can do now to advance a change. Number 0 in a version means: nothing to
-// do.
+// A Step lists what a node can do now to advance a change. A version with Number 0 means that
+// there is nothing to do for that field.
 type Step struct {
 	Ack Version // wait for the end of all writes that began without this version, then call Acked
 	// copy this version's partitions from the owners in Oldest, then call Synced

@@ -30,8 +30,7 @@ func must(t *testing.T) func(History, error) History {
 	}
 }
 
-// describe says what a history asks of its nodes: where writes go, where reads go, and who may do
-// what next.
+// describe summarizes a history: the versions for writes and reads, and each node's next step.
 func describe(h History) string {
 	out := "write"
 	for _, v := range h.Live() {
@@ -51,7 +50,7 @@ func describe(h History) string {
 	return out
 }
 
-// A node joins and another leaves, each note in turn.
+// The test follows a change in which one node joins and another leaves, step by step.
 func TestTheLifeOfAChange(t *testing.T) {
 	h := begin(t, "n1", "n2", "n3")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
@@ -67,19 +66,19 @@ func TestTheLifeOfAChange(t *testing.T) {
 	for _, n := range all[:3] {
 		h = h.Acked(n, two)
 	}
-	expect("write 1 2, read 1, n4 ack 2") // nobody copies before all write to both
+	expect("write 1 2, read 1, n4 ack 2") // copying starts only after all have acked
 	h = h.Acked("n4", two)
 	expect("write 1 2, read 1, n1 sync 2, n2 sync 2, n3 sync 2, n4 sync 2")
 	for _, n := range all[1:] {
 		h = h.Synced(n, two)
 	}
-	expect("write 1 2, read 1, n1 sync 2") // nobody reads the new before all have it
+	expect("write 1 2, read 1, n1 sync 2") // reads move only after all have synced
 	h = h.Synced("n1", two)
 	expect("write 1 2, read 2, n1 sync-ack 2, n2 sync-ack 2, n3 sync-ack 2, n4 sync-ack 2")
 	for _, n := range all[:3] {
 		h = h.SyncAcked(n, two)
 	}
-	expect("write 1 2, read 2, n4 sync-ack 2") // nobody drops the old before all have left it
+	expect("write 1 2, read 2, n4 sync-ack 2") // version 1 stays until all have sync-acked
 	h = h.SyncAcked("n4", two)
 	expect("write 2, read 2")
 	if !h.Settled() || !h.Fenced("n3") || h.Coordinates("n3") || h.Serves(1, 0) {
@@ -91,7 +90,7 @@ func TestTheLifeOfAChange(t *testing.T) {
 	}
 }
 
-func TestAnAbortGoesBackWithoutForgetting(t *testing.T) {
+func TestAbortRestoresTheOldOwnersAndFencesNobody(t *testing.T) {
 	h := begin(t, "n1", "n2", "n3")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
 	h = must(t)(h.Abort("n2", 3))
@@ -138,7 +137,7 @@ func TestADeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
 	}
 }
 
-// It was to leave and died before it had: nobody else can end what it holds up.
+// A node that dies while it is leaving blocks the change until it is removed by force.
 func TestANodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
 	h := begin(t, "n1", "n2", "n3")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
@@ -167,9 +166,9 @@ func TestANodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
 	}
 }
 
-// A sweep moves nothing. Once it has settled, who was a member in it took part, what was sent
-// before is refused, and former members are known as such.
-func TestASweepDrawsALine(t *testing.T) {
+// A sweep moves no data. Once it has settled, messages of earlier versions are refused, and
+// TookPart is true for its members and false for former members.
+func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
 	h := begin(t, "n1", "n2", "n3", "n4")
 	through := func() {
 		t.Helper()
@@ -211,8 +210,9 @@ func TestASweepDrawsALine(t *testing.T) {
 	}
 }
 
-// What an operator wants stands, whatever the ids are, and a sweep that hangs can be aborted.
-func TestASweepGivesWay(t *testing.T) {
+// An operator's plan wins over a concurrent sweep whatever their ids, and a stuck sweep can be
+// aborted.
+func TestPlanWinsOverConcurrentSweep(t *testing.T) {
 	h := begin(t, "n1", "n2", "n3", "n4")
 	sweep := must(t)(h.Sweep("n1", 2))
 	for _, leaver := range []store.NodeID{"n1", "n2", "n3", "n4"} {
@@ -269,14 +269,13 @@ func TestProposalsAreRefused(t *testing.T) {
 	}
 }
 
-// Two members propose without hearing of each other: one version stands, and notes on the other are
-// void.
+// If two members propose concurrently, one version wins and the acks of the other are discarded.
 func TestCompetingVersions(t *testing.T) {
 	h := begin(t, "n1", "n2", "n3", "n4")
 	a := must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
 	b := must(t)(h.Commit("n2", 2, ring.Plain(members("n2", "n3", "n4"))))
 	if a.Newest().ID < b.Newest().ID {
-		a, b = b, a // a stands
+		a, b = b, a // a is the winner
 	}
 	for _, n := range []store.NodeID{"n3", "n4"} {
 		b = b.Acked(n, b.Newest())
@@ -316,8 +315,8 @@ func TestTwoClustersAreNotMerged(t *testing.T) {
 	}
 }
 
-// Whatever nodes of the model know at any moment joins to the same, in any order and however often.
-func TestHistoriesJoinInAnyOrder(t *testing.T) {
+// Merge is commutative, associative and idempotent on the histories that the model produces.
+func TestMergeIsIndependentOfOrder(t *testing.T) {
 	joined := 0
 	for seed := range uint64(40) {
 		m := newModel(t, seed)
@@ -358,9 +357,9 @@ func TestHistoriesJoinInAnyOrder(t *testing.T) {
 	}
 }
 
-// A member whose own disk lacks a sweep that has settled has been given one of the past. Who joined
-// later, or was never a member, has not.
-func TestADiskOfThePastIsTold(t *testing.T) {
+// A member whose disk lacks a settled sweep has been rolled back. A node that joined later, or was
+// never a member, has not.
+func TestRolledBackDiskIsDetected(t *testing.T) {
 	before := settledOn(t, "n1", "n2", "n3")
 	swept := settleAll(must(t)(before.Sweep("n1", before.Newest().Number+1)))
 	if !before.Outdated("n2", swept.Swept()) || before.Outdated("n4", swept.Swept()) ||
@@ -381,8 +380,8 @@ func TestADiskOfThePastIsTold(t *testing.T) {
 	}
 }
 
-// A sweep waits for every member, also for one that is gone for good: it can be replaced all the
-// same.
+// A sweep waits even for a permanently lost member. It must still be possible to replace that
+// member.
 func TestAChangeMayOvertakeASweep(t *testing.T) {
 	h := settledOn(t, "n1", "n2", "n3")
 	h = must(t)(h.Sweep("n1", h.Newest().Number+1))
@@ -399,7 +398,7 @@ func TestAChangeMayOvertakeASweep(t *testing.T) {
 	}
 }
 
-// settledOn returns the history of a cluster that has just begun.
+// settledOn returns the history of a new cluster.
 func settledOn(t *testing.T, ids ...store.NodeID) History {
 	t.Helper()
 	l, err := ring.New(ring.Options{Members: members(ids...), Partitions: 8})
@@ -409,7 +408,7 @@ func settledOn(t *testing.T, ids ...store.NodeID) History {
 	return New(l)
 }
 
-// settleAll has every member take all steps.
+// settleAll runs all steps of the pending change on every member.
 func settleAll(h History) History {
 	for range 4 {
 		for _, n := range h.Waits() {
@@ -420,8 +419,8 @@ func settleAll(h History) History {
 	return h
 }
 
-// Layouts that are known are not built again, and what is read is the same.
-func TestHistoriesNearAreReadAlike(t *testing.T) {
+// DecodeNear returns the original history whichever history it reuses layouts from.
+func TestDecodeNearRoundTrips(t *testing.T) {
 	h := settledOn(t, "n1", "n2", "n3")
 	all := []History{{}, h}
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
@@ -442,8 +441,8 @@ func TestHistoriesNearAreReadAlike(t *testing.T) {
 	}
 }
 
-// Who stays is told by the newest version, whether or not it has settled.
-func TestWhoStaysIsAMemberOfTheNewestVersion(t *testing.T) {
+// Stays depends on the newest version, whether or not that has settled.
+func TestStaysFollowsTheNewestVersion(t *testing.T) {
 	if (History{}).Stays("n1") {
 		t.Error("n1 stays, in no cluster")
 	}

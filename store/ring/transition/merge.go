@@ -11,7 +11,7 @@ import (
 //
 // The result starts with the oldest version of the history that has settled further. If the
 // histories have different versions under one number, the higher-ranking one stays, with all
-// versions after it (see outranks), and notes on the other are void.
+// versions after it (see outranks), and the progress recorded for the other is discarded.
 //
 // The error is ErrForked if the histories belong to different clusters, or settled on different
 // layouts. The latter happens only if one of them comes from a node that was removed by force.
@@ -48,7 +48,7 @@ func Merge(a, b History) (History, error) {
 	}
 	for _, h := range []History{a, b} {
 		most := h.Newest().Number
-		if !winner.knows(h.Newest()) { // acks of versions that lost are void
+		if !winner.knows(h.Newest()) { // discard acks of versions that lost
 			most = min(most, common)
 		}
 		for n, number := range h.ack {

@@ -12,12 +12,12 @@ import (
 	"cartwheel/store/ring"
 )
 
-// The quorums of the model: every read meets every write in one layout, and in one only.
+// The model's quorums. A read and a write quorum overlap within one layout, but need not across
+// layouts.
 const modelW, modelR = 2, 2
 
-// A model is a cluster of nodes that do as a History says, and as little else as
-// can be: they write, read, copy, delete and tell each other what they know, one small step
-// at a time and in any order.
+// A model is a minimal cluster whose nodes follow their History. They write, read, copy, delete
+// and gossip in small steps, in random order.
 type model struct {
 	t       *testing.T
 	seed    uint64
@@ -27,9 +27,9 @@ type model struct {
 	acked   map[ring.Partition][]int // writes that were acknowledged
 	reads   int                      // reads that were answered while a change was pending
 	changes int                      // versions that have settled
-	// nodes before this one hear nothing from those behind it, for a while
+	// partition: nodes below this index cannot gossip with the others
 	cut    int
-	forced store.NodeID // who was removed by force
+	forced store.NodeID // the node that was removed by force
 }
 
 type modelNode struct {
@@ -48,7 +48,7 @@ type modelWrite struct {
 	to        []Version
 	left      []store.NodeID
 	acks      []store.NodeID
-	slow      bool // as a request that waits long for an answer
+	slow      bool // makes progress only rarely
 }
 
 type modelRead struct {
@@ -107,7 +107,7 @@ func (m *model) partition() ring.Partition {
 	return ring.Partition(m.r.IntN(2))
 }
 
-// takes takes a random element out of a list.
+// take removes a random element from a list and returns it.
 func take[T any](r *rand.Rand, list *[]T) (out T) {
 	i := r.IntN(len(*list))
 	out = (*list)[i]
@@ -115,7 +115,7 @@ func take[T any](r *rand.Rand, list *[]T) (out T) {
 	return out
 }
 
-// serves says whether a node answers to a request made with a version, and is believed.
+// serves reports whether n accepts a request made under version v, and from accepts its answer.
 func (n *modelNode) serves(from *modelNode, v Version) bool {
 	return !n.dead && !n.known.Fenced(from.id) && !from.known.Fenced(n.id) &&
 		n.known.Serves(v.Number, v.ID)
@@ -143,7 +143,7 @@ func (m *model) gossip(from, to *modelNode) {
 	}
 	h, err := Merge(to.known, from.known)
 	if errors.Is(err, ErrForked) && from.known.Fenced(to.id) {
-		return // removed by force, and in vain about to propose something itself
+		return // a force-removed node has proposed a conflicting version
 	}
 	if err != nil {
 		m.fail("%s hears from %s: %v", to.id, from.id, err)
@@ -170,7 +170,7 @@ func (m *model) beginWrite(n *modelNode) {
 	n.writes = append(n.writes, w)
 }
 
-// goOn delivers one message of a write, or ends it.
+// goOn delivers one message of a write, or ends the write.
 func (m *model) goOn(n *modelNode) {
 	if n.dead || len(n.writes) == 0 {
 		return
@@ -252,7 +252,7 @@ func (m *model) readOn(n *modelNode) {
 	}
 }
 
-// step makes one note that the history allows, once what it says is true.
+// step performs the node's next steps of the change, and records each once its condition holds.
 func (m *model) step(n *modelNode) {
 	if n.dead || len(n.known.live) == 0 {
 		return
@@ -289,7 +289,7 @@ func (m *model) step(n *modelNode) {
 	default:
 		move := take(m.r, &n.copy.left)
 		from := m.nodes[move.From[0]]
-		if !from.serves(n, v) { // asked again later
+		if !from.serves(n, v) { // retry later
 			n.copy.left = append(n.copy.left, move)
 			return
 		}
@@ -326,7 +326,7 @@ func (m *model) propose(n *modelNode, mayKill bool) {
 			m.learn(n, h)
 		}
 	case 1:
-		lost := m.node() // or believed to be
+		lost := m.node() // may in fact be alive
 		for _, id := range modelIDs {
 			if m.nodes[id].dead {
 				lost = m.nodes[id]
@@ -350,7 +350,7 @@ func (m *model) propose(n *modelNode, mayKill bool) {
 	}
 }
 
-// kill ends a node for good. One only: two could be all that hold a write.
+// kill stops a node permanently. At most one dies, because two could hold all copies of a write.
 func (m *model) kill(n *modelNode) {
 	for _, other := range m.nodes {
 		if other.dead || m.forced != "" {
@@ -449,9 +449,9 @@ func runModel(t *testing.T, seed uint64, mayKill bool) *model {
 	return m
 }
 
-// Whatever nodes join, leave, change their minds or propose at the same time, and however late they
-// hear of it: a read misses no write that was acknowledged before it began. In every other run a
-// node dies for good, and whoever cares to removes it by force.
+// No read misses a write that was acknowledged before it began, despite joins, leaves, aborts,
+// concurrent proposals and delayed gossip. In every other run a node dies permanently, and may be
+// removed by force.
 func TestNoReadMissesAnAcknowledgedWrite(t *testing.T) {
 	reads, changes := 0, 0
 	for seed := range uint64(300) {

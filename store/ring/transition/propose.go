@@ -21,7 +21,7 @@ var (
 	ErrVersion = errors.New("not the next version")
 	// a removed id cannot be used again: join under a new one
 	ErrRemoved = errors.New("node was removed")
-	// or of one cluster from which a node was removed by force
+	// the histories are of different clusters, or diverged after a forced removal
 	ErrForked  = errors.New("histories of two clusters")
 	ErrNothing = errors.New("nothing pending to be undone") // the change has settled
 
@@ -39,8 +39,8 @@ func (h History) Commit(self store.NodeID, number uint64, roles []ring.Role) (Hi
 	return h.Grow(self, number, roles, 0)
 }
 
-// Grow is Commit with more owners for each partition. If replicas is not more than there are, they
-// stay as many.
+// Grow is like Commit but also raises the number of owners per partition to replicas, if that is
+// higher than the current number.
 func (h History) Grow(self store.NodeID, number uint64, roles []ring.Role, replicas int) (History,
 	error,
 ) {

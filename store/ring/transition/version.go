@@ -29,7 +29,7 @@ func (k Kind) String() string { return [...]string{"planned", "abort", "forced",
 
 // A Version is one layout of the cluster.
 type Version struct {
-	Number uint64 // from 1, by one
+	Number uint64 // consecutive, starting at 1
 	// hash of this version and all before it; different versions can have the same number
 	ID     uint64
 	Kind   Kind
@@ -59,7 +59,7 @@ func newVersion(parent uint64, number uint64, kind Kind, l *ring.Layout,
 	return v
 }
 
-// outranks decides between different versions with the same number. A sweep gives way to any other
+// outranks decides between different versions with the same number. A sweep loses to any other
 // kind, because it can be repeated at any time. Otherwise the larger id wins.
 func (v Version) outranks(o Version) bool {
 	if (v.Kind == Sweep) != (o.Kind == Sweep) {

@@ -25,7 +25,7 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// node serves what a test says.
+// node is a fake Peer service whose handler the test supplies.
 type node struct {
 	storepb.UnimplementedPeerServer
 	get func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error)
@@ -37,7 +37,7 @@ func (n *node) ReplicaGet(ctx context.Context,
 	return n.get(ctx, r)
 }
 
-// A world is a node and a line to it.
+// A world is a server and a callstream client connected to it.
 type world struct {
 	t         *testing.T
 	node      *node
@@ -47,13 +47,13 @@ type world struct {
 	serving   sync.WaitGroup
 	conn      *grpc.ClientConn
 	line      *callstream.Client
-	ordinary  atomic.Int32 // calls that the server got by themselves
-	attempts  atomic.Int32 // streams that were asked for
+	ordinary  atomic.Int32 // calls sent as ordinary gRPC calls
+	attempts  atomic.Int32 // attempts to open a stream
 	intercept []string     // methods that went through the interceptors
 	mu        sync.Mutex
 }
 
-// newWorld makes one; register adds services to its first server.
+// newWorld starts a server and a client. register adds services to that first server.
 func newWorld(t *testing.T, knowsStreams bool, register ...func(*grpc.Server)) *world {
 	w := &world{t: t, node: &node{}}
 	w.node.get = func(_ context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply,
@@ -91,7 +91,7 @@ func newWorld(t *testing.T, knowsStreams bool, register ...func(*grpc.Server)) *
 	return w
 }
 
-// serve starts a process of the node.
+// serve starts or restarts the server.
 func (w *world) serve(knowsStreams bool, register ...func(*grpc.Server)) {
 	l := bufconn.Listen(1 << 20)
 	w.listener.Store(l)
@@ -124,7 +124,7 @@ func (w *world) note(name string) grpc.UnaryServerInterceptor {
 }
 
 func (w *world) close() {
-	_ = w.line.Close() // an error says that a test has closed it
+	_ = w.line.Close() // fails if the test has already closed it
 	w.server.Stop()
 	w.serving.Wait()
 }
@@ -135,7 +135,7 @@ func (w *world) get(ctx context.Context, key string) (string, error) {
 	return string(reply.GetState()), err
 }
 
-// carried makes a first call, which goes by itself, and waits until calls go by the stream.
+// carried makes a first, ordinary call and waits until the stream is open.
 func (w *world) carried() {
 	w.t.Helper()
 	if _, err := w.get(w.t.Context(), "first"); err != nil {
@@ -153,7 +153,7 @@ func inWorld(t *testing.T, f func(*testing.T, *world)) {
 	})
 }
 
-func TestCallsOnAStreamAreLikeOthers(t *testing.T) {
+func TestStreamedCallsBehaveLikeOrdinaryCalls(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
 		w.node.get = func(ctx context.Context,
@@ -175,7 +175,7 @@ func TestCallsOnAStreamAreLikeOthers(t *testing.T) {
 			t.Errorf("got %q, %v, want %q", got, err, want)
 		}
 		if w.ordinary.Load() != 0 {
-			t.Error("the call went by itself")
+			t.Error("the call bypassed the stream")
 		}
 		if got, want := strings.Join(w.intercept, ", "),
 			"outer /cartwheel.store.v1.Peer/ReplicaGet, inner /cartwheel.store.v1.Peer/ReplicaGet"; got != want {
@@ -184,7 +184,7 @@ func TestCallsOnAStreamAreLikeOthers(t *testing.T) {
 	})
 }
 
-// What a call shares with the one before it is not sent again.
+// A call omits headers that equal the previous call's. Each handler must still see its own.
 func TestCallsKeepTheirHeadersAndRequestsApart(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
@@ -204,7 +204,7 @@ func TestCallsKeepTheirHeadersAndRequestsApart(t *testing.T) {
 			{[]string{"name", "a"}, "r2", `[a] "r2"`},
 			{[]string{"name", "b"}, "", `[b] ""`},
 			{nil, "r3", `[] "r3"`},
-			{nil, "two words", `[] ""`}, // which no log should show
+			{nil, "two words", `[] ""`}, // an invalid request id is dropped
 			{[]string{"name", "b"}, "r4", `[b] "r4"`},
 		} {
 			reply := &storepb.ReplicaGetReply{}
@@ -282,7 +282,7 @@ func TestAHandlerEndsWithItsCall(t *testing.T) {
 	}
 }
 
-func TestABrokenStreamFailsWhatWasSent(t *testing.T) {
+func TestBrokenStreamFailsSentCalls(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
 		w.node.get = func(ctx context.Context,
@@ -298,7 +298,7 @@ func TestABrokenStreamFailsWhatWasSent(t *testing.T) {
 		w.serving.Wait()
 		if err := <-failed; status.Code(err) != codes.Unavailable ||
 			len(status.Convert(err).Details()) != 0 {
-			t.Errorf("got %v, want UNAVAILABLE, which swears to nothing", err)
+			t.Errorf("got %v, want UNAVAILABLE without details", err)
 		}
 
 		w.node.get = func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply,
@@ -308,14 +308,14 @@ func TestABrokenStreamFailsWhatWasSent(t *testing.T) {
 		}
 		w.serve(true)
 		time.Sleep(10 * time.Second)
-		for range 2 { // by itself; by the new stream
+		for range 2 { // first as an ordinary call, then on the new stream
 			if got, err := w.get(t.Context(), "milk"); err != nil || got != "back" {
 				t.Errorf("after a restart: %q, %v", got, err)
 			}
 			time.Sleep(time.Second)
 		}
 		if w.ordinary.Load() != 1 {
-			t.Errorf("%d calls went by themselves after the restart, want the first only",
+			t.Errorf("%d calls bypassed the stream after the restart, want the first only",
 				w.ordinary.Load())
 		}
 	})
@@ -337,7 +337,8 @@ func TestAnOlderNodeGetsOrdinaryCalls(t *testing.T) {
 	})
 }
 
-// An earlierTrunk is of a release whose calls said all.
+// An earlierTrunk is the stream service of an earlier release, which needs the method and headers
+// in every call.
 type earlierTrunk struct {
 	storepb.UnimplementedTrunkServer
 }
@@ -364,7 +365,7 @@ func TestANodeWithEarlierStreamsGetsOrdinaryCalls(t *testing.T) {
 	})
 }
 
-func TestADrainedServerAnswersWhatItHas(t *testing.T) {
+func TestDrainedServerFinishesCallsInFlight(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
 		release := make(chan struct{})
@@ -395,7 +396,7 @@ func TestADrainedServerAnswersWhatItHas(t *testing.T) {
 	})
 }
 
-func TestLargeRequestsGoByThemselves(t *testing.T) {
+func TestLargeRequestsBypassTheStream(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
 		key := strings.Repeat("k", 1<<20)
@@ -408,7 +409,7 @@ func TestLargeRequestsGoByThemselves(t *testing.T) {
 	})
 }
 
-func TestOtherMethodsGoByThemselves(t *testing.T) {
+func TestUnlistedMethodsBypassTheStream(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
 		if _, err := storepb.NewPeerClient(w.line).Ping(t.Context(),
@@ -416,12 +417,12 @@ func TestOtherMethodsGoByThemselves(t *testing.T) {
 			t.Error(err)
 		}
 		if w.ordinary.Load() != 1 {
-			t.Error("the call did not go by itself")
+			t.Error("the call used the stream")
 		}
 	})
 }
 
-// More calls than share a stream at a time, each with an answer of its own.
+// The test makes more concurrent calls than one stream carries. Each must get its own answer.
 func TestManyCallsAtOnce(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
@@ -443,14 +444,14 @@ func TestManyCallsAtOnce(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := w.ordinary.Load(); n != 1500-1024 {
-			t.Errorf("%d calls went by themselves, want those beyond 1024", n)
+			t.Errorf("%d calls bypassed the stream, want those beyond 1024", n)
 		}
 		close(release)
 		calls.Wait()
 	})
 }
 
-func TestClosingALineFailsItsCalls(t *testing.T) {
+func TestClosingTheClientFailsItsCalls(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.carried()
 		w.node.get = func(ctx context.Context,

@@ -29,7 +29,7 @@ const (
 	callsMax = 1024
 
 	againAfter = 500 * time.Millisecond // pause before a new stream is opened
-	// the same if the other node does not support streams
+	// pause before a new stream is opened if the other node does not support streams
 	unknownAfter = 30 * time.Second
 )
 
@@ -138,7 +138,8 @@ func (c *Client) Try(ctx context.Context, headers []string, method string, args,
 	case <-ctx.Done():
 	}
 	if !s.giveUp(call.Number) {
-		// an ordinary call fails at once, and its error says that it was not sent
+		// Fall back to an ordinary call, which fails at once with an error that says it was not
+		// sent.
 		return false, nil
 	}
 	return true, status.FromContextError(ctx.Err()).Err()
@@ -165,7 +166,7 @@ func withOutgoing(ctx context.Context, headers []string) []string {
 	return headers
 }
 
-// run opens a stream when one is wanted, again and again.
+// run opens a stream whenever a call has asked for one, and pauses after each stream ends.
 func (c *Client) run() {
 	for {
 		select {
@@ -199,7 +200,7 @@ func (c *Client) carry() error {
 	first, err := conn.Recv() // the first message says that the server accepts calls
 	if err == nil && !first.GetTakesShort() {
 		err = status.Error(codes.Unimplemented,
-			"the node's streams are those of an earlier release")
+			"the node uses the stream protocol of an earlier release")
 	}
 	if err != nil {
 		return err
@@ -322,7 +323,7 @@ func (s *stream) refuse() {
 	s.refuses = true
 }
 
-// end reports to all calls without an answer that there will be none.
+// end fails all calls that have no answer yet.
 func (s *stream) end(err error) {
 	s.refuse()
 	for _, e := range s.box.close() {

@@ -152,7 +152,7 @@ func (o *outbox) take() *storepb.Batch {
 	return b
 }
 
-// run sends batches until over is closed and nothing waits, or until send fails.
+// run sends batches until over is closed and the outbox is empty, or until send fails.
 func (o *outbox) run(over <-chan struct{}, send func(*storepb.Batch) error) error {
 	for last := false; !last; {
 		select {

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// servedMax is how many calls of one stream may be under way, or have answers that were not
-	// sent yet. Further calls wait unread. It is larger than callsMax, so that calls that wait for
-	// calls of the other node cannot block these.
+	// servedMax limits the calls of one stream that are running or have an unsent answer. Further
+	// calls stay unread. It is larger than callsMax, so that calls which wait for a call to the
+	// other node cannot use up all slots and deadlock.
 	servedMax = 4 * callsMax
 	// idleMax is how many idle goroutines a stream keeps.
 	idleMax = 64
@@ -106,8 +106,9 @@ func (srv *Server) Carry(conn storepb.Trunk_CarryServer) error {
 	defer cancel()
 	s := &serving{
 		server: srv, ctx: ctx, box: newOutbox(), slots: make(chan struct{}, servedMax),
-		pool: worker.NewPool(idleMax), headed: metadata.NewIncomingContext(ctx, metadata.MD{}),
-		cancels: map[uint64]context.CancelFunc{},
+		pool:           worker.NewPool(idleMax),
+		ctxWithHeaders: metadata.NewIncomingContext(ctx, metadata.MD{}),
+		cancels:        map[uint64]context.CancelFunc{},
 	}
 	if err := conn.Send(&storepb.Batch{TakesShort: true}); err != nil {
 		return err
@@ -135,25 +136,25 @@ func (srv *Server) Carry(conn storepb.Trunk_CarryServer) error {
 	return err
 }
 
-// A served is a call with its context, which ends when the answer is ready.
+// A served is a call with its context, which is cancelled when the answer is ready.
 type served struct {
 	*storepb.Call
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
-// A serving is one stream.
+// A serving is the server-side state of one stream.
 type serving struct {
 	server *Server
 	ctx    context.Context // for all its calls
 	box    *outbox
-	// one message for each call that was read and whose answer was not sent yet
+	// semaphore with one entry per call that was read and not yet answered
 	slots chan struct{}
 	pool  *worker.Pool
 
-	// From the last call; only for receive:
-	method string
-	headed context.Context // a context with its headers
+	// The previous call's method and headers. Only receive uses them.
+	method         string
+	ctxWithHeaders context.Context // carries the headers
 
 	mu      sync.Mutex
 	cancels map[uint64]context.CancelFunc // by number of the call
@@ -197,10 +198,10 @@ func (s *serving) begin(c *storepb.Call) served {
 		c.Method = s.method
 	}
 	if !c.GetSameHeaders() {
-		s.headed = metadata.NewIncomingContext(s.ctx, incoming(c.GetHeaders()))
+		s.ctxWithHeaders = metadata.NewIncomingContext(s.ctx, incoming(c.GetHeaders()))
 	}
 	s.method = c.GetMethod()
-	ctx := s.headed
+	ctx := s.ctxWithHeaders
 	if store.IsRequestID(c.GetRequestId()) {
 		ctx = store.WithRequest(ctx, c.GetRequestId())
 	}

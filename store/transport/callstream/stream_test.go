@@ -16,7 +16,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-func TestWhatGathersSharesABatch(t *testing.T) {
+func TestQueuedEntriesShareABatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, over, release := newOutbox(), make(chan struct{}), make(chan struct{})
 		var sizes []int
@@ -45,7 +45,7 @@ func TestWhatGathersSharesABatch(t *testing.T) {
 	})
 }
 
-func TestACallThatWaitsCanBeTakenBack(t *testing.T) {
+func TestQueuedCallCanBeWithdrawn(t *testing.T) {
 	s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
 	first, second := &storepb.Call{}, &storepb.Call{}
 	s.begin(first)
@@ -66,7 +66,7 @@ func TestACallThatWaitsCanBeTakenBack(t *testing.T) {
 	}
 }
 
-func TestTheEndOfAStreamTellsWhatWasNotSent(t *testing.T) {
+func TestStreamEndReportsUnsentCalls(t *testing.T) {
 	s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
 	sent, _ := s.begin(&storepb.Call{})
 	s.box.take()
@@ -83,7 +83,7 @@ func TestTheEndOfAStreamTellsWhatWasNotSent(t *testing.T) {
 	}
 }
 
-// wire is a stream whose caller sends what it is given.
+// wire is a fake server stream that receives the given batches and records the replies.
 type wire struct {
 	grpc.ServerStream
 	ctx  context.Context
@@ -118,7 +118,7 @@ func (echo) ReplicaGet(_ context.Context, r *storepb.ReplicaGetRequest) (*storep
 	return &storepb.ReplicaGetReply{State: r.GetKey()}, nil
 }
 
-// FuzzCarry: whatever a caller sends, each call gets one answer and the stream ends.
+// FuzzCarry checks that, for any batch, each call gets exactly one answer and the stream ends.
 func FuzzCarry(f *testing.F) {
 	request, err := proto.Marshal(&storepb.ReplicaGetRequest{Key: []byte("milk")})
 	if err != nil {
@@ -162,11 +162,12 @@ func FuzzCarry(f *testing.F) {
 		if want := 2 * len(b.GetCalls()); answers != want {
 			t.Errorf("%d answers, want %d", answers, want)
 		}
-		// And what a server sends, to a caller with one call out.
+		// Also deliver the batch to a client that has one call outstanding.
 		s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
 		done, _ := s.begin(&storepb.Call{})
 		s.deliver(b.GetAnswers())
 		s.end(io.EOF)
-		_ = (<-done).read(&storepb.ReplicaGetReply{}) // an outcome, whatever it says
+		// Any outcome is fine, as long as one arrives.
+		_ = (<-done).read(&storepb.ReplicaGetReply{})
 	})
 }
