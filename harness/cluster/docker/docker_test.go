@@ -320,8 +320,8 @@ func TestVanishedRulesAreNoticed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := execute(t.Context(), r.cli, p.host, "", "iptables-"+r.backend, "-F",
-		"INPUT"); err != nil {
+	if _, err := execute(t.Context(), r.cli, p.host, "", "iptables-"+r.backend, "-t", "mangle",
+		"-F", "INPUT"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Probe(t.Context(), []harness.Link{{From: "n1", To: "n2"}}); !errors.Is(err,

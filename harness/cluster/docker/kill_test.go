@@ -198,7 +198,7 @@ func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 		lose func() error
 	}{
 		{"flushed", func() error {
-			_, err := p.Shell.Run(ctx, "", "iptables-"+r.backend, "-F", "INPUT")
+			_, err := p.Shell.Run(ctx, "", "iptables-"+r.backend, "-t", "mangle", "-F", "INPUT")
 			return err
 		}},
 		{"host container ended", func() error {
@@ -220,12 +220,12 @@ func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 			t.Errorf("%s: got %v, %v; want n1->n2 closed alone", loss.name, got, err)
 		}
 		saved, err := p.Shell.Run(ctx, "", "bash", "-c",
-			`if [ -e /proc/net/if_inet6 ]; then "$0" -t filter; else echo none; fi`,
+			`if [ -e /proc/net/if_inet6 ]; then "$0" -t mangle; else echo none; fi`,
 			"ip6tables-"+r.backend+"-save")
 		if err != nil || saved != "none\n" && strings.Count(saved, "cartwheel/jump") != 1 {
 			t.Errorf("%s: rules of IPv6: %v\n%s", loss.name, err, saved)
 		}
-		saved, err = p.Shell.Run(ctx, "", "iptables-"+r.backend+"-save", "-t", "filter")
+		saved, err = p.Shell.Run(ctx, "", "iptables-"+r.backend+"-save", "-t", "mangle")
 		if err != nil || strings.Count(saved, "-j CARTWHEEL-IN") != 1 || strings.Count(saved,
 			"-j CARTWHEEL-OUT") != 1 {
 			t.Errorf("%s: want each chain entered once: %v\n%s", loss.name, err, saved)

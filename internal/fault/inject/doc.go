@@ -8,7 +8,8 @@
 // [Links] holds the active network faults of a cluster. It renders them as iptables rules in chains
 // of our own, and replaces a node's chains with one atomic iptables-restore. Rules drop packets at
 // the receiver and count them; the counters verify a fault. Delay, reordering and the like are
-// passed to package shaper. Faults apply to IPv4, so link-local IPv6 is blocked from the start.
+// passed to package shaper. On real hosts faults apply to IPv4 and IPv6. In containers they apply
+// to IPv4, and link-local IPv6 is blocked from the start.
 //
 // A [Network] is all that a backend needs if each node has one address and the shaper can run
 // through the node's shell, as on Kubernetes. Docker and SSH use Links directly.

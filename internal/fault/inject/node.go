@@ -21,7 +21,7 @@ type Node struct {
 
 // A Location is where a node is on the network. It is immutable: a node that moves gets a new one.
 type Location struct {
-	Addresses []Address // at which other nodes reach it; at least one
+	Addresses []Address // at which other nodes reach it; the first is IPv4
 	Clients   ClientPath
 	Endpoint  string // host:port that clients connect to
 	Admin     string // host:port for the harness's own requests; empty: Endpoint
@@ -31,7 +31,7 @@ type Location struct {
 	Since string
 }
 
-// An Address is an IPv4 address on a network.
+// An Address is an IP address on a network. Only real hosts have IPv6 addresses here.
 type Address struct {
 	Network string // id; two nodes reach each other on the networks that both are on
 	IP      netip.Addr
@@ -67,11 +67,12 @@ func (at *Location) peers(id harness.NodeID) (all []peer) {
 	return all
 }
 
-// reachable lists the addresses of another node that are on a network of this one.
+// reachable lists the addresses of another node that are on a network of this one. It omits
+// link-local IPv6 addresses, which cannot be probed without naming an interface.
 func (at *Location) reachable(other *Location) (all []string) {
 	for _, to := range other.Addresses {
 		shared := func(a Address) bool { return a.Network == to.Network }
-		if slices.ContainsFunc(at.Addresses, shared) {
+		if slices.ContainsFunc(at.Addresses, shared) && (to.IP.Is4() || !to.IP.IsLinkLocalUnicast()) {
 			all = append(all, to.IP.String())
 		}
 	}

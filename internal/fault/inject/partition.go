@@ -118,7 +118,7 @@ func (s *nodeSet) counters(ctx context.Context, ids []harness.NodeID) (counters,
 	read := make([]map[string]uint64, len(ids))
 	err := forEach(ids, func(i int, id harness.NodeID) (err error) {
 		defer annotate(&err, "counters of %s", id)
-		saved, err := s.node(id).Shell.Run(ctx, "", "iptables-"+s.backend+"-save", "-c", "-t", "filter")
+		saved, err := s.node(id).Shell.Run(ctx, "", rulesCommand("save", s.backend)...)
 		if err == nil {
 			read[i], err = parseCounters(saved)
 		}

@@ -16,17 +16,18 @@ import (
 )
 
 const (
-	chain     = "CARTWHEEL-IN"
-	chainOut  = "CARTWHEEL-OUT"
-	probePort = 9 // discard: nobody listens there, and the last rule drops what arrives
-	jumpMark  = "cartwheel/jump"
-	adminMark = "cartwheel/admin"
+	chain      = "CARTWHEEL-IN"
+	chainOut   = "CARTWHEEL-OUT"
+	chainQueue = "CARTWHEEL-QUEUE" // rules.sh says where each chain is hooked in
+	probePort  = 9                 // discard: nobody listens there, and the last rule drops what arrives
+	adminMark  = "cartwheel/admin"
 )
 
 //go:embed rules.sh
 var rulesScript string
 
-// RemoveRulesScript returns a bash script that removes our rules from its network namespace.
+// RemoveRulesScript returns a bash script that removes our rules from its network namespace. The
+// script fails if any are left.
 func RemoveRulesScript() string { return "set -- remove\n" + rulesScript }
 
 func rulesCommand(args ...string) []string { return bash(rulesScript, "rules.sh", args...) }
@@ -46,6 +47,9 @@ type peer struct {
 
 // mark names the peer in marks of rules.
 func (p peer) mark() harness.NodeID { return nth(p.node, p.index) }
+
+// prefix matches the peer's address. rules.sh tells the address family from its length.
+func (p peer) prefix() netip.Prefix { return netip.PrefixFrom(p.address, p.address.BitLen()) }
 
 // nth names one of a node's addresses in marks. The first has the plain name.
 func nth(name harness.NodeID, i int) harness.NodeID {
@@ -113,13 +117,14 @@ func renderNode(peers []peer, clients ClientPath, faults map[harness.NodeID]link
 //     does not make a shaped link look like a blocked one;
 //   - loop passes the copies of a queued link's packets, which the shaper sends from here;
 //   - each fault that loses packets counts those and discards them;
-//   - queue hands what is left to the shaper, or lets it pass if there is none.
+//   - queue, in a later chain, passes the packets that the node's firewall has accepted to the
+//     shaper. If no shaper runs, it accepts them.
 //
 // So a probe is dropped by the same rule as the store's packets.
 func render(peers []peer, links map[harness.NodeID]linkFaults) string {
 	var b strings.Builder
 	for _, p := range peers {
-		from := p.address.String() + "/32"
+		from := p.prefix()
 		rule := func(format string, args ...any) {
 			fmt.Fprintf(&b, "-A %s -s %s %s\n", chain, from, fmt.Sprintf(format, args...))
 		}
@@ -142,8 +147,8 @@ func render(peers []peer, links map[harness.NodeID]linkFaults) string {
 			rule("%s -m comment --comment %s -j DROP", l.match, lossMark(p.mark(), l.fault))
 		}
 		if links[p.node].queued {
-			rule("-m comment --comment %s -j NFQUEUE --queue-num %d --queue-bypass",
-				queueMark(p.mark()), shaper.Queue)
+			fmt.Fprintf(&b, "-A %s -s %s ! -i lo -m comment --comment %s -j NFQUEUE "+
+				"--queue-num %d --queue-bypass\n", chainQueue, from, queueMark(p.mark()), shaper.Queue)
 		}
 	}
 	return b.String()
@@ -153,7 +158,7 @@ func render(peers []peer, links map[harness.NodeID]linkFaults) string {
 func renderSpared(ports []int) string {
 	var b strings.Builder
 	for _, port := range ports {
-		for _, c := range []string{chain, chainOut} {
+		for _, c := range []string{chain, chainOut, chainQueue} {
 			for _, end := range []string{"sport", "dport"} {
 				fmt.Fprintf(&b, "-A %s -p tcp -m tcp --%s %d -m comment "+
 					"--comment cartwheel/spared/%[1]s/%s/%d -j RETURN\n", c, end, port)
@@ -168,8 +173,8 @@ func renderSpared(ports []int) string {
 func renderOut(peers []peer) string {
 	var b strings.Builder
 	for _, p := range peers {
-		fmt.Fprintf(&b, "-A %s -d %s/32 -p udp -m udp --dport %d -m comment --comment %s\n",
-			chainOut, p.address, probePort, sentMark(p.mark()))
+		fmt.Fprintf(&b, "-A %s -d %s -p udp -m udp --dport %d -m comment --comment %s\n",
+			chainOut, p.prefix(), probePort, sentMark(p.mark()))
 	}
 	return b.String()
 }
@@ -178,8 +183,8 @@ func renderOut(peers []peer) string {
 var ErrRulesGone = errors.New("the packet filter rules are gone")
 
 // parseCounters reads the packet counts of our rules from what "iptables-save -c" prints, by mark,
-// those for several addresses of one node together. Without the jump into our chain no rule of ours
-// has any effect: that is [ErrRulesGone].
+// those for several addresses of one node together. It returns [ErrRulesGone] if the table of an
+// address family lacks the jump to our chain, since our rules then have no effect.
 func parseCounters(saved string) (map[string]uint64, error) {
 	counts := map[string]uint64{}
 	lines := bufio.NewScanner(strings.NewReader(saved))
@@ -203,7 +208,7 @@ func parseCounters(saved string) (map[string]uint64, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("saved rules: %w", err)
 	}
-	if _, ok := counts[jumpMark]; !ok {
+	if strings.Count(saved, "-j "+chain) < max(1, strings.Count(saved, "*mangle")) {
 		return nil, ErrRulesGone
 	}
 	return counts, nil

@@ -29,7 +29,7 @@ type Fault struct {
 
 // A Request changes what is done to packets.
 type Request struct {
-	// Links are the faults of each link, by the sender's IPv4 address, instead of all that
+	// Links are the faults of each link, by the sender's IP address, instead of all that
 	// were in force before. Null leaves everything as it is.
 	Links map[string][]Fault `json:"links"`
 }

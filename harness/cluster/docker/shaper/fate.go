@@ -129,13 +129,19 @@ func (s *state) decide(from netip.Addr, now time.Duration, size int) (f fate) {
 	return f
 }
 
-// spoil flips a bit of what an IPv4 packet carries, its header left alone, and returns the
-// changed packet. Checksums are not mended: finding out is the receiver's part.
+// ipv6Header is the size of the fixed IPv6 header, in bytes.
+const ipv6Header = 40
+
+// spoil returns a copy of an IP packet with one bit flipped after the IP header. It does not update
+// checksums, because the receiver must detect the corruption.
 func spoil(packet []byte, bit int) []byte {
 	if len(packet) == 0 {
 		return packet
 	}
 	head := int(packet[0]&0xf) * 4
+	if packet[0]>>4 == 6 {
+		head = ipv6Header
+	}
 	if len(packet) <= head {
 		return packet
 	}
@@ -145,10 +151,13 @@ func spoil(packet []byte, bit int) []byte {
 	return spoilt
 }
 
-// sender reads the source of an IPv4 packet.
-func sender(packet []byte) (netip.Addr, bool) {
-	if len(packet) < 20 || packet[0]>>4 != 4 {
-		return netip.Addr{}, false
+// endpoints reads the source and destination of an IPv4 or IPv6 packet.
+func endpoints(packet []byte) (from, to netip.Addr, ok bool) {
+	switch {
+	case len(packet) >= 20 && packet[0]>>4 == 4:
+		return netip.AddrFrom4([4]byte(packet[12:])), netip.AddrFrom4([4]byte(packet[16:])), true
+	case len(packet) >= ipv6Header && packet[0]>>4 == 6:
+		return netip.AddrFrom16([16]byte(packet[8:])), netip.AddrFrom16([16]byte(packet[24:])), true
 	}
-	return netip.AddrFromSlice(packet[12:16])
+	return from, to, false
 }

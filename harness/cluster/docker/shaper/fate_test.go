@@ -137,11 +137,18 @@ func TestASpoiltPacketDiffersInOneBitBehindItsHeader(t *testing.T) {
 
 func TestTheSenderIsReadFromTheHeader(t *testing.T) {
 	packet := append([]byte{0x45, 11: 0}, 10, 213, 0, 11, 10, 213, 0, 12)
-	if got, ok := sender(packet); !ok || got != peer {
-		t.Errorf("got %v, %v", got, ok)
+	if from, to, ok := endpoints(packet); !ok || from != peer || to != peer.Next() {
+		t.Errorf("got %v, %v, %v", from, to, ok)
+	}
+	six := []byte{0x60, 8: 0xfd, 23: 1, 24: 0xfd, 39: 2, 40: 0}
+	if from, to, _ := endpoints(six); from.String() != "fd00::1" || to.String() != "fd00::2" {
+		t.Errorf("IPv6: got %v, %v", from, to)
+	}
+	if got := spoil(six, 0); got[ipv6Header] != 1 {
+		t.Errorf("IPv6: the payload was not corrupted: %v", got)
 	}
 	for _, odd := range [][]byte{nil, packet[:19], append([]byte{0x60}, packet[1:]...)} {
-		if got, ok := sender(odd); ok {
+		if got, _, ok := endpoints(odd); ok {
 			t.Errorf("got %v of %v", got, odd)
 		}
 	}

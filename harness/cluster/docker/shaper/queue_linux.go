@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"net/netip"
 	"syscall"
 
 	"github.com/mdlayher/netlink"
@@ -39,6 +38,7 @@ const (
 type queue struct {
 	conn *netlink.Conn
 	out  int // raw socket for copies
+	out6 int // the same for IPv6; -1 if the kernel has none
 }
 
 // openQueue binds the number. Packets that come before that pass.
@@ -47,7 +47,7 @@ func openQueue(number uint16) (*queue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("packet queue: %w", err)
 	}
-	q := &queue{conn: conn, out: -1}
+	q := &queue{conn: conn, out: -1, out6: -1}
 	if err := q.setUp(number); err != nil {
 		return nil, errors.Join(fmt.Errorf("packet queue %d: %w", number, err), q.close())
 	}
@@ -78,6 +78,8 @@ func (q *queue) setUp(number uint16) (err error) {
 		syscall.IPPROTO_RAW); err != nil {
 		return fmt.Errorf("raw socket: %w", err)
 	}
+	q.out6, _ = syscall.Socket(syscall.AF_INET6, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC,
+		syscall.IPPROTO_RAW)
 	return nil
 }
 
@@ -160,11 +162,17 @@ func (q *queue) judge(p queued, accept bool, changed []byte) error {
 // inject sends a packet to where it is meant for, which is here: it comes in by the
 // loopback interface, and the rules let it pass there.
 func (q *queue) inject(packet []byte) error {
-	to, ok := netip.AddrFromSlice(packet[16:20])
+	_, to, ok := endpoints(packet)
 	if !ok {
 		return errors.New("copy: no receiver")
 	}
-	if err := syscall.Sendto(q.out, packet, 0, &syscall.SockaddrInet4{Addr: to.As4()}); err != nil {
+	var err error
+	if to.Is4() {
+		err = syscall.Sendto(q.out, packet, 0, &syscall.SockaddrInet4{Addr: to.As4()})
+	} else {
+		err = syscall.Sendto(q.out6, packet, 0, &syscall.SockaddrInet6{Addr: to.As16()})
+	}
+	if err != nil {
 		return fmt.Errorf("copy to %s: %w", to, err)
 	}
 	return nil
@@ -172,9 +180,11 @@ func (q *queue) inject(packet []byte) error {
 
 func (q *queue) close() error {
 	err := q.conn.Close()
-	if q.out >= 0 {
-		err = errors.Join(err, syscall.Close(q.out))
-		q.out = -1
+	for _, socket := range []*int{&q.out, &q.out6} {
+		if *socket >= 0 {
+			err = errors.Join(err, syscall.Close(*socket))
+			*socket = -1
+		}
 	}
 	return err
 }

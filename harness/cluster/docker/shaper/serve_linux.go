@@ -76,7 +76,7 @@ func pump(ctx context.Context, q *queue, s *state, h *held, now func() time.Dura
 		}
 		failures = 0
 		for _, p := range packets {
-			from, ok := sender(p.data)
+			from, _, ok := endpoints(p.data)
 			var f fate
 			if ok {
 				f = s.decide(from, now(), len(p.data))
