@@ -221,9 +221,11 @@ func (c *Cluster) Start(ctx context.Context) error {
 			err = h.upload(ctx, found.shapers[h.arch])
 		}
 		if err == nil && found.noRules == nil {
-			if err = h.noteRules(ctx); err == nil {
-				_, err = c.links.Install(ctx, h.Node, &h.network, where)
-			}
+			_, err = c.links.Install(ctx, h.Node, &h.network, where)
+		}
+		if err == nil && len(c.services(h.Node, f.members).Find) > 0 {
+			// From now on the guard leaves the store running. After a survey it does not touch it.
+			_, err = h.store.Script(ctx, `touch "$CARTWHEEL_DIR/run"`)
 		}
 		return err
 	}); err != nil {
@@ -234,16 +236,43 @@ func (c *Cluster) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop has each host undo all faults, in its own time, whether or not ctx has ended.
+// Stop has each host undo all faults, even if ctx has ended. It fails unless our rules are gone and
+// the store runs on every host.
 func (c *Cluster) Stop(ctx context.Context) error {
 	f := c.now.Swap(nil)
 	if f == nil {
 		return nil
 	}
-	if err := errors.Join(f.disconnect(), c.links.Stop(context.WithoutCancel(ctx))); err != nil {
-		return fmt.Errorf("stop: %w", err)
+	ctx = context.WithoutCancel(ctx)
+	err := f.disconnect()
+	if err != nil {
+		err = fmt.Errorf("%w\nto try again, run: %s", err, c.doctorCommand())
 	}
-	return nil
+	return errors.Join(err, c.links.Stop(ctx), f.each(func(h *host) error {
+		if len(c.services(h.Node, f.members).Find) > 0 {
+			return nil // the guard has checked the processes
+		}
+		conn, err := (&net.Dialer{Timeout: dialLimit}).DialContext(ctx, "tcp", c.Address(h.Node))
+		if err != nil {
+			return fmt.Errorf("the store is down: %w; start it on the host", err)
+		}
+		return conn.Close()
+	}))
+}
+
+// doctorCommand returns a command that connects to the hosts, which then undo leftover faults.
+func (c *Cluster) doctorCommand() string {
+	var hosts []string
+	for _, d := range c.opts.Hosts {
+		hosts = append(hosts, fmt.Sprintf("%s=%s", d.Node, d))
+	}
+	words := []string{
+		"cartwheel", "doctor", "--ssh", strings.Join(hosts, ","), "--port", strconv.Itoa(c.opts.Port),
+	}
+	if c.opts.Config != "" {
+		words = append(words, "--ssh-config", c.opts.Config)
+	}
+	return commandLine(words)
 }
 
 // on calls do for a node's host.

@@ -77,7 +77,7 @@ func TestLocate(t *testing.T) {
 	var hosts []*host
 	for _, line := range []string{
 		"x86_64 192.0.2.9 50000 192.0.2.1 22 172.17.0.1 198.51.100.1 192.0.2.1",
-		"aarch64 192.0.2.1 50000 192.0.2.2 2222 172.17.0.1 192.0.2.2 2001:db8::2",
+		"aarch64 192.0.2.1 50000 192.0.2.2 2222 2001:db8::2 172.17.0.1 192.0.2.2 ::1",
 	} {
 		f, err := parseFacts(line)
 		if err != nil {
@@ -90,7 +90,8 @@ func TestLocate(t *testing.T) {
 	}
 	// Both have the address of a container bridge, and the first is the jump host of the second.
 	for i, want := range []string{
-		"amd64 22 [{ 192.0.2.1} { 198.51.100.1}] [192.0.2.9]", "arm64 2222 [{ 192.0.2.2}] []",
+		"amd64 22 [{ 192.0.2.1} { 198.51.100.1}] [192.0.2.9]",
+		"arm64 2222 [{ 192.0.2.2} { 2001:db8::2}] []",
 	} {
 		at := hosts[i].network.Location.Load()
 		got := fmt.Sprintf("%s %d %v %v", hosts[i].arch, hosts[i].sshPort, at.Addresses,
@@ -99,11 +100,25 @@ func TestLocate(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	hosts[1].addresses = []netip.Addr{netip.MustParseAddr("172.17.0.1")}
+	hosts[1].addresses = []netip.Addr{netip.MustParseAddr("172.17.0.1"), hosts[1].addresses[2]}
 	if err := locate(hosts, func(harness.NodeID) string { return "" }, 1); err == nil {
-		t.Error("a host without an address of its own was accepted")
+		t.Error("a host without an IPv4 address of its own was accepted")
 	}
 	if _, err := parseFacts("x86_64 - - - - 192.0.2.1"); err == nil {
 		t.Error("a host whose SSH port is unknown was accepted")
+	}
+}
+
+func TestSystemdUnits(t *testing.T) {
+	for command, want := range map[string]string{
+		"systemctl start etcd":                                "etcd",
+		"/bin/systemctl --no-block restart ceph-osd@0 a.b":    "ceph-osd@0 a.b",
+		"sh -c systemctl start --wait a && systemctl start b": "a b",
+		"service postgresql start":                            "postgresql",
+		"run-etcd start":                                      "",
+	} {
+		if got := strings.Join(systemdUnits(strings.Fields(command)), " "); got != want {
+			t.Errorf("%s: got %q, want %q", command, got, want)
+		}
 	}
 }

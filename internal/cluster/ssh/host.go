@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +23,7 @@ var hostScript string
 const (
 	heartbeat    = 2 * time.Second // the guard waits ten times as long
 	connectLimit = time.Minute
+	dialLimit    = 10 * time.Second
 	undoLimit    = 90 * time.Second
 )
 
@@ -42,7 +45,7 @@ type facts struct {
 	peer      netip.Addr   // where the SSH connection comes from
 	self      netip.Addr   // where it arrives
 	sshPort   int          // and at which port
-	addresses []netip.Addr // its IPv4 addresses
+	addresses []netip.Addr // IPv4 first, without loopback
 }
 
 // parseFacts reads the guard's first line: the machine, $SSH_CONNECTION, and addresses.
@@ -59,10 +62,12 @@ func parseFacts(line string) (f facts, err error) {
 	f.peer, _ = netip.ParseAddr(words[1])
 	f.self, _ = netip.ParseAddr(words[3])
 	for _, word := range words[5:] {
-		if a, err := netip.ParseAddr(word); err == nil && a.Is4() {
+		if a, err := netip.ParseAddr(word); err == nil && !a.IsLoopback() {
 			f.addresses = append(f.addresses, a)
 		}
 	}
+	slices.SortFunc(f.addresses, netip.Addr.Compare)
+	f.addresses = slices.Compact(f.addresses) // interfaces may share a link-local address
 	return f, nil
 }
 
@@ -91,7 +96,8 @@ func (h *host) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// disconnect returns when the host has undone all faults.
+// disconnect returns when the host has undone all faults. After a run, the host also checks that
+// the store is running.
 func (h *host) disconnect() error {
 	if h.guard == nil {
 		return nil
@@ -104,8 +110,7 @@ func (h *host) disconnect() error {
 	h.network.Shell.Close()
 	h.store.Close()
 	if line != "undone" {
-		return fmt.Errorf("it has not confirmed that all faults are undone: %w; "+
-			"'cartwheel doctor --ssh' tries again", h.guard.failure())
+		return fmt.Errorf("the host was not restored: %w", h.guard.failure())
 	}
 	return nil
 }
@@ -170,10 +175,26 @@ func (h *host) use(ctx context.Context, s Service) error {
 	}
 	if len(s.Start) > 0 {
 		text += fmt.Sprintf("store_start() { exec \"$@\" %s; }\n", quoted(s.Start))
+		text += fmt.Sprintf("start_line=%s\n", quoted([]string{commandLine(s.Start)}))
+	}
+	if units := systemdUnits(s.Start); len(units) > 0 {
+		text += fmt.Sprintf("store_reset() { systemctl reset-failed %s; }\n", quoted(units))
 	}
 	_, err := h.store.Script(ctx,
 		`cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
 	return err
+}
+
+var unitStart = regexp.MustCompile(
+	`\bsystemctl(?: --\S+)* (?:re)?start((?: [\w@:.\\-]+)+)|\bservice ([\w@:.-]+) (?:re)?start\b`)
+
+// systemdUnits returns the units that a command starts. systemd's start limit also counts manual
+// starts, and "systemctl reset-failed" resets that counter (systemd.unit(5), StartLimitBurst).
+func systemdUnits(command []string) (units []string) {
+	for _, m := range unitStart.FindAllStringSubmatch(strings.Join(command, " "), -1) {
+		units = append(units, strings.Fields(m[1]+m[2])...)
+	}
+	return slices.DeleteFunc(units, func(word string) bool { return word[0] == '-' })
 }
 
 // pids lists the store's processes.
@@ -200,7 +221,7 @@ func (h *host) tryClock(ctx context.Context) error {
 }
 
 // locate gives each host the addresses that no other one has, as a bridge for containers may. The
-// first is the one that SSH arrives at, if that is among them.
+// first is an IPv4 address: the one that SSH connects to, if possible.
 func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error {
 	owners := map[netip.Addr]int{}
 	for _, h := range hosts {
@@ -214,12 +235,12 @@ func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error
 			if owners[a] > 1 {
 				continue
 			}
-			if at.Addresses = append(at.Addresses, inject.Address{IP: a}); a == h.self {
+			if at.Addresses = append(at.Addresses, inject.Address{IP: a}); a == h.self && a.Is4() {
 				last := len(at.Addresses) - 1
 				at.Addresses[0], at.Addresses[last] = at.Addresses[last], at.Addresses[0]
 			}
 		}
-		if len(at.Addresses) == 0 {
+		if len(at.Addresses) == 0 || !at.Addresses[0].IP.Is4() {
 			return fmt.Errorf("%s (%s) has no IPv4 address of its own, or neither ip nor hostname",
 				h.Node, h.Destination)
 		}

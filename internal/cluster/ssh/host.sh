@@ -2,13 +2,14 @@
 #   guard REMOVE_RULES  prints facts about the host, waits for the end of the run, undoes everything
 #   enter COMMAND...    runs a command that the guard ends before it undoes anything
 #   receive SIZE        stores the shaper from standard input
-#   pids, state, pause, resume, kill, terminate, start   act on the store, by the functions
-#                       store_find, store_stop and store_start in $dir/commands
+#   pids, state, pause, resume, kill, terminate, start, stays SECONDS
+#                       act on the store, through the functions store_* in $dir/commands
 # What has to be undone is noted in $dir before it is done. A guard that finds such notes, because
 # its predecessor was killed, undoes that first.
 dir=/run/cartwheel log=/var/log/cartwheel-start.log
 silence=20 # seconds without a line from the harness, after which the connection counts as lost
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
+export CARTWHEEL_DIR=$dir
 export SHLVL=9 # under sshd, a bash at the first level would read ~/.bashrc
 shopt -s nullglob
 
@@ -22,13 +23,12 @@ fields() { # PID: sets f to what follows the name in its stat; 0 is the state, 1
 # A process is noted with the tick at which it began, since its number may be used again.
 note() { fields "$2" && echo "$2 ${f[19]}" >>"$dir/$1"; }
 
-signal_noted() { # FILE SIGNAL
+noted() { # FILE STATES: prints the noted processes whose state matches the pattern
 	local pid tick
 	[ -e "$dir/$1" ] || return 0
 	while read -r pid tick; do
-		fields "$pid" && [ "${f[19]}" = "$tick" ] && kill "-$2" "$pid" 2>/dev/null
+		fields "$pid" && [[ ${f[19]} = "$tick" && ${f[0]} = $2 ]] && echo "$pid"
 	done <"$dir/$1"
-	rm -f "$dir/$1"
 }
 
 lives() { # PID. Its first thread may be a zombie while others still run.
@@ -82,27 +82,65 @@ await() { # SECONDS STATE [COMMAND...]: repeats the command until the store has 
 
 freeze() {
 	local pid
+	local -A seen=()
 	find_pids
 	[ ${#pids[@]} != 0 ] || die "the store has no process"
-	for pid in "${pids[@]}"; do note paused "$pid"; done
+	touch "$dir/paused"
+	for pid in "${pids[@]}"; do
+		note stopped "$pid" && seen[$pid]=1 && pid=${f[1]} || continue
+		# runuser, su and sudo stop themselves when their child stops, so note ancestors too.
+		while [[ $pid -gt 1 && -z ${seen[$pid]} ]] && fields "$pid" && [ "${f[0]}" != T ]; do
+			note stopped "$pid" && seen[$pid]=1 && pid=${f[1]} || break
+		done
+	done
 	kill -STOP "${pids[@]}" 2>/dev/null
+}
+
+# Resumes the store and its wrappers. A wrapper may stop itself late, so this repeats, and the
+# notes stay until the end of the run.
+thaw() {
+	local try stopped
+	stopped=$(noted stopped '[Tt]')
+	[ ! -e "$dir/paused" ] || stopped=$(noted stopped '*') # SIGSTOP may still be pending
+	for ((try = 0; try < 20 && ${#stopped} > 0; try++)); do
+		kill -CONT $stopped 2>/dev/null
+		sleep 0.02
+		stopped=$(noted stopped T)
+	done
+	rm -f "$dir/paused"
 }
 
 stop() { store_stop </dev/null >>"$log" 2>&1 8<&- 9<&-; }
 
 has() { declare -F "store_$1" >/dev/null; }
 
-crash() {
+signal() { # SIGNAL, or 0 to only note the processes
+	local pid
 	find_pids
-	touch "$dir/killed"
-	[ ${#pids[@]} = 0 ] || kill -KILL "${pids[@]}" 2>/dev/null
-	rm -f "$dir/paused"
+	for pid in "${pids[@]}"; do note ended "$pid"; done
+	[ ${#pids[@]} = 0 ] || kill "-$1" "${pids[@]}" 2>/dev/null
+}
+
+crash() { signal KILL; thaw; }
+
+# A store that checks its pid file does not start while its previous process is a zombie.
+await_reaped() {
+	local try
+	for ((try = 0; try < 60; try++)); do
+		thaw
+		[ -n "$(noted ended Z)" ] || break
+		sleep 0.05
+	done
+	rm -f "$dir/ended"
 }
 
 start() { # The command may return, or stay in the foreground as the store.
 	local end=$((SECONDS + 30)) job
 	find_pids
 	if [ ${#pids[@]} = 0 ]; then
+		has start || die "the target file has no command ssh.start"
+		await_reaped
+		! has reset || store_reset </dev/null &>/dev/null 8<&- 9<&-
 		(trap - INT QUIT && store_start setsid) </dev/null >>"$log" 2>&1 8<&- 9<&- &
 		job=$!
 	fi
@@ -113,23 +151,52 @@ start() { # The command may return, or stay in the foreground as the store.
 		sleep 0.02
 		find_pids
 	done
-	rm -f "$dir/killed"
+}
+
+stays() { # SECONDS: waits until a process of the store is that old
+	local pid now hertz=$(getconf CLK_TCK 2>/dev/null) end=$((SECONDS + $1 + 10)) seen=$SECONDS
+	while [[ $SECONDS -le $end && $SECONDS -le $((seen + 2)) ]]; do
+		find_pids
+		now=$(fields $BASHPID && echo "${f[19]}") # the start of a new process is the current tick
+		for pid in "${pids[@]}"; do
+			seen=$SECONDS
+			fields "$pid" && ((now - f[19] >= $1 * ${hertz:-100})) && return
+		done
+		sleep 0.1
+	done
+	die "it exits soon after it has started: $(tail -n 3 "$log" 2>/dev/null)"
+}
+
+# Starts the store if it is down, and checks that it keeps running.
+revive() {
+	local why
+	. "$dir/commands" || return
+	if ! why=$( (start && stays 5) 2>&1); then
+		echo "the store is down: $why; start it as root on the host${start_line:+: $start_line};" >&2
+		return 1
+	fi
+	[ "$(state)" = paused ] || return 0
+	find_pids
+	echo "the store is stopped; as root on the host run: kill -CONT ${pids[*]};" >&2
+	return 1
 }
 
 undo() { # Each step is tried, whatever became of the others.
 	local status=0 shaper
 	rm -f "$dir/open"
-	signal_noted sessions TERM
+	kill -TERM $(noted sessions '*') 2>/dev/null
 	[ ! -e "$dir/busy" ] || flock -w 15 "$dir/busy" true # commands that were under way
-	[ ! -e "$dir/rules" ] || (eval "$remove_rules") </dev/null || status=1
-	signal_noted paused CONT
-	[ ! -e "$dir/killed" ] || (start) || status=1
+	if [ -e "$dir/rules" ]; then # rules.sh has written to the packet filter
+		CARTWHEEL_KEEP_IPV6=1 bash -c "$remove_rules" </dev/null && rm "$dir/rules" || status=1
+	fi
+	thaw
+	[ ! -e "$dir/run" ] || (revive) || status=1
 	shaper=$(readlink "$dir/shaper")
 	if [ -e "$dir/clock" ]; then # it has corrected the clock by itself, unless it was killed
 		(find_pids && IFS=, && "$shaper" clock <<<"{\"roots\":[${pids[*]}]}" >/dev/null) || status=1
 	fi
 	[ -z "$shaper" ] || { rm -f "$shaper" && rmdir "${shaper%/*}"; }
-	rm -f "$dir"/{shaper,clock,rules}
+	rm -f "$dir"/{shaper,clock}
 	[ $status != 0 ] || rm -f "$dir"/*
 	return $status
 }
@@ -152,13 +219,14 @@ guard() {
 			die "another run, or another node of this one, uses this host"
 	done
 	echo $$ >"$dir/guard"
-	undo || die "the faults of an earlier run could not be undone: see $dir"
+	undo || die "the faults of an earlier run could not be undone; to give up on them, remove $dir"
 	trap : HUP PIPE
 	trap exit TERM INT
 	trap 'trap : TERM INT; undo && rmdir "$dir" && echo undone' EXIT
 	echo $$ >"$dir/guard"
 	touch "$dir/open" "$dir/busy"
-	addresses=$(ip -o -4 address show scope global 2>/dev/null | sed 's/.* inet \([0-9.]*\).*/\1/')
+	addresses=$({ ip -o -4 address show scope global && ip -o -6 address show; } 2>/dev/null |
+		sed 's/.* inet6* \([0-9a-f.:]*\).*/\1/')
 	echo "$(uname -m) ${connection:-- - - -}" ${addresses:-$(hostname -I 2>/dev/null)}
 	while read -rt $silence || { [ $? -gt 128 ] && still_waits; }; do :; done
 }
@@ -169,7 +237,7 @@ enter)
 	# The guard removes "open" before it reads "sessions".
 	{ exec 8<"$dir/busy" && flock -s 8 && note sessions $$; } 2>/dev/null
 	[ -e "$dir/open" ] || die "the connection was lost, and the host has undone all faults"
-	export PATH CARTWHEEL_DIR=$dir CARTWHEEL_SHAPER=$dir/shaper CARTWHEEL_KEEP_IPV6=1
+	export PATH CARTWHEEL_SHAPER=$dir/shaper CARTWHEEL_KEEP_IPV6=1
 	echo entered
 	exec "${@:2}"
 	;;
@@ -182,7 +250,7 @@ receive)
 pids) find_pids && echo "${pids[*]}" ;;
 state) state ;;
 pause) await 10 paused freeze ;;
-resume) signal_noted paused CONT ;;
+resume) thaw ;;
 kill)
 	crash
 	! has stop || stop # so that a service manager does not restart it; only the state counts
@@ -192,9 +260,14 @@ terminate)
 	[ "$(state)" != paused ] || die "it is paused: resume it first"
 	find_pids
 	[ ${#pids[@]} != 0 ] || exit 0
-	touch "$dir/killed"
-	if has stop; then stop & else kill -TERM "${pids[@]}" 2>/dev/null; fi
+	if has stop; then
+		signal 0
+		stop &
+	else
+		signal TERM
+	fi
 	await 15 dead 2>/dev/null || await 20 dead crash && wait
 	;;
 start) start ;;
+stays) stays "$2" ;;
 esac

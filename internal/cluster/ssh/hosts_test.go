@@ -42,7 +42,7 @@ exec etcd --name="$1" --data-dir=/var/tmp/etcd --initial-cluster="$3" \
 END
 printf '%s\n' '#!/bin/sh' 'while :; do run-etcd "$@"; sleep 0.1; done' >/usr/local/bin/supervise
 chmod +x /usr/local/bin/*
-iptables -N MINE && iptables -I INPUT -j MINE
+iptables -t mangle -N MINE && iptables -t mangle -I INPUT -j MINE
 exec /usr/sbin/sshd -De -p "$1" -h /etc/ssh/key -o AuthorizedKeysFile=/etc/ssh/authorized`
 
 // A lab has four containers with an SSH server and etcd. The second is reached as root on another
@@ -50,8 +50,10 @@ exec /usr/sbin/sshd -De -p "$1" -h /etc/ssh/key -o AuthorizedKeysFile=/etc/ssh/a
 type lab struct {
 	*testing.T
 	names  []string
+	ips    []string // IPv4 addresses; host i also has ipv6(i)
 	config string
-	jump   string // a configuration in which the first host is the jump host of the third
+	reused *ssh.Cluster // started by several steps, which saves a survey each
+	jump   string       // a configuration in which the first host is the jump host of the third
 }
 
 func (l lab) run(command ...string) string {
@@ -73,7 +75,7 @@ func newLab(t *testing.T) lab {
 		t.Skip("SKIPPED: needs a Docker Engine on this machine; 'make test-ssh' runs it")
 	}
 	image, err := docker.PackagesImage(t.Context(), docker.Build{}, "openssh-server", "sudo",
-		"iptables", "iproute2", "procps", "etcd-server", "etcd-client")
+		"iptables", "nftables", "iproute2", "procps", "etcd-server", "etcd-client")
 	must(t, err)
 	name, dir := fmt.Sprintf("ssh-test-%d", os.Getpid()), t.TempDir()
 	labels, release, err := docker.Claim(t.Context(), name)
@@ -91,26 +93,25 @@ func newLab(t *testing.T) lab {
 	}
 	l.run(slices.Concat([]string{"docker", "network", "create"}, labeled, []string{name})...)
 	t.Cleanup(func() { l.run("docker", "network", "rm", name) })
-	var addresses, members []string
 	for i, port := range []string{"22", "2222", "22", "22"} {
 		node := fmt.Sprintf("%s-%d", name, i+1)
 		l.run(slices.Concat([]string{"docker", "run"}, labeled, []string{
 			"-d", "--init", "--name", node, "--network", name, "--cap-add=NET_ADMIN",
-			"--cap-add=SYS_PTRACE", "-e", "HOST_KEY=" + keys["host"],
+			"--cap-add=SYS_PTRACE", "--sysctl=net.ipv6.conf.all.disable_ipv6=0",
+			"-e", "HOST_KEY=" + keys["host"],
 			"-e", "USER_KEY=" + keys["user.pub"], image, "bash", "-ec", setUp, "setup", port,
 		})...)
 		t.Cleanup(func() { l.run("docker", "rm", "-f", node) })
 		l.names = append(l.names, node)
-		addresses = append(addresses, l.on(i, "hostname -I"))
-		members = append(members, fmt.Sprintf("n%d=http://%s:2380", i+1, addresses[i]))
+		l.ips = append(l.ips, l.on(i, "hostname -I"))
+		l.on(i, "ip address add "+ipv6(i)+"/64 dev eth0 nodad")
 	}
-	for i, node := range l.names {
+	for i := range l.names {
 		l.await("the SSH server listens", func() bool {
 			return l.on(i, "ss -Hlt '( sport = 22 or sport = 2222 )'") != ""
 		})
-		l.run("docker", "exec", "-d", node, "run-etcd", fmt.Sprint("n", i+1), addresses[i],
-			strings.Join(members, ","))
 	}
+	l.startEtcd(l.ips, true)
 	must(t, os.WriteFile(filepath.Join(dir, "known"), []byte("lab "+keys["host.pub"]+"\n"), 0o600))
 	must(t, os.WriteFile(l.config, fmt.Appendf(nil, `
 Host first
@@ -131,12 +132,37 @@ Host *
 	GlobalKnownHostsFile /dev/null
 	StrictHostKeyChecking yes
 	KexAlgorithms curve25519-sha256
-`, addresses[0], addresses[1], addresses[2], addresses[3], dir), 0o600))
+`, l.ips[0], l.ips[1], l.ips[2], l.ips[3], dir), 0o600))
 	l.jump = l.config + ".jump"
 	must(t, os.WriteFile(l.jump,
 		[]byte("Include "+l.config+"\nHost third\n\tProxyJump first\n"), 0o600))
+	l.reused = cluster(t, l.config)
 	l.awaitPristine()
 	return l
+}
+
+func ipv6(host int) string { return fmt.Sprint("fd00:ca47::", host+1) }
+
+// startEtcd replaces etcd on all hosts with empty members at the given peer addresses. They form
+// one cluster if joined is set, and otherwise one cluster each.
+func (l lab) startEtcd(peers []string, joined bool) {
+	var members []string
+	for i, peer := range peers {
+		l.on(i, "while pkill -9 -x etcd; do sleep 0.1; done; rm -rf /var/tmp/etcd")
+		members = append(members, fmt.Sprintf("n%d=http://%s:2380", i+1, peer))
+	}
+	for i, node := range l.names {
+		cluster := members[i]
+		if joined {
+			cluster = strings.Join(members, ",")
+		}
+		l.run("docker", "exec", "-d", node, "run-etcd", fmt.Sprint("n", i+1), peers[i], cluster)
+	}
+	for i := range l.names {
+		l.await("etcd serves", func() bool {
+			return l.on(i, "etcdctl endpoint health &>/dev/null; echo $?") == "0"
+		})
+	}
 }
 
 func must(t *testing.T, steps ...error) {
@@ -159,7 +185,8 @@ func (l lab) await(what string, is func() bool) {
 const faults = `
 etcd=$(pgrep -x etcd) || echo dead
 ps -o stat= -C etcd | grep -q T && echo paused
-iptables-save | grep -q CARTWHEEL && echo rules
+ps -o stat= -C runuser,su | grep -q T && echo wrapper paused
+nft list ruleset 2>/dev/null | grep -q CARTWHEEL && echo rules
 iptables-save | grep -q -- '-j MINE' || echo own rules lost
 text() { # the first page of a process's vDSO, which has the entry points
 	dd if=/proc/$1/mem bs=4096 count=1 status=none \
@@ -232,7 +259,8 @@ func TestHosts(t *testing.T) {
 	all := newLab(t)
 	step := func(name string, test func(*testing.T, lab)) {
 		t.Run(name, func(t *testing.T) {
-			l := lab{t, all.names, all.config, all.jump}
+			l := all
+			l.T = t
 			defer l.awaitPristine()
 			test(t, l)
 		})
@@ -315,6 +343,15 @@ func TestHosts(t *testing.T) {
 			t.Errorf("an unknown host key: got %v", err)
 		}
 	})
+	step("faults affect IPv6", testIPv6)
+	step("partitions that miss the traffic prove nothing", testUntouched)
+	step("a native firewall stays closed", testFirewall)
+	step("native rules in the mangle table", testNativeMangle)
+	step("iptables has only its plain names", testPlainNames)
+	step("the store runs under runuser or su", testWrappers)
+	step("systemd limits starts", testStartLimit)
+	step("a store that exits is reported", testStoreExits)
+	step("leftover rules are reported", testRulesLeft)
 	// This comes last, because it leaves nodes under the service manager.
 	step("the cluster conforms", func(t *testing.T, l lab) {
 		clustertest.Run(t, func() harness.Cluster {

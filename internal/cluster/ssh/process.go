@@ -51,7 +51,7 @@ func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	return err
 }
 
-// Restart runs the start command, and returns when the store has a process.
+// Restart runs the start command, and returns when the store has been running for a second.
 func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 	if _, err := c.act(ctx, "kill", "start", n); err != nil {
 		return err
@@ -60,7 +60,8 @@ func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 		if h.clock.Skewed() {
 			_, _ = h.clock.Offset(ctx) // skews it now; the fault's verification finds a failure
 		}
-		return nil
+		_, err := h.do(ctx, "stays", "1")
+		return err
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -164,7 +165,7 @@ type tail struct {
 }
 
 func (t *tail) Write(p []byte) (int, error) {
-	const size = 1 << 10
+	const size = 4 << 10
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text = append(t.text, p...)
@@ -184,6 +185,19 @@ func quoted(words []string) string {
 	all := make([]string, len(words))
 	for i, word := range words {
 		all[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return strings.Join(all, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// commandLine formats a command for the user to copy. It quotes only where a shell needs it.
+func commandLine(words []string) string {
+	all := make([]string, len(words))
+	for i, word := range words {
+		if all[i] = word; !plainWord.MatchString(word) {
+			all[i] = quoted([]string{word})
+		}
 	}
 	return strings.Join(all, " ")
 }

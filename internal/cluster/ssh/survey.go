@@ -92,8 +92,7 @@ func (c *Cluster) examine() (s Survey) {
 			"needs, or choose other faults", s.noClock)
 	}
 	if s.kernel, err = f.tryKernels(ctx, s.noShaper); err != nil {
-		s.noRules = fmt.Errorf("the packet filter does not work: %w; install iptables 1.8 or "+
-			"later, or choose other faults", err)
+		s.noRules = fmt.Errorf("the packet filter cannot be used: %w; or choose other faults", err)
 	}
 	return s
 }
@@ -121,9 +120,6 @@ func (f *fleet) tryKernels(ctx context.Context, noShaper error) (all inject.Kern
 	var mu sync.Mutex
 	all = inject.Kernel{Loss: true, Queue: true}
 	err = f.each(func(h *host) error {
-		if err := h.noteRules(ctx); err != nil {
-			return err
-		}
 		k, err := inject.DetectKernel(ctx, h.network.Shell.Run, func() error {
 			_, err := h.network.Shell.Script(ctx, `"$CARTWHEEL_SHAPER" probe`)
 			return cmp.Or(noShaper, err)
@@ -138,10 +134,4 @@ func (f *fleet) tryKernels(ctx context.Context, noShaper error) (all inject.Kern
 		return err
 	})
 	return all, err
-}
-
-// noteRules tells the guard that it will have to remove rules.
-func (h *host) noteRules(ctx context.Context) error {
-	_, err := h.network.Shell.Script(ctx, `touch "$CARTWHEEL_DIR/rules"`)
-	return err
 }
