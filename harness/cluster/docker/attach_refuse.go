@@ -116,7 +116,7 @@ func meeting(nodes []guest) map[string]bool {
 // refusals says which kinds of fault the nodes cannot have, and why. All are the containers of the
 // engine.
 func refusals(nodes, all []guest) map[string]error {
-	refused, meet := map[string]error{}, meeting(nodes)
+	refused, onIPv6 := map[string]error{}, map[string]int{}
 	for _, g := range nodes {
 		if g.fleeting {
 			refused["kill"] = fmt.Errorf(
@@ -135,11 +135,11 @@ func refusals(nodes, all []guest) map[string]error {
 						"when that is killed: stop it, or choose other faults", other.name, g.name)
 			}
 		}
-		for _, e := range g.ends {
-			if e.six && meet[e.network] {
+		for _, network := range g.ipv6 {
+			if onIPv6[network]++; onIPv6[network] == min(2, len(nodes)) {
 				refused["partition"] = fmt.Errorf(
-					"the network %s has IPv6 addresses, and faults of links "+
-						"are made for IPv4: make it without, or choose other faults", e.name)
+					"the network %s has IPv6 addresses, and network faults in containers apply "+
+						"only to IPv4: create it without IPv6, or choose other faults", network)
 				refused["packet"] = refused["partition"]
 			}
 		}

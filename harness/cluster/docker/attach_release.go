@@ -43,28 +43,42 @@ func (v inventory) release(
 	return err
 }
 
-// releaseRounds limits the checks of a node, so that a store which exits at once is not restarted
-// forever.
-const releaseRounds = 6
+const (
+	releaseRounds = 6 // checks of a node
+	releaseStarts = 2 // attempts to start a node that keeps exiting
+	// stayUp is how long a node must keep running for its start to count.
+	stayUp = 2 * time.Second
+)
 
-// release leaves a node as it was found when its sidecar came: running, not frozen, without rules
-// of ours. The sidecar is the mark that there is something to do, so it goes afterwards, and it
-// may have ended meanwhile.
+// errNotRestored means that a user's container is down, or may still have a fault.
+var errNotRestored = errors.New("was not restored")
+
+// release leaves a node as its sidecar found it: running, not paused, and without our rules. The
+// sidecar marks the node as needing clean-up, so the caller removes it only after success.
 func release(ctx context.Context, cli *client.Client, sidecar object) error {
 	var failed error
-	name, cleared := sidecar.attached, false
+	var started guest // the node just after we last started it
+	name, cleared, starts := sidecar.attached, false, 0
 	for round := range releaseRounds {
 		now, err := look(ctx, cli, sidecar.attached)
 		if errdefs.IsNotFound(err) {
 			return nil // somebody has removed it
 		}
-		changed := false
+		changed, wait := false, time.Duration(20<<round)*time.Millisecond
 		if err == nil {
 			name = now.name
-			changed, err = revive(ctx, cli, now)
+			exited := !alive(now) || started.since != "" && started.since != now.since
+			if exited && starts == releaseStarts {
+				_ = removeRules(ctx, cli, sidecar.id, now) // its network may be another container's
+				return fmt.Errorf("%s %w: it exits when it is started; see 'docker logs %[1]s', "+
+					"then run 'docker start %[1]s && cartwheel clean'", name, errNotRestored)
+			}
+			if changed, err = revive(ctx, cli, now); exited {
+				changed, wait, starts = true, stayUp, starts+1
+				started, _ = look(ctx, cli, sidecar.attached) // the next round reports an error
+			}
 		}
-		// What was asked for by a process before it was killed may still come: hence a last look
-		// after all is done.
+		// A request of a killed run may still take effect, so check once more at the end.
 		if err == nil && !changed && cleared {
 			return nil
 		}
@@ -73,15 +87,19 @@ func release(ctx context.Context, cli *client.Client, sidecar object) error {
 			cleared = err == nil
 		}
 		failed = err
-		if err := pause(ctx, time.Duration(20<<round)*time.Millisecond); err != nil {
+		if starts == releaseStarts && err != nil && !alive(started) {
+			break // the engine's error says why it cannot start
+		}
+		if err := pause(ctx, wait); err != nil {
 			failed = errors.Join(failed, err)
 			break
 		}
 	}
 	if failed == nil {
-		failed = fmt.Errorf("it does not go on running: see docker logs %s", name)
+		failed = errors.New("it does not keep running")
 	}
-	return fmt.Errorf("set %s right, to which a run was attached: %w", name, failed)
+	return fmt.Errorf("%s %w: %w; run 'cartwheel clean' to try again, or 'docker restart %[1]s'",
+		name, errNotRestored, failed)
 }
 
 // revive starts or unpauses a guest, and reports whether that was needed. It sends no needless

@@ -40,6 +40,7 @@ type guest struct {
 	mode  string // "host", "none", or another word of the engine's
 	since string // when that network began; empty: there is none now
 	ends  []end
+	ipv6  []string                 // names of the networks on which it has an IPv6 address
 	ports map[int][]netip.AddrPort // TCP ports that are exposed, and where they are published
 }
 
@@ -50,7 +51,6 @@ type end struct {
 	name    string // of the network
 	within  netip.Prefix
 	gateway netip.Addr
-	six     bool // it has an IPv6 address there as well
 }
 
 // guestOf reads what the engine says of a container.
@@ -86,6 +86,9 @@ func guestOf(c container.InspectResponse) guest {
 		}
 	}
 	for name, n := range c.NetworkSettings.Networks {
+		if n.GlobalIPv6Address != "" { // the network may have no IPv4 at all
+			g.ipv6 = append(g.ipv6, name)
+		}
 		address, err := netip.ParseAddr(n.IPAddress)
 		if err != nil {
 			continue
@@ -94,7 +97,6 @@ func guestOf(c container.InspectResponse) guest {
 		g.ends = append(g.ends, end{
 			network: n.NetworkID, address: address, name: name, gateway: gateway,
 			within: netip.PrefixFrom(address, n.IPPrefixLen).Masked(),
-			six:    n.GlobalIPv6Address != "",
 		})
 	}
 	slices.SortFunc(g.ends, func(a, b end) int { return cmp.Compare(a.name, b.name) })
@@ -104,6 +106,7 @@ func guestOf(c container.InspectResponse) guest {
 // in is the guest in the network of another container, which it has joined.
 func (g guest) in(owner guest) guest {
 	own := g.ports
+	g.ipv6 = owner.ipv6
 	g.owner, g.mode, g.since, g.ends = owner.owner, owner.mode, owner.since, owner.ends
 	g.ports = maps.Clone(owner.ports)
 	for p := range own {

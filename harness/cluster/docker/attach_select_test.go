@@ -139,8 +139,7 @@ func TestFaultsThatWouldHarmOthersAreRefused(t *testing.T) {
 	sidecar := manyGuests[2].in(nodes[1])
 	fleeting, six := slices.Clone(nodes), slices.Clone(nodes)
 	fleeting[0].fleeting = true
-	six[0].ends = slices.Clone(six[0].ends)
-	six[0].ends[0].six = true
+	six[0].ipv6, six[1].ipv6 = []string{"net"}, []string{"net"}
 	for what, got := range map[string]error{
 		"has joined the network of other": refusals(nodes, append([]guest{sidecar},
 			nodes...))["kill"],

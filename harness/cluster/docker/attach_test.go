@@ -389,3 +389,20 @@ func TestAttachedNodesCannotMeetByIPv6(t *testing.T) {
 		t.Errorf("neighbor discovery failed: %q", got)
 	}
 }
+
+// A node that exits just after its start must not count as restored.
+func TestStopReportsAnAttachedNodeThatStaysDown(t *testing.T) {
+	l := newLandlord(t)
+	names := l.runs(2, func(_ int, r *recipe) { r.config.Env = []string{"LIVES=1"} })
+	ctx := t.Context()
+	a, err := Attach(ctx, Attachment{Run: runName(t), At: names, Logger: logger(t)})
+	do(t, err)
+	do(t, a.Start(ctx), a.Kill(ctx, "n1"))
+	if err := a.Stop(ctx); !errors.Is(err, errNotRestored) ||
+		!strings.Contains(err.Error(), "docker start "+names[0]) {
+		t.Errorf("got %v, want the command that starts %s", err, names[0])
+	}
+	do(t, l.plan.cli.ContainerRemove(ctx, names[0], container.RemoveOptions{
+		Force: true, RemoveVolumes: true,
+	}), a.Stop(ctx))
+}

@@ -75,7 +75,9 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 		for _, path := range condemned.leases(here) {
 			leases[path] = true
 		}
-		failed = condemned.remove(ctx, cli, runs, &done)
+		if failed = condemned.remove(ctx, cli, runs, &done); errors.Is(failed, errNotRestored) {
+			break // release has retried already
+		}
 		if err := pause(ctx, time.Duration(round)*50*time.Millisecond); err != nil {
 			failed = errors.Join(failed, err)
 			break
@@ -230,7 +232,11 @@ func removeRun(ctx context.Context, cli *client.Client, run string) error {
 		if left.empty() {
 			return nil
 		}
-		if failed = left.remove(ctx, cli, map[string]bool{}, &Cleaned{}); ctx.Err() != nil {
+		failed = left.remove(ctx, cli, map[string]bool{}, &Cleaned{})
+		if errors.Is(failed, errNotRestored) { // release has retried already
+			return failed
+		}
+		if ctx.Err() != nil {
 			break
 		}
 	}

@@ -91,16 +91,8 @@ func (c *Attached) Start(ctx context.Context) error {
 }
 
 // Stop undoes all faults and removes our pods, even if ctx has ended.
-func (c *Attached) Stop(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-	defer cancel()
-	c.unfollow()
-	c.following.Wait()
-	for _, h := range c.helpers {
-		err = errors.Join(err, h.dismiss(ctx))
-	}
-	clear(c.helpers)
-	return errors.Join(err, c.cluster.Stop(ctx))
+func (c *Attached) Stop(ctx context.Context) error {
+	return errors.Join(c.Restore(ctx), c.cluster.Stop(ctx))
 }
 
 // Logs writes what the node has printed since Start. It lacks processes that others have ended.

@@ -81,7 +81,7 @@ func (h *helper) dismiss(ctx context.Context) error {
 	defer h.shell.Close()
 	defer func() { _ = h.lifeline.Close() }()
 	if _, err := h.shell.Script(ctx, helperScript, "undo"); err != nil {
-		return fmt.Errorf("undo the faults of %s: %w", h.pod, err)
+		return fmt.Errorf("the faults of %s may still be active: %w", h.pod, err)
 	}
 	return nil
 }

@@ -20,6 +20,8 @@ undo() {
 	for file in /tmp/paused.*; do
 		read -r pid tick container <"$file"
 		bash -c "$PROCESS" process signal "$pid" "$tick" CONT "$container" || status=1
+		[ "$(bash -c "$PROCESS" process state "$pid" "$tick")" != paused ] ||
+			{ echo "process $pid is still paused" >&2 && status=1; }
 	done
 	for file in /tmp/net.*; do
 		pid=$(<"$file")

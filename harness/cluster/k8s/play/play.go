@@ -74,7 +74,7 @@ func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks,
 	if err := c.Start(ctx); err != nil {
 		return res, err
 	}
-	defer func() { err = errors.Join(err, c.Stop(ctx)) }()
+	defer func() { err = errors.Join(c.Stop(ctx), err) }()
 	pod, err := c.AsClient(ctx, kube.Program, "pod", "play")
 	if err != nil {
 		return res, err

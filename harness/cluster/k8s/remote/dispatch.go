@@ -81,6 +81,11 @@ func dispatch(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
 		"Terminate": func() { err = c.Terminate(ctx, q.Node) },
 		"Restart":   func() { err = c.Restart(ctx, q.Node) },
 		"Alive":     func() { a.Yes, err = c.Alive(ctx, q.Node) },
+		"Restore": func() {
+			if c, ok := c.(interface{ Restore(context.Context) error }); ok {
+				err = c.Restore(ctx)
+			}
+		},
 		"Logs": func() {
 			var log bytes.Buffer
 			err = c.Logs(ctx, q.Node, &log)

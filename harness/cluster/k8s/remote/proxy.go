@@ -70,7 +70,12 @@ func (p *proxy) Nodes() []harness.NodeID         { return slices.Clone(p.job.Nod
 func (p *proxy) Address(n harness.NodeID) string { return p.layout.Load().Address[n] }
 func (p *proxy) Shapes() []string                { return slices.Clone(p.job.Shapes) }
 func (p *proxy) Start(context.Context) error     { return nil }
-func (p *proxy) Stop(context.Context) error      { return nil }
+
+// Stop restores attached pods while a failure can still become part of the verdict. The caller of
+// [Serve] stops the cluster afterwards.
+func (p *proxy) Stop(ctx context.Context) error {
+	return p.do(context.WithoutCancel(ctx), Call{Method: "Restore"})
+}
 
 func (p *proxy) Refuses(kind string) error {
 	if why := p.job.Refused[kind]; why != "" {

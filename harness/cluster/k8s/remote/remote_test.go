@@ -56,6 +56,21 @@ func TestFaultsAreMadeAtHome(t *testing.T) {
 	}
 }
 
+// unrestorable is a cluster in which a pod stays down.
+type unrestorable struct{ Cluster }
+
+func (unrestorable) Restore(context.Context) error { return errors.New("db-1 is down") }
+
+func TestStopReportsAFailedRestore(t *testing.T) {
+	c := unrestorable{fake.New(3)}
+	_, _ = serve(t.Context(), c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
+		err := newProxy(line{rpc.NewClient(conn)}, describe(c)).Stop(t.Context())
+		if err == nil || err.Error() != "db-1 is down" {
+			t.Errorf("got %v, want the error of Restore", err)
+		}
+	})
+}
+
 func TestErrorsKeepTheirMeaning(t *testing.T) {
 	for nemesis, want := range map[string]error{"typo": suite.ErrKnobs, "disk": runner.ErrRefused} {
 		_, err := serve(t.Context(), fake.New(5), suite.Knobs{Nemesis: nemesis}, suite.Hooks{},

@@ -1,0 +1,97 @@
+package k8s
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness/cluster/k8s/kube"
+)
+
+const (
+	restoreLimit = time.Minute
+	// stayUp is how long a container must keep running to count as running.
+	stayUp = 2 * time.Second
+)
+
+// Restore undoes all faults, even if ctx has ended. It fails unless our rules are gone and the store
+// runs in every pod. No fault can be injected afterwards, and a second call does nothing.
+func (c *Attached) Restore(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreLimit)
+	defer cancel()
+	c.unfollow()
+	c.following.Wait()
+	if len(c.helpers) == 0 {
+		return nil
+	}
+	for _, h := range c.helpers {
+		if failed := h.dismiss(ctx); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%w; to end them, replace the pods one at a time: %s",
+				failed, c.kubectl("delete pod", c.podsOn(h)...)))
+		}
+	}
+	clear(c.helpers)
+	if c.Network == nil { // Start has failed, so there were no faults
+		return err
+	}
+	return errors.Join(err, c.onAll(ctx, "restore", func(n *node) error {
+		return errors.Join(c.uncordon(ctx, n), c.awaitRunning(ctx, n))
+	}))
+}
+
+// podsOn lists the store's pods on a helper's machine.
+func (c *Attached) podsOn(h *helper) (pods []string) {
+	for _, id := range c.ids {
+		if n := c.node(id); n.helper == h {
+			pods = append(pods, n.pod)
+		}
+	}
+	return pods
+}
+
+// awaitRunning waits until Kubernetes has reported the same running container for stayUp.
+func (c *Attached) awaitRunning(ctx context.Context, n *node) error {
+	var container, why string
+	var since time.Time
+	err := kube.Await(ctx, func() (bool, error) {
+		pod, err := c.opts.get(ctx, n.pod)
+		if err != nil {
+			why = cmp.Or(why, err.Error())
+			return false, nil
+		}
+		var now string
+		if now, why = c.runningContainer(n, pod); now == "" || now != container {
+			container, since = now, time.Now()
+		}
+		return now != "" && time.Since(since) >= stayUp, nil
+	})
+	if err != nil {
+		return fmt.Errorf("the store is down: %s; see '%s', and replace the pod with '%s'",
+			cmp.Or(why, "it keeps restarting"), c.kubectl("describe pod", n.pod),
+			c.kubectl("delete pod", n.pod))
+	}
+	return nil
+}
+
+// runningContainer returns the id of the store's container, or why it is not running.
+func (c *Attached) runningContainer(n *node, pod corev1.Pod) (id, why string) {
+	status := c.workload.status(pod)
+	_, id, _ = strings.Cut(status.ContainerID, "://")
+	// Kubernetes still reports a killed container as running just after it was released.
+	killed := n.held && id == n.process.container
+	if status.State.Running != nil && pod.DeletionTimestamp == nil && !killed {
+		return id, ""
+	}
+	why, _ = waiting(pod)
+	return "", cmp.Or(strings.TrimSpace(why), "its container has not been restarted")
+}
+
+// kubectl formats a command for the user.
+func (c *Attached) kubectl(verb string, pods ...string) string {
+	return fmt.Sprintf("kubectl -n %s %s %s", c.opts.Client.Namespace, verb, strings.Join(pods, " "))
+}
