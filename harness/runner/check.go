@@ -173,6 +173,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	}
 	doubts = append(doubts, idle(res.Stats)...)
 	doubts = append(doubts, unverified(p, res.Faults)...)
+	doubts = append(doubts, untouched(res)...)
 	mixed, unmixed := mixedVersions(p, res.Faults, h)
 	doubts = append(doubts, unmixed...)
 	var eventDoubts []string

@@ -227,10 +227,13 @@ func eventsOf(p harness.Plan, events []harness.Event,
 }
 
 // troubled adds to a result why its run did not finish normally. Such a run is never valid. The
-// reason becomes the headline, unless a guarantee was violated.
+// reason becomes the headline, unless a guarantee was violated. A failed clean-up always comes
+// first, because the user must act on it.
 func troubled(res harness.Result, why string) harness.Result {
 	res.Trouble = why
 	switch {
+	case res.Verdict == harness.Invalid && strings.HasPrefix(why, notCleanedUp):
+		res.Reasons = append([]string{why}, res.Reasons...)
 	case res.Verdict == harness.Invalid:
 		res.Reasons = append(res.Reasons, why)
 		return res

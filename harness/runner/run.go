@@ -212,7 +212,7 @@ func (r *run) play(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 	r.board.enter(Starting, r.o.StartLimit, "starting "+r.rec.Plan.World)
 	started := r.o.Cluster.Start(ctx)
-	defer func() { err = errors.Join(err, r.stop(ctx, started == nil)) }()
+	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()
 	if started != nil {
 		return fmt.Errorf("start cluster: %w", started)
 	}
@@ -269,6 +269,9 @@ func (r *run) insist(ctx context.Context,
 	return nil
 }
 
+// notCleanedUp begins the error of a cluster that may still have a fault, or a node that is down.
+const notCleanedUp = "the cluster was not cleaned up"
+
 // stop saves the logs and stops the cluster. It has its own time limit, because ctx may have
 // ended.
 func (r *run) stop(ctx context.Context, running bool) error {
@@ -288,7 +291,7 @@ func (r *run) stop(ctx context.Context, running bool) error {
 		return nil
 	}
 	if err := r.o.Cluster.Stop(ctx); err != nil {
-		return fmt.Errorf("stop cluster: %w", err)
+		return fmt.Errorf("%s: %w", notCleanedUp, err)
 	}
 	return nil
 }

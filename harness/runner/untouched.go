@@ -1,0 +1,44 @@
+package runner
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// untouched returns a doubt if the probes verified a run's partitions, but the store's traffic
+// bypassed them. One partition may drop nothing, since two followers need not talk to each other.
+func untouched(res harness.Result) []string {
+	type tally struct {
+		verified bool
+		dropped  uint64
+	}
+	var nodes, clients tally
+	for _, r := range res.Faults {
+		planned := func(f harness.Fault) bool { return f.ID == r.Fault.ID }
+		if r.Fault.Kind != "partition" || !slices.ContainsFunc(res.Plan.Schedule, planned) {
+			continue
+		}
+		t := &nodes
+		if slices.ContainsFunc(r.Fault.Links, harness.Link.OfClients) {
+			t = &clients
+		}
+		t.verified, t.dropped = t.verified || r.Evidence.Proven(), t.dropped+r.Evidence.Dropped
+	}
+	// Blocked connection attempts look like probes and are not counted, but operations then fail.
+	failed := res.Stats.Fail+res.Stats.Info > 0
+	switch {
+	case nodes.verified && nodes.dropped == 0:
+		return []string{
+			"no partition dropped a packet between nodes, so partition tolerance was not tested",
+			"the nodes may talk through a proxy, a tunnel or a container bridge, or not at all; " +
+				"if they rarely talk, raise --time",
+		}
+	case clients.verified && clients.dropped+nodes.dropped == 0 && !failed:
+		return []string{
+			"no partition dropped a packet of a client, so partition tolerance was not tested",
+			"the clients may connect to another address or port than the nodes' client port",
+		}
+	}
+	return nil
+}
