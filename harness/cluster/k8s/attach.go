@@ -14,8 +14,9 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 )
 
-// An Attached cluster is a StatefulSet that runs already. It follows pods that are replaced,
-// whoever does that. Stop leaves them running, with their own rules alone. It is started once.
+// An Attached cluster is a StatefulSet that is already running. It tracks pods that are replaced,
+// by us or by anyone else. Stop leaves the pods running, without our rules. It can be started only
+// once.
 type Attached struct {
 	*cluster
 	workload Workload
@@ -26,17 +27,17 @@ type Attached struct {
 	unfollow  func()
 }
 
-// A guest is what an attached cluster knows of a node.
+// A guest holds the state of a node in an attached cluster.
 type guest struct {
 	helper   *helper
-	network  string       // the helper's process in the pod's network
+	network  string       // pid of a helper process in the pod's network namespace
 	host     string       // the pod's machine
-	held     bool         // the end of the process is hidden from Kubernetes
-	cordoned string       // the machine that was closed for it
-	log      bytes.Buffer // of processes that we have ended, up to logMax and one more
+	held     bool         // the process's exit is hidden from Kubernetes
+	cordoned string       // the machine that was cordoned to drain this pod
+	log      bytes.Buffer // logs of killed processes; grows until it exceeds logMax
 }
 
-// logMax is how many bytes of a node's earlier logs are enough.
+// logMax limits the bytes of log that are kept from a node's earlier processes.
 const logMax = 32 << 20
 
 // Attach returns a cluster that is not started.
@@ -47,8 +48,8 @@ func Attach(o Options, w Workload) *Attached {
 	}
 }
 
-// Address has the name of the node's pod, which only the pod of the clients can resolve. It stays
-// the same when the pod is replaced.
+// Address returns the pod's name and the client port. Only the client pod can resolve that name.
+// It stays the same when the pod is replaced.
 func (c *Attached) Address(id harness.NodeID) string {
 	if n := c.node(id); n != nil {
 		return net.JoinHostPort(n.pod, strconv.Itoa(c.workload.Port))
@@ -56,15 +57,15 @@ func (c *Attached) Address(id harness.NodeID) string {
 	return ""
 }
 
-// Refuses says why faults of a kind cannot be made, or nil.
+// Refuses returns why the pods do not support a kind of fault, or nil if they do.
 func (c *Attached) Refuses(kind string) error {
 	if c.workload.dualStack && (kind == "partition" || kind == "packet") {
-		return errors.New("the pods also have IPv6 addresses, by which packets would avoid the fault")
+		return errors.New("the pods have IPv6 addresses, and network faults apply only to IPv4")
 	}
 	return nil
 }
 
-// Start brings the helpers and the pod for clients.
+// Start creates the helper pods and the client pod, and installs the rules.
 func (c *Attached) Start(ctx context.Context) error {
 	if c.clients != nil {
 		return errStarted
@@ -95,17 +96,18 @@ func (c *Attached) Stop(ctx context.Context) error {
 	return errors.Join(c.Restore(ctx), c.cluster.Stop(ctx))
 }
 
-// Logs writes what the node has printed since Start. It lacks processes that others have ended.
+// Logs writes the node's output since Start. It omits the output of processes that exited without
+// one of our faults.
 func (c *Attached) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
 	return c.on(ctx, "logs of", id, func(n *node) error {
 		if _, err := w.Write(n.log.Bytes()); err != nil {
 			return err
 		}
-		return c.presentLog(ctx, n, w)
+		return c.currentLog(ctx, n, w)
 	})
 }
 
-func (c *Attached) presentLog(ctx context.Context, n *node, w io.Writer) error {
+func (c *Attached) currentLog(ctx context.Context, n *node, w io.Writer) error {
 	return c.opts.copyLog(ctx, n.pod,
 		kube.LogOptions{Container: c.workload.Container, Since: c.since}, w)
 }

@@ -14,7 +14,7 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// followEvery is how often we look whether somebody else has replaced a pod or its container.
+// followEvery is the interval between checks for a replaced pod or container.
 const followEvery = time.Second
 
 func (c *Attached) keepFollowing(ctx context.Context, id harness.NodeID) {
@@ -31,12 +31,12 @@ func (c *Attached) keepFollowing(ctx context.Context, id harness.NodeID) {
 			return err
 		})
 		if err != nil && ctx.Err() == nil {
-			c.opts.Logger.Warn("pod not followed", "err", err)
+			c.opts.Logger.Warn("pod was not tracked", "err", err)
 		}
 	}
 }
 
-// follow finds the node's present process and network, and returns its pod.
+// follow updates the node's current process and network namespace, and returns its pod.
 func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 	pod, err := c.opts.get(ctx, n.pod)
 	status := c.workload.status(pod)
@@ -50,7 +50,7 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 		return pod, err
 	}
 	said, err := h.shell.Script(ctx, processScript, "find", id)
-	if err != nil || said == "" { // it has ended, and Kubernetes does not know yet
+	if err != nil || said == "" { // the process has exited, but its status is stale
 		return pod, err
 	}
 	found := parseProcess(said, id)
@@ -64,7 +64,7 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 	return pod, err
 }
 
-// move tells rules and clients of a node's new network.
+// move updates the rules and the clients' hosts file for a node's new network namespace.
 func (c *Attached) move(ctx context.Context, n *node, pod corev1.Pod, in inject.Shell) error {
 	address, err := addressOf(pod)
 	if err != nil {
@@ -93,10 +93,10 @@ func (c *Attached) Probe(ctx context.Context, links []harness.Link) (map[harness
 		}
 		before = after
 	}
-	return nil, errors.Join(errors.New("probe: cannot tell where the pods are"), err)
+	return nil, errors.Join(errors.New("probe: the pods could not be located"), err)
 }
 
-// sites returns those whose pods are there to stay.
+// sites returns the sites of the nodes whose pods are neither replaced nor terminating.
 func (c *Attached) sites(ctx context.Context) (map[harness.NodeID]*site, error) {
 	all := map[harness.NodeID]*site{}
 	for _, id := range c.ids {

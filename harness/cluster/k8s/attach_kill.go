@@ -15,22 +15,23 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 )
 
-// patience bounds one wait for a new process. Other faults cannot heal meanwhile, and Kubernetes
-// may be waiting for just that.
-const patience = time.Minute
+// processWaitLimit bounds one wait for a new process. Other faults cannot be healed during the
+// wait, and Kubernetes may need them healed before it starts the pod.
+const processWaitLimit = time.Minute
 
-// turnPatience is the same where that is likely: the pod waits for another one.
-const turnPatience = 5 * time.Second
+// orderedWaitLimit is the shorter limit for a pod that waits for an earlier pod of its StatefulSet
+// to become ready.
+const orderedWaitLimit = 5 * time.Second
 
-// Kill ends the store's container by SIGKILL. Kubernetes learns of it only at Restart.
+// Kill sends SIGKILL to the store's container. The exit is hidden from Kubernetes until Restart.
 func (c *Attached) Kill(ctx context.Context, id harness.NodeID) error {
 	return c.end(ctx, "kill", id, func(n *node) error { return n.signal(ctx, "KILL", dead) })
 }
 
-// Terminate sends SIGTERM, and SIGKILL to a store that takes long: it may wait for peers that it
-// cannot reach.
+// Terminate sends SIGTERM, and SIGKILL after a timeout, because a graceful shutdown may wait for
+// unreachable peers.
 func (c *Attached) Terminate(ctx context.Context, id harness.NodeID) error {
-	if frozen, _ := c.Paused(ctx, id); frozen { // end meets the same errors
+	if frozen, _ := c.Paused(ctx, id); frozen { // c.end reports any error
 		return fmt.Errorf("terminate %s: %w", id, errFrozen)
 	}
 	return c.end(ctx, "terminate", id, func(n *node) error {
@@ -41,23 +42,23 @@ func (c *Attached) Terminate(ctx context.Context, id harness.NodeID) error {
 	})
 }
 
-// DeletePod has Kubernetes end the store, with its hooks and its grace period. The pod stays
-// terminating until Restart.
+// DeletePod deletes the node's pod, with its hooks and its grace period. The pod stays in the
+// terminating state until Restart.
 func (c *Attached) DeletePod(ctx context.Context, id harness.NodeID) error {
 	return c.end(ctx, "delete", id, func(n *node) error {
 		return c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 	})
 }
 
-var errBudget = errors.New("the disruption budget is spent")
+var errBudget = errors.New("the disruption budget is exhausted")
 
-// Drain cordons the node's machine and evicts its pod, if the disruption budget allows it. All
-// other pods stay there.
+// Drain cordons the node's machine and evicts its pod, if the disruption budget allows it. It
+// evicts no other pod.
 func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, err error) {
-	// A dry run first, so that the machine is not closed and opened at each try.
+	// Start with a dry run, so that a refused attempt does not cordon and uncordon the machine.
 	err = c.on(ctx, "drain", id, func(n *node) (err error) {
 		if allowed, err = c.opts.Client.Evict(ctx, n.pod, true); apierrors.IsNotFound(err) {
-			return nil // its next pod has yet to come
+			return nil // the replacement pod does not exist yet
 		}
 		return err
 	})
@@ -80,13 +81,15 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 	return err == nil, err
 }
 
-// end holds a node's process, has it ended, and waits until it is dead.
+// end hides the exit of a node's process from Kubernetes, calls how to stop the process, and waits
+// until it is dead.
 func (c *Attached) end(ctx context.Context, what string, id harness.NodeID,
 	how func(*node) error,
 ) error {
 	return c.on(ctx, what, id, func(n *node) error {
 		if !n.held {
-			// A node that is dead without being held would come back amid the fault.
+			// Wait for a live process first. Otherwise Kubernetes would restart the node during
+			// the fault.
 			if err := c.awaitProcess(ctx, n); err != nil {
 				return err
 			}
@@ -102,14 +105,14 @@ func (c *Attached) end(ctx context.Context, what string, id harness.NodeID,
 	})
 }
 
-// Restart lets Kubernetes see that the store has ended, and waits for its next process. A new pod
-// is without the faults of the network for a moment, until Restart returns.
+// Restart reveals the store's exit to Kubernetes, and waits for the new process. A replacement pod
+// briefly lacks the active network faults, until Restart returns.
 func (c *Attached) Restart(ctx context.Context, id harness.NodeID) error {
 	return c.on(ctx, "restart", id, func(n *node) error {
 		if n.held {
 			if n.log.Len() < logMax {
-				if err := c.presentLog(ctx, n, &n.log); err != nil {
-					c.opts.Logger.Warn("log of an ended process lost", "node", id, "err", err)
+				if err := c.currentLog(ctx, n, &n.log); err != nil {
+					c.opts.Logger.Warn("log of a killed process was lost", "node", id, "err", err)
 				}
 			}
 			if _, err := n.shell().Script(ctx, helperScript, "release", n.process.pid); err != nil {
@@ -121,7 +124,8 @@ func (c *Attached) Restart(ctx context.Context, id harness.NodeID) error {
 	})
 }
 
-// awaitProcess waits until the node lives, and clears the way for it.
+// awaitProcess waits until the node has a process. To speed that up, it may uncordon the node's
+// machine, or delete a pod that is in back-off.
 func (c *Attached) awaitProcess(ctx context.Context, n *node) error {
 	begun := time.Now()
 	return kube.Await(ctx, func() (bool, error) {
@@ -133,15 +137,15 @@ func (c *Attached) awaitProcess(ctx context.Context, n *node) error {
 			return true, err
 		}
 		switch why, _ := waiting(pod); {
-		case time.Since(begun) > patience:
+		case time.Since(begun) > processWaitLimit:
 			return false, fmt.Errorf("it has no process: %s",
-				cmp.Or(why, "its machine shows none of its container"))
-		case pod.UID == "" && time.Since(begun) > turnPatience && c.queued(ctx, n):
+				cmp.Or(why, "no process of its container is visible on its machine"))
+		case pod.UID == "" && time.Since(begun) > orderedWaitLimit && c.queued(ctx, n):
 			return false, errors.New("its StatefulSet waits for an earlier pod")
 		case condition(pod, corev1.PodScheduled).Status == corev1.ConditionFalse:
-			return false, c.uncordon(ctx, n) // no other machine takes it
+			return false, c.uncordon(ctx, n) // no other machine can run the pod
 		case n.helper != nil && c.backsOff(pod) && c.workload.persistent && !c.queued(ctx, n):
-			// A new pod comes at once, and with the node's data.
+			// A replacement pod starts without back-off, and keeps the node's volumes.
 			return false, c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 		}
 		return false, nil

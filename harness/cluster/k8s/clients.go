@@ -22,8 +22,8 @@ type clients struct {
 
 const clientsContainer = "clients"
 
-// createClients creates the pod. Its name is a lock: if a live run has it, that is an error. What
-// an ended one has left is removed first.
+// createClients creates the client pod. The pod's name serves as a lock: it is an error if a live
+// run has a pod of that name. Objects left by a dead run are removed first.
 func (c *cluster) createClients(ctx context.Context, name string) error {
 	o := c.opts
 	pod := o.pod(name,
@@ -34,7 +34,7 @@ func (c *cluster) createClients(ctx context.Context, name string) error {
 	if !apierrors.IsAlreadyExists(err) {
 		return err
 	}
-	other, _ := o.get(ctx, name) // without an answer the first error stands
+	other, _ := o.get(ctx, name) // if this fails, the first error is returned
 	run := kube.Run{Name: other.Labels[kube.LabelRun]}
 	if run.Name == "" {
 		return err
@@ -49,13 +49,13 @@ func (c *cluster) createClients(ctx context.Context, name string) error {
 	return o.Client.Create(ctx, kube.Pods, pod, nil)
 }
 
-// AsClient starts a process from which the addresses of the nodes can be reached, and which faults
-// of clients' links hit. See [kube.Client.Exec].
+// AsClient starts a process in the client pod, where it can reach the nodes and is subject to
+// client partitions. See [kube.Client.Exec].
 func (c *cluster) AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 	return c.opts.Client.Exec(ctx, c.clients.pod, clientsContainer, command...)
 }
 
-// knock attempts to connect. Only the rules of the node tell what came of it.
+// knock attempts a connection as a probe. The result is read from the node's packet counters.
 func (c *clients) knock(ctx context.Context, address string) {
 	_, _ = c.shell.Script(ctx, `timeout 0.2 bash -c ": >/dev/tcp/${1/://}"`, address)
 }
@@ -65,7 +65,7 @@ func (c *clients) knock(ctx context.Context, address string) {
 const nameScript = `{ grep -v " $2\$" /etc/hosts; printf '%-15s %s\n' "$1" "$2"; } >/tmp/hosts &&
 cat /tmp/hosts 1<>/etc/hosts`
 
-// name lets clients find a pod at its present address.
+// name maps a pod's name to its current address in the client pod's hosts file.
 func (c *clients) name(ctx context.Context, pod string, at netip.Addr) error {
 	_, err := c.shell.Script(ctx, nameScript, at.String(), pod)
 	return err

@@ -15,11 +15,11 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// Options are what every cluster needs. All are required.
+// Options configure a cluster. All fields are required.
 type Options struct {
 	Client  *kube.Client
 	Run     kube.Run
-	Tools   kube.Image // of [docker.ToolsImage], with [kube.Program]
+	Tools   kube.Image // built from [docker.ToolsImage], with [kube.Program]
 	Clients kube.Image // any image with [kube.Program]
 	Logger  *slog.Logger
 }
@@ -31,21 +31,21 @@ type cluster struct {
 	ids             []harness.NodeID
 	clients         *clients // nil unless started
 
-	mu    sync.Mutex // guards nodes, never a wait
+	mu    sync.Mutex // guards nodes; never held while waiting
 	nodes map[harness.NodeID]*node
 }
 
-// A node is one of the store.
+// A node is one member of the store's cluster.
 type node struct {
 	id   harness.NodeID
 	pod  string
-	busy chan struct{} // holds a token while its process is looked at or changed
+	busy chan struct{} // lock for inspecting or changing the node's process
 	site atomic.Pointer[site]
 
 	// Guarded by busy.
 	process process
-	machine // in an own cluster
-	guest   // in an attached one
+	machine // used by Own
+	guest   // used by Attached
 }
 
 // A site is the network of a node's pod.
@@ -92,7 +92,7 @@ func (c *cluster) node(id harness.NodeID) *node {
 	return c.nodes[id]
 }
 
-// on does something with a node while it holds the node's busy.
+// on calls do with the node's lock held.
 func (c *cluster) on(ctx context.Context, what string, id harness.NodeID,
 	do func(*node) error,
 ) error {
@@ -114,7 +114,7 @@ func (c *cluster) on(ctx context.Context, what string, id harness.NodeID,
 	return nil
 }
 
-// onAll is on for all nodes at once.
+// onAll calls [cluster.on] for all nodes concurrently.
 func (c *cluster) onAll(ctx context.Context, what string, do func(*node) error) error {
 	errs := make([]error, len(c.ids))
 	var all sync.WaitGroup
@@ -125,7 +125,7 @@ func (c *cluster) onAll(ctx context.Context, what string, do func(*node) error) 
 	return errors.Join(errs...)
 }
 
-// connect gives all nodes their rules.
+// connect installs the packet filter rules on all nodes.
 func (c *cluster) connect(ctx context.Context, port, adminPort int) (err error) {
 	o := inject.NetworkOptions{
 		Port: port, AdminPort: adminPort, Knock: c.clients.knock, Logger: c.opts.Logger,
@@ -140,7 +140,7 @@ func (c *cluster) connect(ctx context.Context, port, adminPort int) (err error) 
 	return err
 }
 
-// address is the zero value for a node that has none.
+// address returns the IP address of a node's pod, or the zero value if it has none.
 func (c *cluster) address(id harness.NodeID) netip.Addr {
 	if n := c.node(id); n != nil && n.site.Load() != nil {
 		return n.site.Load().Address

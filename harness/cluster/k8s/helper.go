@@ -17,16 +17,16 @@ import (
 //go:embed helper.sh
 var helperScript string
 
-// A helper is our pod on a machine. A container in the store's own pod would not do: it cannot be
-// removed again, and a container's first process ignores SIGSTOP and SIGKILL from its own
-// namespace (pid_namespaces(7)).
+// A helper is the pod that injects faults on one machine. An ephemeral container in the store's
+// pod would not work: it cannot be removed, and a container's first process ignores SIGSTOP and
+// SIGKILL from its own namespace (pid_namespaces(7)).
 type helper struct {
 	pod   string
 	shell inject.Shell
 
 	start    sync.Once // guards what follows
 	err      error
-	lifeline io.Closer // when it breaks, the helper undoes everything and ends
+	lifeline io.Closer // when this stream closes, the helper undoes its faults and exits
 }
 
 // helperOn returns the helper of a machine, and starts it if there is none.
@@ -62,7 +62,7 @@ func (o Options) helperPod(name, machine string) corev1.Pod {
 		{Name: "PROCESS", Value: literal(processScript)},
 		{Name: "REMOVE_RULES", Value: literal(inject.RemoveRulesScript())},
 	}
-	// The default profiles keep a container away from the processes of others.
+	// The default SELinux and AppArmor profiles deny access to the processes of other containers.
 	box.SecurityContext.SELinuxOptions = &corev1.SELinuxOptions{Type: "spc_t"}
 	box.SecurityContext.AppArmorProfile = &corev1.AppArmorProfile{
 		Type: corev1.AppArmorProfileTypeUnconfined,
@@ -73,7 +73,8 @@ func (o Options) helperPod(name, machine string) corev1.Pod {
 	return pod
 }
 
-// dismiss has the helper undo everything. It would do so anyway, but could not tell us of errors.
+// dismiss tells the helper to undo its faults. It would also do so on exit, but could not report
+// errors then.
 func (h *helper) dismiss(ctx context.Context) error {
 	if h.lifeline == nil {
 		return nil

@@ -1,11 +1,11 @@
-# Runs in a helper pod, which sees all processes of its machine. It notes in /tmp what it has to
+# Runs in a helper pod, which sees all processes of its machine. It records in /tmp what it must
 # undo. The variables PROCESS and REMOVE_RULES hold scripts.
 #   serve        waits for SIGTERM, then undoes everything
-#   watch        ends the helper when standard input ends
-#   enter PID    prints the number of a process of ours that stays in the network of PID
-#   hold PID     hides the end of a process from Kubernetes, see package hold
-#   release PID  ends that
-#   undo         lets processes go on, and removes our rules
+#   watch        terminates the helper when standard input is closed
+#   enter PID    prints the pid of a helper process that stays in PID's network namespace
+#   hold PID     hides the exit of a process from Kubernetes, see package hold
+#   release PID  reveals the exit
+#   undo         releases and resumes processes, and removes our rules
 shopt -s nullglob
 
 release() {
@@ -30,7 +30,7 @@ undo() {
 	return $status
 }
 
-await() { # COMMAND...: until it succeeds, as long as the last background process lives
+await() { # COMMAND...: repeats it until it succeeds, or the last background job exits
 	until "$@"; do
 		kill -0 $! 2>/dev/null || { cat "/tmp/said.$$" >&2 && exit 1; }
 		sleep 0.01

@@ -18,14 +18,14 @@ import (
 	"cartwheel/harness/target"
 )
 
-func TestOwnPodsKeepTheContract(t *testing.T) {
+func TestOwnPodsConform(t *testing.T) {
 	n := newNamespace(t)
 	store := target.Own().Pods.Options(target.Run{})
 	store.Nodes = 4
 	clustertest.Run(t, func() harness.Cluster { return New(n.options(), store, n.image("")) })
 }
 
-func TestAttachedPodsKeepTheContract(t *testing.T) {
+func TestAttachedPodsConform(t *testing.T) {
 	n := newNamespace(t)
 	n.deploy("base")
 	w, err := Find(t.Context(), n.Client, "cartwheel", 7070)
@@ -34,7 +34,7 @@ func TestAttachedPodsKeepTheContract(t *testing.T) {
 	n.untouched()
 }
 
-// latest reads the result that has come home.
+// latest reads the result of the latest run.
 func (n *namespace) latest() harness.Result {
 	res, err := runner.Stored(filepath.Join(n.results, "latest"))
 	n.must(err)
@@ -42,7 +42,8 @@ func (n *namespace) latest() harness.Result {
 	return res
 }
 
-// begin starts a test, and returns when it has printed some words. Wait waits for its verdict.
+// begin starts "cartwheel test", and returns once it has printed the given words. wait blocks
+// until it exits.
 func (n *namespace) begin(flags, words string) (p *os.Process, wait func()) {
 	c := n.cartwheel("test --seed 7 " + flags)
 	out, err := c.StderrPipe()
@@ -75,7 +76,7 @@ func TestLostWritesAreFoundWithThePrintedRole(t *testing.T) {
 	}
 }
 
-func TestFaultsInAttachedPodsAreProvenWithThePrintedRole(t *testing.T) {
+func TestFaultsInAttachedPodsAreVerifiedWithThePrintedRole(t *testing.T) {
 	n := newNamespace(t)
 	attach := n.deploy("base")
 	n.restrict(attach)
@@ -119,7 +120,7 @@ func TestARollingUpdateUnderLoadLosesNothing(t *testing.T) {
 	wait()
 	res := n.latest()
 	for _, f := range res.Findings {
-		// That checker knows of no fault, and would blame clients for avoiding a node.
+		// The update is not a recorded fault, so the availability checker would report it.
 		if f.Verdict != harness.Valid && f.Checker != "availability" {
 			t.Errorf("%s is %s: %s", f.Checker, f.Verdict, f.Summary)
 		}

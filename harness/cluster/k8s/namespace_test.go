@@ -21,12 +21,12 @@ import (
 
 const root = "../../.."
 
-// A namespace belongs to one test against the current context.
+// A namespace is a Kubernetes namespace that one test creates in the current context.
 type namespace struct {
 	*testing.T
 	*kube.Client
 	results string
-	env     []string // of cartwheel
+	env     []string // environment of the cartwheel command
 }
 
 func newName() string { return fmt.Sprintf("cartwheel-test-%x", rand.Text()[:4]) }
@@ -65,7 +65,7 @@ func (n *namespace) until(what string, done func() bool) {
 	ctx, cancel := context.WithTimeout(n.T.Context(), 3*time.Minute)
 	defer cancel()
 	if kube.Await(ctx, func() (bool, error) { return done(), nil }) != nil {
-		n.Fatalf("waited in vain until %s", what)
+		n.Fatalf("timed out waiting until %s", what)
 	}
 }
 
@@ -88,7 +88,7 @@ func (n *namespace) kubectl(stdin string, args ...string) string {
 	return n.output(c)
 }
 
-// cartwheel is the command that "make build" has made.
+// cartwheel returns a command that runs the binary from "make build".
 func (n *namespace) cartwheel(line string) *exec.Cmd {
 	c := exec.CommandContext(n.T.Context(), root+"/bin/cartwheel", strings.Fields(line)...)
 	c.Env = n.env
@@ -99,7 +99,7 @@ func (n *namespace) cartwheel(line string) *exec.Cmd {
 func (n *namespace) restrict(flags string) {
 	user := n.Namespace
 	role := n.output(n.cartwheel("doctor --k8s " + flags))
-	// A ClusterRole of the usual name may be somebody's.
+	// Rename the roles, because a ClusterRole with the default name may already exist.
 	role = strings.ReplaceAll(role, "{name: cartwheel", "{name: "+user)
 	for made := range strings.FieldsSeq(n.kubectl(role, "create", "-f-", "-o=name")) {
 		kind, _, _ := strings.Cut(made, ".")
@@ -114,7 +114,7 @@ func (n *namespace) restrict(flags string) {
 	n.env = append(n.env, "KUBECONFIG="+file)
 }
 
-// image adds a program to the tools, and brings that to the cluster.
+// image adds a program to the tools image, and loads the result into the cluster.
 func (n *namespace) image(program string) kube.Image {
 	ref, err := docker.ToolsImage(n.T.Context(), nil)
 	n.must(err)
@@ -153,7 +153,7 @@ func (n *namespace) rolledOut() {
 	n.kubectl("", "rollout", "status", "statefulset/cartwheel", "--timeout=6m")
 }
 
-// untouched wants the store as it was deployed, and nothing of ours.
+// untouched checks that the store is as it was deployed, and that the run has left nothing behind.
 func (n *namespace) untouched() {
 	n.Helper()
 	if left := n.kubectl("", "get", "pods,sts,nodes", "-l", kube.LabelRun, "-o=name"); left != "" {

@@ -17,42 +17,43 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// An Own cluster runs our store as a StatefulSet. Its data lasts as long as its pods. It needs
-// neither DNS nor persistent volumes. It is started once.
+// An Own cluster runs the reference store as a StatefulSet. Its data lasts as long as its pods. It
+// needs neither DNS nor persistent volumes. It can be started only once.
 type Own struct {
 	*cluster
 	store      docker.Options
 	image      kube.Image
-	diskFaults []string         // written by Start alone
+	diskFaults []string         // written only by Start
 	spares     []harness.NodeID // guarded by mu
-	added      int              // machines so far; guarded by mu
+	added      int              // spare pods created so far; guarded by mu
 }
 
-// A machine is what an own cluster knows of a node.
+// A machine holds the state of a node in an [Own] cluster.
 type machine struct {
-	args  []string // of its next process
+	args  []string // arguments for the next start
 	wiped int
-	disk  harness.DiskFault // in force
+	disk  harness.DiskFault // the active disk fault
 }
 
 const (
 	storeProgram = "/cartwheeld"
 	dataDir      = "/data"
-	// labelRole tells the pods of the StatefulSet from others of the run.
+	// labelRole distinguishes the StatefulSet's pods from the run's other pods.
 	labelRole = "cartwheel.role"
 )
 
-// New returns a cluster that is not started. The image is one of [docker.ToolsImage] with
-// cartwheeld. Of store it uses Nodes, Command, Join, the ports, Env and ClockFile.
+// New returns a cluster that is not started. The image must be [docker.ToolsImage] plus
+// cartwheeld. Only these fields of store are used: Nodes, Command, Join, the ports, Env and
+// ClockFile.
 func New(o Options, store docker.Options, image kube.Image) *Own {
 	pods := podsOf(o.Run.Name, 0, store.Nodes)
 	return &Own{cluster: newCluster(o, pods), store: store, image: image}
 }
 
-// Address is that of the node's pod, which clients reach from within the cluster.
+// Address returns the client address of the node's pod. It is reachable only inside the cluster.
 func (c *Own) Address(id harness.NodeID) string { return c.at(id, c.store.Port) }
 
-// AdminAddress is where the harness's own questions reach the node.
+// AdminAddress returns the address for the harness's own requests, which no fault blocks.
 func (c *Own) AdminAddress(id harness.NodeID) string { return c.at(id, c.store.AdminPort) }
 
 func (c *Own) at(id harness.NodeID, port int) string {
@@ -111,7 +112,8 @@ func (c *Own) start(ctx context.Context) error {
 	})
 }
 
-// pod describes a machine. The rights are for faults; the store runs as a user without any.
+// pod returns the manifest of a node's pod. Only fault injection uses its capabilities; the store
+// runs as an unprivileged user.
 func (c *Own) pod(name string) corev1.Pod {
 	box := container(tools, c.image, []string{"bash", "-c", idleScript},
 		"NET_ADMIN", "NET_RAW", "SETUID", "SETGID", "KILL", "SYS_PTRACE", "DAC_OVERRIDE")
@@ -135,12 +137,12 @@ func (c *Own) locate(ctx context.Context, n *node) error {
 	return err
 }
 
-// launch starts the store unless it lives.
+// launch starts the store unless it is running.
 func (c *Own) launch(ctx context.Context, n *node) error {
 	if state, err := n.state(ctx); state != dead {
 		return err
 	}
-	// It is not interrupted, or there would be a process of which we do not know.
+	// Ignore cancellation, which could leave a process running whose id we never learn.
 	alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), podLimit)
 	defer cancel()
 	said, err := n.shell().Script(alone, processScript, slices.Concat(

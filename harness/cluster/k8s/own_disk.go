@@ -11,10 +11,11 @@ import (
 
 var errInUse = errors.New("its files are in use: stop it first")
 
-// DiskFaults lists what can be done to disks. It is known after Start.
+// DiskFaults lists the supported disk faults. It is valid after Start.
 func (c *Own) DiskFaults() []string { return slices.Clone(c.diskFaults) }
 
-// Disturb damages a file, or makes system calls slow or fail, also in the store's next lives.
+// Disturb damages a file, or makes system calls slow or fail. The fault persists across restarts
+// of the store.
 func (c *Own) Disturb(ctx context.Context, id harness.NodeID, f harness.DiskFault) error {
 	return c.on(ctx, "disturb the disk of", id, func(n *node) error {
 		err := f.Valid()
@@ -40,7 +41,7 @@ func (c *Own) Disturb(ctx context.Context, id harness.NodeID, f harness.DiskFaul
 	})
 }
 
-// trace applies the disk's fault to the present process.
+// trace applies the active disk fault to the store's current process.
 func (n *node) trace(ctx context.Context) error {
 	if n.disk == (harness.DiskFault{}) || n.disk.HarmsFile() {
 		return nil
@@ -51,7 +52,7 @@ func (n *node) trace(ctx context.Context) error {
 	return n.shell().Trace(ctx, n.id, n.process.pid, n.disk)
 }
 
-// Undisturb ends the fault of a disk.
+// Undisturb heals a node's disk fault.
 func (c *Own) Undisturb(ctx context.Context, id harness.NodeID) error {
 	return c.on(ctx, "heal the disk of", id, func(n *node) error { return n.undisturb(ctx) })
 }
@@ -69,9 +70,9 @@ func (n *node) undisturb(ctx context.Context) error {
 	return n.shell().Untrace(ctx)
 }
 
-// Disturbed counts the calls or files that the present fault has hit.
+// Disturbed counts the system calls or files that the active fault has affected.
 func (c *Own) Disturbed(ctx context.Context, id harness.NodeID) (hit uint64, err error) {
-	err = c.on(ctx, "look at the disk of", id, func(n *node) (err error) {
+	err = c.on(ctx, "check the disk of", id, func(n *node) (err error) {
 		if hit = 1; !n.disk.HarmsFile() {
 			hit, err = n.shell().Traced(ctx)
 		}

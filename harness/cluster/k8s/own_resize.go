@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 )
 
-// Add makes a pod beside the StatefulSet, which could remove only its last one. Its store is told
-// to join. As in containers, no cut names it.
+// Add starts a node that joins the cluster. Its pod is outside the StatefulSet, which can only
+// remove its last pod. As on Docker, partitions do not affect added nodes.
 func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 	c.mu.Lock()
 	_, taken := c.nodes[id]
@@ -22,7 +22,7 @@ func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 	}
 	c.mu.Unlock()
 	if taken {
-		return fmt.Errorf("add %s: there is one of that name", id)
+		return fmt.Errorf("add %s: a node of that name exists", id)
 	}
 	err := c.on(ctx, "add", id, func(n *node) error {
 		if err := c.opts.Client.Create(ctx, kube.Pods, c.pod(n.pod), nil); err != nil {
@@ -43,7 +43,7 @@ func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 	return nil
 }
 
-// join returns the arguments of a store that is no member yet.
+// join returns the command-line arguments for a node that joins the cluster.
 func (c *Own) join(n *node) []string {
 	seeds := c.members()
 	delete(seeds, n.id)
@@ -54,7 +54,7 @@ func (c *Own) join(n *node) []string {
 // Remove ends an added node and deletes its pod.
 func (c *Own) Remove(ctx context.Context, id harness.NodeID) error {
 	if slices.Contains(c.ids, id) {
-		return fmt.Errorf("remove %s: the cluster began with it", id)
+		return fmt.Errorf("remove %s: it is an initial node", id)
 	}
 	if c.node(id) == nil {
 		return nil
@@ -86,7 +86,7 @@ func (c *Own) Spares() []harness.NodeID {
 	return slices.Clone(c.spares)
 }
 
-// Wipe empties the disk of a dead node, whose next process joins.
+// Wipe empties the disk of a dead node. After its next start the node joins as a new member.
 func (c *Own) Wipe(ctx context.Context, id harness.NodeID) error {
 	return c.on(ctx, "wipe", id, func(n *node) error {
 		if err := n.refuseIf(ctx, errInUse, running, paused); err != nil {

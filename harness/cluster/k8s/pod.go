@@ -20,11 +20,11 @@ const (
 	tools = "tools"
 	// podLimit is how long a pod may take to find a machine, pull its image and start.
 	podLimit = 3 * time.Minute
-	// idleScript is a container's first process: it reaps orphans and ends when asked to.
+	// idleScript is a container's first process: it reaps orphans and exits on SIGTERM.
 	idleScript = `trap exit TERM; sleep infinity & wait`
 )
 
-// container runs as root, with no rights but the given ones.
+// container describes a container that runs as root with only the given capabilities.
 func container(name string, image kube.Image, command []string, rights ...corev1.Capability,
 ) corev1.Container {
 	return corev1.Container{
@@ -81,18 +81,19 @@ func (o Options) await(ctx context.Context, name string) (netip.Addr, error) {
 	return addressOf(pod)
 }
 
-// hopeless are reasons for which a container waits until somebody acts
+// permanentReasons are the waiting reasons that do not resolve without user action
 // (pkg/kubelet/images/types.go of Kubernetes).
-var hopeless = []string{"ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName"}
+var permanentReasons = []string{"ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName"}
 
-// waiting says why a pod does not run, or nothing, and whether it is useless to wait.
+// waiting returns why a pod is not running, or "" if it is. final means that waiting will not
+// help.
 func waiting(pod corev1.Pod) (why string, final bool) {
 	if pod.UID == "" {
 		return "it does not exist; 'kubectl get events' may tell why", false
 	}
 	for _, c := range pod.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil {
-			return w.Reason + " " + w.Message, slices.Contains(hopeless, w.Reason)
+			return w.Reason + " " + w.Message, slices.Contains(permanentReasons, w.Reason)
 		}
 		if t := c.State.Terminated; t != nil {
 			return fmt.Sprintf("%s ended: %s %s", c.Name, t.Reason, t.Message), true
@@ -125,7 +126,7 @@ func addressOf(pod corev1.Pod) (netip.Addr, error) {
 	return netip.Addr{}, fmt.Errorf("pod %s has no IPv4 address", pod.Name)
 }
 
-// shell runs in a pod of ours. Its processes are started through the command before, if any.
+// shell returns a shell in one of our pods. before is an optional command prefix, such as nsenter.
 func (o Options) shell(pod string, before ...string) inject.Shell {
 	return inject.NewShell(func(ctx context.Context, words ...string) (io.ReadWriteCloser, error) {
 		return o.Client.Exec(ctx, pod, tools, slices.Concat(before, words)...)

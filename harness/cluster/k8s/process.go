@@ -16,7 +16,8 @@ import (
 //go:embed process.sh
 var processScript string
 
-// A process is a store's main one, as process.sh names it. The zero value is dead.
+// A process identifies the store's main process by its pid and start time. The zero value is a
+// dead process.
 type process struct {
 	pid, tick string
 	container string // id of the container, if the store has one to itself
@@ -34,12 +35,13 @@ const (
 	dead    = "dead"
 )
 
-// signalLimit is how long a process may take to follow a signal.
+// signalLimit is how long a process may take to react to a signal.
 const signalLimit = 15 * time.Second
 
-var errFrozen = errors.New("it is paused, and would not hear")
+var errFrozen = errors.New("it is paused, and cannot handle SIGTERM")
 
-// state asks the kernel, not Kubernetes. The caller holds busy, as for all methods of a node.
+// state reads the process's state from the kernel, not from Kubernetes. As for all methods of
+// node, the caller holds busy.
 func (n *node) state(ctx context.Context) (string, error) {
 	if n.process.pid == "" {
 		return dead, nil
@@ -51,7 +53,7 @@ func (n *node) state(ctx context.Context) (string, error) {
 func (n *node) signal(ctx context.Context, signal string, states ...string) error {
 	p := n.process
 	if signal == "TERM" {
-		p.container = "" // the main process ends the others in its own order
+		p.container = "" // the main process shuts its children down itself
 	}
 	ctx, cancel := context.WithTimeout(ctx, signalLimit)
 	defer cancel()
@@ -92,7 +94,7 @@ func (c *cluster) Pause(ctx context.Context, id harness.NodeID) error {
 	})
 }
 
-// Resume lets them go on.
+// Resume sends SIGCONT to the store's processes.
 func (c *cluster) Resume(ctx context.Context, id harness.NodeID) error {
 	return c.on(ctx, "resume", id, func(n *node) error {
 		return n.signal(ctx, "CONT", running, dead)
@@ -111,7 +113,7 @@ func (c *cluster) Alive(ctx context.Context, id harness.NodeID) (bool, error) {
 
 func (c *cluster) is(ctx context.Context, id harness.NodeID, states ...string) (bool, error) {
 	var state string
-	err := c.on(ctx, "look at", id, func(n *node) (err error) {
+	err := c.on(ctx, "check", id, func(n *node) (err error) {
 		state, err = n.state(ctx)
 		return err
 	})

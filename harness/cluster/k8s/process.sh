@@ -1,19 +1,19 @@
-# Looks at a store's process and signals it. A process is named by its number and the tick at which
-# it began, since numbers are used again. See proc_pid_stat(5).
+# Inspects and signals a store's process. A process is identified by its pid and its start time in
+# ticks, because the kernel reuses pids. See proc_pid_stat(5).
 #   find CONTAINER                    prints PID TICK of the container's oldest process, if any
 #   start PORT COMMAND...             starts a store, waits until it listens, prints PID TICK
 #   state PID TICK                    prints running, paused or dead
 #   signal PID TICK SIGNAL CONTAINER  signals the process, and all others of a named container
 
-fields() { # FOLDER: sets f to what follows the name in its stat; the state is 0, the tick 19
+fields() { # DIR: sets f to the stat fields after the name; 0 is the state, 19 the start time
 	local line
 	{ read -r line <"$1/stat"; } 2>/dev/null && f=(${line##*) })
 }
 
 is() { fields "/proc/$1" && [ "${f[19]}" = "$2" ]; }
 
-# Runtimes name a container's cgroup after its id, in both versions of cgroups. CRI-O names that of
-# its monitor so, too.
+# Runtimes put a container's id into its cgroup name, in cgroup v1 and v2. CRI-O does the same for
+# the container's monitor, conmon, which is excluded.
 members() { grep -lsP "(?<!conmon-)${1:?}" /proc/[0-9]*/cgroup | cut -d/ -f3; }
 
 state() {
@@ -39,7 +39,7 @@ find)
 start)
 	setsid setpriv --reuid 65532 --regid 65532 --clear-groups "${@:3}" &>/proc/1/fd/1 &
 	printf -v port %04X "$2"
-	for _ in {1..100}; do # one that takes longer is not at fault
+	for _ in {1..100}; do # a slower start is not an error
 		fields /proc/$! || { echo "the store ended at once: see its log" >&2 && exit 1; }
 		grep -qsE ":$port [0-9A-F:]+ 0A" /proc/net/tcp /proc/net/tcp6 && break
 		sleep 0.05

@@ -9,14 +9,15 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 )
 
-// A Right is a rule of a role.
+// A Right is one rule of an RBAC role.
 type Right struct {
 	kube.Resource
 	Verbs []string
-	Only  string // the fault that alone needs it; empty: every run does
+	Only  string // the only fault that needs it; empty: every run does
 }
 
-// Rights lists what the user of an attached or of an own cluster needs. Pods need nothing.
+// Rights lists the permissions that the user needs for an attached or an own cluster. Our pods
+// need none.
 func Rights(attached bool) []Right {
 	verbs := strings.Fields
 	all := []Right{
@@ -74,7 +75,7 @@ func (r Right) Lacks(ctx context.Context, c *kube.Client) (verbs []string, err e
 	return verbs, nil
 }
 
-// Admits returns why the namespace would refuse the pods that make faults, or nil.
+// Admits returns an error if the namespace would reject the pods that inject faults.
 func Admits(ctx context.Context, c *kube.Client, attached bool) error {
 	const name = "cartwheel-dry-run"
 	o := Options{Run: kube.Run{Name: name}, Tools: kube.Image{Name: name}}

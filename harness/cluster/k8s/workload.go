@@ -16,8 +16,8 @@ import (
 type Workload struct {
 	Name      string
 	Pods      []string // in the order of the nodes
-	Container string   // that of the store
-	Port      int      // on which it serves clients
+	Container string   // name of the store's container
+	Port      int      // the store's client port
 
 	persistent bool // a new pod gets the volumes of the old one
 	parallel   bool // a new pod does not wait until others are ready
@@ -49,8 +49,8 @@ func ParseReference(text string) (namespace, name string, err error) {
 	return m[1], m[2], nil
 }
 
-// Find looks at a StatefulSet, all of whose pods must run. It changes nothing. With port 0 the pods
-// must declare exactly one.
+// Find inspects a StatefulSet, all of whose pods must be running. It changes nothing. If port is
+// 0, the pods must declare exactly one port.
 func Find(ctx context.Context, c *kube.Client, name string, port int) (Workload, error) {
 	var set statefulSet
 	if err := c.Get(ctx, kube.StatefulSets, name, &set); err != nil {
@@ -73,7 +73,8 @@ func Find(ctx context.Context, c *kube.Client, name string, port int) (Workload,
 	return w, nil
 }
 
-// workload takes the container that declares the port for the store's, or else the only one.
+// workload describes the StatefulSet. The store's container is the one that declares the port, or
+// else the only container.
 func (s statefulSet) workload(name string, port int) (Workload, error) {
 	pod := s.Spec.Template.Spec
 	var ports []int
@@ -113,7 +114,7 @@ func (s statefulSet) workload(name string, port int) (Workload, error) {
 	}, nil
 }
 
-// status returns that of the store's container.
+// status returns the status of the store's container.
 func (w Workload) status(pod corev1.Pod) corev1.ContainerStatus {
 	for _, s := range pod.Status.ContainerStatuses {
 		if s.Name == w.Container {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestTheStoreIsFoundInItsPods(t *testing.T) {
+func TestWorkloadSelectsContainerAndPort(t *testing.T) {
 	const (
 		db      = `{"name":"db","ports":[{"containerPort":6379}],"volumeMounts":[{"name":"data"}]}`
 		metrics = `{"name":"metrics","ports":[{"containerPort":9100}]}`
@@ -38,7 +38,7 @@ func TestTheStoreIsFoundInItsPods(t *testing.T) {
 	}
 }
 
-func TestAReferenceNamesOneStatefulSet(t *testing.T) {
+func TestParseReference(t *testing.T) {
 	if space, name, err := ParseReference("k8s:shop/sts/db"); space != "shop" || name != "db" {
 		t.Errorf("got %q, %q, %v", space, name, err)
 	}

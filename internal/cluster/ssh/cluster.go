@@ -35,20 +35,20 @@ type Service struct {
 // other.
 type Services func(n harness.NodeID, members map[harness.NodeID]string) Service
 
-// Options say where a [Cluster] is.
+// Options describe the hosts of a [Cluster].
 type Options struct {
 	Hosts  []Destination // at least one
 	Config string        // ssh's configuration file; default: the user's
-	Port   int           // on which the store serves clients; required without Addresses
+	Port   int           // the store's client port; required without Addresses
 	// Addresses are where clients reach the nodes. Default: the host's name, and Port.
 	Addresses map[harness.NodeID]string
-	// Shaper returns that program for Linux on an architecture; required.
+	// Shaper returns the shaper binary for Linux on the given architecture; required.
 	Shaper func(ctx context.Context, arch string) ([]byte, error)
 	Logger *slog.Logger // default discards
 }
 
-// A Cluster is a store that runs already, with one node on each host. Stop leaves it running,
-// without faults.
+// A Cluster is a store that is already running, with one node on each host. Stop leaves it
+// running, without faults.
 type Cluster struct {
 	harness.Partitioner
 	harness.Shaper
@@ -113,7 +113,7 @@ func (c *Cluster) Use(s Services) {
 // World is "ssh".
 func (c *Cluster) World() string { return World }
 
-// Nodes are in the order of the options.
+// Nodes lists the nodes in the order of [Options.Hosts].
 func (c *Cluster) Nodes() (all []harness.NodeID) {
 	for _, d := range c.opts.Hosts {
 		all = append(all, d.Node)
@@ -136,10 +136,10 @@ func (c *Cluster) Inside(n harness.NodeID) string {
 type fleet struct {
 	hosts   []*host
 	members map[harness.NodeID]string
-	sockets string // a temporary folder
+	sockets string // temporary directory for ssh's control sockets
 }
 
-// each calls do for all hosts at once.
+// each calls do for all hosts concurrently.
 func (f *fleet) each(do func(*host) error) error {
 	errs := make([]error, len(f.hosts))
 	var calls sync.WaitGroup
@@ -198,7 +198,7 @@ func (c *Cluster) connect(ctx context.Context) (*fleet, error) {
 	return f, nil
 }
 
-// Start connects to the hosts, and installs rules that only count probes so far.
+// Start connects to the hosts, and installs the rules that count probes.
 func (c *Cluster) Start(ctx context.Context) error {
 	if c.now.Load() != nil {
 		return errors.New("start: the cluster is running already")
@@ -292,7 +292,7 @@ func (c *Cluster) on(what string, n harness.NodeID, do func(*host) error) (err e
 	return nil
 }
 
-// Cut blocks links. It refuses those of clients where rules cannot recognize them.
+// Cut blocks links. It refuses to block client links if the rules cannot identify client traffic.
 func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
 	for _, n := range inject.NodesOf(slices.DeleteFunc(slices.Clone(links),
 		func(l harness.Link) bool { return !l.OfClients() })) {
@@ -325,7 +325,7 @@ func (c *Cluster) Exec(ctx context.Context, n harness.NodeID, command []string,
 	return output, status, err
 }
 
-// Logs writes what the store's command for that prints.
+// Logs writes the output of the target's ssh.logs command.
 func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	output := "no log: the target file has no command ssh.logs\n"
 	err := c.on("logs of", n, func(*host) (err error) {

@@ -18,7 +18,7 @@ const hostsMax = 64
 type Destination struct {
 	Node harness.NodeID
 	Host string // [USER@]HOST, where HOST may be an alias in the user's configuration
-	Port int    // 0: that of the configuration
+	Port int    // 0: the port in ssh's configuration
 }
 
 // String returns [USER@]HOST[:PORT].
@@ -27,7 +27,8 @@ func (d Destination) String() string {
 	return d.Host[:at] + strings.TrimSuffix(net.JoinHostPort(d.Host[at:], strconv.Itoa(d.Port)), ":0")
 }
 
-// ssh puts names into the shell commands of ProxyCommand and Match, so they must be plain.
+// ssh substitutes user and host names into the shell commands of ProxyCommand and Match, so they
+// must not contain shell syntax.
 var (
 	userOK = regexp.MustCompile(`^([\w][\w.@+-]*@)?$`)
 	hostOK = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
@@ -43,7 +44,7 @@ func Parse(list string) (all []Destination, err error) {
 		if slices.ContainsFunc(all, func(o Destination) bool {
 			return o.Node == d.Node || o.String() == d.String()
 		}) {
-			return nil, fmt.Errorf("ssh %q: each node needs a name and a host of its own", part)
+			return nil, fmt.Errorf("ssh %q: each node needs a unique name and host", part)
 		}
 		all = append(all, d)
 	}
@@ -54,7 +55,7 @@ func Parse(list string) (all []Destination, err error) {
 }
 
 func parseOne(text string) (d Destination, err error) {
-	malformed := fmt.Errorf("write NAME=[USER@]HOST[:PORT], with commas between")
+	malformed := fmt.Errorf("write NAME=[USER@]HOST[:PORT], separated by commas")
 	name, login, ok := strings.Cut(text, "=")
 	if !ok {
 		return d, malformed

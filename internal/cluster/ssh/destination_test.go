@@ -35,8 +35,8 @@ func TestParse(t *testing.T) {
 		"n1=db:ssh":        "1 to 65535",
 		"a/b=db":           "only letters",
 		"clients=db":       "reserved",
-		"n1=a,n1=b":        "of its own",
-		"n1=a@db,n2=a@db":  "of its own",
+		"n1=a,n1=b":        "unique name",
+		"n1=a@db,n2=a@db":  "unique name",
 		"n1=db,,n2=second": "write NAME=",
 	} {
 		if _, err := Parse(list); err == nil || !strings.Contains(err.Error(), want) {
@@ -45,7 +45,8 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// checkParse wants that what is accepted is neither an option nor shell syntax, and reads back.
+// checkParse checks that an accepted destination contains no option or shell syntax, and survives
+// a round trip through String.
 func checkParse(t *testing.T, list string) {
 	all, _ := Parse(list)
 	for _, d := range all {
@@ -57,7 +58,7 @@ func checkParse(t *testing.T, list string) {
 	}
 }
 
-func TestParseReadsWhatItPrints(t *testing.T) {
+func TestParseRoundTrip(t *testing.T) {
 	r, parts := rand.New(rand.NewPCG(1, 2)), strings.Split("a b 22 : @ [ ] - ; % ,b= ::1", " ")
 	for range 20000 {
 		list := "a="
@@ -88,7 +89,8 @@ func TestLocate(t *testing.T) {
 	if err := locate(hosts, func(harness.NodeID) string { return "" }, 1); err != nil {
 		t.Fatal(err)
 	}
-	// Both have the address of a container bridge, and the first is the jump host of the second.
+	// Both hosts have the same container bridge address, and the first is the jump host of the
+	// second.
 	for i, want := range []string{
 		"amd64 22 [{ 192.0.2.1} { 198.51.100.1}] [192.0.2.9]",
 		"arm64 2222 [{ 192.0.2.2} { 2001:db8::2}] []",

@@ -21,7 +21,7 @@ import (
 var hostScript string
 
 const (
-	heartbeat    = 2 * time.Second // the guard waits ten times as long
+	heartbeat    = 2 * time.Second // the guard times out after ten missed heartbeats
 	connectLimit = time.Minute
 	dialLimit    = 10 * time.Second
 	undoLimit    = 90 * time.Second
@@ -30,21 +30,21 @@ const (
 // A host is a connection to one node's machine.
 type host struct {
 	Destination
-	config, socket string // of ssh
+	config, socket string // ssh's configuration file and control socket
 
 	guard *session
 	facts
 	network inject.Node
-	store   inject.Shell // apart from that of the network, because its commands may take long
+	store   inject.Shell // a separate shell, because store commands can be slow
 	clock   *inject.Clock
 }
 
-// facts are what a host says about itself.
+// facts describe a host, as reported by its guard.
 type facts struct {
-	arch      string       // as Go names it
-	peer      netip.Addr   // where the SSH connection comes from
-	self      netip.Addr   // where it arrives
-	sshPort   int          // and at which port
+	arch      string       // a GOARCH value
+	peer      netip.Addr   // source address of the SSH connection
+	self      netip.Addr   // destination address of the SSH connection
+	sshPort   int          // destination port of the SSH connection
 	addresses []netip.Addr // IPv4 first, without loopback
 }
 
@@ -106,7 +106,7 @@ func (h *host) disconnect() error {
 	defer time.AfterFunc(undoLimit, func() { _ = h.guard.Close() }).Stop()
 	h.clock.Close()
 	line, _ := h.guard.line()
-	_ = h.guard.Close() // and with it the connection, so that no command keeps a shell busy
+	_ = h.guard.Close() // this closes the connection, which unblocks busy shells
 	h.network.Shell.Close()
 	h.store.Close()
 	if line != "undone" {
@@ -115,7 +115,7 @@ func (h *host) disconnect() error {
 	return nil
 }
 
-// lost says why the guard has ended, if it has.
+// lost returns the reason if the guard has exited, and otherwise nil.
 func (h *host) lost() error {
 	select {
 	case <-h.guard.ended:
@@ -150,7 +150,7 @@ func (h *host) upload(ctx context.Context, shaper []byte) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
-	_, _ = s.Write(shaper) // the answer tells
+	_, _ = s.Write(shaper) // a failed write shows as a missing version line
 	version, _ := s.line()
 	if _ = s.Close(); version == "" {
 		return fmt.Errorf("the shaper does not run in /var/tmp: %w", s.failure())
@@ -158,7 +158,7 @@ func (h *host) upload(ctx context.Context, shaper []byte) error {
 	return nil
 }
 
-// do runs a command of host.sh, which use has stored on the host.
+// do runs a command of host.sh. [host.use] must have stored the script on the host.
 func (h *host) do(ctx context.Context, args ...string) (string, error) {
 	out, err := h.store.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
 	if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
@@ -167,7 +167,7 @@ func (h *host) do(ctx context.Context, args ...string) (string, error) {
 	return out, err
 }
 
-// use gives the host the commands of its store.
+// use stores host.sh and the store's commands on the host.
 func (h *host) use(ctx context.Context, s Service) error {
 	text := fmt.Sprintf("store_find() { command %s; }\n", quoted(s.Find))
 	if len(s.Stop) > 0 {
@@ -211,7 +211,7 @@ func (h *host) pids(ctx context.Context) (pids []int, err error) {
 	return pids, err
 }
 
-// tryClock skews the clock of the shaper's own child, and of no other process.
+// tryClock checks that clock skew works on the host. It skews only a child process of the shaper.
 func (h *host) tryClock(ctx context.Context) error {
 	clock := inject.NewClock(func(ctx context.Context, args ...string) (io.ReadWriteCloser, error) {
 		return h.open(ctx, "bash", "-c", `exec "$CARTWHEEL_SHAPER" "$0" 2>&1`, args[0])
@@ -220,8 +220,8 @@ func (h *host) tryClock(ctx context.Context) error {
 	return clock.Try(ctx)
 }
 
-// locate gives each host the addresses that no other one has, as a bridge for containers may. The
-// first is an IPv4 address: the one that SSH connects to, if possible.
+// locate sets each host's location. It omits addresses that several hosts have, such as that of a
+// container bridge. The first address is IPv4: the one that SSH connects to, if possible.
 func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error {
 	owners := map[netip.Addr]int{}
 	for _, h := range hosts {
@@ -241,10 +241,10 @@ func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error
 			}
 		}
 		if len(at.Addresses) == 0 || !at.Addresses[0].IP.Is4() {
-			return fmt.Errorf("%s (%s) has no IPv4 address of its own, or neither ip nor hostname",
+			return fmt.Errorf("%s (%s) has no unique IPv4 address, or lacks both ip and hostname",
 				h.Node, h.Destination)
 		}
-		// Rules could not tell clients from a node that is also a jump host.
+		// If the connection comes from a node (a jump host), rules cannot identify client traffic.
 		if h.peer.Is4() && !h.peer.IsLoopback() && owners[h.peer] == 0 {
 			at.Clients.Gateways = []netip.Addr{h.peer}
 		}

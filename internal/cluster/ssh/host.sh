@@ -1,26 +1,26 @@
 # Runs on a host, as root.
 #   guard REMOVE_RULES  prints facts about the host, waits for the end of the run, undoes everything
-#   enter COMMAND...    runs a command that the guard ends before it undoes anything
+#   enter COMMAND...    runs a command; the guard terminates it before undoing faults
 #   receive SIZE        stores the shaper from standard input
 #   pids, state, pause, resume, kill, terminate, start, stays SECONDS
 #                       act on the store, through the functions store_* in $dir/commands
-# What has to be undone is noted in $dir before it is done. A guard that finds such notes, because
-# its predecessor was killed, undoes that first.
+# Each fault is recorded in $dir before it is injected. If a new guard finds such records, the
+# previous guard was killed, and the new one undoes those faults first.
 dir=/run/cartwheel log=/var/log/cartwheel-start.log
 silence=20 # seconds without a line from the harness, after which the connection counts as lost
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 export CARTWHEEL_DIR=$dir
-export SHLVL=9 # under sshd, a bash at the first level would read ~/.bashrc
+export SHLVL=9 # a top-level bash under sshd would read ~/.bashrc
 shopt -s nullglob
 
 die() { echo "$*" >&2 && exit 1; }
 
-fields() { # PID: sets f to what follows the name in its stat; 0 is the state, 1 the parent
+fields() { # PID: sets f to the stat fields after the name; 0 is the state, 1 the parent
 	local line
 	{ read -r line <"/proc/$1/stat"; } 2>/dev/null && f=(${line##*) })
 }
 
-# A process is noted with the tick at which it began, since its number may be used again.
+# Records a process with its start time, because the kernel reuses process ids.
 note() { fields "$2" && echo "$2 ${f[19]}" >>"$dir/$1"; }
 
 noted() { # FILE STATES: prints the noted processes whose state matches the pattern
@@ -35,7 +35,7 @@ lives() { # PID. Its first thread may be a zombie while others still run.
 	fields "$1" && [[ ${f[0]} != [ZX] || ${f[17]} -gt 1 ]]
 }
 
-# Sets pids to the store's processes: those that its find command prints, and all below them.
+# Sets pids to the processes that the store's find command prints, and their descendants.
 find_pids() {
 	local found pid child i
 	local -A children=() seen=()
@@ -64,7 +64,7 @@ state() {
 	for pid in "${pids[@]}"; do
 		for task in "/proc/$pid/task/"*; do
 			fields "${task#/proc/}" || continue
-			# t: the clock's patch holds it for a moment
+			# State t means traced: the clock patch stops a thread briefly.
 			[[ ${f[0]} = [TZX] || ${f[0]} = t && -e $dir/paused ]] || { echo running && return; }
 		done
 	done
@@ -181,18 +181,18 @@ revive() {
 	return 1
 }
 
-undo() { # Each step is tried, whatever became of the others.
+undo() { # Every step runs, even if an earlier one fails.
 	local status=0 shaper
 	rm -f "$dir/open"
 	kill -TERM $(noted sessions '*') 2>/dev/null
-	[ ! -e "$dir/busy" ] || flock -w 15 "$dir/busy" true # commands that were under way
+	[ ! -e "$dir/busy" ] || flock -w 15 "$dir/busy" true # wait for running commands
 	if [ -e "$dir/rules" ]; then # rules.sh has written to the packet filter
 		CARTWHEEL_KEEP_IPV6=1 bash -c "$remove_rules" </dev/null && rm "$dir/rules" || status=1
 	fi
 	thaw
 	[ ! -e "$dir/run" ] || (revive) || status=1
 	shaper=$(readlink "$dir/shaper")
-	if [ -e "$dir/clock" ]; then # it has corrected the clock by itself, unless it was killed
+	if [ -e "$dir/clock" ]; then # the shaper restores the clock itself, unless it was killed
 		(find_pids && IFS=, && "$shaper" clock <<<"{\"roots\":[${pids[*]}]}" >/dev/null) || status=1
 	fi
 	[ -z "$shaper" ] || { rm -f "$shaper" && rmdir "${shaper%/*}"; }
@@ -201,7 +201,7 @@ undo() { # Each step is tried, whatever became of the others.
 	return $status
 }
 
-# On a slow link the harness's lines wait behind the shaper's bytes. No fault is active then.
+# On a slow link, heartbeats queue behind the upload of the shaper. No fault is active then.
 still_waits() {
 	[[ -e $dir/receiving && $SECONDS -lt 600 ]] && return
 	echo "the host has heard nothing for $silence s, and has undone all faults" >&2
@@ -212,7 +212,7 @@ guard() {
 	local addresses tool
 	remove_rules=$1
 	for tool in flock setsid; do command -v $tool >/dev/null || die "$tool is missing"; done
-	while :; do # a predecessor that is undoing its faults will remove the folder
+	while :; do # retry, since the previous guard removes the directory when it exits
 		mkdir -p -m 700 "$dir" && exec 9<"$dir" || exit
 		flock -w 2 9 && [ "$dir" -ef /dev/fd/9 ] && break
 		[[ ! -e $dir/open && $SECONDS -lt 45 ]] ||
@@ -253,7 +253,7 @@ pause) await 10 paused freeze ;;
 resume) thaw ;;
 kill)
 	crash
-	! has stop || stop # so that a service manager does not restart it; only the state counts
+	! has stop || stop # keeps a service manager from restarting it; its exit status is ignored
 	await 20 dead crash
 	;;
 terminate)

@@ -26,7 +26,7 @@ const (
 	targetFile = "testdata/etcd.yaml"
 )
 
-// setUp makes a container a host. Its argument is the SSH port.
+// setUp is the script that turns a container into an SSH host. Its argument is the SSH port.
 const setUp = `
 useradd -m -p '*' -s /bin/sh tester
 echo 'tester ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/tester
@@ -46,7 +46,7 @@ iptables -t mangle -N MINE && iptables -t mangle -I INPUT -j MINE
 exec /usr/sbin/sshd -De -p "$1" -h /etc/ssh/key -o AuthorizedKeysFile=/etc/ssh/authorized`
 
 // A lab has four containers with an SSH server and etcd. The second is reached as root on another
-// port, the others through sudo. Its keys and configuration are its own.
+// port, the others through sudo. The lab generates its own keys and ssh configuration.
 type lab struct {
 	*testing.T
 	names  []string
@@ -176,12 +176,12 @@ func (l lab) await(what string, is func() bool) {
 	l.Helper()
 	for limit := time.Now().Add(2 * time.Minute); !is(); time.Sleep(200 * time.Millisecond) {
 		if time.Now().After(limit) {
-			l.Fatalf("not in time: %s", what)
+			l.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// faults prints what distinguishes a host from one that no run has used.
+// faults is a script that prints one word for each trace that a run has left on a host.
 const faults = `
 etcd=$(pgrep -x etcd) || echo dead
 ps -o stat= -C etcd | grep -q T && echo paused
@@ -203,7 +203,7 @@ func (l lab) awaitPristine() {
 	l.Helper()
 	for i := range l.names {
 		last := ""
-		l.await("the host is as it was found", func() bool {
+		l.await("the host is restored", func() bool {
 			if now := l.faults(i); now != last {
 				last = now
 				l.Logf("host %d has: %s", i+1, cmp.Or(now, "nothing"))
@@ -310,7 +310,7 @@ func TestHosts(t *testing.T) {
 		if err := c.Pause(t.Context(), "n1"); err == nil {
 			t.Error("a fault was injected without a guard")
 		}
-		_ = c.Stop(context.Background()) // the hosts cannot confirm anything
+		_ = c.Stop(context.Background()) // fails, because the connections are lost
 	})
 	step("the guards are killed", func(t *testing.T, l lab) {
 		c := cluster(t, l.config)
@@ -352,7 +352,7 @@ func TestHosts(t *testing.T) {
 	step("systemd limits starts", testStartLimit)
 	step("a store that exits is reported", testStoreExits)
 	step("leftover rules are reported", testRulesLeft)
-	// This comes last, because it leaves nodes under the service manager.
+	// This comes last, because it leaves nodes running under the supervisor script.
 	step("the cluster conforms", func(t *testing.T, l lab) {
 		clustertest.Run(t, func() harness.Cluster {
 			return clusterOf(t, l.config, "testdata/supervised.yaml")

@@ -7,7 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// act runs a command of host.sh for a kind of fault, and returns its output.
+// act runs a command of host.sh and returns its output. It fails if the hosts do not support that
+// kind of fault.
 func (c *Cluster) act(ctx context.Context, kind, command string, n harness.NodeID,
 ) (out string, err error) {
 	err = c.on(command, n, func(h *host) error {
@@ -44,8 +45,8 @@ func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	return err
 }
 
-// Terminate runs the stop command, or else sends SIGTERM. It kills a store that still runs after
-// 15 s, since that may wait for peers which it cannot reach.
+// Terminate runs the stop command, or else sends SIGTERM. It kills the store after 15 s, because a
+// graceful shutdown may wait for unreachable peers.
 func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	_, err := c.act(ctx, "kill", "terminate", n)
 	return err
@@ -58,7 +59,7 @@ func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 	}
 	return c.on("restart", n, func(h *host) error {
 		if h.clock.Skewed() {
-			_, _ = h.clock.Offset(ctx) // skews it now; the fault's verification finds a failure
+			_, _ = h.clock.Offset(ctx) // reapplies the skew; the nemesis detects a failure later
 		}
 		_, err := h.do(ctx, "stays", "1")
 		return err
@@ -81,8 +82,8 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 	})
 }
 
-// Offset reads the vDSO of the store's processes back, and measures how far it is ahead of the
-// host's clock.
+// Offset verifies the vDSO patch in the store's processes, and returns how far their clock is
+// ahead of the host's.
 func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Duration, err error) {
 	err = c.on("read the clock of", n, func(h *host) error {
 		offset, err = h.clock.Offset(ctx)

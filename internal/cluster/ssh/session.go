@@ -17,12 +17,12 @@ import (
 )
 
 // bootstrap is the only command that the login shell sees. It becomes root, and runs the script
-// that standard input begins with. sudo would drop the variable, so it is passed as an argument.
+// that it reads from standard input. sudo clears SSH_CONNECTION, so that is passed as an argument.
 const bootstrap = `sh -c 'b=$0; set -- bash --norc -c "$b" cartwheel "$SSH_CONNECTION"; ` +
 	`[ "$(id -u)" = 0 ] || exec sudo -n "$@"; exec "$@"' ` +
 	`'connection=$1; IFS= read -rd "" script && eval "$script"'`
 
-// greeting ends what login scripts print.
+// greeting separates the output of login scripts from that of host.sh.
 const greeting = "cartwheel begins"
 
 // A session is one run of the ssh program.
@@ -32,12 +32,12 @@ type session struct {
 	cmd     *exec.Cmd
 	stderr  tail
 	ended   chan struct{}
-	running sync.WaitGroup // goroutines that return once it has ended
+	running sync.WaitGroup // goroutines that exit with the session
 	close   func() error
 }
 
-// program returns the ssh command for a destination. Options come first, since the first value of
-// each counts.
+// program returns the ssh command for a destination. Our options come first, because ssh uses the
+// first value that it finds for an option.
 func program(ctx context.Context, config string, d Destination, options []string,
 	command ...string,
 ) *exec.Cmd {
@@ -109,7 +109,7 @@ func startSession(cmd *exec.Cmd) (*session, error) {
 	s := &session{cmd: cmd, ended: make(chan struct{})}
 	// The harness heals its faults after Ctrl-C, so that must not reach ssh.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	out, printed, err := os.Pipe() // Wait would close a pipe of cmd's before all is read
+	out, printed, err := os.Pipe() // cmd.Wait would close a StdoutPipe before it is fully read
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func startSession(cmd *exec.Cmd) (*session, error) {
 	s.Reader = bufio.NewReader(out)
 	s.running.Go(func() {
 		defer close(s.ended)
-		_ = cmd.Wait() // see failure
+		_ = cmd.Wait() // [session.failure] reports the exit status
 	})
 	s.close = sync.OnceValue(func() error {
 		_ = s.in.Close()
@@ -150,7 +150,7 @@ func (s *session) line() (string, error) {
 	return strings.TrimSpace(line), err
 }
 
-// failure explains the end of a session that was closed.
+// failure returns why a closed session ended: its standard error, or else its exit status.
 func (s *session) failure() error {
 	if said := s.stderr.String(); said != "" {
 		return errors.New(said)
@@ -180,7 +180,7 @@ func (t *tail) String() string {
 	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.text), "")), " ")
 }
 
-// quoted returns words as bash reads them.
+// quoted joins words into a line for bash, each in single quotes.
 func quoted(words []string) string {
 	all := make([]string, len(words))
 	for i, word := range words {

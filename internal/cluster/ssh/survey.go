@@ -16,8 +16,8 @@ import (
 // surveyLimit includes building the shaper and copying it to the hosts.
 const surveyLimit = 5 * time.Minute
 
-// A Survey is what a first connection has found out about the hosts. It injects no fault into the
-// store, and leaves nothing behind.
+// A Survey describes the hosts and the faults that they support. Making one does not disturb the
+// store, and leaves nothing on the hosts.
 type Survey struct {
 	Err      error // why no run can start
 	Hosts    []Host
@@ -31,15 +31,15 @@ type Survey struct {
 // A Host is one machine of a [Survey].
 type Host struct {
 	Destination
-	Addresses []netip.Addr // whose packets network faults affect
-	Processes []string     // of the store, each as its id and name
+	Addresses []netip.Addr // network faults match these source addresses
+	Processes []string     // the store's processes, each as its id and name
 	Service   Service
 }
 
-// Survey connects to the hosts, once.
+// Survey examines the hosts on the first call, and returns the same result afterwards.
 func (c *Cluster) Survey() Survey { return c.survey() }
 
-// Refuses says why the hosts cannot have faults of a kind, or returns nil.
+// Refuses returns why the hosts do not support a kind of fault, or nil if they do.
 func (c *Cluster) Refuses(kind string) error {
 	if !slices.Contains([]string{"partition", "packet", "pause", "kill", "clock"}, kind) {
 		return nil
@@ -69,7 +69,7 @@ func (c *Cluster) examine() (s Survey) {
 	if err != nil {
 		return Survey{Err: err}
 	}
-	// A lost connection, and not the host, may be why something has not worked.
+	// Report a lost connection, since it would make a supported fault look unsupported.
 	defer func() { s.Err = errors.Join(f.each((*host).lost), f.disconnect()) }()
 	s.SSHPorts, s.shapers = []int{22}, map[string][]byte{}
 	for _, h := range f.hosts {
@@ -105,7 +105,7 @@ func (h *host) describe(ctx context.Context, s Service) Host {
 	if len(s.Find) == 0 {
 		return d
 	}
-	pids, _ := h.pids(ctx) // connect has checked that
+	pids, _ := h.pids(ctx) // connect has already reported any error
 	for _, pid := range pids {
 		if name, err := h.store.Script(ctx, `cat "/proc/$1/comm"`, fmt.Sprint(pid)); err == nil {
 			d.Processes = append(d.Processes, fmt.Sprintf("%d %s", pid, name))

@@ -11,7 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// clientsOut names packets to clients in marks. No node's name has a slash.
+// clientsOut is the name that rule marks use for packets to clients. It cannot collide with a
+// node, because node names have no slash.
 const clientsOut = harness.Clients + "/out"
 
 // A ClientPath is how clients reach a node. Both directions are blocked in the node's own rules, by
@@ -35,7 +36,8 @@ func renderClients(c ClientPath, in, out []string) string {
 	return b.String()
 }
 
-// render writes the rules for one gateway, in whose marks clients are called who, and whoOut.
+// render writes the rules for one gateway. who and whoOut name its inbound and outbound traffic in
+// rule marks.
 func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harness.NodeID, in,
 	out []string,
 ) {
@@ -87,7 +89,7 @@ func filterNodes(links iter.Seq[harness.Link]) []harness.NodeID {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// remoteEnd names the other end of a link in the marks of its filterNode.
+// remoteEnd returns the name that the rules of [filterNode] use for the link's other end.
 func remoteEnd(l harness.Link) harness.NodeID {
 	if l.To == harness.Clients {
 		return clientsOut

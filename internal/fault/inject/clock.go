@@ -18,14 +18,14 @@ import (
 var ErrNoProcess = errors.New("the node has no process")
 
 const (
-	// clockCheck is the pause between two checks of a skewed clock. They keep the skew alive, and
-	// restore it if the node has restarted by itself.
+	// clockCheck is the interval between checks of a skewed clock. The checks act as heartbeats,
+	// and reapply the skew if the node has restarted by itself.
 	clockCheck = 250 * time.Millisecond
-	clockLimit = time.Minute // of one request, including the start of the program
+	clockLimit = time.Minute // timeout of one request, including the shaper's start
 )
 
-// A Clock is the wall clock of one node's processes. A program beside the node skews it (see
-// package vdso), and corrects it when the connection ends.
+// A Clock is the wall clock of one node's processes. The shaper skews it (see package vdso), and
+// restores it when its connection closes.
 type Clock struct {
 	agent   *dialogue
 	roots   func(context.Context) ([]int, error)
@@ -44,7 +44,7 @@ type reading struct {
 	err    error
 }
 
-// NewClock returns a clock that is correct. open starts the shaper with the given arguments. roots
+// NewClock returns a clock without skew. open starts the shaper with the given arguments. roots
 // finds the node's processes; it is nil if the shaper knows the node's container. Both return
 // [ErrNoProcess] for a dead node.
 func NewClock(open Opener, roots func(context.Context) ([]int, error)) *Clock {
@@ -57,14 +57,14 @@ func NewClock(open Opener, roots func(context.Context) ([]int, error)) *Clock {
 	return k
 }
 
-// Close ends the connection.
+// Close disconnects from the shaper, which then removes any skew.
 func (k *Clock) Close() {
 	k.stop()
 	k.keeper.Wait()
 	k.agent.close()
 }
 
-// Skewed reports whether the clock has to be wrong.
+// Skewed reports whether a skew is currently requested.
 func (k *Clock) Skewed() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -115,8 +115,8 @@ func (k *Clock) Try(ctx context.Context) error {
 	return errors.Join(err, k.Skew(ctx, harness.Skew{}))
 }
 
-// keep sends all requests. They do not use the context of a caller, because giving up on one would
-// end the connection, and with it the fault.
+// keep sends all requests to the shaper. It does not use the callers' contexts, because canceling
+// a request would close the connection and so heal the fault.
 func (k *Clock) keep(ctx context.Context) {
 	for rest := clockCheck; ; {
 		var check <-chan time.Time
@@ -141,7 +141,7 @@ func (k *Clock) read(ctx context.Context) reading {
 	ctx, cancel := context.WithTimeout(ctx, clockLimit)
 	defer cancel()
 	reply, err := k.send(ctx)
-	if err != nil && !errors.Is(err, ErrNoProcess) { // the program may have ended with the node
+	if err != nil && !errors.Is(err, ErrNoProcess) { // the shaper may have exited with the node
 		reply, err = k.send(ctx)
 	}
 	if err == nil && reply.Error != "" {
@@ -153,12 +153,12 @@ func (k *Clock) read(ctx context.Context) reading {
 func (k *Clock) send(ctx context.Context) (reply vdso.Reply, err error) {
 	var roots []int
 	var dead error
-	if k.roots != nil { // without roots the program still has to hear of a healing
+	if k.roots != nil { // a dead node's shaper must still learn that the fault is healed
 		if roots, dead = k.roots(ctx); dead != nil && !errors.Is(dead, ErrNoProcess) {
 			return reply, dead
 		}
 	}
-	// Start the program first, so that the age is right when it arrives.
+	// Start the shaper first, so that its start-up time does not make the skew's age stale.
 	if err := k.agent.call(ctx, "", func(*bufio.Reader) error { return nil }); err != nil {
 		return reply, err
 	}
@@ -175,7 +175,7 @@ func (k *Clock) send(ctx context.Context) (reply vdso.Reply, err error) {
 	err = k.agent.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
 		line, err := output.ReadString('\n')
 		if err == nil && json.Unmarshal([]byte(line), &reply) != nil {
-			return errors.New(strings.TrimSpace(line)) // its last words
+			return errors.New(strings.TrimSpace(line)) // not JSON, so the shaper's fatal error
 		}
 		return err
 	})

@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness"
 )
 
-// skewScript replaces the clock file of the reference store on Kubernetes, where a pod gets no
-// right to trace processes. It does so atomically. The start of the skew comes from the clock that
-// the shell shares with the store.
+// skewScript atomically replaces the clock file of the reference store. Kubernetes needs this
+// because our pods may not trace processes. The skew's start time is read in the pod, so it comes
+// from the same clock that the store uses.
 const skewScript = `printf '%s' "${2:+$2 since=$(date +%s%N)}" >"$1.new" && mv "$1.new" "$1"`
 
 // Skew writes the file from which a store reads the skew of its clock:

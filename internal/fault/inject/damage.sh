@@ -1,10 +1,10 @@
 # Damages a store's data directory, or undoes the last damage. It runs in a container that has the
 # store's volume, keeps what it needs for the undo in $KEEP, and prints what it has changed.
 #   damage.sh rotten|rotting|truncated DIR FILE PART [PATTERN...]
-#                         FILE and PART are millionths: which of the matching files, and where in it
+#                         FILE selects a matching file and PART an offset in it, both in millionths
 #   damage.sh old DIR     takes a copy of the directory
 #   damage.sh empty DIR   deletes everything in it
-#   damage.sh mend DIR    puts that copy back, or restores the file unless it has changed since
+#   damage.sh mend DIR    restores that copy, or the damaged file if it has not changed since
 set -euo pipefail
 export LC_ALL=C
 keep=${KEEP:-/tmp}/damage
@@ -19,7 +19,7 @@ checksum() { sha256sum | cut -c1-12; }
 
 tree_checksum() { find . -type f -print0 | sort -z | xargs -0r sha256sum | checksum; }
 
-# used FILE prints its length without the zeros at its end, which is most of a preallocated log.
+# used FILE prints the file's length without trailing zeros, which fill most of a preallocated log.
 used() {
 	perl -e 'for ($end = -s STDIN; $end > 0; $end = $from) {
 		$from = $end > 65536 ? $end - 65536 : 0;
@@ -32,8 +32,9 @@ used() {
 	} print 0' <"$1"
 }
 
-# choose FILE PATTERN... sets f and size to a file with contents. Links are not followed. A running
-# store may delete the file at any time, so it stays open, and is reached as $open from then on.
+# choose FILE PATTERN... selects a non-empty file, and sets f to its path and size to its used
+# length. Links are not followed. A running store may delete the file at any time, so it is kept
+# open and accessed through $open.
 open=/proc/self/fd/3
 choose() {
 	local at=$1 pattern files i match=()

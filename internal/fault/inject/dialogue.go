@@ -10,15 +10,16 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// An Opener starts a process beside a node and returns its standard input and output. The process
-// outlives ctx. Close ends its input, and may be called again and at any time.
+// An Opener starts a process on a node or in its sidecar, and returns the process's standard input
+// and output. The process outlives ctx. Close closes its input; it is idempotent and safe at any
+// time.
 type Opener func(ctx context.Context, command ...string) (io.ReadWriteCloser, error)
 
 // A dialogue is a long-lived process that answers requests one at a time. Starting a process in a
 // container takes a tenth of a second, and several on a busy machine, which would be most of the
 // time of a fault or a probe.
 //
-// The process starts with the first request, and again with the first one after an error.
+// The process is started by the first request, and restarted by the next request after an error.
 type dialogue struct {
 	open    Opener
 	command []string
@@ -32,7 +33,8 @@ func newDialogue(open Opener, command ...string) *dialogue {
 	return &dialogue{open: open, command: command, lock: semaphore.NewWeighted(1)}
 }
 
-// call sends a request and has read parse the reply. Any error, also of read, ends the process.
+// call sends a request and parses the reply with read. Any error, including one from read, ends
+// the process.
 func (d *dialogue) call(ctx context.Context, request string, read func(*bufio.Reader) error) error {
 	if err := d.lock.Acquire(ctx, 1); err != nil {
 		return err
@@ -73,7 +75,7 @@ func (d *dialogue) disconnect() {
 
 // close ends the process once it has answered the current request.
 func (d *dialogue) close() {
-	_ = d.lock.Acquire(context.Background(), 1) // it fails only if its context ends
+	_ = d.lock.Acquire(context.Background(), 1) // cannot fail without a deadline
 	defer d.lock.Release(1)
 	d.disconnect()
 }

@@ -24,8 +24,9 @@ func DiskFaults(canTrace bool) []string {
 	}, files...)
 }
 
-// DamageCommand returns the command that damages a file below dir, or all of them, and prints how.
-// The file matches one of the patterns, if there are any. It keeps a copy in /tmp.
+// DamageCommand returns the command that damages one file below dir, or the whole directory, and
+// prints what it changed. If patterns are given, the file must match one. The command keeps a
+// backup in /tmp.
 func DamageCommand(dir string, f harness.DiskFault, patterns ...string) []string {
 	millionths := func(part float64) string { return strconv.Itoa(int(part * 1e6)) }
 	return append(bash(damageScript, "damage.sh", strings.Join(f.Does(), ""), dir,
@@ -76,7 +77,7 @@ func (sh Shell) Trace(ctx context.Context, n harness.NodeID, pid string,
 	return err
 }
 
-// Traced counts the calls that were hit since the last Untrace.
+// Traced counts the system calls that were delayed or failed since the last Untrace.
 func (sh Shell) Traced(ctx context.Context) (uint64, error) {
 	log, err := sh.Script(ctx, "[ ! -e /tmp/trace ] || cat /tmp/trace")
 	return CountHits(log), err

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestATracerIsToldWhatAFaultDoes(t *testing.T) {
+func TestTraceCommand(t *testing.T) {
 	for _, tt := range []struct {
 		fault harness.DiskFault
 		want  string
@@ -35,11 +35,11 @@ func TestATracerIsToldWhatAFaultDoes(t *testing.T) {
 	}
 }
 
-// strace counts the calls of each thread by itself, so the share of threads whose first call fails is
-// the share of first calls that fail.
-func TestAThreadsFirstCallsFailAsOftenAsOthers(t *testing.T) {
+// strace counts each thread's calls separately. A thread's first call must fail as often as its
+// later ones.
+func TestFirstCallsFailAtTheRequestedRate(t *testing.T) {
 	const step, faults = 5, 2000
-	var failed [step + 1]int // by the number of a thread's call
+	var failed [step + 1]int // indexed by the call's position in its thread
 	for i := range faults {
 		args := TraceCommand(harness.NodeID(fmt.Sprint("n", i)), "1",
 			harness.DiskFault{ReadErrors: 1.0 / step})
@@ -58,7 +58,7 @@ func TestAThreadsFirstCallsFailAsOftenAsOthers(t *testing.T) {
 	}
 }
 
-func TestATracersLogTellsWhatItHit(t *testing.T) {
+func TestCountHits(t *testing.T) {
 	const log = `strace: Process 1 attached with 5 threads
 [pid    12] fdatasync(15)               = -1 EIO (Input/output error) (INJECTED)
 [pid    12] fdatasync(15 <unfinished ...>
@@ -74,7 +74,7 @@ func TestATracersLogTellsWhatItHit(t *testing.T) {
 [pid     9] <... pread64 resumed>, 0xc000, 53, 812) = -1 EIO (Input/output error) (INJECTED)
 `
 	if got := CountHits(log); got != 5 {
-		t.Errorf("got %d, want 5: three are of no file on a disk", got)
+		t.Errorf("got %d, want 5: three calls are not on disk files", got)
 	}
 }
 
@@ -109,7 +109,7 @@ func (d dataDir) run(command []string) (string, error) {
 }
 
 // A damaged file is restored, unless the store has changed it since.
-func TestScriptDamagesAFileAndMakesItWhole(t *testing.T) {
+func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 	d := dataDir{t, t.TempDir(), t.TempDir()}
 	const digits, first = "0123456789", 1e-6
 	outside := filepath.Join(t.TempDir(), "outside")
@@ -120,7 +120,7 @@ func TestScriptDamagesAFileAndMakesItWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	if said, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1})); err == nil {
-		t.Errorf("nothing was damaged, and it says %q", said)
+		t.Errorf("no file can be damaged, but the script succeeded: %q", said)
 	}
 	padding := strings.Repeat("\x00", 100_000)
 	files := map[string]string{
@@ -148,7 +148,7 @@ func TestScriptDamagesAFileAndMakesItWhole(t *testing.T) {
 			t.Errorf("%+v: %q, %v; the file is %.20q", tt.fault, said, err, d.read(tt.name))
 		}
 		if said, err := d.run(RepairCommand(d.path)); err != nil || d.read(tt.name) != files[tt.name] {
-			t.Errorf("%+v: restored it is %.20q, %q, %v", tt.fault, d.read(tt.name), said, err)
+			t.Errorf("%+v: repaired: %.20q, %q, %v", tt.fault, d.read(tt.name), said, err)
 		}
 	}
 	said, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1}, "*.blk"))
@@ -160,11 +160,11 @@ func TestScriptDamagesAFileAndMakesItWhole(t *testing.T) {
 	}
 	d.write("data/1.log", "new")
 	if said, err := d.run(RepairCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
-		t.Errorf("what was written since is %q, %q, %v", d.read("data/1.log"), said, err)
+		t.Errorf("the rewritten file is %q, %q, %v", d.read("data/1.log"), said, err)
 	}
 }
 
-func TestScriptMakesADiskOldOrEmpty(t *testing.T) {
+func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
 	d := dataDir{t, t.TempDir(), t.TempDir()}
 	step := func(command []string, fails bool, want string) {
 		t.Helper()
@@ -176,7 +176,8 @@ func TestScriptMakesADiskOldOrEmpty(t *testing.T) {
 	empty := DamageCommand(d.path, harness.DiskFault{Empty: true})
 	d.write("a/log", "old")
 	step(DamageCommand(d.path, harness.DiskFault{Old: true}), false, "old (none)")
-	step(RepairCommand(d.path), true, "old (none)") // nothing would be lost
+	// fails: the data has not changed since the copy
+	step(RepairCommand(d.path), true, "old (none)")
 	d.write("a/log", "new")
 	d.write(".new", "new")
 	step(RepairCommand(d.path), false, "old (none)")

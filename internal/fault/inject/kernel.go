@@ -17,8 +17,9 @@ type Kernel struct {
 	QueueErr error  // why a shaper could not bind the queue
 }
 
-// DetectKernel tries the rules that faults need, and leaves them in the namespace. The kernel may
-// accept a rule for a queue that it lets nobody read, so bindQueue has a shaper try that.
+// DetectKernel installs sample rules to find out which faults work, and leaves them in the
+// namespace. A kernel may accept a queue rule but let no process read the queue, so bindQueue must
+// test that with a shaper.
 func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k Kernel, err error) {
 	rules := func(f linkFaults) string {
 		return render([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},

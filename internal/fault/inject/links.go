@@ -23,16 +23,17 @@ var errNotActive = errors.New("no such fault is active")
 
 // Options configure [Links].
 type Options struct {
-	Members []harness.NodeID // the initial nodes; rules name no others
+	Members []harness.NodeID // the initial nodes; rules cover only these
 	Shapes  func() []string  // what the kernel supports, see [Kernel.Shapes]; required
 	// Spared lists TCP ports whose packets no fault affects, in either direction; optional.
 	Spared func() []int
 
-	// Dial tries to connect to host:port from where clients run, and gives up soon. Default: from
-	// this process.
+	// Dial attempts a connection to host:port from the clients' location, with a short timeout.
+	// Default: from this process.
 	Dial func(ctx context.Context, address string)
-	// StartShaper starts "/shaper serve" in a node's namespace. It returns a way to run commands
-	// beside the shaper, and a function that removes it. Default: through the node's shell.
+	// StartShaper starts "/shaper serve" in a node's namespace. It returns an Opener for the
+	// shaper's container, and a function that removes the shaper. Default: through the node's
+	// shell.
 	StartShaper func(context.Context, harness.NodeID) (Opener, func(context.Context), error)
 	Logger      *slog.Logger // default discards
 }
@@ -87,8 +88,9 @@ func NewLinks(o Options) *Links {
 	}
 }
 
-// Install creates the chains of a node, without any fault, and returns the iptables backend that
-// works there. It comes before Start or Add, so the caller says where the other members are.
+// Install creates a node's chains without any fault, and returns the iptables backend that works
+// there. It is called before Start or Add, so locate must supply the locations of the other
+// members.
 func (l *Links) Install(ctx context.Context, id harness.NodeID, n *Node,
 	locate func(harness.NodeID) *Location,
 ) (backend string, err error) {
@@ -96,7 +98,7 @@ func (l *Links) Install(ctx context.Context, id harness.NodeID, n *Node,
 	return installRules(ctx, n.Shell.Run, rules)
 }
 
-// spared writes the rules that come before all others.
+// spared renders the rules that exempt [Options.Spared] from faults. They come before all others.
 func (l *Links) spared() string {
 	if l.opts.Spared == nil {
 		return ""
@@ -114,13 +116,14 @@ func (l *Links) peers(of harness.NodeID, locate func(harness.NodeID) *Location) 
 	return all
 }
 
-// Start takes ownership of the members, whose chains are in the given iptables backend.
+// Start takes ownership of the member nodes. Their chains must be installed in the given iptables
+// backend.
 func (l *Links) Start(backend string, nodes map[harness.NodeID]*Node) {
 	l.running.Store(&nodeSet{backend: backend, nodes: nodes})
 }
 
 // Stop closes the nodes' shells and shapers and forgets all faults. It does not remove rules: see
-// [RemoveRulesScript]. It may be called again, and so may Start.
+// [RemoveRulesScript]. It is idempotent, and Start may be called again afterwards.
 func (l *Links) Stop(ctx context.Context) error {
 	s := l.running.Swap(nil)
 	if s == nil {
@@ -155,7 +158,8 @@ func (l *Links) locked(ctx context.Context, do func(*nodeSet) error) error {
 	return do(s)
 }
 
-// Add takes ownership of a node that is not a member. The caller must not run it beside Stop.
+// Add takes ownership of a node that is not an initial member. It must not run concurrently with
+// Stop.
 func (l *Links) Add(id harness.NodeID, n *Node) { l.running.Load().put(id, n) }
 
 // Remove closes and forgets a node that was added.
@@ -191,14 +195,14 @@ func (l *Links) Restore(ctx context.Context, id harness.NodeID) error {
 	return l.locked(ctx, func(s *nodeSet) error { return l.install(ctx, s, id, "") })
 }
 
-// install creates a node's chains with the active faults. Counters continue from the saved ones.
-// The caller holds the lock.
+// install creates a node's chains with the active faults. saved is earlier output of "rules.sh
+// save", whose counters are carried over. The caller holds the lock.
 func (l *Links) install(ctx context.Context, s *nodeSet, id harness.NodeID, saved string,
 ) (err error) {
 	defer annotate(&err, "rules of %s", id)
 	backend, err := installRules(ctx, s.node(id).Shell.Run, saved+"\n"+l.rulesOf(s, id))
 	if err == nil && backend != s.backend {
-		err = fmt.Errorf("its packet filter is %s, that of the others is %s", backend, s.backend)
+		err = fmt.Errorf("its iptables backend is %s, but others use %s", backend, s.backend)
 	}
 	return err
 }
@@ -229,10 +233,10 @@ func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr,
 		}
 		saved, err := old.Shell.Run(ctx, "", rulesCommand("save", s.backend)...)
 		if err != nil {
-			l.opts.Logger.Warn("counts of a node's packets were lost", "node", id, "err", err)
+			l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
 		}
 		old.Shell.Close()
-		old.stopShaper(ctx) // it is in the old namespace
+		old.stopShaper(ctx) // the shaper runs in the old namespace
 		moved, err := enter()
 		if err != nil {
 			return err

@@ -20,8 +20,8 @@ type Site struct {
 type NetworkOptions struct {
 	Sites           []Site     // at least one
 	Port, AdminPort int        // as in [ClientPath]
-	Clients         netip.Addr // from which clients connect
-	// Knock tries to connect to host:port from there, and gives up soon.
+	Clients         netip.Addr // the clients' source address
+	// Knock attempts a connection to host:port from the Clients address, with a short timeout.
 	Knock  func(ctx context.Context, address string)
 	Logger *slog.Logger // default discards
 }
@@ -55,7 +55,8 @@ func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
 	l.Start(k.Backend, nodes)
 	w.Partitioner, w.Shaper, w.links = l, l, l
 	return w, forEach(ids, func(_ int, id harness.NodeID) error {
-		return l.install(ctx, l.running.Load(), id, "") // nobody else has l yet
+		// l is not shared yet, so no lock is needed
+		return l.install(ctx, l.running.Load(), id, "")
 	})
 }
 
@@ -76,5 +77,5 @@ func (w *Network) Move(ctx context.Context, n harness.NodeID, to Site) error {
 
 // Close ends the shells and shapers of all sites. It may be called again.
 func (w *Network) Close() {
-	_ = w.links.Stop(context.Background()) // it fails only if its context ends
+	_ = w.links.Stop(context.Background()) // cannot fail without a deadline
 }

@@ -33,15 +33,15 @@ type Location struct {
 
 // An Address is an IP address on a network. Only real hosts have IPv6 addresses here.
 type Address struct {
-	Network string // id; two nodes reach each other on the networks that both are on
+	Network string // network id; two nodes can communicate only on a shared network
 	IP      netip.Addr
 }
 
 // IP is the node's first address.
 func (n *Node) IP() netip.Addr { return n.Location.Load().Addresses[0].IP }
 
-// disconnect notes that the node has lost its namespace. Its addresses become ones that no packet
-// comes from, so that the rules for them stay, and with them their counters.
+// disconnect records that the node has lost its namespace. It sets the node's addresses to
+// 0.0.0.0, which matches no packet, so that its peers keep their rules and counters for it.
 func (n *Node) disconnect() {
 	at := *n.Location.Load()
 	at.Addresses, at.Since = slices.Clone(at.Addresses), ""
@@ -59,7 +59,7 @@ func (n *Node) close() {
 	}
 }
 
-// peers lists the node as the rules of other nodes see it: once for each address.
+// peers returns one peer for each of the node's addresses.
 func (at *Location) peers(id harness.NodeID) (all []peer) {
 	for i, a := range at.Addresses {
 		all = append(all, peer{node: id, address: a.IP, index: i})

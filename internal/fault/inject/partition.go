@@ -63,7 +63,7 @@ func (l *Links) rewrite(ctx context.Context, s *nodeSet) error {
 
 // rulesOf renders a node's rules for the active faults. The caller holds the lock.
 func (l *Links) rulesOf(s *nodeSet, id harness.NodeID) string {
-	faults := map[harness.NodeID]linkFaults{} // by remoteEnd
+	faults := map[harness.NodeID]linkFaults{} // keyed by remoteEnd
 	for _, fault := range slices.Sorted(maps.Keys(l.cuts)) {
 		for link := range l.cuts[fault] {
 			if filterNode(link) == id {
@@ -89,7 +89,7 @@ func (l *Links) rulesOf(s *nodeSet, id harness.NodeID) string {
 func (l *Links) Dropped(ctx context.Context, fault string,
 ) (dropped map[harness.Link]uint64, err error) {
 	defer annotate(&err, "packets dropped by %s", fault)
-	// The lock keeps Move from carrying counters away while they are read.
+	// The lock prevents Move from transferring the counters while they are read.
 	err = l.locked(ctx, func(s *nodeSet) error {
 		links, active := l.cuts[fault]
 		if !active {

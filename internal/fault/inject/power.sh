@@ -1,12 +1,12 @@
-# Keeps a node's disk, which is ext4 on a loop device, and cuts its power. It runs in a container
+# Manages a node's disk, ext4 on a loop device, and simulates power loss. It runs in a container
 # that may mount, can open no device but loop devices, and has an empty volume at /disk.
 #   power.sh attach        makes the disk, and prints its device
 #   power.sh clear         deletes all files
 #   power.sh flush         writes everything to the disk
 #   power.sh cut           drops what has not been synced; prints the files and bytes before that
-#   power.sh recover       once nobody has the disk mounted: replays its journal, and prints the
+#   power.sh recover       waits until the disk is unmounted, replays its journal, and prints the
 #                          files, the bytes, and whether the unsynced and the synced canary are there
-#   power.sh shutdown DIR  the guarded step of cut alone
+#   power.sh shutdown DIR  only shuts the file system down, with the safety checks of cut
 set -euo pipefail
 image=/disk/image mnt=/tmp/mnt canary=.cartwheel-canary
 # The canary that must survive is an attribute, which the store cannot see: some stores refuse a
@@ -18,8 +18,8 @@ fail() {
 	exit 1
 }
 
-# backed DEVICE: is it the loop device over this container's image? Paths of backing files are
-# alike in all containers, so the inode is compared.
+# backed DEVICE succeeds if the loop device is backed by this container's image. The image has the
+# same path in all containers, so the inode is compared.
 backed() {
 	local fs inode
 	read -r fs inode < <(losetup --noheadings --output BACK-MAJ:MIN,BACK-INO "$1") &&
@@ -27,7 +27,7 @@ backed() {
 }
 
 # shutdown DIR stops the file system that holds DIR, without writing its journal. The ioctl would
-# stop any ext4 or XFS, the machine's own too. So the descriptor that gets it is opened first, and
+# stop any ext4 or XFS, including the host's. So the directory is opened first, and that descriptor
 # must be on this container's loop device.
 shutdown() {
 	local dir on
@@ -56,8 +56,8 @@ attach() {
 	mkdir -p $mnt
 	truncate -s 64G $image # sparse
 	mkfs.ext4 -q -b 4096 -m 0 -J size=64 -E lazy_itable_init=1,lazy_journal_init=1 $image
-	# A device that "mount -o loop" has set up detaches itself when its last user is gone. Nothing
-	# ever detaches one by name. Other runs take free devices at the same time, hence the attempts.
+	# A device that "mount -o loop" has set up is detached automatically when its last user closes
+	# it, so we never detach one by name. Concurrent runs compete for free devices, so retry.
 	for ((try = 1; ; try++)); do
 		losetup --find >/dev/null # makes a device if all are taken
 		for each in /sys/block/loop*; do
@@ -67,7 +67,7 @@ attach() {
 		((try < 20)) || fail "$(</tmp/error)"
 	done
 	device=$(findmnt --noheadings --output SOURCE $mnt)
-	sleep infinity <"$device" &>/dev/null & # that user, as long as the container runs
+	sleep infinity <"$device" &>/dev/null & # keeps the device attached while the container runs
 	rmdir $mnt/lost+found                   # Docker copies an image's files only into an empty volume
 	cat /proc/sys/kernel/random/uuid >/tmp/token
 	setfattr -n $attribute -v "$(</tmp/token)" $mnt

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// probeRounds is how often an unseen probe is sent. On a bridge the first one is seen, so a
-	// probe that is unseen after the last round was lost on the way.
+	// probeRounds is how many times a probe is sent until the receiver sees it. On a bridge
+	// network the first attempt arrives, so a probe that is still missing after the last round
+	// counts as lost.
 	probeRounds = 5
 	// dialTimeout limits a probe of the link from clients. A blocked link never answers.
 	dialTimeout = 500 * time.Millisecond
@@ -26,11 +27,10 @@ const (
 // receiver's counters show what arrived.
 const sendScript = `for a in "${@:2}"; do echo probe >"/dev/udp/$a/$1" || true; done`
 
-// Probe sends a datagram over each link and reads from the receiver's counters whether it passed.
-// It involves neither the store nor its image, and tests each direction separately. A datagram that
-// the receiver never saw was lost on the way, provided that the sender's rules counted it.
-// Otherwise Probe fails, since a broken sender says nothing about a link. For the links of clients
-// see [renderClients].
+// Probe sends a datagram over each link, and reads from the receiver's counters whether it passed.
+// It does not involve the store, and tests each direction separately. If the receiver never sees a
+// datagram that the sender's rules counted, the link is reported as blocked. If the sender did not
+// count it either, Probe returns an error. For client links see [renderClients].
 func (l *Links) Probe(ctx context.Context, links []harness.Link,
 ) (_ map[harness.Link]bool, err error) {
 	defer annotate(&err, "probe")
@@ -79,7 +79,8 @@ func (l *Links) Probe(ctx context.Context, links []harness.Link,
 	return arrived, nil
 }
 
-// checkSent returns an error unless a datagram has left on each link since before.
+// checkSent returns an error unless the sender of each link has sent a probe since the counters in
+// before were read.
 func (s *nodeSet) checkSent(ctx context.Context, links []harness.Link, before counters) error {
 	now, err := s.counters(ctx, NodesOf(links))
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 	chain      = "CARTWHEEL-IN"
 	chainOut   = "CARTWHEEL-OUT"
 	chainQueue = "CARTWHEEL-QUEUE" // rules.sh says where each chain is hooked in
-	probePort  = 9                 // discard: nobody listens there, and the last rule drops what arrives
+	probePort  = 9                 // the discard port; our rules drop probes after counting them
 	adminMark  = "cartwheel/admin"
 )
 
@@ -42,7 +42,7 @@ func installRules(ctx context.Context, run RunFunc, rules string) (backend strin
 type peer struct {
 	node    harness.NodeID
 	address netip.Addr
-	index   int // which of its addresses that is, from 0
+	index   int // index of the address among the node's addresses
 }
 
 // mark names the peer in marks of rules.
@@ -51,7 +51,7 @@ func (p peer) mark() harness.NodeID { return nth(p.node, p.index) }
 // prefix matches the peer's address. rules.sh tells the address family from its length.
 func (p peer) prefix() netip.Prefix { return netip.PrefixFrom(p.address, p.address.BitLen()) }
 
-// nth names one of a node's addresses in marks. The first has the plain name.
+// nth returns the name that marks use for a node's i-th address. The first address has no suffix.
 func nth(name harness.NodeID, i int) harness.NodeID {
 	if i == 0 {
 		return name
@@ -84,21 +84,22 @@ func cutMark(from harness.NodeID, fault, part string) string {
 	return "cartwheel/cut/" + string(from) + "/" + fault + "/" + part
 }
 
-// cutParts are the two rules of a fault on a link: a packet filter rule can negate a
-// protocol or a port but not the pair of them, and "all but probes" needs both.
+// cutParts name the two rules that count a partition's packets on a link. One rule cannot match
+// "everything except UDP to the probe port", because iptables negates the protocol and the port
+// separately.
 var cutParts = []string{"rest", "udp"}
 
 // A loss is a fault that drops some packets of a link.
 type loss struct {
 	fault string
-	match string // the packet filter's options that choose the packets, see losses
+	match string // iptables options that select the packets, see losses
 }
 
 // linkFaults are the faults on the link from one peer.
 type linkFaults struct {
 	cuts   []string // faults that drop everything
 	losses []loss
-	queued bool // the shaper decides about what is left
+	queued bool // the remaining packets go to the shaper
 }
 
 // renderNode writes all rules of a node. Faults are keyed by [remoteEnd].
@@ -113,9 +114,9 @@ func renderNode(peers []peer, clients ClientPath, faults map[harness.NodeID]link
 //   - each fault that blocks the link counts what it discards, probes left out. The
 //     counting rules have no target, so where faults overlap each has its own count;
 //   - drop discards, if there was any fault;
-//   - arrived counts probes that came through, and discards them, so that what follows
-//     does not make a shaped link look like a blocked one;
-//   - loop passes the copies of a queued link's packets, which the shaper sends from here;
+//   - arrived counts probes that passed, and discards them, so that the later rules
+//     cannot make a shaped link look like a blocked one;
+//   - loop accepts the duplicates that the shaper injects through the loopback interface;
 //   - each fault that loses packets counts those and discards them;
 //   - queue, in a later chain, passes the packets that the node's firewall has accepted to the
 //     shaper. If no shaper runs, it accepts them.
@@ -154,7 +155,7 @@ func render(peers []peer, links map[harness.NodeID]linkFaults) string {
 	return b.String()
 }
 
-// renderSpared writes rules that let all TCP packets from and to some ports leave our chains.
+// renderSpared writes rules that exempt TCP packets from and to the given ports from all faults.
 func renderSpared(ports []int) string {
 	var b strings.Builder
 	for _, port := range ports {
@@ -182,9 +183,9 @@ func renderOut(peers []peer) string {
 // ErrRulesGone means that a node no longer has the rules it was given.
 var ErrRulesGone = errors.New("the packet filter rules are gone")
 
-// parseCounters reads the packet counts of our rules from what "iptables-save -c" prints, by mark,
-// those for several addresses of one node together. It returns [ErrRulesGone] if the table of an
-// address family lacks the jump to our chain, since our rules then have no effect.
+// parseCounters reads the packet counts of our rules from the output of "iptables-save -c", keyed
+// by mark. Counts for several addresses of one node are summed. It returns [ErrRulesGone] if the
+// table of an address family lacks the jump to our chain, since our rules then have no effect.
 func parseCounters(saved string) (map[string]uint64, error) {
 	counts := map[string]uint64{}
 	lines := bufio.NewScanner(strings.NewReader(saved))

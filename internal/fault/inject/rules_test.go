@@ -22,20 +22,20 @@ var somePeers = []peer{
 	{node: "n3", address: netip.MustParseAddr("10.213.0.13")},
 }
 
-// A packet as far as the rules look at it.
+// A packet has the fields that the rules match on.
 type packet struct {
 	from  netip.Addr
 	udp   bool
 	dport int
 
-	loop    bool // it comes by the loopback interface
+	loop    bool // it arrives through the loopback interface
 	unlucky bool // every random rule matches it
 }
 
-// filter is a dumb packet filter: it applies rules as rendered, one packet at a time, and
-// knows only what they use.
+// filter is a minimal model of iptables. It applies rendered rules to one packet at a time, and
+// supports only the options that they use.
 type filter struct {
-	queued bool // the last packet
+	queued bool // the last packet was queued
 	rules  []string
 	counts map[string]uint64
 }
@@ -74,7 +74,7 @@ func (f *filter) pass(p packet) bool {
 			case "-j":
 				target = words[i]
 			default:
-				panic("a word the filter does not know: " + words[i-1])
+				panic("unsupported iptables option: " + words[i-1])
 			}
 		}
 		if matches {
@@ -155,7 +155,7 @@ func TestScriptRules(t *testing.T) {
 	})
 }
 
-func TestRulesDoWhatTheFaultsSay(t *testing.T) {
+func TestRulesImplementTheFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		links, faults := map[harness.NodeID]linkFaults{}, []string{"f1", "f2", "f3"}
 		for _, p := range somePeers {
@@ -261,7 +261,7 @@ func TestParseCounters(t *testing.T) {
 	}
 }
 
-func TestNamesFitIntoRules(t *testing.T) {
+func TestCheckName(t *testing.T) {
 	for name, good := range map[string]bool{
 		"f1": true, "partition-3.halves_x": true, "7": true,
 		"": false, "a b": false, "a/b": false, `a"b`: false, "-f": false, ".f": false, "ä": false,
@@ -273,8 +273,9 @@ func TestNamesFitIntoRules(t *testing.T) {
 	}
 }
 
-// Some kernels and rootless engines have no file about queues below /proc, and hand out packets.
-func TestAQueueIsThereIfItCanBeBound(t *testing.T) {
+// Some kernels and rootless engines support queues without listing them in /proc, so only binding
+// one shows whether they work.
+func TestQueueSupportIsDetectedByBinding(t *testing.T) {
 	for _, binds := range []bool{true, false} {
 		k, err := DetectKernel(t.Context(), func(_ context.Context, _ string, command ...string,
 		) (string, error) {
@@ -294,8 +295,8 @@ func TestAQueueIsThereIfItCanBeBound(t *testing.T) {
 	}
 }
 
-// A node on two networks has rules for either address, and one count.
-func TestRulesOfSeveralAddressesAreCountedTogether(t *testing.T) {
+// A node on two networks has rules for each address, but a single count.
+func TestCountersOfSeveralAddressesAreSummed(t *testing.T) {
 	on := func(network, ip string) Address { return Address{network, netip.MustParseAddr(ip)} }
 	p := &Location{Addresses: []Address{on("a", "10.1.0.2"), on("b", "10.2.0.2")}}
 	other := &Location{Addresses: []Address{on("b", "10.2.0.3"), on("c", "10.3.0.3")}}

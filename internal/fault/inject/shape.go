@@ -97,8 +97,8 @@ func (l *Links) Unshape(ctx context.Context, fault string) (err error) {
 	})
 }
 
-// reshape updates the shapers of the nodes and then their rules: a shaper that gets no packets is
-// harmless. The caller holds the lock.
+// reshape updates the nodes' shapers first and then their rules, so that no packet is queued
+// before its shaper is ready. The caller holds the lock.
 func (l *Links) reshape(ctx context.Context, s *nodeSet, ids []harness.NodeID) error {
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
@@ -112,7 +112,7 @@ func (l *Links) reshape(ctx context.Context, s *nodeSet, ids []harness.NodeID) e
 		}
 		_, err := l.callShaper(ctx, s, id, shaper.Request{Links: faults})
 		if err != nil && len(faults) == 0 && ctx.Err() == nil {
-			l.opts.Logger.Warn("a shaper that is not needed any more does not answer", "err", err)
+			l.opts.Logger.Warn("idle shaper did not respond", "err", err)
 			return nil
 		}
 		return err
@@ -149,7 +149,7 @@ func (l *Links) callShaper(ctx context.Context, s *nodeSet, id harness.NodeID, r
 	switch {
 	case n.shaper != nil:
 	case req.Links == nil:
-		return reply, errors.New("it is gone")
+		return reply, errors.New("it is not running")
 	case l.opts.StartShaper == nil:
 		n.shaper = newDialogue(n.Shell.bash.open, "bash", "-c",
 			`s=${CARTWHEEL_SHAPER:-/shaper}; "$s" serve >&2 & trap "kill $!" EXIT; "$s" control`)

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// A RunFunc runs a command beside a node and returns its standard output. An exit status other than
-// zero is an [ExitError].
+// A RunFunc runs a command on a node or in its sidecar, and returns the standard output. A
+// non-zero exit status is returned as an [ExitError].
 type RunFunc func(ctx context.Context, stdin string, command ...string) (string, error)
 
 // An ExitError reports a command that exited with a status other than zero.
@@ -26,13 +26,14 @@ func (e *ExitError) Error() string {
 	return fmt.Sprintf("%s: exit status %d: %s", e.Command, e.Status, strings.TrimSpace(e.Stderr))
 }
 
-// A Shell runs commands beside a node, one at a time, in a bash that stays open. The bash starts
-// with the first command, and again after it was lost or closed. Copies share the bash.
+// A Shell runs commands on a node or in its sidecar, one at a time, in a long-lived bash process.
+// The first command starts that process, or restarts it if it has exited. Copies of a Shell share
+// it.
 type Shell struct{ bash *session }
 
 type session struct {
 	*dialogue
-	token string  // random; ends the output of a command
+	token string  // random marker for the end of a command's output
 	retry RunFunc // may be nil
 }
 
@@ -73,7 +74,7 @@ func (sh Shell) Script(ctx context.Context, script string, args ...string) (stri
 	return strings.TrimSpace(out), err
 }
 
-// bash returns the command that runs a script under a name.
+// bash returns the command that runs a script, with name as its $0.
 func bash(script, name string, args ...string) []string {
 	return append([]string{"bash", "-c", script, name}, args...)
 }

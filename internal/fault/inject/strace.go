@@ -20,7 +20,7 @@ import (
 // /proc and /sys fail too, and are not counted.
 const (
 	TraceTimeout  = 10 * time.Second // for strace to attach
-	TraceAttached = "attached"       // what strace prints then
+	TraceAttached = "attached"       // what strace prints once it has attached
 
 	writeCalls  = "fsync,fdatasync,msync,pwrite64,pwritev"
 	readCalls   = "pread64"
@@ -61,8 +61,8 @@ func TraceCommand(n harness.NodeID, pid string, f harness.DiskFault) []string {
 	return append(append(args, "-e", "trace="+strings.Join(calls, ",")), inject...)
 }
 
-// traceAllScript runs strace on the processes that have the file systems of process 1. Those of our
-// own containers in that process namespace have others.
+// traceAllScript runs strace on all processes in the mount namespace of process 1. That excludes
+// our sidecars, which share only the PID namespace.
 const traceAllScript = `for p in /proc/[0-9]*; do
 	[ ! "$p/ns/mnt" -ef /proc/1/ns/mnt ] || pids+=,${p#/proc/}
 done
@@ -74,10 +74,10 @@ func TraceAllCommand(n harness.NodeID, f harness.DiskFault) []string {
 	return bash(traceAllScript, "trace", TraceCommand(n, "ALL", f)...)
 }
 
-// when returns the calls that strace fails for a given probability: the first, and the step to the
-// next. strace counts each thread separately (strace(1): "per syscall and per tracee"), and some
-// threads make few calls. So the first varies by node and fault, and a thread's first call fails no
-// more often than others.
+// when returns strace's "when" expression for a failure probability: the first call that fails,
+// and the interval between failures. strace counts each thread separately (strace(1): "per syscall
+// and per tracee"), and some threads make few calls. So the first failure varies by node and
+// fault, which keeps a thread's first call from failing more often than later ones.
 func when(n harness.NodeID, calls string, chance float64) string {
 	const stepMax = 65535 // of strace
 	step := max(1, uint64(min(1/chance+0.5, stepMax)))

@@ -12,7 +12,7 @@ const jumpIsAtomic = true
 // stubs returns the machine code in stubs_linux_amd64.s.
 func stubs() (clockGettime, gettimeofday, time *[stubMax]byte)
 
-// replacements returns the code for each function of the vDSO that tells the time.
+// replacements returns the stub for each vDSO function that reads the wall clock.
 func replacements() []replacement {
 	clockGettime, gettimeofday, time := stubs()
 	return []replacement{
@@ -22,7 +22,7 @@ func replacements() []replacement {
 	}
 }
 
-// jump returns the code that leads from a function of the vDSO to another offset.
+// jump returns the instruction that jumps from one offset in the vDSO to another.
 func jump(_ []byte, from, to int) []byte {
 	return binary.LittleEndian.AppendUint32([]byte{0xe9}, uint32(to-from-5))
 }
@@ -35,7 +35,7 @@ func (w wait) finish(tid int) error {
 	}
 	restarts := -regs.Rax >= 512 && -regs.Rax <= 516 // the kernel's ERESTART codes
 	if !restarts || regs.Rip != w.pc || regs.R10 != w.timespec && regs.Rdx != w.timespec {
-		return nil // it has returned
+		return nil // the call has already returned
 	}
 	regs.Rax = -uint64(w.timeout)
 	return unix.PtraceSetRegs(tid, &regs)

@@ -13,7 +13,7 @@ const jumpIsAtomic = false
 // stubs returns the machine code in stubs_linux_arm64.s.
 func stubs() (clockGettime, gettimeofday *[stubMax]byte)
 
-// replacements returns the code for each function of the vDSO that tells the time.
+// replacements returns the stub for each vDSO function that reads the wall clock.
 func replacements() []replacement {
 	clockGettime, gettimeofday := stubs()
 	return []replacement{
@@ -22,8 +22,9 @@ func replacements() []replacement {
 	}
 }
 
-// jump returns the code that leads from a function of the vDSO to another offset. With branch
-// target identification a function must begin with a landing pad, so it keeps one if it has one.
+// jump returns the instructions that jump from one offset in the vDSO to another. Branch target
+// identification requires a landing pad at the start of a function, so an existing pad is
+// preserved.
 func jump(vdso []byte, from, to int) (code []byte) {
 	const btiC, btiJC, paciasp, pacibsp, branch = 0xd503245f, 0xd50324df, 0xd503233f, 0xd503237f, 5
 	order := binary.LittleEndian
@@ -33,15 +34,15 @@ func jump(vdso []byte, from, to int) (code []byte) {
 	return order.AppendUint32(code, branch<<26|uint32(to-from)/4&(1<<26-1))
 }
 
-// finish makes a stopped thread return from a wait, instead of restarting it. The kernel has moved
-// it back to the instruction that makes the call.
+// finish makes a stopped thread return from a wait, instead of restarting it. The kernel has
+// already rewound the program counter to the system call instruction.
 func (w wait) finish(tid int) error {
 	var regs unix.PtraceRegs
 	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
 		return err
 	}
 	if regs.Pc+4 != w.pc || regs.Regs[3] != w.timespec && regs.Regs[2] != w.timespec {
-		return nil // it has returned
+		return nil // the call has already returned
 	}
 	regs.Pc, regs.Regs[0] = w.pc, -uint64(w.timeout)
 	return unix.PtraceSetRegs(tid, &regs)

@@ -9,6 +9,6 @@
 // The kernel still compares absolute deadlines with the true time. Serve therefore ends the waits
 // whose deadline has passed on the skewed clock (waits_linux.go).
 //
-// Serve needs CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users. It keeps no state
-// that a successor would need: the original bytes are those of its own vDSO.
+// Serve needs CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users. A new server can
+// undo the patches of a killed one, because it reads the original bytes from its own vDSO.
 package vdso

@@ -27,7 +27,7 @@ type replacement struct {
 	symbol string
 	code   []byte
 	entry  int    // offset of the function in the vDSO
-	jump   []byte // leads from there to the code
+	jump   []byte // written at entry; jumps to the stub
 }
 
 // trim returns a stub up to its END_OF_STUB.
@@ -39,7 +39,7 @@ func trim(stub *[stubMax]byte) []byte {
 type image struct {
 	original  []byte
 	functions []replacement
-	tail      int // offset of the stubs, behind everything that a program loads
+	tail      int // offset of the stubs, after all loaded segments
 }
 
 // ownImage reads the vDSO of this process, which must not be patched.
@@ -100,7 +100,7 @@ func parseImage(vdso []byte) (image, error) {
 	return im, nil
 }
 
-// patched returns the vDSO of a process whose clock has had a skew since the given true time.
+// patched returns the vDSO bytes for a skew that began at the given real time.
 func (im image) patched(s harness.Skew, since time.Time) []byte {
 	if s == (harness.Skew{}) {
 		return im.original
@@ -118,7 +118,7 @@ func (im image) patched(s harness.Skew, since time.Time) []byte {
 	return vdso
 }
 
-// recognizes reports whether a vDSO is this one, with or without a patch of ours.
+// recognizes reports whether a vDSO equals this image, apart from our own patch.
 func (im image) recognizes(vdso []byte) bool {
 	head := slices.Clone(vdso[:im.tail])
 	for _, f := range im.functions {
@@ -132,7 +132,7 @@ func (im image) recognizes(vdso []byte) bool {
 // errBusy means that a thread is executing the bytes that have to change. Try again.
 var errBusy = errors.New("a thread is inside the code to be replaced")
 
-// write gives a stopped process the entry points of want, and its stubs if it has any.
+// write copies the entry points of want, and its stubs if it has any, into a stopped process.
 func (im image) write(p *process, threads []thread, want []byte) error {
 	skews := !bytes.Equal(want, im.original)
 	for _, f := range im.functions {
@@ -153,7 +153,7 @@ func (im image) write(p *process, threads []thread, want []byte) error {
 	return nil
 }
 
-// erase removes the stubs from a stopped process in which no jump leads to them any more.
+// erase removes the stubs from a stopped process whose jumps have already been removed.
 func (im image) erase(p *process, threads []thread) error {
 	if p.executes(threads, im.tail, len(im.original)) {
 		return errBusy

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process is the memory of one program. It does not follow an exec.
+// A process gives access to the memory of a running program. It becomes invalid after an exec.
 type process struct {
 	mem  *os.File
 	base uint64 // address of the vDSO
@@ -75,7 +75,7 @@ func (p *process) close() { _ = p.mem.Close() }
 // write changes the vDSO, and reads the bytes back.
 func (p *process) write(offset int, data []byte) error {
 	at, got := int64(p.base)+int64(offset), make([]byte, len(data))
-	// WriteAt would fail in another way if the program is gone: the kernel then writes nothing.
+	// Use Pwrite, because it shows the zero-length write that means the program has exited.
 	if n, err := unix.Pwrite(int(p.mem.Fd()), data, at); err != nil {
 		return fmt.Errorf("the kernel refuses writes to the vDSO through /proc/PID/mem: %w", err)
 	} else if n == 0 {
@@ -90,8 +90,8 @@ func (p *process) write(offset int, data []byte) error {
 	return nil
 }
 
-// stackScan is how far above its stack pointer a thread in a signal handler is assumed to have the
-// address at which it was interrupted.
+// stackScan is how many bytes above the stack pointer are searched for the return address of a
+// signal handler.
 const stackScan = 4096
 
 // executes reports whether a stopped thread is in a part of the vDSO, or may return there from a
@@ -119,7 +119,7 @@ func procFile(pid int, name string) string { return "/proc/" + strconv.Itoa(pid)
 
 // numbered lists the processes or threads in a directory of /proc, in ascending order.
 func numbered(dir string) (ids []int) {
-	entries, _ := os.ReadDir(dir) // it may be gone
+	entries, _ := os.ReadDir(dir) // the process may have exited
 	for _, e := range entries {
 		if id, err := strconv.Atoi(e.Name()); err == nil {
 			ids = append(ids, id)
@@ -137,8 +137,8 @@ func status(pid int, field string) string {
 	return value
 }
 
-// inContainer lists the processes whose cgroup is that of a container. Other containers may share
-// its PID namespace, as this one does.
+// inContainer lists the processes in a container's cgroup. The PID namespace is not enough,
+// because sidecars such as ours share it.
 func inContainer(id string) []int {
 	return slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
 		cgroups, _ := os.ReadFile(procFile(pid, "cgroup"))
@@ -146,7 +146,7 @@ func inContainer(id string) []int {
 	})
 }
 
-// descendants lists some processes and all below them, except this process.
+// descendants lists the roots and all their descendants, except the calling process.
 func descendants(roots []int) (all []int) {
 	children := map[int][]int{}
 	for _, pid := range numbered("/proc") {

@@ -17,10 +17,10 @@ type Request struct {
 
 // A Reply has no Error if the expected bytes were read back from every process of the node.
 type Reply struct {
-	// Offset is measured in a process of our own that has the same bytes.
+	// Offset is measured in the witness, a child process of the server with the same patch.
 	Offset time.Duration `json:"offset"`
 	Error  string        `json:"error,omitempty"`
 }
 
-// Silence is how long [Serve] keeps a skew without a request.
+// Silence is how long [Serve] waits for a request before it removes a skew.
 const Silence = 20 * time.Second

@@ -17,15 +17,17 @@ import (
 )
 
 const (
-	tick = 25 * time.Millisecond // between two searches for new processes and overlong waits
-	// attempts is how often a request or the end looks at the processes, a tick apart, until all
-	// have the right bytes.
+	tick = 25 * time.Millisecond // interval between scans for new processes and overdue waits
+	// attempts limits the scans, one tick apart, that converge makes until all processes have the
+	// wanted bytes.
 	attempts = 20
-	// erasures is how often stubs are tried to be erased. Those that stay are unreachable.
+	// erasures limits the attempts to erase a process's stubs. Stubs that remain are unreachable.
 	erasures = 10
-	// afterglow is how long after a skew a thread may still begin a wait that it computed before.
-	afterglow = time.Second
-	// exitLimit is how long the end waits for frozen threads, and how early it may end their waits.
+	// lateWaitWindow is how long after a skew ends a thread may still begin a wait whose deadline it
+	// computed during the skew.
+	lateWaitWindow = time.Second
+	// exitLimit is how long the server waits for frozen threads before it exits. It also ends the
+	// waits that are due within this time.
 	exitLimit = time.Minute
 )
 
@@ -33,8 +35,8 @@ const (
 // processes of the container with the given full id, or without one the roots of the request.
 // The witness command must run [Witness].
 //
-// It corrects the clocks and returns when in ends, when ctx ends, or after [Silence]. That includes
-// clocks which a predecessor has left skewed.
+// It restores the clocks and returns when in is closed, when ctx ends, or after [Silence]. It also
+// restores clocks that an earlier server left skewed.
 func Serve(ctx context.Context, container string, witness []string, in io.Reader, out io.Writer,
 ) error {
 	im, err := ownImage()
@@ -50,7 +52,7 @@ func Serve(ctx context.Context, container string, witness []string, in io.Reader
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	requests := make(chan Request)
-	var reader sync.WaitGroup // nobody waits for it: a read of in cannot be interrupted
+	var reader sync.WaitGroup // never waited for: a read of in cannot be interrupted
 	reader.Go(func() {
 		defer cancel()
 		for d := json.NewDecoder(in); ctx.Err() == nil; {
@@ -66,7 +68,7 @@ func Serve(ctx context.Context, container string, witness []string, in io.Reader
 	})
 	for heard := time.Now(); !s.skewed() || time.Since(heard) < Silence; {
 		var ticks <-chan time.Time
-		if s.skewed() || len(s.waits) > 0 || time.Since(s.corrected) < afterglow {
+		if s.skewed() || len(s.waits) > 0 || time.Since(s.corrected) < lateWaitWindow {
 			ticks = time.After(tick)
 		}
 		select {
@@ -89,17 +91,17 @@ type server struct {
 	container string
 	witness   *witness
 
-	request Request   // the last one
+	request Request   // the latest request
 	since   time.Time // when its skew began
 	want    []byte    // the vDSO with that skew
 
-	strangers []int       // processes that were not the node's when the last skew began
-	stubs     []byte      // of the last skew
-	erased    map[int]int // attempts since then, by process
+	unrelated []int       // unrelated processes that existed when the last skew began
+	stubs     []byte      // the stub bytes of the last skew
+	erased    map[int]int // attempts to erase them, by process
 
 	waits     overlong
 	corrected time.Time     // when the last skew ended
-	wasAhead  time.Duration // how far that was ahead then
+	wasAhead  time.Duration // the offset of that skew when it ended
 }
 
 func newServer(im image, container string, w *witness) *server {
@@ -123,7 +125,7 @@ func (s *server) adopt(q Request) {
 		if clear(s.erased); q.Skew != (harness.Skew{}) {
 			own := descendants(q.Roots)
 			s.stubs = s.want[s.image.tail:]
-			s.strangers = slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
+			s.unrelated = slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
 				return slices.Contains(own, pid)
 			})
 		}
@@ -155,9 +157,9 @@ func (s *server) members() []int {
 	if s.skewed() || s.stubs == nil {
 		return descendants(s.request.Roots)
 	}
-	// A daemon leaves its parent, and may have taken the patch along.
-	heirs := slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
-		if slices.Contains(s.strangers, pid) {
+	// A daemonized child is no longer a descendant of the roots, but may have inherited the patch.
+	daemons := slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
+		if slices.Contains(s.unrelated, pid) {
 			return true
 		}
 		p, err := open(pid, len(s.want))
@@ -167,11 +169,11 @@ func (s *server) members() []int {
 		defer p.close()
 		return !bytes.HasSuffix(p.vdso, s.stubs)
 	})
-	return descendants(slices.Concat(s.request.Roots, heirs))
+	return descendants(slices.Concat(s.request.Roots, daemons))
 }
 
 // watch patches new processes, and ends the waits that are due by the given time. It reports
-// whether one of these is left.
+// whether any due wait could not be ended.
 func (s *server) watch(by time.Time) bool {
 	pids := s.members()
 	if s.skewed() {
@@ -180,16 +182,16 @@ func (s *server) watch(by time.Time) bool {
 			s.waits.note(pids, ahead, time.Time{})
 		}
 	}
-	if s.wasAhead > 0 && time.Since(s.corrected) < afterglow {
-		s.waits.note(pids, s.wasAhead, s.corrected.Add(-afterglow))
+	if s.wasAhead > 0 && time.Since(s.corrected) < lateWaitWindow {
+		s.waits.note(pids, s.wasAhead, s.corrected.Add(-lateWaitWindow))
 	}
 	return s.waits.expire(by)
 }
 
 // converge sweeps until it finds nothing to change, because a process may fork during a sweep.
 func (s *server) converge() (err error) {
-	if !s.skewed() && s.wasAhead > 0 && time.Since(s.corrected) < afterglow {
-		defer func() { s.waits.note(s.members(), s.wasAhead, s.corrected.Add(-afterglow)) }()
+	if !s.skewed() && s.wasAhead > 0 && time.Since(s.corrected) < lateWaitWindow {
+		defer func() { s.waits.note(s.members(), s.wasAhead, s.corrected.Add(-lateWaitWindow)) }()
 	}
 	for range attempts {
 		var changed bool
@@ -201,7 +203,7 @@ func (s *server) converge() (err error) {
 	return err
 }
 
-// sweep gives the wanted vDSO to the processes and to the witness.
+// sweep writes the wanted vDSO to the processes and to the witness.
 func (s *server) sweep(pids []int) (changed bool, err error) {
 	var errs []error
 	for _, pid := range slices.Concat(pids, []int{s.witness.cmd.Process.Pid}) {
@@ -213,8 +215,8 @@ func (s *server) sweep(pids []int) (changed bool, err error) {
 	return changed, errors.Join(errs...)
 }
 
-// update gives one process the wanted vDSO. Removing a patch takes two calls: the first removes the
-// jumps, and the second the stubs, which threads have left by then.
+// update writes the wanted vDSO to one process. Removing a patch takes two calls: the first
+// removes the jumps, and the second erases the stubs once no thread is executing them.
 func (s *server) update(pid int) (changed bool, err error) {
 	p, err := open(pid, len(s.want))
 	if errors.Is(err, errNoVDSO) && !s.skewed() {
@@ -244,12 +246,13 @@ func (s *server) update(pid int) (changed bool, err error) {
 	})
 }
 
-// end corrects the clocks, and ends the overlong waits, for which nobody will be there later.
+// end restores the clocks. It also ends overdue waits early, because no server will be running
+// when they are due.
 func (s *server) end() error {
 	s.adopt(Request{Roots: s.request.Roots})
 	err := s.converge()
 	for limit := time.Now().Add(exitLimit); time.Now().Before(limit); time.Sleep(tick) {
-		if !s.watch(limit) && (s.wasAhead <= 0 || time.Since(s.corrected) >= afterglow) {
+		if !s.watch(limit) && (s.wasAhead <= 0 || time.Since(s.corrected) >= lateWaitWindow) {
 			break
 		}
 	}

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A thread is where a thread that does not run is, as /proc/TID/syscall shows it.
+// A thread is the state of a stopped or blocked thread, as /proc/TID/syscall shows it.
 type thread struct {
-	call   int64 // number of the system call; -1: it is in none
+	call   int64 // system call number; -1 outside of a system call
 	args   [6]uint64
 	sp, pc uint64
 }
@@ -43,16 +43,16 @@ func readThread(tid int) (t thread, err error) {
 	return t, err
 }
 
-// stopLimit is how long threads may take to stop. They need a processor for that.
+// stopLimit is how long threads may take to stop. A thread stops only once it is scheduled.
 const stopLimit = 3 * time.Second
 
-// whileStopped calls do while none of the listed threads can execute an instruction. It lists them
-// again until there are no new ones.
+// whileStopped calls do while none of the listed threads can execute an instruction. It calls list
+// repeatedly until no new threads appear.
 //
-// It does not wait for ptrace stops, which a frozen thread or one that waits for a disk would not
-// reach. An interrupted thread that is blocked in the kernel cannot leave it, and that is enough.
-// Such a thread cannot be detached either, so the tracer is a thread that exits. That also delivers
-// the signals which arrived meanwhile.
+// It does not wait for ptrace stops, which a frozen thread or one in disk wait would never reach.
+// It is enough that an interrupted thread cannot return from the kernel. Such a thread cannot be
+// detached either, so the tracer runs on a temporary thread whose exit detaches all tracees and
+// delivers their pending signals.
 func whileStopped(list func() []int, do func([]thread) error) error {
 	return onOwnThread(func() error {
 		var threads []thread
@@ -98,12 +98,12 @@ func seize(tid int) error {
 		return unix.ESRCH
 	}
 	if tracer := status(tid, "TracerPid"); tracer != "0" && tracer != "" {
-		return fmt.Errorf("process %s traces it already", tracer)
+		return fmt.Errorf("it is already traced by process %s", tracer)
 	}
 	return fmt.Errorf("ptrace: %w", err)
 }
 
-// onOwnThread calls do on a thread of its own, and returns when that has exited.
+// onOwnThread calls do on a temporary OS thread, and returns after that thread has exited.
 func onOwnThread(do func() error) (err error) {
 	var running sync.WaitGroup
 	tid := 0

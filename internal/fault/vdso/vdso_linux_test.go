@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness"
 )
 
-// TestMain lets the test binary be the processes that the tests skew.
+// TestMain also runs the test binary as the child processes that the tests skew.
 func TestMain(m *testing.M) {
 	switch os.Args[len(os.Args)-1] {
 	case "busy":
@@ -39,8 +39,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// A waiter is an input whose lines arrive after a wait for a deadline on the wall clock, as C
-// programs compute it.
+// A waiter is a reader that delays each line until an absolute wall-clock deadline, as C programs
+// do.
 type waiter struct{ call string }
 
 func (w waiter) Read(p []byte) (n int, err error) {
@@ -93,11 +93,11 @@ func newBench(t *testing.T) bench {
 	return b
 }
 
-// set returns the offset of the server's own witness.
+// set applies a skew to a process, and returns the offset that the server's witness measures.
 func (b bench) set(pid int, s harness.Skew, age time.Duration) time.Duration {
 	b.Helper()
 	b.adopt(Request{Skew: s, ID: b.request.ID + 1, Age: age, Roots: []int{pid}})
-	b.strangers = numbered("/proc")
+	b.unrelated = numbered("/proc")
 	reply := b.answer(b.request)
 	if reply.Error != "" {
 		b.Fatal(reply.Error)
@@ -114,7 +114,7 @@ func (b bench) pristine(pid int) bool {
 	return bytes.Equal(p.vdso, b.image.original)
 }
 
-func TestTheStubsComputeTheSkew(t *testing.T) {
+func TestStubsComputeTheSkew(t *testing.T) {
 	b, node, other := newBench(t), child(t, "busy"), child(t, "witness")
 	const year = 365 * 24 * time.Hour
 	for _, c := range []struct {
@@ -140,7 +140,7 @@ func TestTheStubsComputeTheSkew(t *testing.T) {
 			}
 		}
 		if !b.pristine(other.cmd.Process.Pid) {
-			t.Errorf("%+v: a process of no node was changed", c.skew)
+			t.Errorf("%+v: an unrelated process was patched", c.skew)
 		}
 	}
 	if !b.pristine(b.witness.cmd.Process.Pid) {
@@ -148,7 +148,7 @@ func TestTheStubsComputeTheSkew(t *testing.T) {
 	}
 }
 
-func TestTheFunctionsOfLibcFollow(t *testing.T) {
+func TestLibcTimeFunctionsAreSkewed(t *testing.T) {
 	b, start := newBench(t), time.Now().Unix()
 	bash := func(read string) []string {
 		return []string{"/bin/bash", "-c", fmt.Sprintf(
@@ -199,7 +199,7 @@ func TestAStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 	}
 }
 
-// Without help these waits of 200 ms take a day.
+// These waits of 200 ms would take a day if the server did not end them.
 func TestWaitsForAbsoluteDeadlinesEnd(t *testing.T) {
 	for _, call := range []string{"futex", "sleep"} {
 		for _, healed := range []bool{false, true} {

@@ -17,8 +17,8 @@ import (
 type wait struct {
 	deadline time.Time
 	timespec uint64     // address of the deadline
-	timeout  unix.Errno // what the call returns then
-	pc       uint64     // where it returns to
+	timeout  unix.Errno // the call's result on a timeout
+	pc       uint64     // the call's return address
 }
 
 // waitOf returns the wait that a thread is in, or the zero value.
@@ -65,7 +65,7 @@ func timeAt(tid int, address uint64) time.Time {
 	return time.Unix(int64(min(seconds, never)), int64(nanos))
 }
 
-// overlong are the waits that the kernel would end too late, by thread.
+// overlong holds, by thread, the waits that the kernel would end too late.
 type overlong map[int]dueWait
 
 type dueWait struct {
@@ -87,8 +87,8 @@ func (o overlong) note(pids []int, ahead time.Duration, earliest time.Time) {
 	}
 }
 
-// expire times out the waits that are due by then. It reports whether one of them is left, because
-// its thread is frozen or has another tracer.
+// expire ends the waits that are due by the given time. It reports whether any could not be ended,
+// because its thread is frozen or has another tracer.
 func (o overlong) expire(by time.Time) (left bool) {
 	for tid, w := range o {
 		if w.due.After(by) {

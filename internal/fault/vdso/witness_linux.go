@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Witness answers each line of its input with how many nanoseconds the time of its vDSO is ahead of
-// that of the kernel. It runs in a child of [Serve].
+// Witness answers each input line with the offset, in nanoseconds, of its vDSO clock from the
+// kernel's clock. It runs in a child process of [Serve].
 func Witness(in io.Reader, out io.Writer) error {
 	kernel := func() int64 {
 		var ts unix.Timespec
@@ -54,7 +54,7 @@ func startWitness(command []string) (*witness, error) {
 		return nil, err
 	}
 	w := &witness{cmd, in, bufio.NewReader(out)}
-	_, err = w.offset() // now it has loaded its program
+	_, err = w.offset() // a reply proves that the exec has finished
 	return w, err
 }
 

@@ -14,8 +14,9 @@ import (
 // trapped is CLD_TRAPPED, the code of a traced process that has stopped.
 const trapped = 4
 
-// Process traces a process, says so on out, and passes on its signals. It returns when both the
-// process and ctx have ended. The hold lasts as long as the calling goroutine.
+// Process traces a process, prints "holding PID" to out, and forwards the process's signals. It
+// returns when the process has exited and ctx has ended. The hold lasts as long as the calling
+// goroutine.
 func Process(ctx context.Context, pid int, out io.Writer) error {
 	runtime.LockOSThread() // a tracer is a thread
 	if err := unix.PtraceSeize(pid); err != nil {
@@ -40,8 +41,8 @@ func Process(ctx context.Context, pid int, out io.Writer) error {
 	}
 }
 
-// resume lets a stopped process do what it would have done without a tracer. The calls fail only
-// if it was killed meanwhile, which the next wait tells.
+// resume makes a traced process handle its signal as it would without a tracer. The ptrace calls
+// fail only if the process was killed meanwhile, which the next wait reports.
 func resume(pid int) {
 	var info unix.Siginfo
 	_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETSIGINFO, uintptr(pid), 0,
@@ -49,9 +50,9 @@ func resume(pid int) {
 	switch {
 	case info.Code>>8 != unix.PTRACE_EVENT_STOP:
 		_ = unix.PtraceCont(pid, int(info.Signo))
-	case info.Signo == int32(unix.SIGTRAP): // its pause has ended
+	case info.Signo == int32(unix.SIGTRAP): // it was continued by SIGCONT
 		_ = unix.PtraceCont(pid, 0)
-	default: // it is paused, and stays so
+	default: // it was stopped by a signal, and must stay stopped
 		_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_LISTEN, uintptr(pid), 0, 0, 0, 0)
 	}
 }

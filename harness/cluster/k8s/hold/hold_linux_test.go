@@ -13,9 +13,9 @@ import (
 	"testing"
 )
 
-func TestAParentLearnsOfTheEndOnlyAfterTheHold(t *testing.T) {
+func TestHoldHidesExitFromParent(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
-		// Only the child keeps the output open. The parent ends as the child has.
+		// Only the child keeps the output open. The parent exits with the child's status.
 		parent := exec.CommandContext(t.Context(), "sh", "-c",
 			`sh -c 'echo $$; exec sleep 60' & exec >&-; wait $!`)
 		out, _ := parent.StdoutPipe()
@@ -48,5 +48,6 @@ func TestAParentLearnsOfTheEndOnlyAfterTheHold(t *testing.T) {
 	}
 }
 
-// Go ends the thread of a locked goroutine, unless it is the main one. This keeps tests off it.
+// Go terminates the thread of a locked goroutine, unless it is the main thread. Locking the main
+// thread here keeps the tests off it.
 func init() { runtime.LockOSThread() }

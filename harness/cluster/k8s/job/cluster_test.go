@@ -42,7 +42,7 @@ func inNamespace(t *testing.T) func(line string) string {
 	return kubectl
 }
 
-func TestAHuntOutlivesItsCommandAndAPod(t *testing.T) {
+func TestHuntResumesAfterCommandAndPodAreKilled(t *testing.T) {
 	kubectl := inNamespace(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

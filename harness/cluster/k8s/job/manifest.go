@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// IndexVariable is where Kubernetes tells a pod its index, from 0.
+	// IndexVariable is the environment variable that holds a pod's index, counted from 0.
 	IndexVariable = "JOB_COMPLETION_INDEX"
 	// Scratch is the only folder to which a pod can write.
 	Scratch = "/tmp"
@@ -18,7 +18,7 @@ const (
 
 const (
 	retries      = 3  // for each index; evictions do not count
-	failedMax    = 10 // indexes that may use up their retries before the whole Job is given up
+	failedMax    = 10 // failed indexes after which the whole Job fails
 	bytesPerCore = 512 << 20
 	nobody       = 65534
 	container    = "cartwheel"
@@ -53,7 +53,7 @@ func (o Options) pod() corev1.PodSpec {
 		RestartPolicy:                corev1.RestartPolicyNever,
 		NodeSelector:                 map[string]string{corev1.LabelArchStable: o.Image.Arch},
 		AutomountServiceAccountToken: new(false),
-		// A service named cartwheel would set variables that we take for flags.
+		// A service named cartwheel would set CARTWHEEL_* variables, which are read as flags.
 		EnableServiceLinks: new(false),
 		Volumes: []corev1.Volume{{
 			Name:         "scratch",

@@ -20,8 +20,8 @@ const (
 	logLimit    = 30 * time.Second
 )
 
-// collect takes the result of a pod that has one. It then deletes the pod, to keep lists short; the
-// Job remembers its index.
+// collect reads the result of a pod that has succeeded. It then deletes the pod to keep pod lists
+// short; the Job still records its index as complete.
 func (f *follower) collect(ctx context.Context, p corev1.Pod) error {
 	if reason, message := trouble(p.Status); reason != "" {
 		f.once(reason, fmt.Sprintf("pod %s: %s: %s", p.Name, reason, lastLine([]byte(message))))
@@ -33,14 +33,14 @@ func (f *follower) collect(ctx context.Context, p corev1.Pod) error {
 	if apierrors.IsForbidden(err) || ctx.Err() != nil {
 		return err
 	}
-	if err != nil { // its machine may be gone; that must not hold up the others
+	if err != nil { // its machine may be gone; do not block the other pods
 		f.once("no log", err.Error())
 		return nil
 	}
 	if err := f.Keep(lastLine(log)); err != nil {
 		return fmt.Errorf("pod %s: %w", p.Name, err)
 	}
-	return passing(f.client.Delete(ctx, kube.Pods, p.Name))
+	return asOutage(f.client.Delete(ctx, kube.Pods, p.Name))
 }
 
 func (f *follower) log(ctx context.Context, pod string) ([]byte, error) {
@@ -59,7 +59,7 @@ func lastLine(log []byte) []byte {
 	return log[bytes.LastIndexByte(log, '\n')+1:]
 }
 
-// trouble says why a pod does not start, or has died. The reason is empty if all is well.
+// trouble returns why a pod does not start or has failed. The reason is empty for a healthy pod.
 func trouble(s corev1.PodStatus) (reason, message string) {
 	for _, c := range s.ContainerStatuses {
 		if w := c.State.Waiting; w != nil && w.Message != "" {

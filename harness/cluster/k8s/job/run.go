@@ -18,34 +18,34 @@ import (
 type Options struct {
 	Name   string
 	Image  kube.Image // from [kube.Client.ProgramImage]
-	Args   []string   // of cartwheel, the same for all pods
+	Args   []string   // cartwheel's arguments, the same for all pods
 	Count  int        // indexes
-	AtOnce int        // most pods at the same time
-	Cores  int        // that each pod asks for
-	// Keep gets the last line of a pod that has succeeded, which is then deleted. An index may come
-	// twice, or never. An error ends the Job.
+	AtOnce int        // maximum number of concurrent pods
+	Cores  int        // CPU request of each pod
+	// Keep receives the last line of each pod that has succeeded; the pod is then deleted. An
+	// index may be delivered twice, or never. An error ends the Job.
 	Keep func(line []byte) error
 	Say  func(format string, args ...any) // prints a line of progress
 }
 
 const (
-	lookEvery   = time.Second
-	restPerPod  = 10 * time.Millisecond // long lists are asked for less often
+	pollEvery   = time.Second
+	restPerPod  = 10 * time.Millisecond // added per pod, so large Jobs are polled less often
 	outageLimit = 5 * time.Minute       // how long requests may fail
 )
 
-// errOutage marks errors of requests, which may pass.
+// errOutage marks request errors that may be temporary.
 var errOutage = errors.New("no answer from Kubernetes")
 
-// Run creates the Job, or takes over the one of that name that a killed process has left. It
-// removes the Job when that has ended, well or not, or when ctx ends.
+// Run creates the Job, or takes over a Job of that name that a killed process has left. It deletes
+// the Job when the Job completes or fails, or when ctx ends.
 func Run(ctx context.Context, c *kube.Client, o Options) error {
 	run, end, err := kube.Begin(ctx, o.Name)
 	if err != nil {
 		return err
 	}
 	defer end()
-	// An interrupt must not leave in doubt whether there is a Job.
+	// Ignore cancellation here, so that we always know whether the Job was created.
 	switch err := c.Create(context.WithoutCancel(ctx), kube.Jobs, o.manifest(run), nil); {
 	case apierrors.IsAlreadyExists(err):
 		o.Say("  taking over job/%s in the namespace %s", o.Name, c.Namespace)
@@ -66,13 +66,13 @@ type follower struct {
 	Options
 	client   *kube.Client
 	selector string
-	said     map[string]bool // troubles, by their reason
+	said     map[string]bool // reasons that were already reported
 }
 
 func (f *follower) follow(ctx context.Context) error {
 	answered, busy := time.Now(), time.Now()
 	for {
-		ended, pods, err := f.look(ctx)
+		ended, pods, err := f.poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -88,24 +88,24 @@ func (f *follower) follow(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-time.After(lookEvery + time.Duration(pods)*restPerPod):
+		case <-time.After(pollEvery + time.Duration(pods)*restPerPod):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// look collects the pods that have ended, and counts all. It reads the Job first: if that has
-// ended, no pod can succeed after the list.
-func (f *follower) look(ctx context.Context) (ended bool, count int, err error) {
+// poll collects the pods that have finished, and counts all pods. It reads the Job's status first:
+// if the Job has ended by then, the pod list is final.
+func (f *follower) poll(ctx context.Context) (ended bool, count int, err error) {
 	var job struct {
 		Status struct{ Conditions []metav1.Condition }
 	}
 	if err := f.client.Get(ctx, kube.Jobs, f.Name, &job); err != nil {
-		return false, 0, passing(err)
+		return false, 0, asOutage(err)
 	}
 	var pods []corev1.Pod
 	if err := f.client.List(ctx, kube.Pods, f.selector, &pods); err != nil {
-		return false, 0, passing(err)
+		return false, 0, asOutage(err)
 	}
 	for _, p := range pods {
 		if err := f.collect(ctx, p); err != nil {
@@ -117,15 +117,15 @@ func (f *follower) look(ctx context.Context) (ended bool, count int, err error) 
 	}), len(pods), nil
 }
 
-// passing marks the error of a request as an outage, unless asking again cannot help.
-func passing(err error) error {
+// asOutage marks a request's error as an outage, unless a retry cannot help.
+func asOutage(err error) error {
 	if err == nil || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", errOutage, err)
 }
 
-// once tells of the first trouble with a reason. A thousand pods may have the same.
+// once prints only the first problem for each reason, since many pods may have the same one.
 func (f *follower) once(reason, text string) {
 	if !f.said[reason] {
 		f.said[reason] = true

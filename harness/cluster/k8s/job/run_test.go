@@ -17,10 +17,10 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 )
 
-// An api is a server with a Job that has ended, and three pods.
+// An api is a fake API server with a finished Job and three pods.
 type api struct {
 	mu      sync.Mutex
-	refuse  map[string]int // by method and last word of the path: the status of the next answer
+	refuse  map[string]int // status of the next response, by method and last path element
 	deleted []string
 }
 

@@ -16,9 +16,9 @@ import (
 // LabelRun is the label that every object of a run has. Its value is the name of the run.
 const LabelRun = "cartwheel.run"
 
-// A Run owns objects.
+// A Run identifies the Kubernetes objects that one run creates.
 type Run struct {
-	Name  string            // fit for a label's value, and unique among live runs
+	Name  string            // a valid label value, unique among live runs
 	Owner map[string]string // annotations that tell whether its process still lives
 }
 
@@ -28,14 +28,15 @@ func Begin(ctx context.Context, name string) (r Run, end func(), err error) {
 	return Run{Name: name, Owner: owner}, end, err
 }
 
-// claimPrefix tells runs on Kubernetes from those in containers.
+// claimPrefix distinguishes the leases of Kubernetes runs from those of Docker runs.
 const claimPrefix = "k8s-"
 
-// Killed reports whether a run that began on this machine has died before its end. It asks no
-// cluster. After forget these runs count no more.
+// Killed reports whether a run that started on this machine died before it cleaned up. It does not
+// contact a cluster. After a call of forget, those runs are no longer reported.
 func Killed() (some bool, forget func()) { return docker.Unreleased(claimPrefix) }
 
-// Meta returns the metadata for an object of the run. Templates of pods need it too, with no name.
+// Meta returns the metadata for an object of the run. Pod templates also need it, with an empty
+// name.
 func (r Run) Meta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Name: name, Labels: map[string]string{LabelRun: r.Name}, Annotations: maps.Clone(r.Owner),
@@ -45,10 +46,11 @@ func (r Run) Meta(name string) metav1.ObjectMeta {
 // Selector selects the objects of the run.
 func (r Run) Selector() string { return LabelRun + "=" + r.Name }
 
-// created lists what runs create. What makes pods comes before pods.
+// created lists the resources that runs create. Controllers come before pods, so that deleted pods
+// are not recreated.
 var created = []Resource{Jobs, StatefulSets, Pods, ConfigMaps}
 
-// removeLimit is how long objects may take to go.
+// removeLimit is how long the deletion of objects may take.
 const removeLimit = 2 * time.Minute
 
 // Remove deletes the objects of a run and waits until they are gone, even if ctx has ended.
@@ -57,8 +59,9 @@ func (c *Client) Remove(ctx context.Context, r Run) error {
 	return err
 }
 
-// Clean deletes the objects of runs whose process has ended, or of all runs. It looks in all
-// namespaces if it may, or else in its own. It waits until the objects are gone, and counts them.
+// Clean deletes the objects of runs whose process has exited, or of all runs. It searches all
+// namespaces if permitted, and otherwise the client's. It waits until the objects are gone, and
+// returns their number.
 func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
 	everywhere := c.In("")
 	if c.opts.Namespace != "" || apierrors.IsForbidden(everywhere.List(ctx, Pods, LabelRun, nil)) {

@@ -15,9 +15,9 @@ import (
 // Options say how to use the current context.
 type Options struct {
 	Namespace  string // default: that of the context
-	Production bool   // go on even if it looks like production
+	Production bool   // proceed even if the cluster looks like production
 	Registry   string // images are pushed below this name, and the cluster pulls them
-	Load       string // shell command that puts the image archive on its input into the cluster
+	Load       string // shell command that loads an image archive from its input
 }
 
 // Flags adds a flag for each option.
@@ -36,7 +36,8 @@ var (
 	// ErrNoContext means that no Kubernetes is configured.
 	ErrNoContext = errors.New(
 		"no Kubernetes context: set KUBECONFIG, or choose one with 'kubectl config use-context'")
-	// ErrProduction means that a name suggests a cluster on which people depend.
+	// ErrProduction means that the name of the context, cluster, server or namespace suggests
+	// production.
 	ErrProduction = errors.New("looks like production")
 )
 

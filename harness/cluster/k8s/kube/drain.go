@@ -13,11 +13,11 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// An Object is JSON for which there is no type.
+// An Object is an untyped JSON object.
 type Object = map[string]any
 
-// Cordon closes a machine for new pods, and marks it as closed by the run. A machine that is closed
-// already stays as it is.
+// Cordon marks a machine as unschedulable, and labels it with the run. A machine that is already
+// cordoned is not changed.
 func (c *Client) Cordon(ctx context.Context, r Run, machine string) error {
 	var n corev1.Node
 	if err := c.Get(ctx, Nodes, machine, &n); err != nil || n.Spec.Unschedulable {
@@ -27,7 +27,7 @@ func (c *Client) Cordon(ctx context.Context, r Run, machine string) error {
 		Object{"metadata": r.Meta(""), "spec": Object{"unschedulable": true}})
 }
 
-// Uncordon opens a machine if the run has closed it.
+// Uncordon makes a machine schedulable again if this run cordoned it.
 func (c *Client) Uncordon(ctx context.Context, r Run, machine string) error {
 	var n corev1.Node
 	if err := c.Get(ctx, Nodes, machine, &n); err != nil || n.Labels[LabelRun] != r.Name {
@@ -49,11 +49,12 @@ func (c *Client) uncordon(ctx context.Context, n corev1.Node) error {
 	})
 }
 
-// uncordonAll opens the machines that ended runs have closed, or also live ones.
+// uncordonAll uncordons the machines that dead runs have cordoned. If live is set, it includes
+// those of live runs.
 func (c *Client) uncordonAll(ctx context.Context, selector string, live bool) (n int, err error) {
 	var closed []corev1.Node
 	if err = c.List(ctx, Nodes, selector, &closed); apierrors.IsForbidden(err) {
-		return 0, nil // this role drains no machine
+		return 0, nil // this role cannot have cordoned a machine
 	}
 	for _, machine := range closed {
 		if live || docker.Ownerless(machine.Annotations) {
@@ -63,8 +64,9 @@ func (c *Client) uncordonAll(ctx context.Context, selector string, live bool) (n
 	return n, err
 }
 
-// Evict deletes a pod, unless its disruption budget forbids that for now. The server then answers
-// 429 (pkg/registry/core/pod/storage/eviction.go of Kubernetes). A dry run only asks.
+// Evict deletes a pod, unless its disruption budget currently forbids that. The server then
+// answers 429 (pkg/registry/core/pod/storage/eviction.go of Kubernetes). A dry run deletes
+// nothing.
 func (c *Client) Evict(ctx context.Context, pod string, dryRun bool) (allowed bool, err error) {
 	q := c.request(http.MethodPost, Pods).Name(pod).SubResource("eviction").MaxRetries(0)
 	if dryRun {

@@ -56,7 +56,7 @@ func (c *Client) Exec(ctx context.Context, pod, container string, command ...str
 	return p, nil
 }
 
-// A process is the near end of an exec.
+// A process is the local end of an exec stream.
 type process struct {
 	*io.PipeReader
 	*io.PipeWriter
@@ -74,7 +74,7 @@ func (p *process) Close() error {
 	return nil
 }
 
-// lenient drops what nobody reads any more.
+// lenient is a writer that ignores errors, such as that of a closed reader.
 type lenient struct{ to io.Writer }
 
 func (l lenient) Write(b []byte) (int, error) {

@@ -14,22 +14,22 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// Program is where an image of [Client.ProgramImage] has cartwheel.
+// Program is the path of the cartwheel binary in an image of [Client.ProgramImage].
 const Program = "/cartwheel"
 
-// ErrNoWay means that nobody has said how images get to the cluster.
+// ErrNoWay means that no method of loading images into the cluster is configured.
 var ErrNoWay = errors.New(
 	"how do images get to this cluster? Name a registry (--k8s-registry) or a command (--k8s-load)")
 
-// An Image is one that pods of the cluster can use.
+// An Image is a container image that is available to the cluster's pods.
 type Image struct {
 	Name string
 	Pull corev1.PullPolicy
-	Arch string // of the machines that can run it, as in their label kubernetes.io/arch
+	Arch string // its architecture, as in the label kubernetes.io/arch
 }
 
-// ProgramImage adds this program to the image base, or to an empty one, and brings the result to
-// the cluster. It needs a Docker Engine. An empty image has no /tmp: mount one.
+// ProgramImage adds the cartwheel binary to the image base, or to an empty image, and loads the
+// result into the cluster. It needs a Docker Engine. An empty image has no /tmp, so mount one.
 func (c *Client) ProgramImage(ctx context.Context, base string) (Image, error) {
 	if _, err := c.Way(); err != nil {
 		return Image{}, err
@@ -41,7 +41,7 @@ func (c *Client) ProgramImage(ctx context.Context, base string) (Image, error) {
 	return c.Deliver(ctx, ref)
 }
 
-// Way returns the shell command that brings the image $1 to the cluster, where its name is $2.
+// Way returns the shell command that loads the local image $1 into the cluster under the name $2.
 func (c *Client) Way() (string, error) {
 	switch {
 	case c.opts.Registry != "":
@@ -56,8 +56,8 @@ func (c *Client) Way() (string, error) {
 	return "", ErrNoWay
 }
 
-// Deliver brings an image of the Docker Engine to the cluster. Its tag must depend on its content,
-// because machines that have an image of that name keep it.
+// Deliver loads an image from the Docker Engine into the cluster. The tag must depend on the
+// image's content, because machines cache images by name.
 func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 	way, err := c.Way()
 	if err != nil {
@@ -75,7 +75,7 @@ func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 	}
 	bring := exec.CommandContext(ctx, "sh", "-c", way, "sh", ref, image.Name, c.Context)
 	if said, err := bring.CombinedOutput(); err != nil {
-		return Image{}, fmt.Errorf("bring %s to the cluster: %w\n%s", ref, err, said)
+		return Image{}, fmt.Errorf("load %s into the cluster: %w\n%s", ref, err, said)
 	}
 	return image, nil
 }

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// use makes a context of that name the current one. Its server is handler.
+// use sets the current context to one with the given name, served by handler.
 func use(t *testing.T, name string, handler http.Handler) {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
@@ -31,7 +31,7 @@ current-context: %[2]q`, server.URL, name)
 	t.Setenv("KUBECONFIG", file)
 }
 
-func TestProductionIsRefusedUnlessMeant(t *testing.T) {
+func TestProductionIsRefusedWithoutTheFlag(t *testing.T) {
 	for _, c := range []struct {
 		context string
 		options Options

@@ -18,7 +18,7 @@ import (
 type Resource struct {
 	Group  string // empty: the core group
 	Name   string // plural, as in a role
-	Global bool   // its objects are in no namespace
+	Global bool   // it is cluster-scoped
 }
 
 // The resources that runs use.
@@ -30,7 +30,7 @@ var (
 	StatefulSets = Resource{Group: "apps", Name: "statefulsets"}
 )
 
-// requestLimit bounds a request that is no stream.
+// requestLimit is the timeout of non-streaming requests.
 const requestLimit = 30 * time.Second
 
 func (c *Client) request(verb string, r Resource) *rest.Request {
@@ -42,7 +42,7 @@ func (c *Client) request(verb string, r Resource) *rest.Request {
 		NamespaceIfScoped(c.Namespace, !r.Global && c.Namespace != "").Resource(r.Name)
 }
 
-// send sends body and reads the answer into into. Either may be nil.
+// send sends body as JSON, and decodes the response into the last argument. Either may be nil.
 func send(ctx context.Context, q *rest.Request, what string, body, into any) error {
 	if body != nil {
 		data, err := json.Marshal(body)
@@ -54,7 +54,7 @@ func send(ctx context.Context, q *rest.Request, what string, body, into any) err
 	result := q.Timeout(requestLimit).Do(ctx)
 	data, err := result.Raw()
 	if err != nil {
-		err = result.Error() // has the server's own words
+		err = result.Error() // includes the server's message
 	} else if into != nil {
 		err = json.Unmarshal(data, into)
 	}
@@ -64,8 +64,8 @@ func send(ctx context.Context, q *rest.Request, what string, body, into any) err
 	return nil
 }
 
-// Create creates an object, and reads it back into into unless that is nil. Errors of all requests
-// can be tested with package k8s.io/apimachinery/pkg/api/errors.
+// Create creates an object, and decodes the response into the last argument unless that is nil.
+// Errors of all requests can be tested with package k8s.io/apimachinery/pkg/api/errors.
 func (c *Client) Create(ctx context.Context, r Resource, object, into any) error {
 	return send(ctx, c.request(http.MethodPost, r), "create "+r.Name, object, into)
 }
@@ -94,7 +94,7 @@ func (c *Client) Patch(ctx context.Context, r Resource, name string, patch any) 
 	return send(ctx, q, "patch "+r.Name+"/"+name, patch, nil)
 }
 
-// Delete begins to delete an object and those that it owns. One that is gone is no error.
+// Delete starts the deletion of an object and its dependents. A missing object is not an error.
 func (c *Client) Delete(ctx context.Context, r Resource, name string) error {
 	// Without a policy a Job would leave its pods behind.
 	q := c.request(http.MethodDelete, r).Name(name).
@@ -108,7 +108,7 @@ func (c *Client) Delete(ctx context.Context, r Resource, name string) error {
 // LogOptions choose a part of a pod's log.
 type LogOptions struct {
 	Container string    // default: the only one
-	Follow    bool      // go on until the container ends
+	Follow    bool      // stream until the container exits
 	Since     time.Time // default: from the beginning
 }
 
@@ -126,7 +126,7 @@ func (c *Client) Logs(ctx context.Context, pod string, o LogOptions) (io.ReadClo
 	return log, nil
 }
 
-// Await asks five times a second until done says yes or fails, or ctx ends.
+// Await calls done five times a second until it returns true or an error, or until ctx ends.
 func Await(ctx context.Context, done func() (bool, error)) error {
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()

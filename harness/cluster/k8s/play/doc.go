@@ -1,3 +1,3 @@
-// Package play plugs Kubernetes into package suite. For each run it brings the images, starts or
-// attaches to the nodes, has a pod play the run, and removes everything again.
+// Package play connects package suite to Kubernetes. For each run it loads the images, starts or
+// attaches to the nodes, executes the run in a pod, and cleans up.
 package play

@@ -26,8 +26,8 @@ import (
 // Options say how runs use Kubernetes.
 type Options struct {
 	kube.Options
-	ClientImage string   // in which client programs run; default: Debian with bash
-	Copy        []string // files and folders that they need, beside those in their command
+	ClientImage string   // image for client programs; default: Debian with bash
+	Copy        []string // extra files and folders that client programs need
 }
 
 // Flags adds a flag for each option.
@@ -39,7 +39,7 @@ func (o *Options) Flags(f *pflag.FlagSet) {
 		"Kubernetes: files and folders that the client needs, beside those in its command")
 }
 
-// A cluster has a pod for clients.
+// A cluster can start processes in its client pod.
 type cluster interface {
 	remote.Cluster
 	AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error)
@@ -87,8 +87,8 @@ func noFile(word string) bool {
 	return err != nil || !info.Mode().IsRegular()
 }
 
-// Connect connects to the namespace of a value of --attach, and returns the name of its
-// StatefulSet. Without one it connects to the namespace of the options.
+// Connect connects to the namespace that an --attach value names, and returns the StatefulSet's
+// name. If attach is empty, it uses the namespace of the options.
 func (o *Options) Connect(attach string) (c *kube.Client, set string, err error) {
 	options := o.Options
 	if attach != "" {
@@ -103,8 +103,8 @@ func (o *Options) Connect(attach string) (c *kube.Client, set string, err error)
 	return c, set, nil
 }
 
-// cluster returns one that is not started, and whose images are there. What is quick to check comes
-// before the images.
+// cluster loads the images and returns a cluster that is not started. Quick checks come before the
+// slow image builds.
 func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, h suite.Hooks,
 ) (cluster, error) {
 	client, set, err := o.Connect(order.Knobs.Attach)
@@ -121,7 +121,7 @@ func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
 	}
-	h.Note(fmt.Sprintf("bringing images to the context %q, for the namespace %q", client.Context,
+	h.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context,
 		client.Namespace))
 	tools, err := docker.ToolsImage(ctx, h.Logger)
 	if err != nil {

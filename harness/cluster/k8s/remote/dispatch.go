@@ -10,8 +10,8 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A Cluster has the abilities that every run in a pod can use. It is also either an [Own] one or a
-// [nemesis.Evictor].
+// A Cluster supports the faults that every run in a pod can use. It also implements either [Own]
+// or [nemesis.Evictor].
 type Cluster interface {
 	harness.Cluster
 	harness.Partitioner
@@ -21,7 +21,7 @@ type Cluster interface {
 	harness.LogFetcher
 }
 
-// Own are the further abilities of a cluster that runs our store.
+// Own is the additional interface of a cluster that runs the reference store.
 type Own interface {
 	cartwheel.Attended
 	harness.DiskFaulter
@@ -29,7 +29,8 @@ type Own interface {
 	Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error
 }
 
-// describe answers beforehand the methods that cannot fail.
+// describe collects the results of the cluster's methods that cannot fail, so that the pod needs
+// no call for them.
 func describe(c Cluster) Job {
 	j := Job{
 		World: c.World(), Nodes: c.Nodes(), Layout: layoutOf(c), Shapes: c.Shapes(),

@@ -1,7 +1,9 @@
-// Package remote plays a run in another process, near the nodes, while its cluster stays here.
+// Package remote executes a run in a pod near the nodes, while the local process controls the
+// cluster.
 //
-// [Play] runs clients, journal and checkers in a pod. [Serve] runs at home with the user's rights:
-// it makes the faults that the pod asks for, shows the progress and stores the results. They talk
-// by net/rpc over one stream. No operation of a client crosses it, and all times in a history come
-// from the pod's clock. If the stream breaks, the run ends.
+// [Play] runs the clients, the journal and the checkers in the pod. [Serve] runs on the user's
+// machine, called "home" here, with the user's credentials: it injects the faults that the pod
+// requests, shows progress and stores the results. They use net/rpc over one stream. Client
+// operations do not cross that stream, and all times in a history come from the pod's clock. If
+// the stream breaks, the run ends.
 package remote

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// filesMax is how many bytes of files may go to a pod. More belongs in an image.
+	// filesMax limits the total bytes of the files that are copied to the pod.
 	filesMax = 256 << 20
-	// partMax is how many bytes of the results go home in one message.
+	// partMax limits the bytes of result files in one message.
 	partMax = 1 << 20
 )
 

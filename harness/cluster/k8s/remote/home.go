@@ -20,9 +20,9 @@ import (
 	"cartwheel/internal/report"
 )
 
-// Serve has [Play], at the other end of pod, do a run on a started cluster. It returns what
-// [suite.Run] has returned there, and closes pod. When ctx ends, the run is interrupted: it still
-// heals its faults and sends its results.
+// Serve drives a run on a started cluster; [Play] executes it at the other end of pod. Serve
+// returns the result of [suite.Run] in the pod, and closes pod. When ctx ends, the run is
+// interrupted, but still heals its faults and sends its results.
 func Serve(ctx context.Context, pod io.ReadWriteCloser, c Cluster, k suite.Knobs, files []File,
 	hooks suite.Hooks,
 ) (harness.Result, error) {
@@ -55,7 +55,7 @@ func Serve(ctx context.Context, pod io.ReadWriteCloser, c Cluster, k suite.Knobs
 	return res, err
 }
 
-// watched tells why a stream has ended, which net/rpc keeps to itself.
+// watched reports a stream's read error, which net/rpc does not expose.
 type watched struct {
 	io.ReadWriteCloser
 	ended func(error)
@@ -69,7 +69,7 @@ func (w watched) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// home has the methods that a pod calls.
+// home is the RPC service that the pod calls on the user's machine.
 type home struct {
 	cluster           Cluster
 	knobs             suite.Knobs
@@ -78,9 +78,9 @@ type home struct {
 	do                func(Call) (Answer, error)
 	interrupted, lost <-chan struct{}
 
-	mu   sync.Mutex // guards what follows, and lets hooks take turns
-	dir  string     // of the run's results
-	last event      // the one with the result
+	mu   sync.Mutex // guards the fields below, and serializes hooks
+	dir  string     // the run's results directory
+	last event      // the event that carried the result
 }
 
 func (h *home) Job(_ bool, j *Job) (err error) {
@@ -102,7 +102,7 @@ func (h *home) Do(q Call, a *Answer) (err error) {
 	return err
 }
 
-// Interrupted answers when the run is to end early.
+// Interrupted blocks until the run must end early.
 func (h *home) Interrupted(bool, *bool) error {
 	select {
 	case <-h.interrupted:
@@ -151,7 +151,7 @@ func relog(to *slog.Logger, line map[string]any) {
 	to.Log(context.Background(), level, fmt.Sprint(line[slog.MessageKey]), args...)
 }
 
-// Journal takes lines of the history.
+// Journal receives lines of the history.
 func (h *home) Journal(lines []byte, _ *bool) error {
 	if h.hooks.Journal == nil {
 		return nil
@@ -160,7 +160,7 @@ func (h *home) Journal(lines []byte, _ *bool) error {
 	return err
 }
 
-// Store adds to a file of the results.
+// Store writes one part of a result file.
 func (h *home) Store(part File, _ *bool) error {
 	h.mu.Lock()
 	dir := h.dir

@@ -11,20 +11,20 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// A Job is all that a pod needs to begin.
+// A Job holds everything that the pod needs to start a run.
 type Job struct {
-	Knobs   []byte // JSON, since gob cannot describe them
-	Dir     string // the working directory at home; the pod makes one of the same name
+	Knobs   []byte // the settings as JSON, since gob cannot encode them
+	Dir     string // the user's working directory, which the pod recreates
 	Files   []File // by their absolute paths
-	Journal bool   // home wants the lines of the history
+	Journal bool   // send the lines of the history back
 
 	World      string
 	Nodes      []harness.NodeID
 	Layout     Layout
-	Own        bool // the cluster also has clocks, disks and spare machines
+	Own        bool // the cluster implements [Own]
 	Shapes     []string
 	DiskFaults []string
-	Refused    map[string]string // why, by kind of fault
+	Refused    map[string]string // why a kind of fault is unsupported
 }
 
 // A Layout says where the nodes are.
@@ -33,7 +33,7 @@ type Layout struct {
 	Address, Admin map[harness.NodeID]string
 }
 
-// A File is a whole one on its way to the pod, or a part on its way home.
+// A File is either a whole input file for the pod, or one part of a result file from it.
 type File struct {
 	Path   string
 	Mode   fs.FileMode
@@ -41,7 +41,7 @@ type File struct {
 	Data   []byte
 }
 
-// A Call is one of a method of the cluster.
+// A Call is a request to call a method of the cluster.
 type Call struct {
 	Method string
 	Limit  time.Duration
@@ -53,7 +53,7 @@ type Call struct {
 	Disk   harness.DiskFault
 }
 
-// An Answer has what the method of a [Call] has returned.
+// An Answer holds the return values of a [Call].
 type Answer struct {
 	Yes     bool
 	Count   uint64
@@ -62,7 +62,7 @@ type Answer struct {
 	Log     []byte
 }
 
-// An event is one thing that has happened in the pod. It travels as JSON, like a stored run.
+// An event is a notification from the pod. It is encoded as JSON, like a stored run.
 type event struct {
 	Note     string           `json:",omitempty"`
 	Log      map[string]any   `json:",omitempty"`
@@ -79,7 +79,7 @@ var sentinels = []error{suite.ErrKnobs, runner.ErrRefused, runner.ErrStalled}
 // A failure is the error of a run.
 type failure struct {
 	Text     string
-	Sentinel int // its index, or -1
+	Sentinel int // index in sentinels, or -1
 }
 
 func failureOf(err error) *failure {

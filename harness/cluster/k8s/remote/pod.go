@@ -18,13 +18,13 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// Play does the run that [Serve] has at the other end of conn, and closes conn. It writes the files
-// from home at the paths that they have there, and changes the working directory: it is meant for
-// a container of its own.
+// Play executes the run that [Serve] describes over conn, and closes conn. It writes the input
+// files at the same paths as on the user's machine, and changes the working directory, so it needs
+// its own container.
 func Play(ctx context.Context, conn io.ReadWriteCloser) error {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
-	home := line{rpc.NewClient(conn)}
+	home := homeClient{rpc.NewClient(conn)}
 	defer func() { _ = home.Close() }()
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
@@ -40,10 +40,10 @@ func Play(ctx context.Context, conn io.ReadWriteCloser) error {
 	return home.tell(event{Result: &res, Failure: failureOf(err)})
 }
 
-// A line leads home.
-type line struct{ *rpc.Client }
+// A homeClient is the pod's RPC connection to [Serve].
+type homeClient struct{ *rpc.Client }
 
-func (home line) play(ctx context.Context) (res harness.Result, err error) {
+func (home homeClient) play(ctx context.Context) (res harness.Result, err error) {
 	var job Job
 	if err := home.Call("Home.Job", true, &job); err != nil {
 		return res, err
@@ -56,14 +56,14 @@ func (home line) play(ctx context.Context) (res harness.Result, err error) {
 	if err != nil {
 		return res, fmt.Errorf("prepare the pod: %w", err)
 	}
-	// Hooks cannot fail. If home is lost, the run is interrupted.
+	// Hooks cannot return errors. If the connection is lost, the run is interrupted instead.
 	hooks := suite.Hooks{
 		Note:     func(text string) { _ = home.tell(event{Note: text}) },
 		Planned:  func(p harness.Plan, dir string) { _ = home.tell(event{Plan: &p, Dir: dir}) },
 		Progress: func(p runner.Progress) { _ = home.tell(event{Progress: &p}) },
 		Logger:   slog.New(slog.NewJSONHandler(logLines{home}, nil)),
 	}
-	var journal bytes.Buffer // sent at the end, so that clients never wait for home
+	var journal bytes.Buffer // sent at the end, so that clients never wait for the connection
 	if job.Journal {
 		hooks.Journal = &journal
 	}
@@ -79,7 +79,7 @@ func (home line) play(ctx context.Context) (res harness.Result, err error) {
 	return res, err
 }
 
-func (home line) tell(e event) error {
+func (home homeClient) tell(e event) error {
 	text, err := json.Marshal(e)
 	if err != nil {
 		return err
@@ -87,8 +87,8 @@ func (home line) tell(e event) error {
 	return home.Call("Home.Tell", text, new(bool))
 }
 
-// logLines sends home what slog's JSON handler writes, which is a line at a time.
-type logLines struct{ home line }
+// logLines forwards the output of slog's JSON handler to [Serve]. Each write is one line.
+type logLines struct{ home homeClient }
 
 func (l logLines) Write(text []byte) (int, error) {
 	var e event

@@ -14,15 +14,17 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A proxy stands for the cluster at home, which starts and stops it.
+// A proxy forwards the pod's calls to the real cluster, which the caller of [Serve] starts and
+// stops.
 type proxy struct {
-	home     line
+	home     homeClient
 	job      Job
 	layout   atomic.Pointer[Layout]
 	resizing chan struct{} // holds a token while the layout is fetched
 }
 
-// Faults know the abilities of a cluster by its methods, so each kind has a type.
+// Nemeses detect what a cluster supports by type assertions, so each kind of cluster has its own
+// proxy type.
 type (
 	attachedProxy struct{ *proxy }
 	ownProxy      struct{ *proxy }
@@ -34,7 +36,7 @@ var (
 	_ harness.ClockSkewer = ownProxy{}
 )
 
-func newProxy(home line, job Job) Cluster {
+func newProxy(home homeClient, job Job) Cluster {
 	p := &proxy{home: home, job: job, resizing: make(chan struct{}, 1)}
 	p.layout.Store(&job.Layout)
 	if job.Own {
@@ -168,7 +170,7 @@ func (p ownProxy) DiskFaults() []string                 { return slices.Clone(p.
 
 func (p ownProxy) Spares() []harness.NodeID { return slices.Clone(p.layout.Load().Spares) }
 
-// Offset is measured here, because home cannot reach the node.
+// Offset measures the clock in the pod, because the user's machine cannot reach the node.
 func (p ownProxy) Offset(ctx context.Context, n harness.NodeID) (time.Duration, error) {
 	return docker.ClockOffset(func() (time.Time, error) { return cartwheel.Wall(ctx, p, n) })
 }

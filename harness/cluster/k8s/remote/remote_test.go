@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// serve runs home against a pod that is a function.
+// serve runs [Serve] against a function that acts as the pod.
 func serve(ctx context.Context, c Cluster, k suite.Knobs, h suite.Hooks, pod func(net.Conn),
 ) (harness.Result, error) {
 	here, there := net.Pipe()
@@ -32,11 +32,11 @@ func serve(ctx context.Context, c Cluster, k suite.Knobs, h suite.Hooks, pod fun
 	return Serve(ctx, here, c, k, nil, h)
 }
 
-func TestFaultsAreMadeAtHome(t *testing.T) {
+func TestProxyForwardsFaults(t *testing.T) {
 	ctx, c := t.Context(), fake.New(3)
 	c.Start(ctx)
 	_, err := serve(ctx, c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
-		p := newProxy(line{rpc.NewClient(conn)}, describe(c))
+		p := newProxy(homeClient{rpc.NewClient(conn)}, describe(c))
 		links := []harness.Link{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
 		if err := errors.Join(p.Cut(ctx, "f1", links[:1]), p.Pause(ctx, "n3")); err != nil {
 			t.Error(err)
@@ -64,14 +64,14 @@ func (unrestorable) Restore(context.Context) error { return errors.New("db-1 is 
 func TestStopReportsAFailedRestore(t *testing.T) {
 	c := unrestorable{fake.New(3)}
 	_, _ = serve(t.Context(), c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
-		err := newProxy(line{rpc.NewClient(conn)}, describe(c)).Stop(t.Context())
+		err := newProxy(homeClient{rpc.NewClient(conn)}, describe(c)).Stop(t.Context())
 		if err == nil || err.Error() != "db-1 is down" {
 			t.Errorf("got %v, want the error of Restore", err)
 		}
 	})
 }
 
-func TestErrorsKeepTheirMeaning(t *testing.T) {
+func TestSentinelErrorsSurviveRPC(t *testing.T) {
 	for nemesis, want := range map[string]error{"typo": suite.ErrKnobs, "disk": runner.ErrRefused} {
 		_, err := serve(t.Context(), fake.New(5), suite.Knobs{Nemesis: nemesis}, suite.Hooks{},
 			func(conn net.Conn) { Play(t.Context(), conn) })
@@ -81,7 +81,7 @@ func TestErrorsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-func TestResultsComeHomeAndStayInTheirFolder(t *testing.T) {
+func TestResultsAreCopiedOnlyIntoTheRunFolder(t *testing.T) {
 	h := &home{dir: t.TempDir()}
 	files := fstest.MapFS{
 		"empty": {}, "logs/exact": {Data: make([]byte, partMax)},
