@@ -19,8 +19,8 @@ const (
 	stayUp = 2 * time.Second
 )
 
-// Restore undoes all faults, even if ctx has ended. It fails unless our rules are gone and the store
-// runs in every pod. No fault can be injected afterwards, and a second call does nothing.
+// Restore undoes all faults, even if ctx has ended. It fails unless our rules are gone and the
+// store runs in every pod. No fault can be injected afterwards, and a second call does nothing.
 func (c *Attached) Restore(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreLimit)
 	defer cancel()

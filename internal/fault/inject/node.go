@@ -72,7 +72,8 @@ func (at *Location) peers(id harness.NodeID) (all []peer) {
 func (at *Location) reachable(other *Location) (all []string) {
 	for _, to := range other.Addresses {
 		shared := func(a Address) bool { return a.Network == to.Network }
-		if slices.ContainsFunc(at.Addresses, shared) && (to.IP.Is4() || !to.IP.IsLinkLocalUnicast()) {
+		needsZone := to.IP.Is6() && to.IP.IsLinkLocalUnicast()
+		if slices.ContainsFunc(at.Addresses, shared) && !needsZone {
 			all = append(all, to.IP.String())
 		}
 	}

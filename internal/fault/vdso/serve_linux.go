@@ -23,8 +23,8 @@ const (
 	attempts = 20
 	// erasures limits the attempts to erase a process's stubs. Stubs that remain are unreachable.
 	erasures = 10
-	// lateWaitWindow is how long after a skew ends a thread may still begin a wait whose deadline it
-	// computed during the skew.
+	// lateWaitWindow is how long after a skew ends a thread may still begin a wait whose deadline
+	// it computed during the skew.
 	lateWaitWindow = time.Second
 	// exitLimit is how long the server waits for frozen threads before it exits. It also ends the
 	// waits that are due within this time.
