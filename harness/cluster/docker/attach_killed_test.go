@@ -56,7 +56,8 @@ func (l landlord) conditions(names []string, first string) map[string]condition 
 		}
 		defer discard(l.Context(), l.plan.cli, beside)
 		rules, err := execute(l.Context(), l.plan.cli, beside, "", "bash", "-c", first+`
-			for f in iptables ip6tables; do $f-nft-save | grep -E "^(-A|:[^ ]* -)"; done; true`)
+			for f in iptables ip6tables; do $f-nft-save; done |
+				grep -E "^(-A|:[^ ]* -)" | grep -v DOCKER_; true`)
 		found[slices.Index(names, name)] = condition{
 			id: c.ID, state: c.State.Status, rules: rules,
 			restarts: c.RestartCount, policy: c.HostConfig.RestartPolicy,
