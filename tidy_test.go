@@ -30,6 +30,8 @@ var layers = map[string][]string{
 	},
 
 	"internal/text/plaintext":         {},
+	"internal/text/storeerror":        {},
+	"internal/checker/uptime":         {"harness", "harness/checker/...", "harness/history"},
 	"internal/text/secret":            {},
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
@@ -115,7 +117,7 @@ var layers = map[string][]string{
 	"harness/runner": {
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
-		"harness/generator", "internal/text/secret",
+		"harness/generator", "internal/text/...", "internal/checker/uptime",
 	},
 	"harness/checker":          {"harness", "harness/checker/..."},
 	"harness/checker/story":    {"harness"},
@@ -294,17 +296,17 @@ var layers = map[string][]string{
 	},
 	"internal/checker/property": {
 		"harness", "harness/checker/...", "harness/history",
-		"internal/checker/isolation",
+		"internal/checker/...", "internal/text/storeerror",
 	},
-	"internal/workload": {"harness", "harness/checker/availability", "internal/checker/property"},
+	"internal/workload": {"harness", "internal/checker/..."},
 
 	"internal/engine": {
 		"harness", "harness/bridge", "harness/runner", "nemesis/...", "internal/report",
-		"internal/text/secret",
+		"internal/text/...",
 	},
 	"internal/target/thirdparty": {
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
-		"internal/workload/custom",
+		"internal/workload/custom", "internal/checker/uptime",
 	},
 	"internal/workload/custom": {
 		"harness", "harness/bridge", "harness/checker/...", "harness/generator", "harness/runner",

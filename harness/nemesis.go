@@ -62,6 +62,17 @@ func (e Evidence) Proven() bool {
 	return len(e.Problems) == 0 && len(e.Probes) > 0 && e.Injected > 0 && e.Healed >= e.Injected
 }
 
+// Began returns the earliest time at which the fault may have had an effect: that of the last probe
+// before the injection. Injecting and verifying can take seconds, so Injected may be much later.
+func (e Evidence) Began() time.Duration {
+	for _, p := range slices.Backward(e.Probes) {
+		if p.When == "before" && 0 < p.Time && p.Time <= e.Injected {
+			return p.Time
+		}
+	}
+	return e.Injected
+}
+
 // A Probe is one observation of a fault, compared with what was expected.
 type Probe struct {
 	When string        `json:"when"` // "before", "during", "after"

@@ -47,6 +47,13 @@ const (
 // only the node's own copy, and repairs nothing. A node that is no replica of the key has none.
 const GetLocal = "get-local"
 
+// Actions of a [GetLocal] that compares a node's copy across a crash. Its Element is the fault's
+// ID.
+const (
+	BeforeCrash  = "before-crash"
+	AfterRestart = "after-restart"
+)
+
 // Functions lists the standard functions of clients of third-party stores. A workload may add its
 // own, see [Op.IsCustom].
 func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
@@ -58,7 +65,7 @@ const AskQuiescent = "ask-quiescent"
 // Process numbers of lines that come from no client.
 const (
 	NemesisProcess = -1 // faults: Op.Fault says which
-	FinalProcess   = -2 // reads and audits of replicas after the load
+	FinalProcess   = -2 // the harness's own reads and audits of replicas, mostly after the load
 )
 
 // A Phase is a part of a run.

@@ -47,6 +47,11 @@ type Terms struct {
 	Prefix string `json:"prefix,omitempty"`
 	Where  Where  `json:"where,omitzero"` // which store it was, to repeat the run
 	Pace   Pace   `json:"pace,omitzero"`  // the times that the run allowed the store
+
+	// which nodes must serve under faults, and how fast, as for --availability; empty: no claim
+	Availability string `json:"availability,omitempty"`
+	// a node's own copy keeps in a crash what it has shown before
+	DurableReplicas bool `json:"durable_replicas,omitempty"`
 }
 
 // ThirdParty reports whether the plan is of a third-party store. Only those have a consistency

@@ -51,6 +51,8 @@ type Finding struct {
 	Summary string `json:"summary"`
 	// the properties of the store's consistency model that the checker verifies
 	Properties []string `json:"properties,omitempty"`
+	// what the user should know, although it does not change the verdict
+	Warnings []string `json:"warnings,omitempty"`
 	// worst first, and only a few of each kind
 	Anomalies []Anomaly          `json:"anomalies,omitempty"`
 	Counts    map[string]int     `json:"counts,omitempty"` // anomalies found, by kind

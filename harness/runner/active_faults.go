@@ -37,7 +37,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 		named := a.Faults // by the checker
 		a.Faults = []string{}
 		for _, f := range res.Faults {
-			from, to := f.Evidence.Injected, f.Evidence.Healed // 0: never
+			from, to := f.Evidence.Began(), f.Evidence.Healed // 0: never
 			endsAfter := func(op int) bool { return spans[op][1] >= from }
 			beginsBefore := func(op int) bool { return to == 0 || spans[op][0] <= to }
 			active := slices.ContainsFunc(a.Ops, func(op int) bool {
@@ -48,7 +48,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 				active = slices.ContainsFunc(a.Ops, endsAfter) &&
 					slices.ContainsFunc(a.Ops, beginsBefore)
 			}
-			if from > 0 && active || slices.Contains(named, f.Fault.ID) {
+			if f.Evidence.Injected > 0 && active || slices.Contains(named, f.Fault.ID) {
 				a.Faults = append(a.Faults, f.Fault.ID)
 			}
 		}

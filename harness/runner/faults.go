@@ -33,6 +33,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 			r.board.extend(r.o.Time + restart.delay)
 		}()
 	}
+	defer r.readBeforeCrash(ctx, f, f.Start+delay, over).Wait()
 	if !r.until(ctx, f.Start+delay+own, over) {
 		return
 	}

@@ -275,6 +275,9 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 	}
 	s.board.completed(op.Kind)
 	s.restarts.observe(op)
+	if s.o.Workload.CrashReads {
+		s.copies.observe(op)
+	}
 	s.update(op)
 }
 

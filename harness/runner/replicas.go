@@ -113,6 +113,9 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 		} else if len(keys) < before {
 			progress = now
 		}
+		if f.hopeless(ctx, first) {
+			return len(keys), false, nil
+		}
 		if now >= deadline {
 			return len(keys), progress > now-(now-first)/3, nil
 		}

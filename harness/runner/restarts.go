@@ -71,7 +71,7 @@ func (r *run) awaitClients(ctx context.Context, over <-chan struct{}) {
 		return
 	}
 	for s.active.Load() == 0 && !servedSince(int64(healed)) {
-		if r.now() >= healed+r.o.ConvergeLimit {
+		if r.now() >= healed+r.o.ConvergeLimit || r.hopeless(ctx, healed) {
 			s.missed.Store(int64(r.now()))
 			return
 		}
@@ -129,6 +129,7 @@ func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Eviden
 			err := r.awaitNode(ctx, n)
 			if err == nil {
 				r.restarts.overdue.Delete(n)
+				r.readAfterRestart(ctx, f, n)
 			} else if ctx.Err() == nil {
 				r.restarts.overdue.Store(n, true)
 				r.board.note(fmt.Sprintf("the run goes on without %s (see --startup): %v", n, err))
@@ -148,7 +149,10 @@ func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Eviden
 func (r *run) awaitNode(ctx context.Context, n harness.NodeID) error {
 	began, noted := r.now(), false
 	_, overdue := r.restarts.overdue.Load(n)
-	startup := r.o.StartLimit
+	startup, pause := r.o.StartLimit, serveEvery
+	if r.o.Workload.CrashReads { // repair may refill the node soon after it serves
+		pause = copiesEvery
+	}
 	if r.damaged(n) { // it may never serve again
 		startup = min(startup, r.o.ConvergeLimit)
 	}
@@ -162,7 +166,8 @@ func (r *run) awaitNode(ctx context.Context, n harness.NodeID) error {
 			deadline = r.now() + startup
 		}
 		if err == nil || overdue || r.now() >= deadline ||
-			alone && errors.Is(err, harness.ErrEnded) || !sleep(ctx, serveEvery) {
+			alone && errors.Is(err, harness.ErrEnded) || r.hopeless(ctx, began) ||
+			!sleep(ctx, pause) {
 			return err
 		}
 		if !noted && r.now() >= began+serveNote {

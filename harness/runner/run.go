@@ -135,8 +135,11 @@ type run struct {
 
 	loadEnd time.Duration // when all operations had ended and all faults were healed
 
-	pending  atomic.Int32 // faults that have begun, but have not been active for long enough
-	restarts restarts
+	pending   atomic.Int32 // faults that have begun, but have not been active for long enough
+	restarts  restarts
+	permanent permanentError
+	copies    crashCopies
+	overload  overload
 
 	damagedNodes sync.Map // see [run.damaged]
 
@@ -220,9 +223,10 @@ func (r *run) play(ctx context.Context) (err error) {
 		return err
 	}
 	r.begin()
-	stop := r.preview(ctx)
+	stop, measured := r.preview(ctx), r.measureOverload(ctx)
 	err = r.load(ctx)
 	stop()
+	measured()
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func (r *run) settle(ctx context.Context) error {
 		return err
 	}
 	r.loadEnd = r.now()
-	op.Kind = harness.OK
+	op.Kind, op.Result = harness.OK, r.overload.report()
 	r.scrub(ctx)
 	reason, told := r.quiet(ctx)
 	// A real network may deliver a write late, and some stores change replicas even when quiescent.
@@ -88,7 +88,7 @@ func (r *run) quiet(ctx context.Context) (last string, told bool) {
 		case ctx.Err() == nil:
 			last, told = err.Error(), false
 		}
-		if !sleep(ctx, quietPoll) {
+		if r.hopeless(ctx, r.loadEnd) || !sleep(ctx, quietPoll) {
 			return last, told
 		}
 	}

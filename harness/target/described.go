@@ -1,13 +1,16 @@
 package target
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // defaultNodes is the number of nodes of a store that does not say how many it has. Three is the
@@ -42,6 +45,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
 		SSH: f.SSH.commands(), Published: f.Published,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
+		Claims: f.claims,
 	}
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
 		s.Weaker = append(s.Weaker, Weaker{setting, modelNamed(f.Weaker[setting])})
@@ -68,6 +72,30 @@ func (f *file) store(dir, version string) (Store, error) {
 		s.Pods = &Pods{Image: from.build, Options: f.options, Version: from.version}
 	}
 	return s, nil
+}
+
+// claims returns the store's further guarantees, which may depend on its settings.
+func (f *file) claims(settings map[string]string) (c Claims, err error) {
+	if c.Availability, err = f.availability(settings); err == nil {
+		c.DurableReplicas, err = f.durableReplicas(settings)
+	}
+	return c, err
+}
+
+func (f *file) availability(settings map[string]string) (string, error) {
+	text, err := nodeContext{Settings: settings}.fill(f.Availability)
+	return text, cmp.Or(err, thirdparty.CheckAvailability(text))
+}
+
+func (f *file) durableReplicas(settings map[string]string) (bool, error) {
+	text, err := nodeContext{Settings: settings}.fill(f.DurableReplicas)
+	switch strings.ToLower(text) {
+	case "true", "yes", "on":
+		return true, err
+	case "", "false", "no", "off":
+		return false, err
+	}
+	return false, fmt.Errorf("%q: write true or false", text)
 }
 
 // A timeField is a duration field of a file, and the destination of its parsed value.

@@ -16,6 +16,9 @@ type file struct {
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
 
+	Availability    string `yaml:"availability"`
+	DurableReplicas string `yaml:"durable-replicas"`
+
 	Image       string            `yaml:"image"`
 	Packages    []string          `yaml:"packages"`
 	Module      string            `yaml:"module"`

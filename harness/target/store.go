@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // A Store describes a store under test. A zero field means that the store lacks that feature.
@@ -24,6 +25,8 @@ type Store struct {
 	Settings []Setting
 	// Pace returns the store's time limits for these settings. Nil means the zero Pace.
 	Pace func(settings map[string]string) (Pace, error)
+	// Claims returns the store's further guarantees for these settings. Nil means none.
+	Claims func(settings map[string]string) (Claims, error)
 	// Ready and Quiescent are commands for a [Shell], with templates. They exit with 0 once a node
 	// serves, and once it has no handoff or repair left.
 	Ready, Quiescent []string
@@ -84,6 +87,9 @@ func (s Store) Attached() Store {
 
 // A Pace holds the time limits that a run allows a store.
 type Pace = harness.Pace
+
+// Claims are a store's guarantees beyond its consistency model.
+type Claims = thirdparty.Claims
 
 // Weaker is a setting that weakens a store's guarantees. Runs still check the store's usual
 // consistency model unless --promises names another.

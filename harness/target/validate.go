@@ -63,6 +63,10 @@ func (f *file) problems() (all problems) {
 		_, err := harness.ParsePromise(promise)
 		all.need(err == nil, "weaker", "%v", err)
 	}
+	_, err := f.availability(Defaults(f.settings()))
+	all.need(err == nil, "availability", "%v", err)
+	_, err = f.durableReplicas(Defaults(f.settings()))
+	all.need(err == nil, "durable-replicas", "%v", err)
 	f.container(&all)
 	f.checkDamage(&all)
 	f.module(&all)

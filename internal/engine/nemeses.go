@@ -97,11 +97,11 @@ func Includes(list, kind string) bool {
 	return false
 }
 
-// timing returns the rhythm of a run's faults. Each goes on for some seconds after the store has
-// noticed it.
-func timing(gaps string, notice time.Duration) schedule.Timing {
-	t := schedule.Timing{Gaps: gaps}
-	if notice >= shortestFault {
+// timing returns the durations of a run's faults. Each goes on for some seconds after the store has
+// noticed it. A short time to notice matters only to a claim of availability.
+func timing(gaps string, terms harness.Terms) schedule.Timing {
+	t, notice := schedule.Timing{Gaps: gaps}, terms.Pace.Notice
+	if notice >= shortestFault || notice > 0 && terms.Availability != "" {
 		t.FaultMin, t.FaultMax = notice+3*time.Second, notice+6*time.Second
 	}
 	return t

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/text/storeerror"
 )
 
 const (
@@ -49,7 +49,7 @@ func (w *readinessWaiter) waiting(e *NotReady) {
 		w.broken = now
 	}
 	switch {
-	case len(w.prepare) == 0 || !missingSchema.MatchString(e.Error()):
+	case len(w.prepare) == 0 || !storeerror.Missing(e.Error()):
 		w.missing = time.Time{}
 	case w.missing.IsZero():
 		w.missing = now
@@ -64,12 +64,6 @@ func (w *readinessWaiter) waiting(e *NotReady) {
 		w.note("%s does not serve yet: %v", e.Node, e)
 	}
 }
-
-// missingSchema matches what stores answer if a keyspace, table, bucket or the like does not exist.
-var missingSchema = regexp.MustCompile(`(?i)unconfigured table|ResourceNotFound|NoSuchBucket|` +
-	`(unknown|no such) (keyspace|table|bucket|database|key:)|class \S+: .*\b404\b|` +
-	`(keyspace|table|relation|bucket|database|stream|collection)\b.*` +
-	`(does ?n.t exist|not found)`)
 
 // advice says what to do about a node that did not serve within the startup limit.
 func (w *readinessWaiter) advice(startup time.Duration) (text string) {

@@ -81,7 +81,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		t.Nemesis = t.withUpgrade()
 		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
 	}
-	nemesis, badNemesis := Nemesis(t.Nemesis, t.Dir, timing(t.Gaps, pace.Notice))
+	nemesis, badNemesis := Nemesis(t.Nemesis, t.Dir, timing(t.Gaps, w.Terms))
 	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults); err != nil {
 		return nil, err
 	}

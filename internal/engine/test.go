@@ -26,6 +26,9 @@ type Test struct {
 	Settings []string `json:"settings,omitempty"`
 	// the consistency model; default: the store's
 	Model harness.Promise `json:"model,omitempty"`
+	// further claims, see [harness.Terms]; default: the store's
+	Availability    string `json:"availability,omitempty"`
+	DurableReplicas string `json:"durable_replicas,omitempty"` // "true" or "false"
 
 	Cluster string `json:"cluster,omitempty"` // where a run starts nodes; default "docker"
 	Nodes   int    `json:"nodes,omitempty"`   // default: the store's

@@ -139,7 +139,7 @@ func (a *analysis) busy() time.Duration {
 // end of the load, as far as anybody knows.
 func (a *analysis) window(f harness.FaultRecord) window {
 	w := window{
-		FaultRecord: f, Start: f.Evidence.Injected, Stop: f.Evidence.Healed,
+		FaultRecord: f, Start: f.Evidence.Began(), Stop: f.Evidence.Healed,
 		Injected: f.Evidence.Injected > 0,
 	}
 	if !w.Injected {

@@ -37,7 +37,7 @@ func TestAPageHasTheRunToPlay(t *testing.T) {
 			len(p.Faults), len(p.Calls), p.Anomalies)
 	}
 	halves := p.Faults[0]
-	if halves.From/10 != 417 || halves.To != 9100 || len(halves.Cut) != 12 ||
+	if halves.From != 4000 || halves.To != 9100 || len(halves.Cut) != 12 ||
 		halves.Text != "partition halves, n1 n2 ⇹ n3 n4 n5" {
 		t.Errorf("the first fault is %+v", halves)
 	}

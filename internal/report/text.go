@@ -216,11 +216,11 @@ func (t *textWriter) faults(faults []harness.FaultRecord) {
 		}
 		when := "never injected"
 		if f.Evidence.Injected > 0 {
-			when = fmt.Sprintf("%.2fs-%.2fs", f.Evidence.Injected.Seconds(),
+			when = fmt.Sprintf("%.2fs-%.2fs", f.Evidence.Began().Seconds(),
 				f.Evidence.Healed.Seconds())
 		}
 		if f.Evidence.Injected > 0 && f.Evidence.Healed == 0 {
-			when = fmt.Sprintf("%.2fs-(never healed)", f.Evidence.Injected.Seconds())
+			when = fmt.Sprintf("%.2fs-(never healed)", f.Evidence.Began().Seconds())
 		}
 		line := fmt.Sprintf("  %-4s %-26s %-16s %-12s %d ops", f.Fault.ID, faultTitle(f.Fault),
 			when, proof, f.Ops)

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/availability"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/checker/uptime"
 )
 
 // A Definition describes a workload for third-party stores.
@@ -60,7 +60,7 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	w.Name, w.Doc, w.Terms = d.Name, d.Doc, t
 	w.Terms.Says = cmp.Or(parts.Invariant, t.Promise.Says(d.Things))
 	w.Checkers = slices.Concat(selected,
-		[]harness.Checker{property.Liveness(), availability.Outcomes()}, w.Checkers)
+		[]harness.Checker{property.Liveness(), uptime.Checker()}, w.Checkers)
 	if w.Invoke == nil {
 		w.Invoke = w.Perform
 	}

@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
@@ -33,16 +34,24 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 		property.Verifies(property.Sessions(data), property.ReadYourWrites,
 			property.MonotonicReads),
 	}
+	compareCopies(&c, t, data)
 	if t.Promise == harness.Linearizable {
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 	c.Unsettled = final.Unsettled
 	if data == property.Register && !final.AnyWinner {
-		c.Checkers = []harness.Checker{ // beyond the model, so it never fails a run
-			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())),
-		}
+		c.Checkers = append(c.Checkers, // beyond the model, so it never fails a run
+			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
 	}
 	return c, nil
+}
+
+// compareCopies adds the comparison of a node's own copies across a crash, if clients can read
+// them.
+func compareCopies(c *workload.Parts, t harness.Terms, data property.Type) {
+	if c.CrashReads = slices.Contains(t.Can, harness.GetLocal); c.CrashReads {
+		c.Checkers = append(c.Checkers, property.DurableReplicas(data, t))
+	}
 }
 
 func linearizable(data property.Type) harness.Checker {
@@ -93,7 +102,10 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 		checker.Under(claims, list)[0].Check(ctx, h)
 		return keys
 	}
-	return workload.Parts{Checks: verifying, Workload: harness.Workload{
-		Generator: w.Generator, Replay: w.Replay, Checkers: all[:measured], Unsettled: unsettled,
-	}}, nil
+	parts := workload.Parts{Checks: verifying, Workload: harness.Workload{
+		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
+		Unsettled: unsettled,
+	}}
+	compareCopies(&parts, t, property.Register) // each put has a value of its own
+	return parts, nil
 }

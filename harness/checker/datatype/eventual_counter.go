@@ -98,7 +98,7 @@ func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 	found *finding.Collector,
 ) (unsettled int) {
 	possible := possibleSums(t.increments, final[0].inv.Time)
-	all, lastRight := newTimedSums(t.increments), time.Duration(-1)
+	all, lastRight, lost := newTimedSums(t.increments), time.Duration(-1), false
 	for _, r := range slices.Backward(final) {
 		b := all.bounds(r.inv.Time, r.done.Time)
 		within := b.low <= r.count && r.count <= b.high
@@ -111,8 +111,10 @@ func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 		case r.inv.Phase != harness.Final && r.done.Time < lastRight:
 			unsettled++
 			continue
+		case lost: // a counter is reported once
+			continue
 		default:
-			kind = LostCount
+			kind, lost = LostCount, true
 		}
 		found.Add(kind, r.inv.Index, func() harness.Anomaly {
 			a := t.explain(key, r, b)

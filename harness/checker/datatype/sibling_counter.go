@@ -17,7 +17,7 @@ import (
 const (
 	ImpossibleCount = "impossible-count" // outside the range of all attempted increments
 	CountBehind     = "count-behind"     // a read lacks increments acknowledged before it began
-	LostCount       = "lost-count"       // a replica lacks acknowledged increments at the end
+	LostCount       = "lost-count"       // a counter lacks acknowledged increments at the end
 )
 
 // Actions of puts that [SiblingCounter] understands.
@@ -209,14 +209,9 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector,
 			short = append(short, func() harness.Anomaly { return n.explainFinal(x, r, s, b) })
 		}
 	}
-	if x.Terms.ThroughNodes { // report it once, and only if no node has the full count
-		if len(short) < answered {
-			short = nil
-		}
-		short = short[:min(1, len(short))]
-	}
-	for _, explain := range short {
-		c.Add(LostCount, len(n.increments), explain)
+	// A counter is reported once. Through nodes it counts as lost only if none has the full count.
+	if len(short) > 0 && (!x.Terms.ThroughNodes || len(short) == answered) {
+		c.Add(LostCount, len(n.increments), short[0])
 	}
 	if !whole {
 		t.unread++

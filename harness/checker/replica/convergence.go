@@ -85,8 +85,7 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	checked := fmt.Sprintf("%s of %s", story.Count(copies, "final copy", "final copies"),
 		story.Count(len(x.Keys), "key", "keys"))
 	if x.Terms.ThroughNodes && len(agreed) == len(x.Keys) {
-		checked += fmt.Sprintf(", which converged within %.1f s after the load",
-			settledAt(x).Seconds())
+		checked += story.Converged(settledLate(x))
 	}
 	if half > 0 {
 		checked += fmt.Sprintf(
@@ -139,9 +138,9 @@ func convergedAfter(k *index.Key, x *index.Index) time.Duration {
 	return max(0, k.Times[last[len(last)-1].Done]-since)
 }
 
-// settledAt returns the time from the end of the load until the final reads first returned the
-// final state of every key.
-func settledAt(x *index.Index) time.Duration {
+// settledLate counts the keys whose first final reads did not return their final state. It also
+// returns the time from the end of the load until the last of them did.
+func settledLate(x *index.Index) (late int, until time.Duration) {
 	var loadEnd, at time.Duration
 	for _, op := range x.Lines {
 		if op.Process != harness.FinalProcess {
@@ -154,10 +153,11 @@ func settledAt(x *index.Index) time.Duration {
 		for first > 0 && slices.EqualFunc(k.Rounds[first-1], k.FinalReads(), same) {
 			first--
 		}
-		round := k.Rounds[first]
-		at = max(at, k.Times[round[len(round)-1].Done])
+		if round := k.Rounds[first]; first > 0 {
+			late, at = late+1, max(at, k.Times[round[len(round)-1].Done])
+		}
 	}
-	return at - loadEnd
+	return late, at - loadEnd
 }
 
 // convergenceFigures returns percentiles of the time to converge, and the times of the slowest

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
 )
 
 // Kinds of anomalies that [LostWrites] finds.
@@ -16,7 +17,8 @@ const (
 	LostWrite   = "lost-write"
 	Resurrected = "resurrected" // a value that is back after an acknowledged delete
 	// BuriedWrite is a lost put in a third-party store, where the key ends up empty and an earlier
-	// delete appears to have won over the put.
+	// delete appears to have won over the put. If a crash can explain the loss, it is a
+	// [LostWrite].
 	BuriedWrite = "buried-write"
 )
 
@@ -94,7 +96,8 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			kind, rank := LostWrite, 0
 			if l.Returned != index.None {
 				kind = Resurrected
-			} else if x.Terms.ThroughNodes && l.buried(k) {
+			} else if x.Terms.ThroughNodes && l.buried(k) &&
+				!timeline.MayLose(x.Faults, k.Times[k.Writes[l.Write].Inv]) {
 				kind = BuriedWrite
 			}
 			if k.Writes[l.Write].In(older) {

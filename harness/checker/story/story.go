@@ -161,3 +161,13 @@ func Capital(s string) string {
 	_, n := utf8.DecodeRuneInString(s)
 	return strings.ToUpper(s[:n]) + s[n:]
 }
+
+// Converged ends the summary of a check in which all keys have converged. late counts the keys that
+// had not when they were first read, and until is when the last of those was seen to.
+func Converged(late int, until time.Duration) string {
+	if late == 0 {
+		return ", which had all converged when they were first read"
+	}
+	return fmt.Sprintf(", of which %d had not converged at first, but within %.1f s after the load",
+		late, until.Seconds())
+}

@@ -31,6 +31,8 @@ type Window struct {
 	// healing began, or a later probe that confirmed it.
 	HeldTill time.Duration
 	To       time.Duration // when it was healed
+
+	verifying time.Duration // from the last probe before the injection until From
 }
 
 // Windows lists the faults that were injected, in order.
@@ -50,7 +52,7 @@ func Windows(h []harness.Op) []Window {
 			at[id] = len(out)
 			out = append(out, Window{
 				Fault: *op.Fault, Begun: min(begun[id], e.Injected),
-				From: e.Injected, HeldTill: Forever, To: Forever,
+				From: e.Injected, HeldTill: Forever, To: Forever, verifying: e.Injected - e.Began(),
 			})
 			continue
 		}
@@ -83,8 +85,20 @@ func stillHeld(e harness.Evidence) (at time.Duration) {
 	return min(at, e.Healed)
 }
 
+// MayLose reports whether any of the faults may have destroyed what nodes wrote at a time: it
+// crashed them or damaged their disks afterwards.
+func MayLose(faults []Window, written time.Duration) bool {
+	return slices.ContainsFunc(faults, func(w Window) bool {
+		return w.To >= written &&
+			(w.Fault.Does(harness.KillsNodes) || w.Fault.DiskLoss() != harness.NoDiskLoss)
+	})
+}
+
 // Overlaps reports whether the fault was active at any time in the interval.
 func (w Window) Overlaps(from, to time.Duration) bool { return w.From <= to && from <= w.To }
+
+// slowInjection is the duration from which a description gives both ends of an injection.
+const slowInjection = 10 * time.Millisecond
 
 // String describes the fault, the affected nodes and links, and its times.
 func (w Window) String() string {
@@ -96,7 +110,12 @@ func (w Window) String() string {
 	if len(w.Fault.Links) > 0 {
 		fmt.Fprintf(&b, ", cutting %s", story.Links(w.Fault.Links))
 	}
-	fmt.Fprintf(&b, ") from %s", story.Time(w.From))
+	if w.verifying < slowInjection {
+		fmt.Fprintf(&b, ") from %s", story.Time(w.From))
+	} else {
+		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.From-w.verifying),
+			story.Time(w.From))
+	}
 	if w.To < Forever {
 		fmt.Fprintf(&b, " to %s", story.Time(w.To))
 	}

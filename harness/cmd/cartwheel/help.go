@@ -23,7 +23,7 @@ var commandGroups = []helpGroup{
 }
 
 // flagGroups has the flags that only some commands define. Those in [option.Table] name their group
-// themselves, and come first.
+// themselves, and come first, beginning with --target.
 var flagGroups = []helpGroup{
 	{"Seeds", "budget seeds first workers limit keep-going allow-unknown"},
 	{option.Store, ""},
@@ -88,8 +88,11 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 	for _, g := range flagGroups {
 		group := pflag.NewFlagSet(g.title, pflag.ContinueOnError)
 		group.SortFlags = false
-		for _, o := range option.Table {
-			if f := flags.Lookup(o.Name); f != nil && o.Group == g.title {
+		target, _ := option.Named("target")
+		for _, o := range append([]option.Option{target}, option.Table...) {
+			f := flags.Lookup(o.Name)
+			// In a search, --seed is only another name for --first.
+			if f != nil && f.Name == o.Name && o.Group == g.title && group.Lookup(o.Name) == nil {
 				group.AddFlag(f)
 			}
 		}

@@ -82,7 +82,7 @@ func TestASearchForNothingIsAUsageError(t *testing.T) {
 // Whoever turns "test" into "sim" in a command line gets a search, or learns why there is none.
 func TestASearchKnowsEveryFlagOfARun(t *testing.T) {
 	ofNodes := []string{
-		"allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
+		"availability", "durable-replicas", "allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
 		"quiescent", "ready",
 	}

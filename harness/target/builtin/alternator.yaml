@@ -1,6 +1,7 @@
 name: alternator
 about: ScyllaDB with Alternator, its implementation of DynamoDB's API
 promises: linearizable
+availability: majority,away=1 # a quorum of the three replicas
 untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3

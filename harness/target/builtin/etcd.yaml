@@ -1,6 +1,7 @@
 name: etcd
 about: a key-value store on the Raft consensus algorithm
 promises: linearizable
+availability: majority # "What is failure tolerance?" in etcd's FAQ
 tried: 3.4.23 of Debian 12
 packages: [etcd-server, etcd-client]
 module: go.etcd.io/etcd/server/v3 # for versions that Debian lacks, from 3.5 on

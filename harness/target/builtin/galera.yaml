@@ -1,6 +1,7 @@
 name: galera
 about: MariaDB Galera Cluster, whose nodes all take writes and certify them in one order
 promises: snapshot-isolation
+availability: majority,away=1 # the primary component goes on ("Weighted Quorum" in its manual)
 tried: MariaDB 10.11.19 with Galera 4, of Debian 12
 packages: [mariadb-server, galera-4, rsync, iproute2, procps, lsof]
 command:

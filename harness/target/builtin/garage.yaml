@@ -1,6 +1,7 @@
 name: garage
 about: K2V of Garage, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
+availability: majority,away=1 # a quorum of the three replicas
 untried: true
 tried: only the client, with a fake server; not the official image dxflrs/garage:v2.0.0
 prepare:

@@ -1,6 +1,7 @@
 name: redis-cluster
 about: Redis Cluster, whose primaries share the keys and have a replica each
 promises: eventual
+availability: none # only a primary takes writes, and a failover may take long
 tried: 7.0.15 of Debian 12
 # the same packages as the target redis, to share its image
 packages: [redis-server, redis-sentinel]

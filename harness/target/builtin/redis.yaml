@@ -1,6 +1,7 @@
 name: redis
 about: Redis with one primary, replicas, and Sentinel, which promotes one of them
 promises: eventual
+availability: none # only a primary takes writes, and a failover may take long
 tried: 7.0.15 of Debian 12
 packages: [redis-server, redis-sentinel]
 command:

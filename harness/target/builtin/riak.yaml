@@ -1,6 +1,7 @@
 name: riak
 about: Riak KV, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
+availability: majority,away=1 # a quorum of the three replicas, with or without fallbacks
 tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source; not the official image basho/riak-kv
 image: basho/riak-kv
 nodes: 5

@@ -1,6 +1,8 @@
 name: scylladb
 about: ScyllaDB, a wide-column store after Cassandra, over CQL
 promises: linearizable
+# a quorum of the three replicas, or at level one any of them
+availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3

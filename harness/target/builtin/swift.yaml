@@ -1,6 +1,7 @@
 name: swift
 about: OpenStack Swift, an object store with a ring, quorums, handoff nodes and tombstones
 promises: eventual
+availability: majority,away=1 # writes need a quorum of the three replicas
 tried: 2.30.1 of Debian 12
 packages: [python3-swift, memcached]
 command: [python3, /etc/swift/node.py]

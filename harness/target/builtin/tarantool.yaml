@@ -1,6 +1,7 @@
 name: tarantool
 about: Tarantool with asynchronous replication between nodes that all take writes
 promises: eventual
+availability: live # replication is asynchronous
 tried: 2.6.0 of Debian 12
 packages: [tarantool]
 command: [tarantool, /etc/node.lua]

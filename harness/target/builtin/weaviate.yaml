@@ -1,6 +1,8 @@
 name: weaviate
 about: a vector database whose objects are replicated without a leader
 promises: eventual
+# a quorum of the three replicas, or at level one any of them
+availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 1.35.2, built from its Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
 packages: [curl]

@@ -53,6 +53,7 @@ type clockError struct {
 	offset time.Duration // negative: behind
 	node   harness.NodeID
 	fault  string
+	exact  bool // the error was the same during all of the operation
 }
 
 // clockErrors returns the least and the greatest error of a node's clock during an operation.
@@ -67,14 +68,17 @@ func clockErrors(o *operation, n harness.NodeID, faults []timeline.Window) (low,
 		}
 		steady = steady || skew.Strobe == 0 && v.From <= o.inv.Time && o.end <= v.HeldTill
 		on := harness.Skew{Offset: skew.Offset, Drift: skew.Drift}
-		all = append(all, clockError{on.At(max(0, o.inv.Time-v.From)), n, v.Fault.ID},
-			clockError{on.At(min(o.end, v.To) - v.Begun), n, v.Fault.ID})
+		all = append(all, clockError{on.At(max(0, o.inv.Time-v.From)), n, v.Fault.ID, false},
+			clockError{on.At(min(o.end, v.To) - v.Begun), n, v.Fault.ID, false})
 	}
 	if !steady {
 		all = append(all, clockError{})
 	}
 	slices.SortFunc(all, func(a, b clockError) int { return int(a.offset - b.offset) })
-	return all[0], all[len(all)-1]
+	low, high = all[0], all[len(all)-1]
+	low.exact = low.offset == high.offset
+	high.exact = low.exact
+	return low, high
 }
 
 // skewCause returns an explanation if clock skew can have given an earlier write a later timestamp
@@ -118,6 +122,10 @@ func (e clockError) during(which string) []string {
 	if e.offset < 0 {
 		way = "behind"
 	}
-	return []string{fmt.Sprintf("during the %s the clock of %s was %s %s (%s)", which, e.node,
+	was := "was"
+	if !e.exact {
+		was = "may have been as much as"
+	}
+	return []string{fmt.Sprintf("during the %s the clock of %s %s %s %s (%s)", which, e.node, was,
 		seconds(e.offset.Abs()), way, e.fault)}
 }

@@ -131,8 +131,8 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 ) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
-	var took []time.Duration
-	compared, loadEnd := 0, endOfLoad(h)
+	var took []time.Duration // of keys that a final read found unconverged
+	compared, converged, loadEnd := 0, 0, endOfLoad(h)
 	for _, k := range keys {
 		s := f.last(k)
 		if s.whole {
@@ -141,7 +141,10 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 		back, _ := k.resurrected(s.behind)
 		switch {
 		case s.converged():
-			took = append(took, f.convergedAt(k)-loadEnd)
+			converged++
+			if at, late := f.convergedAt(k); late {
+				took = append(took, at-loadEnd)
+			}
 		case len(s.lost) > 0 || !s.differ || back != nil:
 		case len(s.behind) > 0 && len(s.behind) < len(s.reads):
 			nodes := nodesOf(s.behind)
@@ -166,9 +169,8 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 	}
 	all := story.Count(len(keys), "key", "keys")
 	checked := all
-	if len(took) == len(keys) && len(took) > 0 {
-		checked += fmt.Sprintf(", which converged within %s after the load",
-			seconds(slices.Max(took)))
+	if converged == len(keys) && converged > 0 {
+		checked += story.Converged(len(took), slices.Max(append(took, 0)))
 	}
 	figures := map[string]float64{"keys": float64(len(keys))}
 	finding.Percentiles(figures, "agreed_within_seconds", took, time.Duration.Seconds)
@@ -178,15 +180,16 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 		clause{replica.Divergent, "of " + all + " diverged between nodes"})
 }
 
-// convergedAt returns since when all final reads have found a key converged.
-func (f FinalState) convergedAt(k *key) (at time.Duration) {
+// convergedAt returns since when all final reads have found a key converged, and whether an earlier
+// one did not. Otherwise the time says only when the harness came to read the key.
+func (f FinalState) convergedAt(k *key) (at time.Duration, late bool) {
 	for _, round := range slices.Backward(k.rounds()) {
 		if !f.classify(k, round).converged() {
-			break
+			return at, true
 		}
 		at = round[len(round)-1].end
 	}
-	return at
+	return at, false
 }
 
 // endOfLoad returns when the last client operation ended and the last fault was healed.

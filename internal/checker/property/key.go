@@ -68,7 +68,8 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 		o := &operation{
 			inv: &h[p.Invoke], done: &h[p.Invoke], outcome: harness.Info, end: timeline.Forever,
 		}
-		if o.inv.Process < 0 && o.inv.F != harness.ReplicaRead && o.inv.F != harness.GetLocal {
+		if o.inv.Process < 0 && o.inv.F != harness.ReplicaRead &&
+			(o.inv.F != harness.GetLocal || o.inv.Action != "") {
 			continue
 		}
 		if p.Completion >= 0 {

@@ -11,10 +11,19 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/storeerror"
 )
 
-// Unrecovered is the anomaly of a node that never served again after all faults were healed.
-const Unrecovered = "unrecovered"
+// Kinds of anomalies that [Liveness] finds.
+const (
+	// Unrecovered is a node that never served again after all faults were healed.
+	Unrecovered = "unrecovered"
+	// PermanentError is the same for all nodes at once, if they answer with one error that does not
+	// suggest trying again. Usually the store has lost its data.
+	PermanentError = "permanent-error"
+)
 
 // Liveness checks that the store was there to be tested. A store that serves nothing violates no
 // consistency model, so a run is unknown if
@@ -52,6 +61,8 @@ var classes = []class{{"read", false, 0.5}, {"write", true, 0.25}}
 const (
 	// sampleMin is the fewest requests from which a share is computed.
 	sampleMin = 10
+	// errorMax is how many characters of an error a headline quotes.
+	errorMax = 120
 	// downMin is how long an outage must have lasted for the store to count as down.
 	downMin = time.Second
 )
@@ -62,7 +73,7 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 		return finding.Unknown("no client ran an operation")
 	}
 	end := requests[len(requests)-1].to
-	free := faultFree(faults, recoveryTime(l.pace), end)
+	free := faultFree(faults, uptime.RecoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
 	wasted := make(map[string]span) // by fault
@@ -84,12 +95,15 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 		}
 	}
 	doubts = append(doubts, wastedFaults(faults, wasted)...)
-	found := finding.Collect(finding.Terms{}, Unrecovered)
-	dead, unread := finalService(found, h, requests, faults, wasted)
+	found := finding.Collect(finding.Terms{}, PermanentError, Unrecovered)
+	dead, common, unread := finalService(found, h, requests, faults, wasted)
 	f := found.Finding(fmt.Sprintf("that the store made progress; its longest outage took %s",
 		seconds(longest)), append(doubts, unread...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})
-	if len(dead) > 0 {
+	if common != "" {
+		f.Summary = fmt.Sprintf("every node still answers %q, %s after all faults were healed",
+			plaintext.Clip(common, errorMax), seconds(h[len(h)-1].Time-lastHealed(faults)))
+	} else if len(dead) > 0 {
 		f.Summary = fmt.Sprintf("%s never served again in the %s after all faults were healed "+
 			"(if the store needs longer, raise --settle, or --startup for restarts)",
 			story.Nodes(dead), seconds(h[len(h)-1].Time-lastHealed(faults)))
@@ -170,10 +184,11 @@ func lastHealed(faults []fault) (at time.Duration) {
 }
 
 // finalService looks at the final reads. It collects and returns the nodes that never recovered,
-// and returns doubts about other nodes that left keys unread.
+// with their permanent error if that is true of all. It also returns doubts about other nodes that
+// left keys unread.
 func finalService(found *finding.Collector, h []harness.Op, requests []request, faults []fault,
 	wasted map[string]span,
-) (dead []harness.NodeID, doubts []string) {
+) (dead []harness.NodeID, common string, doubts []string) {
 	// The faults are to blame only if the store worked before them, and they are really gone.
 	blame := len(faults) > 0 && wasted[faults[0].id] == span{} &&
 		!slices.ContainsFunc(faults, func(f fault) bool { return !f.verified })
@@ -200,7 +215,19 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 	}
 	hasKey := func(op harness.Op) bool { return op.Process >= 0 && len(op.AllKeys()) > 0 }
 	if len(unread) == 0 && slices.ContainsFunc(h, hasKey) {
-		return nil, []string{"no key was read at the end"}
+		return nil, "", []string{"no key was read at the end"}
+	}
+	var errs []string
+	for _, n := range slices.Sorted(maps.Keys(unread)) {
+		if blame && !served[n] {
+			errs = append(errs, failure[n].Error)
+		}
+	}
+	kind := Unrecovered
+	if common = storeerror.Permanent(errs...); common != "" && len(errs) == len(unread) {
+		kind = PermanentError
+	} else {
+		common = ""
 	}
 	for _, n := range slices.Sorted(maps.Keys(unread)) {
 		op := failure[n]
@@ -208,7 +235,7 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 		case len(unread[n]) == 0:
 		case blame && !served[n]:
 			dead = append(dead, n)
-			found.Add(Unrecovered, 0, func() harness.Anomaly {
+			found.Add(kind, 0, func() harness.Anomaly {
 				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{
 					fmt.Sprintf("The last fault was healed at %s, and %s has served no request since.",
 						story.Time(healed), n),
@@ -220,5 +247,5 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 				story.Count(len(unread[n]), "key", "keys"), op.Error))
 		}
 	}
-	return dead, doubts
+	return dead, common, doubts
 }

@@ -52,7 +52,9 @@ func (l *losses) addKey(k *key, s state) {
 		return
 	}
 	for _, w := range s.lost {
-		if del := k.buriedBy(w, s); del != nil {
+		// After a crash, the older delete may simply be the last write that reached the disk.
+		del := k.buriedBy(w, s)
+		if del != nil && (!timeline.MayLose(l.faults, w.inv.Time) || skewCause(del, w, l.faults) != "") {
 			l.add(replica.BuriedWrite, k, w, del, func() harness.Anomaly {
 				return k.explainBuried(w, del, s)
 			})

@@ -92,12 +92,6 @@ func faultsOf(h []harness.Op) (all []fault) {
 	return all
 }
 
-// recoveryTime is how long after a fault a store may still reject requests: requests from the time
-// of the fault have to time out, nodes have to notice each other, and a leader has to be elected.
-func recoveryTime(p harness.Pace) time.Duration {
-	return max(5*time.Second, p.Timeout+2*time.Second) + p.Notice
-}
-
 // faultFree returns the parts of a load that neither a fault nor the recovery from one touches.
 func faultFree(faults []fault, recovery, end time.Duration) (free []span) {
 	var from time.Duration

@@ -200,10 +200,10 @@ func late(until time.Duration) func(time.Duration, int) bool {
 
 func TestTheFinalReadsWaitForConvergence(t *testing.T) {
 	runScenarios(t, []scenario{
-		{name: "at once", want: harness.Valid, says: "converged within 0.1 s"},
+		{name: "at once", want: harness.Valid, says: "had all converged when they were first read"},
 		{
 			name: "all nodes agree on an incomplete answer at first", hides: late(40 * s),
-			want: harness.Valid, says: "converged within 12.0 s",
+			want: harness.Valid, says: "but within 12.0 s",
 		},
 		{
 			name: "only the deadline ends the wait", hides: late(time.Hour), want: harness.Invalid,

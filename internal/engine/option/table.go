@@ -93,6 +93,17 @@ var Table = []Option{
 			" (default: the target's)",
 	},
 	{
+		Name: "availability", Field: "Availability", Group: Store, In: Compare | Hunt, Typed: true,
+		Usage: "which nodes of a third-party store must serve under faults: majority, away=K, " +
+			"live or none; a latency may follow, as in majority,p99.9=300ms (default: the target's)",
+	},
+	{
+		Name: "durable-replicas", Field: "DurableReplicas", Group: Store, In: Compare | Hunt,
+		Typed: true, Bare: "true",
+		Usage: "a node of a third-party store must keep its own copy in a crash; needs a client " +
+			"with get-local (default: the target's)",
+	},
+	{
 		Name: "startup", Field: "Pace.Startup", Group: Timeouts, In: All, Typed: true,
 		Positive: true,
 		Usage: "how long a node may take until it serves, at the start and after a restart " +

@@ -1,0 +1,83 @@
+package runner
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"cartwheel/internal/checker/uptime"
+)
+
+const (
+	overloadEvery   = 100 * time.Millisecond // between two samples
+	overloadSamples = 10                     // that are averaged
+	// A machine is overloaded if the harness wakes up so late, or has so many runnable threads for
+	// each core.
+	lagBusy, lagSevere     = 50 * time.Millisecond, 500 * time.Millisecond
+	queueBusy, queueSevere = 2, 8
+)
+
+// An overload lists the times in which this machine was short of CPU during the load.
+type overload []uptime.Overload
+
+// measureOverload samples the machine until the result is called. It does nothing in virtual time.
+func (r *run) measureOverload(ctx context.Context) (stop func()) {
+	if r.o.StallAfter == 0 || r.o.Recovery != Observed {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var sampling sync.WaitGroup
+	sampling.Go(func() {
+		for cores := machineCores(); ctx.Err() == nil; {
+			from, queue, lag := r.now(), 0, time.Duration(0)
+			for range overloadSamples {
+				began := time.Now()
+				sleep(ctx, overloadEvery)
+				queue, lag = queue+runnable(), max(lag, time.Since(began)-overloadEvery)
+			}
+			if queue /= overloadSamples * cores; lag >= lagBusy || queue >= queueBusy {
+				r.overload.add(uptime.Overload{
+					From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere,
+				})
+			}
+		}
+	})
+	return func() { cancel(); sampling.Wait() }
+}
+
+func (all *overload) add(o uptime.Overload) {
+	if n := len(*all) - 1; n >= 0 && (*all)[n].Severe == o.Severe &&
+		o.From-(*all)[n].To < overloadEvery {
+		(*all)[n].To = o.To
+		return
+	}
+	*all = append(*all, o)
+}
+
+// report returns the list for the history, or nil if it is empty.
+func (all overload) report() json.RawMessage {
+	if len(all) == 0 {
+		return nil
+	}
+	data, _ := json.Marshal(all) // numbers always marshal
+	return data
+}
+
+// runnable returns how many threads of a Linux machine want a core, see proc_loadavg(5). Elsewhere
+// it returns 0, and only the harness's own lag counts.
+func runnable() (threads int) {
+	data, _ := os.ReadFile("/proc/loadavg")
+	var average float64
+	_, _ = fmt.Sscanf(string(data), "%f %f %f %d/", &average, &average, &average, &threads)
+	return threads
+}
+
+// machineCores counts the cores that [runnable] refers to, which a container's limit does not.
+func machineCores() int {
+	data, _ := os.ReadFile("/proc/stat")
+	return max(1, bytes.Count(data, []byte("\ncpu")))
+}

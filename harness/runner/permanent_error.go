@@ -1,0 +1,70 @@
+package runner
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"cartwheel/internal/text/storeerror"
+)
+
+const (
+	permanentEvery = 2 * time.Second // between two probes of all nodes
+	// How long all nodes must give the same error, beyond the store's time to notice faults. A
+	// table that is missing is a clearer sign than an error that the harness does not know.
+	missingAfter = 10 * time.Second
+	unknownAfter = 30 * time.Second
+)
+
+// A permanentError tracks an error that all nodes give, such as "stream not found".
+type permanentError struct {
+	mu            sync.Mutex // held by the one goroutine that probes; others do not wait for it
+	text          string
+	since, probed time.Duration
+}
+
+// hopeless reports whether all nodes have given the same permanent error for so long that waiting
+// for the store to recover is of no use. The caller has been waiting since a time. Only the waits
+// end early; the checkers decide what the failures mean.
+func (r *run) hopeless(ctx context.Context, waitingSince time.Duration) bool {
+	p := &r.permanent
+	if r.o.Recovery != Observed || r.now() < waitingSince+permanentEvery ||
+		r.restarts.active.Load() > 0 || !p.mu.TryLock() {
+		return false
+	}
+	defer p.mu.Unlock()
+	if r.now() < p.probed+permanentEvery {
+		return false
+	}
+	text := r.commonError(ctx)
+	if p.probed = r.now(); storeerror.Permanent(p.text, text) == "" {
+		p.text, p.since = text, p.probed
+	}
+	limit := unknownAfter
+	if storeerror.Missing(text) {
+		limit = missingAfter
+	}
+	if text == "" || p.probed < p.since+limit+r.o.Workload.Terms.Pace.Notice {
+		return false
+	}
+	p.probed = 0 // so that all other waits end, too
+	r.board.note("not waiting any longer, because every node answers: " + text)
+	return true
+}
+
+// commonError returns the permanent error with which all nodes fail to serve, or "".
+func (r *run) commonError(ctx context.Context) string {
+	var texts []string
+	for _, n := range r.nodes {
+		attempt, cancel := context.WithTimeout(ctx, 2*r.o.OpTimeout)
+		err := guarded(func() error { return r.o.Target.Ready(attempt, r.o.Cluster, n) })
+		cancel()
+		if err == nil {
+			return ""
+		}
+		if texts = append(texts, err.Error()); storeerror.Permanent(texts...) == "" {
+			return ""
+		}
+	}
+	return storeerror.Permanent(texts...)
+}

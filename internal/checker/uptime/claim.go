@@ -1,0 +1,100 @@
+package uptime
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Claim says which nodes must serve under faults, and how fast. The zero Claim says nothing.
+type Claim struct {
+	none     bool // the store is known to give no guarantee
+	live     bool // every node that runs
+	majority bool // every node that reaches a majority
+	limited  bool // every node that reaches all but away others
+	away     int
+
+	percentile float64 // 0: no latency is claimed
+	latency    time.Duration
+}
+
+var (
+	awayWord    = regexp.MustCompile(`^away=(\d{1,3})$`)
+	latencyWord = regexp.MustCompile(`^p(\d{1,2}(?:\.\d+)?)=(.+)$`)
+)
+
+// Parse reads a claim: words that are separated by commas or spaces.
+//
+//	majority      nodes that reach a majority of the cluster must serve
+//	away=K        nodes that reach all but K others must serve
+//	live          all nodes that run must serve
+//	none          the store gives no such guarantee
+//	p99.9=300ms   that percentile of those nodes' requests must not take longer
+//
+// With both majority and away=K, a node must serve only if both conditions hold.
+func Parse(text string) (c Claim, err error) {
+	bad := func(why string) (Claim, error) { return Claim{}, fmt.Errorf("%q: %s", text, why) }
+	words := strings.Fields(strings.ReplaceAll(strings.ToLower(text), ",", " "))
+	for _, word := range words {
+		away, latency := awayWord.FindStringSubmatch(word), latencyWord.FindStringSubmatch(word)
+		switch {
+		case word == "none" && len(words) == 1:
+			c.none = true
+		case word == "live":
+			c.live = true
+		case word == "majority":
+			c.majority = true
+		case away != nil && !c.limited:
+			c.limited = true
+			c.away, _ = strconv.Atoi(away[1]) // it is digits
+		case latency != nil && c.percentile == 0:
+			c.percentile, _ = strconv.ParseFloat(latency[1], 64) // it is a number
+			c.latency, err = time.ParseDuration(latency[2])
+			if err != nil || c.latency <= 0 || c.percentile == 0 {
+				return bad("write a percentile and a time, as in p99.9=300ms")
+			}
+		default:
+			return bad("write majority, away=K, live or none; one latency may follow, as in " +
+				"majority,p99.9=300ms")
+		}
+	}
+	switch {
+	case c.live && (c.majority || c.limited):
+		return bad("live does not go with majority or away=K")
+	case c.percentile > 0 && !c.claims():
+		return bad("say which nodes must serve, as in majority," + words[0])
+	}
+	return c, nil
+}
+
+func (c Claim) claims() bool { return c.live || c.majority || c.limited }
+
+// need returns how many nodes, itself included, a node must reach before it has to serve.
+func (c Claim) need(nodes int) int {
+	need := 1
+	if c.majority {
+		need = nodes/2 + 1
+	}
+	if c.limited {
+		need = max(need, nodes-c.away)
+	}
+	return need
+}
+
+// String returns the claim in the syntax of [Parse].
+func (c Claim) String() string {
+	var words []string
+	add := func(is bool, word string) {
+		if is {
+			words = append(words, word)
+		}
+	}
+	add(c.none, "none")
+	add(c.live, "live")
+	add(c.majority, "majority")
+	add(c.limited, fmt.Sprint("away=", c.away))
+	add(c.percentile > 0, "p"+strconv.FormatFloat(c.percentile, 'f', -1, 64)+"="+c.latency.String())
+	return strings.Join(words, ",")
+}

@@ -1,0 +1,173 @@
+package uptime
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+)
+
+const (
+	// failuresMin is the fewest failed requests that make an outage.
+	failuresMin = 3
+	// A node still fails in part if partFailures of its last partTail requests failed.
+	partTail, partFailures = 20, 2
+	// usualMax is the share of requests that may fail without a fault, if failures of only some
+	// requests are to mean anything. It takes usualSample requests to know that share.
+	usualMax, usualSample = 0.02, 20
+	// Where failures are usual, a node is down only after so many of them in a row, or after one
+	// that took hangMin.
+	refusalsMin, hangMin = 20, time.Second
+	// sustainedMin is how far into a period failures must last to be a violation by themselves. It
+	// is at least the time to notice a fault, which leaves room for a second election.
+	sustainedMin = 3 * time.Second
+)
+
+// An outage is a period at whose end some nodes still failed requests that they had to serve.
+type outage struct {
+	period
+	class  string // "read" or "write"
+	nodes  []harness.NodeID
+	failed []request
+	asked  int
+}
+
+// A stream is the reads or the writes of one node.
+type stream struct {
+	node  harness.NodeID
+	class string
+}
+
+func streamOf(r request) stream {
+	if r.inv.Changes() {
+		return stream{r.inv.Node, "write"}
+	}
+	return stream{r.inv.Node, "read"}
+}
+
+// outageIn returns the worse of the outages of reads and of writes in a period.
+func (c *check) outageIn(s period, owed []request) (worst outage, found bool) {
+	streams := make(map[stream][]request)
+	for _, r := range owed {
+		streams[streamOf(r)] = append(streams[streamOf(r)], r)
+	}
+	for _, class := range []string{"write", "read"} {
+		o := outage{period: s, class: class}
+		for _, n := range c.plan.Nodes {
+			own := streams[stream{n, class}]
+			if failed := failures(own); len(failed) > 0 && c.stillFails(own, class) &&
+				c.wasUp(stream{n, class}, s) {
+				o.nodes, o.failed = append(o.nodes, n), append(o.failed, failed...)
+				o.asked += len(own)
+			}
+		}
+		if len(o.failed) >= failuresMin && len(o.failed) > len(worst.failed) {
+			worst, found = o, true
+		}
+	}
+	return worst, found
+}
+
+func failures(requests []request) []request {
+	return slices.DeleteFunc(slices.Clone(requests), func(r request) bool { return r.served })
+}
+
+// stillFails reports whether the requests of a stream show no recovery by the end of their period.
+func (c *check) stillFails(own []request, class string) bool {
+	last := len(own)
+	for last > 0 && !own[last-1].served {
+		last--
+	}
+	run := own[last:] // the failures at the end
+	hung := slices.ContainsFunc(run, func(r request) bool {
+		return r.done.Time-r.inv.Time >= hangMin
+	})
+	if !c.reliable[class] {
+		return len(run) >= refusalsMin || hung && last == 0
+	}
+	// Failures that only precede the first success are a late recovery, not a partial outage.
+	first := slices.IndexFunc(own, func(r request) bool { return r.served })
+	return first < 0 || len(failures(own[max(first, len(own)-partTail):])) >= partFailures
+}
+
+// wasUp reports whether a stream had served before a period, and since its node's last restart. A
+// node may need more peers to start than to keep running.
+func (c *check) wasUp(own stream, s period) bool {
+	var restarted time.Duration
+	for _, w := range c.faults {
+		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.from &&
+			slices.Contains(w.Fault.Nodes, own.node) {
+			restarted = max(restarted, w.From)
+		}
+	}
+	served := c.servedAt[own]
+	i, _ := slices.BinarySearch(served, restarted)
+	return i < len(served) && served[i] <= s.to
+}
+
+// sustained reports whether an outage lasted too long to be one slow failover.
+func (o outage) sustained(notice time.Duration) bool {
+	return slices.ContainsFunc(o.failed, func(r request) bool {
+		return r.inv.Time >= o.from+max(sustainedMin, notice)
+	})
+}
+
+// summary says in one clause who failed, and under which faults.
+func (o outage) summary() string {
+	return fmt.Sprintf("%s failed %d of %s %s", story.Nodes(o.nodes), len(o.failed),
+		story.Count(o.asked, o.class, o.class+"s"), o.under())
+}
+
+func (s period) under() string {
+	if len(s.faults) == 0 {
+		return "without any fault"
+	}
+	var names []string
+	for _, w := range s.faults {
+		names = append(names, fmt.Sprintf("%s (%s %s)", w.Fault.ID, w.Fault.Kind, w.Fault.Name))
+	}
+	return "under " + strings.Join(names, " and ")
+}
+
+func (o outage) explain(claim Claim) harness.Anomaly {
+	last := slices.MaxFunc(o.failed, func(a, b request) int { return a.inv.Index - b.inv.Index })
+	a := harness.Anomaly{
+		Key: last.inv.Key, Ops: []int{last.inv.Index, last.done.Index},
+		Story: []string{
+			fmt.Sprintf("From %s to %s, %s.", story.Time(o.from), story.Time(o.to), o.summary()),
+			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.", last.inv.Node,
+				story.Nodes(o.reach.HeardBy(last.inv.Node)), claim),
+			fmt.Sprintf("%s, called at %s, still failed: %s.", story.Subject(*last.inv),
+				story.Time(last.inv.Time), last.done.Error),
+		},
+	}
+	for _, w := range o.faults {
+		a.Faults, a.Story = append(a.Faults, w.Fault.ID), append(a.Story, "Active: "+w.String()+".")
+	}
+	return a
+}
+
+// totalOutage returns the class of requests that no node served in a period, although they were
+// tried on all nodes that reach a majority. It returns "" if there is none.
+func (c *check) totalOutage(s period, owed []request) string {
+	served, failed := make(map[string]bool), make(map[string]int)
+	for _, r := range between(c.requests, s.from, s.to) {
+		served[streamOf(r).class] = served[streamOf(r).class] || r.served
+	}
+	nodes := make(map[harness.NodeID]bool)
+	for _, r := range failures(owed) {
+		failed[streamOf(r).class]++
+		nodes[r.inv.Node] = true
+	}
+	var down []string
+	for _, class := range slices.Sorted(maps.Keys(failed)) {
+		if !served[class] && len(nodes) > len(c.plan.Nodes)/2 {
+			down = append(down, class)
+		}
+	}
+	return strings.Join(down, " or ")
+}

@@ -1,0 +1,36 @@
+package uptime
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// An Overload is a time in which the machine that ran the harness was short of CPU. The runner
+// records a list of them as the Result of the line that ends the settle phase.
+type Overload struct {
+	From time.Duration `json:"from"`
+	To   time.Duration `json:"to"`
+	// Severe overload can make requests fail. Any overload can make them slow.
+	Severe bool `json:"severe,omitempty"`
+}
+
+type overloads []Overload
+
+func overloadsOf(h []harness.Op) (all overloads) {
+	for _, op := range h {
+		if op.Phase == harness.Settle && len(op.Result) > 0 {
+			_ = json.Unmarshal(op.Result, &all) // a history from elsewhere may have anything there
+		}
+	}
+	return all
+}
+
+// during reports whether the machine was overloaded at any time in an interval.
+func (all overloads) during(from, to time.Duration, severely bool) bool {
+	return slices.ContainsFunc(all, func(o Overload) bool {
+		return o.From <= to && from <= o.To && (o.Severe || !severely)
+	})
+}
