@@ -15,7 +15,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// A program that was written against a release builds with today's packages.
+// A program that was written against a release still compiles with today's packages.
 func TestGoPackagesAreCompatible(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{
 		Dir:  "../..",
@@ -39,7 +39,7 @@ func TestGoPackagesAreCompatible(t *testing.T) {
 	})
 }
 
-// release reads what testdata/record/api.go has written.
+// release reads the packages that testdata/record/api.go has recorded.
 func release(t *testing.T, file string) (out []*types.Package) {
 	t.Helper()
 	f, err := os.Open(file)
@@ -54,7 +54,7 @@ func release(t *testing.T, file string) (out []*types.Package) {
 	all := map[string]*types.Package{}
 	held, err := gcexportdata.Read(z, token.NewFileSet(), all, "release")
 	if err != nil {
-		t.Fatalf("%s: %v\n\ttestdata/record/record.sh makes it anew", file, err)
+		t.Fatalf("%s: %v\n\ttestdata/record/record.sh records it again", file, err)
 	}
 	list := constant.StringVal(held.Scope().Lookup("Packages").(*types.Const).Val())
 	for i, path := range strings.Fields(list) {
@@ -75,7 +75,7 @@ func release(t *testing.T, file string) (out []*types.Package) {
 
 func same(t types.Type) types.Type { return t }
 
-// breaks lists what a program that used the old packages would stumble over.
+// breaks lists the changes that would break a program that uses the old packages.
 func breaks(old []*types.Package, today map[string]*types.Package) (out []string) {
 	v := newView(old, today)
 	for _, p := range old {
@@ -125,9 +125,9 @@ func TestExposedInternalTypesAreCompared(t *testing.T) {
 	}
 }
 
-// Code moves all the time, and leaves aliases where it was. Each case is a module before and
-// after.
-func TestMovesAndRenamesAreToldFromBreaks(t *testing.T) {
+// Moving or renaming a type is compatible if an alias remains. Each case has a module before and
+// after the change.
+func TestMovesAndRenamesWithAliasesAreCompatible(t *testing.T) {
 	const before = "package a; type T struct{ F int }; func (T) M() *T { return nil }; " +
 		"type I interface{ M() *T }; func New(*T) []T { return nil }"
 	const user = "package b; import \"cartwheel/a\"; " +

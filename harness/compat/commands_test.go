@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// record is for testdata/record/record.sh.
+// record is set by testdata/record/record.sh.
 var record = flag.String(
 	"record",
 	"",
@@ -46,8 +46,8 @@ func programs(t *testing.T) string {
 		if built.dir, built.err = os.MkdirTemp("", "cartwheel-compat-"); built.err != nil {
 			return
 		}
-		// Compiled as tests are, which have done most of it, and linked without what debuggers
-		// need.
+		// Use the same flags as the tests, to share their build cache, and omit debug symbols to
+		// link faster.
 		args := []string{"build", "-buildvcs=false", "-ldflags=-s", "-o", built.dir + "/"}
 		cmd := exec.Command("go", append(args, "./store/cmd/...", "./harness/cmd/...")...)
 		cmd.Dir = "../.."
@@ -61,8 +61,8 @@ func programs(t *testing.T) string {
 	return built.dir
 }
 
-// run runs a program of a folder in an environment that is empty but for these variables, and
-// returns what it printed and its exit code.
+// run runs a program from a folder, with only the given environment variables, HOME and PATH. It
+// returns the output and the exit code.
 func run(t *testing.T, folder string, env []string, program string, args ...string) (string, int) {
 	t.Helper()
 	return runIn(t, t.TempDir(), folder, env, program, args...)
@@ -85,7 +85,7 @@ func runIn(t *testing.T, dir, folder string, env []string, program string, args 
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
-// A command is what its help tells of it.
+// A command is a command as its help text describes it.
 type command struct {
 	name  string // such as "cartwheelctl get"
 	flags []option
@@ -125,7 +125,7 @@ func help(t *testing.T, folder, name string) (command, bool) {
 	c := command{name: name}
 	if code != 0 ||
 		!regexp.MustCompile(`(?m)^  `+regexp.QuoteMeta(name)+`( |$)`).MatchString(text) {
-		return c, false // an unknown command shows the help of the one above it
+		return c, false // an unknown command prints its parent's help
 	}
 	in := ""
 	for line := range strings.Lines(text) {
@@ -149,14 +149,14 @@ func help(t *testing.T, folder, name string) (command, bool) {
 	return c, true
 }
 
-// listing has a line for every command and every flag of a release's programs.
+// listing returns a line for every command and every flag of a release's programs.
 func listing(t *testing.T, folder string) (out []string) {
 	t.Helper()
 	names := []string{"cartwheel", "cartwheeld", "cartwheelctl"}
 	for ; len(names) > 0; names = names[1:] {
 		c, ok := help(t, folder, names[0])
 		if !ok {
-			t.Fatalf("%s --help says nothing of it", names[0])
+			t.Fatalf("%s --help does not describe the command", names[0])
 		}
 		out = append(out, c.name)
 		for _, f := range c.flags {
@@ -172,8 +172,8 @@ func listing(t *testing.T, folder string) (out []string) {
 	return out
 }
 
-// Every command line that worked still does, and a flag that is not given means the same.
-func TestCommandsTakeTheirFlags(t *testing.T) {
+// Every released command and flag is still accepted, with the same default.
+func TestCommandsKeepTheirFlags(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}
@@ -190,14 +190,14 @@ func TestCommandsTakeTheirFlags(t *testing.T) {
 				c, _ = help(t, folder, name)
 				now[name] = c
 			}
-			change, advice := "", "keep what is old, deprecated, beside what is new"
+			change, advice := "", "keep the old form as deprecated"
 			switch {
 			case !isFlag:
 				if _, ok := help(t, folder, name); !ok {
 					change = "no such command any more"
 				}
 			default:
-				change = c.lacks(t, folder, parse(rest))
+				change = c.flagChange(t, folder, parse(rest))
 			}
 			if change != "" {
 				allowed.complain(t, "command", line+": "+change, advice)
@@ -206,7 +206,7 @@ func TestCommandsTakeTheirFlags(t *testing.T) {
 	})
 }
 
-// parse reads what option.String wrote, without the first dashes.
+// parse is the inverse of option.String, without the leading dashes.
 func parse(text string) (o option) {
 	text, o.value, _ = strings.Cut(text, " = ")
 	for i, word := range strings.Fields(text) {
@@ -222,7 +222,7 @@ func parse(text string) (o option) {
 	return o
 }
 
-// samples are values that flags of a kind take.
+// samples has a valid value for each type of flag.
 var samples = map[string]string{
 	"":            "true",
 	"int":         "1",
@@ -234,9 +234,9 @@ var samples = map[string]string{
 	"stringArray": "x",
 }
 
-// lacks says what became of a flag. One that the help does not show is hidden or deprecated, and
-// may still be taken.
-func (c command) lacks(t *testing.T, folder string, was option) string {
+// flagChange describes how a released flag has changed, or returns "". A flag that is missing from
+// the help may be hidden or deprecated, so it is tried on the command line.
+func (c command) flagChange(t *testing.T, folder string, was option) string {
 	t.Helper()
 	for _, is := range c.flags {
 		switch {

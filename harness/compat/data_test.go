@@ -28,10 +28,10 @@ import (
 	"cartwheel/store/storage"
 )
 
-// values is what testdata/record/data.go has written, by key.
+// values lists what testdata/record/data.go has written, by key.
 type values struct {
 	Partitions                int
-	Members                   map[string]string // addresses, as the disks know them
+	Members                   map[string]string // addresses, as stored in the layout
 	Plain, Revived, Sets      map[string][]string
 	Deleted, Expired          []string
 	Carts                     map[string]map[string]int
@@ -41,15 +41,15 @@ type values struct {
 	Partition                 ring.Partition
 }
 
-// A cluster is today's nodes on disks of an earlier release, in this process and without a
-// network.
+// A cluster runs today's nodes on an earlier release's data directories, in this process and
+// without a network.
 type cluster struct {
 	t     *testing.T
 	links map[string]*grpc.ClientConn // by address
 	ends  map[string]*bufconn.Listener
-	admin map[string]*client.Admin // of the nodes that run
+	admin map[string]*client.Admin // for the running nodes
 	c     *client.Client
-	clock clock.Clock // of the nodes that start next
+	clock clock.Clock // for nodes that are started from now on
 }
 
 func newCluster(t *testing.T, v values) *cluster {
@@ -79,14 +79,14 @@ func newCluster(t *testing.T, v values) *cluster {
 	return c
 }
 
-// start opens a node on its directory. It compares nothing with others by itself: what it lacks,
-// hints have to bring.
+// start opens a node on its directory. Anti-entropy is off, so only hints can deliver missing
+// writes.
 func (c *cluster) start(v values, id, dir string) {
 	c.t.Helper()
 	began, shown := time.Now(), slog.HandlerOptions{Level: slog.LevelWarn}
 	n, err := node.Open(node.Config{
 		ID: store.NodeID(id), Members: members(v), Partitions: v.Partitions, N: 2, Dir: dir,
-		Now: func() time.Duration { return time.Since(began) }, Rand: draws(dir),
+		Now: func() time.Duration { return time.Since(began) }, Rand: randFor(dir),
 		Clock: c.clock, RepairInterval: -1,
 		HintInterval: 50 * time.Millisecond, ProbeInterval: 50 * time.Millisecond,
 		ReplicaTimeout: 5 * time.Second, FallbackAfter: 500 * time.Millisecond,
@@ -109,8 +109,9 @@ func (c *cluster) start(v values, id, dir string) {
 	c.admin[id] = client.NewAdmin(c.links[v.Members[id]])
 }
 
-// draws are of a seed that no two disks share.
-func draws(dir string) store.Rand {
+// randFor returns random numbers that are seeded by the directory, so that they differ between
+// nodes.
+func randFor(dir string) store.Rand {
 	return func(names ...uint64) uint64 {
 		h := fnv.New64a()
 		fmt.Fprint(h, dir, names)
@@ -125,7 +126,7 @@ func members(v values) (out []store.Member) {
 	return out
 }
 
-func TestDataIsReadWhole(t *testing.T) {
+func TestReleasedDataIsReadable(t *testing.T) {
 	eachRelease(t, "data.tar.gz", func(t *testing.T, path string) {
 		t.Parallel() // most of its time is spent waiting for the node that is down
 		dir := unpack(t, path)
@@ -138,7 +139,7 @@ func TestDataIsReadWhole(t *testing.T) {
 			t.Fatal(err)
 		}
 		restored := t.TempDir()
-		for id := range v.Members { // before anything is changed
+		for id := range v.Members { // before any node has changed its directory
 			backups, to := filepath.Join(dir, id, "backups"), filepath.Join(restored, id)
 			backup := filepath.Join(backups, v.Backup)
 			if err := storage.RestoreBackup(vfs.Default, backup, to); err != nil {
@@ -161,13 +162,13 @@ func TestDataIsReadWhole(t *testing.T) {
 	})
 }
 
-// testData reads while one node is still down, has hints delivered to it, and goes on writing.
+// testData reads while n3 is down, starts n3 so that it receives its hints, and then writes.
 func testData(t *testing.T, v values, dir string) {
 	c := newCluster(t, v)
 	c.start(v, "n1", filepath.Join(dir, "n1"))
 	c.start(v, "n2", filepath.Join(dir, "n2"))
 	if c.audit(); t.Failed() {
-		return // nodes have logged what is wrong with a record, and all reads would fail for it
+		return // the nodes have logged the damaged records, and all reads would fail too
 	}
 	c.read(v)
 	c.readLate(v, 1)
@@ -214,7 +215,7 @@ func testExpiry(t *testing.T, v values, dir string) {
 	c.read(v)
 }
 
-// testBackup begins nodes from a backup, and adds a partition that was archived later.
+// testBackup starts nodes from a backup, and restores a partition that was archived later.
 func testBackup(t *testing.T, v values, dir string) {
 	c := newCluster(t, v)
 	for id := range v.Members {
@@ -239,25 +240,25 @@ func testBackup(t *testing.T, v values, dir string) {
 	if keys == 0 {
 		t.Error("no archive of a partition was restored")
 	}
-	c.shows(v.Archived, v.Late[v.Archived])
+	c.wantValues(v.Archived, v.Late[v.Archived])
 	c.audit()
 	c.write(v)
 }
 
-// read compares all that was written while every node was up.
+// read checks everything that was written while all nodes were up.
 func (c *cluster) read(v values) {
 	c.t.Helper()
 	ctx := c.t.Context()
 	for _, all := range []map[string][]string{v.Plain, v.Revived} {
 		for key, want := range all {
-			c.shows(key, want...)
+			c.wantValues(key, want...)
 		}
 	}
 	for _, key := range slices.Concat(v.Deleted, v.Expired) {
-		c.shows(key)
+		c.wantValues(key)
 	}
 	for key, want := range v.Expiring {
-		c.shows(key, want)
+		c.wantValues(key, want)
 	}
 	for key, want := range v.Carts {
 		got, err := c.c.Cart(store.Key(key)).Items(ctx)
@@ -277,16 +278,17 @@ func (c *cluster) read(v values) {
 	}
 }
 
-// readLate compares what was written while n3 was down; a backup from before has none of it.
+// readLate checks the keys that were written while n3 was down. The backup is older and lacks
+// them.
 func (c *cluster) readLate(v values, siblings int) {
 	c.t.Helper()
 	for key, want := range v.Late {
-		c.shows(key, []string{want}[:siblings]...)
+		c.wantValues(key, []string{want}[:siblings]...)
 	}
 }
 
-// shows demands that a read of a key shows these values. Tombstones are none.
-func (c *cluster) shows(key string, want ...string) {
+// wantValues checks that a read of a key returns these values, ignoring tombstones.
+func (c *cluster) wantValues(key string, want ...string) {
 	c.t.Helper()
 	r, err := c.c.Get(c.t.Context(), store.Key(key), store.ReadOptions{})
 	got := []string{}
@@ -343,7 +345,7 @@ func (c *cluster) write(v values) {
 		if err != nil {
 			c.t.Errorf("write %s: %v", key, err)
 		}
-		c.shows(key, "today")
+		c.wantValues(key, "today")
 	}
 	for key, had := range v.Carts {
 		if err := c.c.Cart(store.Key(key)).Add(ctx, "bread", 1); err != nil {

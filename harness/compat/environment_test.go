@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// Every flag of cartwheel and cartwheeld can be given by a variable, and some of cartwheelctl.
-// Values that cannot be meant are refused by name, before anything is started or asked.
-func TestVariablesStandInForFlags(t *testing.T) {
+// Every flag of cartwheel and cartwheeld, and some of cartwheelctl, can be set by an environment
+// variable. The test sets invalid values, and expects errors that name the variables.
+func TestEnvironmentVariablesSetFlags(t *testing.T) {
 	folder := programs(t)
 	eachRelease(t, "commands.txt", func(t *testing.T, path string) {
 		prefixes := map[string]string{"cartwheel test": "CARTWHEEL_", "cartwheeld": "CARTWHEELD_"}
@@ -21,7 +21,8 @@ func TestVariablesStandInForFlags(t *testing.T) {
 				refused[name] = append(refused[name], variable)
 			}
 		}
-		// Should the variables be ignored, these are refused all the same.
+		// If the variables were ignored, these arguments would still keep the command from
+		// running.
 		args := map[string]string{"cartwheel test": " --cluster none"}
 		for name := range prefixes {
 			words, env := strings.Fields(name+args[name]), []string(nil)
@@ -36,7 +37,7 @@ func TestVariablesStandInForFlags(t *testing.T) {
 			}
 		}
 	})
-	// Should one be ignored, nothing is dialed either: --not-found is refused before.
+	// If a variable were ignored, the invalid --not-found would still prevent any connection.
 	for variable, want := range map[string]string{
 		"SERVER": "--server", "MAP": "--map", "ADMIN_PORT": "ADMIN_PORT",
 		"TOKEN_FILE": "--token-file",

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// excepted are the lines of testdata/exceptions.txt: a kind, what a test says of that kind, " # "
-// and a reason.
+// excepted has the entries of testdata/exceptions.txt. Each line is a kind, a test's message, " #
+// " and a reason.
 type excepted map[string]bool
 
 func exceptions(t *testing.T) excepted {
@@ -31,8 +31,8 @@ func exceptions(t *testing.T) excepted {
 	return out
 }
 
-// complain fails a test over what a release had and today's version has not, unless that is an
-// exception. The advice is for whoever has changed it.
+// complain fails the test for an incompatible change, unless the change is a listed exception.
+// advice tells the author how to fix it.
 func (e excepted) complain(t *testing.T, kind, what, advice string) {
 	t.Helper()
 	if !e[kind+": "+what] {

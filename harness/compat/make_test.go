@@ -34,7 +34,7 @@ func makefile(t *testing.T, path string) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-func TestMakeTakesItsTargets(t *testing.T) {
+func TestMakeKeepsItsTargets(t *testing.T) {
 	if release, folder, ok := strings.Cut(*record, "="); ok {
 		save(t, release, "make.txt", makefile(t, filepath.Join(folder, "Makefile")))
 	}
@@ -43,7 +43,7 @@ func TestMakeTakesItsTargets(t *testing.T) {
 		allowed := exceptions(t)
 		for _, line := range lines(t, path) {
 			if !slices.Contains(now, line) {
-				allowed.complain(t, "make", line, "make the old target by way of the new")
+				allowed.complain(t, "make", line, "keep the old target, depending on the new one")
 			}
 		}
 	})

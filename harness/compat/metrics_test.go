@@ -15,7 +15,7 @@ var (
 	label  = regexp.MustCompile(`(\w+)="(?:[^"\\]|\\.)*"`)
 )
 
-// Dashboards and alarms go by the names of metrics and their labels.
+// Dashboards and alerts depend on the names and labels of metrics.
 func TestMetricsKeepTheirNames(t *testing.T) {
 	if release, folder, ok := strings.Cut(*record, "="); ok {
 		save(t, release, "metrics.txt", metrics(t, folder))

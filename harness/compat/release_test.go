@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// commit is the name of a release's folder.
+// commit matches the name of a release's folder.
 var commit = regexp.MustCompile(`^[0-9a-f]{7,40}$`)
 
 // eachRelease runs a test for every release that has a file of that name.

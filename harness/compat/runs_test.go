@@ -19,7 +19,8 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// What testdata/record/runs.sh has stored is judged, exported, shown and played as it was.
+// The runs that testdata/record/runs.sh has stored can still be checked, replayed, exported and
+// served, with the same results.
 func TestRunsAreRead(t *testing.T) {
 	folder := programs(t)
 	eachRelease(t, "runs.tar.gz", func(t *testing.T, path string) {
@@ -35,8 +36,8 @@ func TestRunsAreRead(t *testing.T) {
 			if out, code := cartwheel(t, "check", filepath.Join(dir, name)); code != want {
 				t.Errorf("check %s ends with %d, the run did with %d:\n%s", name, code, want, out)
 			}
-			// A release that changed the store need not repeat the history. It says so, and has
-			// read the run.
+			// After a change of the store, a replay may produce another history. It must then say
+			// so, which also shows that it has read the run.
 			out, code := cartwheel(t, "replay", filepath.Join(dir, name))
 			if !strings.Contains(out, "EQUAL") &&
 				(code != 255 || !strings.Contains(out, "another one made the folder")) {
@@ -60,7 +61,7 @@ func TestRunsAreRead(t *testing.T) {
 		if code != 0 || !strings.Contains(out, "partition one-way") {
 			t.Errorf("a stored schedule is played with %d:\n%s", code, out)
 		}
-		served(t, folder, dir)
+		checkServed(t, folder, dir)
 	})
 }
 
@@ -120,11 +121,12 @@ func TestHuntCheckpointsAreRead(t *testing.T) {
 	})
 }
 
-// extends reports whether an export has the maps of an earlier one. Fields may have been added.
+// extends reports whether an EDN export has the same maps as an earlier one. Fields may have been
+// added.
 func extends(now, before string) bool {
 	maps := func(text string) []string {
 		return slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
-			return !strings.HasPrefix(line, "{") // what was said beside it
+			return !strings.HasPrefix(line, "{") // messages on standard error
 		})
 	}
 	lines, old := maps(now), maps(before)
@@ -133,8 +135,8 @@ func extends(now, before string) bool {
 	})
 }
 
-// served demands that "cartwheel serve" shows the runs of a folder.
-func served(t *testing.T, folder, dir string) {
+// checkServed checks that "cartwheel serve" shows the runs of a folder.
+func checkServed(t *testing.T, folder, dir string) {
 	t.Helper()
 	program := filepath.Join(folder, "cartwheel")
 	cmd := exec.Command(program, "serve", "--addr", "127.0.0.1:0", "--results", dir)
@@ -171,8 +173,8 @@ func served(t *testing.T, folder, dir string) {
 	}
 }
 
-// Scripts go by exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the harness itself
-// failed.
+// Scripts depend on the exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 failure of
+// the harness.
 func TestExitCodes(t *testing.T) {
 	folder, dir := programs(t), t.TempDir()
 	const stale = `{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","key":"x","value":"1"}

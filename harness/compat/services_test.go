@@ -14,9 +14,9 @@ import (
 	_ "cartwheel/store/storepb"
 )
 
-// Clients and nodes of a release understand those of today: messages keep the numbers and types of
-// their fields.
-func TestServicesAreUnderstood(t *testing.T) {
+// Released clients and nodes can talk to today's: messages keep the numbers and types of their
+// fields.
+func TestGRPCServicesAreCompatible(t *testing.T) {
 	eachRelease(t, "services.binpb", func(t *testing.T, path string) {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -40,7 +40,7 @@ func TestServicesAreUnderstood(t *testing.T) {
 			wire(f, func(line string) {
 				found++
 				if !now[line] {
-					allowed.complain(t, "service", line, "add, and keep what there was")
+					allowed.complain(t, "service", line, "add new fields, and keep the old ones")
 				}
 			})
 			return true
@@ -51,7 +51,7 @@ func TestServicesAreUnderstood(t *testing.T) {
 	})
 }
 
-// wire names all of a file that matters to whoever speaks with it.
+// wire calls name with a description of each method, message, field and enum value in a file.
 func wire(f protoreflect.FileDescriptor, name func(string)) {
 	for i := range f.Services().Len() {
 		s := f.Services().Get(i)
@@ -72,7 +72,7 @@ func wire(f protoreflect.FileDescriptor, name func(string)) {
 	wireTypes(f, name)
 }
 
-// wireTypes does so for the messages and enumerations of a file or message.
+// wireTypes is like wire, for the messages and enums in a file or message.
 func wireTypes(in interface {
 	Messages() protoreflect.MessageDescriptors
 	Enums() protoreflect.EnumDescriptors

@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// A view is today's packages as a program sees them that was written against a release. To it a
-// type is still what its name in the release means now, wherever an alias may lead: harness.Node,
-// not cluster.Machine. Package apidiff compares types of other packages by path and name, so it
-// would take each that moved or was renamed for another one.
+// A view presents today's packages under the type names of a release. If harness.Node is now an
+// alias for cluster.Machine, the view still calls the type harness.Node. Package apidiff compares
+// types of other packages by path and name, so it would otherwise report every moved or renamed
+// type as changed.
 type view struct {
 	homes  map[string]home           // by today's path and name
 	pkgs   map[string]*types.Package // by path
@@ -59,7 +59,8 @@ func newView(old []*types.Package, today map[string]*types.Package) *view {
 				continue
 			}
 			is := n.Obj().Pkg().Path() + "." + n.Obj().Name()
-			if _, taken := v.homes[is]; !taken || n.Obj() == now { // a name of its own wins
+			// a definition wins over an alias
+			if _, taken := v.homes[is]; !taken || n.Obj() == now {
 				v.homes[is] = home{p.Path(), name}
 			}
 		}
@@ -78,7 +79,7 @@ func (v *view) exported(p *types.Package) *types.Package {
 	return out
 }
 
-// renamed returns an object that is in another package what o is, with its type changed.
+// renamed returns a copy of o with another package and name, and with typ applied to its type.
 func renamed(
 	o types.Object,
 	in *types.Package,
@@ -120,7 +121,7 @@ func (v *view) at(path string) *types.Package {
 	return v.pkgs[path]
 }
 
-// typ returns a type in which those of ours have their old names.
+// typ returns t with this module's types under their names in the release.
 func (v *view) typ(t types.Type) types.Type {
 	switch t := t.(type) {
 	case *types.Alias:
@@ -133,7 +134,8 @@ func (v *view) typ(t types.Type) types.Type {
 		for a := range t.TypeArgs().Types() {
 			args = append(args, v.typ(a))
 		}
-		n, _ := types.Instantiate(nil, v.named(t.Origin()), args, false) // nothing is validated
+		// cannot fail without validation
+		n, _ := types.Instantiate(nil, v.named(t.Origin()), args, false)
 		return n
 	case *types.TypeParam:
 		if p := v.params[t]; p != nil {
@@ -185,8 +187,8 @@ func (v *view) typ(t types.Type) types.Type {
 	return t
 }
 
-// named returns a defined type under its old name. It is known before it is complete: types refer
-// to themselves.
+// named returns a defined type under its name in the release. It caches the result before
+// completing it, because types can be recursive.
 func (v *view) named(t *types.Named) *types.Named {
 	o := t.Obj()
 	if !ours(o.Pkg()) {
@@ -250,7 +252,7 @@ func (v *view) tuple(t *types.Tuple) *types.Tuple {
 	return types.NewTuple(vars...)
 }
 
-// parameters declares those of a generic type or function anew.
+// parameters returns copies of the type parameters of a generic type or function.
 func (v *view) parameters(list *types.TypeParamList) (out []*types.TypeParam) {
 	for p := range list.TypeParams() {
 		v.params[p] = types.NewTypeParam(

@@ -28,19 +28,19 @@ type LiveVersion struct {
 	Kind string // "planned", "abort", "forced" or "sweep"
 }
 
-// A MemberState is the progress of a node with a change.
+// A MemberState describes a node, and its progress in a membership change.
 type MemberState struct {
 	ring.Role
 	State   string // "member", "joining", "leaving" or "removed by force"
 	Owns    int    // partitions, in the oldest live version
-	WillOwn int    // in the newest
-	Up      bool   // as the node that answers believes
+	WillOwn int    // partitions, in the newest live version
+	Up      bool   // according to the failure detector of the answering node
 	transition.Notes
 }
 
-// A Plan shows what the wishes on a node would change.
+// A Plan shows the effect of the membership changes that are staged on a node.
 type Plan struct {
-	Number   uint64 // to pass to Commit
+	Number   uint64 // version number to pass to Commit
 	Wishes   []membership.Wish
 	Shares   []ring.Share
 	Moves    []ring.Move

@@ -22,11 +22,11 @@ type Status struct {
 	Hints    uint64       // hints on this node, for all targets
 	InFlight uint64       // requests that this node coordinates, including work after their reply
 	WriteAge time.Duration
-	Fault    string // why the node accepts no more writes; empty: it does
+	Fault    string // why the node accepts no more writes; empty if it is healthy
 	Damage   string // damaged files, and what is being restored; empty: none
 	Draining bool   // refuses new requests of clients; see Drain
-	// Settled means that nothing waits on this node, and that a comparison with every peer has
-	// found no difference since the last change on this node. If all nodes of a cluster are
+	// Settled means that this node has no pending work, and that anti-entropy has found no
+	// difference with any peer since the node's last change. If all nodes of a cluster are
 	// settled, all replicas of every key are equal.
 	Settled  bool
 	Counters map[string]uint64 // since the start, by metric name

@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A laggard disk takes long to write while it is told to.
+// A laggard disk delays writes while it is switched on.
 type laggard struct {
 	storage.KV
 	delay *atomic.Int64
@@ -35,9 +35,9 @@ func (c *cluster) keysOf(first store.NodeID, count int) (keys []store.Key) {
 	return keys
 }
 
-// While the disks are slow for clients, hints and anti-entropy get few slices and yet come to an
-// end; when nobody asks for anything they are not limited.
-func TestBackgroundWorkGivesWayToASlowForeground(t *testing.T) {
+// While client requests are slow, hints and anti-entropy are throttled but still finish. Without
+// client requests they are not throttled.
+func TestBackgroundWorkIsThrottledWhileClientsAreSlow(t *testing.T) {
 	var delay atomic.Int64
 	change := func(c *node.Config) {
 		c.Disk = func(kv storage.KV) storage.KV { return laggard{kv, &delay} }
@@ -89,9 +89,9 @@ func TestBackgroundWorkGivesWayToASlowForeground(t *testing.T) {
 	})
 }
 
-// A node whose clients are served slowly slows down what others deliver to it, though theirs are
-// served fast.
-func TestANodeSlowsDownWhatArrives(t *testing.T) {
+// A node with slow client requests throttles the data that other nodes deliver, even if those
+// nodes are fast.
+func TestSlowNodeThrottlesIncomingDeliveries(t *testing.T) {
 	var delay atomic.Int64
 	change := func(c *node.Config) {
 		if c.ID == "n5" {
@@ -135,9 +135,9 @@ func TestANodeSlowsDownWhatArrives(t *testing.T) {
 	})
 }
 
-// Waiting for slices does not hold up the end of a node.
-func TestANodeThatWaitsForSlicesEndsAtOnce(t *testing.T) {
-	// every foreground is too slow
+// Throttled background work does not delay a node's shutdown.
+func TestThrottledNodeClosesPromptly(t *testing.T) {
+	// every client request misses this target
 	change := func(c *node.Config) { c.AdmissionTarget = time.Nanosecond }
 	inClusterOf(t, change, func(t *testing.T, c *cluster) {
 		c.net.split([]store.NodeID{"n5"}, []store.NodeID{"n1", "n2", "n3", "n4"})

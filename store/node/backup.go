@@ -75,11 +75,11 @@ func (i inspector) owned(p ring.Partition) (transition.History, error) {
 	return h, nil
 }
 
-// onDisk refuses copies if the node keeps its data in memory, because the copy would be there,
-// too.
+// onDisk refuses backups of a node that stores its data in memory, because the backup would be in
+// memory too.
 func (i inspector) onDisk() error {
 	if _, memory := i.n.config.FS.(*vfs.MemFS); memory {
-		return fmt.Errorf("%s keeps its data in memory, and a copy would be there, too: %w",
+		return fmt.Errorf("%s stores its data in memory, so it cannot make backups: %w",
 			i.n.config.ID, store.ErrInvalid)
 	}
 	return nil

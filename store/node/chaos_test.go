@@ -16,15 +16,15 @@ import (
 // An attempt is one put or delete of the random test and what its client knew.
 type attempt struct {
 	value   string
-	deletes bool     // it has no value of its own
+	deletes bool     // the attempt is a delete, and writes no value
 	past    []string // the values that its context covers
 	outcome store.Outcome
 }
 
-// Clients write and delete at random nodes while links are cut and nodes lose power, at random. In
-// the end all replicas are equal, and every acknowledged value is there or was replaced or deleted
-// by a client that had seen it; nothing that was sworn not to be written is there, and nothing that
-// an acknowledged put or delete has removed has come back. The hash trees are those of the records.
+// Clients put and delete through random nodes during random partitions and power losses. In the
+// end all replicas are equal, and their hash trees match their records. Every acknowledged value
+// is present, unless a client that had seen it replaced or deleted it. No write that failed
+// definitely is present, and no value that an acknowledged write removed has come back.
 func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
 						}
 					})
 				}
-				c.breakThings(rand.New(rand.NewPCG(seed, 99)))
+				c.injectFaults(rand.New(rand.NewPCG(seed, 99)))
 				clients.Wait()
 				c.net.split()
 				c.settle()
@@ -69,7 +69,7 @@ func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
 	}
 }
 
-// writeOnce puts a value somewhere, half the time on top of what a read shows.
+// writeOnce writes through a random node. Half of the writes use the context of a preceding read.
 func (c *cluster) writeOnce(r *rand.Rand, key store.Key, value string, mode store.Mode) attempt {
 	ctx, cancel := context.WithTimeout(context.Background(),
 		time.Duration(1+r.IntN(3000))*time.Millisecond)
@@ -95,8 +95,7 @@ func (c *cluster) writeOnce(r *rand.Rand, key store.Key, value string, mode stor
 	return a
 }
 
-// checkTrees rebuilds the hash trees of every node from its records; after power cuts too they are
-// the same.
+// checkTrees checks that every node's hash trees match its records.
 func (c *cluster) checkTrees() {
 	c.t.Helper()
 	for _, id := range five {
@@ -107,8 +106,8 @@ func (c *cluster) checkTrees() {
 	}
 }
 
-// breakThings splits the network, cuts power and heals, for about half a minute.
-func (c *cluster) breakThings(r *rand.Rand) {
+// injectFaults injects and heals partitions and power losses for about half a minute.
+func (c *cluster) injectFaults(r *rand.Rand) {
 	for range 10 {
 		time.Sleep(time.Duration(r.IntN(3000)) * time.Millisecond)
 		switch r.IntN(3) {
@@ -156,7 +155,7 @@ func (c *cluster) judge(key store.Key, attempts []attempt) {
 					final)
 			}
 		case a.outcome == store.OutcomeNotWritten && (slices.Contains(final, a.value) || replaced):
-			c.t.Errorf("%s: %s was sworn not to be written and was seen", key, a.value)
+			c.t.Errorf("%s: %s failed definitely, but is visible", key, a.value)
 		}
 	}
 	c.t.Logf("%s: %d attempts, %d acknowledged, %d live", key, len(attempts), acked, len(final))

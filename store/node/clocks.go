@@ -9,13 +9,13 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// watchClocks makes the members of a history those whose clocks count.
+// watchClocks tells the clock watcher which nodes are members now.
 func (n *Node) watchClocks(h transition.History) {
 	n.clocks.Watch(slices.DeleteFunc(memberIDs(h), h.Fenced))
 }
 
-// A cautiousClock is the earlier of a node's own time and the one that a majority has reached. So
-// a clock that is ahead makes nothing older than it is.
+// A cautiousClock returns the earlier of this node's time and the time that a majority of the
+// members has reached. So a clock that runs ahead cannot make a tombstone look older than it is.
 type cautiousClock struct {
 	own    clock.Clock
 	others *skew.Watcher

@@ -18,7 +18,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// collecting has nodes look for tombstones every few seconds.
+// collecting makes nodes scan for tombstones every few seconds.
 func collecting(c *node.Config) { c.TombstoneInterval = 5 * time.Second }
 
 // gone reports whether no owner has a record of the key.
@@ -33,7 +33,7 @@ func (c *cluster) gone(key store.Key) bool {
 	return true
 }
 
-// remove deletes what a node shows of a key.
+// remove reads a key through a node, and deletes the versions that it finds.
 func (c *cluster) remove(at store.NodeID, key store.Key) {
 	c.t.Helper()
 	read, err := c.client(at).Get(context.Background(), key, store.ReadOptions{})
@@ -53,8 +53,8 @@ func (c *cluster) put(at store.NodeID, key store.Key, value string, o store.Writ
 	}
 }
 
-// Deleted keys are gone from every disk in the end, those that live stay, and a key that is written
-// anew is read.
+// Deleted keys eventually disappear from every disk. Other keys stay, and a deleted key can be
+// written again.
 func TestTombstonesAreCollected(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
@@ -92,9 +92,9 @@ func TestTombstonesAreCollected(t *testing.T) {
 	})
 }
 
-// An owner that was away, and has the old value, holds collection up; so does one that holds a hint
-// with it, and any other member. When all are back the tombstone is everywhere, and goes.
-func TestAMemberThatIsAwayHoldsCollectionUp(t *testing.T) {
+// Any unreachable member delays collection: an owner with the old value, a node with a hint of it,
+// or any other. When all are back, the tombstone reaches every owner and is collected.
+func TestUnreachableMemberDelaysCollection(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		away func(list []store.NodeID) store.NodeID
@@ -134,7 +134,7 @@ func TestAMemberThatIsAwayHoldsCollectionUp(t *testing.T) {
 						c.start(absent)
 					}
 					c.waitFor("collection", func() bool { return c.gone(key) })
-					time.Sleep(time.Minute) // whatever is left has its time to come back
+					time.Sleep(time.Minute) // time for any remaining copy to resurrect the value
 					if !c.gone(key) {
 						t.Error("the key came back")
 					}
@@ -144,10 +144,10 @@ func TestAMemberThatIsAwayHoldsCollectionUp(t *testing.T) {
 	}
 }
 
-// putWithStandIn crashes the second owner of a key, and puts a value of which the first node behind
-// the owners gets a hint.
-func (c *cluster) putWithStandIn(key store.Key, list []store.NodeID) (absent,
-	standIn store.NodeID,
+// putWithFallback crashes the second owner of a key, and puts a value, so that the first fallback
+// node stores a hint.
+func (c *cluster) putWithFallback(key store.Key, list []store.NodeID) (absent,
+	fallback store.NodeID,
 ) {
 	c.crash(list[1])
 	time.Sleep(5 * time.Second)
@@ -155,16 +155,17 @@ func (c *cluster) putWithStandIn(key store.Key, list []store.NodeID) (absent,
 	return list[1], list[3]
 }
 
-// A stand-in that is stopped with a hint of the old value gives it back only to a tombstone.
+// A fallback node is stopped with a hint of the old value. The tombstone must still exist when the
+// hint is delivered.
 func TestAHintOlderThanATombstoneDoesNotBringTheValueBack(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		key, list := c.keyOf("n1")
-		absent, standIn := c.putWithStandIn(key, list)
-		hints, err := c.admin(standIn).HintStats(context.Background())
+		absent, fallback := c.putWithFallback(key, list)
+		hints, err := c.admin(fallback).HintStats(context.Background())
 		if err != nil || len(hints) == 0 {
-			t.Fatalf("%s holds %v, %v; want a hint", standIn, hints, err)
+			t.Fatalf("%s holds %v, %v; want a hint", fallback, hints, err)
 		}
-		c.crash(standIn)
+		c.crash(fallback)
 		c.start(absent)
 		time.Sleep(5 * time.Second)
 		c.remove("n1", key)
@@ -172,7 +173,7 @@ func TestAHintOlderThanATombstoneDoesNotBringTheValueBack(t *testing.T) {
 		if c.gone(key) {
 			t.Error("collected while a member with an older hint was away")
 		}
-		c.start(standIn)
+		c.start(fallback)
 		c.waitFor("collection", func() bool { return c.gone(key) })
 		time.Sleep(time.Minute)
 		if !c.gone(key) {
@@ -206,7 +207,8 @@ func TestAWriteDuringCollectionStays(t *testing.T) {
 	}
 }
 
-// While members change nothing is collected that the new owners do not have, and all is in the end.
+// During a membership change, no tombstone is collected that the new owners lack. All are
+// collected eventually.
 func TestCollectionAndChangesOfMembers(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		for i := range 30 {
@@ -220,7 +222,7 @@ func TestCollectionAndChangesOfMembers(t *testing.T) {
 				c.waitFor("the join to be taken on, which a sweep may put off", func() bool {
 					plan, err := c.admin("n1").Stage(context.Background(),
 						client.Wish{Kind: client.WishJoin, Node: "n6", Address: "n6:7070"})
-					if err != nil { // staged before
+					if err != nil { // it was already staged
 						plan, err = c.admin("n1").Plan(context.Background())
 					}
 					if err == nil {
@@ -246,10 +248,10 @@ func TestCollectionAndChangesOfMembers(t *testing.T) {
 	})
 }
 
-// An owner that answers and lacks the tombstone holds it where it is: nothing but it keeps the
-// value down.
+// A tombstone is not collected while a reachable owner lacks it, because that owner's old value
+// would come back.
 func TestATombstoneThatAnOwnerLacksStays(t *testing.T) {
-	alone := func(c *node.Config) { // no hints, no comparisons
+	alone := func(c *node.Config) { // no hinted handoff, no anti-entropy
 		collecting(c)
 		c.RepairInterval, c.HintSizeBytesMax = -1, 1
 	}
@@ -280,12 +282,12 @@ func TestATombstoneThatAnOwnerLacksStays(t *testing.T) {
 	})
 }
 
-// A hint that cannot be delivered, with all members there, is waited for.
-func TestAHintThatWaitsHoldsCollectionUp(t *testing.T) {
+// An undeliverable hint delays collection, even if all members are up.
+func TestUndeliveredHintDelaysCollection(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		key, list := c.keyOf("n1")
-		absent, standIn := c.putWithStandIn(key, list)
-		c.net.split([]store.NodeID{absent}, []store.NodeID{standIn})
+		absent, fallback := c.putWithFallback(key, list)
+		c.net.split([]store.NodeID{absent}, []store.NodeID{fallback})
 		c.start(absent)
 		time.Sleep(30 * time.Second)
 		c.remove("n1", key)
@@ -302,9 +304,9 @@ func TestAHintThatWaitsHoldsCollectionUp(t *testing.T) {
 	})
 }
 
-// What was sent before the sweep and comes after it is refused, by the version of the layout that
-// it was sent by; and so is what a former member still had.
-func TestWhatComesAfterACollectionDoesNotBringTheValueBack(t *testing.T) {
+// A message that was sent before a sweep and arrives after it is refused because of its layout
+// version. So are the records of a former member.
+func TestLateMessagesDoNotResurrectCollectedValues(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		c.change("n1", client.Wish{Kind: client.WishLeave, Node: "n5"})
@@ -351,9 +353,9 @@ func TestWhatComesAfterACollectionDoesNotBringTheValueBack(t *testing.T) {
 	})
 }
 
-// Records that a change of members has left behind hold collection up: were their partition to come
-// back, so would they.
-func TestWhatAChangeHasLeftBehindHoldsCollectionUp(t *testing.T) {
+// Records that remain on a former owner delay collection: they would come back if the node became
+// an owner again.
+func TestRecordsOnFormerOwnerDelayCollection(t *testing.T) {
 	idle := func(c *node.Config) {
 		collecting(c)
 		c.DropInterval = 24 * time.Hour
@@ -381,8 +383,8 @@ func TestWhatAChangeHasLeftBehindHoldsCollectionUp(t *testing.T) {
 	})
 }
 
-// fenced wants a node to keep what it holds of a deleted key to itself and to say why, and the
-// other owners to hold nothing.
+// fenced checks that a node with a rolled-back disk refuses to serve its copy of a deleted key and
+// reports why, and that the other owners have no copy.
 func (c *cluster) fenced(back store.NodeID, key store.Key, owners []store.NodeID) {
 	c.t.Helper()
 	for _, o := range owners {
@@ -396,9 +398,9 @@ func (c *cluster) fenced(back store.NodeID, key store.Key, owners []store.NodeID
 	}
 }
 
-// One node alone is given the disk that it had before a delete whose tombstone has been collected.
-// What it holds stays with it, also when the node is asked itself; an empty disk is let in again.
-func TestANodeWithADiskOfThePastBringsNothingBack(t *testing.T) {
+// One node's disk is rolled back to before a delete whose tombstone was collected. The node must
+// not spread or serve the old value. With an empty disk it may rejoin.
+func TestRolledBackDiskDoesNotResurrectValues(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		key, list := c.keyOf("n1")
 		back := list[1]
@@ -426,14 +428,14 @@ func TestANodeWithADiskOfThePastBringsNothingBack(t *testing.T) {
 	})
 }
 
-// A node that begins from a backup made before a collection, under its old name, is one with a disk
-// of the past.
-func TestABackupFromBeforeACollectionBringsNothingBack(t *testing.T) {
+// A node that starts from a backup from before a collection is treated like one with a rolled-back
+// disk.
+func TestOldBackupDoesNotResurrectValues(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		key, list := c.keyOf("n1")
 		back := list[1]
 		c.put("n1", key, "old", store.WriteOptions{W: 3, Mode: store.Strict})
-		// a node in memory makes no backups; its directory is as good as one
+		// in-memory nodes refuse backups, so copy the directory instead
 		fs := c.disks[back].CrashClone(vfs.CrashCloneCfg{})
 		c.remove("n1", key)
 		c.waitFor("collection", func() bool { return c.gone(key) })
@@ -450,31 +452,31 @@ func TestABackupFromBeforeACollectionBringsNothingBack(t *testing.T) {
 	})
 }
 
-// An image of a disk that was taken between the node's note of a sweep and its word that it holds
-// no hints any more has a hint from before the delete. The node has noted a further sweep before
-// anything was collected, so the image is known for one of the past.
-func TestAnImageFromBeforeANodeWasReadyBringsNothingBack(t *testing.T) {
+// A disk image is taken after the node has recorded the first sweep, but before it has delivered a
+// hint from before the delete. The node records a second sweep before anything is collected, so
+// the image is detected as rolled back.
+func TestDiskImageBetweenSweepsDoesNotResurrectValues(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		key, list := c.keyOf("n1")
-		absent, standIn := c.putWithStandIn(key, list)
-		c.net.split([]store.NodeID{absent}, []store.NodeID{standIn}) // the hint stays
+		absent, fallback := c.putWithFallback(key, list)
+		c.net.split([]store.NodeID{absent}, []store.NodeID{fallback}) // the hint stays
 		c.start(absent)
 		time.Sleep(30 * time.Second)
-		before := c.version(standIn)
+		before := c.version(fallback)
 		c.remove("n1", key)
 		c.waitFor("the sweep to be noted by all", func() bool {
-			return c.version(standIn) > before
+			return c.version(fallback) > before
 		})
 		time.Sleep(20 * time.Second)
 		if c.gone(key) {
 			t.Fatal("collected while a hint waited")
 		}
-		image := c.disks[standIn].CrashClone(vfs.CrashCloneCfg{})
+		image := c.disks[fallback].CrashClone(vfs.CrashCloneCfg{})
 		c.net.split()
 		c.waitFor("collection", func() bool { return c.gone(key) })
-		c.crash(standIn)
-		c.disks[standIn] = image
-		c.start(standIn)
+		c.crash(fallback)
+		c.disks[fallback] = image
+		c.start(fallback)
 		time.Sleep(2 * time.Minute)
 		for _, o := range list[:3] {
 			if got, err := c.admin(o).ReadReplica(context.Background(), key); err != nil ||
@@ -482,13 +484,13 @@ func TestAnImageFromBeforeANodeWasReadyBringsNothingBack(t *testing.T) {
 				t.Errorf("%s shows %q, %v", o, values(got.Siblings), err)
 			}
 		}
-		if st, err := c.admin(standIn).Status(context.Background()); err != nil || st.Fault == "" {
-			t.Errorf("%s says of itself %q, %v", standIn, st.Fault, err)
+		if st, err := c.admin(fallback).Status(context.Background()); err != nil || st.Fault == "" {
+			t.Errorf("%s says of itself %q, %v", fallback, st.Fault, err)
 		}
 	})
 }
 
-// version returns the number of the version that a node goes by, once it has settled.
+// version returns the number of a node's layout version, once that has settled.
 func (c *cluster) version(id store.NodeID) uint64 {
 	m, err := c.admin(id).Members(context.Background())
 	if err != nil || len(m.Live) != 1 {
@@ -497,9 +499,9 @@ func (c *cluster) version(id store.NodeID) uint64 {
 	return m.Live[0].Stamp.Number
 }
 
-// Each time that a node has lost its end of the log it goes on as another actor, and a client that
-// is unlucky finds another coordinator each time. What is over goes from the vectors, sessions that
-// have seen it go on, and a member that comes is told.
+// Every crash makes a node continue as a new actor, and every coordinator adds one too. Retired
+// actors are pruned from the vectors, sessions that have seen them keep working, and a new member
+// receives the pruned entries.
 func TestRetiredActorsArePruned(t *testing.T) {
 	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
@@ -544,7 +546,7 @@ func TestRetiredActorsArePruned(t *testing.T) {
 			}
 		}
 		shown(session.Get(ctx, key, store.ReadOptions{}))
-		for _, at := range list[:3] { // the memory is on disk
+		for _, at := range list[:3] { // the pruned entries must survive a restart
 			c.crash(at)
 			c.start(at)
 			time.Sleep(5 * time.Second)

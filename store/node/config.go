@@ -22,13 +22,13 @@ import (
 // Partitions when a cluster starts for the first time.
 type Config struct {
 	ID      store.NodeID // required
-	Process uint64       // random for each start, so that a second process of this name shows
+	Process uint64       // random for each start; detects a second process with this ID
 	// host:port at which others reach this node; default its address in Members
 	Address string
 	// Members are all members of a new cluster, this node included. A layout on the disk takes
 	// precedence. Without Members the node asks Seeds and waits until an operator gives it a role.
 	Members []store.Member
-	// host:port of some nodes of the cluster; default none: the node waits to be asked
+	// host:port of some nodes of the cluster; default none: the node waits to be contacted
 	Seeds      []string
 	Partitions int // default ring.DefaultPartitions
 	N          int // owners of a key; default ring.DefaultReplicas

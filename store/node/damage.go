@@ -25,7 +25,7 @@ func (n *Node) quarantined() (keys []store.Key) {
 // Salvage merges the readable records of a damaged directory into the node's records. Transfers
 // then hand over those of partitions that the node does not own.
 func (i inspector) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
-	defer i.n.disk.note()
+	defer i.n.disk.noteChange()
 	return i.n.disk.Salvage(ctx, dir)
 }
 
@@ -39,6 +39,6 @@ func (i inspector) AcceptLoss(ctx context.Context, key store.Key) (released int,
 	if !was {
 		return 0, err
 	}
-	i.n.disk.note()
+	i.n.disk.noteChange()
 	return 1, nil
 }

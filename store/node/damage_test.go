@@ -17,8 +17,8 @@ import (
 	"cartwheel/store/node"
 )
 
-// spoil flips a bit in each of a stopped node's files that match.
-func spoil(t *testing.T, fs vfs.FS, dir string, match func(name string) bool) (spoilt int) {
+// flipBits flips a bit in each matching file of a stopped node, and returns the number of files.
+func flipBits(t *testing.T, fs vfs.FS, dir string, match func(name string) bool) (flipped int) {
 	t.Helper()
 	names, err := fs.List(dir)
 	if err != nil {
@@ -31,7 +31,7 @@ func spoil(t *testing.T, fs vfs.FS, dir string, match func(name string) bool) (s
 			t.Fatal(err)
 		}
 		if info.IsDir() {
-			spoilt += spoil(t, fs, at, match)
+			flipped += flipBits(t, fs, at, match)
 			continue
 		}
 		if !match(name) || info.Size() == 0 {
@@ -54,13 +54,13 @@ func spoil(t *testing.T, fs vfs.FS, dir string, match func(name string) bool) (s
 		if err != nil {
 			t.Fatal(err)
 		}
-		spoilt++
+		flipped++
 	}
-	return spoilt
+	return flipped
 }
 
-// A node whose files are damaged has forgotten writes that it had acknowledged. It starts, and does
-// not vouch for "not found" until it has copied them from the other owners.
+// A node with damaged files has lost acknowledged writes. It starts, but must not answer "not
+// found" until it has copied them from the other owners.
 func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 	for _, files := range []string{"MANIFEST", ".log", ".sst"} {
 		t.Run(files, func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 				}
 				c.stop(second)
 				c.stop("n1")
-				if spoil(t, c.disks["n1"], "data", func(name string) bool {
+				if flipBits(t, c.disks["n1"], "data", func(name string) bool {
 					return strings.Contains(name, files)
 				}) == 0 {
 					t.Fatal("no such file")
@@ -109,8 +109,8 @@ func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 	}
 }
 
-// A node with a new disk under its old name copies what it lacks in batches, and vouches for nothing
-// until it has it.
+// A node with a new disk and its old id copies the missing data in batches, and refuses reads
+// until it has finished.
 func TestANewDiskIsFilledSoon(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()

@@ -9,14 +9,14 @@ import (
 	"cartwheel/store"
 )
 
-// A value that was deleted while one of its owners was away does not come back with that owner,
-// whoever else is away when it returns, and whether or not the key was written anew. What tells is
-// the tombstone; a store that removed the record would take the absent owner's copy for news.
+// A value that was deleted while one of its owners was down does not come back with that owner,
+// whichever other nodes are down then, and whether or not the key was written again. The tombstone
+// prevents it: without one, the returning owner's copy would look like a new write.
 func TestADeletedValueDoesNotComeBackWithAnAbsentOwner(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		power, recreate bool
-		crash           bool // the owners that took the delete lose power behind it
+		crash           bool // the other owners lose power after the delete
 	}{
 		{name: "cut off"},
 		{name: "without power", power: true},
@@ -31,7 +31,7 @@ func TestADeletedValueDoesNotComeBackWithAnAbsentOwner(t *testing.T) {
 			inCluster(t, func(t *testing.T, w *cluster) {
 				ctx := context.Background()
 				key, list := w.keyOf("n1")
-				at, absent, standIns := list[0], list[1], list[3:]
+				at, absent, fallbacks := list[0], list[1], list[3:]
 				if _, err := w.client(at).Put(ctx, key, []byte("old"), nil, store.WriteOptions{
 					W:    3,
 					Mode: store.Strict,
@@ -67,8 +67,9 @@ func TestADeletedValueDoesNotComeBackWithAnAbsentOwner(t *testing.T) {
 					want = []string{"new"}
 				}
 				time.Sleep(2 * time.Second)
-				// The hints are away when the owner returns: anti-entropy meets its old copy first.
-				for _, n := range standIns {
+				// The nodes with the hints are down when the owner returns, so anti-entropy sees
+				// its old copy first.
+				for _, n := range fallbacks {
 					w.stop(n)
 				}
 				if c.crash {
@@ -82,7 +83,7 @@ func TestADeletedValueDoesNotComeBackWithAnAbsentOwner(t *testing.T) {
 					w.start(absent)
 				}
 				time.Sleep(20 * time.Second)
-				for _, n := range standIns {
+				for _, n := range fallbacks {
 					w.start(n)
 				}
 				w.settle()

@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A disk is the node's storage, and records when it last changed. If a comparison with another
-// node began later, its result still holds.
+// A disk is the node's storage, with the time of its last change. The result of a comparison with
+// a peer is still valid if the comparison began after that time.
 type disk struct {
 	*storage.Replica
 	now     func() time.Duration
@@ -31,7 +31,7 @@ func newDisk(r *storage.Replica, now func() time.Duration) *disk {
 func (d *disk) Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
 	w storage.Write,
 ) (version.Set, error) {
-	defer d.note()
+	defer d.noteChange()
 	return d.Replica.Put(ctx, p, key, hintFor, w)
 }
 
@@ -41,7 +41,7 @@ func (d *disk) Merge(ctx context.Context, p ring.Partition, key store.Key, hintF
 ) (bool, error) {
 	changed, err := d.Replica.Merge(ctx, p, key, hintFor, s)
 	if changed || err != nil { // after an error it may have changed
-		d.note()
+		d.noteChange()
 	}
 	return changed, err
 }
@@ -52,7 +52,7 @@ func (d *disk) Buffer(ctx context.Context, p ring.Partition, key store.Key, hint
 ) (bool, error) {
 	changed, err := d.Replica.Buffer(ctx, p, key, hintFor, s)
 	if changed || err != nil {
-		d.note()
+		d.noteChange()
 	}
 	return changed, err
 }
@@ -63,7 +63,7 @@ func (d *disk) MergeAll(ctx context.Context, p ring.Partition, states []storage.
 ) {
 	changed, err := d.Replica.MergeAll(ctx, p, states)
 	if changed > 0 || err != nil {
-		d.note()
+		d.noteChange()
 	}
 	return changed, err
 }
@@ -72,7 +72,7 @@ func (d *disk) MergeAll(ctx context.Context, p ring.Partition, states []storage.
 func (d *disk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (int, error) {
 	dropped, err := d.Replica.DropAll(ctx, p, known)
 	if dropped > 0 || err != nil {
-		d.note()
+		d.noteChange()
 	}
 	return dropped, err
 }
@@ -81,13 +81,13 @@ func (d *disk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Lea
 func (d *disk) Prune(ctx context.Context, p ring.Partition, known []storage.Retired) (int, error) {
 	pruned, err := d.Replica.Prune(ctx, p, known)
 	if pruned > 0 || err != nil {
-		d.note()
+		d.noteChange()
 	}
 	return pruned, err
 }
 
-// note records a completed change. If two overlap, the later time stays.
-func (d *disk) note() {
+// noteChange records the time of a completed change. If calls overlap, the later time is kept.
+func (d *disk) noteChange() {
 	d.changes.Add(1)
 	now := int64(d.now())
 	for last := d.changed.Load(); last < now && !d.changed.CompareAndSwap(last,

@@ -11,9 +11,9 @@ import (
 	"cartwheel/store/node"
 )
 
-// A node that is drained takes no requests, neither from clients nor from nodes, and stays a
-// replica: nobody stands in for it.
-func TestADrainedNodeIsAReplicaAndNoMore(t *testing.T) {
+// A drained node coordinates no requests, from clients or from other nodes. It still serves as a
+// replica, so no fallback node replaces it.
+func TestDrainedNodeServesOnlyAsReplica(t *testing.T) {
 	var told []string
 	change := func(c *node.Config) {
 		if c.ID == "n1" {
@@ -23,7 +23,7 @@ func TestADrainedNodeIsAReplicaAndNoMore(t *testing.T) {
 	inClusterOf(t, change, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		key, list := c.keyOf("n1")
-		for range 2 { // asking again is how to see what is left
+		for range 2 { // repeating the call reports the remaining requests
 			d, err := c.admin("n1").Drain(ctx, false)
 			if err != nil || d != (client.Drain{Node: "n1", Draining: true}) {
 				t.Fatalf("drain: %+v, %v", d, err)

@@ -11,9 +11,9 @@ import (
 	"cartwheel/store/node"
 )
 
-// All nodes lose power at once, right after the last acknowledgement. What was to be on one disk is
-// on all that own it soon after; what was acknowledged from memory alone is gone (paper, section
-// 6.1).
+// All nodes lose power right after the last acknowledgement. A write that was durable on one node
+// soon reaches all its owners. A write that was acknowledged only from memory is lost (paper,
+// section 6.1).
 func TestAllNodesLosePowerAtOnce(t *testing.T) {
 	for _, c := range []struct {
 		durability store.Durability
@@ -61,7 +61,7 @@ func TestAllNodesLosePowerAtOnce(t *testing.T) {
 					}
 				}
 				if !c.kept && lost == 0 {
-					t.Error("nothing was lost: the power was not, or something was synced that need not be")
+					t.Error("nothing was lost: the power loss had no effect, or a buffered write was synced")
 				}
 			})
 		})

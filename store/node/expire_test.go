@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/node"
 )
 
-// A put with a time to live replaces what its context covers, for good. When its time is over it
+// A put with a TTL permanently replaces the versions that its context covers. After it expires it
 // counts as deleted, and a concurrent value stays.
 func TestAValueExpires(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
@@ -88,7 +88,8 @@ func TestExpiredValuesAreCollected(t *testing.T) {
 	})
 }
 
-// skewing returns a configuration that collects, in which the clock of n1 is wrong.
+// skewing returns a configuration with tombstone collection, in which the clock of n1 is off by
+// offset.
 func skewing(offset time.Duration) func(*node.Config) {
 	return func(c *node.Config) {
 		if collecting(c); c.ID == "n1" {
@@ -121,7 +122,7 @@ func TestExpiredValuesMakeRoom(t *testing.T) {
 	}
 }
 
-func TestOneWrongClockIsShownAndDestroysNothing(t *testing.T) {
+func TestOneWrongClockIsReportedAndExpiresNothing(t *testing.T) {
 	for _, offset := range offsets[1:] {
 		inClusterWith(t, five[:3], skewing(offset), func(t *testing.T, c *cluster) {
 			time.Sleep(time.Second)

@@ -39,9 +39,9 @@ func (n *Node) openDisk() (err error) {
 	return nil
 }
 
-// A foreground is the disk as client requests use it. It measures their latency, whichever node
-// coordinates them, and the gate limits background work accordingly. Operations without a request
-// id, such as hints and repairs from other nodes, are background work and do not count.
+// A foreground wraps the disk for client requests, whichever node coordinates them. It reports
+// their latency to the admission gate, which throttles background work accordingly. Operations
+// without a request id, such as hints and repairs from other nodes, are not measured.
 type foreground struct {
 	*disk
 	admission *admission.Gate

@@ -78,9 +78,9 @@ func (i inspector) Trees(ctx context.Context, check bool) (transport.TreeReport,
 	return report, nil
 }
 
-// looksMissed is a number of intervals in which every node has searched for tombstones several
-// times, even if each search was late by a quarter of an interval.
-const looksMissed = 5
+// overdueIntervals is the number of tombstone intervals in which every node scans several times,
+// even if each scan is late by a quarter of an interval.
+const overdueIntervals = 5
 
 // tombstones counts the node's own tombstones that are overdue: all nodes have searched several
 // times since they became old enough. It leaves out younger ones. A timestamp can be ahead of the
@@ -91,7 +91,7 @@ func (n *Node) tombstones(ctx context.Context) (count int, err error) {
 		return 0, nil
 	}
 	latest := n.config.Clock.Now().Add(
-		-n.config.TombstoneGrace - looksMissed*n.config.TombstoneInterval).UnixNano()
+		-n.config.TombstoneGrace - overdueIntervals*n.config.TombstoneInterval).UnixNano()
 	for p := range ring.Partition(h.Oldest().Layout.Partitions()) {
 		var after store.Key
 		for more := h.Owns(n.config.ID, p); more; more = after != "" {
@@ -152,7 +152,7 @@ func (i inspector) Drain(_ context.Context, draining bool) (transport.Drain, err
 		n.log.Info("started or ended draining", "draining", draining)
 		n.config.OnDrain(draining)
 	}
-	// count before the coordinator does: a request moves from this count to the other
+	// Read the server's count first: a request moves from it to the coordinator's count.
 	inFlight := uint64(n.server.Drain(draining))
 	return transport.Drain{Node: n.config.ID, Draining: draining, InFlight: max(inFlight,
 		n.coordinator.Stats().InFlight)}, nil
@@ -218,16 +218,16 @@ func (n *Node) counters() map[string]uint64 {
 		"detector_stalls":          d.Stalls,
 		"peer_calls_wasted":        n.silence.Wasted(),
 	}
-	n.admitted(out)
-	n.compared(out)
+	n.addAdmissionCounters(out)
+	n.addRepairCounters(out)
 	for versions, gets := range c.Versions {
 		out[fmt.Sprintf("coordinator_versions_returned_%d", versions)] = gets
 	}
 	return out
 }
 
-// compared adds the counts of anti-entropy. They are zero if it is off.
-func (n *Node) compared(out map[string]uint64) {
+// addRepairCounters adds the counters of anti-entropy. They are zero if it is off.
+func (n *Node) addRepairCounters(out map[string]uint64) {
 	var r repair.Stats
 	if n.repair != nil {
 		r = n.repair.Stats()
@@ -238,8 +238,8 @@ func (n *Node) compared(out map[string]uint64) {
 	out["repair_repaired"], out["repair_same"] = r.Repaired, r.Same
 }
 
-// admitted adds the counts and the state of the gate for background work.
-func (n *Node) admitted(out map[string]uint64) {
+// addAdmissionCounters adds the counters and the state of admission control.
+func (n *Node) addAdmissionCounters(out map[string]uint64) {
 	if n.admission == nil {
 		return
 	}

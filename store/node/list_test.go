@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/client"
 )
 
-// listed returns all keys with a prefix, in pages of so many.
+// listed returns all keys with a prefix, read in pages of limit keys.
 func listed(t *testing.T, c *client.Client, prefix store.Key, limit int) (keys []store.Key) {
 	t.Helper()
 	var page store.KeyPage
@@ -76,14 +76,15 @@ func TestAnyNodeListsTheKeysOfTheCluster(t *testing.T) {
 	})
 }
 
-// Two of five nodes own some partition together with one other: without them a listing fails. One
-// that is missing does not matter.
+// A listing fails if two owners of any partition are unreachable. One unreachable node does not
+// matter.
 func TestAListingNeedsAQuorumOfEveryPartition(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		var want []store.Key
 		c.net.split([]store.NodeID{"n5"}, five[:4])
-		time.Sleep(10 * time.Second) // until then a write may be forwarded into the void
+		// until the partition is detected, a write may be forwarded to an unreachable node
+		time.Sleep(10 * time.Second)
 		for i := range 40 {
 			want = append(want, store.Key(fmt.Sprintf("%02d", i)))
 			if _, err := c.client("n1").Put(ctx, want[i], []byte("x"), nil,
@@ -95,7 +96,7 @@ func TestAListingNeedsAQuorumOfEveryPartition(t *testing.T) {
 			t.Errorf("without n5: got %q", got)
 		}
 		c.net.split([]store.NodeID{"n1"}, five[1:])
-		time.Sleep(2 * time.Second) // until then n5 is believed down
+		time.Sleep(2 * time.Second) // until the other nodes consider n5 up again
 		if got := listed(t, c.client("n2"), "", 9); !slices.Equal(got, want) {
 			t.Errorf("without n1: got %q", got)
 		}

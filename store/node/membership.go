@@ -36,7 +36,7 @@ func (n *Node) openMembership() error {
 	h := keeper.Now()
 	if found && len(n.config.Members) > 0 && !sameMembers(h.Newest().Layout.Members(),
 		n.config.Members) {
-		n.log.Info("the layout on disk wins over the configured members", "version",
+		n.log.Info("ignored the configured members, because the disk has a layout", "version",
 			h.Newest().String())
 	}
 	if h.Joined() {
@@ -50,7 +50,7 @@ func (n *Node) openMembership() error {
 		}
 	}
 	n.placement, n.members.keeper = keeper.Placement(), keeper
-	// What arrives from now on is not from the past.
+	// Only data that is on the disk at startup can come from a rolled-back disk.
 	holds := n.disk.HintsHeld() > 0 || len(n.disk.Trees(func(ring.Partition) bool {
 		return true
 	})) > 0
@@ -58,7 +58,7 @@ func (n *Node) openMembership() error {
 		Self: n.config.ID, Fence: n.disk.Fence, Holds: func() bool { return holds },
 	})
 	n.members.self, _ = n.config.member()
-	// Gossip must run now, because the parts that start next may call behind.
+	// Start gossip now, because the parts that start next may call fetchLayoutFrom.
 	n.gossip, err = gossip.Start(gossip.Options{
 		Self: n.members.self, Keeper: keeper, Peers: transport.GossipPeers{Dial: n.connect},
 		Seeds: n.config.Seeds, Rand: n.config.Rand,
@@ -95,7 +95,7 @@ func (n *Node) startMembership() (err error) {
 	}); err != nil {
 		return err
 	}
-	known := true // the first call has the history from before
+	known := true // Subscribe first reports the current history, which is no change
 	n.placement.Subscribe(func(transition.History) {
 		if known {
 			known = false
@@ -122,14 +122,14 @@ func (n *Node) closeMembership() error {
 	return errors.Join(errs...)
 }
 
-// behind asks a node that seems to know a newer layout.
-func (n *Node) behind(of store.NodeID) { n.gossip.Kick(of) }
+// fetchLayoutFrom starts a gossip exchange with a node that seems to know a newer layout.
+func (n *Node) fetchLayoutFrom(of store.NodeID) { n.gossip.Kick(of) }
 
 // logLayout logs the layout at the start.
 func (n *Node) logLayout() {
 	h := n.placement.Now()
 	if !h.Joined() {
-		n.log.Info("opened node, which waits to be given a role", "seeds", n.config.Seeds)
+		n.log.Info("opened node, which waits to join a cluster", "seeds", n.config.Seeds)
 		return
 	}
 	l := h.Newest().Layout

@@ -17,7 +17,7 @@ import (
 	"cartwheel/store/node"
 )
 
-// change stages wishes on a node and commits them.
+// change stages membership changes on a node and commits them.
 func (c *cluster) change(at store.NodeID, wishes ...client.Wish) {
 	c.t.Helper()
 	admin := c.admin(at)
@@ -47,8 +47,8 @@ func (c *cluster) waitFor(what string, holds func() bool) {
 	}
 }
 
-// settled waits until the nodes, and they alone, are the members of the only live version, and each
-// holds what it owns and no more.
+// settled waits until there is one live layout with exactly these members, and no node has records
+// that it does not own.
 func (c *cluster) settled(nodes ...store.NodeID) {
 	c.t.Helper()
 	c.waitFor(fmt.Sprintf("settled on %v", nodes), func() bool {
@@ -70,7 +70,7 @@ func (c *cluster) settled(nodes ...store.NodeID) {
 	})
 }
 
-// waits reports whether a node is seen to wait for a role.
+// waits reports whether the node at lists id as waiting to join.
 func (c *cluster) waits(at, id store.NodeID) bool {
 	m, err := c.admin(at).Members(context.Background())
 	return err == nil && slices.ContainsFunc(m.Waiting, func(w store.Member) bool {
@@ -78,19 +78,18 @@ func (c *cluster) waits(at, id store.NodeID) bool {
 	})
 }
 
-// A load writes values to keys, each value on top of what a read shows, and remembers what was
-// acknowledged.
+// A load updates keys by read-modify-write, and records the acknowledged items.
 type load struct {
 	c      *cluster
 	mu     sync.Mutex
-	at     []store.NodeID // nodes that are asked
-	stop   func()         // returns when no client runs
+	at     []store.NodeID // the nodes that clients send requests to
+	stop   func()         // stops the clients and waits for them
 	acked  map[store.Key][]string
 	failed int
 }
 
-// startLoad has four clients add values to forty keys, siblings and all: every acknowledged value
-// has to be there in the end.
+// startLoad starts four clients that add items to forty keys. Every acknowledged item must be
+// present in the end.
 func (c *cluster) startLoad(seed uint64, at ...store.NodeID) *load {
 	l := &load{c: c, at: at, acked: map[store.Key][]string{}}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -113,8 +112,8 @@ func (c *cluster) startLoad(seed uint64, at ...store.NodeID) *load {
 	return l
 }
 
-// add reads the set that is a key's value, adds an item and writes it back: last siblings first
-// merged, as an application would.
+// add reads a key's set of items, merges its siblings as an application would, adds an item and
+// writes the set back.
 func (l *load) add(r *rand.Rand, key store.Key, item string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -140,7 +139,7 @@ func (l *load) add(r *rand.Rand, key store.Key, item string) {
 	}
 }
 
-// ask lets other nodes be asked from now on.
+// ask changes the nodes that the clients send requests to.
 func (l *load) ask(at ...store.NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -191,7 +190,7 @@ func (l *load) end(nodes ...store.NodeID) {
 	}
 }
 
-// joined is the union of some sets of items and one more, as a value.
+// joined returns the union of some sets of items and one more item, encoded as a value.
 func joined(sets []string, item string) (out string) {
 	held := itemsOf(sets)
 	held[item] = true
@@ -213,7 +212,8 @@ func itemsOf(sets []string) map[string]bool {
 
 var three = five[:3]
 
-// Three nodes become five, and then another three, while clients write to all that are members.
+// A cluster grows from three nodes to five, and shrinks to a different three, while clients write
+// through all members.
 func TestAClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 	inClusterWith(t, three, nil, func(t *testing.T, c *cluster) {
 		l := c.startLoad(1, three...)
@@ -233,7 +233,7 @@ func TestAClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 			client.Wish{Kind: client.WishLeave, Node: "n2"})
 		l.ask(five[2:]...)
 		c.settled(five[2:]...)
-		for _, id := range five[:2] { // what they hold is nobody's any more
+		for _, id := range five[:2] { // these nodes have left, and their data is not needed
 			if tr, err := c.admin(id).Transfers(context.Background()); err != nil || tr.Hints > 0 {
 				t.Errorf("%s has left with %d hints, %v", id, tr.Hints, err)
 			}
@@ -244,7 +244,7 @@ func TestAClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 	})
 }
 
-// One node that keeps the only copy becomes three that have one each, while clients write.
+// A single node grows to three nodes with a copy each, while clients write.
 func TestAClusterOfOneNodeGrowsToThreeCopies(t *testing.T) {
 	copies := 1
 	configure := func(c *node.Config) { c.N = copies }
@@ -277,8 +277,7 @@ func TestAClusterOfOneNodeGrowsToThreeCopies(t *testing.T) {
 	})
 }
 
-// A node loses its disk, and with it its name. Another takes its place, once the lost one is
-// removed by force.
+// A node loses its disk. A node with a new id replaces it, after the old one was removed by force.
 func TestAWipedNodeIsReplacedUnderWrites(t *testing.T) {
 	inClusterWith(t, three, nil, func(t *testing.T, c *cluster) {
 		l := c.startLoad(2, "n1", "n2")
@@ -307,9 +306,9 @@ func TestAWipedNodeIsReplacedUnderWrites(t *testing.T) {
 	})
 }
 
-// Who begins anew on the machine of a member that has lost its disk has its address, and nothing
-// else of it yet: it does not help to make up the quorum of a read in its place.
-func TestAWipedNodeAnswersNothingInThePlaceOfTheOneItWas(t *testing.T) {
+// A new node on the machine of a member that has lost its disk has that member's address, but none
+// of its data. It must not count toward a read quorum in the member's place.
+func TestWipedNodeDoesNotAnswerForItsOldID(t *testing.T) {
 	inClusterWith(t, three, nil, func(t *testing.T, c *cluster) {
 		strict := store.ReadOptions{R: 2, Mode: store.Strict}
 		c.put("n1", "k", "milk", store.WriteOptions{W: 3, Mode: store.Strict})
@@ -332,9 +331,8 @@ func TestAWipedNodeAnswersNothingInThePlaceOfTheOneItWas(t *testing.T) {
 	})
 }
 
-// Power is lost on some nodes, others each time, in the middle of each step of a change, which a
-// cut link holds up for as long as that takes. What a node has noted is on its disk, so each goes
-// on where it was.
+// In each step of a membership change, a partition blocks the step while some nodes lose power.
+// Nodes store their progress on disk, so each continues where it was.
 func TestAChangeSurvivesTheLossOfPowerInEachOfItsSteps(t *testing.T) {
 	inClusterWith(t, three, nil, func(t *testing.T, c *cluster) {
 		l := c.startLoad(3, "n1")
@@ -351,8 +349,8 @@ func TestAChangeSurvivesTheLossOfPowerInEachOfItsSteps(t *testing.T) {
 			client.Wish{Kind: client.WishJoin, Node: "n5", Address: "n5:7070"})
 		for _, held := range []struct {
 			step    string
-			by      store.NodeID      // who cannot take it
-			next    [2][]store.NodeID // then these are cut off from each other
+			by      store.NodeID      // the node that is blocked in this step
+			next    [2][]store.NodeID // the partition that blocks the next step
 			victims []store.NodeID
 		}{
 			// then n4 cannot copy from n3
@@ -371,7 +369,7 @@ func TestAChangeSurvivesTheLossOfPowerInEachOfItsSteps(t *testing.T) {
 				time.Sleep(time.Second)
 				c.start(id)
 			}
-			time.Sleep(30 * time.Second) // all that can be done is done again
+			time.Sleep(30 * time.Second) // the nodes repeat all steps that are not blocked
 			if m, err := c.admin("n1").Members(context.Background()); err != nil ||
 				m.Step != held.step {
 				t.Fatalf("the change waits for the %s of %v, want the %s of %s, %v", m.Step,
@@ -385,15 +383,15 @@ func TestAChangeSurvivesTheLossOfPowerInEachOfItsSteps(t *testing.T) {
 	})
 }
 
-// An operator takes a change back while data is copied: all is as before, and the new node may be
-// wished for again.
-func TestAChangeIsTakenBack(t *testing.T) {
+// An operator aborts a change while data is copied. The old layout returns, and the new node can
+// be staged again.
+func TestMembershipChangeCanBeAborted(t *testing.T) {
 	inClusterWith(t, three, nil, func(t *testing.T, c *cluster) {
 		l := c.startLoad(4, three...)
 		time.Sleep(10 * time.Second)
 		c.start("n4")
 		join := client.Wish{Kind: client.WishJoin, Node: "n4", Address: "n4:7070"}
-		c.net.split([]store.NodeID{"n4"}, []store.NodeID{"n3"}) // it cannot copy all
+		c.net.split([]store.NodeID{"n4"}, []store.NodeID{"n3"}) // so that n4 cannot finish copying
 		c.change("n1", join)
 		c.waitFor("data is copied", func() bool {
 			tr, err := c.admin("n4").Transfers(context.Background())

@@ -16,8 +16,8 @@ import (
 	"cartwheel/store"
 )
 
-// A network carries unary calls between the nodes of a test, on virtual time. A cut link
-// swallows messages, as a real one does: callers wait for their deadline.
+// A network carries unary calls between the nodes of a test, in virtual time. A blocked link drops
+// messages, as a real one does, so callers wait for their deadline.
 type network struct {
 	mu       sync.Mutex
 	services map[store.NodeID]*registrar
@@ -28,7 +28,7 @@ func newNetwork() *network {
 	return &network{services: map[store.NodeID]*registrar{}, cut: map[[2]store.NodeID]bool{}}
 }
 
-// A registrar is where one life of a node is served.
+// A registrar holds the gRPC methods of a node, from one start to the next stop.
 type registrar struct {
 	methods map[string]method
 }
@@ -44,7 +44,7 @@ func (r *registrar) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	}
 }
 
-// listen makes a node reachable; with nil it is refused to connect.
+// listen makes a node reachable. With nil, connections to it are refused.
 func (n *network) listen(id store.NodeID, r *registrar) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -57,7 +57,8 @@ func (n *network) serving(id store.NodeID) *registrar {
 	return n.services[id]
 }
 
-// split cuts all links between the two sides, both ways. No sides heal everything.
+// split blocks all links between the sides, in both directions. Without arguments it heals all
+// links.
 func (n *network) split(sides ...[]store.NodeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -121,7 +122,7 @@ func (l link) Invoke(ctx context.Context, name string, args, reply any,
 	if err != nil {
 		return err
 	}
-	serving, cancel := arrived(ctx)
+	serving, cancel := handlerContext(ctx)
 	defer cancel()
 	result, err := m.handler(m.impl, serving, func(into any) error {
 		return proto.Unmarshal(body, into.(proto.Message))
@@ -130,7 +131,7 @@ func (l link) Invoke(ctx context.Context, name string, args, reply any,
 		return lost
 	}
 	if l.net.serving(l.to) != r {
-		// that life is over, whatever it did
+		// the node was stopped during the call, which may have taken effect
 		return status.Error(codes.Unavailable, "connection reset")
 	}
 	if err != nil {
@@ -142,9 +143,9 @@ func (l link) Invoke(ctx context.Context, name string, args, reply any,
 	return proto.Unmarshal(body, reply.(proto.Message))
 }
 
-// arrived returns the context that a call's handler has: of the caller's only headers, deadline and
-// end get there.
-func arrived(ctx context.Context) (context.Context, context.CancelFunc) {
+// handlerContext returns the context for a call's handler. It inherits only the caller's headers,
+// deadline and cancellation.
+func handlerContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	sent, _ := metadata.FromOutgoingContext(ctx)
 	there, cancel := context.WithCancel(metadata.NewIncomingContext(context.Background(), sent))
 	if deadline, ok := ctx.Deadline(); ok {
@@ -154,7 +155,8 @@ func arrived(ctx context.Context) (context.Context, context.CancelFunc) {
 	return there, func() { stop(); cancel() }
 }
 
-// travel takes a message one way, unless the link is cut at either end of the way.
+// travel delays a message by the link's latency. It drops the message if the link is blocked at
+// departure or arrival.
 func (l link) travel(ctx context.Context, from, to store.NodeID) error {
 	if l.net.open(from, to) {
 		wait := time.NewTimer(l.latency())

@@ -105,7 +105,7 @@ func (n *Node) start() error {
 	}
 	n.peers = transport.NewPeers(transport.PeersOptions{
 		Self: c.ID, Placement: n.placement, Dial: n.dial, Detector: n.detector, Silence: &n.silence,
-		Behind:  n.behind,
+		Behind:  n.fetchLayoutFrom,
 		Timeout: c.ReplicaTimeout, ForwardTimeout: c.ForwardTimeout,
 	})
 	n.clocks.Start(n.peers.Clock)
@@ -169,7 +169,7 @@ func (n *Node) start() error {
 	n.server = transport.NewServer(transport.Services{
 		Self: c.ID, Placement: n.placement, Coordinator: n.coordinator, Local: own,
 		Inspector: inspector{n},
-		Gossip:    n.gossip, Membership: operator{n}, Reaper: n.reaper, Behind: n.behind,
+		Gossip:    n.gossip, Membership: operator{n}, Reaper: n.reaper, Behind: n.fetchLayoutFrom,
 		Arrived: n.admission.Arrived, Wall: c.Clock.Now,
 		Protocol: c.Protocol, Now: c.Now, Logger: c.Logger, Process: c.Process,
 	})
@@ -209,7 +209,8 @@ func memberIDs(h transition.History) (ids []store.NodeID) {
 // Layouts returns what the node knows of the cluster's layouts.
 func (n *Node) Layouts() transition.History { return n.placement.Now() }
 
-// Unreadable returns what damage keeps the node from reading, see [storage.Replica.Unreadable].
+// Unreadable returns the records and partitions that cannot be read because of damage, see
+// [storage.Replica.Unreadable].
 func (n *Node) Unreadable() []storage.Unreadable { return n.disk.Unreadable() }
 
 // Register adds the node's services to a server.

@@ -24,10 +24,10 @@ import (
 
 var five = []store.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
-// A cluster is some nodes in one bubble.
+// A cluster is a set of nodes in one synctest bubble.
 type cluster struct {
 	t       *testing.T
-	first   []store.NodeID // that it begins with
+	first   []store.NodeID // the initial members
 	net     *network
 	began   time.Time
 	nodes   map[store.NodeID]*node.Node
@@ -37,7 +37,7 @@ type cluster struct {
 	clients int
 	layout  *ring.Layout
 
-	configure func(*node.Config) // sets what differs from the usual; may be nil
+	configure func(*node.Config) // changes the default configuration; may be nil
 }
 
 // inCluster runs f with five nodes that are up.
@@ -46,13 +46,13 @@ func inCluster(t *testing.T, f func(t *testing.T, c *cluster)) {
 	inClusterOf(t, nil, f)
 }
 
-// inClusterOf is inCluster with nodes that are set up otherwise.
+// inClusterOf is like inCluster, with a function that changes the nodes' configuration.
 func inClusterOf(t *testing.T, configure func(*node.Config), f func(t *testing.T, c *cluster)) {
 	t.Helper()
 	inClusterWith(t, five, configure, f)
 }
 
-// inClusterWith is inClusterOf with other nodes.
+// inClusterWith is like inClusterOf, with the given nodes.
 func inClusterWith(t *testing.T, nodes []store.NodeID, configure func(*node.Config),
 	f func(t *testing.T, c *cluster),
 ) {
@@ -86,7 +86,7 @@ func members(nodes ...store.NodeID) (out []store.Member) {
 	return out
 }
 
-// start starts one of the nodes that the cluster began with, or one that waits for a role.
+// start starts an initial member, or a new node that waits to join.
 func (c *cluster) start(id store.NodeID) {
 	c.t.Helper()
 	c.starts++
@@ -131,12 +131,12 @@ func (c *cluster) start(id store.NodeID) {
 	c.nodes[id] = n
 }
 
-// crash takes the power from a node: what was not synced is gone. It returns at once.
+// crash simulates a power loss on a node: unsynced data is lost. It returns at once.
 func (c *cluster) crash(id store.NodeID) {
 	c.t.Helper()
 	clone := c.disks[id].CrashClone(vfs.CrashCloneCfg{})
 	c.net.listen(id, nil)
-	c.stop(id) // the old life goes on writing to a disk that nobody reads again
+	c.stop(id) // closing writes only to the old disk, which is never read again
 	c.disks[id] = clone
 }
 
@@ -161,7 +161,7 @@ func (c *cluster) close() {
 func (c *cluster) client(id store.NodeID) *client.Client {
 	c.mu.Lock()
 	c.clients++
-	number := c.clients // equal draws would be one write to the store
+	number := c.clients // clients with equal seeds would generate the same write ids
 	c.mu.Unlock()
 	return client.New(link{c.net, "client", id}, client.Options{Rand: func(names ...uint64) uint64 {
 		h := fnv.New64a()
@@ -278,9 +278,9 @@ func TestAnyNodeServesPutGetAndDelete(t *testing.T) {
 	})
 }
 
-// A partition with all owners of a key but one on the far side: writes go on on both
-// sides, the hints find their owners after the heal, and both versions are siblings.
-func TestBothSidesOfAPartitionTakeWritesThatMeetAfterTheHeal(t *testing.T) {
+// A partition separates the owners of a key. Both sides accept writes. After the heal the hints
+// reach their owners, and the two versions are siblings.
+func TestWritesOnBothSidesOfPartitionBecomeSiblings(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		key, list := c.keyOf("n1")
@@ -305,7 +305,7 @@ func TestBothSidesOfAPartitionTakeWritesThatMeetAfterTheHeal(t *testing.T) {
 			}
 		}
 		if held == 0 {
-			t.Error("no hint waits, so the partition has not bitten")
+			t.Error("no hint was stored, so the partition had no effect")
 		}
 		c.net.split()
 		c.settle()
@@ -323,8 +323,8 @@ func TestBothSidesOfAPartitionTakeWritesThatMeetAfterTheHeal(t *testing.T) {
 	})
 }
 
-// Strict writes need owners: the side without enough of them refuses, and swears that it
-// has written nothing once it knows.
+// The side with too few owners refuses strict writes. Once it has detected the partition, it
+// reports them as definitely not written.
 func TestStrictWritesFailOnTheSideWithTooFewOwners(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
@@ -362,7 +362,8 @@ func TestAcknowledgedWritesSurviveTheLossOfPower(t *testing.T) {
 		key, list := c.keyOf("n2")
 		for round := range 3 {
 			c.net.split(list[:2], list[2:])
-			time.Sleep(10 * time.Second) // until then a write may be forwarded into the void
+			// until the partition is detected, a write may be forwarded to an unreachable node
+			time.Sleep(10 * time.Second)
 			for i, id := range []store.NodeID{list[0], list[4]} {
 				value := fmt.Sprintf("%d.%d", round, i)
 				if _, err := c.client(id).Put(ctx, key, []byte(value), nil,
@@ -387,8 +388,8 @@ func TestAcknowledgedWritesSurviveTheLossOfPower(t *testing.T) {
 	})
 }
 
-// Close in the middle of requests returns, twice, and refuses what comes later.
-func TestCloseEndsWhatIsInFlight(t *testing.T) {
+// Close returns while requests are running, may be called twice, and makes later requests fail.
+func TestCloseEndsRunningRequests(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		key, list := c.keyOf("n3")
 		c.net.split(list[:1], list[1:])
@@ -415,7 +416,7 @@ func TestCloseEndsWhatIsInFlight(t *testing.T) {
 		if !errors.Is(err, store.ErrClosed) || !client.Definite(err) {
 			t.Errorf("a put after close: %v, want a definite refusal", err)
 		}
-		// The write that was cut short waits as hints on the closed node's disk.
+		// The interrupted write is stored as hints on the closed node's disk.
 		c.stop(list[0])
 		c.net.split()
 		c.start(list[0])

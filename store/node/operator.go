@@ -59,7 +59,7 @@ func stateOf(h transition.History, id store.NodeID) string {
 	return "member"
 }
 
-// Stage adds wishes to the plan.
+// Stage adds membership changes to the plan.
 func (o operator) Stage(ctx context.Context, wishes []membership.Wish) (transport.Plan, error) {
 	v, err := o.n.members.planner.Stage(wishes)
 	return o.plan(ctx, v, err)

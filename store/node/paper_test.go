@@ -48,9 +48,9 @@ func TestAZoneMayFail(t *testing.T) {
 	})
 }
 
-// With W=1 a write is taken as long as any node of the cluster is up (section 4.6), and owners get
-// it when they are back.
-func TestOneNodeThatIsLeftTakesWrites(t *testing.T) {
+// With W=1 a write succeeds as long as any node is up (section 4.6), and the owners get it when
+// they return.
+func TestLastRemainingNodeAcceptsWrites(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		for _, id := range five[1:] {
@@ -104,7 +104,7 @@ func TestAReadEngineAsksOneOwnerAndWritesToAll(t *testing.T) {
 		}
 		if _, err := c.client(owners[0]).Put(ctx, "catalog/milk", []byte("1.30"), got.Context,
 			store.WriteOptions{}); client.Outcome(err) == store.OutcomeOK {
-			t.Error("a price changed that most owners did not hear of")
+			t.Error("a write succeeded that most owners did not receive")
 		}
 	})
 }

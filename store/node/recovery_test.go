@@ -101,7 +101,7 @@ func (c *cluster) recoveryStep(words []string) {
 			continue
 		}
 		c.stop(id)
-		if words[0] == "lose" && spoil(c.t, c.disks[id], "data/data", func(name string) bool {
+		if words[0] == "lose" && flipBits(c.t, c.disks[id], "data/data", func(name string) bool {
 			return strings.HasPrefix(name, "MANIFEST")
 		}) == 0 {
 			c.t.Fatal("no manifest")

@@ -16,7 +16,7 @@ import (
 	"cartwheel/store/storage"
 )
 
-// lines takes the log of some nodes.
+// lines collects the log lines of several nodes.
 type lines struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -40,8 +40,9 @@ func (l *lines) about(id string) (out []string) {
 	return out
 }
 
-// A request that fails because a replica is late is known by one id to the client, its coordinator
-// and the replica; so is one that was given its id by its caller. The same draws give the same ids.
+// A request that fails because of a slow replica has the same id on the client, the coordinator
+// and the replica. So does a request whose caller has set its id. The same seed gives the same
+// ids.
 func TestARequestHasOneIdOnAllNodes(t *testing.T) {
 	var ids []string
 	for range 2 {
@@ -83,7 +84,7 @@ func TestARequestHasOneIdOnAllNodes(t *testing.T) {
 	}
 }
 
-// A tardy disk takes longer to write than a call is expected to, and less than a replica may take.
+// A tardy disk makes writes slow enough to be logged, but faster than the replica timeout.
 type tardy struct{ storage.KV }
 
 func (s tardy) Apply(b *storage.Batch, sync bool) error {

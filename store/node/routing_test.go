@@ -20,7 +20,7 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// routing returns a client that finds the nodes of a key itself, and knows n1.
+// routing returns a client that routes requests to a key's owners itself. Its seed node is n1.
 func (c *cluster) routing() *client.Client {
 	c.clients++
 	number := c.clients
@@ -37,7 +37,7 @@ func (c *cluster) routing() *client.Client {
 	})
 }
 
-// A run of puts and gets, of many keys through one client.
+// A routedRun has the measurements of puts and gets of many keys through one client.
 type routedRun struct {
 	hops       int // writes that went through a node which could not coordinate them
 	puts, gets time.Duration
@@ -68,8 +68,8 @@ func (c *cluster) measure(t *testing.T, cl *client.Client, name string) (run rou
 	return run
 }
 
-// A client that knows the layout saves the hop between the node that it happens to ask and
-// one that holds the key (paper, section 6.4, table 2).
+// A client that knows the layout saves the hop from an arbitrary node to an owner of the key
+// (paper, section 6.4, table 2).
 func TestAClientThatRoutesSavesAHop(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		servers := c.measure(t, c.client("n1"), "server")
@@ -78,7 +78,7 @@ func TestAClientThatRoutesSavesAHop(t *testing.T) {
 		if _, err := cl.Layout(context.Background()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second) // virtual: the first layout is there
+		time.Sleep(time.Second) // in virtual time; the client fetches its first layout
 		clients := c.measure(t, cl, "client")
 		t.Logf("of %d writes %d were forwarded, and %d; puts took %.2f as long, gets %.2f",
 			servers.count, servers.hops, clients.hops,
@@ -87,7 +87,7 @@ func TestAClientThatRoutesSavesAHop(t *testing.T) {
 		if servers.hops == 0 || clients.hops != 0 {
 			t.Errorf("%d writes were forwarded through servers, want some, and %d by the client, want none", servers.hops, clients.hops)
 		}
-		// a read asks other nodes in any case: whoever coordinates it
+		// Only puts get faster: any node can coordinate a read without forwarding it.
 		if clients.puts >= servers.puts {
 			t.Errorf("puts took %v through servers and %v from the client", servers.puts,
 				clients.puts)
@@ -95,7 +95,7 @@ func TestAClientThatRoutesSavesAHop(t *testing.T) {
 	})
 }
 
-// A session holds with both routings, while owners come and go.
+// Session guarantees hold with server and client routing, while owners fail and recover.
 func TestASessionHoldsForAClientThatRoutes(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		cl := c.routing()
@@ -111,7 +111,7 @@ func TestASessionHoldsForAClientThatRoutes(t *testing.T) {
 					return n == list[round%3]
 				})...))
 			_, err := s.Put(ctx, key, []byte(want), write)
-			if errors.Is(err, context.DeadlineExceeded) { // the owner asked was the one cut off
+			if errors.Is(err, context.DeadlineExceeded) { // the request went to the isolated owner
 				_, err = s.Put(ctx, key, []byte(want), write)
 			}
 			if err != nil {

@@ -10,7 +10,7 @@ import (
 	"cartwheel/store/transport"
 )
 
-// speak gives one node another release than the others have.
+// speak gives one node other protocol versions than the rest.
 func speak(odd store.NodeID, its, others transport.Protocol) func(*node.Config) {
 	return func(c *node.Config) {
 		c.Protocol = others
@@ -20,9 +20,8 @@ func speak(odd store.NodeID, its, others transport.Protocol) func(*node.Config) 
 	}
 }
 
-// While nodes are upgraded one after the other, those of two releases that follow each other are
-// one cluster.
-func TestNodesOfTwoReleasesThatFollowEachOtherAreOneCluster(t *testing.T) {
+// During a rolling upgrade, nodes of two consecutive releases work as one cluster.
+func TestConsecutiveReleasesInteroperate(t *testing.T) {
 	inClusterOf(t, speak("n1", transport.Protocol{Min: 2, Max: 3}, transport.Protocol{
 		Min: 1,
 		Max: 2,
@@ -42,15 +41,16 @@ func TestNodesOfTwoReleasesThatFollowEachOtherAreOneCluster(t *testing.T) {
 	})
 }
 
-// A node that skipped a release is down for the others: they stand in for it, and it learns why.
-func TestANodeThatSkippedAReleaseIsAsGoodAsDown(t *testing.T) {
+// The other nodes treat a node that skipped a release as down, and use fallback nodes. Its errors
+// give the reason.
+func TestNodeThatSkippedAReleaseIsTreatedAsDown(t *testing.T) {
 	inClusterOf(t, speak("n1", transport.Protocol{Min: 3, Max: 4}, transport.Protocol{
 		Min: 1,
 		Max: 2,
 	}), func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		key, _ := c.keyOf("n2")
-		time.Sleep(5 * time.Second) // each has met each
+		time.Sleep(5 * time.Second) // until every node has called every other
 		for _, id := range five[1:] {
 			st, err := c.admin(id).Status(ctx)
 			if err != nil {

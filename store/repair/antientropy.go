@@ -21,8 +21,8 @@ type AntiEntropy struct {
 	wg     sync.WaitGroup
 
 	// by peer: where the last exchange ended early; only for the loop
-	resume map[store.NodeID]position
-	turns  map[peerKey]turn // last repairs by key; only for the loop
+	resume  map[store.NodeID]position
+	repeats map[peerKey]repeat // last repairs by key; only for the loop
 
 	mu    sync.Mutex
 	clean map[store.NodeID]time.Duration // start of the last round without a difference
@@ -38,7 +38,7 @@ func Start(o Options) (*AntiEntropy, error) {
 	}
 	a := &AntiEntropy{
 		opts: o, log: o.Logger.With("component", "repair"),
-		resume: map[store.NodeID]position{}, turns: map[peerKey]turn{},
+		resume: map[store.NodeID]position{}, repeats: map[peerKey]repeat{},
 		clean: map[store.NodeID]time.Duration{},
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -121,7 +121,7 @@ func (a *AntiEntropy) round(ctx context.Context, peer store.NodeID) {
 		return
 	case err != nil:
 		a.broken.Add(1)
-		a.log.Debug("comparison broke off", "peer", peer, "err", err)
+		a.log.Debug("comparison was interrupted", "peer", peer, "err", err)
 		return
 	}
 	a.rounds.Add(1)

@@ -22,24 +22,24 @@ import (
 	"cartwheel/store/version"
 )
 
-// A network is replicas that reach each other, save those that are cut off.
+// A network connects replicas. Some of them can be made unreachable.
 type network struct {
 	t        testing.TB
 	layout   *ring.Layout
 	replicas map[store.NodeID]*storage.Replica
 	began    time.Time
-	takes    time.Duration // of each call
+	takes    time.Duration // latency of each call
 
 	mu     sync.Mutex
-	down   map[store.NodeID]bool // as believed by all
+	down   map[store.NodeID]bool // according to every node's failure detector
 	cut    map[store.NodeID]bool
-	asked  []store.NodeID // in each comparison
-	at     time.Duration  // of the last of these
-	listed int            // pages of leaves
+	asked  []store.NodeID // the peer of each comparison
+	at     time.Duration  // time of the last comparison
+	listed int            // number of requests for leaves
 	bad    map[store.Key]error
-	slow   map[store.Key]bool         // sending it takes longer than a request may
-	rots   map[store.NodeID]store.Key // what goes bad on a disk
-	keys   int                        // mended in a round; 0: the default
+	slow   map[store.Key]bool         // keys whose transfer exceeds the timeout
+	rots   map[store.NodeID]store.Key // the corrupted key of each node
+	keys   int                        // limit of repairs per round; 0: the default
 }
 
 func newNetwork(t testing.TB, nodes int) *network {
@@ -158,7 +158,7 @@ func (w *network) key(i int, nodes ...store.NodeID) store.Key {
 	}
 }
 
-// A caller is the network as one node sees it.
+// A caller implements Peers for one node of the network.
 type caller struct {
 	w    *network
 	self store.NodeID
@@ -301,7 +301,8 @@ func TestOwnersThatDifferBecomeEqual(t *testing.T) {
 	})
 }
 
-// Clean is what a harness waits for: a comparison that began after the moment and found nothing.
+// A harness waits for a clean round: a comparison that began after a given moment and found no
+// difference.
 func TestOnlyARoundWithoutADifferenceIsClean(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
@@ -339,7 +340,7 @@ func TestOnlyARoundWithoutADifferenceIsClean(t *testing.T) {
 	})
 }
 
-func TestPeersTakeTurnsAndThoseDownArePassedOver(t *testing.T) {
+func TestRoundsRotateAmongPeersThatAreUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 5)
 		defer w.close()
@@ -359,9 +360,9 @@ func TestPeersTakeTurnsAndThoseDownArePassedOver(t *testing.T) {
 	})
 }
 
-// A peer answers a fetch with its hints too. That it showed a state does not mean that its own
-// record has it, and the record is what has to become equal.
-func TestAPeersHintsDoNotPassForItsRecord(t *testing.T) {
+// A peer's answer to a fetch includes its hints. So a state in the answer may be missing from the
+// peer's own record, which must still be repaired.
+func TestPeerHintsAreNotMistakenForItsRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
@@ -379,7 +380,7 @@ func TestAPeersHintsDoNotPassForItsRecord(t *testing.T) {
 	})
 }
 
-func TestAKeyThatCannotBeMendedDoesNotHoldUpTheRest(t *testing.T) {
+func TestUnrepairableKeyDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
@@ -404,8 +405,8 @@ func TestAKeyThatCannotBeMendedDoesNotHoldUpTheRest(t *testing.T) {
 	})
 }
 
-// A key that takes too long to send ends a round, but not each round at the same place.
-func TestAKeyThatIsTooSlowDoesNotHoldUpThoseBehindIt(t *testing.T) {
+// A key whose transfer times out ends the round, but the next round continues after it.
+func TestSlowKeyDoesNotBlockLaterKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
@@ -419,9 +420,9 @@ func TestAKeyThatIsTooSlowDoesNotHoldUpThoseBehindIt(t *testing.T) {
 		defer closeAll(t, a)
 		time.Sleep(15 * time.Second) // some four rounds of up to 2.5s and a timeout
 		for i, key := range keys {
-			if slow, mended := i == 7 || i == 8, w.record("n2", key).Equal(w.record("n1",
-				key)); mended == slow {
-				t.Errorf("key %d: mended %v, slow %v", i, mended, slow)
+			if slow, repairedKeys := i == 7 || i == 8, w.record("n2", key).Equal(w.record("n1",
+				key)); repairedKeys == slow {
+				t.Errorf("key %d: mended %v, slow %v", i, repairedKeys, slow)
 			}
 		}
 		if _, ok := a.LastClean("n2"); ok || a.Stats().Broken < 2 {
@@ -435,8 +436,8 @@ func TestAKeyThatIsTooSlowDoesNotHoldUpThoseBehindIt(t *testing.T) {
 	})
 }
 
-// A round mends so many keys and no more; the next goes on, and in the end all is equal.
-func TestARoundMendsALimitedNumberOfKeys(t *testing.T) {
+// A round repairs a limited number of keys. Later rounds continue until all replicas are equal.
+func TestRoundRepairsALimitedNumberOfKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
@@ -492,7 +493,7 @@ func TestCloseEndsARoundUnderWay(t *testing.T) {
 		defer w.close()
 		w.set(func() { w.cut["n2"], w.cut["n3"] = true, true })
 		a := w.start("n1")
-		time.Sleep(2600 * time.Millisecond) // a request is out
+		time.Sleep(2600 * time.Millisecond) // a request is in flight
 		began := time.Now()
 		closeAll(t, a, a)
 		if took := time.Since(began); took > 0 || len(w.asked) == 0 {

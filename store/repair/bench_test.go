@@ -75,8 +75,8 @@ func (m *meter) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partit
 	return leaves, more, err
 }
 
-// BenchmarkRound is what a round over 10,000 shared keys of 100 bytes costs both nodes together,
-// and the bytes of the messages that compare: when nothing differs, and when one key does.
+// BenchmarkRound measures one round over 10,000 shared keys of 100 bytes: the time of both nodes,
+// and the size of the tree messages. It runs with no difference, and with one differing key.
 //
 //	go test ./store/repair -run '^$' -bench Round
 func BenchmarkRound(b *testing.B) {
@@ -98,7 +98,7 @@ func BenchmarkRound(b *testing.B) {
 		b.Run(fmt.Sprintf("%d-differ", different), func(b *testing.B) {
 			m := &meter{caller: caller{w, "n1"}}
 			a := &AntiEntropy{
-				resume: map[store.NodeID]position{}, turns: map[peerKey]turn{},
+				resume: map[store.NodeID]position{}, repeats: map[peerKey]repeat{},
 				opts: Options{
 					Self: "n1", Placement: placement.New(transition.New(w.layout)),
 					Local: w.replicas["n1"], Peers: m, Detector: w, Rand: named, Now: w.now,

@@ -16,12 +16,12 @@ import (
 	"cartwheel/store/version"
 )
 
-// segmentsAtOnce is for how many segments the leaves are read at a time. A larger number reads
-// more leaves in vain when the exchange reaches its limit of keys.
+// segmentsAtOnce is the number of segments whose leaves are read together. A larger number wastes
+// more reads when the exchange reaches its key limit.
 const segmentsAtOnce = 16
 
-// differMax is how many segments may differ before the partition is copied. More differ when a
-// disk is new, or a node was away for long.
+// differMax is the number of differing segments above which a partition is copied in bulk. That
+// happens when a disk is new, or a node was down for long.
 const differMax = 32
 
 // errFull ends an exchange that has repaired as many keys as allowed.
@@ -64,12 +64,12 @@ func (s keyRange) touches(p ring.Partition, seg merkle.Segment) bool {
 // An exchange is one comparison of this node's trees with those of a peer.
 type exchange struct {
 	*AntiEntropy
-	peer   store.NodeID
-	now    transition.History
-	left   int // keys that may still be repaired
-	mended int
-	last   position // the last key that was tried
-	at     position // where to continue if this exchange ends now
+	peer         store.NodeID
+	now          transition.History
+	left         int // keys that may still be repaired
+	repairedKeys int
+	last         position // the last key that was tried
+	at           position // where to continue if this exchange ends now
 }
 
 // exchange compares all partitions that this node shares with the peer, and repairs differences.
@@ -110,8 +110,8 @@ func (a *AntiEntropy) exchange(ctx context.Context, peer store.NodeID) (equal bo
 		}
 		delete(a.resume, peer)
 	}
-	if x.mended > 0 {
-		a.log.Info("mended differences", "peer", peer, "keys", x.mended)
+	if x.repairedKeys > 0 {
+		a.log.Info("repaired differences", "peer", peer, "keys", x.repairedKeys)
 	}
 	if errors.Is(err, errFull) {
 		a.capped.Add(1)
@@ -197,14 +197,14 @@ func (x *exchange) key(ctx context.Context, p ring.Partition, d merkle.Differenc
 			"either: if this persists, see 'cartwheelctl accept-loss --help'",
 			"peer", x.peer, "key", string(d.Key), "err", err)
 	case store.OfOneKey(err): // continue with other keys, but do not count this one as repaired
-		x.log.Warn("could not mend a key", "peer", x.peer, "key", string(d.Key), "err", err)
+		x.log.Warn("could not repair a key", "peer", x.peer, "key", string(d.Key), "err", err)
 	case err != nil:
 		x.at = x.last
 		return err
 	default:
-		x.mended++
+		x.repairedKeys++
 		x.repaired.Add(1)
-		x.same.Store(max(x.same.Load(), x.again(x.peer, d)))
+		x.same.Store(max(x.same.Load(), x.countRepeat(x.peer, d)))
 	}
 	return nil
 }

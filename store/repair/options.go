@@ -34,17 +34,17 @@ type Local interface {
 // A Restorer is a Local that keeps damaged records in quarantine until all other owners have
 // restored them.
 type Restorer interface {
-	// Restore notes that everything another owner has for a key was merged here, and returns the
-	// node's own record. A damaged record is readable again once this holds for all owners.
+	// Restore records that another owner's copy of a key was merged here, and returns the node's
+	// own record. A damaged record is readable again once this was done for all owners.
 	Restore(ctx context.Context, p ring.Partition, key store.Key, from store.NodeID,
 		owners []store.NodeID) (version.Set, error)
 }
 
-// A Loser is a Local that can refuse reads of a partition.
+// A Loser is a Local that can mark a partition as lost, and then refuses reads of it.
 type Loser interface {
-	// Lose notes that the node has nothing of a partition in which others have much: its disk is
-	// new. Reads fail until everything is copied, because the old disk may have been part of a
-	// quorum.
+	// Lose marks a partition as lost, because it is empty here and has much data on other owners:
+	// the disk is new. Reads fail until everything is copied, because the old disk may have been
+	// part of a write quorum.
 	Lose(ctx context.Context, p ring.Partition) error
 }
 

@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A record that went bad on disk comes back from the other owners, all of them: until then
-// it is an error, and what only one of them held is not missing afterwards (bug M98).
+// A corrupted record is restored from all other owners. Until then reads fail, and afterwards it
+// includes a write that only one of them had (seeded bug M98).
 func TestADamagedRecordComesBackFromTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
@@ -49,12 +49,12 @@ func TestADamagedRecordComesBackFromTheOthers(t *testing.T) {
 
 var _ Restorer = (*storage.Replica)(nil)
 
-// A rotten disk flips a bit of a record, for as long as that is not written anew.
+// A rotten disk flips a bit in reads of a record, until the record is overwritten.
 type rotten struct {
 	storage.KV
 	w   *network
 	on  store.NodeID
-	was []byte // the record as it was when it went bad
+	was []byte // the bytes of the record when it became corrupted
 }
 
 func (r *rotten) Get(at []byte) ([]byte, bool, error) {

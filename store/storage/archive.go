@@ -65,7 +65,7 @@ func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a
 	fs := r.opts.FS
 	a.File = archiveFile(r.opts.Dir, name, p)
 	if _, err := fs.Stat(a.File); err == nil {
-		return a, fmt.Errorf("archive %q of partition %d is there already: %w", name, p,
+		return a, fmt.Errorf("archive %q of partition %d already exists: %w", name, p,
 			store.ErrInvalid)
 	}
 	dir, partial := fs.PathDir(a.File), a.File+".partial"
@@ -165,7 +165,7 @@ func readArchive(from io.Reader, each func(p ring.Partition, key store.Key,
 	in := bufio.NewReader(from)
 	head := make([]byte, len(archiveHead(0)))
 	if _, err := io.ReadFull(in, head); err != nil {
-		return 0, cutShort(err)
+		return 0, wrapReadError(err)
 	}
 	p = ring.Partition(binary.BigEndian.Uint16(head[len(head)-partSizeBytes:]))
 	if !bytes.Equal(head, archiveHead(p)) || p >= ring.PartitionsMax {
@@ -185,7 +185,7 @@ func readArchive(from io.Reader, each func(p ring.Partition, key store.Key,
 			return p, err
 		}
 		if n > 0 && store.Key(key) <= last {
-			return p, fmt.Errorf("archive: %q stands behind %q: %w", key, last, store.ErrCorrupt)
+			return p, fmt.Errorf("archive: %q is out of order after %q: %w", key, last, store.ErrCorrupt)
 		}
 		last = store.Key(key)
 		if err := each(p, last, set); err != nil {
@@ -201,7 +201,7 @@ func readRecord(in *bufio.Reader, key []byte) (version.Set, error) {
 	}
 	var sum [4]byte
 	if _, err := io.ReadFull(in, sum[:]); err != nil {
-		return version.Set{}, cutShort(err)
+		return version.Set{}, wrapReadError(err)
 	}
 	if got, want := recordSum(key, b), binary.BigEndian.Uint32(sum[:]); got != want {
 		return version.Set{}, fmt.Errorf("archive: %q has the checksum %08x, want %08x: %w", key,
@@ -224,10 +224,10 @@ func readEnd(in *bufio.Reader, head []byte, n uint64) error {
 		castagnoli))
 	got := make([]byte, len(tail))
 	if _, err := io.ReadFull(in, got); err != nil {
-		return cutShort(err)
+		return wrapReadError(err)
 	}
 	if _, err := in.ReadByte(); !bytes.Equal(got, tail) || !errors.Is(err, io.EOF) {
-		return fmt.Errorf("archive of %d records ends otherwise: %w", n, store.ErrCorrupt)
+		return fmt.Errorf("archive of %d records has an invalid end: %w", n, store.ErrCorrupt)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func readEnd(in *bufio.Reader, head []byte, n uint64) error {
 func readPart(in *bufio.Reader, most uint64) ([]byte, error) {
 	n, err := binary.ReadUvarint(in)
 	if err != nil {
-		return nil, cutShort(err)
+		return nil, wrapReadError(err)
 	}
 	if n > most {
 		return nil, fmt.Errorf("archive: a part of %d bytes, want %d at most: %w", n, most,
@@ -248,15 +248,16 @@ func readPart(in *bufio.Reader, most uint64) ([]byte, error) {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return nil, cutShort(err)
+		return nil, wrapReadError(err)
 	}
 	return b, nil
 }
 
-// cutShort tells an incomplete archive from a disk that cannot be read.
-func cutShort(err error) error {
+// wrapReadError reports an unexpected end of the archive as corruption. Other errors come from the
+// disk.
+func wrapReadError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("archive is cut short: %w", store.ErrCorrupt)
+		return fmt.Errorf("archive is truncated: %w", store.ErrCorrupt)
 	}
 	return fmt.Errorf("archive: %w", err)
 }

@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/version"
 )
 
-const archiveRing = 16 // partitions of these tests
+const archiveRing = 16 // number of partitions in these tests
 
 // keysOf returns keys of one partition.
 func keysOf(p ring.Partition, n int) (keys []store.Key) {
@@ -40,13 +40,13 @@ func putAt(t *testing.T, r *Replica, p ring.Partition, key store.Key, n int,
 	return s
 }
 
-// An archive brings back what is missing, and nothing that is older than what is there; another
-// node may read it, after a loss of power, too.
-func TestAPartitionIsArchivedAndJoinedInAgain(t *testing.T) {
+// Restoring an archive adds missing records and overwrites no newer ones. Another node can restore
+// it, and the archive survives a power loss.
+func TestArchiveIsMergedOnRestore(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
 	r := d.open(t)
-	keys := keysOf(3, 600) // more than are joined in at a time
+	keys := keysOf(3, 600) // more than one batch of a restore
 	var first version.Set
 	for i, key := range keys {
 		s := putAt(t, r, 3, key, i+1, nil)
@@ -147,8 +147,8 @@ func archiveOf(tb testing.TB, p ring.Partition, keys ...store.Key) []byte {
 	return b.Bytes()
 }
 
-// Whatever is cut off or turned over is found out.
-func TestADamagedArchiveIsFoundOut(t *testing.T) {
+// Every truncation and every flipped bit is detected.
+func TestDamagedArchiveIsDetected(t *testing.T) {
 	whole := archiveOf(t, 7, "a", "b", "c")
 	read := func(b []byte) error {
 		_, err := readArchive(bytes.NewReader(b), func(ring.Partition, store.Key,
@@ -178,7 +178,7 @@ func TestADamagedArchiveIsFoundOut(t *testing.T) {
 	}
 }
 
-// FuzzArchive: bytes from a disk are an archive that was written there, or corrupt.
+// FuzzArchive checks that any input is either a canonical archive or reported as corrupt.
 func FuzzArchive(f *testing.F) {
 	f.Add(archiveOf(f, 7, "a", "b"))
 	f.Add(archiveOf(f, 0))

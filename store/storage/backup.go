@@ -52,7 +52,7 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 	fs := r.opts.FS
 	b.Dir = path.Join(r.opts.Dir, backupsDir, name)
 	if _, err := fs.Stat(b.Dir); err == nil {
-		return b, fmt.Errorf("backup %q is there already: %w", name, store.ErrInvalid)
+		return b, fmt.Errorf("backup %q already exists: %w", name, store.ErrInvalid)
 	}
 	if err := fs.MkdirAll(b.Dir, 0o755); err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, err)
@@ -91,7 +91,7 @@ func (r *Replica) copyEngines(ctx context.Context, dir string) error {
 			}
 		}
 	}
-	return fmt.Errorf("the layout changed each of %d times that it was copied, try again: %w",
+	return fmt.Errorf("the layout changed during each of %d attempts, try again: %w",
 		backupTries, store.ErrWrongRing)
 }
 
@@ -118,7 +118,7 @@ func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err 
 // anti-entropy has compared it with the other owners.
 func RestoreBackup(fs vfs.FS, from, to string) error {
 	if _, err := fs.Stat(path.Join(to, "data")); err == nil {
-		return fmt.Errorf("restore %s to %s: there are data already: %w", from, to,
+		return fmt.Errorf("restore %s to %s: the directory has data already: %w", from, to,
 			store.ErrInvalid)
 	}
 	if _, err := fs.Stat(path.Join(from, "data")); err != nil {

@@ -13,9 +13,9 @@ import (
 	"cartwheel/store"
 )
 
-// A node is backed up while it serves, goes on, and is restored from the backup: it has what it had
-// then, hints included, and is another actor, because it has issued numbers since.
-func TestABackupIsRestoredAsAnotherActor(t *testing.T) {
+// A node that is restored from a backup has the records and hints of that moment. It gets a new
+// node number, because the original has issued more events since.
+func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
 	r := d.open(t)
@@ -40,14 +40,14 @@ func TestABackupIsRestoredAsAnotherActor(t *testing.T) {
 	if err := RestoreBackup(d.fs, backup.Dir, "node"); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("restored over data: %v", err)
 	}
-	// any node's directory that is closed will do
+	// the directory of any stopped node is a valid backup
 	if err := RestoreBackup(d.fs, "node", "elsewhere"); err != nil {
 		t.Errorf("restore: %v", err)
 	}
 	if err := RestoreBackup(d.fs, backup.Dir, "again"); err != nil {
 		t.Fatal(err)
 	}
-	d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{}) // it is all on disk
+	d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{}) // the restore must survive a power loss
 	open := func(life uint64) *Replica {
 		t.Helper()
 		r, err := Open(Options{
@@ -68,7 +68,7 @@ func TestABackupIsRestoredAsAnotherActor(t *testing.T) {
 	if !got.HasWrite(writeID(1)) || !got.HasWrite(writeID(2)) || got.HasWrite(writeID(3)) {
 		t.Errorf("restored %v", got)
 	}
-	// What it issues now does not stand in the way of what was issued after the backup.
+	// New events must not supersede those that the original issued after the backup.
 	mustPut(t, r, "k", "", 4, nil)
 	mustMerge(t, r, "k", "", later)
 	if got := mustRecord(t, r, "k"); !got.HasWrite(writeID(3)) || !got.HasWrite(writeID(4)) ||
@@ -88,7 +88,7 @@ func TestABackupIsRestoredAsAnotherActor(t *testing.T) {
 
 // A directory that was copied from another node would issue that node's numbers again: two writes
 // would have one dot, and replicas would keep only one of them.
-func TestACopiedDirectoryIsAnotherActor(t *testing.T) {
+func TestCopiedDirectoryGetsNewNodeNumber(t *testing.T) {
 	fs := vfs.NewMem()
 	open := func(dir string, self store.NodeID, life uint64) *Replica {
 		t.Helper()
@@ -130,7 +130,7 @@ func TestACopiedDirectoryIsAnotherActor(t *testing.T) {
 	}
 }
 
-// A betweenFS does something while the hints are copied, before the data are.
+// A betweenFS calls a function between the backup's copies of the hints and of the data.
 type betweenFS struct {
 	vfs.FS
 	between func()
@@ -143,10 +143,10 @@ func (f *betweenFS) MkdirAll(dir string, perm os.FileMode) error {
 	return f.FS.MkdirAll(dir, perm)
 }
 
-// A sweep that settles between the copies of hints and of data would leave an old hint beside a
-// history that knows of the sweep: whoever is given such a backup brings back what was deleted and
-// collected.
-func TestABackupHasHintsAndHistoryOfOneMoment(t *testing.T) {
+// If a sweep settled between the copies of the hints and of the data, the backup would have an old
+// hint and a history that includes the sweep. Restoring it would bring back a deleted value whose
+// tombstone was collected.
+func TestBackupHasConsistentHintsAndLayoutHistory(t *testing.T) {
 	ctx := context.Background()
 	fs := &betweenFS{FS: vfs.NewMem()}
 	r, err := Open(Options{FS: fs, Dir: "node", Self: "a", Rand: seeded(1), Clock: stopped{}})

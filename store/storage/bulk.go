@@ -22,7 +22,7 @@ type State struct {
 
 // State returns the node's own record of a key, without hints.
 func (r *Replica) State(ctx context.Context, p ring.Partition, key store.Key) (State, error) {
-	c, err := r.look(ctx, "read record", p, key, r.loadOwn)
+	c, err := r.readLocked(ctx, "read record", p, key, r.loadOwn)
 	if err != nil {
 		return State{}, err
 	}
@@ -80,7 +80,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 		at := dataKey(p, s.Key)
 		b.Set(at, rec.encode(at))
 		b.index(p, s.Key, rec)
-		begin, err := r.beginAnew(&b, p, s.Key)
+		begin, err := r.markOverwritten(&b, p, s.Key)
 		if err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
@@ -89,7 +89,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 		r.warnSiblings(s.Key, before, rec.set)
 	}
 	if len(leaves) == 0 {
-		return 0, r.settle(false) // data that was held already may not be synced yet
+		return 0, r.syncUnless(false) // data that was held already may not be synced yet
 	}
 	if err := r.writeWithLeaves(&b, p, leaves); err != nil {
 		return 0, err
@@ -155,7 +155,7 @@ func (r *Replica) enterAll(ctx context.Context, p ring.Partition, keys []store.K
 	for i, key := range keys {
 		if i > 0 && key <= keys[i-1] {
 			leave()
-			return nil, fmt.Errorf("%q behind %q: want keys that ascend: %w", key, keys[i-1],
+			return nil, fmt.Errorf("%q after %q: want keys in ascending order: %w", key, keys[i-1],
 				store.ErrInvalid)
 		}
 		l, err := r.enter(ctx, p, key, "")
@@ -169,11 +169,11 @@ func (r *Replica) enterAll(ctx context.Context, p ring.Partition, keys []store.K
 }
 
 // A newLeaf is the new leaf of a changed record, or the zero sum if the record is deleted. A
-// record in quarantine keeps its leaf unless turns is set.
+// record in quarantine keeps its leaf unless quarantineChanges is set.
 type newLeaf struct {
-	key   store.Key
-	sum   merkle.Sum
-	turns bool // the record enters or leaves quarantine
+	key               store.Key
+	sum               merkle.Sum
+	quarantineChanges bool // the record enters or leaves quarantine
 }
 
 // writeWithLeaves applies changes of records and their leaves in one batch. The caller must have
@@ -188,7 +188,7 @@ func (r *Replica) writeWithLeaves(b *Batch, p ring.Partition, leaves []newLeaf) 
 		var err error
 		before[i], known[i], err = r.leafBefore(p, l.key)
 		errs = append(errs, err)
-		if !l.turns && r.quarantine.has(p, l.key) {
+		if !l.quarantineChanges && r.quarantine.has(p, l.key) {
 			l.sum = r.damagedSum(p, l.key)
 			leaves[i] = l
 		}

@@ -35,8 +35,8 @@ func TestTheHistoryOfLayoutsSurvivesACrash(t *testing.T) {
 	}
 }
 
-// A batch is all or nothing, and it is one wait for the disk.
-func TestManyStatesAreOneBatch(t *testing.T) {
+// MergeAll is atomic, and syncs once.
+func TestMergeAllWritesOneBatch(t *testing.T) {
 	d, batches := newDisk("a"), 0
 	d.wrap = func(kv KV) KV { return counting{kv, &batches} }
 	r, other := open(t, d), open(t, newDisk("b"))
@@ -70,7 +70,7 @@ func (k counting) Apply(b *Batch, sync bool) error {
 	return k.KV.Apply(b, sync)
 }
 
-// What cannot be read is not dropped: it is for an operator to see.
+// An unreadable record is kept, so that an operator can inspect it.
 func TestADamagedRecordIsNotDropped(t *testing.T) {
 	r := open(t, newDisk("a"))
 	mustPut(t, r, "k", "", 1, nil)
@@ -94,8 +94,8 @@ func TestADamagedRecordIsNotDropped(t *testing.T) {
 	}
 }
 
-// Batches that overlap, and single writes between them, all end: locks are taken in one order.
-func TestOverlappingBatchesDoNotWaitForEachOther(t *testing.T) {
+// Overlapping batches and single writes do not deadlock, because keys are locked in one order.
+func TestOverlappingBatchesDoNotDeadlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, other := newDisk("a").open(t), newDisk("b").open(t)
 		defer closeReplica(t, r)

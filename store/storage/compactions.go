@@ -7,22 +7,22 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A scheduler lets one compaction run at a time, and none once a table is damaged. A compaction
-// that meets a damaged table fails, and the engine would repeat it at once, for ever.
+// A scheduler runs one compaction at a time, and none once a table is damaged. A compaction that
+// reads a damaged table fails, and the engine would retry it at once, forever.
 type scheduler struct {
 	pebble.CompactionScheduler
 	damaged *atomic.Bool
 }
 
-// newScheduler leaves out what the engine's usual scheduler does besides: it asks ten times a
-// second whether more compactions may run, and goes on for ever if the engine fails to open.
+// newScheduler avoids Pebble's default scheduler. That one polls ten times a second for further
+// compactions, and its goroutine leaks if the engine fails to open.
 func newScheduler(damaged *atomic.Bool) *scheduler {
 	return &scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), damaged}
 }
 
 // Register is called when the engine opens.
 func (s *scheduler) Register(goroutines int, db pebble.DBForCompaction) {
-	s.CompactionScheduler.Register(goroutines, waiting{db, s.damaged})
+	s.CompactionScheduler.Register(goroutines, guardedDB{db, s.damaged})
 }
 
 // TrySchedule reports whether a compaction may run now.
@@ -33,26 +33,27 @@ func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return s.CompactionScheduler.TrySchedule()
 }
 
-// waiting is an engine as the scheduler sees it when a compaction has ended.
-type waiting struct {
+// A guardedDB hides the engine's pending compactions from the scheduler once a table is damaged.
+type guardedDB struct {
 	pebble.DBForCompaction
 	damaged *atomic.Bool
 }
 
 // GetWaitingCompaction returns the next compaction.
-func (w waiting) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
+func (w guardedDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 	if w.damaged.Load() {
 		return false, pebble.WaitingCompaction{}
 	}
 	return w.DBForCompaction.GetWaitingCompaction()
 }
 
-// sublevelsMax is how many layers of tables may wait in level 0, as by the engine's default.
+// sublevelsMax is the number of sublevels in level 0 at which writes stall. It is Pebble's
+// default.
 const sublevelsMax = 12
 
-// awaitRoom stalls a write while compactions are far behind. The engine could do so, but it would
-// wait for ever once they have stopped. The node could then not even close, which repairs the
-// damage.
+// awaitRoom stalls a write while compactions are far behind. Pebble's own stall would last forever
+// once a damaged table has stopped compactions. The node could then not even restart, which is how
+// it repairs the damage.
 func (k *pebbleKV) awaitRoom() {
 	flushes := k.flushes.Load()
 	if flushes == k.roomAt.Load() {
@@ -72,7 +73,7 @@ func (k *pebbleKV) awaitRoom() {
 	k.roomAt.Store(flushes)
 }
 
-// stall notes that a write begins to wait for the engine, or ends.
+// stall records the start or the end of a write stall.
 func (k *pebbleKV) stall(begins bool) {
 	if begins {
 		k.pacer.urgent.Add(1)

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A slowCompactions holds every compaction up until its channel is closed.
+// A slowCompactions blocks every compaction until its channel is closed.
 type slowCompactions struct {
 	vfs.FS
 	until chan struct{}
@@ -20,7 +20,7 @@ func (s slowCompactions) Create(name string, c vfs.DiskWriteCategory) (vfs.File,
 	return s.FS.Create(name, c)
 }
 
-func TestWritesWaitForCompactionsOnlyWhileThereAreAny(t *testing.T) {
+func TestWriteStallEndsWhenCompactionsStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := slowCompactions{vfs.NewMem(), make(chan struct{})}
 		k, err := openPebble(PebbleOptions{FS: disk, Dir: "d"})

@@ -20,8 +20,8 @@ import (
 	"cartwheel/store/ring"
 )
 
-// damageFile has the notes of a [damageNotes]. It is outside of the engines' files, so that it
-// outlives them.
+// damageFile stores the [damageNotes]. It is outside of the databases, so that it survives their
+// loss.
 const damageFile = "damage"
 
 // Formats of the notes, their first byte.
@@ -32,7 +32,7 @@ const (
 	damageFormat = 2
 )
 
-// damageNotes say what is wrong with the files of the engines.
+// damageNotes list the damaged tables and the lost partitions.
 //
 // The engine finds damaged tables while it reads. They are removed at the next start
 // ([Replica.openAndRepair]), and whatever they held is lost here. The node does not know which
@@ -45,7 +45,7 @@ type damageNotes struct {
 	log    *slog.Logger
 	saving *semaphore.Weighted // held while the file is written
 
-	count atomic.Int32 // of lost; reads look at it without the lock
+	count atomic.Int32 // number of lost partitions; read without the lock
 
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
@@ -57,7 +57,7 @@ func openDamage(o Options, log *slog.Logger) (*damageNotes, error) {
 	d := &damageNotes{
 		fs: o.FS, dir: o.Dir, log: log, saving: semaphore.NewWeighted(1), tables: map[string]bool{},
 	}
-	b, err := kept(o.FS, o.Dir, damageFile)
+	b, err := readSmallFile(o.FS, o.Dir, damageFile)
 	if err != nil || b == nil {
 		return d, err
 	}
@@ -68,7 +68,7 @@ func openDamage(o Options, log *slog.Logger) (*damageNotes, error) {
 	return d, nil
 }
 
-// note adds a damaged table, such as data/000012.sst. It reports whether it is new.
+// note adds a damaged table, such as data/000012.sst. It reports whether the table is new.
 func (d *damageNotes) note(table string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -90,8 +90,8 @@ func (d *damageNotes) of(db string) (tables []string) {
 	return tables
 }
 
-// mended removes tables from the notes.
-func (d *damageNotes) mended(tables []string) {
+// forget removes repaired tables from the notes.
+func (d *damageNotes) forget(tables []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.tables, func(t string, _ bool) bool { return slices.Contains(tables, t) })
@@ -136,7 +136,7 @@ func (d *damageNotes) save(ctx context.Context) error {
 		return err
 	}
 	defer d.saving.Release(1)
-	return keep(d.fs, d.dir, damageFile, d.encode())
+	return replaceFile(d.fs, d.dir, damageFile, d.encode())
 }
 
 // encode returns the format, a bit for each partition, two zero bytes (see damageFormat), the
@@ -160,13 +160,13 @@ func (d *damageNotes) decode(b []byte) error {
 	head := 1 + len(d.lost)/8
 	if len(b) < head+4 || b[0] != damageFormat && b[0] != damageFormatFirst ||
 		crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
-		return fmt.Errorf("notes of damage, %d bytes: %w", len(b), store.ErrCorrupt)
+		return fmt.Errorf("damage notes of %d bytes: %w", len(b), store.ErrCorrupt)
 	}
 	tables := string(b[head : len(b)-4])
 	if b[0] == damageFormat {
 		_, rest, ok := strings.Cut(tables[min(1, len(tables)):], "\x00")
 		if !ok {
-			return fmt.Errorf("notes of damage without their lists: %w", store.ErrCorrupt)
+			return fmt.Errorf("damage notes without their lists: %w", store.ErrCorrupt)
 		}
 		tables = rest
 	}
@@ -187,16 +187,16 @@ func errLost(p ring.Partition) error {
 		p, store.ErrCorrupt)
 }
 
-// Damage describes what is damaged and not restored yet. It is empty if there is nothing.
+// Damage describes the damaged tables and the lost partitions. It is empty if there are none.
 func (r *Replica) Damage() string {
 	var parts []string
 	if tables := r.damage.of(""); len(tables) > 0 {
 		parts = append(parts, "damaged until the next start: "+strings.Join(tables, ", "))
 	}
 	if lost := len(r.Lost()); lost == ring.PartitionsMax {
-		parts = append(parts, "other owners restore all partitions")
+		parts = append(parts, "copying all partitions from other owners")
 	} else if lost > 0 {
-		parts = append(parts, fmt.Sprintf("other owners restore %d partitions", lost))
+		parts = append(parts, fmt.Sprintf("copying %d partitions from other owners", lost))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -207,7 +207,7 @@ func (r *Replica) Lost() []ring.Partition {
 	return r.damage.partitions()
 }
 
-// Lose notes that all records of a partition may be missing.
+// Lose marks a partition as lost: any of its records may be missing.
 func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
 	if !r.gate.enter() {
 		return closedError()

@@ -16,7 +16,7 @@
 //
 // Each record has a leaf in the hash tree of its partition, written in the same batch
 // ([Replica.TreeRoots]; package merkle). [Replica.CheckTrees] compares all trees with the records.
-// It also has an entry without values in the list index, which [Replica.Keys] reads.
+// Each record also has an entry without values in the list index, which [Replica.Keys] reads.
 // Hints have size limits, and hints above the limits are refused.
 //
 // There are two Pebble databases: one for data, and one for hints, so that deleting hints does not

@@ -14,15 +14,15 @@ import (
 	"cartwheel/store"
 )
 
-// Random writes, some of them buffered, and a loss of power: what was acknowledged as durable is
-// there, and so is everything before it; what was buffered after it may be gone. What is left
-// is whole: records can be read and have their leaves.
-func TestALossOfPowerTakesOnlyWhatWasBuffered(t *testing.T) {
-	var lost, kept int // of buffered writes, over all runs
+// After random writes and a power loss, every write that was acknowledged as durable survives, and
+// so do all earlier writes. Later buffered writes may be lost. All remaining records are readable
+// and have their leaves.
+func TestPowerLossLosesOnlyBufferedWrites(t *testing.T) {
+	var lost, kept int // buffered writes, counted over all runs
 	rapid.Check(t, func(t *rapid.T) {
 		d := newDisk("a")
 		r := d.open(t)
-		r.opts.FlushAfter = time.Hour // only what the writes themselves flush
+		r.opts.FlushAfter = time.Hour // so that only durable writes cause a sync
 		type acked struct {
 			key     store.Key
 			hintFor store.NodeID
@@ -39,7 +39,7 @@ func TestALossOfPowerTakesOnlyWhatWasBuffered(t *testing.T) {
 			if err != nil {
 				t.Fatalf("put: %v", err)
 			}
-			if repeated { // by a replica that hears of it again, or by a client
+			if repeated { // as by a repeated merge, or a client's retry
 				if rapid.Bool().Draw(t, "merged") {
 					mustMerge(t, r, key, hintFor, state)
 				} else {
@@ -84,11 +84,11 @@ func TestALossOfPowerTakesOnlyWhatWasBuffered(t *testing.T) {
 		}
 	})
 	if lost == 0 {
-		t.Errorf("no buffered write was lost, and %d were not: the power was not lost", kept)
+		t.Errorf("no buffered write was lost, and %d were not: the power loss had no effect", kept)
 	}
 }
 
-func TestWhatIsBufferedIsFlushedSoon(t *testing.T) {
+func TestBufferedWritesAreFlushedSoon(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		wait time.Duration
@@ -113,7 +113,7 @@ func TestWhatIsBufferedIsFlushedSoon(t *testing.T) {
 						t.Fatal(err)
 					}
 					if c.name == "by the next write that is not" {
-						break // of the same database
+						break // only writes to the same database count
 					}
 				}
 				time.Sleep(c.wait)
@@ -175,6 +175,6 @@ func TestAFlushThatFailsStopsWrites(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if err := r.Close(); err != nil {
-		t.Error(err) // what is lost was told of
+		t.Error(err) // the failed flush was already reported
 	}
 }

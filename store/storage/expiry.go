@@ -9,16 +9,16 @@ import (
 	"cartwheel/store/version"
 )
 
-// versionsMax limits the versions of a key, expired ones included. It matters only while these
-// cannot be removed, because the clocks of too few members are known.
+// versionsMax limits the versions of a key, including expired ones. It matters only while expired
+// versions cannot be removed, because the clocks of too few members are known.
 const versionsMax = 10 * store.SiblingsMax
 
 // A ClusterClock is the time by which values expire, as the members of a cluster agree on it.
 type ClusterClock interface {
 	// Now returns the best estimate of the time.
 	Now() time.Time
-	// Passed returns a time that a majority's clocks have reached. Only what expired by then may be
-	// removed for good.
+	// Passed returns a time that the clocks of a majority have reached. Only values that expired
+	// before it may be removed permanently.
 	Passed() time.Time
 }
 
@@ -27,15 +27,15 @@ type localClock struct{ clock.Clock }
 
 func (c localClock) Passed() time.Time { return c.Now() }
 
-// crowded reports whether a write may bring a key to the size of a warning. Only then are expired
-// versions removed: what stays cannot be removed too early.
+// crowded reports whether a write may bring a key to the warning threshold for siblings or size.
+// Expired versions are removed only then, which limits the harm of a wrong clock.
 func crowded(s version.Set, w Write) bool {
 	return len(s.Versions)+1 >= store.SiblingsWarn ||
 		valueBytes(s)+len(w.Value) >= store.ObjectSizeBytesWarn
 }
 
-// counted returns the versions that count towards the limit of siblings. Expired ones do not,
-// unless the key can hold no more of them.
+// counted returns the versions that count toward the sibling limit. Expired versions count only if
+// the key has reached versionsMax or its size limit.
 func (r *Replica) counted(s version.Set, w Write) version.Set {
 	if n := len(s.Versions); n < store.SiblingsMax || n >= versionsMax ||
 		valueBytes(s)+len(w.Value) > store.ObjectSizeBytesMax {
@@ -52,8 +52,8 @@ func withoutExpired(s version.Set, at time.Time) version.Set {
 	return s
 }
 
-// mayLive reports whether a set has a value with a time to live that is not over for certain: by
-// this node's clock and by a majority's.
+// mayLive reports whether a set has a value with a TTL that has not yet expired by this node's
+// clock, or by the clocks of a majority.
 func (r *Replica) mayLive(s version.Set) bool {
 	return slices.ContainsFunc(s.Versions, func(v version.Version) bool {
 		return v.Expires != 0 &&

@@ -9,14 +9,15 @@ import (
 	"cartwheel/store/merkle"
 )
 
-// fixedClocks show seconds since 1970.
+// fixedClocks is a ClusterClock with fixed times, in seconds since 1970.
 type fixedClocks struct{ now, passed int64 }
 
 func (c *fixedClocks) Now() time.Time    { return time.Unix(c.now, 0) }
 func (c *fixedClocks) Passed() time.Time { return time.Unix(c.passed, 0) }
 
-// beats puts values that have each expired before the next, until most are written or one fails.
-func beats(t *testing.T, c *fixedClocks, agree bool, sizeBytes, most int) (n int, err error) {
+// putExpiring puts values that each expire before the next, until it has written most of them or a
+// put fails.
+func putExpiring(t *testing.T, c *fixedClocks, agree bool, sizeBytes, most int) (n int, err error) {
 	r := open(t, newDisk("a"))
 	r.opts.Expiry = c
 	for ; n < most; n++ {
@@ -32,20 +33,20 @@ func beats(t *testing.T, c *fixedClocks, agree bool, sizeBytes, most int) (n int
 }
 
 func TestExpiredValuesDoNotCountTowardsTheSizeOfAKey(t *testing.T) {
-	if n, err := beats(t, &fixedClocks{}, true, 1<<20, 55); err != nil {
+	if n, err := putExpiring(t, &fixedClocks{}, true, 1<<20, 55); err != nil {
 		t.Errorf("after %d puts: %v", n, err)
 	}
 }
 
 func TestWithoutAMajorityExpiredValuesStayUpToALimit(t *testing.T) {
-	n, err := beats(t, &fixedClocks{}, false, 1, 2*versionsMax)
+	n, err := putExpiring(t, &fixedClocks{}, false, 1, 2*versionsMax)
 	if n != 1000 || !errors.Is(err, store.ErrSiblings) {
 		t.Errorf("after %d puts: %v", n, err)
 	}
 }
 
 // The collector may be of an earlier release, which trusts its own clock.
-func TestAnOwnerConfirmsOnlyWhatHasExpiredByAllAccounts(t *testing.T) {
+func TestConfirmNeedsExpiryByOwnAndMajorityClocks(t *testing.T) {
 	r := open(t, newDisk("a"))
 	s, err := r.Put(t.Context(), 0, "a", "", Write{TTL: 10 * time.Second})
 	if err != nil {

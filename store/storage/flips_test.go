@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/merkle"
 )
 
-// A flipper is a disk from which bits go wrong on the way; what is on it stays right.
+// A flipper flips bits in the results of reads. The stored data stays intact.
 type flipper struct {
 	KV
 	chance *float64
@@ -38,9 +38,9 @@ func (k flipper) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return k.KV.Scan(lo, hi, func(key, value []byte) bool { return fn(key, k.flip(value)) })
 }
 
-// Reads that bring wrong bits must not get into the sums of hash trees: these would differ from
-// other owners' until the next check of all records.
-func TestWrongBitsStayOutOfTheTrees(t *testing.T) {
+// Corrupted reads must not affect the sums of hash trees, which would then differ from those of
+// other owners until the next full check.
+func TestCorruptedReadsDoNotAffectTrees(t *testing.T) {
 	for _, chance := range []float64{0.1, 0.5, 1} {
 		t.Run(fmt.Sprint(chance), func(t *testing.T) {
 			ctx, d, now := t.Context(), newDisk("a"), 0.0
@@ -63,7 +63,8 @@ func TestWrongBitsStayOutOfTheTrees(t *testing.T) {
 					}
 				}
 				now = 0
-				// With every read wrong two reads that cannot tell leave the sums to the check.
+				// If every read is corrupted, rereading cannot help, and only the check corrects
+				// the sums.
 				if c := mustCheck(t, r); chance < 1 && c.Drift() > 0 {
 					t.Fatalf("after merge %d the check found %+v", n, c)
 				}
@@ -76,7 +77,7 @@ func TestWrongBitsStayOutOfTheTrees(t *testing.T) {
 }
 
 // A record whose bytes can be read after all leaves quarantine, unless it was written since.
-func TestARecordThatReadsWellAgainIsTakenBack(t *testing.T) {
+func TestReadableRecordLeavesQuarantine(t *testing.T) {
 	for _, written := range []bool{false, true} {
 		t.Run(fmt.Sprintf("written %v", written), func(t *testing.T) {
 			d, chance := newDisk("a"), 0.0
@@ -115,10 +116,9 @@ func TestARecordThatReadsWellAgainIsTakenBack(t *testing.T) {
 	}
 }
 
-// A leaf that has gone bad on disk is written anew from its record by whoever comes upon it: a
-// change of the record, one that changes nothing, a peer that lists leaves, and the start of the
-// node.
-func TestADamagedLeafIsThatOfItsRecordAgain(t *testing.T) {
+// A corrupted leaf is rebuilt from its record by whichever operation finds it: a write, a merge
+// that changes nothing, a peer's listing of leaves, or the node's start.
+func TestDamagedLeafIsRebuiltFromItsRecord(t *testing.T) {
 	ctx := context.Background()
 	for name, meet := range map[string]func(t *testing.T, d *disk, r *Replica) *Replica{
 		"put": func(t *testing.T, _ *disk, r *Replica) *Replica {
@@ -157,7 +157,8 @@ func TestADamagedLeafIsThatOfItsRecordAgain(t *testing.T) {
 			damage(t, r.data, leafKey(part("a"), "a"))
 			r = meet(t, d, r)
 			defer func() { closeReplica(t, r) }()
-			if name != "crash" { // which sums it right, and leaves the bytes to the check
+			// this start computes the right sum, but leaves the stored leaf to the check
+			if name != "crash" {
 				if _, err := r.leaf(part("a"), "a"); err != nil {
 					t.Error(err)
 				}

@@ -16,7 +16,7 @@ type tail struct {
 	flushed atomic.Uint64 // those of them that are on disk
 }
 
-// reached notes that the first n changes are on disk.
+// reached records that the first n changes are on disk.
 func (t *tail) reached(n uint64) {
 	for was := t.flushed.Load(); was < n && !t.flushed.CompareAndSwap(was,
 		n); was = t.flushed.Load() {
@@ -50,7 +50,7 @@ func (r *Replica) startFlusher() {
 			case <-wait.C:
 			}
 			if err := r.flushAll(); err != nil {
-				r.log.Warn("could not flush what was acknowledged from memory", "err", err)
+				r.log.Warn("could not sync buffered writes", "err", err)
 			}
 		}
 	})

@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// FuzzRecord: bytes from a disk are the record that was written there, or corrupt.
+// FuzzRecord checks that any input is either a canonical record or reported as corrupt.
 func FuzzRecord(f *testing.F) {
 	set := version.Set{}.Put(nil, version.Version{Dot: version.Dot{Actor: version.Actor{
 		Node:  1,
@@ -25,7 +25,7 @@ func FuzzRecord(f *testing.F) {
 		pruned: version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 2}},
 	}.encode(key))
 	f.Fuzz(func(t *testing.T, dbKey, b []byte) {
-		// The sum hides the inside from the fuzzer; give it bodies with a right one.
+		// The fuzzer cannot guess checksums, so also try the input with a correct one.
 		sealed := binary.BigEndian.AppendUint32(bytes.Clone(b), recordSum(dbKey, b))
 		for _, b := range [][]byte{b, sealed} {
 			r, err := decodeRecord(dbKey, b)
@@ -45,7 +45,8 @@ func FuzzRecord(f *testing.F) {
 	})
 }
 
-// FuzzKeys: a key of the database is that of one record, or corrupt.
+// FuzzKeys checks that a database key either identifies exactly one record or is reported as
+// corrupt.
 func FuzzKeys(f *testing.F) {
 	f.Add(leafKey(3, "k"))
 	f.Add(indexKey(3, "k", "n2"))
@@ -68,7 +69,7 @@ func FuzzKeys(f *testing.F) {
 	})
 }
 
-// FuzzLeafAndLease are the small values beside the records.
+// FuzzLeafAndLease fuzzes the decoders of leaves and leases.
 func FuzzLeafAndLease(f *testing.F) {
 	f.Add(encodeLeaf(leafKey(1, "a"), merkle.Sum{1, 2, 3}))
 	f.Add(lease{Identity: Identity{Node: 1, Incarnation: 2}, end: 3}.encode())

@@ -8,18 +8,18 @@ import (
 // groupBytesMax is the size from which a group takes no more batches.
 const groupBytesMax = 1 << 20
 
-// A grouper joins the batches of writers that come at the same time, so that they share one sync.
-// Nobody waits for a timer, so a lone writer loses nothing.
+// A grouper combines the batches of concurrent writers, so that they share one sync. It uses no
+// timer, so a single writer is not delayed.
 //
-// The engine shares syncs too, but begins one as soon as the first writer waits. On busy processors
-// the others have not even run by then, although their requests came in the same message.
+// Pebble also shares syncs, but starts one as soon as the first writer waits. On a busy CPU the
+// other writers have not run by then, even if their requests arrived in the same message.
 type grouper struct {
 	commit func(*Batch) error // applies and syncs
 	yield  func(place int)    // see Options.Yield
 	turn   chan struct{}      // holds a token while a group is committed
 
 	mu   sync.Mutex // guards open, and its batch
-	open *group     // that writers join; nil if there is none
+	open *group     // the group that new writers join; nil if there is none
 }
 
 type group struct {

@@ -69,9 +69,9 @@ func (h *haltFS) halted() error {
 	return nil
 }
 
-// did records the result of a change on the disk and reports whether it succeeded. After the first
-// error no further change is tried.
-func (h *haltFS) did(what, name string, err error) bool {
+// succeeded records the result of a change on the disk, and reports whether there was no error.
+// After the first error no further change is tried.
+func (h *haltFS) succeeded(what, name string, err error) bool {
 	if err == nil {
 		return true
 	}
@@ -96,7 +96,7 @@ func (h *haltFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, 
 			// too many open files is not a disk error: the engine retries the table
 			return nil, err
 		}
-		if h.did("create", name, err) {
+		if h.succeeded("create", name, err) {
 			return &haltFile{File: f, fs: h, name: name}, nil
 		}
 	}
@@ -113,7 +113,7 @@ func (h *haltFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, 
 // ReuseForWrite turns an old log into a new one.
 func (h *haltFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if h.halted() == nil {
-		if f, err := h.FS.ReuseForWrite(old, name, category); h.did("reuse", old, err) {
+		if f, err := h.FS.ReuseForWrite(old, name, category); h.succeeded("reuse", old, err) {
 			return &haltFile{File: f, fs: h, name: name}, nil
 		}
 	}
@@ -128,7 +128,7 @@ func (h *haltFS) Rename(old, name string) error {
 	if !h.owns(name) {
 		return h.FS.Rename(old, name)
 	}
-	if h.halted() == nil && h.did("rename", old, h.FS.Rename(old, name)) {
+	if h.halted() == nil && h.succeeded("rename", old, h.FS.Rename(old, name)) {
 		return nil
 	}
 	if h.isNew(old) {
@@ -207,7 +207,7 @@ type haltFile struct {
 // error, because the engine will read the table and has to write it again. Errors of logs,
 // manifests and directories are hidden: the engine reads them only at the next start.
 func (f *haltFile) change(what string, do func() error) error {
-	if f.fs.halted() == nil && f.fs.did(what, f.name, do()) {
+	if f.fs.halted() == nil && f.fs.succeeded(what, f.name, do()) {
 		return nil
 	}
 	if strings.HasSuffix(f.name, tables) {
@@ -249,6 +249,6 @@ func (f *haltFile) Preallocate(offset, length int64) error {
 
 // Close closes the file on the disk. Some file systems report a failed write only here.
 func (f *haltFile) Close() error {
-	f.fs.did("close", f.name, f.File.Close())
+	f.fs.succeeded("close", f.name, f.File.Close())
 	return nil
 }

@@ -16,13 +16,13 @@ import (
 	"cartwheel/store"
 )
 
-// A failure says which changes of files fail, counted from the first that a life makes.
+// A failure selects the file operations that fail. They are counted from the node's start.
 type failure struct {
 	err  error
 	from int64
-	once bool // only that one; otherwise all from there on
+	once bool // fail only that operation, and not all later ones
 	met  atomic.Int64
-	hit  atomic.Bool // something other than a removal, which does no harm
+	hit  atomic.Bool // an operation has failed, other than a harmless removal
 }
 
 func (f *failure) inject(op errorfs.Op) error {
@@ -30,7 +30,7 @@ func (f *failure) inject(op errorfs.Op) error {
 		return nil
 	}
 	if op.Kind == errorfs.OpRemove && errors.Is(f.err, syscall.ENOSPC) {
-		return nil // which makes room
+		return nil // removals succeed, as on a full disk
 	}
 	if n := f.met.Add(1) - 1; n == f.from || n > f.from && !f.once {
 		if op.Kind != errorfs.OpRemove {
@@ -41,10 +41,10 @@ func (f *failure) inject(op errorfs.Op) error {
 	return nil
 }
 
-// Whichever change of a file is the first to fail, in a write, in a flush, in a compaction or as
-// the node begins, and whether the disk recovers or not: the node lives, refuses writes, serves
-// reads, can be closed, and its next life has all that was acknowledged.
-func TestAWriteErrorAnywhereLeavesReadsAndLosesNothing(t *testing.T) {
+// The first disk error may hit a write, a flush, a compaction or the start, and may be transient
+// or permanent. In every case the node keeps running, refuses writes, serves reads, can be closed,
+// and has all acknowledged writes after a restart.
+func TestAnyWriteErrorKeepsReadsAndAcknowledgedWrites(t *testing.T) {
 	for _, kind := range []struct {
 		name string
 		err  error
@@ -56,11 +56,11 @@ func TestAWriteErrorAnywhereLeavesReadsAndLosesNothing(t *testing.T) {
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			var begun, failed int
-			// closer at first, where opening the engine is
+			// small steps at first, to cover the opening of the engine
 			for from := int64(0); ; from += 1 + from/8 {
 				f := &failure{err: kind.err, from: from, once: kind.once}
 				synctest.Test(t, func(t *testing.T) {
-					switch lifeWith(t, f) {
+					switch runWithFailure(t, f) {
 					case nil:
 						failed++
 					case errNotBegun:
@@ -74,7 +74,7 @@ func TestAWriteErrorAnywhereLeavesReadsAndLosesNothing(t *testing.T) {
 					break
 				}
 			}
-			t.Logf("%d lives did not begin, %d met the error later", begun, failed)
+			t.Logf("%d starts failed, %d runs hit the error later", begun, failed)
 			if begun < 8 || failed < 10 {
 				t.Error("too few to mean anything")
 			}
@@ -84,11 +84,11 @@ func TestAWriteErrorAnywhereLeavesReadsAndLosesNothing(t *testing.T) {
 
 var errNotBegun = errors.New("storage did not open")
 
-// lifeWith is a life on a disk that fails, between two on one that does not.
-func lifeWith(t *testing.T, f *failure) error {
+// runWithFailure runs a node on a failing disk, between two runs on a healthy disk.
+func runWithFailure(t *testing.T, f *failure) error {
 	d := newDisk("a")
 	before := d.open(t)
-	// which the next life, with smaller memtables, makes tables of as it begins, and compacts
+	// the next start has smaller memtables, so it flushes and compacts these records
 	acked := fill(t, before, "old", 40)
 	d.crash(t, before)
 	r, err := Open(Options{
@@ -100,7 +100,7 @@ func lifeWith(t *testing.T, f *failure) error {
 		if !errors.Is(err, f.err) {
 			t.Errorf("opening says %v", err)
 		}
-		nextLife(t, d, acked)
+		checkRestart(t, d, acked)
 		return errNotBegun
 	}
 	acked = append(acked, fill(t, r, "new", 60)...)
@@ -113,13 +113,13 @@ func lifeWith(t *testing.T, f *failure) error {
 	go func() { ended <- r.Close() }()
 	select {
 	case err := <-ended:
-		if err != nil && !errors.Is(err, f.err) { // which may have been met only now
+		if err != nil && !errors.Is(err, f.err) { // Close may be the first to hit the error
 			t.Errorf("close: %v", err)
 		}
 	case <-time.After(time.Minute):
 		t.Fatal("not closed after a minute")
 	}
-	nextLife(t, d, acked)
+	checkRestart(t, d, acked)
 	return nil
 }
 
@@ -149,8 +149,9 @@ func hasAll(t *testing.T, r *Replica, acked []store.Key) {
 	}
 }
 
-// nextLife begins on a disk that is well again, after a loss of power and without one.
-func nextLife(t *testing.T, d *disk, acked []store.Key) {
+// checkRestart restarts the node on a healthy disk, with and without a power loss, and checks the
+// acknowledged keys.
+func checkRestart(t *testing.T, d *disk, acked []store.Key) {
 	t.Helper()
 	for _, fs := range []*vfs.MemFS{d.fs.CrashClone(vfs.CrashCloneCfg{}), d.fs} {
 		r := (&disk{name: "a", fs: fs, life: 3}).open(t)
@@ -164,8 +165,8 @@ func nextLife(t *testing.T, d *disk, acked []store.Key) {
 	}
 }
 
-// Compactions of a disk that has halted would fill the memory: they wait until the engine is
-// closed, save that a write waits for one.
+// After a write error, compactions would fill the memory. So they wait until the engine is closed,
+// unless a write is waiting for one.
 func TestCompactionsWaitOnceADiskHasHalted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := errorfs.Wrap(vfs.NewMem(),
@@ -198,7 +199,7 @@ func TestCompactionsWaitOnceADiskHasHalted(t *testing.T) {
 	})
 }
 
-// A categorized file system notes what files are created for.
+// A categorized file system records the write category of each file that is created.
 type categorized struct {
 	vfs.FS
 	of func(name string, category vfs.DiskWriteCategory)
@@ -209,8 +210,8 @@ func (c categorized) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 	return c.FS.Create(name, category)
 }
 
-// haltFS knows tables and compactions by what the engine calls them.
-func TestTheEngineCallsCompactionsWhatTheyAreTakenFor(t *testing.T) {
+// haltFS relies on Pebble's file suffix for tables and its write category for compactions.
+func TestPebbleUsesExpectedFileNamesAndCategories(t *testing.T) {
 	var made, other atomic.Int64
 	kv, err := openPebble(PebbleOptions{
 		Dir: "db", MemtableSizeBytes: MemtableSizeBytesMin,
@@ -243,13 +244,13 @@ func TestTheEngineCallsCompactionsWhatTheyAreTakenFor(t *testing.T) {
 	}
 }
 
-// A backup for which there is no room is no error of the node's own files.
+// A backup that runs out of space does not stop the node's writes.
 func TestABackupWithoutRoomDoesNotStopWrites(t *testing.T) {
 	for name, fails := range map[string]func(errorfs.OpKind) bool{
 		"no room": func(k errorfs.OpKind) bool {
 			return k.ReadOrWrite() == errorfs.OpIsWrite && k != errorfs.OpRemoveAll
 		},
-		// over which the engine panics
+		// Pebble panics on this error
 		"no syncs": func(k errorfs.OpKind) bool { return k == errorfs.OpFileSync },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -278,7 +279,7 @@ func TestABackupWithoutRoomDoesNotStopWrites(t *testing.T) {
 	}
 }
 
-// That a process has too many files open says nothing of its disk.
+// Running out of file descriptors is not a disk failure.
 func TestTooManyOpenFilesDoNotHaltADisk(t *testing.T) {
 	var failing atomic.Bool
 	h := newHaltFS(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(errorfs.Op) error {

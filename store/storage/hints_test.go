@@ -79,9 +79,9 @@ func targets(t tb, r *Replica) []HintStat {
 	return stats
 }
 
-// Whatever bytes names and keys hold, pages of any size list each target's hints once, in
-// order, and a key's hints are found for that key alone.
-func TestHintsOfAnyNamesAreListedExactly(t *testing.T) {
+// For any node names, keys and page size, each target's hints are listed once and in order, and a
+// key's hints are found only for that key.
+func TestHintsWithArbitraryNamesAreListedOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := newDisk("a").open(t)
 		defer closeReplica(t, r)
@@ -144,7 +144,7 @@ func TestHintsOfAnyNamesAreListedExactly(t *testing.T) {
 	})
 }
 
-// Damage is an error and never "not found", and it does not hold up what is whole.
+// Damage is reported as an error, never as "not found", and does not block intact data.
 func TestDamageIsReportedAndContained(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
@@ -176,7 +176,7 @@ func TestDamageIsReportedAndContained(t *testing.T) {
 		}
 	}
 	if _, err := r.Get(ctx, p, "bad"); mergeErr != nil || !errors.Is(err, store.ErrCorrupt) {
-		t.Errorf("merge: %v, and then get: %v; want the state taken and not shown for all there is",
+		t.Errorf("merge: %v, and then get: %v; want the merge to succeed and the get to fail",
 			mergeErr, err)
 	}
 	if len(page) != 1 || page[0].Key != "good" {
@@ -216,15 +216,15 @@ func damage(t *testing.T, kv KV, key []byte) {
 	}
 }
 
-// What has no room is refused and nothing of it is kept, for one owner and for all; what makes a
-// hint smaller is always taken, and room that becomes free is used.
-func TestHintsKeepToTheirLimits(t *testing.T) {
+// A hint that exceeds the limit for one owner or for all is refused and leaves nothing behind. A
+// write that shrinks a hint is always accepted, and freed space is reused.
+func TestHintSizeLimitsAreEnforced(t *testing.T) {
 	ctx := context.Background()
 	for _, c := range []struct {
 		name    string
 		all     uint64
 		one     uint64
-		another bool // owner whose hint is taken all the same
+		another bool // a hint for another owner is still accepted
 	}{
 		{"for one owner", 1 << 20, 3000, true},
 		{"for all owners", 3000, 1 << 20, false},
@@ -274,7 +274,7 @@ func TestHintsKeepToTheirLimits(t *testing.T) {
 			if _, err := r.Put(ctx, part("yy"), "yy", "b", large); err != nil {
 				t.Errorf("where there is room again: got %v", err)
 			}
-			// The account is that of the disk: a restart counts the same.
+			// The counts in memory match the disk: a restart computes the same.
 			want := r.Stats()
 			closeReplica(t, r)
 			if r, err = Open(o); err != nil {
@@ -288,14 +288,14 @@ func TestHintsKeepToTheirLimits(t *testing.T) {
 	}
 }
 
-// The wrong bit may come with the read: a hint that is whole on disk stays where it is.
-func TestAHintThatWasOnlyReadWrongStays(t *testing.T) {
+// A hint that is intact on disk is kept, even if reads of it were corrupted.
+func TestHintSurvivesTransientReadCorruption(t *testing.T) {
 	bad := 0
 	d := newDisk("a")
 	d.wrap = func(kv KV) KV { return misread{kv, &bad} }
 	r := open(t, d)
 	mustPut(t, r, "k", "b", 1, nil)
-	bad = rereads // the first look, and all but one of those that make sure
+	bad = rereads // the first read, and all rereads but one
 	if page, _, err := r.NextHints(t.Context(), "b", nil, 10); len(page) != 0 ||
 		!errors.Is(err, store.ErrCorrupt) {
 		t.Errorf("read wrong: got %v, %v, want an error", page, err)
@@ -305,7 +305,7 @@ func TestAHintThatWasOnlyReadWrongStays(t *testing.T) {
 	}
 }
 
-// A misread KV brings the next so many hints with a wrong bit.
+// A misread KV flips a bit in the next few hints that it reads.
 type misread struct {
 	KV
 	bad *int

@@ -70,7 +70,7 @@ func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(lease) e
 	if err != nil {
 		return nil, fmt.Errorf("read the mark of a restore: %w", err)
 	}
-	owner, owned, err := kv.Get(ownerKey) // releases before this one have not written it
+	owner, owned, err := kv.Get(ownerKey) // the earliest releases did not write it
 	if err != nil {
 		return nil, fmt.Errorf("read the name of the directory's node: %w", err)
 	}

@@ -28,7 +28,7 @@ func TestIncarnationRisesUnlessTheShutdownWasClean(t *testing.T) {
 		{"crash", d.crash, 2},
 		{"clean after a crash", closeReplica, 2},
 		{"crash", d.crash, 3},
-		{"second crash", d.crash, 4}, // the clean mark of long ago does not count
+		{"second crash", d.crash, 4}, // an earlier clean shutdown does not count
 	} {
 		step.end(t, r)
 		r = d.open(t)
@@ -47,13 +47,13 @@ func TestNodesDrawDifferentNumbers(t *testing.T) {
 	}
 }
 
-// No number is issued twice, whatever ends a life, and each is below a lease that is on disk.
+// No counter is issued twice, however the node stops, and each is within a lease that is on disk.
 func TestCountersAreNeverIssuedTwice(t *testing.T) {
 	d := newDisk("a")
 	var last uint64
 	for life := range 6 {
 		r := d.open(t)
-		for n := range leaseNumbers + life%2 { // to the very end of the lease, or into a second
+		for n := range leaseNumbers + life%2 { // use up the lease exactly, or start a second one
 			_, got, err := r.ids.issue(context.Background())
 			if err != nil {
 				t.Fatal(err)
@@ -90,9 +90,9 @@ func leaseIsOnDisk(t *testing.T, d *disk, issued uint64) {
 	}
 }
 
-// A disk is put back to an earlier image, clean mark and all. The node would go on to issue the
-// numbers that it had issued before, until a peer shows it what it has forgotten.
-func TestARolledBackDiskIsFoundOut(t *testing.T) {
+// A disk is rolled back to an image from after a clean shutdown. The node would reissue old
+// counters, until a peer sends it an event that it has forgotten.
+func TestRolledBackDiskIsDetected(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		meet func(r *Replica, s version.Set) error
@@ -145,10 +145,10 @@ func TestARolledBackDiskIsFoundOut(t *testing.T) {
 	}
 }
 
-// The engine's log has lost its end, and with it what the node knew of its last lives. What is kept
-// beside it tells how far they went, without anybody else's help; if that is damaged too, at
-// least the end of a life that was clean is not believed.
-func TestALogThatLostItsEndBringsNoNumberBack(t *testing.T) {
+// The end of the engine's log is lost, including the latest leases. The identity file shows how
+// far they went, without help from peers. If that file is damaged too, the node at least ignores
+// the mark of a clean shutdown.
+func TestTruncatedLogDoesNotReuseCounters(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	mustPut(t, r, "k", "", 1, nil)
@@ -193,20 +193,20 @@ func TestALogThatLostItsEndBringsNoNumberBack(t *testing.T) {
 	}
 }
 
-// The lease may be past what was forgotten; the record itself then tells.
-func TestARecordThatForgotItsOwnEventsIsFoundOut(t *testing.T) {
+// If the lease already covers the forgotten event, the record's tenure reveals the loss.
+func TestRecordWithForgottenEventsIsDetected(t *testing.T) {
 	r := open(t, newDisk("a"))
 	s := mustPut(t, r, "k", "", 1, nil)
 	mustPut(t, r, "other", "", 2, nil)
 	later := s.Versions[0]
-	later.Dot.Counter++ // issued, to the other key
+	later.Dot.Counter++ // a counter that was issued for the other key
 	mustMerge(t, r, "k", "", version.Set{}.Put(nil, later))
 	if got := r.Stats().Amnesia; got != 1 {
 		t.Errorf("amnesia: got %d alarms, want 1", got)
 	}
 }
 
-func TestACounterBeyondBeliefIsRefused(t *testing.T) {
+func TestImplausiblyLargeCounterIsRefused(t *testing.T) {
 	r := open(t, newDisk("a"))
 	id := r.Identity()
 	s := version.Set{}.Put(nil, version.Version{Dot: version.Dot{Actor: version.Actor{
@@ -221,7 +221,7 @@ func TestACounterBeyondBeliefIsRefused(t *testing.T) {
 	}
 }
 
-// Which actor an event continues: the rule of tenure, case by case.
+// Each case checks whether a new event continues the record's actor or starts a new one.
 func TestTenure(t *testing.T) {
 	actors := func(s version.Set) (out []version.Actor) {
 		for _, d := range s.Vector {
@@ -252,7 +252,7 @@ func TestTenure(t *testing.T) {
 	t.Run("a merge does not give one", func(t *testing.T) {
 		r := open(t, newDisk("a"))
 		hint := mustPut(t, r, "k", "b", 1, nil)
-		mustMerge(t, r, "k", "", hint) // its own event, back from elsewhere
+		mustMerge(t, r, "k", "", hint) // the node's own event, received from another node
 		mustPut(t, r, "k", "", 2, nil)
 		if got := mustRecord(t, r, "k"); len(actors(got)) != 2 {
 			t.Errorf("actors %v, want 2", actors(got))

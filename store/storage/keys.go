@@ -142,8 +142,8 @@ func parseIndexKey(b []byte) (p ring.Partition, key store.Key, target store.Node
 	return p, key, target, nil
 }
 
-// Inspect decodes a record or a hint as a database has it, for those who watch a disk. The set has
-// the pruned entries in its vector, and is zero if there is no value. A record has no Target.
+// Inspect decodes a stored record or hint, for tools that examine a database. The set's vector
+// includes the pruned entries. The set is zero if value is nil. A record has no Target.
 func Inspect(key, value []byte) (h Hint, err error) {
 	switch {
 	case IsRecord(key):
@@ -160,6 +160,6 @@ func Inspect(key, value []byte) (h Hint, err error) {
 		return h, err
 	}
 	rec, err := decodeRecord(key, value)
-	h.Set = rec.whole()
+	h.Set = rec.withPruned()
 	return h, err
 }

@@ -37,7 +37,7 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 	var batch Batch
 	batch.Set(historyKey, b)
 	// The file is for a node that can no longer read the engine's copy.
-	if err := errors.Join(r.write(r.data, &batch), keep(r.opts.FS, r.opts.Dir, historyFile,
+	if err := errors.Join(r.write(r.data, &batch), replaceFile(r.opts.FS, r.opts.Dir, historyFile,
 		b)); err != nil {
 		return fmt.Errorf("keep the history of layouts: %w", err)
 	}

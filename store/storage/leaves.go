@@ -175,12 +175,12 @@ func (r *Replica) resum(ctx context.Context, p ring.Partition) (right, done bool
 			return false, false, err
 		}
 		var before uint64
-		r.forest.look(p, func(_ *merkle.Tree, wrote uint64) { before = wrote })
+		r.forest.withTree(p, func(_ *merkle.Tree, wrote uint64) { before = wrote })
 		fresh, err := r.treeOf(p)
 		if err != nil {
 			return false, false, err
 		}
-		r.forest.look(p, func(t *merkle.Tree, wrote uint64) {
+		r.forest.withTree(p, func(t *merkle.Tree, wrote uint64) {
 			// The new tree may already contain a write that is under way, which would then be
 			// counted twice.
 			if done = wrote == before && r.forest.writing[p] == 0; !done {

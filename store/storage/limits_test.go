@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// A key whose siblings fill it takes no more of them, and takes the put that merges them.
+// A key at its size limit refuses further siblings, but accepts the put that merges them.
 func TestAKeyDoesNotGrowBeyondItsLimit(t *testing.T) {
 	full := version.Set{}
 	for n := range store.ObjectSizeBytesMax / store.ValueSizeBytesMax {
@@ -34,7 +34,7 @@ func TestAKeyDoesNotGrowBeyondItsLimit(t *testing.T) {
 
 // Last write wins leaves no siblings behind on the node that coordinates, and a clock that is
 // set back does not make the later write lose.
-func TestLastWriteWinsOverWhatTheNodeHolds(t *testing.T) {
+func TestLastWriteWinsSupersedesLocalSiblings(t *testing.T) {
 	skewed := &clock.Skewed{Base: stopped{}}
 	d := newDisk("a")
 	r, err := Open(Options{FS: d.fs, Dir: "node", Self: "a", Rand: seeded(1), Clock: skewed})

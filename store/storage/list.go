@@ -16,17 +16,17 @@ import (
 // A KeyRange says which keys [Replica.Keys] lists.
 type KeyRange struct {
 	Partitions []ring.Partition
-	Prefix     store.Key // that all of them have
-	After      store.Key // only keys behind this one; empty: from the first
-	Limit      int       // most keys; at least 1
+	Prefix     store.Key // only keys with this prefix
+	After      store.Key // only keys after this one; empty: from the first
+	Limit      int       // maximum number of keys; at least 1
 }
 
 // A KeyPage is the answer to a KeyRange.
 type KeyPage struct {
-	// by key, without values; a record that is gone by now has the zero Set
+	// sorted by key, without values; a record that was deleted meanwhile has the zero Set
 	States []State
-	More   bool // there are more keys behind the last one
-	// partitions with damaged records, of which this node cannot tell which keys they have
+	More   bool // there are more keys after the last one
+	// partitions whose keys this node cannot list, because records are damaged
 	Unreadable []ring.Partition
 }
 
@@ -41,7 +41,7 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 		return KeyPage{}, fmt.Errorf("list keys of %d partitions: %w", len(want.Partitions), err)
 	}
 	for i, at := range places {
-		page.States[i].Set, err = r.listed(ctx, at, page.States[i].Set)
+		page.States[i].Set, err = r.listedState(ctx, at, page.States[i].Set)
 		switch {
 		case errors.Is(err, store.ErrCorrupt):
 			page.Unreadable = append(page.Unreadable, at.p)
@@ -54,9 +54,11 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 	return page, nil
 }
 
-// listed returns the state to list for a key, given its entry. It waits for a write under way, so
-// that nothing is shown that is not on disk. Without a usable entry it reads the record.
-func (r *Replica) listed(ctx context.Context, at place, entry version.Set) (version.Set, error) {
+// listedState returns the state to list for a key, given its index entry. It waits for a running
+// write of the key, so that it shows only what is on disk. Without a usable entry it reads the
+// record.
+func (r *Replica) listedState(ctx context.Context, at place, entry version.Set,
+) (version.Set, error) {
 	if entry.IsZero() || r.quarantine.has(at.p, at.key) {
 		set, err := r.Record(ctx, at.p, at.key)
 		return withoutValues(set), err

@@ -24,7 +24,7 @@ func keysIn(states []State) (keys []store.Key) {
 	return keys
 }
 
-// The first keys of all partitions are found, whatever is in the others.
+// A listing returns the smallest keys of the requested partitions, regardless of other partitions.
 func TestKeysComeInOrderOverPartitions(t *testing.T) {
 	r := newDisk("a").open(t)
 	defer closeReplica(t, r)
@@ -67,7 +67,7 @@ func TestKeysComeInOrderOverPartitions(t *testing.T) {
 	}
 }
 
-// Whoever cannot read all records must not pretend that there are no others.
+// A node that cannot read all records of a partition must not claim that its listing is complete.
 func TestAPartitionWithADamagedRecordIsUnreadable(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
@@ -140,8 +140,8 @@ func TestAListingReadsNoValues(t *testing.T) {
 	}
 }
 
-// Keys have any bytes, and are put, merged and dropped. Sometimes the index has to be built, as
-// after an earlier release, or an entry is damaged.
+// Arbitrary keys are put, merged and dropped. Sometimes the index must be rebuilt, as after an
+// upgrade, or one of its entries is damaged.
 func TestAListingAgreesWithTheRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ctx, d := t.Context(), newDisk("a")
@@ -215,7 +215,7 @@ func TestACheckCorrectsTheListIndex(t *testing.T) {
 	}
 }
 
-// A page costs what it shows, however many keys there are.
+// The cost of a page depends on its size, and not on the total number of keys.
 func BenchmarkKeys(b *testing.B) {
 	const partitions = 256
 	want := KeyRange{Limit: store.PageKeysDefault}

@@ -20,7 +20,7 @@ import (
 const listFormat = 1
 
 // listBound returns the common prefix of the entries of all keys that begin with key. Zero bytes
-// are escaped, so that the partition behind a key does not change the order.
+// are escaped, so that the partition number after a key does not affect the order.
 func listBound(key store.Key) []byte {
 	b := append(make([]byte, 0, len(listPrefix)+len(key)+2+partSizeBytes), listPrefix...)
 	for i := range len(key) {
@@ -35,7 +35,8 @@ func listKey(p ring.Partition, key store.Key) []byte {
 	return binary.BigEndian.AppendUint16(append(listBound(key), 0, 0), uint16(p))
 }
 
-// listAfter returns a database key behind the entries of key, and before those of all later keys.
+// listAfter returns a database key that sorts after the entries of key, and before those of all
+// later keys.
 func listAfter(key store.Key) []byte { return append(listBound(key), 0, 1) }
 
 // parseListKey is the inverse of listKey.
@@ -50,7 +51,8 @@ func parseListKey(at []byte) (place, error) {
 	}, nil
 }
 
-// listEntry returns the entry of a record. That of a damaged record, which is zero, is empty.
+// listEntry returns the index entry of a record. A damaged record is passed as the zero record,
+// and has an empty entry.
 func listEntry(rec record) []byte {
 	if rec.set.IsZero() {
 		return nil
@@ -58,7 +60,8 @@ func listEntry(rec record) []byte {
 	return withoutValues(rec.set).Encode()
 }
 
-// withoutValues returns a set that merges as s does.
+// withoutValues returns a copy of s without its values. It keeps the versions' metadata, so it
+// merges like s.
 func withoutValues(s version.Set) version.Set {
 	s.Versions = slices.Clone(s.Versions)
 	for i := range s.Versions {

@@ -10,16 +10,15 @@ import (
 	"cartwheel/store/version"
 )
 
-// Random puts, merges, hint deliveries, restarts and power cuts on three nodes never lose
-// an acknowledged write: at the end each is present, or one of the writes had seen it.
+// Random puts, merges, hint deliveries, restarts and power losses on three nodes never lose an
+// acknowledged write: at the end each write is present, or superseded by a write that had seen it.
 func TestAcknowledgedWritesAreNeverLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { newCluster(t, false).run(t) })
 }
 
-// The same on a cluster whose first node has a disk that lies: what it claims to have
-// synced is gone after a power cut. The node itself forgets, but the copies that others
-// hold of its writes survive, because it goes on under a new incarnation.
-func TestADiskThatLiesDoesNotLoseTheCopiesOfOthers(t *testing.T) {
+// The first node's disk loses synced writes in a power loss. Other nodes' copies of its writes
+// must survive, because it continues with a new incarnation.
+func TestLostSyncsDoNotDestroyOtherReplicas(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { newCluster(t, true).run(t) })
 }
 
@@ -34,7 +33,7 @@ type cluster struct {
 
 type modelWrite struct {
 	id   store.WriteID
-	seen []store.WriteID // what its client had read
+	seen []store.WriteID // the writes that its client had read
 }
 
 func newCluster(t *rapid.T, lies bool) *cluster {
@@ -50,8 +49,8 @@ func newCluster(t *rapid.T, lies bool) *cluster {
 	return c
 }
 
-// A liar acknowledges records that are not on disk. The node's identity is, for a node
-// that forgot its incarnation cannot know that it forgot anything.
+// A liar acknowledges records without syncing them. It does sync the node's identity, because a
+// node that lost its incarnation could not detect any loss.
 type liar struct{ KV }
 
 func (l liar) Apply(b *Batch, sync bool) error {
@@ -82,8 +81,8 @@ func (c *cluster) key(t *rapid.T) store.Key {
 	return rapid.SampledFrom([]store.Key{"x", "yy"}).Draw(t, "key")
 }
 
-// owner draws whom a write is for: the node itself or another, by hint. On a cluster
-// with a liar no hint is for the liar, since what it took and forgot was acknowledged.
+// owner picks the target of a write: the node itself, or another node by hint. No hint is for a
+// liar, which would acknowledge the delivery and then lose it.
 func (c *cluster) owner(t *rapid.T, at int) store.NodeID {
 	to := c.node(t, "for")
 	if to == at || c.lies && to == 0 {
@@ -157,7 +156,7 @@ func (c *cluster) restart(t *rapid.T, crash bool) {
 	}
 }
 
-// settle exchanges all states twice, so that each has met each.
+// settle exchanges all states twice, so that every node has every state.
 func (c *cluster) settle(t *rapid.T) {
 	for range 2 {
 		for _, from := range c.nodes {

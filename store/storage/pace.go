@@ -37,9 +37,8 @@ type pacer struct {
 // table. (Its purpose in Pebble is to collect properties of blocks.)
 func (p *pacer) table() pebble.BlockPropertyCollector { return &pacedTable{pacer: p} }
 
-// pauseBeside returns the length of a pause, given the number of sublevels that wait for
-// compaction.
-func pauseBeside(waiting int) time.Duration {
+// pauseFor returns the length of a pause, given the number of sublevels that wait for compaction.
+func pauseFor(waiting int) time.Duration {
 	left := min(max(paceNoPauses-waiting, 0), paceNoPauses-paceWaiting)
 	return pacePause * time.Duration(left) / (paceNoPauses - paceWaiting)
 }
@@ -59,7 +58,7 @@ func (t *pacedTable) AddPointKey(pebble.InternalKey, []byte) error {
 	}
 	t.keys = 0
 	if t.pauses%paceLook == 0 {
-		t.look()
+		t.adjust()
 	}
 	t.pauses++
 	if t.pause > 0 && t.pacer.urgent.Load() == 0 {
@@ -68,8 +67,8 @@ func (t *pacedTable) AddPointKey(pebble.InternalKey, []byte) error {
 	return nil
 }
 
-// look updates the length of the pauses.
-func (t *pacedTable) look() {
+// adjust updates the length of the pauses.
+func (t *pacedTable) adjust() {
 	db := t.pacer.db.Load()
 	if db == nil {
 		return
@@ -78,7 +77,7 @@ func (t *pacedTable) look() {
 	if t.pauses == 0 {
 		t.logged = m.WAL.BytesIn
 	}
-	t.pause = pauseBeside(int(m.Levels[0].Sublevels))
+	t.pause = pauseFor(int(m.Levels[0].Sublevels))
 	// writes come so fast that the next memtable would fill up before this table is done
 	if m.WAL.BytesIn-t.logged > t.pacer.memtableSize/4 {
 		t.pause = 0

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-func TestPausesAreShorterTheMoreWaits(t *testing.T) {
+func TestPausesShrinkWithCompactionBacklog(t *testing.T) {
 	got := ""
 	for waiting := range 10 {
-		got += fmt.Sprint(pauseBeside(waiting), " ")
+		got += fmt.Sprint(pauseFor(waiting), " ")
 	}
 	if want := "1ms 1ms 1ms 1ms 1ms 750µs 500µs 250µs 0s 0s "; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -26,7 +26,7 @@ func TestTablesAreWrittenWithPausesUnlessWritesWait(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var pauses atomic.Int32
 			kv := openTestPebble(t, PebbleOptions{Pause: func(time.Duration) { pauses.Add(1) }})
-			for i := range 20 { // many times what is written without a pause
+			for i := range 20 { // many times paceKeys
 				b := &Batch{}
 				for j := range 1000 {
 					b.Set(fmt.Appendf(nil, "k%d-%d", j, i), make([]byte, 100))

@@ -33,12 +33,12 @@ const (
 	CacheSizeBytesMax        = 1 << 40
 	memtablesMax             = 2 // with more, writes wait
 	openFilesMax             = 500
-	// bits for each key: one in a hundred searches for a missing key reads the table
+	// bits per key in the Bloom filters: 1% of the lookups of a missing key read the table
 	filterBits = 10
 	// the format of the engine's files; a newer one needs a row in docs/COMPATIBILITY.md, because
 	// no older release can read it
 	engineFormat = pebble.FormatValueSeparation
-	// with longer waits, other nodes would take this one for dead
+	// with longer waits, other nodes would consider this one down
 	GroupCommitMax = time.Second
 )
 
@@ -146,7 +146,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		log:  &pebbleLogger{log: o.Logger.With("component", "pebble", "dir", o.Dir)},
 		disk: newHaltFS(o.FS, o.Dir, o.OnHalt), onStall: o.OnStall,
 	}
-	if err := k.enter(o.FS, o.Dir); err != nil {
+	if err := k.lockDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("open %s: %w", o.Dir, err)
 	}
 	cache := pebble.NewCache(o.blocksAndMemtables())
@@ -171,7 +171,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { k.stall(true) },
 			WriteStallEnd:   func() { k.stall(false) },
 			FlushEnd:        func(pebble.FlushInfo) { k.flushes.Add(1) },
-			// without it, the engine takes a damaged table for a fatal error
+			// without this handler, the engine treats a damaged table as a fatal error
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				k.damaged.Store(true)
 				o.OnDamage(path.Base(i.Path))
@@ -197,12 +197,12 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		if err == nil {
 			close(k.disk.closing)
 			k.pacer.urgent.Add(1)
-			_ = db.Close() // the disk has everything that matters
+			_ = db.Close() // nothing was acknowledged yet
 		}
 		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(halted, k.unlock()))
 	}
 	if err != nil {
-		if !refused(err) {
+		if !isSystemError(err) {
 			err = fmt.Errorf("%w: %w", store.ErrCorrupt, err)
 		}
 		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(err, k.unlock()))
@@ -212,9 +212,9 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 	return k, nil
 }
 
-// enter locks the directory, and refuses one that a newer release has written. If there is none,
-// the engine creates and locks it.
-func (k *pebbleKV) enter(fs vfs.FS, dir string) error {
+// lockDir locks the directory, and refuses one that a newer release has written. If the directory
+// does not exist, the engine creates and locks it.
+func (k *pebbleKV) lockDir(fs vfs.FS, dir string) error {
 	if _, err := fs.Stat(dir); errors.Is(err, iofs.ErrNotExist) {
 		return nil
 	}
@@ -255,9 +255,9 @@ func (k *pebbleKV) unlock() error {
 	return k.lock.Close()
 }
 
-// refused reports whether an error comes from the operating system. If not, the engine could read
-// the files but does not understand them, or misses one.
-func refused(err error) bool {
+// isSystemError reports whether an error comes from the operating system, other than for a missing
+// file. Any other error of the engine means that its files are damaged.
+func isSystemError(err error) bool {
 	var code syscall.Errno
 	return errors.As(err, &code) && code != syscall.ENOENT
 }
@@ -269,7 +269,7 @@ type pebbleKV struct {
 	log  *pebbleLogger
 	disk *haltFS
 
-	damaged atomic.Bool // a table is
+	damaged atomic.Bool // set once a damaged table was found
 	pacer   pacer
 
 	onStall func(begins bool)
@@ -296,7 +296,7 @@ func (k *pebbleKV) Get(key []byte) ([]byte, bool, error) {
 	return out, true, nil
 }
 
-// corrupt returns an error of the engine so that it wraps store.ErrCorrupt if files are damaged.
+// corrupt adds store.ErrCorrupt to an error of the engine that reports damaged files.
 func corrupt(err error) error {
 	if pebble.IsCorruptionError(err) {
 		return fmt.Errorf("%w: %w", store.ErrCorrupt, err)

@@ -14,8 +14,8 @@ import (
 	"cartwheel/store"
 )
 
-// Without a cache what was written is read from tables on the disk each time, and is the same; with
-// one as large as a memtable, the default, it is read from them once.
+// Without a cache, every read goes to the tables on disk and returns the same data. With the
+// default cache, each block is read once.
 func TestADatabaseReadsItsTables(t *testing.T) {
 	const size = 1 << 20
 	for _, c := range []struct {
@@ -34,7 +34,7 @@ func TestADatabaseReadsItsTables(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// so that no table changes below
+		// compact now, so that no table changes during the reads
 		if err := kv.db.Compact(t.Context(), []byte("k"), []byte("l"), false); err != nil {
 			t.Fatal(err)
 		}

@@ -40,17 +40,17 @@ func (q *quarantine) has(p ring.Partition, key store.Key) bool {
 func (q *quarantine) untouched(p ring.Partition, key store.Key) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	anew, in := q.keys[place{p, key}]
-	return in && !anew
+	overwritten, in := q.keys[place{p, key}]
+	return in && !overwritten
 }
 
-func (q *quarantine) add(p ring.Partition, key store.Key, anew bool) {
+func (q *quarantine) add(p ring.Partition, key store.Key, overwritten bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.keys == nil {
 		q.keys = map[place]bool{}
 	}
-	q.keys[place{p, key}] = anew
+	q.keys[place{p, key}] = overwritten
 }
 
 func (q *quarantine) remove(p ring.Partition, key store.Key) {
@@ -71,7 +71,8 @@ type Unreadable struct {
 	Key       store.Key
 }
 
-// Unreadable returns all whose reads fail until other owners have restored it, in no order.
+// Unreadable returns the records and partitions whose reads fail until other owners have restored
+// them, in no particular order.
 func (r *Replica) Unreadable() (all []Unreadable) {
 	for _, p := range r.Lost() {
 		all = append(all, Unreadable{Partition: p})
@@ -93,7 +94,7 @@ func (r *Replica) loadQuarantine() error {
 		if p, key, bad = parseCursor(at[len(quarantinePrefix):]); bad != nil {
 			return false
 		}
-		r.quarantine.add(p, key, decodeNote(b).anew)
+		r.quarantine.add(p, key, decodeNote(b).overwritten)
 		return true
 	})
 	if err = errors.Join(err, bad); err != nil {
@@ -110,18 +111,18 @@ func (r *Replica) setAside(p ring.Partition, key store.Key, damage error) error 
 	}
 	evidence, _, err := r.data.Get(dataKey(p, key))
 	if err != nil {
-		evidence = nil // the engine cannot read them either
+		evidence = nil // the engine cannot read the damaged bytes
 	}
 	var b Batch
 	b.Set(quarantineKey(p, key), note{evidence: evidence}.encode())
 	if err := r.writeWithLeaves(&b, p, []newLeaf{{
 		key: key, sum: r.damagedSum(p, key),
-		turns: true,
+		quarantineChanges: true,
 	}}); err != nil {
-		return fmt.Errorf("set aside a damaged record: %w", err)
+		return fmt.Errorf("quarantine a damaged record: %w", err)
 	}
 	r.quarantine.add(p, key, false)
-	r.log.Error("set aside a damaged record, other owners restore it", "key", string(key),
+	r.log.Error("quarantined a damaged record until other owners restore it", "key", string(key),
 		"partition", p, "err", damage)
 	return nil
 }
@@ -133,21 +134,22 @@ func (r *Replica) readmit(p ring.Partition, key store.Key, rec record) error {
 	b.Delete(quarantineKey(p, key))
 	if err := r.writeWithLeaves(&b, p, []newLeaf{{
 		key: key, sum: sumOf(key, rec),
-		turns: true,
+		quarantineChanges: true,
 	}}); err != nil {
-		return fmt.Errorf("take back a record that was set aside: %w", err)
+		return fmt.Errorf("end the quarantine of a readable record: %w", err)
 	}
 	r.quarantine.remove(p, key)
 	r.restored.Add(1)
-	r.log.Info("took back a record that was set aside: its bytes are right after all", "key",
+	r.log.Info("ended the quarantine of a record that is readable again", "key",
 		string(key), "partition", p)
 	return nil
 }
 
-// beginAnew is called when a batch overwrites a damaged record. It adds a note to the batch that
-// the damaged bytes are gone. Call begun once the batch is on disk. The caller must have locked
-// the key.
-func (r *Replica) beginAnew(b *Batch, p ring.Partition, key store.Key) (begun func(), err error) {
+// markOverwritten must be called when a batch overwrites a record. If the record is in quarantine,
+// it adds a note to the batch that a new record has replaced the damaged one. Call begun once the
+// batch is on disk. The caller must have locked the key.
+func (r *Replica) markOverwritten(b *Batch, p ring.Partition, key store.Key,
+) (begun func(), err error) {
 	if !r.quarantine.untouched(p, key) {
 		return func() {}, nil
 	}
@@ -156,7 +158,7 @@ func (r *Replica) beginAnew(b *Batch, p ring.Partition, key store.Key) (begun fu
 		return nil, err
 	}
 	n := decodeNote(stored)
-	n.anew = true
+	n.overwritten = true
 	b.Set(quarantineKey(p, key), n.encode())
 	return func() { r.quarantine.add(p, key, true) }, nil
 }
@@ -166,10 +168,10 @@ func errDamaged() error {
 	return fmt.Errorf("record was damaged and is not restored yet: %w", store.ErrCorrupt)
 }
 
-// Restore notes that everything another owner has for a key was merged into the record here. It
-// returns the record. A record in quarantine is restored once this holds for all owners. If no
-// owner had anything, the damaged copy was the only one, and it stays in quarantine. That is not
-// so if no bytes of it were ever seen: a damaged file also fails reads of keys that it never had.
+// Restore records that another owner's copy of a key was merged into the record here, and returns
+// the record. A record leaves quarantine once this was done for all owners. If no owner had a
+// copy, the damaged one was the only one, and it stays in quarantine. The exception is a record of
+// which no bytes were ever read: a damaged file also fails the reads of keys that it never had.
 func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, from store.NodeID,
 	owners []store.NodeID,
 ) (version.Set, error) {
@@ -209,7 +211,7 @@ func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, 
 	}
 	if err := r.writeWithLeaves(&b, p, []newLeaf{{
 		key: key, sum: sumOf(key, c.own),
-		turns: whole,
+		quarantineChanges: whole,
 	}}); err != nil {
 		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
 	}
@@ -222,7 +224,8 @@ func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, 
 	return c.own.set, nil
 }
 
-// damagedSum returns the leaf of a record in quarantine. No other node has the same.
+// damagedSum returns the leaf of a record in quarantine. It differs from the leaf of every other
+// node.
 func (r *Replica) damagedSum(p ring.Partition, key store.Key) merkle.Sum {
 	of := record{set: version.Set{Vector: version.Vector{{Actor: version.Actor{
 		Node:  r.ids.node,
@@ -234,15 +237,15 @@ func (r *Replica) damagedSum(p ring.Partition, key store.Key) merkle.Sum {
 // A note is the stored information about a record in quarantine.
 type note struct {
 	// a new record has replaced the damaged one
-	anew     bool
-	joined   []store.NodeID // owners whose states were merged since
-	evidence []byte         // the damaged bytes
+	overwritten bool
+	joined      []store.NodeID // owners whose states were merged since
+	evidence    []byte         // the damaged bytes
 }
 
 // encode adds a checksum, because one wrong bit could turn an owner's name into another's.
 func (n note) encode() []byte {
 	b := []byte{0}
-	if n.anew {
+	if n.overwritten {
 		b[0] = 1
 	}
 	b = binary.AppendUvarint(b, uint64(len(n.joined)))
@@ -255,12 +258,12 @@ func (n note) encode() []byte {
 
 // decodeNote parses a note. A damaged note counts as empty, so that all owners are asked again.
 func decodeNote(b []byte) (n note) {
-	nobody := note{anew: true}
+	nobody := note{overwritten: true}
 	if len(b) < 5 || b[0] > 1 || crc32.Checksum(b[:len(b)-4],
 		castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
 		return nobody
 	}
-	n.anew, b = b[0] == 1, b[1:len(b)-4]
+	n.overwritten, b = b[0] == 1, b[1:len(b)-4]
 	next := func() uint64 {
 		v, size := binary.Uvarint(b)
 		if size <= 0 {

@@ -10,8 +10,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A record goes bad on disk. Until all other owners have given what they hold it is an error to
-// read it, across restarts, and never "not found"; what is written meanwhile is kept.
+// Reads of a corrupted record fail, also after a restart, until all other owners have sent their
+// copies. They never return "not found". Writes in the meantime are kept.
 func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
 	p, owners := part(key), []store.NodeID{"b", "c"}
@@ -39,7 +39,7 @@ func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 		}
 	}
 	unreadable("after the damage")
-	after := mustPut(t, r, key, "", 2, nil) // a client's write goes on
+	after := mustPut(t, r, key, "", 2, nil) // clients can still write
 	if after.HasWrite(writeID(1)) || !after.HasWrite(writeID(2)) {
 		t.Errorf("a put showed %v", after)
 	}
@@ -78,9 +78,9 @@ func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	}
 }
 
-// A node that forgot what it issued must not issue it again: the next event of a restored
-// record is another actor's, although no incarnation has passed.
-func TestARestoredRecordContinuesNoTenure(t *testing.T) {
+// The next event of a restored record starts a new actor, even in the same incarnation, because
+// the node no longer knows which events it has issued for the key.
+func TestRestoredRecordStartsNewActor(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
 	r := open(t, newDisk("a"))
 	first := mustPut(t, r, key, "", 1, nil)
@@ -95,8 +95,8 @@ func TestARestoredRecordContinuesNoTenure(t *testing.T) {
 	}
 }
 
-// If no other owner has anything, the damaged copy was the only one: saying "not found" would
-// make its loss final and silent.
+// If no other owner has the key, the damaged copy was the only one. Answering "not found" would
+// make its loss permanent and silent.
 func TestTheOnlyCopyStaysInQuarantine(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
 	r := open(t, newDisk("a"))
@@ -113,7 +113,7 @@ func TestTheOnlyCopyStaysInQuarantine(t *testing.T) {
 	}
 }
 
-// A badBlock fails the reads of one key, whether it has it or not.
+// A badBlock fails the reads of one key, whether or not the key exists.
 type badBlock struct {
 	KV
 	at []byte
@@ -157,13 +157,13 @@ func FuzzNotes(f *testing.F) {
 	})
 }
 
-// A node that does not own a partition any more lets go of what is damaged there, so that the rest
-// can be handed over and dropped; what was written since the damage goes with it.
+// A former owner ends the quarantine of its damaged records, so that it can hand over and drop the
+// partition. Writes since the damage are handed over too.
 func TestDamagedRecordsOfAFormerOwnerAreReleased(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
 	r := d.open(t)
-	// of one partition
+	// keys of one partition
 	lost, since, whole := store.Key("aaaa"), store.Key("bbbb"), store.Key("cccc")
 	p := part(lost)
 	for i, key := range []store.Key{lost, since, whole} {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A countedKV counts reads, and does as it is told while it writes.
+// A countedKV counts reads, and calls a hook before each write.
 type countedKV struct {
 	KV
 	gets     int
@@ -42,13 +42,13 @@ func changes(pairs ...string) *Batch {
 	return b
 }
 
-func TestWhatWasWrittenLastIsReadFromMemory(t *testing.T) {
+func TestRecentWritesAreReadFromCache(t *testing.T) {
 	errFull := errors.New("disk full")
 	var under *countedKV
 	for _, c := range []struct {
 		name string
 		do   func(kv *recentKV) error
-		want string // of a: its value, empty if there is none
+		want string // the value of "a"; empty if there is none
 		gets int    // how often the engine was asked
 	}{
 		{"written", func(kv *recentKV) error {
@@ -91,7 +91,8 @@ func TestWhatWasWrittenLastIsReadFromMemory(t *testing.T) {
 		{"a write beside another", func(kv *recentKV) error {
 			under.applying = func(*Batch) error {
 				under.applying = nil
-				return kv.Apply(changes("a", "2"), false) // which ends first, and is the earlier
+				// this inner write reaches the engine first
+				return kv.Apply(changes("a", "2"), false)
 			}
 			return kv.Apply(changes("a", "1"), false)
 		}, "1", 1},
@@ -115,7 +116,7 @@ func TestWhatWasWrittenLastIsReadFromMemory(t *testing.T) {
 	}
 }
 
-func TestRecentWritesHaveTheirRoomAndNoMore(t *testing.T) {
+func TestRecentWriteCacheStaysWithinItsSize(t *testing.T) {
 	under := &countedKV{KV: openTestPebble(t, PebbleOptions{})}
 	kv := newRecentKV(under, 64<<10)
 	value := bytes.Repeat([]byte("x"), 100)
@@ -142,7 +143,7 @@ func TestRecentWritesHaveTheirRoomAndNoMore(t *testing.T) {
 	}
 }
 
-func TestACheckReadsFromTheDiskWhatWasWrittenLast(t *testing.T) {
+func TestCheckBypassesRecentWriteCache(t *testing.T) {
 	r := open(t, newDisk("a"))
 	mustPut(t, r, "milk", "", 1, nil)
 	damage(t, r.engines["data"], dataKey(part("milk"), "milk"))

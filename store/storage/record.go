@@ -53,8 +53,9 @@ type record struct {
 	pruned version.Vector
 }
 
-// brings returns the entries of a client's context that were pruned here and would come back.
-func (r record) brings(past version.Vector) (out version.Vector) {
+// prunedIn returns the entries of a client's context that were pruned from this record, and that a
+// put would add to its vector again.
+func (r record) prunedIn(past version.Vector) (out version.Vector) {
 	for _, d := range past {
 		if r.pruned.Covers(d) && r.set.Vector.At(d.Actor) == 0 {
 			out = append(out, d)
@@ -67,12 +68,12 @@ func (r record) brings(past version.Vector) (out version.Vector) {
 // for example those of an archive. They then come back into the vector, so that other copies learn
 // of them.
 func (r record) merge(s version.Set) version.Set {
-	return version.Set{Vector: r.set.Vector.Join(s.Vector), Versions: version.Merge(r.whole(),
+	return version.Set{Vector: r.set.Vector.Join(s.Vector), Versions: version.Merge(r.withPruned(),
 		s).Versions}
 }
 
-// whole returns the set with the pruned entries in its vector.
-func (r record) whole() version.Set {
+// withPruned returns the set with the pruned entries in its vector.
+func (r record) withPruned() version.Set {
 	return version.Set{Vector: r.set.Vector.Join(r.pruned), Versions: r.set.Versions}
 }
 

@@ -57,7 +57,7 @@ func TestRecordsSurviveEncodingAndDamageIsSeen(t *testing.T) {
 	})
 }
 
-func TestPrefixEndIsBehindThePrefixAndNothingElse(t *testing.T) {
+func TestPrefixEndBoundsExactlyThePrefix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		piece := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 'd', 0xfe, 0xff}), 0, 4)
 		prefix := append([]byte{'d'}, piece.Draw(t, "prefix")...)

@@ -112,7 +112,7 @@ func (r *Replica) includes(h Hint) bool {
 		return false
 	}
 	rec, err := decodeRecord(at, stored)
-	seen := rec.whole().Vector
+	seen := rec.withPruned().Vector
 	return err == nil && !slices.ContainsFunc(h.Set.Versions, func(v version.Version) bool {
 		return !seen.Covers(v.Dot)
 	})

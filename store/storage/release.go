@@ -53,7 +53,8 @@ func (r *Replica) ReleaseKey(ctx context.Context, p ring.Partition, key store.Ke
 	case since.ownBytes > 0:
 		sum = sumOf(key, since.own)
 	}
-	if err := r.writeWithLeaves(&b, p, []newLeaf{{key: key, sum: sum, turns: true}}); err != nil {
+	leaf := newLeaf{key: key, sum: sum, quarantineChanges: true}
+	if err := r.writeWithLeaves(&b, p, []newLeaf{leaf}); err != nil {
 		return false, err
 	}
 	r.quarantine.remove(p, key)

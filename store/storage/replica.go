@@ -160,7 +160,7 @@ func (r *Replica) Close() error {
 	if err == nil && r.Healthy() == nil {
 		var b Batch
 		b.Set(cleanKey, nil)
-		r.keepTrees(&b)
+		r.storeTrees(&b)
 		err = r.write(r.data, &b)
 	}
 	if err = errors.Join(err, r.data.Close()); err != nil {
@@ -268,7 +268,7 @@ func (r *Replica) Recall(ctx context.Context, p ring.Partition, key store.Key) (
 	error,
 ) {
 	c, err := r.get(ctx, p, key)
-	c.own.set = c.own.whole()
+	c.own.set = c.own.withPruned()
 	return c.joined(), err
 }
 
@@ -276,11 +276,11 @@ func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key) (cop
 	if r.damage.has(p) {
 		return copies{}, fmt.Errorf("get %q: %w", key, errLost(p))
 	}
-	return r.look(ctx, "get", p, key, r.load)
+	return r.readLocked(ctx, "get", p, key, r.load)
 }
 
-// look locks and loads a key. It fails if the record is damaged.
-func (r *Replica) look(ctx context.Context, what string, p ring.Partition, key store.Key,
+// readLocked locks and loads a key. It fails if the record is damaged.
+func (r *Replica) readLocked(ctx context.Context, what string, p ring.Partition, key store.Key,
 	load func(ring.Partition, store.Key) (copies, error),
 ) (copies, error) {
 	leave, err := r.enter(ctx, p, key, "")
@@ -375,7 +375,7 @@ func (r *Replica) readOnce(p ring.Partition, key store.Key) (c copies, err error
 
 func (r *Replica) loadHints(p ring.Partition, key store.Key) (held []heldHint, err error) {
 	if r.ledger.hints() == 0 {
-		return nil, nil // the usual case; the lock keeps new hints of this key away
+		return nil, nil // the usual case; the key's lock prevents new hints for it
 	}
 	prefix := hintsOf(p, key)
 	var bad error

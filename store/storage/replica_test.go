@@ -44,7 +44,7 @@ func TestPutSupersedesAcrossTheRecordsOfAKey(t *testing.T) {
 	}
 }
 
-func TestARetriedPutIsNotMadeAgain(t *testing.T) {
+func TestRetriedPutIsWrittenOnce(t *testing.T) {
 	r := open(t, newDisk("a"))
 	first := mustPut(t, r, "k", "", 1, nil)
 	for _, hintFor := range []store.NodeID{"", "b"} {
@@ -92,9 +92,9 @@ func TestMergeReportsWhetherItChanged(t *testing.T) {
 	}
 }
 
-// A write that the engine shows before it is on disk is not shown to readers: a loss of power would
-// take back what they saw.
-func TestReadsDoNotOvertakeTheDisk(t *testing.T) {
+// Readers must not see a write that is visible in the engine but not synced yet, because a power
+// loss would undo what they saw.
+func TestReadsDoNotSeeUnsyncedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDisk("a")
 		late := &lateSync{hold: make(chan struct{})}
@@ -229,7 +229,7 @@ func TestTheFirstWriteErrorIsFinal(t *testing.T) {
 	}
 }
 
-// failOnce fails one write, which is made all the same.
+// failOnce returns an error for one write, but applies it anyway.
 type failOnce struct {
 	KV
 	armed bool
@@ -244,8 +244,8 @@ func (f *failOnce) Apply(b *Batch, sync bool) error {
 	return f.KV.Apply(b, sync)
 }
 
-// The engine reports a failed sync of its log to the logger alone and then returns as if
-// nothing had been; the put must not be acknowledged.
+// Pebble reports a failed sync of its log only to the logger, and returns success. The put must
+// still fail.
 func TestAFailedSyncIsAnError(t *testing.T) {
 	d := newDisk("a")
 	toggle := &errorfs.Toggle{Injector: errorfs.ErrInjected.If(errorfs.Writes)}
@@ -265,7 +265,7 @@ func TestAFailedSyncIsAnError(t *testing.T) {
 	if !errors.Is(err, ErrStopped) {
 		t.Errorf("put after it: got %v, want %v", err, ErrStopped)
 	}
-	_ = r.Close() // an engine that failed may complain
+	_ = r.Close() // closing a failed engine may return an error
 }
 
 func TestCloseWaitsAndIsIdempotent(t *testing.T) {
@@ -309,7 +309,7 @@ func TestOptionsAreCheckedTogether(t *testing.T) {
 	}
 }
 
-func TestNamesThatDoNotFitAreRefused(t *testing.T) {
+func TestOversizedNamesAreRefused(t *testing.T) {
 	r := open(t, newDisk("a"))
 	for name, get := range map[string]func() error{
 		"empty key": func() error { _, err := r.Get(context.Background(), 0, ""); return err },

@@ -10,17 +10,18 @@ import (
 	"cartwheel/store/version"
 )
 
-// Retired are entries in the vector of a record whose actors will issue no further event for the
-// key, and have no version in the record. Some nodes may know better, see package reap.
+// Retired lists entries in a record's vector whose actors have no version in the record, and will
+// issue no further event for the key, as far as this node knows. Package reap asks the other
+// owners too.
 type Retired struct {
 	Key     store.Key
 	Entries version.Vector
 }
 
 // Retired lists entries that could be pruned from the node's own records of a partition. It
-// considers records after the given key whose vectors have more than most entries, and returns at
-// most limit of them, ordered by key. It leaves out the node's own actor while that may still
-// issue events. next is as for Tombstones.
+// considers the records after the given key whose vectors are longer than the argument most, and
+// returns up to limit of them, ordered by key. It leaves out the node's own actor while that may
+// still issue events. next is as for Tombstones.
 func (r *Replica) Retired(ctx context.Context, p ring.Partition, most int, after store.Key,
 	limit int,
 ) (found []Retired, next store.Key, err error) {

@@ -8,7 +8,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// retiredOf returns what may be pruned of the records of a partition with more than most entries.
+// retiredOf returns the prunable entries of the records in the key's partition whose vectors are
+// longer than the argument most.
 func retiredOf(t *testing.T, r *Replica, key store.Key, most int) (all []Retired) {
 	t.Helper()
 	var after store.Key
@@ -24,10 +25,9 @@ func retiredOf(t *testing.T, r *Replica, key store.Key, most int) (all []Retired
 	}
 }
 
-// worn is a record to which a node came back four times without its end of the log, each time to
-// supersede what was there. It returns the node in its last life, and what a client was shown in
-// each.
-func worn(t *testing.T, key store.Key) (r *Replica, seen []version.Set) {
+// withRetiredActors overwrites a key in four incarnations of a node, so that its vector has four
+// actors. It returns the running node, and the result of each put.
+func withRetiredActors(t *testing.T, key store.Key) (r *Replica, seen []version.Set) {
 	t.Helper()
 	d := newDisk("a")
 	var last version.Set
@@ -42,9 +42,9 @@ func worn(t *testing.T, key store.Key) (r *Replica, seen []version.Set) {
 	return r, seen
 }
 
-// What is retired are all lives but the one that may go on, of records that are worn enough.
+// All actors except the current one are retired. Only records with long enough vectors are listed.
 func TestRetiredActorsAreListed(t *testing.T) {
-	r, seen := worn(t, "k")
+	r, seen := withRetiredActors(t, "k")
 	want := seen[2].Vector
 	if got := retiredOf(t, r, "k", 3); len(got) != 1 || got[0].Key != "k" ||
 		!got[0].Entries.Equal(want) {
@@ -53,7 +53,7 @@ func TestRetiredActorsAreListed(t *testing.T) {
 	if got := retiredOf(t, r, "k", 4); len(got) != 0 {
 		t.Errorf("a vector of four entries has more than four: %v", got)
 	}
-	for i := range 5 { // pages
+	for i := range 5 { // several pages
 		key := store.Key(fmt.Sprint(i))
 		for n := range 3 {
 			s := version.Set{}.Put(seen[0].Vector,
@@ -67,16 +67,16 @@ func TestRetiredActorsAreListed(t *testing.T) {
 	if got := retiredOf(t, r, "k", 3); len(got) != 6 {
 		t.Errorf("%d records are listed, want 6", len(got))
 	}
-	// Siblings keep their actors, and so does whoever may go on.
+	// Actors that have a sibling are not retired, and neither is the node's current actor.
 	last := mustPut(t, r, "k", "", 9, nil)
 	if got := retiredOf(t, r, "k", 3); len(got) != 6 || !got[5].Entries.Equal(want) {
 		t.Errorf("got %v of %v, want %v", got, last, want)
 	}
 }
 
-// Another owner agrees to what its record has just so, and prunes no more than that.
+// Another owner confirms and prunes only the entries that match its record exactly.
 func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
-	r, seen := worn(t, "k")
+	r, seen := withRetiredActors(t, "k")
 	p, last := part("k"), seen[3]
 	d := newDisk("b")
 	other := d.open(t)
@@ -117,10 +117,11 @@ func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
 	}
 }
 
-// A context from before brings nothing back; neither does a state from before, as that of an
-// archive, whose entries come back and supersede it wherever it went.
-func TestWhatWasPrunedStaysSuperseded(t *testing.T) {
-	r, seen := worn(t, "k")
+// An old context does not bring back pruned entries. An old state, as from an archive, does not
+// bring back its versions: the pruned entries return to the vector and supersede them on every
+// copy.
+func TestVersionsOfPrunedActorsStaySuperseded(t *testing.T) {
+	r, seen := withRetiredActors(t, "k")
 	p, last := part("k"), seen[3]
 	if _, err := r.Prune(t.Context(), p, retiredOf(t, r, "k", 3)); err != nil {
 		t.Fatal(err)
@@ -135,9 +136,9 @@ func TestWhatWasPrunedStaysSuperseded(t *testing.T) {
 		t.Errorf("a state from before: %v", back)
 	}
 	if got := version.Merge(seen[1], back); len(got.Versions) != 1 {
-		t.Errorf("who has such a state is not told better: %v", got)
+		t.Errorf("the merged state does not supersede the old one: %v", got)
 	}
-	// Who takes the record over remembers, too, also if it has the set by then.
+	// A new owner also stores the pruned entries, even if it already has the set.
 	other := open(t, newDisk("b"))
 	state, err := r.State(t.Context(), p, "k")
 	if err != nil || len(state.Pruned) != 3 {

@@ -99,7 +99,7 @@ func eachLogEntry(fs vfs.FS, dir string, l logFile, visit func(entry) bool) (com
 	if l.read(fs, dir) != nil || all.read(fs, dir) != nil {
 		return false
 	}
-	complete = !l.rotten
+	complete = !l.corrupted
 	for _, record := range all.later {
 		complete = eachBatchEntry(record, visit) == nil && complete
 	}

@@ -32,7 +32,7 @@ func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
 			continue
 		}
 		s := kv.unreadable(name, span{t.Smallest.UserKey, after(t.Largest.UserKey)})
-		if s.from != nil { // otherwise it could be read after all
+		if s.from != nil { // nil: the table was readable this time
 			spans = append(spans, pebble.CheckpointSpan{Start: s.from, End: s.to})
 		}
 	}
@@ -53,12 +53,12 @@ func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
 		r.log.Error("removed a damaged part of a table, other owners restore its records", "tables",
 			tables, "partitions", len(s.partitions()), "copy", aside)
 	}
-	r.damage.mended(tables)
+	r.damage.forget(tables)
 	return r.damage.save(context.Background())
 }
 
-// remove deletes a range of keys. The node's own facts that are in it are written again: without
-// them the rest of the data is of no use.
+// remove deletes a range of keys. It then rewrites the node's identity and layout history if they
+// were in the range, because the rest of the data is useless without them.
 func (r *Replica) remove(kv *pebbleKV, s span) error {
 	var facts Batch
 	for _, at := range [][]byte{identityKey, ownerKey, historyKey, restoredKey} {
@@ -68,21 +68,21 @@ func (r *Replica) remove(kv *pebbleKV, s span) error {
 		value, ok, err := kv.Get(at)
 		switch {
 		case err != nil && bytes.Equal(at, historyKey):
-			if value, err = kept(r.opts.FS, r.opts.Dir, historyFile); err != nil {
+			if value, err = readSmallFile(r.opts.FS, r.opts.Dir, historyFile); err != nil {
 				return err
 			}
 			ok = value != nil
-		case err != nil: // take the node for another one, so that it draws a new number
+		case err != nil: // treat the node as restored from a backup, so that it gets a new number
 			at, value, ok = restoredKey, nil, true
 		}
 		if ok {
 			facts.Set(at, value)
 		}
 	}
-	facts.Delete(cleanKey)  // the trees that were kept are outdated
+	facts.Delete(cleanKey)  // the stored hash trees are outdated
 	facts.Delete(leavesKey) // leaves and records no longer match
-	// The mark also goes first. After a crash in between, nothing else would show that entries of
-	// the list index are missing.
+	// Also delete the mark before the range. Otherwise, after a crash in between, nothing would
+	// show that entries of the list index are missing.
 	var mark Batch
 	mark.Delete(leavesKey)
 	if err := kv.Apply(&mark, true); err != nil {
@@ -120,9 +120,9 @@ func (s span) partitions() (out []ring.Partition) {
 	return out
 }
 
-// unreadable returns the part of a table that has everything that cannot be read, or the zero span
-// if all of it can be. The part begins and ends with a key that can be read: otherwise, the engine
-// would still read the damaged block, to see that there is nothing more before it.
+// unreadable returns the range of a table that includes all its unreadable entries, or the zero
+// span if there are none. The range begins and ends with a readable key. Otherwise the engine
+// would still read the damaged block, to find the neighbors of the range.
 func (k *pebbleKV) unreadable(name string, all span) span {
 	table, err := k.openTable(path.Join(k.disk.dir, name))
 	if err != nil {
@@ -143,7 +143,8 @@ func (k *pebbleKV) unreadable(name string, all span) span {
 		bad.from = bytes.Clone(kv.K.UserKey)
 	}
 	if kv == nil && it.Error() == nil {
-		if table.ValidateBlockChecksums() != nil { // such as a filter
+		// damage outside of the data blocks, such as in a filter
+		if table.ValidateBlockChecksums() != nil {
 			return all
 		}
 		return span{}
@@ -154,7 +155,7 @@ func (k *pebbleKV) unreadable(name string, all span) span {
 		}
 		bad.to = after(kv.K.UserKey)
 	}
-	// the node may use only a part of the table
+	// an earlier repair may have removed a part of the table
 	bad.from = slices.MaxFunc([][]byte{bad.from, all.from}, bytes.Compare)
 	bad.to = slices.MinFunc([][]byte{bad.to, all.to}, bytes.Compare)
 	if bytes.Compare(bad.from, bad.to) >= 0 {

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-// Listed is what holds tombstones and nothing else, page by page.
+// Only records that consist of tombstones are listed, in pages.
 func TestTombstonesAreListed(t *testing.T) {
 	r := open(t, newDisk("a"))
 	r.pageKeys = 3
@@ -34,7 +34,7 @@ func TestTombstonesAreListed(t *testing.T) {
 			put(key, false)
 			put(key, true)
 			want[key] = true
-		case 1: // lives
+		case 1: // not deleted
 			put(key, false)
 		case 2: // deleted, and a sibling that was not seen
 			put(key, false)
@@ -84,8 +84,8 @@ func TestTombstonesAreListed(t *testing.T) {
 	}
 }
 
-// Confirmed is what is the same and stays so when power is lost.
-func TestWhatIsConfirmedSurvivesACrash(t *testing.T) {
+// A record is confirmed only if it is unchanged, and it then survives a power loss.
+func TestConfirmedRecordsSurviveACrash(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	p := part("k")

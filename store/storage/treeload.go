@@ -25,7 +25,7 @@ func (r *Replica) loadTrees(clean bool) error {
 			return fmt.Errorf("build hash trees: %w", err)
 		}
 	}
-	kept, err := r.keptTrees()
+	kept, err := r.takeStoredTrees()
 	if err != nil {
 		return fmt.Errorf("load hash trees: %w", err)
 	}
@@ -46,16 +46,16 @@ func (r *Replica) loadTrees(clean bool) error {
 	return nil
 }
 
-// keptTrees reads the trees that the last shutdown has stored, and deletes them, because they
-// become outdated. It returns nil if any of them is damaged.
-func (r *Replica) keptTrees() (map[ring.Partition]*merkle.Tree, error) {
+// takeStoredTrees reads the trees that the last shutdown has stored, and deletes them, because the
+// next write outdates them. It returns nil if any of them is damaged.
+func (r *Replica) takeStoredTrees() (map[ring.Partition]*merkle.Tree, error) {
 	trees := map[ring.Partition]*merkle.Tree{}
 	var b Batch
 	err := r.data.Scan(treePrefix, prefixEnd(treePrefix), func(at, value []byte) bool {
 		b.Delete(append([]byte(nil), at...))
 		t, err := merkle.Decode(value)
 		if err != nil || len(at) != len(treePrefix)+partSizeBytes {
-			r.log.Warn("could not read a hash tree that was kept, building it from leaves", "at",
+			r.log.Warn("could not read a stored hash tree, building it from leaves", "at",
 				fmt.Sprintf("%q", at), "err", err)
 			trees = nil
 		} else if trees != nil {
@@ -69,10 +69,10 @@ func (r *Replica) keptTrees() (map[ring.Partition]*merkle.Tree, error) {
 	return trees, r.write(r.data, &b)
 }
 
-// keepTrees adds the trees to the last batch of a clean shutdown.
-func (r *Replica) keepTrees(b *Batch) {
+// storeTrees adds the trees to the last batch of a clean shutdown.
+func (r *Replica) storeTrees(b *Batch) {
 	for _, p := range r.forest.partitions() {
-		r.forest.look(p, func(t *merkle.Tree, _ uint64) {
+		r.forest.withTree(p, func(t *merkle.Tree, _ uint64) {
 			b.Set(binary.BigEndian.AppendUint16(append([]byte(nil), treePrefix...), uint16(p)),
 				t.Encode())
 		})

@@ -17,8 +17,8 @@ import (
 type forest struct {
 	mu    sync.Mutex // never held during disk access
 	trees map[ring.Partition]*merkle.Tree
-	// With these a check notices concurrent writes: the number of replaced leaves, and the number
-	// of writes that may be on disk but are not in the sums yet.
+	// A check detects concurrent writes with these counts: the replaced leaves, and the writes
+	// that may be on disk but are not in the sums yet.
 	wrote   map[ring.Partition]uint64
 	writing map[ring.Partition]int
 }
@@ -69,8 +69,8 @@ func (f *forest) partitions() []ring.Partition {
 	return out
 }
 
-// look calls fn with the tree of a partition. fn must not keep the tree.
-func (f *forest) look(p ring.Partition, fn func(t *merkle.Tree, wrote uint64)) {
+// withTree calls fn with the tree of a partition. fn must not keep the tree.
+func (f *forest) withTree(p ring.Partition, fn func(t *merkle.Tree, wrote uint64)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t := f.tree(p)
@@ -88,7 +88,7 @@ func (r *Replica) Trees(owned func(ring.Partition) bool) []TreeStat {
 		if !owned(p) {
 			continue
 		}
-		r.forest.look(p, func(t *merkle.Tree, _ uint64) {
+		r.forest.withTree(p, func(t *merkle.Tree, _ uint64) {
 			if !t.Root().IsZero() {
 				out = append(out, TreeStat{Partition: p, Root: t.Root(), Keys: t.Keys()})
 			}
@@ -109,13 +109,13 @@ func (r *Replica) TreeRoots(owned func(ring.Partition) bool) []merkle.Root {
 
 // TreeGroups returns the sums of the groups of a partition's tree.
 func (r *Replica) TreeGroups(p ring.Partition) (sums merkle.Sums) {
-	r.forest.look(p, func(t *merkle.Tree, _ uint64) { sums = t.Groups() })
+	r.forest.withTree(p, func(t *merkle.Tree, _ uint64) { sums = t.Groups() })
 	return sums
 }
 
 // TreeSegments returns the sums of the segments of a group, 0 to merkle.Fanout-1.
 func (r *Replica) TreeSegments(p ring.Partition, group int) (sums merkle.Sums) {
-	r.forest.look(p, func(t *merkle.Tree, _ uint64) { sums = t.Group(group) })
+	r.forest.withTree(p, func(t *merkle.Tree, _ uint64) { sums = t.Group(group) })
 	return sums
 }
 

@@ -54,7 +54,8 @@ func leavesOf(t tb, r *Replica, p ring.Partition, limit int) (all []merkle.Leaf)
 	return all
 }
 
-// A pairing counts batches that change a record without its leaf: a crash could part them.
+// A pairing counts batches that change a record without its leaf. A crash could leave the two
+// inconsistent.
 type pairing struct {
 	KV
 	alone *int
@@ -76,10 +77,9 @@ func (k pairing) Apply(b *Batch, sync bool) error {
 	return k.KV.Apply(b, sync)
 }
 
-// Whatever is written, and however the node is restarted, the trees are those of its records: built
-// anew they are the same, each leaf is the fingerprint of its record, and they never differ by a
-// crash.
-func TestTreesAreThoseOfTheRecords(t *testing.T) {
+// After any writes, restarts and crashes, the hash trees match the records: each leaf is its
+// record's fingerprint, and rebuilding the trees changes nothing.
+func TestTreesAreConsistentWithRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, alone := newDisk("a"), 0
 		d.wrap = func(kv KV) KV { return pairing{kv, &alone} }
@@ -155,7 +155,7 @@ func TestTreesAreThoseOfTheRecords(t *testing.T) {
 				}
 				r = d.open(t)
 			},
-			"": func(t *rapid.T) { treesAre(t, r, states) },
+			"": func(t *rapid.T) { wantTrees(t, r, states) },
 		})
 		leaves := map[merkle.Leaf]bool{}
 		for k, s := range states {
@@ -182,8 +182,8 @@ func TestTreesAreThoseOfTheRecords(t *testing.T) {
 	})
 }
 
-// treesAre compares the trees of a node with those of the states that it should hold.
-func treesAre(t tb, r *Replica, states map[store.Key]version.Set) {
+// wantTrees compares a node's hash trees with trees built from the expected states.
+func wantTrees(t tb, r *Replica, states map[store.Key]version.Set) {
 	t.Helper()
 	want := map[ring.Partition]*merkle.Tree{}
 	for k, s := range states {
@@ -203,8 +203,9 @@ func treesAre(t tb, r *Replica, states map[store.Key]version.Set) {
 	}
 }
 
-// What can be wrong with a tree is found and mended; a damaged record is shown to other owners.
-func TestACheckFindsWhatIsWrong(t *testing.T) {
+// A check finds and repairs every kind of error in a tree. A damaged record gets a leaf that
+// differs from other owners' leaves.
+func TestCheckFindsAndRepairsTreeErrors(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		breaks func(t *testing.T, r *Replica)
@@ -267,9 +268,9 @@ func set(t *testing.T, r *Replica, key, value []byte) {
 	}
 }
 
-// A repair that finds nothing to do to the record mends the leaf, or it would be asked for again
-// and again.
-func TestAMergeThatChangesNothingMendsTheLeaf(t *testing.T) {
+// A merge that does not change the record still corrects its leaf. Otherwise anti-entropy would
+// repeat the repair forever.
+func TestUnchangedMergeRepairsTheLeaf(t *testing.T) {
 	r := open(t, newDisk("a"))
 	s := mustPut(t, r, "a", "", 1, nil)
 	want := r.TreeRoots(everything)
@@ -295,8 +296,8 @@ func TestAMergeThatChangesNothingMendsTheLeaf(t *testing.T) {
 	}
 }
 
-// A disk of an older version, or one that bytes went bad on, gets its trees from the records.
-func TestTreesAreBuiltWhereTheyCannotBeRead(t *testing.T) {
+// Trees in an older format, or corrupted ones, are rebuilt from the records.
+func TestUnreadableTreesAreRebuilt(t *testing.T) {
 	for name, change := range map[string]func(b *Batch, r *Replica){
 		"no leaves yet": func(b *Batch, r *Replica) {
 			b.Delete(leavesKey)
@@ -362,9 +363,9 @@ func TestTreesAreBuiltWhereTheyCannotBeRead(t *testing.T) {
 	}
 }
 
-// What a clean shutdown keeps is used once: a life that ends otherwise leaves nothing outdated
-// behind.
-func TestKeptTreesAreUsedOnce(t *testing.T) {
+// The trees that a clean shutdown stores are loaded only once, so a later crash leaves no outdated
+// trees.
+func TestStoredTreesAreLoadedOnce(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	mustPut(t, r, "a", "", 1, nil)

@@ -20,7 +20,7 @@ type tb interface {
 	Fatalf(format string, args ...any)
 }
 
-// A disk is a node's machine: its files survive the node.
+// A disk holds a node's files across restarts.
 type disk struct {
 	name store.NodeID
 	fs   *vfs.MemFS
@@ -48,7 +48,7 @@ func (d *disk) tryOpen() (*Replica, error) {
 	})
 }
 
-// crash cuts the power under r: only what was synced is on the disk afterwards.
+// crash simulates a power loss: only synced data stays on the disk.
 func (d *disk) crash(t tb, r *Replica) {
 	t.Helper()
 	d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{})

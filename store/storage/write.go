@@ -73,7 +73,7 @@ func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hint
 	}
 	if before.HasWrite(w.WriteID) {
 		made(before)
-		if err := r.settle(w.Buffered); err != nil {
+		if err := r.syncUnless(w.Buffered); err != nil {
 			// a WriteError in any case, because the first attempt was written
 			return version.Set{}, &WriteError{Err: err}
 		}
@@ -112,7 +112,7 @@ func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hint
 	after := rec.set.Put(w.Past, v)
 	// The client may have seen entries that the owners have pruned since. Remove them again, or
 	// they would return to all copies.
-	after, _ = after.Prune(rec.brings(w.Past))
+	after, _ = after.Prune(rec.prunedIn(w.Past))
 	rec = record{tenure: tenure, set: after, pruned: rec.pruned}
 	shown := version.Merge(before, rec.set)
 	if err := r.save(p, key, hintFor, rec, size, Batch{buffered: w.Buffered, committing: func() {
@@ -225,7 +225,7 @@ func (r *Replica) merge(ctx context.Context, p ring.Partition, key store.Key, hi
 		if hintFor == "" {
 			err = r.rehash(p, key, rec)
 		}
-		return false, errors.Join(err, r.settle(buffered))
+		return false, errors.Join(err, r.syncUnless(buffered))
 	}
 	if err := r.save(p, key, hintFor, rec, size, Batch{buffered: buffered}); err != nil {
 		return false, err
@@ -248,9 +248,9 @@ func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record,
 	return err
 }
 
-// settle syncs if the caller needs it. It is for writes that are already stored: the first attempt
-// may have been buffered.
-func (r *Replica) settle(buffered bool) error {
+// syncUnless syncs all buffered writes, unless the caller allows buffering. It is for a write that
+// is already stored, because its first attempt may have been buffered.
+func (r *Replica) syncUnless(buffered bool) error {
 	if buffered {
 		return nil
 	}
@@ -266,7 +266,7 @@ func (r *Replica) save(p ring.Partition, key store.Key, hintFor store.NodeID, re
 		at := dataKey(p, key)
 		b.index(p, key, rec)
 		b.Set(at, rec.encode(at))
-		begun, err := r.beginAnew(&b, p, key)
+		begun, err := r.markOverwritten(&b, p, key)
 		if err != nil {
 			return err
 		}

@@ -128,7 +128,7 @@ func (Repair) EnumDescriptor() ([]byte, []int) {
 	return file_store_storepb_kv_proto_rawDescGZIP(), []int{1}
 }
 
-// What a replica that has nothing is worth to a read.
+// How a read counts a replica that does not have the key.
 type NotFound int32
 
 const (
@@ -181,14 +181,14 @@ func (NotFound) EnumDescriptor() ([]byte, []int) {
 	return file_store_storepb_kv_proto_rawDescGZIP(), []int{2}
 }
 
-// What of a write is on disk when it is acknowledged.
+// Which copies of a write are on disk when it is acknowledged.
 type Durability int32
 
 const (
-	Durability_DURABILITY_DEFAULT Durability = 0 // the bucket's, or else the node's
-	Durability_DURABILITY_ALL     Durability = 1 // every acknowledgement is from disk
-	Durability_DURABILITY_ONE     Durability = 2 // the coordinator's is
-	Durability_DURABILITY_NONE    Durability = 3 // none need be; refused unless the nodes allow it
+	Durability_DURABILITY_DEFAULT Durability = 0 // the bucket's default, or else the node's
+	Durability_DURABILITY_ALL     Durability = 1 // every copy that counts toward W
+	Durability_DURABILITY_ONE     Durability = 2 // the coordinator's copy
+	Durability_DURABILITY_NONE    Durability = 3 // no copy; refused unless the nodes allow it
 )
 
 // Enum value maps for Durability.
@@ -298,7 +298,7 @@ func (Reply_State) EnumDescriptor() ([]byte, []int) {
 	return file_store_storepb_kv_proto_rawDescGZIP(), []int{9, 0}
 }
 
-// ReadOptions are the knobs of one get. 0 is the bucket's default.
+// ReadOptions are the options of one get. 0 selects the bucket's default.
 type ReadOptions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -309,7 +309,7 @@ type ReadOptions struct {
 	Repair        Repair                 `protobuf:"varint,6,opt,name=repair,proto3,enum=cartwheel.store.v1.Repair" json:"repair,omitempty"`
 	NotFound      NotFound               `protobuf:"varint,7,opt,name=not_found,json=notFound,proto3,enum=cartwheel.store.v1.NotFound" json:"not_found,omitempty"`
 	TimeoutNanos  int64                  `protobuf:"varint,8,opt,name=timeout_nanos,json=timeoutNanos,proto3" json:"timeout_nanos,omitempty"`
-	Floor         []byte                 `protobuf:"bytes,9,opt,name=floor,proto3" json:"floor,omitempty"` // a context: show all that it covers, or fail
+	Floor         []byte                 `protobuf:"bytes,9,opt,name=floor,proto3" json:"floor,omitempty"` // a context: the result must include all that it covers, or the get fails
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -407,7 +407,7 @@ func (x *ReadOptions) GetFloor() []byte {
 	return nil
 }
 
-// WriteOptions are the knobs of one put or delete. 0 is the bucket's default.
+// WriteOptions are the options of one put or delete. 0 selects the bucket's default.
 type WriteOptions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -1217,7 +1217,8 @@ func (x *QuorumFailure) GetCounted() string {
 	return ""
 }
 
-// SessionFailure is the detail of a read that could not show what its session has seen.
+// SessionFailure is the error detail of a read that could not return everything that its session
+// has seen.
 type SessionFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Meta          *Meta                  `protobuf:"bytes,1,opt,name=meta,proto3" json:"meta,omitempty"`
@@ -1465,7 +1466,7 @@ func (x *PreferenceList) GetNodes() []string {
 type ListRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // empty: all keys
-	After         []byte                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`   // only keys behind this one: the next of the page before
+	After         []byte                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`   // only keys after this one; pass the previous page's next
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`  // most keys in the reply, up to 1000; 0 means 100
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1525,7 +1526,7 @@ func (x *ListRequest) GetLimit() uint32 {
 type ListReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keys          [][]byte               `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"` // may be fewer than the limit, or none, although there are more
-	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // the after of the next page; empty: this is the last one
+	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // pass as after to get the next page; empty: this is the last page
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -36,8 +36,8 @@ type KVClient interface {
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetReply, error)
 	// Put writes a value that supersedes what its context covers.
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*PutReply, error)
-	// Delete writes a tombstone. The context is required: a delete removes what its
-	// client has seen, nothing else.
+	// Delete writes a tombstone. The context is required: a delete removes only the versions that
+	// its client has seen.
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*PutReply, error)
 	// Ring returns the layout, for clients that choose the coordinator themselves.
 	Ring(ctx context.Context, in *RingRequest, opts ...grpc.CallOption) (*RingReply, error)
@@ -99,8 +99,8 @@ type KVServer interface {
 	Get(context.Context, *GetRequest) (*GetReply, error)
 	// Put writes a value that supersedes what its context covers.
 	Put(context.Context, *PutRequest) (*PutReply, error)
-	// Delete writes a tombstone. The context is required: a delete removes what its
-	// client has seen, nothing else.
+	// Delete writes a tombstone. The context is required: a delete removes only the versions that
+	// its client has seen.
 	Delete(context.Context, *DeleteRequest) (*PutReply, error)
 	// Ring returns the layout, for clients that choose the coordinator themselves.
 	Ring(context.Context, *RingRequest) (*RingReply, error)

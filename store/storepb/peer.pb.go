@@ -28,11 +28,11 @@ const (
 type ReapRequest_Step int32
 
 const (
-	ReapRequest_CONFIRM         ReapRequest_Step = 0 // which of the leaves are those of this node's records, on disk
-	ReapRequest_READY           ReapRequest_Step = 1 // whether nothing older than the settled version is left that could bring a deleted value back
+	ReapRequest_CONFIRM         ReapRequest_Step = 0 // report which leaves match this node's records on disk
+	ReapRequest_READY           ReapRequest_Step = 1 // report whether any data older than the settled version could bring a deleted value back
 	ReapRequest_DROP            ReapRequest_Step = 2 // delete the records that still have these leaves
 	ReapRequest_CONFIRM_RETIRED ReapRequest_Step = 3 // which of the entries are in this node's vectors, on disk, and retired
-	ReapRequest_PRUNE           ReapRequest_Step = 4 // take them from the vectors that still have them
+	ReapRequest_PRUNE           ReapRequest_Step = 4 // remove these entries from the vectors that still have them
 )
 
 // Enum value maps for ReapRequest_Step.
@@ -80,8 +80,8 @@ func (ReapRequest_Step) EnumDescriptor() ([]byte, []int) {
 	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19, 0}
 }
 
-// A Stamp says who asks, and the newest version of the layout that it knew when its request
-// began. A replica that knows this version to be over refuses.
+// A Stamp identifies the caller, and the newest layout version that it knew when its request
+// began. A replica refuses the call if that version is no longer live.
 type Stamp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
@@ -244,7 +244,7 @@ type ReplicaGetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Stamp         *Stamp                 `protobuf:"bytes,2,opt,name=stamp,proto3" json:"stamp,omitempty"`
-	Recall        bool                   `protobuf:"varint,3,opt,name=recall,proto3" json:"recall,omitempty"` // the vector is to have the entries that were pruned, too
+	Recall        bool                   `protobuf:"varint,3,opt,name=recall,proto3" json:"recall,omitempty"` // include the pruned entries in the vector
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -302,7 +302,7 @@ func (x *ReplicaGetRequest) GetRecall() bool {
 
 type ReplicaGetReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"` // empty: never heard of
+	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"` // empty: the node has nothing for the key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -348,7 +348,7 @@ type ReplicaMergeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	State         []byte                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	HintFor       string                 `protobuf:"bytes,3,opt,name=hint_for,json=hintFor,proto3" json:"hint_for,omitempty"` // park it for this owner; empty: the receiver is an owner
+	HintFor       string                 `protobuf:"bytes,3,opt,name=hint_for,json=hintFor,proto3" json:"hint_for,omitempty"` // store it as a hint for this owner; empty: the receiver is an owner
 	Stamp         *Stamp                 `protobuf:"bytes,4,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	Buffered      bool                   `protobuf:"varint,5,opt,name=buffered,proto3" json:"buffered,omitempty"` // the receiver may answer before the result is on disk
 	unknownFields protoimpl.UnknownFields
@@ -461,7 +461,7 @@ func (*ReplicaMergeReply) Descriptor() ([]byte, []int) {
 type TreeRootsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,2,opt,name=format,proto3" json:"format,omitempty"`
-	Sum           []byte                 `protobuf:"bytes,3,opt,name=sum,proto3" json:"sum,omitempty"` // over the caller's roots
+	Sum           []byte                 `protobuf:"bytes,3,opt,name=sum,proto3" json:"sum,omitempty"` // hash of the caller's roots
 	Stamp         *Stamp                 `protobuf:"bytes,4,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -574,7 +574,7 @@ type TreeNodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	Partition     uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
-	Groups        []uint32               `protobuf:"varint,3,rep,packed,name=groups,proto3" json:"groups,omitempty"` // whose segments are asked for; empty: the groups themselves are
+	Groups        []uint32               `protobuf:"varint,3,rep,packed,name=groups,proto3" json:"groups,omitempty"` // groups whose segment sums to return; empty: return the sums of the groups
 	Stamp         *Stamp                 `protobuf:"bytes,4,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -687,7 +687,7 @@ type TreeLeavesRequest struct {
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	Partition     uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
 	Segments      []uint32               `protobuf:"varint,3,rep,packed,name=segments,proto3" json:"segments,omitempty"` // ascending
-	After         []byte                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`               // in the first of the segments, resume behind this key
+	After         []byte                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`               // in the first of the segments, resume after this key
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`              // at most 1024; 0 means 1024
 	Stamp         *Stamp                 `protobuf:"bytes,6,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -821,7 +821,7 @@ func (x *TreeLeavesReply) GetMore() bool {
 type PingRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	Clock         bool                   `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"` // the caller asks for the time, and does not probe
+	Clock         bool                   `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"` // the caller asks for the time; this is not a failure detector's probe
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -873,7 +873,7 @@ func (x *PingRequest) GetClock() bool {
 type PingReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Cluster       uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"`                           // that the node belongs to; 0: it has not joined one
+	Cluster       uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"`                           // id of the node's cluster; 0: it has not joined one
 	Process       uint64                 `protobuf:"fixed64,3,opt,name=process,proto3" json:"process,omitempty"`                           // random for each start; tells two processes of one name apart; 0: unknown
 	WallNanos     *int64                 `protobuf:"varint,4,opt,name=wall_nanos,json=wallNanos,proto3,oneof" json:"wall_nanos,omitempty"` // its clock, since 1970, if asked for; earlier releases leave it out
 	unknownFields protoimpl.UnknownFields
@@ -1000,11 +1000,11 @@ func (x *FetchRequest) GetStamp() *Stamp {
 
 type FetchReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the order of the keys, as many as fit into about a megabyte, at least one. Empty: no record. The keys
-	// behind are to be asked for again.
+	// The states in the order of the keys: at least one, and as many as fit into about a megabyte.
+	// An empty state means no record. The caller must ask again for the remaining keys.
 	States        [][]byte   `protobuf:"bytes,1,rep,name=states,proto3" json:"states,omitempty"`
-	Damaged       []uint32   `protobuf:"varint,2,rep,packed,name=damaged,proto3" json:"damaged,omitempty"` // places of those whose record cannot be read; their state is empty
-	Pruned        []*Retired `protobuf:"bytes,3,rep,name=pruned,proto3" json:"pruned,omitempty"`           // of those records that were pruned, in their order
+	Damaged       []uint32   `protobuf:"varint,2,rep,packed,name=damaged,proto3" json:"damaged,omitempty"` // indexes of the records that cannot be read; their state is empty
+	Pruned        []*Retired `protobuf:"bytes,3,rep,name=pruned,proto3" json:"pruned,omitempty"`           // pruned entries of the records that have any, in the same order
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1223,7 +1223,7 @@ type ReapRequest struct {
 	Format        uint32                 `protobuf:"varint,3,opt,name=format,proto3" json:"format,omitempty"` // of the sums
 	Partition     uint32                 `protobuf:"varint,4,opt,name=partition,proto3" json:"partition,omitempty"`
 	Leaves        []*ReapRequest_Leaf    `protobuf:"bytes,5,rep,name=leaves,proto3" json:"leaves,omitempty"`   // by key, ascending, at most 1024
-	Retired       []*Retired             `protobuf:"bytes,6,rep,name=retired,proto3" json:"retired,omitempty"` // likewise, of the last two steps
+	Retired       []*Retired             `protobuf:"bytes,6,rep,name=retired,proto3" json:"retired,omitempty"` // for the last two steps; by key, ascending, at most 1024
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1300,7 +1300,7 @@ func (x *ReapRequest) GetRetired() []*Retired {
 	return nil
 }
 
-// Retired are entries of a key's vector whose actors issue no further event of it.
+// Retired lists entries of a key's vector whose actors will issue no further event for the key.
 type Retired struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -1355,10 +1355,10 @@ func (x *Retired) GetEntries() []byte {
 
 type ReapReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Equal         []uint32               `protobuf:"varint,1,rep,packed,name=equal,proto3" json:"equal,omitempty"`               // CONFIRM: places of the leaves that are
-	WaitsFor      string                 `protobuf:"bytes,2,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"` // READY: what is left; empty: nothing
-	Dropped       uint32                 `protobuf:"varint,3,opt,name=dropped,proto3" json:"dropped,omitempty"`                  // DROP: how many records went; PRUNE: how many entries
-	Retired       []*Retired             `protobuf:"bytes,4,rep,name=retired,proto3" json:"retired,omitempty"`                   // CONFIRM_RETIRED: those that are
+	Equal         []uint32               `protobuf:"varint,1,rep,packed,name=equal,proto3" json:"equal,omitempty"`               // CONFIRM: indexes of the matching leaves
+	WaitsFor      string                 `protobuf:"bytes,2,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"` // READY: what blocks the collection; empty: nothing
+	Dropped       uint32                 `protobuf:"varint,3,opt,name=dropped,proto3" json:"dropped,omitempty"`                  // DROP: number of deleted records; PRUNE: number of pruned entries
+	Retired       []*Retired             `protobuf:"bytes,4,rep,name=retired,proto3" json:"retired,omitempty"`                   // CONFIRM_RETIRED: the confirmed entries
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1423,7 +1423,7 @@ func (x *ReapReply) GetRetired() []*Retired {
 
 type GossipRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	From          *Member                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`       // where the caller wants to be reached
+	From          *Member                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`       // the caller's id and advertised address
 	Digest        uint64                 `protobuf:"fixed64,2,opt,name=digest,proto3" json:"digest,omitempty"` // of its history
 	History       []byte                 `protobuf:"bytes,3,opt,name=history,proto3" json:"history,omitempty"` // encoded (package history); empty: left out
 	unknownFields protoimpl.UnknownFields
@@ -1485,7 +1485,7 @@ type GossipReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          *Member                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	Digest        uint64                 `protobuf:"fixed64,2,opt,name=digest,proto3" json:"digest,omitempty"`
-	History       []byte                 `protobuf:"bytes,3,opt,name=history,proto3" json:"history,omitempty"` // empty: it is the caller's, or the node has none
+	History       []byte                 `protobuf:"bytes,3,opt,name=history,proto3" json:"history,omitempty"` // empty if it equals the caller's, or the node has none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -42,7 +42,7 @@ const (
 type PeerClient interface {
 	// Forward hands a put to a node of the preference list, which coordinates it.
 	Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*PutReply, error)
-	// ReplicaGet returns what this node knows of a key, parked hints included.
+	// ReplicaGet returns this node's record of a key, merged with its hints for the key.
 	ReplicaGet(ctx context.Context, in *ReplicaGetRequest, opts ...grpc.CallOption) (*ReplicaGetReply, error)
 	// ReplicaMerge joins a state into the key's record, or into a hint, and returns
 	// when the result is on disk, unless it may be buffered.
@@ -55,12 +55,13 @@ type PeerClient interface {
 	TreeLeaves(ctx context.Context, in *TreeLeavesRequest, opts ...grpc.CallOption) (*TreeLeavesReply, error)
 	// Fetch returns this node's own records of keys of one partition.
 	Fetch(ctx context.Context, in *FetchRequest, opts ...grpc.CallOption) (*FetchReply, error)
-	// HandOver joins states into the records of this node, which owns their partition, and returns when the
-	// result is on disk. A node that was removed may call it too: so what it still held is not lost.
+	// HandOver merges states into the records of this node, which must own their partition, and
+	// returns when the result is on disk. A removed node may call it too, so that its data is not
+	// lost.
 	HandOver(ctx context.Context, in *HandOverRequest, opts ...grpc.CallOption) (*HandOverReply, error)
 	// Reap takes one step towards the collection of tombstones and retired actors of a partition.
 	Reap(ctx context.Context, in *ReapRequest, opts ...grpc.CallOption) (*ReapReply, error)
-	// Gossip tells what the caller knows of the layouts, and returns what this node knows.
+	// Gossip exchanges the layout histories of the caller and this node.
 	Gossip(ctx context.Context, in *GossipRequest, opts ...grpc.CallOption) (*GossipReply, error)
 	// Ping answers when the node serves.
 	Ping(ctx context.Context, in *PingRequest, opts ...grpc.CallOption) (*PingReply, error)
@@ -190,7 +191,7 @@ func (c *peerClient) Ping(ctx context.Context, in *PingRequest, opts ...grpc.Cal
 type PeerServer interface {
 	// Forward hands a put to a node of the preference list, which coordinates it.
 	Forward(context.Context, *ForwardRequest) (*PutReply, error)
-	// ReplicaGet returns what this node knows of a key, parked hints included.
+	// ReplicaGet returns this node's record of a key, merged with its hints for the key.
 	ReplicaGet(context.Context, *ReplicaGetRequest) (*ReplicaGetReply, error)
 	// ReplicaMerge joins a state into the key's record, or into a hint, and returns
 	// when the result is on disk, unless it may be buffered.
@@ -203,12 +204,13 @@ type PeerServer interface {
 	TreeLeaves(context.Context, *TreeLeavesRequest) (*TreeLeavesReply, error)
 	// Fetch returns this node's own records of keys of one partition.
 	Fetch(context.Context, *FetchRequest) (*FetchReply, error)
-	// HandOver joins states into the records of this node, which owns their partition, and returns when the
-	// result is on disk. A node that was removed may call it too: so what it still held is not lost.
+	// HandOver merges states into the records of this node, which must own their partition, and
+	// returns when the result is on disk. A removed node may call it too, so that its data is not
+	// lost.
 	HandOver(context.Context, *HandOverRequest) (*HandOverReply, error)
 	// Reap takes one step towards the collection of tombstones and retired actors of a partition.
 	Reap(context.Context, *ReapRequest) (*ReapReply, error)
-	// Gossip tells what the caller knows of the layouts, and returns what this node knows.
+	// Gossip exchanges the layout histories of the caller and this node.
 	Gossip(context.Context, *GossipRequest) (*GossipReply, error)
 	// Ping answers when the node serves.
 	Ping(context.Context, *PingRequest) (*PingReply, error)

@@ -24,14 +24,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// A Batch is what had gathered on one side since its last.
+// A Batch has the messages that one side has queued since its previous batch.
 type Batch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Calls         []*Call                `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`                              // from the caller
 	GivenUp       []uint64               `protobuf:"varint,2,rep,packed,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`   // from the caller: numbers of calls whose answers it does not want any more
 	Answers       []*Answer              `protobuf:"bytes,3,rep,name=answers,proto3" json:"answers,omitempty"`                          // from the server
-	TakesShort    bool                   `protobuf:"varint,5,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"` // from the server, in its first: calls may leave out what the one before them has said
-	Closing       bool                   `protobuf:"varint,4,opt,name=closing,proto3" json:"closing,omitempty"`                         // from the server: the caller is to make further calls elsewhere, and to close its side
+	TakesShort    bool                   `protobuf:"varint,5,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"` // from the server, in its first batch: a call may omit the method and headers of the previous call
+	Closing       bool                   `protobuf:"varint,4,opt,name=closing,proto3" json:"closing,omitempty"`                         // from the server: the caller must send further calls elsewhere, and close its side
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,11 +103,11 @@ func (x *Batch) GetClosing() bool {
 
 type Call struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`                                 // of all calls on its stream, each has its own
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`                                 // unique among the calls on the stream
 	Method        string                 `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`                                  // "/service/method"; empty: that of the call before it on its stream
 	Headers       []string               `protobuf:"bytes,3,rep,name=headers,proto3" json:"headers,omitempty"`                                // name, value, name, value
-	SameHeaders   bool                   `protobuf:"varint,6,opt,name=same_headers,json=sameHeaders,proto3" json:"same_headers,omitempty"`    // they are those of the call before it, and are left out
-	RequestId     string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`           // of the client's request that it is part of; empty: of none
+	SameHeaders   bool                   `protobuf:"varint,6,opt,name=same_headers,json=sameHeaders,proto3" json:"same_headers,omitempty"`    // the headers are omitted, because they equal those of the previous call
+	RequestId     string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`           // id of the client request that the call belongs to; may be empty
 	TimeoutNanos  int64                  `protobuf:"varint,4,opt,name=timeout_nanos,json=timeoutNanos,proto3" json:"timeout_nanos,omitempty"` // 0: none
 	Request       []byte                 `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
 	unknownFields protoimpl.UnknownFields

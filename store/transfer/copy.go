@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// segmentsAtOnce is for how many differing segments the leaves are read at a time.
+	// segmentsAtOnce is the number of differing segments whose leaves are read together.
 	segmentsAtOnce = 16
 	// passesMax is how often a partition is compared with one owner at most. Later differences
 	// come from current writes, which also reach this node directly.
@@ -30,7 +30,7 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History,
 		return err
 	}
 	defer t.leave()
-	defer func() { t.rest(err) }()
+	defer func() { t.endWork(err) }()
 	if t.finished != v.ID {
 		t.finished, t.done = v.ID, map[job]bool{}
 	}
@@ -47,7 +47,7 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History,
 		if t.done[j] {
 			continue
 		}
-		t.show(Work{
+		t.setWork(Work{
 			Kind: "copy", Version: v.Number, Done: i, All: len(jobs),
 			Partition: j.partition, Peer: j.peer,
 		})
@@ -79,7 +79,7 @@ func (t *Transfers) copy(ctx context.Context, v transition.Version, j job) error
 			return nil
 		}
 		if pass == passesMax-1 {
-			t.log.Info("a partition is written to while it is compared", "partition", j.partition,
+			t.log.Info("a partition kept changing while it was copied", "partition", j.partition,
 				"peer", j.peer, "keys", changed)
 		}
 	}
@@ -108,7 +108,7 @@ func (t *Transfers) pass(ctx context.Context, v transition.Version, j job) (chan
 		}
 		slices.Sort(keys)
 		for batch := range slices.Chunk(keys, t.opts.Batch) {
-			n, err := t.bring(ctx, j, batch)
+			n, err := t.fetchAndMerge(ctx, j, batch)
 			if changed += n; err != nil {
 				return changed, err
 			}
@@ -117,8 +117,9 @@ func (t *Transfers) pass(ctx context.Context, v transition.Version, j job) (chan
 	return changed, nil
 }
 
-// bring fetches keys and merges them.
-func (t *Transfers) bring(ctx context.Context, j job, keys []store.Key) (changed int, err error) {
+// fetchAndMerge fetches the records of some keys from the job's peer, and merges them.
+func (t *Transfers) fetchAndMerge(ctx context.Context, j job, keys []store.Key,
+) (changed int, err error) {
 	for len(keys) > 0 {
 		rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
 		fetched, err := t.opts.Peers.Fetch(rctx, j.peer, j.partition, keys)

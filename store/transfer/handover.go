@@ -24,7 +24,7 @@ func (t *Transfers) HandOver(ctx context.Context, h transition.History,
 		return err
 	}
 	defer t.leave()
-	defer func() { t.rest(err) }()
+	defer func() { t.endWork(err) }()
 	var jobs []job
 	for p := range ring.Partition(v.Layout.Partitions()) {
 		if h.Oldest().Layout.Owns(t.opts.Self, p) && !v.Layout.Owns(t.opts.Self, p) {
@@ -32,7 +32,7 @@ func (t *Transfers) HandOver(ctx context.Context, h transition.History,
 		}
 	}
 	for i, j := range jobs {
-		t.show(Work{
+		t.setWork(Work{
 			Kind: "hand over", Version: v.Number, Done: i, All: len(jobs),
 			Partition: j.partition, Peer: j.peer,
 		})
@@ -52,7 +52,7 @@ func (t *Transfers) HandOver(ctx context.Context, h transition.History,
 	}
 	stats, err := t.opts.Local.HintTargets(ctx)
 	for _, s := range stats {
-		err = errors.Join(err, fmt.Errorf("%d hints for %s wait on this node, which leaves",
+		err = errors.Join(err, fmt.Errorf("this leaving node still has %d hints for %s",
 			s.Hints, s.Target))
 	}
 	return err
@@ -70,7 +70,7 @@ func (t *Transfers) owners(h transition.History, v transition.Version,
 	return out
 }
 
-// hand sends a node the records that it lacks in some segments.
+// hand sends the job's peer the records that it lacks in some segments.
 func (t *Transfers) hand(ctx context.Context, v transition.Version, j job,
 	segments []merkle.Segment,
 ) error {
@@ -148,10 +148,10 @@ func (t *Transfers) clear(ctx context.Context) (err error) {
 	if len(trees) == 0 {
 		return nil
 	}
-	defer func() { t.rest(err) }()
+	defer func() { t.endWork(err) }()
 	var errs []error
 	for i, tree := range trees {
-		t.show(Work{
+		t.setWork(Work{
 			Kind: "drop", Version: h.Oldest().Number, Done: i, All: len(trees),
 			Partition: tree.Partition,
 		})
@@ -196,7 +196,7 @@ func (t *Transfers) drop(ctx context.Context, p ring.Partition) error {
 		}
 	}
 	if dropped > 0 {
-		t.log.Info("dropped records that others own", "partition", p, "keys", dropped)
+		t.log.Info("dropped records that other nodes own", "partition", p, "keys", dropped)
 	}
 	return nil
 }
@@ -218,7 +218,7 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition,
 		return 0, err
 	}
 	// List the leaves first: records that change from now on are not deleted.
-	known, err := t.listed(ctx, p, segments)
+	known, err := t.localLeaves(ctx, p, segments)
 	if err != nil {
 		return 0, err
 	}
@@ -245,8 +245,8 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition,
 	return dropped, nil
 }
 
-// listed returns all local leaves of some segments.
-func (t *Transfers) listed(ctx context.Context, p ring.Partition,
+// localLeaves returns all of this node's leaves in some segments, sorted by key.
+func (t *Transfers) localLeaves(ctx context.Context, p ring.Partition,
 	segments []merkle.Segment,
 ) (all []merkle.Leaf, err error) {
 	for _, seg := range segments {

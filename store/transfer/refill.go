@@ -11,9 +11,9 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// refill copies the partitions that this node has lost, because files were damaged, from all other
-// owners. Until then nobody reads them here. If an owner cannot be reached, the next round tries
-// again, and the trees show what is still missing.
+// refill copies the partitions that this node has lost to damaged files from all their other
+// owners. Until then, reads of them fail on this node. If an owner is unreachable, the next round
+// tries again, and copies only what the hash trees show to be missing.
 func (t *Transfers) refill(ctx context.Context) (err error) {
 	local, ok := t.opts.Local.(Recoverer)
 	if !ok {
@@ -27,12 +27,12 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 		return err
 	}
 	defer t.leave()
-	defer func() { t.rest(err) }()
+	defer func() { t.endWork(err) }()
 	var errs []error
 	for i, p := range lost {
 		var err error
 		for _, from := range t.sources(h, p) {
-			t.show(Work{
+			t.setWork(Work{
 				Kind: "refill", Version: h.Newest().Number, Done: i, All: len(lost),
 				Partition: p, Peer: from,
 			})
@@ -52,15 +52,15 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 	return errors.Join(errs...)
 }
 
-// Copy copies to this node what another one has for a partition and this node lacks.
+// Copy fetches the records of a partition that another node has and this node lacks.
 func (t *Transfers) Copy(ctx context.Context, p ring.Partition, from store.NodeID) (err error) {
 	if err := t.enter(ctx); err != nil {
 		return err
 	}
 	defer t.leave()
-	defer func() { t.rest(err) }()
+	defer func() { t.endWork(err) }()
 	v := t.opts.Placement.Now().Newest()
-	t.show(Work{Kind: "refill", Version: v.Number, All: 1, Partition: p, Peer: from})
+	t.setWork(Work{Kind: "refill", Version: v.Number, All: 1, Partition: p, Peer: from})
 	return t.copy(ctx, v, job{p, from})
 }
 

@@ -19,21 +19,21 @@ import (
 	"cartwheel/store/version"
 )
 
-// A world is nodes with real disks and nothing but transfers between them: no anti-entropy brings
-// what these forget.
+// A world is a set of nodes with real storage and only transfers between them, so that
+// anti-entropy cannot hide a record that a transfer misses.
 type world struct {
 	t       *testing.T
 	disks   map[store.NodeID]*storage.Replica
-	engines map[store.NodeID][]storage.KV // under the disks: data, hints
+	engines map[store.NodeID][]storage.KV // the databases of each node: data, hints
 	down    map[store.NodeID]bool
-	h       transition.History // as all know it
+	h       transition.History // shared by all nodes
 	fetched map[store.NodeID]int
 	handed  map[store.NodeID]int
 }
 
 func (w *world) Now() transition.History { return w.h }
 
-// A line is how one node reaches others.
+// A line implements Peers by calling the other nodes' storage directly.
 type line struct{ w *world }
 
 func (l line) disk(n store.NodeID) (*storage.Replica, error) {
@@ -74,7 +74,7 @@ func (l line) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partitio
 	return append(leaves, rest...), more, err
 }
 
-// Two records fill an answer.
+// Fetch returns at most two records, so that callers must ask again.
 func (l line) Fetch(ctx context.Context, from store.NodeID, p ring.Partition,
 	keys []store.Key,
 ) (out []Fetched, err error) {
@@ -114,8 +114,8 @@ func roles(ids ...store.NodeID) (out []ring.Role) {
 	return out
 }
 
-// newWorld is a cluster of n1, n2 and n3 in which n4 is about to take n3's place. All partitions
-// have all members as owners.
+// newWorld returns a cluster of n1, n2 and n3 with a pending change that replaces n3 by n4. Every
+// member owns every partition.
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{
@@ -163,7 +163,7 @@ func seeded(n store.NodeID) store.Rand {
 	}
 }
 
-// start starts a life of a node's transfers, whose loop does nothing by itself.
+// start starts a node's transfers, with an interval so long that no background round runs.
 func (w *world) start(n store.NodeID) *Transfers {
 	w.t.Helper()
 	t, err := Start(Options{
@@ -191,7 +191,7 @@ func (w *world) put(n store.NodeID, key store.Key, hintFor store.NodeID) {
 	}
 }
 
-// holds returns what a node has of a key, by the names of those who wrote it.
+// holds returns a node's values of a key. Each value is the name of the node that wrote it.
 func (w *world) holds(n store.NodeID, key store.Key) (out []string) {
 	w.t.Helper()
 	set, err := w.disks[n].Record(w.t.Context(), w.part(key), key)
@@ -224,8 +224,8 @@ func (w *world) settle() {
 	}
 }
 
-// Each old owner is the only one to have some writes, and the new one has some already.
-func TestACopyHasWhatAnyOldOwnerHas(t *testing.T) {
+// Each old owner has some writes that no other has, and the new owner already has some too.
+func TestNewOwnerCopiesFromAllOldOwners(t *testing.T) {
 	w := newWorld(t)
 	for _, n := range nodes {
 		for _, k := range append(keys("of "+string(n)+" ", 20), keys("of all ", 20)...) {
@@ -260,8 +260,8 @@ func TestACopyHasWhatAnyOldOwnerHas(t *testing.T) {
 			t.Fatalf("%q: got %q, want all siblings", k, got)
 		}
 	}
-	// Another life finds by the trees what is there. Only keys of which n4 has more are looked at
-	// again.
+	// After a restart the hash trees show what was copied. Only the keys for which n4 has
+	// additional siblings are fetched again.
 	clear(w.fetched)
 	if err := w.start("n4").Sync(t.Context(), w.h, v); err != nil {
 		t.Fatal(err)
@@ -271,8 +271,8 @@ func TestACopyHasWhatAnyOldOwnerHas(t *testing.T) {
 	}
 }
 
-// What the old owners have pruned from a vector the new one is told.
-func TestANewOwnerIsToldWhatWasPruned(t *testing.T) {
+// A new owner receives the entries that the old owners have pruned from a vector.
+func TestNewOwnerReceivesPrunedEntries(t *testing.T) {
 	w := newWorld(t)
 	w.put("n1", "k", "")
 	set, err := w.disks["n1"].Record(t.Context(), w.part("k"), "k")
@@ -312,8 +312,8 @@ func TestANodeThatWasRemovedByForceIsNotAsked(t *testing.T) {
 	}
 }
 
-// A late hint has brought the leaving node writes that nobody else has.
-func TestWhoLeavesHandsOverWhatArrivedLate(t *testing.T) {
+// The leaving node has writes that no other node has, as after a late hint.
+func TestLeavingNodeHandsOverLateWrites(t *testing.T) {
 	w := newWorld(t)
 	for _, k := range keys("late ", 10) {
 		w.put("n3", k, "")
@@ -361,7 +361,7 @@ func (w *world) damage(n store.NodeID, key store.Key) {
 	}
 }
 
-// An aborted change leaves records with a node that never came to own them.
+// An aborted change leaves records on a node that never became their owner.
 func TestRecordsAreDroppedOnceAllOwnersHaveThem(t *testing.T) {
 	w := newWorld(t)
 	for _, k := range keys("copied ", 20) {
@@ -387,8 +387,8 @@ func TestRecordsAreDroppedOnceAllOwnersHaveThem(t *testing.T) {
 		t.Fatalf("dropped what an owner may lack, %v", err)
 	}
 	w.down["n2"] = false
-	w.damage("n4", "copied 7") // which no owner restores for it
-	for range 2 {              // the first round finds it out
+	w.damage("n4", "copied 7") // n4 is no owner, so anti-entropy never restores it
+	for range 2 {              // the first round detects the damage
 		if err := n4.clear(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -398,7 +398,7 @@ func TestRecordsAreDroppedOnceAllOwnersHaveThem(t *testing.T) {
 	}
 	for _, n := range nodes[:3] {
 		for _, k := range append(keys("copied ", 20), keys("only here ", 20)...) {
-			// n1 had it first, and n4 could tell nobody
+			// n4 could not read its copy, so only n1 has that key
 			if len(w.holds(n, k)) != 1 && !(k == "copied 7" && n != "n1") {
 				t.Fatalf("%s has lost %q", n, k)
 			}
@@ -406,8 +406,8 @@ func TestRecordsAreDroppedOnceAllOwnersHaveThem(t *testing.T) {
 	}
 }
 
-// Nobody takes hints from a node that was removed, so it hands them on as states.
-func TestARemovedNodeHandsItsHintsOn(t *testing.T) {
+// Members refuse hints from a removed node, so it hands them over as records.
+func TestRemovedNodeHandsOverItsHints(t *testing.T) {
 	w := newWorld(t)
 	w.settle()
 	for _, k := range keys("hint ", 7) {

@@ -101,13 +101,13 @@ func (t *Transfers) Progress() (w Work, busy bool, trouble error) {
 	return t.work, t.busy, t.last
 }
 
-func (t *Transfers) show(w Work) {
+func (t *Transfers) setWork(w Work) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.work, t.busy = w, true
 }
 
-func (t *Transfers) rest(err error) {
+func (t *Transfers) endWork(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.busy, t.last = false, err
@@ -178,7 +178,7 @@ func (t *Transfers) loop(ctx context.Context) {
 			t.log.Warn("could not refill all partitions that were damaged", "err", err)
 		}
 		if err := t.clear(ctx); err != nil && ctx.Err() == nil {
-			t.log.Debug("could not hand over all that others own", "err", err)
+			t.log.Debug("could not hand over all records of other owners", "err", err)
 		}
 	}
 }

@@ -15,8 +15,9 @@ import (
 	"cartwheel/store/storage"
 )
 
-// apart gives the server a knowledge of its own, which changes from there.
-func apart(t *testing.T, p *Peers, s *Server, change func(transition.History) (transition.History,
+// changeServerLayout gives the server its own copy of the layout history, and applies change to
+// it.
+func changeServerLayout(t *testing.T, p *Peers, s *Server, change func(transition.History) (transition.History,
 	error),
 ) {
 	t.Helper()
@@ -27,8 +28,9 @@ func apart(t *testing.T, p *Peers, s *Server, change func(transition.History) (t
 	s.Placement = own
 }
 
-// passed brings a history to a further version with the same members: the one before is over.
-func passed(h transition.History) (transition.History, error) {
+// superseded adds a settled version with the same members, so that the previous version is no
+// longer live.
+func superseded(h transition.History) (transition.History, error) {
 	h, err := h.Commit("n2", h.Newest().Number+1, h.Newest().Layout.Roles())
 	for _, n := range h.Waits() {
 		h = h.Acked(n, h.Newest())
@@ -42,7 +44,7 @@ func passed(h transition.History) (transition.History, error) {
 	return h, err
 }
 
-// replicaCalls are all that a node asks of another on behalf of requests and repairs.
+// replicaCalls returns every call that a node makes to a replica for client requests and repairs.
 func replicaCalls(p *Peers) map[string]func() error {
 	ctx := context.Background()
 	return map[string]func() error{
@@ -54,11 +56,11 @@ func replicaCalls(p *Peers) map[string]func() error {
 	}
 }
 
-func TestARequestOfALayoutThatIsOverIsRefused(t *testing.T) {
+func TestRequestWithOutdatedLayoutIsRefused(t *testing.T) {
 	p, n, s, _ := between(t)
 	var behind []store.NodeID
 	p.opts.Behind = func(of store.NodeID) { behind = append(behind, of) }
-	apart(t, p, s, passed)
+	changeServerLayout(t, p, s, superseded)
 	for name, call := range replicaCalls(p) {
 		behind = nil
 		if err := call(); !errors.Is(err, store.ErrWrongRing) || !store.Definite(err) {
@@ -73,7 +75,7 @@ func TestARequestOfALayoutThatIsOverIsRefused(t *testing.T) {
 	}
 }
 
-// Who knows a newer layout than the replica knows better, also who owns the key.
+// A replica trusts a caller with a newer layout, also about who owns the key.
 func TestARequestOfANewerLayoutIsServed(t *testing.T) {
 	p, n, s, _ := between(t)
 	var behind []store.NodeID
@@ -97,7 +99,7 @@ func TestARequestOfANewerLayoutIsServed(t *testing.T) {
 	}
 }
 
-func TestARemovedNodeIsNeitherServedNorBelieved(t *testing.T) {
+func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 	remove := func(who, by store.NodeID) func(transition.History) (transition.History, error) {
 		return func(h transition.History) (transition.History, error) {
 			l, err := ring.New(ring.Options{Members: []store.Member{
@@ -111,7 +113,7 @@ func TestARemovedNodeIsNeitherServedNorBelieved(t *testing.T) {
 		}
 	}
 	p, _, s, _ := between(t)
-	apart(t, p, s, remove("n1", "n2"))
+	changeServerLayout(t, p, s, remove("n1", "n2"))
 	for name, call := range replicaCalls(p) {
 		if err := call(); !errors.Is(err, store.ErrNotMember) {
 			t.Errorf("%s of one that was removed: got %v", name, err)
@@ -149,9 +151,9 @@ func TestANodeThatHasNotJoinedServesNothing(t *testing.T) {
 	}
 }
 
-// A member that has lost its disk begins anew at the same address, under another id: it answers
-// nothing in the place of the one it was.
-func TestWhoIsAtTheAddressOfAnotherAnswersNothingForIt(t *testing.T) {
+// A member that has lost its disk restarts at the same address with a new id. It must not answer
+// calls for its old id.
+func TestNodeRefusesCallsForAnotherID(t *testing.T) {
 	p, n, s, b := between(t)
 	dial := p.opts.Dial
 	p.opts.Dial = func(id store.NodeID) grpc.ClientConnInterface {
@@ -184,7 +186,7 @@ func TestWhoIsAtTheAddressOfAnotherAnswersNothingForIt(t *testing.T) {
 		if err := call(); !errors.Is(err, store.ErrElsewhere) || !store.Definite(err) {
 			t.Errorf("%s: got %v, want ErrElsewhere, and definite", name, err)
 		}
-		// whoever pings tells the detector
+		// the caller of Ping informs the detector itself
 		if heard := b.told(); name != "ping" && !slices.Equal(heard, []string{"failed"}) {
 			t.Errorf("%s: the detector was told %q, want that n2 has failed", name, heard)
 		}

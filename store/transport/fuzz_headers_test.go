@@ -9,7 +9,7 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// FuzzHeaders: what comes with a call is what we write ourselves, or as if it had not come.
+// FuzzHeaders checks that a header is accepted only in the form in which nodes write it.
 func FuzzHeaders(f *testing.F) {
 	f.Add("1-2", "n1-7", "Bearer secret")
 	f.Add("2-1", " ", "Basic x")

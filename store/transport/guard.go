@@ -53,7 +53,7 @@ func ForBearers(admits func(token string) bool) grpc.UnaryServerInterceptor {
 		serve grpc.UnaryHandler,
 	) (any, error) {
 		if rpc.OfAdmin(info.FullMethod) && !admits(tokenFrom(ctx)) {
-			err := fmt.Errorf("%s: the caller did not show the operators' token: %w",
+			err := fmt.Errorf("%s: the caller did not send the admin token: %w",
 				info.FullMethod, store.ErrDenied)
 			return nil, rpc.Encode(err, requestFrom(ctx))
 		}
@@ -84,7 +84,7 @@ func admit(ctx context.Context, allowed []string) error {
 	}
 	tls, _ := p.AuthInfo.(credentials.TLSInfo)
 	if len(tls.State.VerifiedChains) == 0 {
-		return fmt.Errorf("the caller showed no certificate: %w", store.ErrDenied)
+		return fmt.Errorf("the caller presented no certificate: %w", store.ErrDenied)
 	}
 	names := tls.State.PeerCertificates[0].DNSNames
 	if len(allowed) == 0 || slices.ContainsFunc(names, func(n string) bool {

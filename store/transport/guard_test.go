@@ -17,7 +17,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-func TestServicesAreForTheCertificatesThatAreNamed(t *testing.T) {
+func TestServicesRequireListedCertificateNames(t *testing.T) {
 	shown := func(names ...string) credentials.TLSInfo {
 		cert := &x509.Certificate{DNSNames: names}
 		return credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}}}}
@@ -94,7 +94,7 @@ func TestServicesAreForTheCertificatesThatAreNamed(t *testing.T) {
 	}
 }
 
-func TestASecretIsShownToTheServiceAdminOnly(t *testing.T) {
+func TestTokenIsSentOnlyToAdminService(t *testing.T) {
 	for method, want := range map[string]bool{
 		storepb.Admin_Status_FullMethodName: true,
 		storepb.KV_Get_FullMethodName:       false, storepb.Peer_Ping_FullMethodName: false,

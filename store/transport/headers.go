@@ -28,7 +28,7 @@ type Protocol struct{ Min, Max int }
 // Current has the versions that this release speaks.
 var Current = Protocol{Min: 1, Max: 1}
 
-// first has the versions of nodes that send no header.
+// first is the protocol of nodes that send no version header.
 var first = Protocol{Min: 1, Max: 1}
 
 // Overlaps reports whether p and q have a common version.
@@ -42,14 +42,14 @@ func parseProtocol(text string) (p Protocol, err error) {
 	if _, err = fmt.Sscanf(text, "%d-%d", &p.Min, &p.Max); err != nil || p.Min < 1 ||
 		p.Max < p.Min || p.String() != text {
 		return Protocol{}, fmt.Errorf(
-			"versions %q of the protocol between nodes, want such as 1-2: %w", text,
+			"versions %q of the protocol between nodes, want a range such as 1-2: %w", text,
 			store.ErrProtocol)
 	}
 	return p, nil
 }
 
-// meet returns an error if this node and the caller have no common version.
-func (p Protocol) meet(ctx context.Context, self store.NodeID) error {
+// check returns an error if this node and the caller have no protocol version in common.
+func (p Protocol) check(ctx context.Context, self store.NodeID) error {
 	theirs := first
 	if said := metadata.ValueFromIncomingContext(ctx, headerProtocol); len(said) == 1 &&
 		said[0] != theirs.String() {
@@ -68,10 +68,10 @@ func (p Protocol) meet(ctx context.Context, self store.NodeID) error {
 	return fmt.Errorf("%s speaks versions %v of the protocol between nodes, the caller %v: upgrade %s, one release at a time: %w", self, p, theirs, older, store.ErrProtocol)
 }
 
-// reaches returns an error if a call is for another node. A member that has lost its disk starts
-// again with another id at the same address. If it answered in place of the old member, writes
-// that the old one had acknowledged would seem never to have reached it.
-func reaches(ctx context.Context, self store.NodeID) error {
+// checkCalledNode returns an error if a call is meant for another node. A member that has lost its
+// disk restarts with a new id at the same address. If it answered for the old member, writes that
+// the old member had acknowledged would seem to be missing.
+func checkCalledNode(ctx context.Context, self store.NodeID) error {
 	if called := metadata.ValueFromIncomingContext(ctx, headerCalled); len(called) == 1 &&
 		called[0] != string(self) {
 		return fmt.Errorf("a call for %s has reached %s, check the addresses: %w", called[0], self,

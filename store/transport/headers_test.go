@@ -14,12 +14,12 @@ import (
 	"cartwheel/store/rpc"
 )
 
-func TestReleasesSpeakWithTheirNeighbours(t *testing.T) {
+func TestOverlappingProtocolVersionsAreAccepted(t *testing.T) {
 	release := func(n int) Protocol { return Protocol{Min: n - 1, Max: n} }
 	for _, test := range []struct {
 		name         string
 		ours, theirs Protocol
-		upgrade      string // who is told to; empty: they understand each other
+		upgrade      string // who the error tells to upgrade; empty: they are compatible
 	}{
 		{name: "the same release", ours: release(3), theirs: release(3)},
 		{name: "the next", ours: release(3), theirs: release(4)},
@@ -36,7 +36,7 @@ func TestReleasesSpeakWithTheirNeighbours(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(headerProtocol,
 				test.theirs.String()))
-			err := test.ours.meet(ctx, "n1")
+			err := test.ours.check(ctx, "n1")
 			if test.upgrade == "" {
 				if err != nil {
 					t.Errorf("got %v, want no error", err)
@@ -52,30 +52,30 @@ func TestReleasesSpeakWithTheirNeighbours(t *testing.T) {
 				}
 			}
 			if back := rpc.Decode(rpc.Encode(err, "")); !errors.Is(back, store.ErrProtocol) ||
-				!unfit(rpc.Encode(err, "")) {
+				!cannotReplicate(rpc.Encode(err, "")) {
 				t.Errorf("over the wire it is %v", back)
 			}
 		})
 	}
 }
 
-func TestWhoSaysNothingSpeaksTheFirstVersion(t *testing.T) {
-	if err := Current.meet(t.Context(), "n1"); err != nil {
+func TestMissingProtocolHeaderMeansVersionOne(t *testing.T) {
+	if err := Current.check(t.Context(), "n1"); err != nil {
 		t.Errorf("got %v", err)
 	}
-	if err := (Protocol{2, 3}).meet(t.Context(), "n1"); !errors.Is(err, store.ErrProtocol) {
+	if err := (Protocol{2, 3}).check(t.Context(), "n1"); !errors.Is(err, store.ErrProtocol) {
 		t.Errorf("got %v, want ErrProtocol", err)
 	}
 	for _, damaged := range []string{"", "1", "2-1", "0-1", "1-2-3", " 1-2", "one-two"} {
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(headerProtocol, damaged))
-		if err := Current.meet(ctx, "n1"); !errors.Is(err, store.ErrProtocol) {
+		if err := Current.check(ctx, "n1"); !errors.Is(err, store.ErrProtocol) {
 			t.Errorf("%q: got %v, want ErrProtocol", damaged, err)
 		}
 	}
 }
 
-// Without an id a write of a client would be taken for background work, which waits.
-func TestANodeNamesRequestsAsOthersTakeThem(t *testing.T) {
+// Without a request id, a client's write would be throttled as background work.
+func TestGeneratedRequestIDsAreValid(t *testing.T) {
 	for _, self := range []store.NodeID{
 		"n1", "node 1", "bücher",
 		store.NodeID(strings.Repeat("n", store.RequestIDSizeMax)),
@@ -87,7 +87,7 @@ func TestANodeNamesRequestsAsOthersTakeThem(t *testing.T) {
 	}
 }
 
-// A headerConn notes the headers of its last call.
+// A headerConn records the headers of its last call.
 type headerConn struct {
 	grpc.ClientConnInterface
 	headers metadata.MD
@@ -98,7 +98,7 @@ func (c *headerConn) Invoke(ctx context.Context, _ string, _, _ any, _ ...grpc.C
 	return nil
 }
 
-func TestIdsOfRequestsAreTakenOverIfTheyCanBeLogged(t *testing.T) {
+func TestOnlyValidRequestIDsAreAdopted(t *testing.T) {
 	for id, want := range map[string]string{
 		"0123abcd": "0123abcd", "": "", "two words": "", "line\nbreak": "", strings.Repeat("x",
 			store.RequestIDSizeMax+1): "",

@@ -14,7 +14,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A Lister is a [Coordinator] that lists keys. Without one the server lists none.
+// A Lister is a [Coordinator] that can list keys. With any other coordinator, the server refuses
+// listings.
 type Lister interface {
 	List(ctx context.Context, prefix, after store.Key, limit int) (store.KeyPage, error)
 }

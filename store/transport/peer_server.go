@@ -56,10 +56,10 @@ func (p peerServer) admit(s *storepb.Stamp) (transition.History, error) {
 			s.GetVersion(), p.s.Self, h.Newest().Number, store.ErrWrongRing)
 	case h.Outdated(p.s.Self, s.GetSwept()):
 		if p.s.Behind != nil {
-			p.s.Behind(from) // so that this node and its operator learn the reason
+			p.s.Behind(from) // gossip then reveals the rollback to this node and its operator
 		}
 		return h, fmt.Errorf(
-			"%s has not taken part in the sweep of version %d, which %s knows: what it holds may be deleted: %w", p.s.Self, s.GetSwept(), from, store.ErrWrongRing)
+			"%s has not taken part in the sweep of version %d, which %s knows: its data may include deleted values: %w", p.s.Self, s.GetSwept(), from, store.ErrWrongRing)
 	case s.GetVersion() > h.Newest().Number && p.s.Behind != nil:
 		p.s.Behind(from)
 	}
@@ -127,7 +127,7 @@ func (p peerServer) ReplicaMerge(ctx context.Context,
 				defer end()
 				if !h.Stays(p.s.Self) {
 					return nil, fmt.Errorf(
-						"keep a hint of %q for %s on %s, which is to leave or has left: %w", key,
+						"keep a hint of %q for %s on %s, which is leaving or has left: %w", key,
 						hintFor, p.s.Self, store.ErrNotMember)
 				}
 			}

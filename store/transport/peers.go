@@ -55,7 +55,8 @@ type PeersOptions struct {
 	ForwardTimeout time.Duration
 }
 
-// Frequent are the methods that nodes call for every client request: many small calls.
+// Frequent lists the methods that nodes call for every client request. Their calls are small and
+// numerous.
 var Frequent = []string{
 	storepb.Peer_ReplicaGet_FullMethodName,
 	storepb.Peer_ReplicaMerge_FullMethodName, storepb.Peer_Forward_FullMethodName,
@@ -208,7 +209,7 @@ func (p *Peers) callOn(ctx context.Context, to store.NodeID, timeout time.Durati
 	err := f(ctx, conn)
 	switch {
 	case rpc.Canceled(err): // canceled by this side before the peer could answer
-	case rpc.Unanswered(err), unfit(err):
+	case rpc.Unanswered(err), cannotReplicate(err):
 		p.opts.Detector.Failed(to)
 		p.opts.Silence.Ended(to, false)
 	default:
@@ -228,9 +229,9 @@ func (p *Peers) callOn(ctx context.Context, to store.NodeID, timeout time.Durati
 	return nil
 }
 
-// unfit reports whether the error says that the node cannot be a replica: its disk accepts no
-// writes, it speaks another protocol, or it is another node.
-func unfit(err error) bool {
+// cannotReplicate reports whether the error says that the node cannot serve as a replica: its disk
+// accepts no writes, it speaks another protocol version, or it is another node.
+func cannotReplicate(err error) bool {
 	err = rpc.Decode(err)
 	return (errors.Is(err, store.ErrReadOnly) || errors.Is(err, store.ErrProtocol) ||
 		errors.Is(err, store.ErrElsewhere)) && !errors.Is(err, store.ErrNoQuorum)
@@ -273,7 +274,7 @@ func ping(ctx context.Context, conn grpc.ClientConnInterface, placement Placemen
 		return nil, fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(),
 			store.ErrInvalid)
 	case ours != 0 && theirs != 0 && ours != theirs: // 0: it has not joined yet
-		return nil, fmt.Errorf("ping %s: it is of another cluster, begun with other members, "+
+		return nil, fmt.Errorf("ping %s: it belongs to another cluster, started with other members, "+
 			"partitions or replicas: %w", to, store.ErrInvalid)
 	}
 	return reply, nil

@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A fakeReaper agrees to whatever is asked of the key "k" at the version that its node knows.
+// A fakeReaper confirms every request about the key "k" that has the expected layout version.
 type fakeReaper struct{ at transition.Stamp }
 
 func (f fakeReaper) check(at transition.Stamp) error {
@@ -59,7 +59,7 @@ func (f fakeReaper) Prune(_ context.Context, at transition.Stamp, _ ring.Partiti
 	return pruned, f.check(at)
 }
 
-// Each step of a collection arrives as it was sent, and so does its answer.
+// The request and the reply of each collection step arrive unchanged.
 func TestStepsOfACollectionReachTheServer(t *testing.T) {
 	p, _, s, _ := between(t)
 	ctx, at := t.Context(), now(p)

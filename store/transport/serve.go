@@ -23,9 +23,9 @@ func coordinate[Reply any](ctx context.Context, s *Server, op string,
 	// Count before the check of draining. If the count is 0 after draining has begun, it stays 0.
 	s.serving.Add(1)
 	defer s.serving.Add(-1)
-	return named(ctx, s, op, func(ctx context.Context) (Reply, error) {
+	return withRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
 		if op == opForward {
-			if err := s.meet(ctx); err != nil {
+			if err := s.checkCaller(ctx); err != nil {
 				var none Reply
 				return none, err
 			}
@@ -46,8 +46,8 @@ const opForward = "forward"
 func replicate[Reply any](ctx context.Context, s *Server, op string, f func(context.Context) (Reply,
 	error),
 ) (Reply, error) {
-	return named(ctx, s, op, func(ctx context.Context) (Reply, error) {
-		if err := s.meet(ctx); err != nil {
+	return withRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
+		if err := s.checkCaller(ctx); err != nil {
 			var none Reply
 			return none, err
 		}
@@ -55,21 +55,21 @@ func replicate[Reply any](ctx context.Context, s *Server, op string, f func(cont
 	})
 }
 
-func (s *Server) meet(ctx context.Context) error {
-	if err := s.Protocol.meet(ctx, s.Self); err != nil {
+func (s *Server) checkCaller(ctx context.Context) error {
+	if err := s.Protocol.check(ctx, s.Self); err != nil {
 		s.strangers.Add(1)
 		return err
 	}
-	return reaches(ctx, s.Self)
+	return checkCalledNode(ctx, s.Self)
 }
 
 // Strangers returns how many calls were refused because of the caller's protocol versions.
 func (s *Server) Strangers() uint64 { return s.strangers.Load() }
 
-// named runs a handler with the id of its request, and logs slow and failed calls. Requests of
-// clients without an id get one here.
-func named[Reply any](ctx context.Context, s *Server, op string, f func(context.Context) (Reply,
-	error),
+// withRequestID runs a handler with the request's id in its context, and logs slow and failed
+// calls. It assigns an id to a client request that has none.
+func withRequestID[Reply any](ctx context.Context, s *Server, op string,
+	f func(context.Context) (Reply, error),
 ) (Reply, error) {
 	id := requestFrom(ctx)
 	if id == "" && slices.Contains([]string{"get", "put", "delete", "list"}, op) {
@@ -86,16 +86,16 @@ func named[Reply any](ctx context.Context, s *Server, op string, f func(context.
 	began := s.Now()
 	reply, err := f(ctx)
 	err = rpc.Encode(err, id)
-	s.note(op, id, s.Now()-began, err)
+	s.logCall(op, id, s.Now()-began, err)
 	return reply, err
 }
 
-// notesMax is how many calls are logged each second. The next log line says how many were left
-// out.
-const notesMax = 10
+// logLinesMax limits how many calls are logged per second. The next log line says how many were
+// skipped.
+const logLinesMax = 10
 
-// notes counts the log lines of the current second.
-type notes struct {
+// A logLimiter counts the log lines of the current second.
+type logLimiter struct {
 	mu      sync.Mutex
 	second  int64
 	logged  int
@@ -103,13 +103,13 @@ type notes struct {
 }
 
 // take reports whether to log now, and how many lines were left out before.
-func (n *notes) take(now time.Duration) (ok bool, skipped int) {
+func (n *logLimiter) take(now time.Duration) (ok bool, skipped int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if second := int64(now / time.Second); second != n.second {
 		n.second, n.logged = second, 0
 	}
-	if n.logged == notesMax {
+	if n.logged == logLinesMax {
 		n.skipped++
 		return false, 0
 	}
@@ -118,8 +118,8 @@ func (n *notes) take(now time.Duration) (ok bool, skipped int) {
 	return true, skipped
 }
 
-// note logs a call that was slow, or that failed for a reason other than the caller's mistake.
-func (s *Server) note(op, id string, took time.Duration, err error) {
+// logCall logs a call that was slow, or that failed for a reason other than the caller's mistake.
+func (s *Server) logCall(op, id string, took time.Duration, err error) {
 	failed := false
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Internal,
@@ -129,7 +129,7 @@ func (s *Server) note(op, id string, took time.Duration, err error) {
 	if !failed && took < s.SlowAfter {
 		return
 	}
-	ok, skipped := s.noted.take(s.Now())
+	ok, skipped := s.logLimit.take(s.Now())
 	if !ok {
 		return
 	}

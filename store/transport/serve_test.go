@@ -19,19 +19,19 @@ func TestSlowAndFailedCallsAreLoggedWithinALimit(t *testing.T) {
 	s := &Server{Services: Services{
 		Now: func() time.Duration { return now }, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}.withDefaults()}
-	s.note("get", "fast", time.Millisecond, nil)
-	s.note("get", "mistaken", 0, rpc.Encode(store.ErrInvalid, ""))
-	s.note("get", "drained", 0, rpc.Encode(store.ErrDraining, ""))
+	s.logCall("get", "fast", time.Millisecond, nil)
+	s.logCall("get", "mistaken", 0, rpc.Encode(store.ErrInvalid, ""))
+	s.logCall("get", "drained", 0, rpc.Encode(store.ErrDraining, ""))
 	if log.Len() > 0 {
 		t.Errorf("logged %s", log.String())
 	}
-	for range notesMax + 3 {
-		s.note("get", "slow", s.SlowAfter, nil)
+	for range logLinesMax + 3 {
+		s.logCall("get", "slow", s.SlowAfter, nil)
 	}
 	now += time.Second
-	s.note("put", "failed", 0, status.Error(codes.Unavailable, "no quorum"))
+	s.logCall("put", "failed", 0, status.Error(codes.Unavailable, "no quorum"))
 	for text, want := range map[string]int{
-		"call was slow": notesMax, "call failed": 1, "not_logged=3": 1,
+		"call was slow": logLinesMax, "call failed": 1, "not_logged=3": 1,
 	} {
 		if got := strings.Count(log.String(), text); got != want {
 			t.Errorf("%d lines with %q, want %d", got, text, want)

@@ -110,7 +110,7 @@ type Server struct {
 	serving   atomic.Int64  // calls that would be refused while draining
 	unnamed   atomic.Uint64 // number of ids given to requests without one
 	strangers atomic.Uint64 // calls refused because of their protocol version
-	noted     notes
+	logLimit  logLimiter
 }
 
 // NewServer returns a server. It serves nothing until Register.
@@ -209,8 +209,8 @@ func (k kvServer) Delete(ctx context.Context, r *storepb.DeleteRequest) (*storep
 	}))
 }
 
-// withOutcome adds the outcome of a write that failed as a trailer. Calls that come another way
-// than by a gRPC server have none.
+// withOutcome adds the outcome of a failed write as a gRPC trailer. Calls that do not come through
+// a gRPC server get no trailer.
 func withOutcome(ctx context.Context) func(*storepb.PutReply, error) (*storepb.PutReply, error) {
 	return func(reply *storepb.PutReply, err error) (*storepb.PutReply, error) {
 		if err != nil {
@@ -224,7 +224,7 @@ func withOutcome(ctx context.Context) func(*storepb.PutReply, error) (*storepb.P
 	}
 }
 
-// answerWrite serves a write. bad is the error of its conversion.
+// answerWrite serves a write, or returns bad, the error from decoding its request.
 func answerWrite(ctx context.Context, w coordinator.Write, bad error,
 	serve func(context.Context, coordinator.Write) (store.WriteResult, error),
 ) (*storepb.PutReply, error) {

@@ -29,14 +29,14 @@ import (
 	"cartwheel/store/version"
 )
 
-// A node is a fake of all that a server serves, and the way to it without a network.
+// A node fakes all of a server's dependencies, and is also an in-process connection to the server.
 type node struct {
 	methods map[string]method
 
 	mu     sync.Mutex
 	merges []string
 	limit  int
-	work   func(ctx context.Context) error // what every call does first
+	work   func(ctx context.Context) error // runs at the start of every call
 }
 
 type method struct {
@@ -127,7 +127,8 @@ func (f fakeDisk) Buffer(ctx context.Context, p ring.Partition, key store.Key, h
 	return f.Merge(ctx, p, "buffered "+key, hintFor, s)
 }
 
-// The fake has one tree, of partition 0; each sum says what it is of.
+// TreeRoots returns one tree, for partition 0. Each of the fake's sums encodes its position in the
+// tree.
 func (f fakeDisk) TreeRoots(owned func(ring.Partition) bool) []merkle.Root {
 	if !owned(0) || owned(99) {
 		return nil
@@ -141,8 +142,8 @@ func (f fakeDisk) TreeSegments(_ ring.Partition, group int) merkle.Sums {
 	return merkle.Sums{6: {3, byte(group)}}
 }
 
-// Records are 0.6 MiB each, so that two fill an answer; that of "bad" is damaged and "none" has
-// none.
+// State returns records of 0.6 MiB, so that two fill a reply. The key "bad" is damaged, and "none"
+// does not exist.
 func (f fakeDisk) State(ctx context.Context, _ ring.Partition, key store.Key) (storage.State,
 	error,
 ) {
@@ -158,7 +159,7 @@ func (f fakeDisk) State(ctx context.Context, _ ring.Partition, key store.Key) (s
 	}, f.work(ctx)
 }
 
-// prunedOf are the entries that the fake has pruned from every second key.
+// prunedOf returns the fake's pruned entries for a key. Every second key has some.
 func prunedOf(key store.Key) version.Vector {
 	if len(key)%2 == 0 {
 		return nil
@@ -180,7 +181,7 @@ func (f fakeDisk) MergeAll(ctx context.Context, _ ring.Partition, states []stora
 	return len(states), f.work(ctx)
 }
 
-// Each segment has two leaves; the first is left out behind its key.
+// TreeLeaves returns two leaves per segment. It omits the first if after is its key.
 func (f fakeDisk) TreeLeaves(ctx context.Context, _ ring.Partition, seg merkle.Segment,
 	after store.Key, limit int,
 ) ([]merkle.Leaf, bool, error) {
@@ -203,24 +204,24 @@ func stateOf(value string) version.Set {
 	return version.Set{}.Put(nil, version.Version{Dot: dot, Value: []byte(value)})
 }
 
-// A believer is a detector that writes down what it is told.
-type believer struct {
+// A recordingDetector is a failure detector that records the results reported to it.
+type recordingDetector struct {
 	down  bool
 	heard []string
 }
 
-func (b *believer) Up(store.NodeID) bool     { return !b.down }
-func (b *believer) Succeeded(n store.NodeID) { b.heard = append(b.heard, "ok") }
-func (b *believer) Failed(n store.NodeID)    { b.heard = append(b.heard, "failed") }
-func (b *believer) told() (heard []string)   { heard, b.heard = b.heard, nil; return heard }
-func fine(context.Context) error             { return nil }
-func silence(ctx context.Context) error      { <-ctx.Done(); return ctx.Err() }
+func (b *recordingDetector) Up(store.NodeID) bool     { return !b.down }
+func (b *recordingDetector) Succeeded(n store.NodeID) { b.heard = append(b.heard, "ok") }
+func (b *recordingDetector) Failed(n store.NodeID)    { b.heard = append(b.heard, "failed") }
+func (b *recordingDetector) told() (heard []string)   { heard, b.heard = b.heard, nil; return heard }
+func fine(context.Context) error                      { return nil }
+func silence(ctx context.Context) error               { <-ctx.Done(); return ctx.Err() }
 func answers(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
 }
 
 // between returns a peer client of n1 and the server of n2 that it calls; n3 owns nothing.
-func between(t *testing.T) (*Peers, *node, *Server, *believer) {
+func between(t *testing.T) (*Peers, *node, *Server, *recordingDetector) {
 	t.Helper()
 	members := []store.Member{{ID: "n1", Address: "1"}, {ID: "n2", Address: "2"}}
 	layout, err := ring.New(ring.Options{Members: members, Partitions: 1, Replicas: 2})
@@ -234,7 +235,7 @@ func between(t *testing.T) (*Peers, *node, *Server, *believer) {
 		Local: fakeDisk{n}, Gossip: echo{},
 	})
 	s.Register(n)
-	b := &believer{}
+	b := &recordingDetector{}
 	return NewPeers(PeersOptions{
 		Self: "n1", Placement: placed, Detector: b,
 		Dial: func(id store.NodeID) grpc.ClientConnInterface {
@@ -296,8 +297,8 @@ func TestPeersReachTheServer(t *testing.T) {
 	}
 }
 
-// What a client waits for is not background work, whoever coordinates it.
-func TestWhatBelongsToNoRequestWaitsForRoom(t *testing.T) {
+// Calls for a client request are never throttled, whichever node coordinates it.
+func TestOnlyBackgroundCallsAreThrottled(t *testing.T) {
 	p, _, s, _ := between(t)
 	arrived, full := 0, error(nil)
 	s.Arrived = func(_ context.Context, sizeBytes int) error {
@@ -307,7 +308,7 @@ func TestWhatBelongsToNoRequestWaitsForRoom(t *testing.T) {
 	for _, c := range []struct {
 		request string
 		full    error
-		want    int // bytes, of this call
+		want    int // bytes that this call has to get admitted
 	}{
 		{"r1", nil, 0},
 		{"r1", context.Canceled, 0},
@@ -403,7 +404,7 @@ func TestPeersCompareTrees(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-// A node of another cluster, or one that is not who was asked for, is as good as down.
+// A node of another cluster, or with an unexpected id, is treated as down.
 func TestPingFindsNodesThatDoNotBelong(t *testing.T) {
 	p, _, s, _ := between(t)
 	other, err := ring.New(ring.Options{
@@ -423,11 +424,11 @@ func TestPingFindsNodesThatDoNotBelong(t *testing.T) {
 	}
 }
 
-func TestWhatTheDetectorIsTold(t *testing.T) {
+func TestCallResultsAreReportedToDetector(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		work   func(context.Context) error
-		cancel time.Duration // of the caller; 0: never
+		cancel time.Duration // when the caller cancels; 0: never
 		want   string
 	}{
 		{name: "an answer", work: fine, want: "ok"},
@@ -469,9 +470,9 @@ func TestWhatTheDetectorIsTold(t *testing.T) {
 	}
 }
 
-// A client's short deadline on a write that is forwarded accuses nobody, and its outcome
-// is unknown.
-func TestAShortDeadlineAccusesNobody(t *testing.T) {
+// If a client's short deadline ends a forwarded write, the peer is not reported as failed, and the
+// outcome is unknown.
+func TestShortClientDeadlineIsNoPeerFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, n, _, b := between(t)
 		n.work = silence
@@ -488,7 +489,7 @@ func TestAShortDeadlineAccusesNobody(t *testing.T) {
 	})
 }
 
-// A garbled connection answers every write with a write id that is none.
+// A garbled connection answers every write with an invalid write id.
 type garbled struct{}
 
 func (garbled) Invoke(_ context.Context, _ string, _, reply any, _ ...grpc.CallOption) error {
@@ -502,12 +503,12 @@ func (garbled) NewStream(context.Context, *grpc.StreamDesc, string,
 	return nil, status.Error(codes.Unimplemented, "unary only")
 }
 
-// The other node has made the write: that its reply makes no sense must not look like a
-// refusal, which would be sworn on to the client.
+// The other node has applied the write. Its invalid reply must not be reported to the client as a
+// definite failure.
 func TestAGarbledReplyLeavesAForwardedWriteUnknown(t *testing.T) {
 	p := NewPeers(PeersOptions{
 		Self: "n1", Placement: placement.New(transition.History{}),
-		Detector: &believer{}, Dial: func(store.NodeID) grpc.ClientConnInterface {
+		Detector: &recordingDetector{}, Dial: func(store.NodeID) grpc.ClientConnInterface {
 			return garbled{}
 		},
 	})

@@ -10,8 +10,8 @@ import (
 // detector needs two, and calls that were under way at that time may also fail.
 const silenceMax = 4
 
-// A Silence counts calls to peers that do not answer. It checks the detector from outside: a
-// detector that works lets few such calls through. The zero value is ready to use. It is safe for
+// A Silence counts calls to unresponsive peers. It is an independent check of the failure
+// detector, which should prevent most such calls. The zero value is ready to use. It is safe for
 // concurrent use.
 type Silence struct {
 	mu     sync.Mutex // guards the fields below; never held during a wait

@@ -2,7 +2,7 @@ package transport
 
 import "testing"
 
-func TestCallsOfASilentPeerAreWastedUntilItAnswers(t *testing.T) {
+func TestCallsToUnresponsivePeerCountAsWasted(t *testing.T) {
 	var s Silence
 	call := func(answered bool) {
 		s.begin("n2")
@@ -12,7 +12,7 @@ func TestCallsOfASilentPeerAreWastedUntilItAnswers(t *testing.T) {
 		call(false)
 	}
 	if got := s.Wasted(); got != 0 {
-		t.Errorf("%d of the first %d calls were wasted, want none: somebody had to find out", got,
+		t.Errorf("%d of the first %d calls were wasted, want none: they detect the failure", got,
 			silenceMax)
 	}
 	for range 3 {

@@ -107,7 +107,7 @@ func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storep
 		for _, k := range r.GetKeys() {
 			key := store.Key(k)
 			if got := h.Newest().Layout.Partition(key); uint32(got) != r.GetPartition() {
-				return nil, fmt.Errorf("fetch %q: it is of partition %d, not %d: %w", key, got,
+				return nil, fmt.Errorf("fetch %q: it belongs to partition %d, not %d: %w", key, got,
 					r.GetPartition(), store.ErrInvalid)
 			}
 			s, err := p.s.Local.State(ctx, ring.Partition(r.GetPartition()), key)
@@ -150,7 +150,7 @@ func (p peerServer) HandOver(ctx context.Context,
 		}
 		if from := store.NodeID(r.GetFrom()); !h.TookPart(from) {
 			return nil, fmt.Errorf(
-				"%s was no member any more when tombstones were collected by version %d: what it holds may be deleted: %w", from, h.Swept(), store.ErrNotMember)
+				"%s was no longer a member when tombstones were collected by version %d: its data may include deleted values: %w", from, h.Swept(), store.ErrNotMember)
 		}
 		var states []storage.State
 		for _, s := range r.GetStates() {
@@ -160,7 +160,7 @@ func (p peerServer) HandOver(ctx context.Context,
 				return nil, fmt.Errorf("hand over %q: %w: %w", key, store.ErrInvalid, err)
 			}
 			if h.Newest().Layout.Partition(key) != part {
-				return nil, fmt.Errorf("hand over %q: it is not of partition %d: %w", key, part,
+				return nil, fmt.Errorf("hand over %q: it does not belong to partition %d: %w", key, part,
 					store.ErrInvalid)
 			}
 			var pruned version.Vector

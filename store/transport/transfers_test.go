@@ -17,7 +17,7 @@ import (
 	"cartwheel/store/version"
 )
 
-// An echo answers gossip with what it was told.
+// An echo answers gossip with the message that it received.
 type echo struct{}
 
 func (echo) Receive(_ context.Context, m gossip.Message) (gossip.Message, error) { return m, nil }
@@ -43,8 +43,9 @@ func TestFetchAnswersForAsManyKeysAsFit(t *testing.T) {
 	}
 }
 
-// What a removed node held is taken, unlike anything else it asks; but only by an owner.
-func TestOwnersTakeWhatOthersHandOver(t *testing.T) {
+// Owners accept a handover from a removed node, although they refuse its other calls. Other nodes
+// refuse the handover.
+func TestOnlyOwnersAcceptHandovers(t *testing.T) {
 	p, n, s, _ := between(t)
 	state := storage.State{Key: "k", Set: stateOf("v")}
 	if err := p.HandOver(t.Context(), "n2", 0, []storage.State{state}); err != nil {
@@ -89,7 +90,7 @@ func TestGossipGoesToAnAddress(t *testing.T) {
 	}
 }
 
-// leaving commits a layout without n2, whose server it is.
+// leaving commits a layout without n2, the server's node.
 func leaving(h transition.History) (transition.History, error) {
 	return h.Commit("n1", h.Newest().Number+1, ring.Plain([]store.Member{
 		{ID: "n1", Address: "1"},
@@ -97,11 +98,11 @@ func leaving(h transition.History) (transition.History, error) {
 	}))
 }
 
-// A node that leaves sees once that it holds no hints. None may come later, not even from a node
-// that has not heard of it.
+// A leaving node checks only once that it has no hints. So it must refuse later hints, even from a
+// node that does not know that it is leaving.
 func TestANodeThatLeavesTakesNoHints(t *testing.T) {
 	p, n, s, _ := between(t)
-	apart(t, p, s, leaving)
+	changeServerLayout(t, p, s, leaving)
 	ctx := t.Context()
 	for _, merge := range []func(context.Context, transition.Stamp, store.NodeID, store.Key,
 		store.NodeID, version.Set) error{p.Merge, p.Buffer} {
@@ -119,13 +120,13 @@ func TestANodeThatLeavesTakesNoHints(t *testing.T) {
 	}
 }
 
-// heldUp is a disk that a merge waits for.
-type heldUp struct {
+// A blockingDisk blocks merges until it is released.
+type blockingDisk struct {
 	Local
 	begun, free chan struct{}
 }
 
-func (d heldUp) Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
+func (d blockingDisk) Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
 	set version.Set,
 ) (bool, error) {
 	close(d.begun)
@@ -133,12 +134,12 @@ func (d heldUp) Merge(ctx context.Context, p ring.Partition, key store.Key, hint
 	return d.Local.Merge(ctx, p, key, hintFor, set)
 }
 
-// A hint that was let in before the node heard that it leaves is stored before it acks that: what
-// it hands over afterwards is all.
+// A hint that was admitted before the node learned that it is leaving is stored before the node
+// acknowledges the change, so that the handover includes it.
 func TestAChangeWaitsForHintsThatAreBeingStored(t *testing.T) {
 	p, _, s, _ := between(t)
 	own := placement.New(p.opts.Placement.Now())
-	d := heldUp{Local: s.Local, begun: make(chan struct{}), free: make(chan struct{})}
+	d := blockingDisk{Local: s.Local, begun: make(chan struct{}), free: make(chan struct{})}
 	s.Placement, s.Local = own, d
 	stored := make(chan error, 1)
 	go func() {

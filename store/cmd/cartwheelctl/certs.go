@@ -21,13 +21,13 @@ func certsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certs DIR NAME[=HOST,...]...",
 		Short: "Make certificates for nodes and operators",
-		Long: "Make a certificate and a key for each name: DIR/NAME.pem and DIR/NAME.key. A node's has to name each host\n" +
+		Long: "Make a certificate and a key for each name: DIR/NAME.pem and DIR/NAME.key. A node's certificate must name each host\n" +
 			"at which it is reached. DIR/ca.pem and ca.key, the authority that signs them, are made the first time.\n" +
-			"The same command renews certificates; running nodes take new files.",
+			"The same command renews certificates; running nodes load the new files.",
 		Example: "  cartwheelctl certs certs n1=a.example.org n2=b.example.org n3=c.example.org ops\n" +
 			"  cartwheeld --tls-ca certs/ca.pem --tls-cert certs/n1.pem --tls-key certs/n1.key ...",
 		Args: cobra.ArbitraryArgs,
-		// a command without a cluster: it reads no --tls-ca, which may not exist yet
+		// This command needs no cluster, so it must not read --tls-ca, which may not exist yet.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
@@ -66,7 +66,7 @@ func makeCerts(cmd *cobra.Command, dir string, names []string, days int) error {
 		}
 		cmd.Printf("--tls-ca %s --tls-cert %s --tls-key %s\n", files.CA, files.Cert, files.Key)
 	}
-	cmd.Printf("keep %s away from the nodes: who has it can make certificates\n",
+	cmd.Printf("keep %s away from the nodes: anyone who has it can issue certificates\n",
 		filepath.Join(dir, "ca.key"))
 	return nil
 }

@@ -26,8 +26,8 @@ func (r *role) register(cmd *cobra.Command) {
 		"share of the data relative to other nodes (default: no change, or 1)")
 }
 
-// wish adds the flags to a wish.
-func (r *role) wish(cmd *cobra.Command, w client.Wish) client.Wish {
+// apply sets the zone and capacity from the flags in a membership change.
+func (r *role) apply(cmd *cobra.Command, w client.Wish) client.Wish {
 	if w.Capacity = r.capacity; cmd.Flags().Changed("zone") {
 		w.Zone = &r.zone
 	}
@@ -63,7 +63,7 @@ func joinCommand(g *globals) *cobra.Command {
 			if err = errors.Join(err, r.check()); err != nil {
 				return err
 			}
-			return g.stage(cmd, r.wish(cmd, client.Wish{
+			return g.stage(cmd, r.apply(cmd, client.Wish{
 				Kind: client.WishJoin, Node: id,
 				Address: address,
 			}))
@@ -96,7 +96,7 @@ func replaceCommand(g *globals) *cobra.Command {
 			if err = errors.Join(err, r.check()); err != nil {
 				return err
 			}
-			return g.stage(cmd, r.wish(cmd, client.Wish{
+			return g.stage(cmd, r.apply(cmd, client.Wish{
 				Kind: client.WishReplace,
 				Node: store.NodeID(args[0]), Other: id, Address: address,
 			}))
@@ -118,7 +118,7 @@ func setCommand(g *globals) *cobra.Command {
 			if err = errors.Join(err, r.check()); err != nil {
 				return err
 			}
-			return g.stage(cmd, r.wish(cmd, client.Wish{
+			return g.stage(cmd, r.apply(cmd, client.Wish{
 				Kind: client.WishSet, Node: id,
 				Address: address,
 			}))
@@ -144,7 +144,7 @@ func forceRemoveCommand(g *globals) *cobra.Command {
 	}
 }
 
-// stage adds a wish to the plan and shows the result.
+// stage adds a membership change to the plan and prints the result.
 func (g *globals) stage(cmd *cobra.Command, w client.Wish) error {
 	return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 		p, err := a.Stage(ctx, w)
@@ -158,8 +158,8 @@ func (g *globals) stage(cmd *cobra.Command, w client.Wish) error {
 	})
 }
 
-// planned shows the plan on the node.
-func (g *globals) planned(cmd *cobra.Command, moves bool) error {
+// showStaged prints the plan that is staged on the node.
+func (g *globals) showStaged(cmd *cobra.Command, moves bool) error {
 	return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 		p, err := a.Plan(ctx)
 		if err != nil {
@@ -168,7 +168,7 @@ func (g *globals) planned(cmd *cobra.Command, moves bool) error {
 		if len(p.Wishes) == 0 {
 			p.Number = 0
 			fmt.Fprintln(cmd.ErrOrStderr(), "nothing is planned on "+
-				g.servers[0]+"; 'cartwheelctl join --help' tells how to begin")
+				g.servers[0]+"; 'cartwheelctl join --help' explains how to stage a change")
 		}
 		return g.showPlan(cmd, p, moves)
 	})
@@ -197,7 +197,7 @@ func commitCommand(g *globals) *cobra.Command {
 					})
 				}
 				fmt.Fprintf(cmd.OutOrStdout(),
-					"version %d is on its way; 'members' shows how far it is\n", v.Number)
+					"version %d is committed; 'members' shows its progress\n", v.Number)
 				return nil
 			})
 		},
@@ -235,9 +235,9 @@ func abortCommand(g *globals) *cobra.Command {
 				if g.json {
 					return printJSON(cmd.OutOrStdout(), map[string]any{"version": back})
 				}
-				text := "the plan is forgotten"
+				text := "the plan was discarded"
 				if back > 0 {
-					text = fmt.Sprintf("version %d takes the change back; 'members' shows how far it is", back)
+					text = fmt.Sprintf("version %d reverts the change; 'members' shows its progress", back)
 				}
 				fmt.Fprintln(cmd.OutOrStdout(), text)
 				return nil
@@ -255,7 +255,7 @@ func (g *globals) nothingToAbort(ctx context.Context, a *client.Admin, err error
 	case len(m.Live) == 1:
 		return fmt.Errorf("nothing is planned on %s and no change is pending: there is nothing to abort", g.servers[0])
 	}
-	return fmt.Errorf("nothing is planned on %s; to take back the change that is pending, say 'abort %d'", g.servers[0], m.Live[len(m.Live)-1].Number+1)
+	return fmt.Errorf("nothing is planned on %s; to revert the pending change, run 'abort %d'", g.servers[0], m.Live[len(m.Live)-1].Number+1)
 }
 
 func versionOf(text string) (uint64, error) {

@@ -17,8 +17,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// An asked is the answer of one member, or its error.
-type asked[T any] struct {
+// A response is the answer of one member, or its error.
+type response[T any] struct {
 	member store.Member
 	answer T
 	err    error
@@ -27,12 +27,12 @@ type asked[T any] struct {
 // askAll asks every member at the same time. It fails only if it cannot get the list of members.
 func askAll[T any](ctx context.Context, g *globals, question func(context.Context,
 	*client.Admin) (T, error),
-) ([]asked[T], client.Layout, error) {
+) ([]response[T], client.Layout, error) {
 	layout, err := g.layout(ctx)
 	if err != nil {
 		return nil, layout, err
 	}
-	answers := make([]asked[T], len(layout.Members))
+	answers := make([]response[T], len(layout.Members))
 	var wg sync.WaitGroup
 	for i, m := range layout.Members {
 		m.Address = g.reach(m)
@@ -79,8 +79,8 @@ func (g *globals) reach(m store.Member) string {
 	return m.Address
 }
 
-// trouble describes in a few words why a member did not answer.
-func trouble(err error) string {
+// failureText describes in a few words why a member did not answer.
+func failureText(err error) string {
 	switch {
 	case isAnswer(err):
 		return "error: " + err.Error()
@@ -92,13 +92,13 @@ func trouble(err error) string {
 
 // unreachable returns one error for all members that did not answer or returned an error, or nil
 // if there are none.
-func unreachable[T any](answers []asked[T]) error {
+func unreachable[T any](answers []response[T]) error {
 	var missing []string
 	var causes []error
 	for _, a := range answers {
 		if a.err != nil {
 			missing = append(missing, fmt.Sprintf("%s at %s (%s)", a.member.ID, a.member.Address,
-				trouble(a.err)))
+				failureText(a.err)))
 			causes = append(causes, a.err)
 		}
 	}
@@ -109,9 +109,9 @@ func unreachable[T any](answers []asked[T]) error {
 		len(answers), strings.Join(missing, ", ")), causes}
 }
 
-// tellNone prints that nothing was found. It says how many members that is about if not all have
-// answered, and prints nothing if none has.
-func tellNone[T any](w io.Writer, nothing string, answers []asked[T]) error {
+// printNone prints that nothing was found. If some members did not answer, it adds how many did.
+// If none answered, it prints nothing.
+func printNone[T any](w io.Writer, nothing string, answers []response[T]) error {
 	whose, some := scope(answers)
 	if !some {
 		return nil
@@ -120,9 +120,9 @@ func tellNone[T any](w io.Writer, nothing string, answers []asked[T]) error {
 	return err
 }
 
-// scope returns how many members a statement is about: "" if it is about all. some is false if
-// none has answered, so that nothing can be said.
-func scope[T any](answers []asked[T]) (text string, some bool) {
+// scope returns a phrase such as " on the 2 of 3 members that answered", or "" if all answered.
+// some is false if none answered.
+func scope[T any](answers []response[T]) (text string, some bool) {
 	answered := 0
 	for _, a := range answers {
 		if a.err == nil {
@@ -136,7 +136,7 @@ func scope[T any](answers []asked[T]) (text string, some bool) {
 		answered > 0
 }
 
-// A missingError names all these members in one line, and wraps their errors.
+// A missingError names the members that did not answer in one line, and wraps their errors.
 type missingError struct {
 	text   string
 	causes []error
@@ -178,7 +178,7 @@ func hintsCommand(g *globals) *cobra.Command {
 			case g.json:
 				err = printJSON(cmd.OutOrStdout(), list)
 			case len(list) == 0:
-				err = tellNone(cmd.OutOrStdout(), "no hints wait", answers)
+				err = printNone(cmd.OutOrStdout(), "no hints wait", answers)
 			default:
 				err = table(cmd.OutOrStdout(), rows)
 			}
@@ -207,7 +207,7 @@ func statusCommand(g *globals) *cobra.Command {
 				if a.err != nil {
 					rows = append(rows, []string{
 						string(a.member.ID), a.member.Address,
-						trouble(a.err),
+						failureText(a.err),
 					})
 					list = append(list, statusJSON{Member: a.member.ID, Error: a.err.Error()})
 					continue

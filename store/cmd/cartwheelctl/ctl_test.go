@@ -24,8 +24,8 @@ import (
 	"cartwheel/store/storage"
 )
 
-// cluster starts three nodes on loopback. Their members' addresses lead nowhere, as those
-// inside containers do, so that --map is needed. It returns flags that reach them.
+// cluster starts three nodes on loopback. Their advertised addresses are unreachable, like
+// addresses inside containers, so --map is needed. It returns the flags that reach them.
 func cluster(t *testing.T) (flags []string) {
 	t.Helper()
 	return clusterWith(t, nil, nil)
@@ -72,7 +72,7 @@ func serve(t *testing.T, id store.NodeID, members []store.Member, l net.Listener
 	n, err := node.Open(node.Config{
 		ID: id, Members: members, Partitions: 8, Dir: t.TempDir(), Peers: peers,
 		Now: func() time.Duration { return time.Since(began) },
-		Rand: func(names ...uint64) uint64 { // as different by node as their names
+		Rand: func(names ...uint64) uint64 { // differs between nodes
 			sum := uint64(id[1])
 			for _, n := range names {
 				sum = sum*0x9e3779b97f4a7c15 + n
@@ -86,7 +86,7 @@ func serve(t *testing.T, id store.NodeID, members []store.Member, l net.Listener
 	server := grpc.NewServer(append(rpc.ServerOptions(), options...)...)
 	n.Register(server)
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = server.Serve(l) }) // returns when it is stopped
+	wg.Go(func() { _ = server.Serve(l) }) // returns when the server is stopped
 	t.Cleanup(func() {
 		server.Stop()
 		if err := n.Close(); err != nil {
@@ -113,7 +113,7 @@ func TestSeveralKeysAreReadAtATime(t *testing.T) {
 	}
 	out, _, err := ctl(t, append([]string{"get", "b", "none", "a"}, at...)...)
 	rows := strings.Split(out, "\n")
-	slices.Sort(rows[1:3]) // the order of siblings is that of their writes' ids
+	slices.Sort(rows[1:3]) // siblings are ordered by their random write ids
 	if got := strings.Join(rows, "\n"); got != "KEY  VALUE\nb    2\nb    3\na    1\n" ||
 		!errors.Is(err, errNoValue) || exitCode(err) != 1 {
 		t.Errorf("got %q, %v", got, err)
@@ -187,7 +187,7 @@ func TestAValueHasATimeToLive(t *testing.T) {
 	}
 }
 
-func TestALifeOfAKey(t *testing.T) {
+func TestCommandsFromPutToDelete(t *testing.T) {
 	at := cluster(t)
 	do := func(args ...string) string {
 		t.Helper()
@@ -214,7 +214,7 @@ func TestALifeOfAKey(t *testing.T) {
 	}
 	expect(advice, "2 siblings", "--merge")
 
-	// A context supersedes what it has seen, and nothing later.
+	// A put with a context supersedes the versions that were read, and no later ones.
 	var read keyJSON
 	if err := json.Unmarshal([]byte(do("siblings", "cart:1", "--json", "--repair", "blocking")),
 		&read); err != nil {
@@ -282,7 +282,7 @@ func TestALifeOfAKey(t *testing.T) {
 	}
 }
 
-func TestTheVersionIsSaidWithoutACluster(t *testing.T) {
+func TestVersionFlagNeedsNoCluster(t *testing.T) {
 	out, _, err := ctl(t, "--version")
 	if want := "cartwheelctl " + build.Version() + "\n"; err != nil || out != want {
 		t.Errorf("got %q, %v; want %q", out, err, want)
@@ -343,7 +343,7 @@ func TestErrorsSayWhatToDoNext(t *testing.T) {
 		{
 			"context of another key", append([]string{"put", "k", "v", "--context", "AAAA"}, at...),
 			1,
-			"for this very key",
+			"for this key",
 		},
 		{
 			"quorum too large", append([]string{"put", "k", "v", "-w", "4"}, at...), 1,
@@ -375,10 +375,10 @@ func closedAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// Owners are compared with each other, and with nobody who did not answer or does not own.
+// Only the trees of owners that answered are compared.
 func TestTreesOfOwnersAreCompared(t *testing.T) {
-	answer := func(id store.NodeID, err error, trees ...storage.TreeStat) asked[client.TreeReport] {
-		return asked[client.TreeReport]{
+	answer := func(id store.NodeID, err error, trees ...storage.TreeStat) response[client.TreeReport] {
+		return response[client.TreeReport]{
 			member: store.Member{ID: id},
 			answer: client.TreeReport{Node: id, Trees: trees}, err: err,
 		}
@@ -386,7 +386,7 @@ func TestTreesOfOwnersAreCompared(t *testing.T) {
 	tree := func(p ring.Partition, root byte) storage.TreeStat {
 		return storage.TreeStat{Partition: p, Root: merkle.Sum{root}, Keys: int(root)}
 	}
-	got := compareTrees([]asked[client.TreeReport]{
+	got := compareTrees([]response[client.TreeReport]{
 		answer("a", nil, tree(1, 1), tree(2, 1), tree(4, 1)), answer("b", nil, tree(1, 1),
 			tree(2, 2), tree(5, 7)), answer("c", store.ErrDown),
 	}, client.Layout{Replicas: 2, Partitions: [][]store.NodeID{
@@ -395,7 +395,7 @@ func TestTreesOfOwnersAreCompared(t *testing.T) {
 		{"a", "b", "c"}, // another root
 		{"c", "b", "a"}, // c did not answer
 		{"a", "b", "c"}, // only on a
-		{"a", "c", "b"}, // b holds one, and owns nothing
+		{"a", "c", "b"}, // b has a tree, but is no owner
 	}})
 	want := map[int]bool{1: true, 2: false, 4: false}
 	if len(got) != len(want) {
@@ -475,7 +475,7 @@ func TestAPartitionIsArchivedAndRestored(t *testing.T) {
 	}{
 		{[]string{"restore", "monday"}, 254},
 		{[]string{"backup", "monday", "--partition", "-2"}, 254},
-		{[]string{"backup", "monday", "--partition", "8"}, 1}, // there are eight, from 0
+		{[]string{"backup", "monday", "--partition", "8"}, 1}, // the partitions are 0 to 7
 		{[]string{"backup", "monday", "--partition", partition}, 1},
 		{[]string{"restore", "tuesday", "--partition", partition}, 1},
 	} {
@@ -485,7 +485,7 @@ func TestAPartitionIsArchivedAndRestored(t *testing.T) {
 	}
 }
 
-func TestTheNodeThatListensIsTheDefault(t *testing.T) {
+func TestDefaultServerIsTheListeningOne(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 )
 
 // printDamage prints the damage that may need an operator, with the commands that resolve it.
-func printDamage(w io.Writer, answers []asked[client.Status]) error {
+func printDamage(w io.Writer, answers []response[client.Status]) error {
 	var text strings.Builder
 	quarantined := map[store.Key][]store.NodeID{}
 	for _, a := range answers {

@@ -10,7 +10,7 @@ import (
 
 func TestStatusNamesDamageAndItsRemedy(t *testing.T) {
 	var out strings.Builder
-	err := printDamage(&out, []asked[client.Status]{
+	err := printDamage(&out, []response[client.Status]{
 		{member: store.Member{ID: "n1"}, answer: client.Status{Quarantined: []store.Key{"a", "b\n"}}},
 		{member: store.Member{ID: "n2"}, answer: client.Status{
 			Quarantined: []store.Key{"a"}, DamagedDirs: []string{"data.damaged"},

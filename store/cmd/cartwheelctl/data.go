@@ -25,7 +25,7 @@ func getCommand(g *globals) *cobra.Command {
 		Use: "get KEY...", Short: "Print the value of a key, or of several",
 		Args: cobra.ArbitraryArgs,
 		Long: "Print the value of a key. If there are siblings, print each on its own line. Several keys are read at the\n" +
-			"same time, each for itself, and printed as a table. The value of a single key goes to a file or pipe\n" +
+			"same time, independently, and printed as a table. The value of a single key goes to a file or pipe\n" +
 			"byte for byte; everywhere else control characters are escaped.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -39,7 +39,7 @@ func getCommand(g *globals) *cobra.Command {
 				}
 				if len(res.Siblings) > 1 {
 					fmt.Fprintf(cmd.ErrOrStderr(),
-						"%d siblings: writes that did not know of each other. 'cartwheelctl "+
+						"%d siblings: concurrent writes. 'cartwheelctl "+
 							"siblings %s' shows them, a put with --merge replaces them\n",
 						len(res.Siblings), plaintext.Quote(args[0]))
 				}
@@ -68,7 +68,7 @@ func (g *globals) getMany(cmd *cobra.Command, c quorumFlags, keys []string) erro
 	case len(keys) == 0:
 		return fmt.Errorf("%w: want %s", errUsage, cmd.UseLine())
 	case len(o.Floor) > 0:
-		return fmt.Errorf("%w: --floor is of one key, got %d", errUsage, len(keys))
+		return fmt.Errorf("%w: --floor applies to one key, got %d", errUsage, len(keys))
 	}
 	var named []store.Key
 	for _, k := range keys {
@@ -137,13 +137,13 @@ func (g *globals) read(cmd *cobra.Command, c quorumFlags, key string,
 	return res, err
 }
 
-// A past has the flags that choose what a write supersedes.
-type past struct {
+// contextFlags are the flags that choose which versions a write supersedes.
+type contextFlags struct {
 	token string
 	merge bool
 }
 
-func (p *past) register(cmd *cobra.Command) {
+func (p *contextFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.token, "context", "",
 		"supersede the versions that this context covers; reads and writes print a context")
 	cmd.Flags().BoolVar(&p.merge, "merge", false,
@@ -151,7 +151,7 @@ func (p *past) register(cmd *cobra.Command) {
 }
 
 // context returns the context for the write.
-func (p *past) context(cmd *cobra.Command, c *client.Client, key store.Key,
+func (p *contextFlags) context(cmd *cobra.Command, c *client.Client, key store.Key,
 	o store.WriteOptions,
 ) (store.Context, error) {
 	switch {
@@ -170,7 +170,7 @@ func (p *past) context(cmd *cobra.Command, c *client.Client, key store.Key,
 
 func putCommand(g *globals) *cobra.Command {
 	var c quorumFlags
-	var p past
+	var p contextFlags
 	var ttl time.Duration
 	cmd := &cobra.Command{
 		Use: "put KEY VALUE", Short: "Write a value", Args: arguments("KEY", "VALUE"),
@@ -203,7 +203,7 @@ func putCommand(g *globals) *cobra.Command {
 
 func deleteCommand(g *globals) *cobra.Command {
 	var c quorumFlags
-	var p past
+	var p contextFlags
 	cmd := &cobra.Command{
 		Use: "delete KEY", Short: "Delete the versions of a key that a context covers",
 		Args: arguments("KEY"),
@@ -225,7 +225,7 @@ func deleteCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (g *globals) write(cmd *cobra.Command, c quorumFlags, p past, key string,
+func (g *globals) write(cmd *cobra.Command, c quorumFlags, p contextFlags, key string,
 	f func(*client.Client, store.Context, store.WriteOptions) (store.WriteResult, error),
 ) error {
 	o, err := c.write()
@@ -275,7 +275,7 @@ func servedBy(m store.Meta) string {
 		fmt.Sprintf("%d of n=%d answered, %d wanted", m.Owners+m.StandIns, m.N, m.Need),
 	}
 	if m.StandIns > 0 {
-		parts = append(parts, fmt.Sprintf("%d of them stand-ins", m.StandIns))
+		parts = append(parts, fmt.Sprintf("%d of them fallback nodes", m.StandIns))
 	}
 	if m.Forwarded {
 		parts = append(parts, "forwarded")

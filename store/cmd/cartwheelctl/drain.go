@@ -28,11 +28,11 @@ func drainCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "drain", Short: "Make a node refuse new client requests, and wait until it has finished the current ones", Args: arguments(),
 		Long: "Make the node of --server refuse new client requests. Clients then use other nodes, and its health becomes\n" +
-			"NOT_SERVING. It still serves as a replica, so it needs no stand-in. The command waits until the node has finished its\n" +
+			"NOT_SERVING. It still serves as a replica, so no fallback node replaces it. The command waits until the node has finished its\n" +
 			"current requests. You can then stop it without clients noticing. A restart or --undo ends this.",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if len(g.servers) != 1 {
-				return fmt.Errorf("%w: drain is about one node: give one --server", errUsage)
+				return fmt.Errorf("%w: drain applies to one node: give one --server", errUsage)
 			}
 			a, err := client.DialAdmin(g.servers[0], client.Options{
 				Timeout:     g.timeout,

@@ -32,7 +32,7 @@ func listCommand(g *globals) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&after, "after", "", "only keys behind this one")
+	cmd.Flags().StringVar(&after, "after", "", "only keys after this one")
 	cmd.Flags().IntVar(&limit, "limit", 0, "most keys to list; 0: all")
 	return cmd
 }
@@ -74,7 +74,7 @@ func (g *globals) printKey(cmd *cobra.Command, key store.Key) error {
 	return err
 }
 
-// A listedJSON is a key as text, and its very bytes in base64.
+// A listedJSON has a key as text, and its exact bytes in base64.
 type listedJSON struct {
 	Key   string `json:"key"`
 	Bytes []byte `json:"bytes"`

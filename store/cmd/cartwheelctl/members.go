@@ -80,7 +80,7 @@ func showStates(cmd *cobra.Command, m client.Members) error {
 		for _, n := range m.Nodes {
 			for _, w := range m.WaitsFor {
 				if w == n.ID && !n.Up {
-					fmt.Fprintf(out, "%s is down: bring it back, or 'force-remove %s' if it will never be\n", w, w)
+					fmt.Fprintf(out, "%s is down: bring it back, or 'force-remove %s' if it is lost for good\n", w, w)
 				}
 			}
 		}
@@ -92,7 +92,7 @@ func showStates(cmd *cobra.Command, m client.Members) error {
 		fmt.Fprintf(out, "removed: %s\n", join(m.Removed))
 	}
 	for id, text := range m.Forked {
-		fmt.Fprintf(out, "%s is of another cluster: %s\n", id, text)
+		fmt.Fprintf(out, "%s belongs to another cluster: %s\n", id, text)
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func transfersCommand(g *globals) *cobra.Command {
 			}}
 			for _, a := range answers {
 				if a.err != nil {
-					rows = append(rows, []string{string(a.member.ID), trouble(a.err)})
+					rows = append(rows, []string{string(a.member.ID), failureText(a.err)})
 					list = append(list, map[string]any{
 						"member": a.member.ID,
 						"error":  a.err.Error(),

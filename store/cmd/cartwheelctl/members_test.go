@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A change of members from the first wish to the end, as an operator sees it.
-func TestALifeOfAChange(t *testing.T) {
+// A membership change from staging to abort, as an operator sees it.
+func TestMembershipCommandsFromStageToAbort(t *testing.T) {
 	at := cluster(t)
 	do := func(args ...string) string {
 		t.Helper()
@@ -30,9 +30,9 @@ func TestALifeOfAChange(t *testing.T) {
 		"8 of 24 replicas would be copied",
 		"planned: join n4=n4.invalid:7070 --zone b --capacity 2", "commit 2")
 	expect(do("plan", "--moves"), "FROM ALL OF", "commit 2")
-	expect(do("abort"), "the plan is forgotten")
+	expect(do("abort"), "the plan was discarded")
 	do("join", "n4=n4.invalid:7070")
-	expect(do("commit", "2"), "version 2 is on its way")
+	expect(do("commit", "2"), "version 2 is committed")
 	expect(do("members"), "joining", "versions 1 (planned) and 2 (planned) are live",
 		"reads to those of 1", "waits for the ack of")
 	var m struct {
@@ -43,7 +43,7 @@ func TestALifeOfAChange(t *testing.T) {
 		m.Step != "ack" {
 		t.Errorf("got %+v, %v", m, err)
 	}
-	expect(do("abort", "3"), "version 3 takes the change back")
+	expect(do("abort", "3"), "version 3 reverts the change")
 	for _, c := range []struct {
 		args []string
 		code int

@@ -58,8 +58,8 @@ func printJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// JSON of a key. Values are in base64, because they may contain any bytes. Text has a field of its
-// own in addition.
+// The JSON form of a key. Values are in base64, because they may contain any bytes. A value that
+// is valid UTF-8 also appears in the field text.
 type (
 	keyJSON struct {
 		Key      string        `json:"key"`

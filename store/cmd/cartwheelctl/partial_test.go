@@ -9,8 +9,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// What some members say is not said of all, and nothing is said if none answers.
-func TestSilentMembersAreNotSpokenFor(t *testing.T) {
+// Output says how many members answered, and claims nothing if none did.
+func TestOutputSaysHowManyMembersAnswered(t *testing.T) {
 	at := cluster(t)
 	if _, _, err := ctl(t, append([]string{"put", "k", "v", "-w", "3"}, at...)...); err != nil {
 		t.Fatal(err)
@@ -18,8 +18,8 @@ func TestSilentMembersAreNotSpokenFor(t *testing.T) {
 	gone := closedAddress(t)
 	for _, c := range []struct {
 		command string
-		one     string // said if one member is silent
-		none    string // said if all are
+		one     string // printed if one member does not answer
+		none    string // printed if no member answers
 	}{
 		{"hints", "no hints wait on the 2 of 3 members that answered\n", ""},
 		{"stats nothing", "on the 2 of 3 members that answered\n", ""},
@@ -95,7 +95,7 @@ func TestMisspelledNamesAreCorrected(t *testing.T) {
 	}
 }
 
-// A value that no node takes was certainly not stored.
+// A value above the size limit fails definitely, even without a reachable node.
 func TestALargeValueIsNotWritten(t *testing.T) {
 	_, _, err := ctl(t, "put", "k", strings.Repeat("x", store.ValueSizeBytesMax+1), "--server",
 		closedAddress(t))

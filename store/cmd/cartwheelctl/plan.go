@@ -13,14 +13,14 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A wish has the flags of plan, which describe a change of members.
-type wish struct {
+// planFlags are the flags of the plan command, which describe a membership change.
+type planFlags struct {
 	join, leave, zone, capacity []string
 	moves                       bool
 }
 
 func planCommand(g *globals) *cobra.Command {
-	var w wish
+	var w planFlags
 	cmd := &cobra.Command{
 		Use: "plan", Short: "Show what a change of members would move",
 		Long: "Show what a change of members would move, without changing anything. Without flags, show the plan on the first --server,\n" +
@@ -31,7 +31,7 @@ func planCommand(g *globals) *cobra.Command {
 		Args: arguments(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if w.none() {
-				return g.planned(cmd, w.moves)
+				return g.showStaged(cmd, w.moves)
 			}
 			return g.withClient(func(c *client.Client) error {
 				now, err := c.Layout(cmd.Context())
@@ -62,10 +62,10 @@ func planCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func (w wish) none() bool { return len(w.join)+len(w.leave)+len(w.zone)+len(w.capacity) == 0 }
+func (w planFlags) none() bool { return len(w.join)+len(w.leave)+len(w.zone)+len(w.capacity) == 0 }
 
 // layouts returns the current layout, and the one after the change.
-func (w wish) layouts(now client.Layout) (from, to *ring.Layout, err error) {
+func (w planFlags) layouts(now client.Layout) (from, to *ring.Layout, err error) {
 	owners := make([][]store.NodeID, len(now.Partitions))
 	for p, list := range now.Partitions {
 		owners[p] = list[:now.Replicas]
@@ -83,8 +83,8 @@ func (w wish) layouts(now client.Layout) (from, to *ring.Layout, err error) {
 	return from, to, nil
 }
 
-// roles applies the wish to the current roles.
-func (w wish) roles(now []ring.Role) ([]ring.Role, error) {
+// roles applies the change to the current roles.
+func (w planFlags) roles(now []ring.Role) ([]ring.Role, error) {
 	roles := slices.Clone(now)
 	find := func(id string) int {
 		return slices.IndexFunc(roles, func(r ring.Role) bool { return string(r.ID) == id })
@@ -195,6 +195,6 @@ func (g *globals) showPlan(cmd *cobra.Command, p client.Plan, list bool) error {
 		fmt.Fprintf(cmd.OutOrStdout(), "planned: %s\n", w)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(),
-		"Nothing has been changed. Make it so with 'commit %d', forget it with 'abort', both on the same --server.\n", p.Number)
+		"Nothing has been changed. Apply the plan with 'commit %d', or discard it with 'abort', on the same --server.\n", p.Number)
 	return nil
 }

@@ -29,11 +29,11 @@ func (c *quorumFlags) register(cmd *cobra.Command, letter, of, primaries string)
 	f.IntVarP(&c.replicas, "replicas", "n", 0,
 		"owners to ask, in the order of the preference list")
 	f.IntVar(&c.owners, primaries, 0,
-		"owners that must answer; stand-ins do not count")
-	f.IntVar(&c.confirms, "node-confirms", 0, "distinct nodes that must answer, stand-ins included")
+		"owners that must answer; fallback nodes do not count")
+	f.IntVar(&c.confirms, "node-confirms", 0, "distinct nodes that must answer, including fallback nodes")
 	f.BoolVar(&c.strict, "strict", false, "count only answers of the key's owners")
 	f.BoolVar(&c.sloppy, "sloppy", false,
-		"also count answers of stand-ins for owners that are down")
+		"also count answers of fallback nodes for owners that are down")
 	f.DurationVar(&c.within, "within", 0,
 		"how long the cluster may take before it gives up; --timeout is how long this command waits")
 }
@@ -55,7 +55,7 @@ func (c *quorumFlags) registerWrite(cmd *cobra.Command) {
 		"copies that are on disk when the write is acknowledged: all, one (the coordinator's copy) or none")
 }
 
-// counts refuses numbers below 0. The store would show them as large ones.
+// counts refuses negative numbers, which the store would report as large positive ones.
 func (c *quorumFlags) counts(quorum, owners string) error {
 	for _, f := range []struct {
 		flag  string

@@ -44,7 +44,7 @@ func replicasCommand(g *globals) *cobra.Command {
 	}
 }
 
-func inOrder(answers []asked[client.Copy], list []store.NodeID) (out []asked[client.Copy]) {
+func inOrder(answers []response[client.Copy], list []store.NodeID) (out []response[client.Copy]) {
 	for _, n := range list {
 		for _, a := range answers {
 			if a.member.ID == n {
@@ -55,7 +55,7 @@ func inOrder(answers []asked[client.Copy], list []store.NodeID) (out []asked[cli
 	return out
 }
 
-func replicaRows(copies []asked[client.Copy], owners int) [][]string {
+func replicaRows(copies []response[client.Copy], owners int) [][]string {
 	rows := [][]string{{"MEMBER", "ROLE", "VALUES", "VECTOR", "STATE", "HINTS FOR"}}
 	for i, a := range copies {
 		role := "owner"
@@ -63,7 +63,7 @@ func replicaRows(copies []asked[client.Copy], owners int) [][]string {
 			role = "fallback"
 		}
 		if a.err != nil {
-			rows = append(rows, []string{string(a.member.ID), role, trouble(a.err)})
+			rows = append(rows, []string{string(a.member.ID), role, failureText(a.err)})
 			continue
 		}
 		var values []string
@@ -87,7 +87,7 @@ func digest(state []byte) string {
 }
 
 // agreement tells whether the owners that answered have equal records.
-func agreement(copies []asked[client.Copy], owners int) string {
+func agreement(copies []response[client.Copy], owners int) string {
 	var first []byte
 	answered, differ := 0, false
 	for i, a := range copies {
@@ -116,7 +116,7 @@ func agreement(copies []asked[client.Copy], owners int) string {
 	return fmt.Sprintf("all %d owners agree", owners)
 }
 
-func replicasJSON(copies []asked[client.Copy]) any {
+func replicasJSON(copies []response[client.Copy]) any {
 	type copyJSON struct {
 		Member    store.NodeID   `json:"member"`
 		Owner     bool           `json:"owner"`

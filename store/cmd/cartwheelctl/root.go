@@ -30,11 +30,12 @@ import (
 	"cartwheel/store/spelling"
 )
 
-// defaultServers are where a node on this machine usually is: the first of 'make up' and of
-// 'cartwheeld local', and one that has the default of --listen.
+// defaultServers are the usual addresses of a local node: the first node of 'make up' and
+// 'cartwheeld local', and the default of --listen.
 var defaultServers = []string{"127.0.0.1:7071", "127.0.0.1:7070"}
 
-// listening returns the first address on this machine at which somebody listens, or else the first.
+// listening returns the first address that accepts a connection, or the first address if none
+// does.
 func listening(addresses []string) string {
 	for _, a := range addresses {
 		if conn, err := net.DialTimeout("tcp", a, time.Second); err == nil {
@@ -124,7 +125,7 @@ func root(g *globals, environ []string) *cobra.Command {
 	f.StringVar(&g.tls.CA, "tls-ca", "",
 		"file with the authorities that sign the nodes' certificates; turns on TLS\n(or CARTWHEELCTL_TLS_CA)")
 	f.StringVar(&g.tls.Cert, "tls-cert", "",
-		"file of the certificate to show (or CARTWHEELCTL_TLS_CERT)")
+		"file of the client certificate (or CARTWHEELCTL_TLS_CERT)")
 	f.StringVar(&g.tls.Key, "tls-key", "", "file of its private key (or CARTWHEELCTL_TLS_KEY)")
 	f.StringVar(&g.token, "token-file", "",
 		"file with the operators' secret, if nodes have --admin-token-file (or CARTWHEELCTL_TOKEN_FILE)")
@@ -275,11 +276,11 @@ func explain(err error) string {
 	hint := ""
 	switch {
 	case errors.Is(err, errUsage):
-		hint = "'cartwheelctl --help' says how"
+		hint = "see 'cartwheelctl --help'"
 	case isWrite && !e.Definite():
 		hint = fmt.Sprintf("the outcome is unknown: the %s may become visible later. Look with 'cartwheelctl siblings %s' before you repeat it", e.Op, e.Key)
 	case errors.Is(err, store.ErrBadContext):
-		hint = "pass a context as 'cartwheelctl siblings KEY' prints it for this very key, or use --merge"
+		hint = "pass a context as 'cartwheelctl siblings KEY' prints it for this key, or use --merge"
 	case errors.Is(err, store.ErrSiblings):
 		hint = "merge the siblings: read them with 'cartwheelctl siblings KEY', then put their merged value with --merge"
 	case errors.Is(err, store.ErrTooLarge):

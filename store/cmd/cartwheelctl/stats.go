@@ -68,7 +68,7 @@ func statsCommand(g *globals) *cobra.Command {
 				if len(args) > 0 {
 					nothing = fmt.Sprintf("no counter that begins with %q is above 0", args[0])
 				}
-				err = tellNone(cmd.OutOrStdout(), nothing, answers)
+				err = printNone(cmd.OutOrStdout(), nothing, answers)
 				if _, some := scope(answers); some && !all {
 					fmt.Fprintln(cmd.ErrOrStderr(), "--all also shows counters that are 0")
 				}

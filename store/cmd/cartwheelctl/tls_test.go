@@ -14,8 +14,9 @@ import (
 	"cartwheel/store/transport"
 )
 
-// 'get' asks one node, 'status' all of them: either must show the certificate that the flags name.
-func TestEveryConnectionIsByTLSIfAskedFor(t *testing.T) {
+// 'get' connects to one node and 'status' to all. Both must present the certificate from the
+// flags.
+func TestTLSFlagsApplyToEveryConnection(t *testing.T) {
 	authority := certtest.New(t)
 	source, err := credentials.Open(authority.Write(t, t.TempDir(), "n1"),
 		slog.New(slog.DiscardHandler))
@@ -73,13 +74,13 @@ func TestEveryConnectionIsByTLSIfAskedFor(t *testing.T) {
 	}
 }
 
-func TestCertsMakesWhatNodesAndOperatorsShow(t *testing.T) {
+func TestCertsCreatesUsableCertificates(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
 	out, _, err := ctl(t, "certs", dir, "n1=127.0.0.1", "ops")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var flags []string // those of ops
+	var flags []string // the TLS flags for ops
 	for line := range strings.Lines(out) {
 		if strings.Contains(line, "ops.pem") {
 			flags = strings.Fields(line)

@@ -13,9 +13,8 @@ import (
 	"cartwheel/store/transport"
 )
 
-// Who operates needs the secret, who reads and writes does not, and who lacks it is told which flag
-// to use.
-func TestOperatorsShowTheirToken(t *testing.T) {
+// Admin commands need the token, and their error names the flag. Reads and writes need no token.
+func TestAdminCommandsNeedTheToken(t *testing.T) {
 	write := func(text string) string {
 		file := filepath.Join(t.TempDir(), "token")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -68,7 +68,7 @@ func treesCommand(g *globals) *cobra.Command {
 }
 
 // compareTrees returns the partitions in which any owner has keys.
-func compareTrees(answers []asked[client.TreeReport], layout client.Layout) []treeJSON {
+func compareTrees(answers []response[client.TreeReport], layout client.Layout) []treeJSON {
 	type root struct {
 		sum  merkle.Sum
 		keys int
@@ -115,7 +115,7 @@ func compareTrees(answers []asked[client.TreeReport], layout client.Layout) []tr
 }
 
 func showTrees(cmd *cobra.Command, trees []treeJSON, checks map[store.NodeID]checkJSON,
-	answers []asked[client.TreeReport],
+	answers []response[client.TreeReport],
 ) error {
 	var members []store.NodeID
 	heading := []string{"PARTITION"}
@@ -162,7 +162,7 @@ func showTrees(cmd *cobra.Command, trees []treeJSON, checks map[store.NodeID]che
 	}
 	if different > 0 {
 		verdict = fmt.Sprintf(
-			"in %d of them the owners differ: anti-entropy mends it within seconds, once they reach each other", different)
+			"in %d of them the owners differ: anti-entropy repairs that within seconds, once they reach each other", different)
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%d partitions hold keys%s; %s\n", len(trees), whose,
 		verdict)
@@ -170,7 +170,7 @@ func showTrees(cmd *cobra.Command, trees []treeJSON, checks map[store.NodeID]che
 	for _, m := range members {
 		if c, ok := checks[m]; ok {
 			_, cerr := fmt.Fprintf(cmd.OutOrStdout(),
-				"%s checked %d records: %d wrong leaves, %d leaves without a record, %d wrong trees, all mended; %d damaged records\n",
+				"%s checked %d records: %d wrong leaves, %d leaves without a record, %d wrong trees, all repaired; %d damaged records\n",
 				m, c.Keys, c.Leaves, c.Orphans, c.Trees, c.Damaged)
 			err = errors.Join(err, cerr)
 		}

@@ -13,8 +13,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// Commands for values that merge by themselves (package crdt). Their names are plurals, because
-// 'set' plans a change of a member.
+// Commands for CRDTs (package crdt). Their names are plurals, because the command 'set' changes a
+// member.
 
 func cartsCommand(g *globals) *cobra.Command {
 	return typeCommand("carts", "Show and change carts: items with quantities",

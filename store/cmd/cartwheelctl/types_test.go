@@ -9,7 +9,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestValuesThatMergeByThemselves(t *testing.T) {
+func TestCartSetAndCounterCommands(t *testing.T) {
 	at := cluster(t)
 	for _, c := range []struct {
 		args string

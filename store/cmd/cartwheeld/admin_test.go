@@ -49,9 +49,9 @@ func services(t *testing.T, address string) string {
 	return strings.Join(names, " ")
 }
 
-// With a port of their own, operators are served there and nowhere else, and with a token only who
-// shows it.
-func TestOperatorsHaveAPortOfTheirOwn(t *testing.T) {
+// With --admin-listen, the Admin service is served only on that port. With a token file, it serves
+// only callers that send the token.
+func TestAdminServiceHasItsOwnPort(t *testing.T) {
 	address, operators, token := freeAddress(t), freeAddress(t), filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(token, []byte(strings.Repeat("secret", 5)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func TestOperatorsHaveAPortOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestAPortForOperatorsMustBeAnother(t *testing.T) {
+func TestAdminPortMustDifferFromMainPort(t *testing.T) {
 	var out buffer
 	err := run(t.Context(), []string{
 		"--id", "n1", "--members", "n1=a:1", "--listen", ":7070",
@@ -126,7 +126,7 @@ func TestAPortForOperatorsMustBeAnother(t *testing.T) {
 	}
 }
 
-func TestTheLogSaysWhoMayAdminister(t *testing.T) {
+func TestUnprotectedAdminServiceIsLogged(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		open bool

@@ -32,13 +32,13 @@ type api struct {
 	get       method[storepb.GetRequest, storepb.GetReply]
 	put       method[storepb.PutRequest, storepb.PutReply]
 	delete    method[storepb.DeleteRequest, storepb.PutReply]
-	bodyBytes atomic.Int64 // of all requests under way
+	bodyBytes atomic.Int64 // total size of the bodies of all running requests
 }
 
 // A route answers a request whose body has been read, or returns the error to answer with.
 type route func(w http.ResponseWriter, r *http.Request, body []byte) error
 
-// A method is one of a gRPC service.
+// A method is a unary method of a gRPC service.
 type method[Request, Reply any] func(context.Context, *Request) (*Reply, error)
 
 // RegisterService adds the services for clients, and ignores all others.
@@ -54,7 +54,7 @@ func (a *api) RegisterService(_ *grpc.ServiceDesc, service any) {
 	}
 }
 
-// expose adds the routes of a method. It returns the method with the interceptor around it.
+// expose adds the HTTP routes of a gRPC method. It returns the method wrapped in the interceptor.
 func expose[Request, Reply any](a *api, name string, serve method[Request, Reply],
 ) method[Request, Reply] {
 	call := func(ctx context.Context, request *Request) (*Reply, error) {
@@ -125,7 +125,8 @@ func serveAPI(s settings, n *node.Node, secure security, intercept grpc.UnarySer
 		secure.http = nil
 	}
 	log.Info("serving HTTP", "address", listener.Addr().String(), "tls", secure.http != nil)
-	// The last tenth stays for gRPC, so that HTTP clients cannot lock out the other nodes.
+	// Reserve a tenth of the connections for gRPC, so that HTTP clients cannot lock out other
+	// nodes.
 	most := s.connectionsMax - s.connectionsMax/10
-	return serveHTTP(limit(listener, open, most, log), secure.http, a, graceful, log), nil
+	return serveHTTP(limit(listener, open, most, log), secure.http, a, gracePeriod, log), nil
 }

@@ -29,7 +29,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// startWeb starts a node that is alone, and returns its addresses for gRPC and HTTP.
+// startWeb starts a single-node cluster, and returns its gRPC and HTTP addresses.
 func startWeb(t *testing.T, args ...string) (address, web string) {
 	t.Helper()
 	address, web = freeAddress(t), freeAddress(t)
@@ -44,7 +44,7 @@ type answer struct {
 	body string
 }
 
-// ask sends a request. headers are names and values in turn.
+// ask sends a request. headers alternates names and values.
 func ask(t *testing.T, method, url, body string, headers ...string) answer {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
@@ -168,7 +168,7 @@ func TestHTTPConnectionsCountTowardTheLimitAndLeaveRoomForNodes(t *testing.T) {
 			idle = append(idle, conn)
 		}
 	}
-	// 17 if the daemon has not yet noticed that the connection of ready is closed
+	// 17 if the daemon has not yet noticed that the readiness check closed its connection
 	if len(idle) != 18 && len(idle) != 17 {
 		t.Fatalf("%d connections were served, want 18", len(idle))
 	}
@@ -218,7 +218,8 @@ func TestSilentConnectionsAreClosed(t *testing.T) {
 	}
 }
 
-// overTLS reads a key that has no value. It trusts ca, and shows a certificate if own has one.
+// overTLS gets a missing key over HTTPS. It trusts ca, and presents the certificate in own, if
+// any.
 func overTLS(t *testing.T, url, ca string, own credentials.Files) bool {
 	t.Helper()
 	pem, err := os.ReadFile(ca)
@@ -274,7 +275,7 @@ func TestHTTPHasTheTLSOfTheOtherPorts(t *testing.T) {
 	}
 	s := settings{httpListen: "192.0.2.1:80", httpPlaintext: true}
 	s.tls.files = shopper
-	if err := errors.Join(s.checkPlace()...); !strings.Contains(err.Error(), "has no TLS") {
+	if err := errors.Join(s.checkAddresses()...); !strings.Contains(err.Error(), "has no TLS") {
 		t.Errorf("no TLS for other machines: got %v", err)
 	}
 }

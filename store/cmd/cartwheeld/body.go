@@ -25,8 +25,8 @@ const (
 	discardTimeout = 5 * time.Second
 )
 
-// readBody returns the body of a request, decompressed, if it has at most most bytes. They count
-// toward total until release is called, which is needed after an error too.
+// readBody returns the decompressed body of a request, or fails if it has more than most bytes.
+// The bytes count toward total until release is called. Call release after an error too.
 func readBody(r *http.Request, most int64, total *atomic.Int64,
 ) (body []byte, release func(), err error) {
 	from := &countedReader{Reader: r.Body, total: total}

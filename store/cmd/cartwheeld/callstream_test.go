@@ -28,7 +28,7 @@ func count(t *testing.T, page, metric, method string) int {
 	return sum
 }
 
-func TestNodesCallEachOtherOnAStreamThatIsMeasuredByMethod(t *testing.T) {
+func TestStreamedPeerCallsHaveMetricsByMethod(t *testing.T) {
 	one, two, debug := freeAddress(t), freeAddress(t), freeAddress(t)
 	members := "n1=" + one + ",n2=" + two
 	flags := []string{

@@ -73,7 +73,7 @@ type settings struct {
 	target          time.Duration // parsed from admission; negative: off
 	tls             tlsSettings
 	sideConnections int      // limit for --admin-listen and for --debug-listen
-	shares          bool     // the node chooses how many processors the process uses
+	shares          bool     // GOMAXPROCS is unset, so the node adjusts it
 	ignored         []string // environment variables that resemble no flag
 }
 
@@ -200,7 +200,7 @@ func (s *settings) check() error {
 	if s.id == "" {
 		errs = append(errs, errors.New("--id is required: the name of this node"))
 	}
-	errs = append(errs, s.checkPlace()...)
+	errs = append(errs, s.checkAddresses()...)
 	for _, q := range []struct {
 		flag  string
 		value int
@@ -367,11 +367,11 @@ func (s *settings) clock(log *slog.Logger) clock.Clock {
 // log logs the settings at the start.
 func (s *settings) log(l *slog.Logger) {
 	if len(s.ignored) > 0 {
-		l.Warn("ignored environment variables that no flag has", "names", s.ignored)
+		l.Warn("ignored environment variables that match no flag", "names", s.ignored)
 	}
 	if at := cmp.Or(s.adminListen, s.listen); s.adminToken == "" && !s.tls.enabled() &&
 		!onLoopback(at) {
-		l.Warn("lets everybody who reaches this address change members and read all data", "address",
+		l.Warn("the admin service is unprotected: anybody who reaches this address can change members and read all data", "address",
 			at, "restrict_with", "--admin-token-file, --tls-cert, or --admin-listen 127.0.0.1:7080")
 	}
 	l.Info("configured",
@@ -414,7 +414,8 @@ func command(s *settings, environ []string, serve func(*cobra.Command) error) *c
 			var err error
 			s.ignored, err = fromEnvironment(cmd.Flags(), environ)
 			if ferr := fromFile(cmd.Flags(), s.config); ferr != nil {
-				return withHelp(errors.Join(err, ferr)) // check would miss what the file has
+				// check would report settings from the file as missing
+				return withHelp(errors.Join(err, ferr))
 			}
 			if err = errors.Join(err, s.check()); err != nil {
 				return withHelp(err)

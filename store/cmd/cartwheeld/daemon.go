@@ -31,9 +31,9 @@ import (
 	"cartwheel/store/storage"
 )
 
-// graceful is how long running calls may take when the daemon stops. Afterwards it only closes the
-// node, which waits for the disk.
-const graceful = 4 * time.Second
+// gracePeriod is how long running calls may take when the daemon stops. After that, the daemon
+// only waits for the node to close its databases.
+const gracePeriod = 4 * time.Second
 
 // streamWorkers is the number of reused goroutines that serve calls. A new goroutine has to grow
 // its stack for each call, which took a ninth of the CPU time of puts and gets. If all are
@@ -52,7 +52,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		s.shares = !slices.ContainsFunc(environ, func(v string) bool {
 			return strings.HasPrefix(v, "GOMAXPROCS=")
 		})
-		return serveOn(cmd.Context(), s, log)
+		return serveWithRestarts(cmd.Context(), s, log)
 	})
 	cmd.AddCommand(localCommand(stdout, stderr))
 	cmd.SetArgs(args)
@@ -61,15 +61,15 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	return cmd.ExecuteContext(ctx)
 }
 
-// serveOn serves a node until ctx ends. If files are damaged it starts the node again.
-func serveOn(ctx context.Context, s settings, log *slog.Logger) error {
+// serveWithRestarts serves a node until ctx ends. It restarts the node if its files are damaged.
+func serveWithRestarts(ctx context.Context, s settings, log *slog.Logger) error {
 	s.fitConnections(filesMax(), log)
 	for {
 		err := serve(ctx, s, log)
 		if !errors.Is(err, errDamaged) || ctx.Err() != nil {
 			return err
 		}
-		log.Warn("starts again, to remove damaged files", "err", err)
+		log.Warn("restarting to repair damaged files", "err", err)
 		s.restore = ""
 	}
 }
@@ -77,8 +77,8 @@ func serveOn(ctx context.Context, s settings, log *slog.Logger) error {
 // errDamaged ends a node whose files are damaged. The next start repairs them.
 var errDamaged = errors.New("files of the node are damaged")
 
-// mendAfter is how long a node serves at least before it starts again because files are damaged.
-const mendAfter = 10 * time.Second
+// restartAfter is the minimum uptime before a node restarts to repair damaged files.
+const restartAfter = 10 * time.Second
 
 // serve opens the node, serves it until ctx ends, and closes everything.
 func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
@@ -100,17 +100,17 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	self := duplicateCheck{id: s.id, address: s.reached(), process: draw(), conns: conns}
+	self := duplicateCheck{id: s.id, address: s.advertised(), process: draw(), conns: conns}
 	if err := self.find(ctx); err != nil {
 		return err
 	}
-	doors, err := listen(s, log)
+	servers, err := listen(s, log)
 	if err != nil {
 		return err
 	}
 	if s.restore != "" {
 		if err := storage.RestoreBackup(vfs.Default, s.restore, s.data); err != nil {
-			return errors.Join(err, doors.close())
+			return errors.Join(err, servers.close())
 		}
 		log.Info("restored a backup", "from", s.restore, "data", s.data)
 	}
@@ -143,7 +143,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		},
 		OnDrain: func(draining bool) { alive.SetServingStatus("", healthOf(draining)) },
 		OnDamage: func() {
-			time.AfterFunc(mendAfter-time.Since(began), func() { end(errDamaged) })
+			time.AfterFunc(restartAfter-time.Since(began), func() { end(errDamaged) })
 		},
 	})
 	if errors.Is(err, syscall.EAGAIN) { // the directory is locked
@@ -151,23 +151,23 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 			s.data, err)
 	}
 	if err != nil {
-		return errors.Join(err, doors.close())
+		return errors.Join(err, servers.close())
 	}
 	shown := metrics.New(log)
-	doors.register(n, alive, append(secure.intercept, shown.Interceptor()),
+	servers.register(n, alive, append(secure.intercept, shown.Interceptor()),
 		slices.Concat(rpc.ServerOptions(), secure.server, []grpc.ServerOption{
 			grpc.ChainStreamInterceptor(shown.StreamInterceptor()),
 			grpc.NumStreamWorkers(streamWorkers),
 		}))
 	shown.Show(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines},
-		doors.servers...)
+		servers.servers...)
 	endDebug, err := serveDebug(s, shown.Handler(), n, log)
 	if err != nil {
-		return errors.Join(err, doors.close(), n.Close())
+		return errors.Join(err, servers.close(), n.Close())
 	}
-	endAPI, err := serveAPI(s, n, secure, shown.Interceptor(), &doors.open, log)
+	endAPI, err := serveAPI(s, n, secure, shown.Interceptor(), &servers.open, log)
 	if err != nil {
-		return errors.Join(err, endDebug(), doors.close(), n.Close())
+		return errors.Join(err, endDebug(), servers.close(), n.Close())
 	}
 	beside, endBeside := context.WithCancel(ctx)
 	var watches sync.WaitGroup
@@ -176,17 +176,17 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	if s.shares {
 		watches.Go(func() { share.Keep(beside, log) })
 	}
-	err = doors.serve(ctx, log)
+	err = servers.serve(ctx, log)
 	endBeside()
 	watches.Wait()
 	alive.Shutdown() // health checks fail from now on
 	var web errgroup.Group
-	web.Go(endAPI) // at the same time, since both may take long
-	doors.stop()
-	// in this order, because a closed node has no metrics
+	web.Go(endAPI) // concurrently with the gRPC servers, because both may be slow
+	servers.stop()
+	// Close the node last, because the metrics endpoint reads from it.
 	err = errors.Join(err, web.Wait(), endDebug(), n.Close())
-	doors.running.Wait()
-	if cause := context.Cause(ctx); errors.Is(cause, errDamaged) || errors.Is(cause, errTwin) {
+	servers.running.Wait()
+	if cause := context.Cause(ctx); errors.Is(cause, errDamaged) || errors.Is(cause, errDuplicate) {
 		err = errors.Join(err, cause)
 	}
 	return err

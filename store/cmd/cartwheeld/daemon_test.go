@@ -27,7 +27,7 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A buffer takes the output of several goroutines.
+// A buffer collects the output of several goroutines.
 type buffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -49,7 +49,8 @@ func environment(vars map[string]string) (out []string) {
 	for name, v := range vars {
 		out = append(out, name+"="+v)
 	}
-	return append(out, "GOMAXPROCS=2") // or daemons would take processors from the tests
+	// otherwise the daemon would change GOMAXPROCS for the tests
+	return append(out, "GOMAXPROCS=2")
 }
 
 func freeAddress(t *testing.T) string {
@@ -74,7 +75,7 @@ func start(t *testing.T, vars map[string]string, args ...string) (stop func() er
 	return func() error { cancel(); return <-ended }, log
 }
 
-// ready asks until the daemon serves, at most half a minute long.
+// ready waits up to 30 seconds for the daemon to serve.
 func ready(t *testing.T, address string, options ...grpc.DialOption) {
 	t.Helper()
 	conn, err := rpc.Dial(address, options...)
@@ -137,8 +138,9 @@ func TestOneNodeServesAndKeepsItsDataOverARestart(t *testing.T) {
 	}
 }
 
-// In memory it serves as well, leaves nothing on the disk, and comes back empty as another actor.
-func TestANodeInMemoryForgetsAllAtItsEnd(t *testing.T) {
+// An in-memory node serves requests, writes nothing to disk, and restarts empty with a new node
+// number.
+func TestInMemoryNodeRestartsEmpty(t *testing.T) {
 	address, dir := freeAddress(t), filepath.Join(t.TempDir(), "data")
 	var numbers []uint64
 	for life := range 2 {
@@ -186,8 +188,8 @@ func TestANodeInMemoryForgetsAllAtItsEnd(t *testing.T) {
 	}
 }
 
-// What a node says of the hour lies between two looks at the right clock, shifted by the skew.
-func TestTheClockIsWrongWhileAFileSaysSo(t *testing.T) {
+// The node's reported time lies between two readings of the real clock, plus the skew.
+func TestClockSkewFollowsItsFile(t *testing.T) {
 	address, file := freeAddress(t), filepath.Join(t.TempDir(), "skew")
 	stop, _ := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
 		"--data", t.TempDir(),
@@ -220,7 +222,7 @@ func TestTheClockIsWrongWhileAFileSaysSo(t *testing.T) {
 	}
 }
 
-// A call that cannot reach anyone never left, and says so over real connections.
+// Over real connections, a refused connection is reported as a definite failure.
 func TestARefusedConnectionProvesThatNothingWasSent(t *testing.T) {
 	c, err := client.Dial(client.Options{Addresses: []string{freeAddress(t)}})
 	if err != nil {
@@ -311,7 +313,7 @@ func TestFlagsWinOverTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestTheVersionIsSaidWithoutANode(t *testing.T) {
+func TestVersionFlagNeedsNoNode(t *testing.T) {
 	var out buffer
 	if err := run(t.Context(), []string{"--version"},
 		environment(map[string]string{"CARTWHEELD_VERSION": "1"}), &out, &out); err != nil {
@@ -329,7 +331,7 @@ func TestWrongSettingsAreRefusedAllAtOnce(t *testing.T) {
 		vars map[string]string
 		args []string
 		want []string
-		not  string // nothing: any text may be there
+		not  string // text that the error must not contain; may be empty
 	}{
 		{name: "nothing given", want: []string{
 			"--id is required",

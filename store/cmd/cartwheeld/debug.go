@@ -38,7 +38,7 @@ func serveDebug(s settings, metrics http.Handler, n *node.Node,
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	log.Info("serving metrics and profiles", "address", listener.Addr().String())
 	listener = limit(listener, new(atomic.Int64), s.sideConnections, log)
-	// No time for requests to end: scrapes are repeated anyway.
+	// Give requests no grace period: scrapes are repeated anyway.
 	return serveHTTP(listener, nil, http.MaxBytesHandler(mux, debugBodyBytesMax), 0, log), nil
 }
 
@@ -53,7 +53,7 @@ func healthz(w http.ResponseWriter, r *http.Request, n *node.Node) {
 	case st.Fault != "":
 		http.Error(w, "takes no writes: "+st.Fault, http.StatusServiceUnavailable)
 	case st.Draining:
-		http.Error(w, "is being drained: cartwheelctl drain --undo takes that back",
+		http.Error(w, "is being drained: cartwheelctl drain --undo ends that",
 			http.StatusServiceUnavailable)
 	default:
 		_, _ = fmt.Fprintln(w, "ok")

@@ -34,8 +34,8 @@ func page(t *testing.T, url string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// documented wants each metric of the store that is served in docs/store/OPERATIONS.md, save for outdated
-// ones, and none there that is not served.
+// documented checks that docs/store/OPERATIONS.md lists exactly the store's served metrics, except
+// for outdated ones.
 func documented(t *testing.T, served string) {
 	t.Helper()
 	const doc = "../../../docs/store/OPERATIONS.md"
@@ -46,7 +46,7 @@ func documented(t *testing.T, served string) {
 	told := map[string]bool{}
 	for _, m := range regexp.MustCompile(
 		"`(cartwheel_[a-z0-9_]+)(\\{[a-z,]+\\})?`").FindAllStringSubmatch(string(text), -1) {
-		if m[2] != "{peer}" { // one node has none
+		if m[2] != "{peer}" { // a single node has no peers
 			told[m[1]] = true
 		}
 	}
@@ -68,8 +68,8 @@ func outdated(page, metric string) bool {
 	return strings.Contains(page, "\n# HELP "+metric+" Outdated: use cartwheel_")
 }
 
-// conventional checks that names, types and units are as Prometheus wants them
-// (https://prometheus.io/docs/practices/naming/), save for those that have a successor.
+// conventional checks that names, types and units follow Prometheus's conventions
+// (https://prometheus.io/docs/practices/naming/), except for outdated metrics.
 func conventional(t *testing.T, page string) {
 	t.Helper()
 	problems, err := promlint.New(strings.NewReader(page)).Lint()
@@ -83,7 +83,7 @@ func conventional(t *testing.T, page string) {
 	}
 }
 
-func TestMetricsTellWhatTheNodeDid(t *testing.T) {
+func TestMetricsReflectRequests(t *testing.T) {
 	address, debug := freeAddress(t), freeAddress(t)
 	stop, log := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
 		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1",

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/rpc"
 )
 
-func TestADrainedDaemonTellsItsHealth(t *testing.T) {
+func TestDrainedDaemonReportsNotServing(t *testing.T) {
 	address, debug := freeAddress(t), freeAddress(t)
 	stop, _ := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
 		"--data", t.TempDir(), "--partitions", "8",

@@ -10,31 +10,31 @@ import (
 )
 
 const (
-	// twinTimeout limits a search for another process. Usually the address refuses the connection
-	// at once, because this process does not listen yet.
-	twinTimeout = time.Second
-	// twinEvery is the time between two searches while the node serves.
-	twinEvery = 2 * time.Second
+	// duplicateTimeout limits one check for a duplicate. Usually the connection is refused at
+	// once, because this process does not listen yet.
+	duplicateTimeout = time.Second
+	// duplicateInterval is the time between two checks while the node serves.
+	duplicateInterval = 2 * time.Second
 )
 
-// errTwin ends a node whose name another process uses.
-var errTwin = errors.New("two processes have one name: give each node its own --id")
+// errDuplicate stops a node whose id another process uses.
+var errDuplicate = errors.New("two processes have one name: give each node its own --id")
 
-// duplicateCheck searches for other processes that run in this node's name, on a copy of its
-// machine or of its configuration. Both would issue the same event numbers for different writes,
-// and replicas would drop one of each two.
+// duplicateCheck detects another process with this node's id, as after copying a machine or a
+// configuration. Both would issue the same event numbers for different writes, and replicas would
+// drop one write of each such pair.
 //
-// It asks the address at which others reach the node. If another process answers there, this one
-// ends. The other asks the same address, finds itself, and goes on. If the address leads to
-// neither, the node does not notice; the others see it as down.
+// It pings the node's advertised address. If another process answers there, this one exits. The
+// other process pings the same address, reaches itself, and keeps running. If the address leads to
+// neither, they do not detect each other, and the other members consider the node down.
 type duplicateCheck struct {
 	id, address string
 	process     uint64 // of this process
 	conns       *connections
 }
 
-// reached returns the address at which others reach this node, or "" if it is not known.
-func (s *settings) reached() string {
+// advertised returns the address at which other nodes reach this one, or "" if it is unknown.
+func (s *settings) advertised() string {
 	for _, m := range s.memberList() {
 		if string(m.ID) == s.id {
 			return m.Address
@@ -52,19 +52,19 @@ func (t duplicateCheck) find(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, twinTimeout)
+	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
 	defer cancel()
 	reply, err := storepb.NewPeerClient(conn).Ping(ctx, &storepb.PingRequest{From: t.id})
 	if err != nil || reply.GetId() != t.id || reply.GetProcess() == t.process {
-		return nil // nobody else answers, which is as it should be
+		return nil // no duplicate
 	}
-	return fmt.Errorf("%s already runs at %s: %w", t.id, t.address, errTwin)
+	return fmt.Errorf("%s already runs at %s: %w", t.id, t.address, errDuplicate)
 }
 
-// watch searches again and again, and ends the node when it finds another process. Two machines
-// may start at the same moment.
+// watch repeats the check, and stops the node when it finds a duplicate. A check at startup is not
+// enough, because two machines may start at the same moment.
 func (t duplicateCheck) watch(ctx context.Context, end context.CancelCauseFunc) {
-	tick := time.NewTicker(twinEvery)
+	tick := time.NewTicker(duplicateInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -72,7 +72,7 @@ func (t duplicateCheck) watch(ctx context.Context, end context.CancelCauseFunc) 
 			return
 		case <-tick.C:
 		}
-		if err := t.find(ctx); errors.Is(err, errTwin) {
+		if err := t.find(ctx); errors.Is(err, errDuplicate) {
 			end(err)
 			return
 		}

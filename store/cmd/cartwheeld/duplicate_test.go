@@ -18,7 +18,7 @@ func aloneAt(t *testing.T, listen, address string) []string {
 }
 
 // Two machines that were made from one image, or with one configuration, must not both be n1.
-func TestANodeThatRunsAlreadyIsNotStartedElsewhere(t *testing.T) {
+func TestDuplicateNodeDoesNotStart(t *testing.T) {
 	first, second := freeAddress(t), freeAddress(t)
 	stop, _ := start(t, nil, aloneAt(t, first, first)...)
 	ready(t, first)
@@ -32,8 +32,9 @@ func TestANodeThatRunsAlreadyIsNotStartedElsewhere(t *testing.T) {
 	}
 }
 
-// The copy starts first, so nobody answers in its name yet. It ends when the other one runs.
-func TestACopyEndsWhenTheNodeItselfStarts(t *testing.T) {
+// The duplicate starts first, so nothing answers at the advertised address yet. It exits when the
+// real node starts.
+func TestDuplicateExitsWhenRealNodeStarts(t *testing.T) {
 	first, second := freeAddress(t), freeAddress(t)
 	ended := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -42,7 +43,7 @@ func TestACopyEndsWhenTheNodeItselfStarts(t *testing.T) {
 	go func() { ended <- run(ctx, aloneAt(t, second, first), environment(nil), log, log) }()
 	ready(t, second)
 	stop, _ := start(t, nil, aloneAt(t, first, first)...)
-	if err := <-ended; !errors.Is(err, errTwin) {
+	if err := <-ended; !errors.Is(err, errDuplicate) {
 		t.Errorf("the copy ended with %v", err)
 	}
 	ready(t, first)

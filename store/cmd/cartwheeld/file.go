@@ -13,7 +13,7 @@ import (
 	"cartwheel/store/spelling"
 )
 
-// fileErrorsMax is how many mistakes in a file are reported. With more it is the wrong file.
+// fileErrorsMax limits the errors reported for one file. More than that suggest a wrong file.
 const fileErrorsMax = 20
 
 // fromFile sets flags that neither the command line nor the environment has set. The file is YAML,

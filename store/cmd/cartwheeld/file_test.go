@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestAFileGivesWhatFlagsAndTheEnvironmentLeaveOut(t *testing.T) {
+func TestConfigFileHasLowestPrecedence(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "n1.yaml")
 	const text = `
 id: n1

@@ -21,9 +21,8 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// A front has the gRPC servers of a daemon: one for everybody or, if operators have their own
-// address, one for clients and nodes and one for operators. Each serves health checks and
-// reflection.
+// A front has the gRPC servers of a daemon: a single one or, with --admin-listen, one for clients
+// and nodes and one for operators. Each serves health checks and reflection.
 type front struct {
 	listeners []net.Listener
 	servers   []*grpc.Server
@@ -126,7 +125,7 @@ func (f *front) stop() {
 		all.Wait()
 		close(ended)
 	})
-	limit := time.NewTimer(graceful)
+	limit := time.NewTimer(gracePeriod)
 	defer limit.Stop()
 	select {
 	case <-ended:

@@ -10,8 +10,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// Whoever takes all connections of the clients' port does not keep operators out.
-func TestOperatorsComeInWhereClientsFillTheirPort(t *testing.T) {
+// Operators can connect even if clients have used up the main port's connections.
+func TestAdminPortServesWhileMainPortIsFull(t *testing.T) {
 	address, admin := freeAddress(t), freeAddress(t)
 	stop, log := start(t, nil, "--id", "n1", "--listen", address, "--admin-listen", admin,
 		"--connections-max", "1", "--members", "n1="+address,
@@ -23,7 +23,7 @@ func TestOperatorsComeInWhereClientsFillTheirPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer crowd.Close()
-	// The port is full once one more is closed without a word.
+	// The port is full once the daemon refuses a connection.
 	for begun := time.Now(); !strings.Contains(log.String(), "refused a connection"); {
 		if time.Since(begun) > 30*time.Second {
 			t.Fatalf("the port never filled:\n%s", log)
@@ -48,7 +48,7 @@ func TestOperatorsComeInWhereClientsFillTheirPort(t *testing.T) {
 	}
 }
 
-func TestADaemonThatCannotHaveBothPortsLetsGoOfTheFirst(t *testing.T) {
+func TestFirstPortIsReleasedIfSecondIsTaken(t *testing.T) {
 	address := freeAddress(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -37,8 +37,9 @@ func smallDisk(t *testing.T, megabytes int) (dir string, resize func(megabytes i
 	}
 }
 
-// A daemon fills a real file system. It goes on, and serves what it has acknowledged; a restart
-// without room says so in one line, and one with room has all.
+// A daemon fills a real file system. It keeps running and serves the acknowledged writes. A
+// restart without free space fails with a one-line error. After a restart with free space, no
+// write is missing.
 func TestADaemonOnAFullDiskServesReads(t *testing.T) {
 	disk, resize := smallDisk(t, 8)
 	address := freeAddress(t)
@@ -76,7 +77,7 @@ func TestADaemonOnAFullDiskServesReads(t *testing.T) {
 	noise := rand.NewChaCha8([32]byte{})
 	put := func(n int) error {
 		key, value := store.Key(fmt.Sprint("cart:", n)), make([]byte, 16<<10)
-		_, _ = noise.Read(value) // does not fail, and cannot be compressed
+		_, _ = noise.Read(value) // incompressible data; Read never fails
 		_, err := c.Put(t.Context(), key, value, nil, store.WriteOptions{})
 		if err == nil {
 			acked = append(acked, key)
@@ -106,12 +107,13 @@ func TestADaemonOnAFullDiskServesReads(t *testing.T) {
 		t.Errorf("%d lines of the log say that the disk is full:\n%s", n, log)
 	}
 
-	// whatever room was left
+	// use up the remaining space
 	if err := os.WriteFile(filepath.Join(disk, "other"), make([]byte, 8<<20),
 		0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // ends it should it serve
+	// stops the daemon if it starts after all
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	if err := run(ctx, args, environment(nil), &buffer{}, &buffer{}); !errors.Is(err,
 		syscall.ENOSPC) || strings.Contains(err.Error(), "\n") {

@@ -8,7 +8,7 @@ import (
 	"cartwheel/store/node"
 )
 
-// joinTimeout is how long a node tries to reach a cluster before it says that it cannot.
+// joinTimeout is how long a node tries to reach a cluster before it logs a warning.
 const joinTimeout = 5 * time.Second
 
 // awaitCluster warns if no node of --join has told this one about a cluster after a few seconds.

@@ -117,14 +117,15 @@ func setField(m proto.Message, path, text string) error {
 	return err
 }
 
-// strictJSON is the JSON mapping of Protocol Buffers, without what it would misread. It refuses
-// unknown fields, because with a misspelled context a put would replace nothing.
+// strictJSON is the JSON mapping of Protocol Buffers, but refuses input that protojson would
+// misread. It also refuses unknown fields, because a put with a misspelled context would replace
+// nothing.
 type strictJSON struct{ name string }
 
 // Name implements connect.Codec.
 func (s strictJSON) Name() string { return s.name }
 
-// Marshal returns a line without spaces. The library varies them.
+// Marshal returns one line of compact JSON. protojson alone varies its whitespace on purpose.
 func (strictJSON) Marshal(m any) ([]byte, error) {
 	text, err := protojson.Marshal(m.(proto.Message))
 	if err != nil {
@@ -171,7 +172,8 @@ func checkBytes(object map[string]any, fields protoreflect.FieldDescriptors) err
 			}
 		}
 		if text, ok := value.(string); ok && field.Kind() == protoreflect.BytesKind {
-			// Decoders skip line breaks too. Only in a value are they likely to be wrapped lines.
+			// Base64 decoders skip line breaks. Allow them only in a value, where tools wrap long
+			// lines.
 			if _, err := decodeBase64(text); err != nil ||
 				name != "value" && strings.ContainsAny(text, "\r\n") {
 				return fmt.Errorf("%s: %.40q is not canonical base64: encode it, or use %sKEY", name,

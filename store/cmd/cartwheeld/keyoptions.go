@@ -22,8 +22,8 @@ var keyParameters = map[string]string{
 	http.MethodDelete: "n, r, pr, w, pw, dw, node-confirms, mode, durability, timeout",
 }
 
-// keyOptions returns the options in the query of a request for a key that has so many copies. The
-// node checks their ranges.
+// keyOptions parses the options in a request's query. copies is the key's N. The node checks the
+// options' ranges.
 func keyOptions(r *http.Request, copies int,
 ) (read store.ReadOptions, write store.WriteOptions, err error) {
 	query, err := parameters(r)

@@ -24,7 +24,8 @@ const keysPath = "/v1/keys/"
 const (
 	contextHeader  = "Cartwheel-Context"  // in base64, as cartwheelctl prints it
 	siblingsHeader = "Cartwheel-Siblings" // how many values the key has
-	// valueType is the type of every value: the store keeps none, and a browser runs nothing of it.
+	// valueType is the content type of every value. The store keeps no types, and browsers do not
+	// execute this one.
 	valueType = "application/octet-stream"
 )
 
@@ -92,7 +93,7 @@ func writeContext(r *http.Request) (store.Context, error) {
 	seen, err := decodeBase64(given[0])
 	// An empty header may be a client's bug, which must not delete every value.
 	if err != nil || len(given) > 1 || len(seen) == 0 && r.Method == http.MethodDelete {
-		return nil, refuse(http.StatusBadRequest, "%s: want it once, as an earlier reply had it",
+		return nil, refuse(http.StatusBadRequest, "%s: want one header, with the value from an earlier response",
 			contextHeader)
 	}
 	return seen, nil

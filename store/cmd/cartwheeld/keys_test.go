@@ -53,7 +53,8 @@ func TestAKeyHasAURL(t *testing.T) {
 		t.Errorf("HEAD: %v", head.Header)
 	}
 
-	// Two clients that have seen only milk make siblings. The second has not seen the first's.
+	// Two clients that have both read only "milk" create siblings. The second has not seen the
+	// first one's value.
 	ask(t, "PUT", cart+"?w=quorum&dw=1", "milk,eggs", contextHeader, first.context()).want(t, 204, "")
 	second := ask(t, "PUT", cart, "milk,\r\n--soap", contextHeader, first.context()).want(t, 204, "")
 	if second.context() != "" || second.Header.Get(siblingsHeader) != "2" {

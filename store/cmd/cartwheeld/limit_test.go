@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestAConnectionTooManyIsClosedAtOnce(t *testing.T) {
+func TestConnectionAboveLimitIsClosed(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestAConnectionTooManyIsClosedAtOnce(t *testing.T) {
 		isTimeout(err) {
 		t.Fatalf("the third connection was not closed: %v", err)
 	}
-	// A place that is given back, twice by mistake, is one place.
+	// Closing a connection twice frees only one slot.
 	first.Close()
 	first.Close()
 	dial()

@@ -83,7 +83,7 @@ func runLocal(ctx context.Context, dir string, port int, web string,
 		if err != nil {
 			return err
 		}
-		running.Go(func() error { return serveOn(ctx, s, log) })
+		running.Go(func() error { return serveWithRestarts(ctx, s, log) })
 	}
 	running.Go(func() error {
 		if err := awaitServing(ctx, nodes); err != nil {

@@ -50,7 +50,8 @@ var statuses = map[codes.Code]int{
 // sendError answers with a refusal or a gRPC status, as JSON.
 func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	code := cmp.Or(statuses[status.Code(err)], http.StatusInternalServerError)
-	ofKeys := strings.HasPrefix(r.URL.Path, keysPath) // the other routes keep their released codes
+	// the other routes keep their released status codes
+	ofKeys := strings.HasPrefix(r.URL.Path, keysPath)
 	var refused *refusal
 	switch cause := rpc.Decode(err); {
 	case errors.As(err, &refused):
@@ -59,7 +60,7 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(cause, store.ErrTooLarge):
 		code = http.StatusRequestEntityTooLarge
 	case ofKeys && errors.Is(cause, store.ErrSiblings):
-		code = http.StatusConflict // another attempt fails too
+		code = http.StatusConflict // a retry would fail too
 	case ofKeys && status.Code(err) == codes.FailedPrecondition:
 		code = http.StatusServiceUnavailable // another node may succeed
 	}
@@ -80,5 +81,5 @@ func send(w http.ResponseWriter, code int, contentType string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(code)
-	_, _ = w.Write(body) // if the client is gone, nobody is left to answer
+	_, _ = w.Write(body) // fails only if the client is gone
 }

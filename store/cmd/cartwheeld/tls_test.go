@@ -25,8 +25,8 @@ func secured(t *testing.T, f credentials.Files) []grpc.DialOption {
 	return []grpc.DialOption{grpc.WithTransportCredentials(s.Client())}
 }
 
-// A put needs both nodes, so it shows that peers, too, reach each other by TLS. Then all
-// certificates pass to another authority: whoever still has an old one is refused from then on.
+// A put needs both nodes, so it shows that peers use TLS too. Then all certificates are replaced
+// by those of a new CA, and callers with an old one are refused.
 func TestNodesTalkByTLSAndTakeNewCertificatesWithoutARestart(t *testing.T) {
 	old, next := certtest.New(t), certtest.New(t)
 	addresses, dirs := map[string]string{"n1": freeAddress(t), "n2": freeAddress(t)},
@@ -72,8 +72,8 @@ func TestNodesTalkByTLSAndTakeNewCertificatesWithoutARestart(t *testing.T) {
 	}
 }
 
-// put tries for at most half a minute to write through a node if it is to be allowed, and once
-// otherwise: a server that is up by then must refuse.
+// put writes through a node. If the write should be allowed, it retries for up to 30 seconds.
+// Otherwise it tries once, because the server is already up and must refuse.
 func put(t *testing.T, address string, secure []grpc.DialOption, allowed bool) {
 	t.Helper()
 	c, err := client.Dial(client.Options{Addresses: []string{address}, DialOptions: secure})
@@ -103,7 +103,7 @@ func put(t *testing.T, address string, secure []grpc.DialOption, allowed bool) {
 	}
 }
 
-func TestTLSSettingsThatGuardNothingAreRefused(t *testing.T) {
+func TestIncompleteTLSSettingsAreRefused(t *testing.T) {
 	for _, args := range [][]string{{"--tls-cert", "c", "--tls-key", "k"}, {
 		"--tls-peer-names",
 		"n1",

@@ -12,8 +12,8 @@ import (
 	"cartwheel/store"
 )
 
-// checkPlace checks where the node is reached, and which cluster it belongs to.
-func (s *settings) checkPlace() (errs []error) {
+// checkAddresses checks the node's addresses, and the flags that select its cluster.
+func (s *settings) checkAddresses() (errs []error) {
 	switch {
 	case len(s.members) == 0 && len(s.join) == 0:
 		errs = append(errs, errors.New(
@@ -61,7 +61,7 @@ func (s *settings) checkPlace() (errs []error) {
 		errs = append(errs, fmt.Errorf(
 			"--admin-listen and --listen are both %s: two ports are needed", s.listen))
 	}
-	if errors.Join(errs...) == nil && len(s.members) > 0 && s.begins() {
+	if errors.Join(errs...) == nil && len(s.members) > 0 && s.isFirstStart() {
 		errs = append(errs, s.checkFirst()...)
 	}
 	return errs
@@ -87,8 +87,8 @@ func onLoopback(address string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// begins reports whether there is no data yet, so that --members decides about the cluster.
-func (s *settings) begins() bool {
+// isFirstStart reports whether there is no data yet, so that --members defines the cluster.
+func (s *settings) isFirstStart() bool {
 	if s.restore != "" {
 		return false
 	}

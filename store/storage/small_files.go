@@ -20,15 +20,15 @@ const identityFile = "identity"
 // copy would have to set all of its data aside.
 const historyFile = "history"
 
-// keepIdentity writes the file. It returns when the file is on disk.
+// keepIdentity writes the identity file. It returns when the file is on disk.
 func keepIdentity(fs vfs.FS, dir string, l lease) error {
-	return keep(fs, dir, identityFile, l.encode())
+	return replaceFile(fs, dir, identityFile, l.encode())
 }
 
-// keptIdentity reads the file. A new node has none. If the file is damaged, the error wraps
-// store.ErrCorrupt.
+// keptIdentity reads the identity file. A new node has none. If the file is damaged, the error
+// wraps store.ErrCorrupt.
 func keptIdentity(fs vfs.FS, dir string) (l lease, found bool, err error) {
-	b, err := kept(fs, dir, identityFile)
+	b, err := readSmallFile(fs, dir, identityFile)
 	if err != nil || b == nil {
 		return lease{}, false, err
 	}
@@ -36,8 +36,8 @@ func keptIdentity(fs vfs.FS, dir string) (l lease, found bool, err error) {
 	return l, err == nil, err
 }
 
-// keep replaces a small file atomically, and returns when it is on disk.
-func keep(fs vfs.FS, dir, name string, b []byte) error {
+// replaceFile replaces a small file atomically, and returns when it is on disk.
+func replaceFile(fs vfs.FS, dir, name string, b []byte) error {
 	at := path.Join(dir, name)
 	fresh := at + ".new"
 	f, err := fs.Create(fresh, vfs.WriteCategoryUnspecified)
@@ -54,8 +54,8 @@ func keep(fs vfs.FS, dir, name string, b []byte) error {
 	return nil
 }
 
-// kept reads a file that keep has written. It returns nil if there is none.
-func kept(fs vfs.FS, dir, name string) ([]byte, error) {
+// readSmallFile reads a file that replaceFile has written. It returns nil if there is none.
+func readSmallFile(fs vfs.FS, dir, name string) ([]byte, error) {
 	f, err := fs.Open(path.Join(dir, name))
 	if errors.Is(err, iofs.ErrNotExist) {
 		return nil, nil
@@ -70,7 +70,7 @@ func kept(fs vfs.FS, dir, name string) ([]byte, error) {
 	return b, nil
 }
 
-// behind reports whether the kept lease of the same node is newer than l.
+// behind reports whether l is older than the same node's lease in the identity file.
 func (l lease) behind(kept lease) bool {
 	return kept.Incarnation > l.Incarnation || kept.end > l.end
 }

@@ -59,10 +59,10 @@ func filesOf(t testing.TB, fs vfs.FS) (files []string) {
 	return files
 }
 
-// A wrong bit anywhere in the files of a node costs at most what other owners restore. The node
-// starts. It shows each record as it was, or says that the partition is not whole. Once everything
-// was merged from another owner, its hash trees are equal to that owner's.
-func TestAWrongBitInAnyFileIsMended(t *testing.T) {
+// After a bit flip in any file the node still starts. It returns each record unchanged, or reports
+// that the partition is damaged. After merging another owner's records, its hash trees equal that
+// owner's.
+func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 	keys := make([]store.Key, 200)
 	for i := range keys {
 		keys[i] = store.Key(fmt.Sprintf("%0*d", 4+i%4, i))
@@ -109,13 +109,13 @@ func TestAWrongBitInAnyFileIsMended(t *testing.T) {
 					t.Fatalf("%s: %v", what, err)
 				}
 				kind := strings.TrimLeft(path.Base(file), "0123456789")
-				// The node is started again for what a check finds.
+				// Restart the node whenever a check finds a damaged table.
 				for n := 0; ; n++ {
 					if _, err := r.CheckTrees(ctx); err != nil && !errors.Is(err, store.ErrCorrupt) {
 						t.Fatalf("%s: %v", what, err)
 					}
 					lost := restore(t, what, r, peer, keys, hit, kind)
-					if kind == ".log" && lost > 1 { // of each write that was damaged
+					if kind == ".log" && lost > 1 { // one flipped bit damages one write
 						t.Fatalf("%s: %d records were lost", what, lost)
 					}
 					if len(r.damage.of("")) == 0 {
@@ -148,8 +148,8 @@ func TestAWrongBitInAnyFileIsMended(t *testing.T) {
 	}
 }
 
-// restore compares all records with the peer's, and merges the peer's where the node may lack any. It
-// returns how many it did lack.
+// restore compares all records with the peer's, and merges the peer's copy of each one that is
+// reported as damaged. It returns how many were missing.
 func restore(t testing.TB, what string, r, peer *Replica, keys []store.Key, hit map[string]int,
 	kind string,
 ) (lost int) {
@@ -175,9 +175,9 @@ func restore(t testing.TB, what string, r, peer *Replica, keys []store.Key, hit 
 	return lost
 }
 
-// A wrong bit can turn the number of a log, which each chunk has, into that of the next log. That
-// looks like the end of the log, and is not.
-func TestADamagedNumberDoesNotEndALog(t *testing.T) {
+// Each chunk has its log's number. A bit flip can turn that into the next log's number, which must
+// not be mistaken for the end marker.
+func TestDamagedLogNumberIsNoEndMarker(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	for i := range 20 {
@@ -192,8 +192,8 @@ func TestADamagedNumberDoesNotEndALog(t *testing.T) {
 		t.Fatalf("no second chunk at %d", first.end)
 	}
 	b[first.end+7] = 3
-	if err := l.scan(bytes.NewReader(b)); err != nil || !l.rotten || l.end != int64(first.end) ||
+	if err := l.scan(bytes.NewReader(b)); err != nil || !l.corrupted || l.end != int64(first.end) ||
 		len(l.later) < 20 {
-		t.Errorf("ends at %d, rotten %v, %d later records, %v", l.end, l.rotten, len(l.later), err)
+		t.Errorf("ends at %d, rotten %v, %d later records, %v", l.end, l.corrupted, len(l.later), err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A sick disk refuses writes once it is told to.
+// A sick disk fails all writes once it is switched on.
 type sick struct {
 	storage.KV
 	full *atomic.Bool
@@ -27,8 +27,8 @@ func (s sick) Apply(b *storage.Batch, sync bool) error {
 	return s.KV.Apply(b, sync)
 }
 
-// A node whose disk takes no writes leaves service: others stand in for it, and what it is asked
-// to coordinate it hands on. It must not go on answering errors (bug M32).
+// A node whose disk fails writes is replaced by fallback nodes, and forwards the writes that it is
+// asked to coordinate. It must not keep answering with errors (seeded bug M32).
 func TestANodeWithAFullDiskLeavesService(t *testing.T) {
 	var full atomic.Bool
 	change := func(c *node.Config) {
@@ -76,8 +76,8 @@ func TestANodeWithAFullDiskLeavesService(t *testing.T) {
 	})
 }
 
-// A bit flips on the disk of one owner: no read is told "not found" or less than was
-// acknowledged, and the record comes back.
+// After a bit flip on one owner's disk, no read returns "not found" or misses an acknowledged
+// write, and the record is restored.
 func TestABitThatFlipsOnDiskIsRestored(t *testing.T) {
 	var rot rotten
 	change := func(c *node.Config) {

@@ -14,7 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// wholeDatabase is noted as damaged, instead of a table, if a database cannot be repaired.
+// wholeDatabase takes the place of a table's name in the damage notes if a database cannot be
+// repaired.
 const wholeDatabase = "*"
 
 // repairsMax limits how often the databases are opened to find and remove damage. Each time
@@ -39,17 +40,17 @@ func (r *Replica) openAndRepair() (err error) {
 			return err
 		}
 		if len(found) == 0 || slices.ContainsFunc(found, func(t string) bool { return seen[t] }) {
-			r.log.Error("cannot mend the data", "err", err)
+			r.log.Error("could not repair the database", "err", err)
 			r.damage.note(path.Join("data", wholeDatabase))
 		}
 		for _, t := range found {
 			seen[t] = true
 		}
 		if err := r.closeEngines(); err != nil {
-			return fmt.Errorf("open the databases again to mend them: %w", err)
+			return fmt.Errorf("reopen the databases to repair them: %w", err)
 		}
 	}
-	return fmt.Errorf("the databases are still damaged after %d attempts to mend them: %w",
+	return fmt.Errorf("the databases are still damaged after %d attempts to repair them: %w",
 		repairsMax,
 		cmp.Or(err, store.ErrCorrupt))
 }
@@ -62,7 +63,8 @@ type cachedEngine struct {
 
 func (c cachedEngine) Flush() error { return c.engine.Flush() }
 
-// start opens the databases and reads what the node needs to know.
+// start opens the databases, and loads the identity, the quarantine, the hash trees and the hint
+// counts.
 func (r *Replica) start() error {
 	r.engines, r.ledger.targets, r.ledger.total, r.ledger.bytes = map[string]*pebbleKV{}, nil, 0, 0
 	r.quarantine.keys, r.forest.trees, r.forest.wrote = nil, nil, nil
@@ -178,7 +180,7 @@ func (r *Replica) damagedTable(table string) {
 	}
 }
 
-// lose notes, on disk, that records of some partitions will be missing.
+// lose marks partitions as lost, and saves the damage notes.
 func (r *Replica) lose(partitions []ring.Partition) error {
 	r.damage.lose(partitions...)
 	return r.damage.save(context.Background())
@@ -209,16 +211,17 @@ func (r *Replica) setDatabaseAside(name string, damage error) error {
 		return fmt.Errorf("set aside the database %s, which is damaged: %w", name, errors.Join(err,
 			damage))
 	}
-	r.damage.mended(r.damage.of(name))
+	r.damage.forget(r.damage.of(name))
 	r.log.Error("set aside a damaged database, other owners restore its records", "database", name,
 		"to", aside, "err", damage)
 	return r.damage.save(context.Background())
 }
 
-// cutLogs removes what follows the end of each log, because the engine does not open with it,
-// except in the last log. If a log is damaged, it takes out all records behind the damage, in this
-// log and in later ones, and returns these logs for applyAgain. Without the manifest, and without
-// all hints that were deleted, old data would come back, so the database is set aside.
+// cutLogs truncates each write-ahead log after its last valid record, because the engine tolerates
+// trailing bytes only in the last log. If a log is damaged, cutLogs also removes the records after
+// the damage, in this log and in later ones, and returns these logs for applyAgain. Damage in the
+// manifest or in a log of the hints could bring deleted data back, so the database is then set
+// aside.
 func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 	dir := path.Join(r.opts.Dir, name)
 	files, err := logFiles(r.opts.FS, dir)
@@ -227,7 +230,7 @@ func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 	}
 	damaged, aside := false, ""
 	for i, l := range files {
-		if l.rotten || l.more && l.number != 0 && i < len(files)-1 {
+		if l.corrupted || l.more && l.number != 0 && i < len(files)-1 {
 			r.log.Error("a log of a database is damaged, other owners restore what it held",
 				"database", name, "file", l.name, "at", l.end)
 			if l.number == 0 || name == "hints" {
@@ -243,13 +246,13 @@ func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 				return nil, fmt.Errorf("keep a copy of the damaged log %s: %w", l.name, err)
 			}
 		}
-		if damaged { // its records come after those that are applied again
+		if damaged { // its records must be applied after those of the damaged log
 			l = logFile{name: l.name, number: l.number, more: true}
 			if err := l.read(r.opts.FS, dir); err != nil {
 				return nil, err
 			}
 		}
-		if damaged = damaged || l.rotten; damaged {
+		if damaged = damaged || l.corrupted; damaged {
 			taken = append(taken, l)
 		}
 		if l.more && l.number != 0 {
@@ -271,8 +274,8 @@ func keepCopy(fs vfs.FS, file, dir string) error {
 		syncDir(fs, fs.PathDir(dir)))
 }
 
-// applyAgain makes the changes that cutLogs has taken out of logs. It leaves out logs that the
-// engine has not read: their changes are in tables already.
+// applyAgain applies the records that cutLogs has removed from logs. It skips logs that the engine
+// did not read, because their changes are already in tables.
 func applyAgain(kv *pebbleKV, taken []logFile) error {
 	var records [][]byte
 	for _, l := range taken {

@@ -10,7 +10,7 @@ import (
 	"cartwheel/store/merkle"
 )
 
-func TestWhatIsMendedOnceIsNotMendedAgain(t *testing.T) {
+func TestDifferenceIsRepairedOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
@@ -26,7 +26,7 @@ func TestWhatIsMendedOnceIsNotMendedAgain(t *testing.T) {
 	})
 }
 
-// Who throws away what it is given makes the same difference again and again.
+// A node that discards repairs causes the same difference again and again.
 func TestADifferenceThatComesBackIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
@@ -54,7 +54,7 @@ func TestADifferenceThatComesBackIsCounted(t *testing.T) {
 }
 
 func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
-	a := &AntiEntropy{turns: map[peerKey]turn{}}
+	a := &AntiEntropy{repeats: map[peerKey]repeat{}}
 	one, two := merkle.Difference{Key: "k", Local: merkle.Sum{1}}, merkle.Difference{
 		Key:   "k",
 		Local: merkle.Sum{2},
@@ -71,14 +71,14 @@ func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
 		{"n2", one, 1},
 		{"n3", one, 2},
 	} {
-		if got := a.again(c.peer, c.d); got != c.want {
+		if got := a.countRepeat(c.peer, c.d); got != c.want {
 			t.Errorf("%d: got %d, want %d", i, got, c.want)
 		}
 	}
-	for n := range 2 * turnsMax {
-		a.again("n2", merkle.Difference{Key: store.Key(fmt.Sprint(n)), Local: merkle.Sum{1}})
+	for n := range 2 * repeatsMax {
+		a.countRepeat("n2", merkle.Difference{Key: store.Key(fmt.Sprint(n)), Local: merkle.Sum{1}})
 	}
-	if len(a.turns) > turnsMax {
-		t.Errorf("%d keys are remembered, %d at most", len(a.turns), turnsMax)
+	if len(a.repeats) > repeatsMax {
+		t.Errorf("%d keys are remembered, %d at most", len(a.repeats), repeatsMax)
 	}
 }

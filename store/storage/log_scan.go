@@ -33,27 +33,28 @@ const (
 	kindsEnd      = 13
 )
 
-// headers are the sizes of the headers of these chunks.
+// headers has the size of a chunk's header, by the first kind of each group of four.
 var headers = map[byte]int{manifestKinds: 7, newKinds: 11, logKinds: 19}
 
 // A logFile is a log or a manifest of the engine.
 type logFile struct {
 	name   string
 	number uint32 // 0: a manifest
-	// end is behind the last whole record. Anything that follows is not valid.
+	// end is the offset after the last complete record. What follows is not valid.
 	end int64
-	// more is set if something follows that is not the regular end of a log.
+	// more is set if bytes follow end that are not the regular end marker of a log.
 	more bool
-	// rotten is set if what follows was valid once: a later chunk says that more was on disk.
-	rotten bool
-	// later are the whole records that follow nevertheless.
+	// corrupted is set if the bytes after end were valid once: a later chunk shows that they had
+	// been synced.
+	corrupted bool
+	// later has the complete records that were found after end.
 	later [][]byte
 }
 
 type chunk struct {
 	end         int
-	first, last bool   // a record begins, or ends, with it
-	synced      uint64 // length of the log that was on disk before
+	first, last bool   // whether it is the first, or the last, chunk of a record
+	synced      uint64 // how many bytes of the log were synced when it was written
 	data        []byte
 }
 
@@ -82,7 +83,7 @@ func (l *logFile) chunkAt(block []byte, at int) (c chunk, ok bool) {
 	case kind >= logKinds:
 		c.synced = binary.LittleEndian.Uint64(b[11:])
 	case kind >= newKinds:
-		c.synced = math.MaxInt64 // not known: take it for proof
+		c.synced = math.MaxInt64 // unknown, so assume that everything was synced
 	}
 	c.end, c.data, c.first, c.last = at+size, b[header:size], part < 2, part == 0 || part == 3
 	return c, true
@@ -96,22 +97,23 @@ func (l *logFile) padding() int {
 	return headers[logKinds] - 1
 }
 
-// closes reports whether a log ends here in the regular way: with an empty header that has the
-// number of the next one. The number alone could be that of a damaged chunk.
-func (l *logFile) closes(block []byte, at int) bool {
+// isEndMarker reports whether a log has its regular end at this position: an empty header with the
+// number of the next log. The number alone is not enough, because a damaged chunk could have it.
+func (l *logFile) isEndMarker(block []byte, at int) bool {
 	return l.number != 0 && at+headers[newKinds] <= len(block) &&
 		bytes.Equal(block[at:at+7], []byte{6: newKinds}) &&
 		binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
 }
 
-// scan finds where a file ends. The engine takes every chunk that is not valid for the end: mostly,
-// a loss of power has cut off what was written last, or the bytes are left from an earlier use of
-// the file. It looks for a later chunk that proves damage, but not within the last block.
+// scan finds the end of a file's valid records. The engine treats any invalid chunk as the end,
+// because usually a power loss has cut off the last write, or the bytes are left from an earlier
+// use of the file. Both search for a later chunk that proves corruption, but the engine does not
+// search the last block.
 //
-// Damage at the very end of a log cannot be told from a write that was cut off. A manifest is
-// written so rarely that everything behind its end counts as damage.
+// Corruption at the very end of a log cannot be distinguished from a torn write. A manifest is
+// written so rarely that any data after its end counts as corruption.
 func (l *logFile) scan(r io.Reader) error {
-	var record []byte // the parts of one that has begun; nil: none has
+	var record []byte // the chunks of the current record so far; nil between records
 	block := make([]byte, blockSize)
 	for base := int64(0); ; base += blockSize {
 		n, err := io.ReadFull(r, block)
@@ -124,7 +126,7 @@ func (l *logFile) scan(r io.Reader) error {
 		for pos, next := 0, 0; pos < n; {
 			c, ok := l.chunkAt(block[:n], pos)
 			if !ok {
-				if !l.more && l.closes(block[:n], pos) {
+				if !l.more && l.isEndMarker(block[:n], pos) {
 					l.more = record != nil
 					return nil
 				}
@@ -132,8 +134,8 @@ func (l *logFile) scan(r io.Reader) error {
 					break
 				}
 				l.more, record = true, nil
-				l.rotten = l.rotten || l.number == 0 && block[pos] != 0
-				if pos == next { // one should begin here
+				l.corrupted = l.corrupted || l.number == 0 && block[pos] != 0
+				if pos == next { // a chunk should begin here
 					pos = l.resume(block[:n], pos)
 				} else {
 					pos++
@@ -148,7 +150,7 @@ func (l *logFile) scan(r io.Reader) error {
 				record = append(record, c.data...)
 			}
 			if l.more {
-				l.rotten = l.rotten || c.synced > uint64(l.end)
+				l.corrupted = l.corrupted || c.synced > uint64(l.end)
 			}
 			switch {
 			case !c.last || record == nil:
@@ -164,8 +166,9 @@ func (l *logFile) scan(r io.Reader) error {
 	}
 }
 
-// resume returns where to look for the next chunk behind one that is damaged: where that says that
-// it ends. If there is none, its length is wrong, and the next one can begin anywhere.
+// resume returns where to search for the next chunk after a damaged one: at the end that its
+// header states. If no valid chunk is there, the length is damaged, and the next chunk can begin
+// anywhere.
 func (l *logFile) resume(block []byte, at int) int {
 	if at+headers[manifestKinds] <= len(block) {
 		for _, header := range headers {
@@ -222,7 +225,7 @@ func (l *logFile) read(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// cut removes everything behind the end.
+// cut truncates the file after its last valid record.
 func (l *logFile) cut(fs vfs.FS, dir string) error {
 	f, err := fs.Open(path.Join(dir, l.name))
 	if err != nil {
@@ -232,5 +235,5 @@ func (l *logFile) cut(fs vfs.FS, dir string) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("read %s: %w", l.name, err)
 	}
-	return keep(fs, dir, l.name, b)
+	return replaceFile(fs, dir, l.name, b)
 }

@@ -8,7 +8,7 @@ import (
 	"cartwheel/store/storage"
 )
 
-// rotten is a record that goes bad, for as long as it is not written anew.
+// rotten selects a record that reads as corrupted until it is overwritten.
 type rotten struct {
 	mu  sync.Mutex
 	key store.Key
@@ -21,7 +21,7 @@ func (r *rotten) begin(key store.Key) {
 	r.key = key
 }
 
-// A decaying disk flips a bit of it.
+// A decaying disk flips a bit in reads of the selected record.
 type decaying struct {
 	storage.KV
 	rot *rotten

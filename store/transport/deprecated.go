@@ -25,7 +25,7 @@ type (
 	Transfers   = admin.Transfers
 )
 
-// What follows has moved to package rpc.
+// The names below have moved to package rpc.
 
 // Write is a put or delete of a client.
 //

@@ -11,8 +11,8 @@ import (
 	"cartwheel/store/node"
 )
 
-// Without anti-entropy hints still find their owners, and a node still knows when it has settled;
-// what no hint was kept for stays different.
+// Without anti-entropy, hints are still delivered and nodes still report when they have settled.
+// Replicas for which no hint was kept stay different.
 func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 	configure := func(c *node.Config) { c.RepairInterval = -1 }
 	inClusterOf(t, configure, func(t *testing.T, c *cluster) {
@@ -30,7 +30,7 @@ func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 		if got := c.copies(key); len(got.Siblings) != 1 {
 			t.Errorf("after the hint was delivered: %+v", got)
 		}
-		c.stop(lost) // and its disk with it
+		c.stop(lost) // and replace its disk
 		c.disks[lost] = vfs.NewCrashableMem()
 		c.start(lost)
 		time.Sleep(time.Minute)
