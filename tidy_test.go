@@ -345,8 +345,8 @@ var layers = map[string][]string{
 	"workloads/tombstone":    {},
 }
 
-// moved are packages of earlier releases that now stand elsewhere. What is left of one is a doc.go
-// of deprecated aliases, and nothing of ours imports it.
+// moved maps the packages of earlier releases to their new paths. Only a doc.go of deprecated
+// aliases remains at the old path, and nothing in this module may import it.
 var moved = map[string]string{
 	"store/transport/trunk":  "store/transport/callstream",
 	"harness/anomaly":        "harness/lab/anomaly",
@@ -366,7 +366,7 @@ var pure = []string{
 	"harness/generator", "harness/generator/gentest", "nemesis/grudge", "nemesis/schedule",
 }
 
-// A call that some part of the tree may not make.
+// A ban is a call that is forbidden outside the listed packages.
 type ban struct {
 	call   string // package.Func as written
 	except []string
@@ -388,7 +388,7 @@ var bans = []ban{
 	{"log.Fatalf", nil, "return an error"},
 	{"log.Printf", nil, "use the injected slog.Logger"},
 	{"runtime.NumCPU", []string{
-		"harness/lab/bench", "store/machine", // share out the processors themselves
+		"harness/lab/bench", "store/machine", // these divide the CPUs among processes
 	}, "ask runtime.GOMAXPROCS(0), which also knows the limit of a container"},
 	{"os.Exit", []string{
 		"store/cmd", "harness/cmd", "harness/packaging/archive", "workloads/spec/tell",
@@ -399,8 +399,8 @@ var bans = []ban{
 	}, "only commands read the environment"},
 }
 
-// columnsMax is where a line ends, with tabs of four. Texts in quotes may be longer, since one
-// searches for them, and so may tables and code in comments.
+// columnsMax is the maximum line length, with tabs counted as four. Lines with string literals may
+// be longer, so that messages stay searchable, and so may tables and code in comments.
 const columnsMax = 100
 
 func TestTreeKeepsTheHouseRules(t *testing.T) {
@@ -415,7 +415,7 @@ func TestTreeKeepsTheHouseRules(t *testing.T) {
 		}
 		if _, err := os.Stat(filepath.Join(file, "go.mod")); err == nil && d.IsDir() &&
 			file != "." {
-			return filepath.SkipDir // a module of its own: an example
+			return filepath.SkipDir // an example with its own module
 		}
 		if filepath.Ext(file) != ".go" {
 			return nil
@@ -424,7 +424,7 @@ func TestTreeKeepsTheHouseRules(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		// a program to copy is in no package
+		// example programs with this build tag belong to no package
 		if !bytes.HasPrefix(src, []byte("//go:build ignore\n")) {
 			packages[filepath.ToSlash(filepath.Dir(file))] = true
 		}
@@ -457,8 +457,8 @@ func TestTreeKeepsTheHouseRules(t *testing.T) {
 	}
 }
 
-// A module that imports package cartwheel gets the runner, the faults, the checkers and the report,
-// and no store with them.
+// A module that imports package cartwheel links the runner, the faults, the checkers and the
+// report, but no store.
 func TestTheCoreLinksNoStore(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "-test", ".").Output()
 	if err != nil {
@@ -490,8 +490,8 @@ func TestSuitesOfTheReferenceStoreLinkNoDrivers(t *testing.T) {
 	}
 }
 
-// The client of Kubernetes takes long to compile. So no package depends on it, nor do its tests,
-// but for those that "make test" leaves out.
+// The Kubernetes client is slow to compile. Only the packages that "make test" skips may depend on
+// it, in their code or their tests.
 func TestOnlyTheCommandCompilesKubernetes(t *testing.T) {
 	out, err := exec.Command("go", "list", "-test", "-f", "{{.ImportPath}} {{.Deps}}",
 		"./...").Output()
@@ -552,7 +552,7 @@ func inspect(t *testing.T, file string, src []byte) (complaints []string) {
 	}
 	for _, imp := range f.Imports {
 		name, _ := strconv.Unquote(imp.Path.Value)
-		if why := refuse(in, name, test); why != "" {
+		if why := importViolation(in, name, test); why != "" {
 			complain(imp.Pos(), "%s", why)
 		}
 	}
@@ -585,7 +585,8 @@ func inspect(t *testing.T, file string, src []byte) (complaints []string) {
 	return complaints
 }
 
-// receiverExported keeps methods of unexported types out: their contract is the interface's.
+// receiverExported reports whether n is a function or a method of an exported type. Methods of
+// unexported types need no comment, because their interface documents them.
 func receiverExported(n *ast.FuncDecl) bool {
 	if n.Recv == nil {
 		return true
@@ -601,9 +602,9 @@ func receiverExported(n *ast.FuncDecl) bool {
 	return !ok || id.IsExported()
 }
 
-// refuse says why a package may not import another, or nothing. Tests may import what
-// their package may not, save that the store's never see the harness.
-func refuse(from, name string, test bool) string {
+// importViolation returns why a package may not import another, or "". Tests are exempt from the
+// layer table, except that the store's tests must not import the harness.
+func importViolation(from, name string, test bool) string {
 	ours := name == "cartwheel" || strings.HasPrefix(name, "cartwheel/")
 	to := strings.TrimPrefix(name, "cartwheel/")
 	switch {
@@ -611,7 +612,7 @@ func refuse(from, name string, test bool) string {
 		return ""
 	case moved[to] != "":
 		return fmt.Sprintf("%s has moved to %s", to, moved[to])
-	case to == "internal/text/plaintext": // for every package that prints
+	case to == "internal/text/plaintext": // any package may import it
 		return ""
 	case ours && under(from, "store") && !under(to, "store") && !under(to, "internal"):
 		return fmt.Sprintf("the store does not know that it is tested: %s imports %s", from, to)
@@ -635,8 +636,8 @@ func refuse(from, name string, test bool) string {
 	return ""
 }
 
-// seeded are the names of math/rand/v2 that draw from a source of the caller's, and those of
-// crypto/rand, which has a rule of its own. All others draw from a source that no seed decides.
+// seeded lists the allowed names: those of math/rand/v2 that use the caller's source, and those of
+// crypto/rand, which has its own rule. All others use the unseeded global source.
 var seeded = []string{
 	"New", "NewPCG", "NewChaCha8", "NewZipf", "Rand", "Source", "PCG", "ChaCha8", "Zipf",
 	"Read", "Reader", "Text",
@@ -658,8 +659,8 @@ func banned(in, call string) string {
 
 func under(p, dir string) bool { return p == dir || strings.HasPrefix(p, dir+"/") }
 
-// The rules themselves are fed code that breaks them.
-func TestRulesBite(t *testing.T) {
+// Each rule must report code that violates it.
+func TestRulesReportViolations(t *testing.T) {
 	for _, c := range []struct{ name, file, src, want string }{
 		{
 			"store imports harness", "store/ring/x.go", "import _ \"cartwheel/harness\"",

@@ -48,8 +48,8 @@ type ReadOptions struct {
 	// whether an answer without a value counts towards R: "counts" (default), "does-not-count" or
 	// "basic-quorum"
 	NotFound string `json:"not_found,omitempty"`
-	// the Token of an earlier answer: the read shows all that it covers, or fails. [Perform] sets
-	// it.
+	// the Token of an earlier response: the read must return at least the versions that it covers,
+	// or fail. [Perform] sets it.
 	Floor string `json:"-"`
 }
 
@@ -68,7 +68,7 @@ type WriteOptions struct {
 	// where the write is on disk when it is acknowledged: "all", "one" (only the coordinator) or
 	// "none"; empty: the store's default
 	Durability string `json:"durability,omitempty"`
-	// how often a put may be sent while its outcome is unknown, always under the same name; 0:
+	// how often a put may be sent while its outcome is unknown, always with the same write ID; 0:
 	// once
 	Attempts int `json:"attempts,omitempty"`
 }
@@ -77,8 +77,8 @@ type WriteOptions struct {
 type Reading struct {
 	Siblings []Sibling
 	Token    []byte // supersedes exactly Siblings
-	// delete: the name of its tombstone in later Siblings, if the client chose one; it is set also
-	// if the delete failed
+	// delete: the write ID of its tombstone in later Siblings, if the client chose one; it is set
+	// even if the delete failed
 	Write string
 	State string // replica reads only: a digest of the copy
 	Flaws []Flaw // episodes only

@@ -47,33 +47,33 @@ type DiskFault struct {
 	Rotting float64 `json:"rotting,omitempty"`
 	// Truncated removes this fraction of the file from its end; at 1 all of it.
 	Truncated float64 `json:"truncated,omitempty"`
-	// File chooses the file, in the order of names: from 0, the first, to 1, the last. A simulation
-	// counts the logs of a folder first.
+	// File chooses the file by its position in name order: 0 is the first and 1 the last. In
+	// simulation, the log files of a folder come first.
 	File float64 `json:"file,omitempty"`
 
 	// Old copies the data directory, and puts the copy back when the fault is healed.
 	Old bool `json:"old,omitempty"`
 	// Empty deletes the data of a dead node. Nothing brings it back.
 	Empty bool `json:"empty,omitempty"`
-	// Stays leaves the damage in place when the fault is healed, unless the node has refused to run
-	// on it. The node need not serve from then on.
+	// Stays leaves the damage in place when the fault is healed, unless the node has refused to
+	// start with it. The node is then no longer required to serve.
 	Stays bool `json:"stays,omitempty"`
 }
 
-// effects has a line for each thing that can be done to a disk.
+// effects returns an entry for each possible effect on a disk.
 func (f DiskFault) effects() effects {
 	return effects{
-		{DiskSlow, f.Slow != 0, positive(DiskSlow, f.Slow)},
-		{DiskReadErrors, f.ReadErrors != 0, chance(DiskReadErrors, f.ReadErrors)},
-		{DiskWriteErrors, f.WriteErrors != 0, chance(DiskWriteErrors, f.WriteErrors)},
+		{DiskSlow, f.Slow != 0, nonNegative(DiskSlow, f.Slow)},
+		{DiskReadErrors, f.ReadErrors != 0, probability(DiskReadErrors, f.ReadErrors)},
+		{DiskWriteErrors, f.WriteErrors != 0, probability(DiskWriteErrors, f.WriteErrors)},
 		{DiskFull, f.Full, nil},
 		{DiskReadOnly, f.ReadOnly, nil},
-		{DiskBitFlips, f.BitFlips != 0, chance(DiskBitFlips, f.BitFlips)},
-		{DiskRotten, f.Rotten != 0, chance(DiskRotten, f.Rotten)},
-		{DiskRotting, f.Rotting != 0, chance(DiskRotting, f.Rotting)},
-		{DiskTruncated, f.Truncated != 0, chance(DiskTruncated, f.Truncated)},
-		{DiskBadHints, f.BadHints != 0, chance(DiskBadHints, f.BadHints)},
-		{DiskBadRecords, f.BadRecords != 0, chance(DiskBadRecords, f.BadRecords)},
+		{DiskBitFlips, f.BitFlips != 0, probability(DiskBitFlips, f.BitFlips)},
+		{DiskRotten, f.Rotten != 0, probability(DiskRotten, f.Rotten)},
+		{DiskRotting, f.Rotting != 0, probability(DiskRotting, f.Rotting)},
+		{DiskTruncated, f.Truncated != 0, probability(DiskTruncated, f.Truncated)},
+		{DiskBadHints, f.BadHints != 0, probability(DiskBadHints, f.BadHints)},
+		{DiskBadRecords, f.BadRecords != 0, probability(DiskBadRecords, f.BadRecords)},
 	}
 }
 
@@ -105,7 +105,7 @@ func (f DiskFault) Fails() bool { return f != DiskFault{Slow: f.Slow} }
 // Valid returns an error that lists the fault's problems, or nil. A fault without an effect is
 // invalid.
 func (f DiskFault) Valid() error {
-	errs := append(f.effects().wrong(), chance("file", f.File))
+	errs := append(f.effects().wrong(), probability("file", f.File))
 	if len(f.Does()) == 0 {
 		errs = append(errs, errors.New("a disk fault that does nothing"))
 	}

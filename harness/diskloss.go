@@ -37,12 +37,12 @@ func (f Fault) RewindsDisk() bool { return f.Does(rewindsDisk) }
 // FailsDiskIO reports whether the fault makes reads or writes of a disk return errors.
 func (f Fault) FailsDiskIO() bool { return f.Does(failsIO) }
 
-// LeavesDamage reports whether the fault damages files and leaves them so. A store is right to
-// refuse to run on them, so the fault's nodes need not serve afterwards. What they do serve must be
+// LeavesDamage reports whether the fault damages files permanently. A store may refuse to run on
+// such files, so the affected nodes need not serve afterwards. If they do, their responses must be
 // correct.
 func (f Fault) LeavesDamage() bool { return f.Disk != nil && f.Disk.Stays }
 
-// A DamageLogger is a [DiskFaulter] that tells what its faults have done to files.
+// A DamageLogger is a [DiskFaulter] that reports how its faults have changed files.
 type DamageLogger interface {
 	// DamageLog lists the changes to a node's files in order, with offsets and hashes.
 	DamageLog(ctx context.Context, n NodeID) ([]string, error)

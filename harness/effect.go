@@ -22,12 +22,13 @@ const (
 
 	failsIO        // reads or writes of a disk return errors
 	losesDisk      // a member's disk is gone once the fault is injected
-	losesDiskLater // the same once it is healed
+	losesDiskLater // a member's disk is gone once the fault is healed
 	rewindsDisk    // a member runs on an old copy of its disk
 )
 
-// declared has the effects of all faults of a kind, and as KIND=NAME the further effects of one.
-// The table is here and not in package nemesis, because checkers need it for stored histories.
+// declared maps each fault kind to the effects of all its faults, and KIND=NAME to the additional
+// effects of one fault. The table is here and not in package nemesis, because checkers need it for
+// stored histories.
 var declared = map[string]Effect{
 	"partition":  BlocksLinks,
 	"packet":     0,

@@ -36,8 +36,9 @@ type Rewinder interface {
 	Rewind(ctx context.Context, n NodeID) error
 }
 
-// Life names the node that runs on a machine whose disk was emptied wiped times: n3 at first, then
-// n3.2, n3.3 and so on. The name changes because a store may refuse the name of a former member.
+// Life returns the name of the node on a machine whose disk has been wiped the given number of
+// times: n3 at first, then n3.2, n3.3 and so on. The name changes because a store may refuse the
+// name of a former member.
 func Life(machine NodeID, wiped int) NodeID {
 	if wiped == 0 {
 		return machine
@@ -80,8 +81,8 @@ type Admitter interface {
 // ErrPending marks the error of a step that has not failed, but needs more time.
 var ErrPending = errors.New("still in progress")
 
-// A Roster is a target whose clients must follow its members, because other nodes may answer
-// anything.
+// A Roster is a target whose clients must use only current members, because responses from other
+// nodes are undefined.
 type Roster interface {
 	// Members returns the nodes that clients may use now, in a fixed order. It does not block.
 	Members(c Cluster) []NodeID

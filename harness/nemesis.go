@@ -13,7 +13,7 @@ type Fault struct {
 	ID string `json:"id"` // "f1", "f2", ... in the order of Start
 	// "partition", "pause", "kill", "packet", "clock", "disk", "membership", "power"
 	Kind string `json:"kind"`
-	Name string `json:"name"` // which of its kind: "halves", "one-way", "one"
+	Name string `json:"name"` // the variant: "halves", "one-way", "one"
 	// when it is planned to begin, since the beginning of the load
 	Start time.Duration `json:"start"`
 	Stop  time.Duration `json:"stop"` // when it is planned to be healed
@@ -44,7 +44,7 @@ func (f Fault) OfClients() bool {
 
 // Evidence holds the observations that verify a fault. Times are relative to the start of the load.
 type Evidence struct {
-	Injected time.Duration `json:"injected"`         // from when the fault was active
+	Injected time.Duration `json:"injected"`         // when the fault became active
 	Healed   time.Duration `json:"healed,omitempty"` // when healing it began
 	Probes   []Probe       `json:"probes,omitempty"`
 	Dropped  uint64        `json:"dropped,omitempty"` // packets dropped, without probes
@@ -52,7 +52,7 @@ type Evidence struct {
 	Hit uint64 `json:"hit,omitempty"`
 	// why the fault could not be verified; empty if nothing went wrong
 	Problems []string `json:"problems,omitempty"`
-	// one of the problems is that, by chance, the fault had nothing to affect
+	// one of the Problems is that the fault happened to have nothing to affect
 	Missed bool `json:"missed,omitempty"`
 }
 

@@ -40,11 +40,12 @@ const (
 	CAS    = "cas"
 	Add    = "add"    // adds Element to a set
 	Append = "append" // appends Element to a list
-	Remove = "remove" // removes Element from a set; without one, all that the client finds there
+	Remove = "remove" // removes Element from a set; if it is empty, all elements that were read
 )
 
 // GetLocal is an optional function of clients of third-party stores. It is like [Get], but reads
-// only the node's own copy, and repairs nothing. A node that is no replica of the key has none.
+// only the node's own copy, and repairs nothing. A node that does not replicate the key has no
+// copy.
 const GetLocal = "get-local"
 
 // Actions of a [GetLocal] that compares a node's copy across a crash. Its Element is the fault's
@@ -58,8 +59,8 @@ const (
 // own, see [Op.IsCustom].
 func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
 
-// AskQuiescent is the Action of the settle phase if a third-party store is asked whether it is
-// quiescent. Otherwise the store must converge by a deadline.
+// AskQuiescent is the Action of the settle phase when the harness polls a third-party store for
+// quiescence. Otherwise the store must converge by a deadline.
 const AskQuiescent = "ask-quiescent"
 
 // Process numbers of lines that come from no client.
@@ -84,7 +85,7 @@ const (
 // left out.
 type Op struct {
 	Index int `json:"index"` // position in the history, from 0
-	Line  int `json:"-"`     // where it begins in its file, counted from 1; 0 if it is in none
+	Line  int `json:"-"`     // line number in the source file, from 1; 0 if not read from one
 	// since the load began, by one monotonic clock
 	Time time.Duration `json:"time"`
 	// a logical client; after an Info the thread continues as a new process
@@ -102,22 +103,22 @@ type Op struct {
 	Context []byte `json:"context,omitempty"`
 	// what the operation means to the workload: "add", "remove"
 	Action  string   `json:"action,omitempty"`
-	Element string   `json:"element,omitempty"` // what Action is about
-	Request *Request `json:"request,omitempty"` // nil: as the plan says for all operations
+	Element string   `json:"element,omitempty"` // the argument of Action
+	Request *Request `json:"request,omitempty"` // nil: use the plan's default options
 
 	// the keys of a custom function that has several; Key is then empty
 	Keys []string `json:"keys,omitempty"`
-	// of a custom function: any JSON that its workload and its clients agree on
+	// arguments of a custom function: any JSON that its workload and its clients agree on
 	Args json.RawMessage `json:"args,omitempty"`
 	// the custom function changes nothing, so its failure is always a Fail
 	ReadOnly bool `json:"read_only,omitempty"`
-	// of a custom function: the client's answer, any JSON
+	// the response to a custom function, any JSON
 	Result json.RawMessage `json:"result,omitempty"`
 
 	Siblings []Sibling `json:"siblings,omitempty"` // seen by a read, or left behind by a put
 	// the context that came with the answer; it covers exactly Siblings
 	Token []byte `json:"token,omitempty"`
-	// delete: the name of its tombstone in later Siblings, if the client chose one
+	// delete: the write ID of its tombstone in later Siblings, if the client chose one
 	Write string `json:"write,omitempty"`
 	// replica read: a digest of the copy; equal copies have equal digests
 	State string `json:"state,omitempty"`
@@ -125,7 +126,7 @@ type Op struct {
 	// audit: the invariant violations that the node found; episode: those that its model found
 	Flaws []Flaw `json:"flaws,omitempty"`
 	Error string `json:"error,omitempty"`
-	// the error blames the request or the stored data
+	// the error says that the request was invalid or that stored data is corrupt
 	Blamed bool `json:"blamed,omitempty"`
 	// it was pending when the run was interrupted, so its failure says nothing about the store
 	GivenUp bool `json:"given_up,omitempty"`
@@ -176,7 +177,7 @@ func (o Op) AllKeys() []string {
 type Sibling struct {
 	Value     string `json:"value,omitempty"`
 	Tombstone bool   `json:"tombstone,omitempty"`
-	// the store's own name for the write, if it has one
+	// the store's own ID for the write, if it has one
 	Write string `json:"write,omitempty"`
 }
 
@@ -203,7 +204,7 @@ func SiblingSet(siblings []Sibling) string {
 	return strings.Join(lines, "\n")
 }
 
-// CopyState identifies the copy that a replica read returned: by its digest, or by its answer if
+// CopyState identifies the copy that a replica read returned: by its digest, or by its contents if
 // the store has no digests. Equal copies have equal strings.
 func (o Op) CopyState() string {
 	if o.State != "" {

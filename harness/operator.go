@@ -2,13 +2,13 @@ package harness
 
 import "context"
 
-// Tasks of operators.
+// Administrative tasks. Each has one step when the fault is injected and one when it is healed.
 const (
-	TaskDrain   = "drain"   // a node refuses clients, and serves them again at the end
-	TaskRestore = "restore" // a node writes a backup, and merges it into later data at the end
-	TaskBackup  = "backup"  // a node copies its whole disk, and again at the end
-	TaskMisuse  = "misuse"  // a node gets requests at its limits, and past them
-	TaskRotate  = "rotate"  // all trust a new authority, and get certificates and a token at the end
+	TaskDrain   = "drain"   // a node refuses clients, then serves them again
+	TaskRestore = "restore" // a node writes a backup, then merges it into its newer data
+	TaskBackup  = "backup"  // a node copies its whole disk in both steps
+	TaskMisuse  = "misuse"  // a node gets requests at and beyond its limits
+	TaskRotate  = "rotate"  // add a new CA, then replace the certificates and the admin token
 )
 
 // An Operator is a target whose nodes can run administrative tasks while they serve. Each task has
@@ -26,19 +26,19 @@ type Rotation int
 
 // Steps of replacing credentials.
 const (
-	Trust Rotation = iota // all trust a new authority and the present one, and no earlier one
-	Issue                 // all get certificates of the new authority, and operators a new token
-	Spoil                 // until Issue, the files of the nodes' key and of the token are empty
+	Trust Rotation = iota // everyone trusts a new CA and the current one, but no older one
+	Issue                 // everyone gets certificates from the new CA, and operators a new token
+	Spoil                 // empties the nodes' key and token files until the next Issue
 )
 
 // A Rotator is a cluster that can replace the credentials of nodes and clients while they run.
 type Rotator interface {
 	// Rotate does a step. Calls must not overlap.
 	Rotate(Rotation) error
-	// Strangers returns the numbers of clients that the nodes must not accept as operators. There
+	// Strangers returns the indices of clients that the nodes must not accept as operators. There
 	// are none if the cluster runs without credentials.
 	Strangers() []int
-	// Newcomers returns the numbers of two operators that have no connection yet. The second has
-	// the certificate that was replaced last.
+	// Newcomers returns the indices of two operator clients that have not connected yet. The first
+	// has a current certificate, the second the one that was replaced last.
 	Newcomers() (present, former int)
 }

@@ -4,14 +4,14 @@ import (
 	"fmt"
 )
 
-// effects are what a fault may do.
+// effects lists the possible effects of a fault, with the state of each parameter.
 type effects []struct {
 	name  string
-	does  bool  // the fault does it
-	wrong error // why it cannot
+	does  bool  // the fault has this effect
+	wrong error // why its parameter is invalid, or nil
 }
 
-// names lists the effects that the fault has, or all there are.
+// names lists the effects that the fault has, or every possible effect if all is set.
 func (e effects) names(all bool) (names []string) {
 	for _, x := range e {
 		if x.does || all {
@@ -28,14 +28,14 @@ func (e effects) wrong() (errs []error) {
 	return errs
 }
 
-func chance(name string, p float64) error {
-	if p >= 0 && p <= 1 { // no NaN is
+func probability(name string, p float64) error {
+	if p >= 0 && p <= 1 { // false for NaN
 		return nil
 	}
 	return fmt.Errorf("%s %v: a chance is from 0 to 1", name, p)
 }
 
-func positive[N ~int | ~int64](name string, n N) error {
+func nonNegative[N ~int | ~int64](name string, n N) error {
 	if n >= 0 {
 		return nil
 	}

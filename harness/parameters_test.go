@@ -10,18 +10,17 @@ import (
 )
 
 func aShape(t *rapid.T, name string) Shape {
-	chance := rapid.Float64Range(0, 1)
+	probability := rapid.Float64Range(0, 1)
 	return Shape{
 		Delay:  time.Duration(rapid.Int64Range(0, 1e9).Draw(t, name)),
-		Loss:   chance.Draw(t, name),
+		Loss:   probability.Draw(t, name),
 		Rate:   rapid.Int64Range(0, 3).Draw(t, name),
 		Jitter: time.Duration(rapid.Int64Range(0, 2).Draw(t, name)),
 	}
 }
 
-// TestShapingsMayComeInAnyOrder: which fault came first cannot matter, and one that does
-// nothing changes nothing.
-func TestShapingsMayComeInAnyOrder(t *testing.T) {
+// Combining shapes is commutative, and the zero shape is the identity.
+func TestCombiningShapesIsCommutative(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := aShape(t, "a"), aShape(t, "b")
 		both := a.With(b)
@@ -43,7 +42,7 @@ func TestShapingsMayComeInAnyOrder(t *testing.T) {
 	})
 }
 
-func TestASkewedClockIsWrongAsTold(t *testing.T) {
+func TestSkewOffsetOverTime(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		skew  Skew
@@ -73,7 +72,7 @@ func TestASkewedClockIsWrongAsTold(t *testing.T) {
 	}
 }
 
-func TestDisturbancesSayWhatTheyDoAndWhatIsWrong(t *testing.T) {
+func TestFaultParametersListEffectsAndValidate(t *testing.T) {
 	type disturbance interface{ Valid() error }
 	for _, bad := range []disturbance{
 		Shape{},

@@ -39,7 +39,7 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	op.Flaws = got.Flaws
 	if len(got.Result) == 0 || jsontext.Value(got.Result).IsValid() {
 		op.Result = got.Result
-	} else if err == nil { // a history with it could not be read back
+	} else if err == nil { // a history containing invalid JSON could not be loaded
 		err = fmt.Errorf("the client's result is not valid JSON with unique names: %.200q", got.Result)
 	}
 	if b, able := c.(Blamer); able && err != nil {
@@ -54,6 +54,6 @@ func (w Workload) Perform(ctx context.Context, c Client, op Op) Op {
 	return Perform(ctx, c, op, w.Read, w.Write)
 }
 
-// A Blamer is a [Client] that can classify errors: Blames reports whether an error blames the
-// request itself or the stored data. Workloads never send invalid requests.
+// A Blamer is a [Client] that can classify errors: Blames reports whether an error says that the
+// request was invalid or that stored data is corrupt. Workloads never send invalid requests.
 type Blamer interface{ Blames(err error) bool }

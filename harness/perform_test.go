@@ -38,15 +38,15 @@ func (s *scripted) Delete(_ context.Context, _ string, token []byte, _ WriteOpti
 
 func (s *scripted) Close() error { return nil }
 
-// abler does compare-and-sets and additions as well.
-type abler struct{ scripted }
+// scriptedDoer is a scripted client that also implements Doer.
+type scriptedDoer struct{ scripted }
 
-func (s *abler) Do(_ context.Context, op Op) (Reading, error) {
+func (s *scriptedDoer) Do(_ context.Context, op Op) (Reading, error) {
 	s.called = op.F + op.Element + op.Value
 	return s.reading, s.err
 }
 
-func TestPerformAsksClientsThatCanForMore(t *testing.T) {
+func TestPerformUsesDoerForOtherFunctions(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		op     Op
@@ -85,7 +85,7 @@ func TestPerformAsksClientsThatCanForMore(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			client := &abler{scripted{err: c.err}}
+			client := &scriptedDoer{scripted{err: c.err}}
 			got := Perform(t.Context(), client, c.op, ReadOptions{}, WriteOptions{})
 			if got.Kind != c.want || client.called != c.called || (got.Error != "") != c.says {
 				t.Errorf("got %s (%q) after calling %q, want %s after %q", got.Kind, got.Error,
@@ -95,7 +95,7 @@ func TestPerformAsksClientsThatCanForMore(t *testing.T) {
 	}
 }
 
-func TestPerformCompletesAnOperationByWhatItsErrorProves(t *testing.T) {
+func TestPerformClassifiesErrors(t *testing.T) {
 	vague, sure := errors.New("broken connection"), definite{errors.New("refused")}
 	for _, c := range []struct {
 		name   string
@@ -136,7 +136,7 @@ func TestPerformCompletesAnOperationByWhatItsErrorProves(t *testing.T) {
 	}
 }
 
-func TestEqualCopiesHaveEqualNames(t *testing.T) {
+func TestEqualCopiesHaveEqualCopyState(t *testing.T) {
 	a, b := Sibling{Value: "a", Write: "1"}, Sibling{Value: "b", Write: "2"}
 	for _, c := range []struct {
 		name string
@@ -196,11 +196,11 @@ func TestOnlyAnObservedFaultIsProven(t *testing.T) {
 	}
 }
 
-func TestAResultThatNoHistoryCanHoldMakesTheOutcomeUnknown(t *testing.T) {
+func TestInvalidJSONResultIsIndeterminate(t *testing.T) {
 	for result, want := range map[string]Kind{
 		`{"a":[1]}`: OK, `{"a":1,"a":2}`: Info, `"\ud800"`: Info, `{`: Info,
 	} {
-		client := &abler{scripted{reading: Reading{Result: []byte(result)}}}
+		client := &scriptedDoer{scripted{reading: Reading{Result: []byte(result)}}}
 		got := Workload{}.Perform(t.Context(), client, Op{F: "dequeue"})
 		if got.Kind != want || (string(got.Result) == result) != (want == OK) {
 			t.Errorf("%s: got %s with %s, want %s", result, got.Kind, got.Result, want)

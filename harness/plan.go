@@ -21,7 +21,7 @@ type Plan struct {
 	Write    WriteOptions `json:"write"`
 	Store    StoreOptions `json:"store,omitzero"`
 	Schedule []Fault      `json:"schedule"`
-	// faults that the nemesis causes elsewhere, but cannot cause here
+	// faults of the nemesis that this cluster or target does not support
 	Skipped []Skip `json:"skipped,omitempty"`
 	Terms   Terms  `json:"terms,omitzero"` // the guarantees of a third-party store
 	// the bug that is seeded in the store for mutation testing; empty: none
@@ -39,32 +39,32 @@ type Terms struct {
 	Promise   Promise `json:"promise"` // what the store claims
 	Says      string  `json:"says"`    // as a phrase: "linearizability for registers"
 	Abilities         // what its clients can do
-	// of the store, if a run has started it from packages
+	// the store's version, if the run installed it from packages
 	Version string `json:"version,omitempty"`
 	// settings of the store or its clients
 	Settings map[string]string `json:"settings,omitempty"`
-	// all keys begin with it in the store, so that runs do not see each other's data
+	// prefix of all keys in the store, so that runs do not see each other's data
 	Prefix string `json:"prefix,omitempty"`
 	Where  Where  `json:"where,omitzero"` // which store it was, to repeat the run
-	Pace   Pace   `json:"pace,omitzero"`  // the times that the run allowed the store
+	Pace   Pace   `json:"pace,omitzero"`  // the run's time limits
 
 	// which nodes must serve under faults, and how fast, as for --availability; empty: no claim
 	Availability string `json:"availability,omitempty"`
-	// a node's own copy keeps in a crash what it has shown before
+	// data that a replica has returned survives a crash of that node
 	DurableReplicas bool `json:"durable_replicas,omitempty"`
 }
 
-// ThirdParty reports whether the plan is of a third-party store. Only those have a consistency
-// model in their terms.
+// ThirdParty reports whether the plan tests a third-party store. Only such plans have a
+// consistency model in their Terms.
 func (p Plan) ThirdParty() bool { return p.Terms.Promise != "" }
 
 // A Pace holds the time limits that a run allows a store. A zero field means the default.
 type Pace struct {
-	// until all nodes have noticed that another one is gone. Faults last longer.
+	// time until all nodes have detected that one is down. Faults last longer than this.
 	Notice time.Duration `json:"notice,omitempty"`
-	// after the last fault, until the nodes have converged. It is a deadline.
+	// deadline for the nodes to converge after the last fault
 	Settle time.Duration `json:"settle,omitempty"`
-	// until a node serves, at the start and after a restart
+	// deadline for a node to serve requests after a start or restart
 	Startup time.Duration `json:"startup,omitempty"`
 	Timeout time.Duration `json:"timeout,omitempty"` // of one operation
 	// how long the store keeps the tombstone of a deleted key; 0: not known
@@ -83,7 +83,7 @@ type Where struct {
 	// hosts on which nodes were running already, and the configuration file of ssh
 	SSH       string `json:"ssh,omitempty"`
 	SSHConfig string `json:"ssh_config,omitempty"`
-	// commands that were given in place of the store's own
+	// commands from the command line that override the store's own
 	Ready     string `json:"ready,omitempty"`
 	Quiescent string `json:"quiescent,omitempty"`
 	// the directory in attached containers whose files disk faults may destroy
@@ -92,12 +92,12 @@ type Where struct {
 
 // Abilities describe what the clients of a store support.
 type Abilities struct {
-	Can []string `json:"can,omitempty"` // of [Functions], and custom ones
+	Can []string `json:"can,omitempty"` // supported operations: [Functions] and custom ones
 	// answers carry a token, and a put with it supersedes what the token covers
 	Contexts bool `json:"contexts,omitempty"`
-	// the store may store a write twice whose outcome is unknown
+	// the store may apply an indeterminate write twice
 	Doubles bool `json:"doubles,omitempty"`
-	// tombstones are collected: a delete that all nodes know of may leave nothing
+	// tombstones are garbage collected, so a fully replicated delete may leave no trace
 	Collects bool `json:"collects,omitempty"`
 }
 

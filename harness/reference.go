@@ -12,9 +12,9 @@ const Episode = "episode"
 // Themes of episodes.
 const (
 	OfKeys    = "keys"    // gets, puts, deletes and listings
-	OfTime    = "time"    // the same where values expire or the last write wins, by nodes' clocks
+	OfTime    = "time"    // like OfKeys, with expiry or last-write-wins by node clocks
 	OfValues  = "values"  // carts, sets, counters and registers
-	OfOptions = "options" // of requests, buckets and nodes
+	OfOptions = "options" // options of requests, buckets and nodes
 )
 
 // Themes lists the themes of episodes.
@@ -23,27 +23,26 @@ func Themes() []string { return []string{OfKeys, OfTime, OfValues, OfOptions} }
 // Kinds of invariant violations that the reference store's audits, monitor and model report.
 const (
 	TreeDrift     = "tree-drift"     // a hash tree does not match the records below it
-	DamagedRecord = "damaged-record" // the stored bytes cannot be what was written
-	// a tombstone that should have been collected: nothing holds it, but it is still there after
-	// several searches
+	DamagedRecord = "damaged-record" // a stored record is corrupt
+	// a tombstone is eligible for garbage collection, but still exists after several scans
 	TombstoneLeft = "tombstone-left"
 	// peers know events of this node that the node itself has forgotten
 	Amnesia       = "amnesia"
-	EndlessRepair = "endless-repair" // it repairs the same difference again and again
+	EndlessRepair = "endless-repair" // the node repairs the same difference repeatedly
 
 	TwiceOwner = "twice-owner" // a partition has fewer distinct owners than replicas
 	// one of several nodes of equal capacity owns more than its share
 	UnevenShares = "uneven-shares"
-	OtherLayout  = "other-layout" // it uses another layout of the cluster than its peers
-	// it counts a node as a member although it knows that the node was removed
+	OtherLayout  = "other-layout" // the node's cluster layout differs from its peers'
+	// the node counts another as a member although it knows of its removal
 	ReturnedMember = "returned-member"
-	// it has forgotten that a member left, and would accept it again
+	// the node has forgotten that a member left, and would accept it again
 	ForgottenMember = "forgotten-member"
 
-	HintFlood   = "hint-flood"   // it sent more hints to one node at the same time than allowed
-	WastedCalls = "wasted-calls" // it kept calling a peer that did not answer
-	Unchecked   = "unchecked"    // it gave up comparing its hash trees with its records
-	// it dropped hints that one of their owners had not acknowledged
+	HintFlood   = "hint-flood"   // the node exceeded the limit of concurrent hints to one peer
+	WastedCalls = "wasted-calls" // the node kept calling a peer that did not answer
+	Unchecked   = "unchecked"    // the node stopped verifying its hash trees against its records
+	// the node dropped hints that one of their owners had not acknowledged
 	AstrayHints = "astray-hints"
 	// hints still wait for a peer although the peer has been up for long
 	StuckHints = "stuck-hints"
@@ -53,11 +52,12 @@ const (
 	// violation names the node that gave it
 	WrongAnswer = "wrong-answer"
 
-	// A monitor of a simulated cluster sees these, at any time of the run. They name the node, too.
+	// The monitor of a simulated cluster detects the next three at any time of the run, and names
+	// the node.
 
 	LostCopy  = "lost-copy" // a node lacks what it has acknowledged, or deleted it too early
-	Neglected = "neglected" // a node left out a step, although nothing kept it from that
-	Needless  = "needless"  // a node refused, waited, sent or complained without a cause
+	Neglected = "neglected" // a node skipped a required step without a reason
+	Needless  = "needless"  // a node refused, waited, sent or warned without a cause
 )
 
 // StoreOptions are settings of the store's nodes that a workload needs. Whoever starts the nodes
@@ -74,8 +74,7 @@ type StoreOptions struct {
 	// 0: the store's default.
 	CacheBytes    int `json:"cache_bytes,omitempty"`
 	MemtableBytes int `json:"memtable_bytes,omitempty"`
-	// into how many partitions a new cluster divides the keys, a power of two; 0: the store's
-	// default
+	// the number of partitions of a new cluster, a power of two; 0: the store's default
 	Partitions int `json:"partitions,omitempty"`
 	// CheckInterval is how often a node compares all its records with its hash trees. 0: the
 	// store's default.

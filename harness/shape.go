@@ -30,13 +30,13 @@ type Shape struct {
 	// chance that a packet arrives with a flipped bit
 	Corrupt float64 `json:"corrupt,omitempty"`
 	Rate    int64   `json:"rate,omitempty"` // bytes a second at most; 0: no limit
-	Nth     int     `json:"nth,omitempty"`  // each packet of this number is lost: 3 is every third
+	Nth     int     `json:"nth,omitempty"`  // every Nth packet is lost
 }
 
 // With approximates the combined effect of two shapings on a link: delays add up, probabilities are
 // independent, and the lower rate applies.
 //
-// Deprecated: clusters apply each shaping by itself, and none uses this. It does not know Nth.
+// Deprecated: clusters apply each shaping separately, and none uses this. It ignores Nth.
 func (s Shape) With(o Shape) Shape {
 	either := func(a, b float64) float64 { return a + b - a*b }
 	sum := Shape{
@@ -54,17 +54,17 @@ func (s Shape) With(o Shape) Shape {
 	return sum
 }
 
-// effects has a line for each thing that can be done to packets.
+// effects returns an entry for each possible effect on packets.
 func (s Shape) effects() effects {
 	return effects{
-		{ShapeDelay, s.Delay != 0, positive(ShapeDelay, s.Delay)},
-		{ShapeJitter, s.Jitter != 0, positive(ShapeJitter, s.Jitter)},
-		{ShapeLoss, s.Loss != 0, chance(ShapeLoss, s.Loss)},
-		{ShapeDuplicate, s.Duplicate != 0, chance(ShapeDuplicate, s.Duplicate)},
-		{ShapeReorder, s.Reorder != 0, chance(ShapeReorder, s.Reorder)},
-		{ShapeCorrupt, s.Corrupt != 0, chance(ShapeCorrupt, s.Corrupt)},
-		{ShapeRate, s.Rate != 0, positive(ShapeRate, s.Rate)},
-		{ShapeNth, s.Nth != 0, positive(ShapeNth, s.Nth)},
+		{ShapeDelay, s.Delay != 0, nonNegative(ShapeDelay, s.Delay)},
+		{ShapeJitter, s.Jitter != 0, nonNegative(ShapeJitter, s.Jitter)},
+		{ShapeLoss, s.Loss != 0, probability(ShapeLoss, s.Loss)},
+		{ShapeDuplicate, s.Duplicate != 0, probability(ShapeDuplicate, s.Duplicate)},
+		{ShapeReorder, s.Reorder != 0, probability(ShapeReorder, s.Reorder)},
+		{ShapeCorrupt, s.Corrupt != 0, probability(ShapeCorrupt, s.Corrupt)},
+		{ShapeRate, s.Rate != 0, nonNegative(ShapeRate, s.Rate)},
+		{ShapeNth, s.Nth != 0, nonNegative(ShapeNth, s.Nth)},
 	}
 }
 

@@ -68,8 +68,8 @@ type Anomaly struct {
 	Element string   `json:"element,omitempty"` // the value or element that it is about
 	Story   []string `json:"story"`             // what happened, in sentences
 	Ops     []int    `json:"ops"`               // indices of the operations that show it
-	// indices of a small set of operations in which the checker still finds it; empty if none was
-	// found
+	// indices of a small subset of operations in which the checker still finds the anomaly; empty
+	// if none was found
 	Core []int `json:"core,omitempty"`
 	// ids of the faults that were active during one of Ops, or between a write and its loss; nil if
 	// the run had none, or if that is not known

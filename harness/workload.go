@@ -22,15 +22,15 @@ type Workload struct {
 	// different processes. ctx ends at the operation's deadline. Usually it is [Workload.Perform].
 	Invoke   func(ctx context.Context, c Client, op Op) Op
 	Checkers []Checker
-	// IfCollected replace the Checkers if another workload of the run has nodes collect tombstones.
-	// Optional: a workload needs them if its checkers expect a delete to leave something.
+	// IfCollected replaces Checkers if another workload of the run enables tombstone collection.
+	// Optional: a workload needs it if its checkers expect a delete to leave a tombstone.
 	IfCollected []Checker
 	Events      []Event
 	// FinalRead returns the custom operation that reads a key at the end, through each node. It
 	// gets the key "" if operations had none. The history has it as a [ReplicaRead] whose Action is
 	// its function. Optional: by default the target reads each key.
 	FinalRead func(key string) Op
-	// Rest is the longest time for which the workload wants to leave a key alone; optional. The
+	// Rest is the longest time for which the workload leaves a key idle on purpose; optional. The
 	// load should last twice as long.
 	Rest time.Duration
 	// LocalReads asks for a [GetLocal] on every node before each round of final reads of a key.
@@ -42,7 +42,7 @@ type Workload struct {
 	// The runner reads these again until its deadline. Optional: the default is the keys on which
 	// the replicas disagree.
 	Unsettled func(ctx context.Context, h []Op) (keys []string)
-	Terms     Terms // for stores of others
+	Terms     Terms // for third-party stores
 	// Control marks a workload that asks for more than the store guarantees. It tests the
 	// checkers, which must find it invalid.
 	Control bool

@@ -10,7 +10,7 @@ import (
 	"cartwheel/internal/search/campaign"
 )
 
-// ErrClaimed means that another process runs a part.
+// ErrClaimed means that another process is already running the part.
 var ErrClaimed = campaign.ErrLocked
 
 // filePattern matches the files of parts.
@@ -28,14 +28,15 @@ func load(file string) (Part, error) {
 	return Decode(data)
 }
 
-// A Claim is the right to write the file of one part. It ends with its process.
+// A Claim is an exclusive lock on the file of one part. It is released when its process exits.
 type Claim struct {
 	Scratch string // a folder for temporary files, which Close removes
 
 	checkpoint *campaign.Checkpoint
 }
 
-// NewClaim claims a part in a folder, which may be new. It does not wait: see [ErrClaimed].
+// NewClaim locks a part in a folder, which it creates if needed. If the part is already locked, it
+// returns [ErrClaimed] without waiting.
 func NewClaim(dir string, number int) (*Claim, error) {
 	c, err := campaign.Lock(fileOf(dir, number))
 	if err != nil {
@@ -44,7 +45,7 @@ func NewClaim(dir string, number int) (*Claim, error) {
 	return &Claim{c.Scratch, c}, nil
 }
 
-// Resume returns what was saved of a part, or else the part as it is given.
+// Resume returns the saved state of the part, or fresh if none was saved.
 func (c *Claim) Resume(fresh Part) (Part, error) {
 	saved, err := load(c.checkpoint.File)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,8 +63,8 @@ func (c *Claim) Resume(fresh Part) (Part, error) {
 	return saved, nil
 }
 
-// Save replaces the part's file in one step, so that a kill leaves the old one or the new one.
+// Save replaces the part's file atomically, so that a crash leaves the old file or the new one.
 func (c *Claim) Save(p Part) error { return c.checkpoint.Save(p) }
 
-// Close gives the claim up.
+// Close releases the lock.
 func (c *Claim) Close() error { return c.checkpoint.Close() }

@@ -13,23 +13,25 @@ import (
 // A Finding is what a worker reports about a seed.
 type Finding struct {
 	Verdict harness.Verdict `json:"verdict"`
-	Control bool            `json:"control,omitempty"` // the seed is there to be found invalid
+	// A control run, which is expected to be invalid.
+	Control bool            `json:"control,omitempty"`
 	Reasons []string        `json:"reasons,omitempty"`
-	Lines   int             `json:"lines"` // of the history
-	// from the beginning of the load to the end of the run
+	Lines   int             `json:"lines"` // length of the history
+	// virtual time from the start of the load to the end of the run
 	Virtual time.Duration `json:"virtual"`
 
 	Thin    bool     `json:"thin,omitempty"`    // see harness.Result
 	Missing []string `json:"missing,omitempty"` // required events that did not happen
-	Seen    []string `json:"seen,omitempty"`    // required events that happened, with the workload
+	// Required events that happened, as "workload: event".
+	Seen    []string `json:"seen,omitempty"`
 
-	Checker string `json:"checker,omitempty"` // the first that reports an anomaly
-	Anomaly string `json:"anomaly,omitempty"` // the kind of its first one
+	Checker string `json:"checker,omitempty"` // the first checker that reported an anomaly
+	Anomaly string `json:"anomaly,omitempty"` // the kind of that checker's first anomaly
 
 	// The other fields are for a run on real nodes, see [RunFinding].
 	Repeat     string   `json:"repeat,omitempty"`
 	Run        string   `json:"run,omitempty"`   // see Example
-	Tried      []string `json:"tried,omitempty"` // names of rows
+	Tried      []string `json:"tried,omitempty"` // names of the coverage rows, see Row
 	Operations int      `json:"operations,omitempty"`
 	Faults     int      `json:"faults,omitempty"`
 }
@@ -41,7 +43,7 @@ func (f Finding) countsAsValid() bool {
 	return f.Verdict == harness.Valid || f.Thin && len(f.Tried) == 0
 }
 
-// FindingOf sums up a run whose history has so many lines.
+// FindingOf summarizes a run. lines is the length of its history.
 func FindingOf(res harness.Result, lines int) Finding {
 	f := Finding{
 		Verdict: res.Verdict, Control: res.Plan.MustFind(), Reasons: res.Reasons, Lines: lines,
@@ -54,7 +56,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 			f.Missing = append(f.Missing, name)
 		}
 	}
-	for _, r := range res.Faults { // that one meets something is an event like those
+	for _, r := range res.Faults { // treat "the fault had an effect" as another required event
 		name, list := r.Fault.Kind+" "+r.Fault.Name+" had an effect", &f.Seen
 		if r.Evidence.Missed {
 			list = &f.Missing
@@ -68,10 +70,11 @@ func FindingOf(res harness.Result, lines int) Finding {
 	}
 	for _, c := range res.Findings {
 		if c.Verdict == harness.Invalid && len(c.Anomalies) > 0 {
-			// Where workloads share a run, their names come before those of their checkers.
+			// In a run with several workloads, a checker's name is prefixed with its workload's.
 			f.Checker = c.Checker[strings.LastIndex(c.Checker, " ")+1:]
 			f.Anomaly = c.Anomalies[0].Kind
-			if story := c.Anomalies[0].Story; len(story) > 0 { // a search writes no report
+			// The only detail: searches have no report.
+			if story := c.Anomalies[0].Story; len(story) > 0 {
 				f.Reasons = append(slices.Clone(f.Reasons), "for example: "+story[0])
 			}
 			break
@@ -80,8 +83,8 @@ func FindingOf(res harness.Result, lines int) Finding {
 	return f
 }
 
-// read decodes what a worker reported about a seed.
-func read(o seeds.Outcome) Finding {
+// decodeFinding decodes what a worker reported about a seed.
+func decodeFinding(o seeds.Outcome) Finding {
 	var f Finding
 	if err := json.Unmarshal(o.Report.Data, &f); err != nil {
 		return Finding{Verdict: harness.Unknown, Reasons: []string{err.Error()}}

@@ -10,22 +10,22 @@ import (
 	"cartwheel/internal/search/campaign"
 )
 
-// roundsMax is how often parts are sent away. Schedulers replace workers that die, but do not know
-// of results that are lost afterwards.
+// roundsMax limits how often missing parts are dispatched. Schedulers replace workers that die,
+// but do not notice results that are lost afterwards.
 const roundsMax = 3
 
-// Elsewhere has parts run on other machines, and passes each to keep, encoded, one at a time. It
-// may lose some. It ends with the first error of keep.
+// Elsewhere runs parts on other machines, and passes each encoded result to keep, one at a time.
+// Results may get lost. It stops at the first error from keep.
 type Elsewhere func(ctx context.Context, numbers []int, keep func([]byte) error) error
 
-// PartsFor chooses a number of parts for workers that lose their part when they die. A part has
-// up to 1,000 seeds, and a small hunt has parts of 50 so that it can still be shared out.
+// PartsFor chooses the number of parts when a worker that dies loses its whole part. A part has up
+// to 1,000 seeds. A small hunt has parts of 50 seeds, so that it still runs in parallel.
 func PartsFor(seeds int) int {
 	return min(max(min((seeds-1)/50, 99), (seeds-1)/1000)+1, PartsMax)
 }
 
-// Gather fills a folder with the parts that are not done there yet. Those that do not arrive are no
-// error: [Merge] names them.
+// Gather runs the parts that are not yet complete in dir, and saves them there. A part whose
+// result never arrives is not an error: [Merge] reports it as missing.
 func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any),
 ) error {
 	g := gathering{dir: dir, hunt: Part{Plan: plan}, done: map[int]bool{}, say: say}
@@ -51,7 +51,7 @@ type gathering struct {
 	lines *campaign.Backoff
 }
 
-// open lists the parts that are not done.
+// open lists the numbers of the parts that are incomplete.
 func (g *gathering) open() (numbers []int, err error) {
 	for n := range g.hunt.Plan.Parts {
 		file := fileOf(g.dir, n)
@@ -81,7 +81,7 @@ func (g *gathering) admit(p Part) error {
 func (g *gathering) keep(data []byte) error {
 	p, err := Decode(data)
 	if err != nil {
-		g.say("  a part that has arrived is left out: %v", err)
+		g.say("  ignoring a received part: %v", err)
 		return nil
 	}
 	if err := g.admit(p); err != nil {

@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-func TestOnlyPartsThatAreLackingAreSentAway(t *testing.T) {
+func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
 	plan, dir, build := Plan{Seeds: 50, Parts: 5}, t.TempDir(), "a"
 	var asked []string
 	play := func(_ context.Context, numbers []int, keep func([]byte) error) error {
 		asked = append(asked, Ranges(numbers))
 		for _, n := range numbers {
-			data := played(t, Part{Plan: plan, Build: build, Number: n}, playing(0, sound)).Encode()
+			data := runPart(t, Part{Plan: plan, Build: build, Number: n}, testOptions(0, passing)).Encode()
 			if n == 1 && len(asked) == 1 || n == 4 && build == "a" {
 				data = data[:20]
 			}

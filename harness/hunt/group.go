@@ -13,17 +13,17 @@ import (
 
 // Limits that keep a part small, however many seeds fail.
 const (
-	groupsMax = 50   // groups with the same end; one more takes all other failures
-	saysMax   = 4000 // bytes of what the first seed of a group said
-	gistMax   = 160  // bytes of a message that tell groups apart
+	groupsMax = 50   // groups per Kind.End; one extra group collects all further kinds
+	remarkMax   = 4000 // bytes kept of the description of a group's first failure
+	gistMax   = 160  // bytes of a message that are used to distinguish groups
 )
 
 // A Kind is what the seeds of a group have in common.
 type Kind struct {
-	// "invalid", "found" (as it must be), "unknown", "crashed", "hung", "diverged" or "not run"
+	// "invalid", "found" (expected failure), "unknown", "crashed", "hung", "diverged" or "not run"
 	End     string `json:"end"`
 	Checker string `json:"checker,omitempty"`
-	// the kind of anomaly; without a checker, a message without its numbers
+	// the kind of anomaly, or if no checker failed, the error message with numbers removed
 	What string `json:"what,omitempty"`
 }
 
@@ -36,15 +36,16 @@ func (k Kind) String() string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), ": ")
 }
 
-// Judged reports whether such runs end with a verdict.
+// Judged reports whether runs of this kind produced a verdict, and did not crash or hang.
 func (k Kind) Judged() bool { return slices.Contains([]string{"invalid", "found", "unknown"}, k.End) }
 
-// A Group is the seeds that went wrong in the same way. Each such seed is in one group.
+// A Group is a set of seeds that failed in the same way. Each seed that is not valid belongs to
+// exactly one group.
 type Group struct {
 	Kind
 	Count   int      `json:"count"`
 	First   Example  `json:"first"`
-	Says    string   `json:"says"`              // the remark on the first seed
+	Says    string   `json:"says"`              // the Remark for the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 }
 
@@ -52,19 +53,20 @@ type Group struct {
 type Example struct {
 	Seed   uint64 `json:"seed,string"`
 	Repeat string `json:"repeat"`
-	Run    string `json:"run,omitempty"` // its folder, relative to the hunt's, if it was kept
+	// The run's folder, relative to the hunt's, if it was kept.
+	Run    string `json:"run,omitempty"`
 }
 
-// kindOf tells the kind of a seed that is not valid.
+// kindOf classifies a seed that is not valid.
 func kindOf(o seeds.Outcome) Kind {
-	f := read(o)
+	f := decodeFinding(o)
 	switch {
 	case o.End == seeds.Diverged:
 		return Kind{End: o.End.String()}
 	case o.End == seeds.Hung:
-		return Kind{End: o.End.String(), What: place(culprits(o.Stderr))}
+		return Kind{End: o.End.String(), What: topFunction(blockingGoroutines(o.Stderr))}
 	case o.End == seeds.Crashed:
-		what := strings.TrimSpace(gist(o.Stderr) + " " + place(o.Stderr))
+		what := strings.TrimSpace(gist(o.Stderr) + " " + topFunction(o.Stderr))
 		return Kind{End: o.End.String(), What: what}
 	case o.Report.Error != "":
 		return Kind{End: "not run", What: gist(o.Report.Error)}
@@ -87,15 +89,15 @@ func gist(message string) string {
 	return clip(number.ReplaceAllString(line, "#"), gistMax)
 }
 
-// place names the first of our functions in a dump of stacks.
-func place(stacks string) string {
+// topFunction names the first cartwheel function in a stack dump.
+func topFunction(stacks string) string {
 	if m := ourFrame.FindStringSubmatch(stacks); m != nil {
 		return "in " + clip(m[1], gistMax)
 	}
 	return ""
 }
 
-// clip returns valid UTF-8, so that a text is still the same after it was saved.
+// clip truncates text and makes it valid UTF-8, so that it survives a JSON round trip.
 func clip(text string, bytes int) string {
 	if len(text) > bytes {
 		text = text[:bytes] + "..."
@@ -103,7 +105,8 @@ func clip(text string, bytes int) string {
 	return strings.ToValidUTF8(text, "?")
 }
 
-// join adds later seeds to the group of their kind, which may be new, and returns that group.
+// join merges more, whose seeds come later, into the group of the same kind, and returns that
+// group. It creates the group if needed.
 func join(groups *[]Group, more Group) *Group {
 	others, alike := Kind{End: more.End, What: "all other kinds"}, 0
 	for i := range *groups {
@@ -132,9 +135,9 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	if says == "" {
 		return nil
 	}
-	f := read(o)
+	f := decodeFinding(o)
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
-	g := join(&p.Groups, Group{Kind: kindOf(o), Count: 1, First: seed, Says: clip(says, saysMax)})
+	g := join(&p.Groups, Group{Kind: kindOf(o), Count: 1, First: seed, Says: clip(says, remarkMax)})
 	if g.Checker != "" && len(g.Samples) < p.Plan.Shrink {
 		g.Samples = append(g.Samples, Sample{Example: seed})
 	}

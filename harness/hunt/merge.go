@@ -19,21 +19,22 @@ import (
 // ErrNoParts means that a folder has no part that can be read.
 var ErrNoParts = errors.New("no part of a hunt")
 
-// A Result is what all parts of a hunt have found.
+// A Result is the combined outcome of all parts of a hunt.
 type Result struct {
 	Plan    Plan
 	Build   string
 	Verdict harness.Verdict
 	Tally   Tally
 	Groups  []Group       // failures before unknown seeds, the most frequent first
-	Done    int           // parts
-	Took    time.Duration // of all parts together
-	// why the hunt proves less than it should, in sentences; with any it is not valid
+	Done    int           // number of completed parts
+	Took    time.Duration // real time, summed over all parts
+	// why the hunt is inconclusive, in sentences; a hunt with a problem is never valid
 	Problems []string
 }
 
-// Merge adds up the parts in a folder and below it. The hunt is that to which most of them belong.
-// It has one part in memory at a time. For unknownOK see [Rules].
+// Merge combines the parts in a folder and its subfolders. If they come from different hunts, it
+// uses the hunt with the most parts. It keeps one part in memory at a time. For unknownOK see
+// [Rules].
 func Merge(dir string, unknownOK bool) (Result, error) {
 	var r Result
 	files, hunt, err := r.survey(dir)
@@ -49,7 +50,7 @@ func Merge(dir string, unknownOK bool) (Result, error) {
 			err = p.fits(hunt)
 		}
 		if other := counted[p.Number]; err == nil && other != "" {
-			err = fmt.Errorf("part %d is doubled, and %s counts", p.Number, other)
+			err = fmt.Errorf("part %d is a duplicate of %s", p.Number, other)
 		}
 		if err != nil {
 			r.problem("%s is left out: %v", f.name, err)
@@ -83,8 +84,8 @@ type partFile struct {
 	number, left, unshrunk int
 }
 
-// survey lists the readable parts by number, of doubled ones the furthest first. It also returns a
-// part of the hunt to which most of them belong.
+// survey lists the readable parts by number. Among duplicates, the one with the most progress
+// comes first. It also returns one part of the hunt that has the most parts.
 func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
 	votes, most := map[string]int{}, 0
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
@@ -92,7 +93,7 @@ func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
 			return err
 		}
 		if d.IsDir() && strings.HasSuffix(name, campaign.ScratchSuffix) {
-			return fs.SkipDir // its files come and go
+			return fs.SkipDir // temporary files may vanish during the walk
 		}
 		if ok, _ := filepath.Match(filePattern, d.Name()); !ok || d.IsDir() {
 			return nil

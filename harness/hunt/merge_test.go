@@ -24,7 +24,7 @@ func write(t *testing.T, file string, data []byte) {
 func folderOf(t *testing.T, plan Plan, do func(uint64) seeds.Outcome) string {
 	dir := t.TempDir()
 	for n := range plan.Parts {
-		write(t, fileOf(dir, n), played(t, Part{Plan: plan, Number: n}, playing(0, do)).Encode())
+		write(t, fileOf(dir, n), runPart(t, Part{Plan: plan, Number: n}, testOptions(0, do)).Encode())
 	}
 	return dir
 }
@@ -54,11 +54,11 @@ func TestAnySplitGivesTheSameGroups(t *testing.T) {
 	}
 }
 
-func TestPartsThatDoNotFitAreNamed(t *testing.T) {
+func TestMergeReportsMismatchedParts(t *testing.T) {
 	plan := Plan{Seeds: 30, Parts: 3, Flags: []string{"--time=3s"}}
 	other := plan
 	other.Flags = []string{"--time=4s"}
-	done := func(p Part) []byte { return played(t, p, playing(0, sound)).Encode() }
+	done := func(p Part) []byte { return runPart(t, p, testOptions(0, passing)).Encode() }
 	for _, c := range []struct {
 		file  string
 		data  []byte
@@ -71,10 +71,10 @@ func TestPartsThatDoNotFitAreNamed(t *testing.T) {
 		{"part-0.json", Part{Plan: plan}.Encode(), 20, "unfinished parts: 0"},
 		{"part-0.json", done(Part{Plan: other}), 20, `it has "--time=4s", not "--time=3s"`},
 		{"part-0.json", done(Part{Plan: plan, Build: "b"}), 20, `its build is "b"`},
-		{"part-1.json", done(Part{Plan: plan}), 20, "part 0 is doubled"},
+		{"part-1.json", done(Part{Plan: plan}), 20, "part 0 is a duplicate"},
 		{"a/part-0.json", Part{Plan: plan}.Encode(), 30, "a/part-0.json is left out: part 0 is"},
 	} {
-		dir, want := folderOf(t, plan, sound), harness.Unknown
+		dir, want := folderOf(t, plan, passing), harness.Unknown
 		if c.says == "" {
 			want = harness.Valid
 		}

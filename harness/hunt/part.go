@@ -7,20 +7,21 @@ import (
 	"cartwheel/internal/search/campaign"
 )
 
-// Why a part cannot be used.
+// Reasons why a part cannot be used.
 var (
 	ErrDamaged = campaign.ErrDamaged
 	ErrOther   = campaign.ErrOther
 )
 
-// A Part is what has come of one share of the seeds so far: of the first Tally.Seeds of them.
+// A Part holds the results so far for one range of a hunt's seeds. They cover the first
+// Tally.Seeds seeds of the range.
 type Part struct {
 	Plan   Plan          `json:"plan"`
-	Build  string        `json:"build"`  // of the program that runs it
+	Build  string        `json:"build"`  // identifies the binary that runs the part
 	Number int           `json:"number"` // from 0
 	Tally  Tally         `json:"tally"`
 	Groups []Group       `json:"groups,omitempty"`
-	Took   time.Duration `json:"took"` // real time of all its seeds and of shrinking, added up
+	Took   time.Duration `json:"took"` // total real time spent running and shrinking seeds
 }
 
 // Left returns how many seeds are still to be run.
@@ -48,7 +49,7 @@ func (p Part) Unshrunk() map[uint64]*Sample {
 	return open
 }
 
-// Validate says why there can be no such part.
+// Validate returns an error if the part is inconsistent with its plan.
 func (p Part) Validate() error {
 	if err := p.Plan.Validate(); err != nil {
 		return err
@@ -57,12 +58,12 @@ func (p Part) Validate() error {
 		return fmt.Errorf("--part %d: want 0 to %d", p.Number, p.Plan.Parts-1)
 	}
 	if p.Tally.Seeds < 0 || p.Left() < 0 {
-		return fmt.Errorf("part %d has no %d seeds", p.Number, p.Tally.Seeds)
+		return fmt.Errorf("part %d: invalid seed count %d", p.Number, p.Tally.Seeds)
 	}
 	return nil
 }
 
-// fits says why the part is not of the same hunt as another.
+// fits returns an error unless the part belongs to the same hunt as want.
 func (p Part) fits(want Part) error {
 	if err := p.Plan.fits(want.Plan); err != nil {
 		return err

@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-func TestAPartIsReadAsItWasOrNotAtAll(t *testing.T) {
+func TestPartRoundTripsAndDetectsDamage(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		plan := Plan{First: r.Uint64() / 2, Seeds: 9 + r.IntN(50), Parts: 1 + r.IntN(9), Shrink: 2}
-		want := played(t, Part{Plan: plan, Build: "<\n\u2028>", Number: r.IntN(plan.Parts)},
-			playing(seed, buggy))
+		want := runPart(t, Part{Plan: plan, Build: "<\n\u2028>", Number: r.IntN(plan.Parts)},
+			testOptions(seed, buggy))
 		data := want.Encode()
 		if got, err := Decode(data); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("seed %d: got %v and %+v, want %+v", seed, err, got, want)
@@ -29,7 +29,7 @@ func TestAPartIsReadAsItWasOrNotAtAll(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(played(f, Part{Plan: Plan{Seeds: 9, Parts: 1, Shrink: 1}}, playing(0, buggy)).Encode())
+	f.Add(runPart(f, Part{Plan: Plan{Seeds: 9, Parts: 1, Shrink: 1}}, testOptions(0, buggy)).Encode())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := Decode(data)
 		if err != nil {
@@ -42,7 +42,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestRangesAreReadAsTheyWereWritten(t *testing.T) {
+func TestRangesRoundTrip(t *testing.T) {
 	if got := Ranges([]int{0, 4, 5, 6, 9}); got != "0,4-6,9" {
 		t.Errorf("got %q", got)
 	}

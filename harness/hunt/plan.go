@@ -13,29 +13,30 @@ import (
 // PartsMax is the largest number of parts.
 const PartsMax = 100_000
 
-// A Plan is all that the parts of one hunt must agree on, apart from the build.
+// A Plan is the configuration that all parts of a hunt share. They must also share the build.
 type Plan struct {
 	First uint64 `json:"first,string"`
 	Seeds int    `json:"seeds"`
 	Parts int    `json:"parts"`
-	// how many failures of each group a part shrinks, to learn their shapes
+	// how many failures per group each part shrinks, to classify them by Shape
 	Shrink int      `json:"shrink"`
-	Flags  []string `json:"flags"` // those that decide what a seed does
-	Least  int      `json:"least"` // see Rules; it follows from the flags
+	Flags  []string `json:"flags"` // the flags that determine a seed's test
+	Least  int      `json:"least"` // see Rules; derived from Flags
 
 	// The other fields are for a hunt on real nodes.
 	Target string `json:"target,omitempty"` // the store, with its version
 	// real time for each part, after which no seed starts; 0: no limit
 	Budget  time.Duration `json:"budget,omitempty"`
-	Offered []string      `json:"offered,omitempty"` // names of the rows that seeds draw from
+	// Names of the workloads and faults available, see Row.
+	Offered []string      `json:"offered,omitempty"`
 	Skipped []string      `json:"skipped,omitempty"` // why other faults are impossible
 }
 
-// Validate says all that is wrong with the plan.
+// Validate returns all problems of the plan.
 func (p Plan) Validate() error {
 	var errs []error
 	if p.Seeds < 1 || uint64(p.Seeds-1) > math.MaxUint64-p.First {
-		errs = append(errs, fmt.Errorf("there are no %d seeds from %d on", p.Seeds, p.First))
+		errs = append(errs, fmt.Errorf("invalid seed range: %d seeds starting at %d", p.Seeds, p.First))
 	}
 	if most := min(p.Seeds, PartsMax); p.Parts < 1 || p.Parts > most {
 		errs = append(errs, fmt.Errorf("--parts %d: want 1 to %d", p.Parts, most))
@@ -49,8 +50,8 @@ func (p Plan) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Share returns the seeds of a part. They are consecutive: seeds take turns among workloads, so
-// every n-th seed could give one part all the slow ones.
+// Share returns the range of seeds of a part. Ranges are consecutive because seeds cycle through
+// the workloads: taking every n-th seed could give one part all the slow workloads.
 func (p Plan) Share(part int) (first uint64, count int) {
 	count, rest := p.Seeds/p.Parts, p.Seeds%p.Parts
 	first = p.First + uint64(part*count+min(part, rest))
@@ -72,13 +73,13 @@ func (p Plan) Args() []string {
 	return append(args, p.Flags...)
 }
 
-// Name is the same for equal plans with the same text, such as their build. It suits a folder.
+// Name returns a folder name derived from a hash of the plan and of with, usually the build.
 func (p Plan) Name(with string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", append(p.Args(), with)))
 	return fmt.Sprintf("hunt-%x", sum[:6])
 }
 
-// fits says how the plan differs from the wanted one.
+// fits returns an error that describes how the plan differs from want, or nil.
 func (p Plan) fits(want Plan) error {
 	if slices.Equal(p.Args(), want.Args()) {
 		return nil

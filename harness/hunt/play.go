@@ -17,15 +17,15 @@ type Workers func(ctx context.Context, of iter.Seq[uint64], done func(seeds.Outc
 
 // Options say how a part is run. All are required.
 type Options struct {
-	Play   Workers // their data is a [Finding]
-	Shrink Workers // their data is a [Smallest]
+	Play   Workers // runs seeds; each outcome's data is a [Finding]
+	Shrink Workers // shrinks seeds; each outcome's data is a [Smallest]
 	Repeat func(seed uint64) string
 	Save   func(Part) error
 	Say    func(format string, args ...any) // prints a line of progress
 }
 
-// Play runs or resumes a part until it is done or ctx ends: first its seeds, then its samples. It
-// saves the part on the way, and always at the end.
+// Play runs or resumes a part until it is done or ctx ends. It first runs the seeds, then shrinks
+// the sampled failures. It saves the part periodically and at the end.
 func Play(ctx context.Context, p *Part, o Options) error {
 	if err := p.search(o).Run(ctx); err != nil {
 		return err
@@ -52,7 +52,8 @@ func Play(ctx context.Context, p *Part, o Options) error {
 func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 	first, count := p.Plan.Share(p.Number)
 	next := first + uint64(p.Tally.Seeds)
-	// Outcomes wait here for those of earlier seeds, whose time is limited.
+	// Seeds are counted in order, so outcomes that arrive early are buffered. The time limit per
+	// seed bounds the buffer.
 	early := map[uint64]seeds.Outcome{}
 	c := campaign.Campaign[uint64, seeds.Outcome]{
 		Tests: From(next, p.Left()),
@@ -76,10 +77,10 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 		},
 	}
 	if p.Plan.Target != "" {
-		c.Progress = nil // each run has a line
+		c.Progress = nil // each run prints its own progress line
 	}
 	return c
 }
 
-// From counts seeds up from the first.
+// From yields count consecutive seeds, starting at first.
 func From(first uint64, count int) iter.Seq[uint64] { return campaign.Range(first, count) }

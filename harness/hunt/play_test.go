@@ -22,7 +22,7 @@ func reporting(seed uint64, end seeds.End, v any) seeds.Outcome {
 	return seeds.Outcome{Seed: seed, End: end, Report: seeds.Report{Data: data}}
 }
 
-func sound(seed uint64) seeds.Outcome {
+func passing(seed uint64) seeds.Outcome {
 	return reporting(seed, seeds.Passed, Finding{Verdict: harness.Valid, Seen: []string{"hinted"}})
 }
 
@@ -36,11 +36,11 @@ func buggy(seed uint64) seeds.Outcome {
 		return seeds.Outcome{Seed: seed, End: seeds.Crashed, Stderr: fmt.Sprintf(
 			"panic: index %d \xff\n\ngoroutine 1:\ncartwheel/store/ring.(*Ring).Owner(0x1)", seed)}
 	}
-	return sound(seed)
+	return passing(seed)
 }
 
-// inDisorder returns workers that have up to four seeds under way, and end any of them next.
-func inDisorder(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
+// outOfOrder returns workers that run up to four seeds at once and finish them in random order.
+func outOfOrder(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
 	return func(_ context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 		for some := range slices.Chunk(slices.Collect(of), 4) {
 			for _, i := range r.Perm(len(some)) {
@@ -53,11 +53,11 @@ func inDisorder(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
 	}
 }
 
-func playing(seed uint64, do func(uint64) seeds.Outcome) Options {
+func testOptions(seed uint64, do func(uint64) seeds.Outcome) Options {
 	r := rand.New(rand.NewPCG(seed, 0))
 	return Options{
-		Play: inDisorder(r, do),
-		Shrink: inDisorder(r, func(seed uint64) seeds.Outcome {
+		Play: outOfOrder(r, do),
+		Shrink: outOfOrder(r, func(seed uint64) seeds.Outcome {
 			return reporting(seed, seeds.Passed, Smallest{Shape: fmt.Sprint("shape ", seed%2)})
 		}),
 		Repeat: func(seed uint64) string { return fmt.Sprint("test --seed ", seed) },
@@ -66,7 +66,7 @@ func playing(seed uint64, do func(uint64) seeds.Outcome) Options {
 	}
 }
 
-func played(t testing.TB, p Part, o Options) Part {
+func runPart(t testing.TB, p Part, o Options) Part {
 	t.Helper()
 	if err := Play(t.Context(), &p, o); err != nil || !p.Done() {
 		t.Fatalf("got %v, and %d seeds are left", err, p.Left())
@@ -74,18 +74,18 @@ func played(t testing.TB, p Part, o Options) Part {
 	return p
 }
 
-// slowly needs a bubble.
+// slowly is buggy with a delay of one second. Call it inside a synctest bubble.
 func slowly(seed uint64) seeds.Outcome {
 	time.Sleep(time.Second)
 	return buggy(seed)
 }
 
-func TestAPartGoesOnFromAnythingThatItSaved(t *testing.T) {
+func TestPartResumesFromEveryCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var saved [][]byte
-		o := playing(0, slowly)
+		o := testOptions(0, slowly)
 		o.Save = func(p Part) error { saved = append(saved, p.Encode()); return nil }
-		want := played(t, Part{Plan: Plan{First: 9, Seeds: 80, Parts: 2, Shrink: 3}, Number: 1}, o)
+		want := runPart(t, Part{Plan: Plan{First: 9, Seeds: 80, Parts: 2, Shrink: 3}, Number: 1}, o)
 		if len(saved) < 20 {
 			t.Errorf("saved %d times in 40 seconds", len(saved))
 		}
@@ -95,7 +95,7 @@ func TestAPartGoesOnFromAnythingThatItSaved(t *testing.T) {
 				t.Fatal(err)
 			}
 			begin := time.Now()
-			got := played(t, p, playing(uint64(i), slowly))
+			got := runPart(t, p, testOptions(uint64(i), slowly))
 			if n := int(time.Since(begin).Seconds()); n != p.Left() {
 				t.Errorf("played %d seeds, but %d were left", n, p.Left())
 			}
@@ -106,9 +106,9 @@ func TestAPartGoesOnFromAnythingThatItSaved(t *testing.T) {
 	})
 }
 
-func TestAPartThatCannotBeSavedEnds(t *testing.T) {
+func TestPartStopsWhenSavingFails(t *testing.T) {
 	full := errors.New("the disk is full")
-	p, o, saves := Part{Plan: Plan{Seeds: 99, Parts: 1}}, playing(0, sound), 0
+	p, o, saves := Part{Plan: Plan{Seeds: 99, Parts: 1}}, testOptions(0, passing), 0
 	o.Save = func(Part) error {
 		if saves++; saves == 2 {
 			return full
@@ -122,17 +122,17 @@ func TestAPartThatCannotBeSavedEnds(t *testing.T) {
 
 func TestManySeedsLeaveASmallFileAndAShortLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o, lines := playing(0, slowly), 0
+		o, lines := testOptions(0, slowly), 0
 		o.Say = func(string, ...any) { lines++ }
-		p := played(t, Part{Plan: Plan{Seeds: 20_000, Parts: 1, Shrink: 3}}, o)
+		p := runPart(t, Part{Plan: Plan{Seeds: 20_000, Parts: 1, Shrink: 3}}, o)
 		if size := len(p.Encode()); size > 1500 || lines > 70 {
 			t.Errorf("got %d bytes and %d lines", size, lines)
 		}
 	})
 }
 
-func TestFailuresThatAllDifferFillOnlySoManyGroups(t *testing.T) {
-	p := played(t, Part{Plan: Plan{Seeds: 204, Parts: 1}}, playing(0, func(n uint64) seeds.Outcome {
+func TestNumberOfGroupsIsLimited(t *testing.T) {
+	p := runPart(t, Part{Plan: Plan{Seeds: 204, Parts: 1}}, testOptions(0, func(n uint64) seeds.Outcome {
 		if n >= 200 {
 			return buggy(n)
 		}
@@ -145,11 +145,11 @@ func TestFailuresThatAllDifferFillOnlySoManyGroups(t *testing.T) {
 }
 
 func TestAFailureCountsThoughItCannotBeShrunk(t *testing.T) {
-	o := playing(0, buggy)
-	o.Shrink = playing(0, func(seed uint64) seeds.Outcome {
+	o := testOptions(0, buggy)
+	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
 		return seeds.Outcome{Seed: seed, End: seeds.Hung}
 	}).Play
-	g := played(t, Part{Plan: Plan{Seeds: 5, Parts: 1, Shrink: 1}}, o).Groups[0]
+	g := runPart(t, Part{Plan: Plan{Seeds: 5, Parts: 1, Shrink: 1}}, o).Groups[0]
 	if g.Count != 1 || g.Shapes()[0].Size != "the search hung" {
 		t.Errorf("got %+v", g)
 	}

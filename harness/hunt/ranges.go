@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Ranges writes ascending numbers of parts as "0,4-7", which "sbatch --array" takes as well.
+// Ranges formats ascending part numbers as "0,4-7", the syntax of "sbatch --array".
 func Ranges(numbers []int) string {
 	var ranges []string
 	for i := 0; i < len(numbers); i++ {
@@ -23,7 +23,7 @@ func Ranges(numbers []int) string {
 	return strings.Join(ranges, ",")
 }
 
-// ParseRanges is the reverse of [Ranges], for one number or more.
+// ParseRanges is the inverse of [Ranges]. It rejects an empty list.
 func ParseRanges(text string) ([]int, error) {
 	var numbers []int
 	least := 0

@@ -26,11 +26,11 @@ func diverged(o seeds.Outcome) string {
 	return fmt.Sprintf("DIVERGED: it ran twice and gave %x, then %x", o.Report.Sum, o.Again.Sum)
 }
 
-// found says what the runs of a seed found, apart from differences between them.
+// found describes a seed's failure, ignoring any divergence between its two runs.
 func found(o seeds.Outcome) string {
 	switch o.End {
 	case seeds.Passed:
-		if f := read(o); f.Verdict != harness.Valid && !f.Thin {
+		if f := decodeFinding(o); f.Verdict != harness.Valid && !f.Thin {
 			return "UNKNOWN: " + strings.Join(f.Reasons, "; ")
 		}
 		return ""
@@ -38,20 +38,21 @@ func found(o seeds.Outcome) string {
 		if o.Report.Error != "" {
 			return "COULD NOT BE RUN: " + o.Report.Error
 		}
-		f := read(o)
+		f := decodeFinding(o)
 		return strings.ToUpper(harness.Plan{Control: f.Control}.Word(harness.Invalid)) + ": " +
 			strings.Join(f.Reasons, "; ")
 	case seeds.Diverged:
 		return ""
 	}
-	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(culprits(o.Stderr),
+	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(blockingGoroutines(o.Stderr),
 		60))
 }
 
-// culprits picks from a goroutine dump those that stop virtual time: all of the simulation that do
-// not wait for another one of it. If there are none, it returns the whole dump.
-func culprits(stacks string) string {
-	if strings.HasPrefix(stacks, "panic:") { // its first line matters most
+// blockingGoroutines extracts from a goroutine dump the goroutines that keep virtual time from
+// advancing: those in the synctest bubble that are not durably blocked. If there are none, it
+// returns the whole dump.
+func blockingGoroutines(stacks string) string {
+	if strings.HasPrefix(stacks, "panic:") { // keep the panic message in the first line
 		return stacks
 	}
 	var found []string

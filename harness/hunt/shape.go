@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/shrink"
 )
 
-// A Sample is a failing seed that is chosen to be shrunk. Until then, Smallest is zero.
+// A Sample is a failing seed selected for shrinking. Smallest is zero until it has been shrunk.
 type Sample struct {
 	Example
 	Smallest
@@ -20,12 +20,13 @@ type Sample struct {
 type Smallest struct {
 	Shape string `json:"shape,omitempty"` // "get, put under partition"
 	Size  string `json:"size,omitempty"`
-	// the folder of that run, relative to the hunt's, if it was kept
+	// the shrunk run's folder, relative to the hunt's, if it was kept
 	Shrunk string `json:"shrunk,omitempty"`
 }
 
-// SmallestOf describes a shrunk run. Its shape is the kinds of operations and faults that are left.
-// Their numbers, nodes and times depend on the seed more than on the bug.
+// SmallestOf describes a shrunk run. Its shape lists the kinds of operations and faults that
+// remain. Counts, nodes and times are omitted, because they depend more on the seed than on the
+// bug.
 func SmallestOf(o shrink.Outcome) Smallest {
 	var ops, faults []string
 	for _, s := range o.Case.Steps {
@@ -48,7 +49,7 @@ func SmallestOf(o shrink.Outcome) Smallest {
 	return s
 }
 
-// smallestIn reads what a worker that shrinks has reported.
+// smallestIn decodes the report of a shrinking worker.
 func smallestIn(o seeds.Outcome) Smallest {
 	var s Smallest
 	if json.Unmarshal(o.Report.Data, &s) != nil || s.Shape == "" {
@@ -58,9 +59,10 @@ func smallestIn(o seeds.Outcome) Smallest {
 	return s
 }
 
-// A Shape is the samples of a group whose smallest runs are alike.
+// A Shape stands for the samples of a group that shrank to the same kinds of operations and
+// faults.
 type Shape struct {
-	Sample     // the first
+	Sample     // the first sample with this shape
 	Count  int // samples with this shape
 	Of     int // samples of the group that were shrunk
 }

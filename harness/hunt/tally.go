@@ -14,36 +14,36 @@ import (
 // A Tally counts the results of seeds. Its zero value has counted none.
 type Tally struct {
 	Seeds   int `json:"seeds"`
-	Valid   int `json:"valid"` // in simulation with those that only lack required events
+	Valid   int `json:"valid"` // in simulation, includes seeds that only lack required events
 	Unknown int `json:"unknown"`
-	// the unknown runs on real nodes that only lack a required event or the effect of a fault.
-	// Other runs can make up for that, so they do not make the verdict unknown.
+	// unknown runs on real nodes whose only defect is a missing required event or a fault without
+	// effect. Other runs can cover those, so they do not make the verdict unknown.
 	Thin     int `json:"thin,omitempty"`
 	Failures int `json:"failures"` // invalid, crashed, hung or diverged
 	Diverged int `json:"diverged"` // two runs of the seed gave different results
 	Found    int `json:"found"`    // failures except those that only diverged
-	Meant    int `json:"meant"`    // those of them that had to be found
+	Meant    int `json:"meant"`    // how many of Found were expected failures
 	// total virtual time of the seeds that ran to their end, without second runs
 	Virtual time.Duration `json:"virtual"`
 
 	Missing map[string]int `json:"missing,omitempty"` // by required event: valid seeds without it
 	Seen    map[string]int `json:"seen,omitempty"`    // by required event: seeds with it
 
-	// On real nodes: what was tried, the successful operations, and the verified faults.
+	// Real nodes only: runs by workload and fault, successful operations, and verified faults.
 	Tried      map[string]Row `json:"tried,omitempty"`
 	Operations int            `json:"operations,omitempty"`
 	Faults     int            `json:"faults,omitempty"`
 }
 
-// Rules say how a tally is judged.
+// Rules say how a verdict is derived from a tally.
 type Rules struct {
 	UnknownOK bool // unknown seeds do not make the verdict unknown
-	Least     int  // seeds that must lack an event before it counts as one that never happens
+	Least     int  // an event is reported as never seen only if at least this many seeds lack it
 }
 
 // Add counts a seed.
 func (t *Tally) Add(o seeds.Outcome) {
-	f := read(o)
+	f := decodeFinding(o)
 	t.Seeds++
 	t.addTried(f)
 	if o.End == seeds.Passed || o.End == seeds.Failed {
@@ -66,15 +66,15 @@ func (t *Tally) Add(o seeds.Outcome) {
 	}
 }
 
-// passed counts a seed that did not fail. A short run may lack some of the required events. They
-// must happen in at least one seed instead.
+// passed counts a seed that did not fail. A short run may lack some required events; each of them
+// must then happen in at least one other seed.
 func (t *Tally) passed(f Finding) {
 	for _, e := range f.Seen {
-		raise(&t.Seen, e, 1)
+		increment(&t.Seen, e, 1)
 	}
 	if f.Thin {
 		for _, e := range f.Missing {
-			raise(&t.Missing, e, 1)
+			increment(&t.Missing, e, 1)
 		}
 	}
 	switch {
@@ -100,21 +100,21 @@ func (t *Tally) merge(u Tally) {
 	t.Meant += u.Meant
 	t.Virtual += u.Virtual
 	for e, n := range u.Missing {
-		raise(&t.Missing, e, n)
+		increment(&t.Missing, e, n)
 	}
 	for e, n := range u.Seen {
-		raise(&t.Seen, e, n)
+		increment(&t.Seen, e, n)
 	}
 }
 
-func raise(counts *map[string]int, key string, by int) {
+func increment(counts *map[string]int, key string, by int) {
 	if *counts == nil {
 		*counts = map[string]int{}
 	}
 	(*counts)[key] += by
 }
 
-// Word tells a verdict on all seeds, and how many of them failed.
+// Word formats the overall verdict and the number of failures for display.
 func (t Tally) Word(v harness.Verdict) (verdict, failures string) {
 	failures = story.Count(t.Failures-t.Meant, "failure", "failures")
 	if t.Meant > 0 {
@@ -135,8 +135,8 @@ func (t Tally) Never(r Rules) []string {
 	return out
 }
 
-// Verdict judges all seeds; whole says that none was left out by accident. An unknown seed proves
-// nothing, so it must not count as a pass.
+// Verdict returns the verdict for all seeds. whole is false if some results are missing. An
+// unknown seed proves nothing, so it must not count as a pass.
 func (t Tally) Verdict(r Rules, whole bool) harness.Verdict {
 	switch {
 	case t.Found > 0:

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-func TestATallyIsAsBadAsItsSeeds(t *testing.T) {
+func TestTallyHasTheWorstVerdictOfItsSeeds(t *testing.T) {
 	report := func(v harness.Verdict) seeds.Report {
 		return seeds.Report{
 			Sum:  1,
@@ -22,7 +22,7 @@ func TestATallyIsAsBadAsItsSeeds(t *testing.T) {
 		name     string
 		outcomes []seeds.Outcome
 		want     harness.Verdict
-		says     string // of the last
+		says     string // expected remark for the last outcome
 	}{
 		{"nothing", nil, harness.Unknown, ""},
 		{"valid", []seeds.Outcome{valid}, harness.Valid, ""},
@@ -90,7 +90,7 @@ func TestATallyIsAsBadAsItsSeeds(t *testing.T) {
 	}
 }
 
-func TestUnknownSeedsMayBeAllowedButNotAlone(t *testing.T) {
+func TestUnknownOKStillNeedsAValidSeed(t *testing.T) {
 	unknown := seeds.Outcome{
 		End:    seeds.Passed,
 		Report: seeds.Report{Data: []byte(`{"verdict":"unknown"}`)},
@@ -110,7 +110,7 @@ func TestUnknownSeedsMayBeAllowedButNotAlone(t *testing.T) {
 	}
 }
 
-func TestAHangShowsWhoWaitsForAMutex(t *testing.T) {
+func TestHangReportShowsGoroutinesBlockedOnAMutex(t *testing.T) {
 	const idle, stuck = "goroutine 1 [select (durable), synctest bubble 1]:\nidle()",
 		"goroutine 2 gp=0x1 [sync.Mutex.Lock, synctest bubble 1]:\nstuck()"
 	for in, want := range map[string]string{
@@ -118,14 +118,14 @@ func TestAHangShowsWhoWaitsForAMutex(t *testing.T) {
 		"SIGQUIT: quit\n\n" + idle:                                  "SIGQUIT: quit\n\n" + idle,
 		"panic: in a Mutex.":                                        "panic: in a Mutex.",
 	} {
-		if got := culprits(in); got != want {
+		if got := blockingGoroutines(in); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
-// What a short seed cannot show by itself, the search must show.
-func TestRequiredEventsAreRequiredOfTheSearch(t *testing.T) {
+// A short run may miss a required event, but some seed of the search must show it.
+func TestRequiredEventsAreCheckedAcrossSeeds(t *testing.T) {
 	outcome := func(text string) seeds.Outcome {
 		return seeds.Outcome{End: seeds.Passed, Report: seeds.Report{Data: []byte(text)}}
 	}

@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 )
 
-// A Row counts the runs of a hunt on real nodes that had a workload, a kind of fault, or a fault.
+// A Row counts the runs of a hunt on real nodes that used one workload, fault kind or fault.
 type Row struct {
 	Name    string `json:"-"`
 	Runs    int    `json:"runs"`
@@ -22,7 +22,7 @@ func WorkloadRow(name string) string { return "workload " + name }
 // FaultRow names the row of a kind of fault, or of a fault as in "partition=halves".
 func FaultRow(name string) string { return "fault " + name }
 
-// RunFinding sums up a run on real nodes, with what it has tried. Only verified faults count.
+// RunFinding summarizes a run on real nodes, including its workload and its verified faults.
 func RunFinding(res harness.Result) Finding {
 	f := FindingOf(res, 0)
 	f.Repeat, f.Operations = res.Plan.Repeat, res.Stats.OK
@@ -40,7 +40,7 @@ func RunFinding(res harness.Result) Finding {
 	return f
 }
 
-// addTried counts what a run has tried.
+// addTried adds a run to the rows of its workload and faults.
 func (t *Tally) addTried(f Finding) {
 	row, run := Row{Runs: 1}, Tally{Operations: f.Operations, Faults: f.Faults}
 	if f.Verdict == harness.Invalid {
@@ -70,7 +70,8 @@ func (t *Tally) mergeTried(u Tally) {
 	}
 }
 
-// Rows lists what a hunt has tried, and what it could have tried but did not, by name.
+// Rows returns a row for each workload and fault, sorted by name. It includes those that were
+// available but never ran.
 func (r Result) Rows() (rows []Row) {
 	names := slices.AppendSeq(slices.Clone(r.Plan.Offered), maps.Keys(r.Tally.Tried))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
@@ -81,8 +82,8 @@ func (r Result) Rows() (rows []Row) {
 	return rows
 }
 
-// spent reports whether the part's budget leaves no time for further seeds. If there are failures
-// to shrink, a third of it is kept for them.
+// spent reports whether the part's time budget is used up for running seeds. If there are failures
+// to shrink, a third of the budget is reserved for shrinking.
 func (p Part) spent() bool {
 	limit := p.Plan.Budget
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return len(g.Samples) > 0 }) {
@@ -91,7 +92,7 @@ func (p Part) spent() bool {
 	return p.Plan.Budget > 0 && p.Took >= limit
 }
 
-// relocate makes the links to the part's runs relative to the folder that has the part in dir.
+// relocate prefixes the paths of the part's runs with dir, the part's own subfolder.
 func (p *Part) relocate(dir string) {
 	move := func(link *string) {
 		if *link != "" {

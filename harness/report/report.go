@@ -33,11 +33,11 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 	return report.HuntSummary(w, r)
 }
 
-// A Figure is one thing by which runs are compared, as text.
+// A Figure is one setting or result of a run, formatted for comparison with other runs.
 type Figure = report.Figure
 
-// Figures returns the settings and results by which a run is compared with others. It has
-// no figure for what is not known of the run.
+// Figures returns the settings and results by which a run is compared with others. Values that the
+// run did not record are omitted.
 func Figures(res harness.Result) []Figure {
 	return report.Figures(res)
 }
@@ -48,11 +48,11 @@ func Compare(w io.Writer, a, b harness.Result) error {
 	return report.Compare(w, a, b)
 }
 
-// A Side is one of two ways to run a store, with all its runs.
+// A Side is one of two configurations being compared, with all its runs.
 type Side = report.Side
 
-// Contrast prints what came of two ways to run a store: how often each verdict and each kind of
-// anomaly appeared, what was acknowledged, and latencies.
+// Contrast compares the runs of two configurations. It prints the counts of verdicts, anomalies
+// and acknowledged operations, and the latencies.
 func Contrast(w io.Writer, a, b Side) error {
 	return report.Contrast(w, a, b)
 }
@@ -65,13 +65,13 @@ func Coverage(runs []harness.Result) []CoverageRow {
 	return report.Coverage(runs)
 }
 
-// WriteCoverage prints a table of the rows, and what they add up to.
+// WriteCoverage prints the rows as a table, with totals.
 func WriteCoverage(w io.Writer, rows []CoverageRow) error {
 	return report.WriteCoverage(w, rows)
 }
 
-// HuntFile is the page that WriteHunt makes. It is no index.html, so that a hunt that is merged in
-// the folder of all results does not replace their list.
+// HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt in the
+// top-level results folder does not overwrite the list of runs.
 const HuntFile = report.HuntFile
 
 // WriteHunt makes the page of a hunt in its folder.
@@ -87,36 +87,35 @@ func HuntText(r hunt.Result) string {
 // IndexFile is the page that Write makes in a run's folder.
 const IndexFile = report.IndexFile
 
-// Write makes index.html in a run's folder, and beside it each picture that a checker drew and each
-// history of the few operations that show an anomaly by themselves. Files of an earlier report are
-// replaced. The history may be empty. Where the folder has a trace, the page shows what of it
-// explains the first anomaly.
+// Write writes index.html into a run's folder, along with the checkers' visualizations and the
+// minimal counterexample histories. It replaces the files of an earlier report. The history may be
+// empty. If the folder has a trace, the page shows the part that explains the first anomaly.
 func Write(dir string, res harness.Result, h []harness.Op) error {
 	return report.Write(dir, res, h)
 }
 
-// WriteFor makes the page of an imported history in a folder of its own, which may
-// be new, and beside it the history as it was understood.
+// WriteFor writes the report for an imported history into dir, along with the history as it was
+// parsed. It creates dir if needed.
 func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 	return report.WriteFor(dir, res, h)
 }
 
-// Stored finds the results of all runs in a folder of results, newest first. What is damaged
-// is unknown.
+// Stored returns the results of all runs in a results folder, newest first. A damaged run gets the
+// verdict unknown.
 func Stored(results string) ([]harness.Result, error) {
 	return report.Stored(results)
 }
 
-// WriteIndex writes the list of all runs into their folder, as [IndexFile]. The page needs no
-// server. Programs that write it at the same time wait for each other, so that the last one lists
-// all. If the folder has such a file that is no list of runs, it stays as it is.
+// WriteIndex writes a static page that lists all runs into the results folder, as [IndexFile].
+// Concurrent writers are serialized, so the last one lists every run. An existing file of that
+// name is left unchanged if it is not a list of runs.
 func WriteIndex(results string) error {
 	return report.WriteIndex(results)
 }
 
-// Handler shows a folder of results: an index of its runs at the root, and their files
-// below. It reads the folder at each request, follows no link that leads out of it, and is safe
-// for concurrent use.
+// Handler serves a results folder: an index of its runs at the root, and their files below. It
+// reads the folder on each request, follows no symbolic link out of it, and is safe for concurrent
+// use.
 func Handler(results string) (http.Handler, error) {
 	return report.Handler(results)
 }
@@ -132,14 +131,14 @@ func Plan(w io.Writer, p harness.Plan) error {
 	return report.Plan(w, p)
 }
 
-// Fault says in words what a fault is and whom it hits: "partition halves, n1 n2 ⇹ n3 n4 n5".
+// Fault describes a fault and its nodes: "partition halves, n1 n2 ⇹ n3 n4 n5".
 func Fault(f harness.Fault) string {
 	return report.Fault(f)
 }
 
-// WriteStore makes a page in a run's folder with a store's guarantees for each setting,
-// what others have found, and the commands that show it. The name is the store's on a command line,
-// quoted for a shell; without one there are no commands. A later [Write] links the page.
+// WriteStore writes a page into a run's folder that lists the store's guarantees for each setting,
+// published findings, and the commands that reproduce them. name is the store's shell-quoted name
+// on the command line; if it is empty, the commands are omitted. A later [Write] links the page.
 func WriteStore(dir string, s target.Store, name string, terms harness.Terms) error {
 	return report.WriteStore(dir, s, name, terms)
 }

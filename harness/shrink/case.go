@@ -18,7 +18,7 @@ type Case struct {
 	Threads  []harness.NodeID `json:"threads"` // the node that each client uses
 	Time     time.Duration    `json:"time"`    // length of the load
 	Schedule []harness.Fault  `json:"schedule"`
-	// in the order of time; Thread is an index of Threads, and Node is the node there
+	// sorted by time; each step's Thread is an index into Threads, and its Node is Threads[Thread]
 	Steps []harness.Step `json:"steps"`
 }
 
@@ -33,7 +33,7 @@ func (c Case) Size() Size {
 	return Size{len(c.Nodes), len(c.Threads), len(c.keys()), len(c.Schedule), len(c.Steps), c.Time}
 }
 
-// String describes the size. If the case has no operations, only faults are part of it.
+// String describes the size. For a case without operations it omits clients and keys.
 func (s Size) String() string {
 	if s.Steps == 0 {
 		return fmt.Sprintf("%s on %s in %v", story.Count(s.Faults, "fault", "faults"),
@@ -72,23 +72,23 @@ func (c Case) keys() []string {
 func (c Case) Validate() error {
 	for i, n := range c.Threads {
 		if !slices.Contains(c.Nodes, n) {
-			return fmt.Errorf("case: client %d talks to %q, which is no node", i, n)
+			return fmt.Errorf("case: client %d talks to %q, which is not a node", i, n)
 		}
 	}
 	for i, s := range c.Steps {
 		switch {
 		case s.Thread < 0 || s.Thread >= len(c.Threads):
-			return fmt.Errorf("case: step %d is client %d's, there are %d", i, s.Thread,
+			return fmt.Errorf("case: step %d belongs to client %d, but there are only %d clients", i, s.Thread,
 				len(c.Threads))
 		case s.Node != c.Threads[s.Thread]:
-			return fmt.Errorf("case: step %d asks %q, its client talks to %q", i, s.Node,
+			return fmt.Errorf("case: step %d is sent to %q, but its client uses %q", i, s.Node,
 				c.Threads[s.Thread])
 		}
 	}
 	if !slices.IsSortedFunc(c.Steps, func(a, b harness.Step) int {
 		return cmp.Compare(a.At, b.At)
 	}) {
-		return fmt.Errorf("case: the steps are not in the order of their times")
+		return fmt.Errorf("case: the steps are not sorted by time")
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (c Case) withoutThreads(from, to int) Case {
 	return c
 }
 
-// merged gives the steps of one client to another, and removes the first.
+// merged reassigns the steps of client from to client into, and removes client from.
 func (c Case) merged(from, into int) Case {
 	c.Steps = slices.Clone(c.Steps)
 	for i := range c.Steps {
@@ -147,8 +147,9 @@ func (c Case) merged(from, into int) Case {
 
 // withoutNode removes one node. Its clients move to the next node.
 //
-// The remaining nodes get the first names, so that names have no gaps, rotated by turn places. Who
-// owns a key depends only on names. So some rotations still show the anomaly and others do not.
+// The remaining nodes are renamed so that names have no gaps, and the names are rotated by turn
+// positions. Key ownership depends only on node names, so some rotations still show the anomaly
+// and others do not.
 func (c Case) withoutNode(at, turn int) Case {
 	left := without(c.Nodes, at, at+1)
 	names := make(map[harness.NodeID]harness.NodeID)
@@ -181,7 +182,7 @@ func (c Case) withoutNode(at, turn int) Case {
 	return c
 }
 
-// renamed returns a fault with the new names of its nodes, or false if none of them is left.
+// renamed returns the fault with its nodes renamed, or false if none of its nodes remains.
 func renamed(f harness.Fault, names map[harness.NodeID]harness.NodeID) (harness.Fault, bool) {
 	cuts := len(f.Links) > 0
 	end := func(n harness.NodeID) harness.NodeID {

@@ -17,12 +17,12 @@ type Judge func(ctx context.Context, c Case) (shows bool, err error)
 type Options struct {
 	Judge    Judge
 	NodesMin int            // smallest number of nodes; default 3
-	TriesMax int            // most calls of Judge; default 100000
+	TriesMax int            // maximum calls of Judge; default 100000
 	GapMin   time.Duration  // pauses are not shortened below this; default 10ms
 	Progress func(Progress) // called after each call of Judge; optional
 }
 
-// Progress says how far the search is.
+// Progress describes the current state of the search.
 type Progress struct {
 	Tries int    // calls of Judge so far
 	Doing string // what the search tries to remove
@@ -34,8 +34,9 @@ type Progress struct {
 type Outcome struct {
 	Case   Case
 	Tries  int // calls of Judge
-	Cached int // candidates that were known from before
-	// removing any single part makes the anomaly disappear; false: the search ended early
+	Cached int // candidates skipped because they had been tried before
+	// true if removing any single part makes the anomaly disappear; false if the search ended
+	// early
 	Minimal bool
 }
 
@@ -65,7 +66,7 @@ func Shrink(ctx context.Context, c Case, o Options) (Outcome, error) {
 	}
 	for s.round(ctx) {
 	}
-	// Round once: later steps change times only by multiples of the grid.
+	// Rounding once is enough: later passes change times only by multiples of the rounding unit.
 	if s.doing = "rounding times"; s.grid(ctx) {
 		for s.round(ctx) {
 		}
@@ -81,7 +82,7 @@ type search struct {
 	doing string
 
 	tries, cached int
-	err           error // of the judge
+	err           error // returned by Judge
 }
 
 func (s *search) outcome(minimal bool) Outcome {
@@ -112,12 +113,12 @@ func (s *search) over(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// try judges a candidate, unless it has no clients or equals the best case.
+// try runs a candidate, unless it has no clients or equals the best case.
 func (s *search) try(ctx context.Context, c Case) bool {
 	return len(c.Threads) > 0 && c.id() != s.best.id() && s.judge(ctx, c)
 }
 
-// judge judges a case, and keeps it as the best one if it shows the anomaly.
+// judge runs a case, and keeps it as the best one if it shows the anomaly.
 func (s *search) judge(ctx context.Context, c Case) bool {
 	if s.over(ctx) != nil {
 		return false
@@ -175,7 +176,7 @@ type dimension struct {
 	drop  func(c Case, from, to int) Case
 }
 
-// dimensions are in order: those that remove most with one part come first.
+// dimensions lists the kinds of parts, coarsest first.
 var dimensions = []dimension{
 	{"keys", func(c Case) int { return len(c.keys()) }, Case.withoutKeys},
 	{"faults", func(c Case) int { return len(c.Schedule) }, Case.withoutFaults},
@@ -184,8 +185,8 @@ var dimensions = []dimension{
 	{"targets of faults", Case.targets, Case.withoutTargets},
 }
 
-// remove removes groups of parts. The groups become smaller, until no single part can be removed.
-// It starts with the latest parts, because operations after the anomaly did not cause it.
+// remove tries to remove chunks of parts, halving the chunk size until no single part can be
+// removed. It starts with the latest parts, because operations after the anomaly did not cause it.
 func (s *search) remove(ctx context.Context, d dimension) bool {
 	some := false
 	for size := d.units(s.best); size >= 1; {
@@ -251,7 +252,7 @@ const gapMin = 10 * time.Millisecond
 func (s *search) gaps(ctx context.Context) bool {
 	some := false
 	for i := len(s.best.moments()) - 1; i > 0; i-- {
-		for range 8 { // how often one pause is shortened, at most
+		for range 8 { // limits the attempts per pause
 			if !s.narrow(ctx, i) {
 				break
 			}
@@ -261,8 +262,8 @@ func (s *search) gaps(ctx context.Context) bool {
 	return some
 }
 
-// narrow shortens the pause before the i-th moment as much as possible: to [Options.GapMin], or
-// else by a half, a quarter or an eighth.
+// narrow shortens the pause before the i-th event time as much as possible: to [Options.GapMin],
+// or else by a half, a quarter or an eighth.
 func (s *search) narrow(ctx context.Context, i int) bool {
 	m, least := s.best.moments(), s.o.GapMin
 	most := m[i] - m[i-1] - least

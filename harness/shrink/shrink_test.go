@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 )
 
-// aCase draws a case of some size.
+// aCase generates a random case.
 func aCase(t *rapid.T) Case {
 	c := Case{Seed: 1, Time: time.Minute, Nodes: names(rapid.IntRange(3, 6).Draw(t, "nodes"))}
 	for i := range rapid.IntRange(1, 8).Draw(t, "threads") {
@@ -54,7 +54,7 @@ func names(n int) []harness.NodeID {
 	return out
 }
 
-// has reports whether a case has all of some puts and faults.
+// has reports whether a case contains all the given puts and faults.
 func has(c Case, puts []int, faults []string) bool {
 	for _, p := range puts {
 		if !slices.ContainsFunc(c.Steps, func(s harness.Step) bool { return s.Put == p }) {
@@ -69,7 +69,7 @@ func has(c Case, puts []int, faults []string) bool {
 	return true
 }
 
-// needs draws what an anomaly needs, from what the case has.
+// needs picks random puts and faults of the case, on which a fake anomaly depends.
 func needs(t *rapid.T, c Case) (puts []int, faults []string) {
 	for range rapid.IntRange(0, 4).Draw(t, "needs") {
 		puts = append(puts, rapid.IntRange(1, len(c.Steps)).Draw(t, "put"))
@@ -81,8 +81,8 @@ func needs(t *rapid.T, c Case) (puts []int, faults []string) {
 	return slices.Compact(puts), faults
 }
 
-// An anomaly that needs certain steps and faults is left with those and nothing else.
-func TestWhatIsNotNeededGoes(t *testing.T) {
+// Only the steps and faults that the anomaly depends on remain.
+func TestShrinkRemovesUnneededParts(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := aCase(t)
 		before := c.id()
@@ -121,12 +121,12 @@ func TestWhatIsNotNeededGoes(t *testing.T) {
 	})
 }
 
-// Whatever the judge is like, the outcome shows the anomaly and no single part can go.
-func TestTheOutcomeShowsItAndIsMinimal(t *testing.T) {
+// For any Judge function, the result shows the anomaly and no single part can be removed.
+func TestOutcomeShowsTheAnomalyAndIsMinimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := aCase(t)
 		salt := rapid.IntRange(1, 1000).Draw(t, "salt")
-		fickle := func(_ context.Context, c Case) (bool, error) { // not monotone at all
+		fickle := func(_ context.Context, c Case) (bool, error) { // not monotonic
 			sum := salt
 			for _, s := range c.Steps {
 				sum = sum*31 + s.Put
@@ -159,7 +159,7 @@ func TestTheOutcomeShowsItAndIsMinimal(t *testing.T) {
 	})
 }
 
-func TestNoCaseIsJudgedTwice(t *testing.T) {
+func TestNoCaseRunsTwice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := aCase(t)
 		puts, faults := needs(t, c)
@@ -226,7 +226,7 @@ func TestTheSearchEndsWithItsBudget(t *testing.T) {
 	}
 }
 
-func TestAJudgeThatIsInterruptedSaysNothing(t *testing.T) {
+func TestInterruptedTryIsIgnored(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	judged := 0
 	out, err := Shrink(ctx, sixty(), Options{Judge: func(ctx context.Context, _ Case) (bool,
@@ -243,7 +243,7 @@ func TestAJudgeThatIsInterruptedSaysNothing(t *testing.T) {
 	}
 }
 
-func TestAJudgeThatCannotTellEndsTheSearch(t *testing.T) {
+func TestJudgeErrorEndsTheSearch(t *testing.T) {
 	broken := errors.New("broken")
 	judged := 0
 	out, err := Shrink(t.Context(), sixty(), Options{Judge: func(context.Context, Case) (bool,
@@ -259,7 +259,7 @@ func TestAJudgeThatCannotTellEndsTheSearch(t *testing.T) {
 	}
 }
 
-func TestACaseThatDoesNotShowItIsToldApart(t *testing.T) {
+func TestErrNotShownIsDistinctFromInvalidCase(t *testing.T) {
 	_, err := Shrink(t.Context(), sixty(), Options{Judge: func(context.Context, Case) (bool,
 		error,
 	) {
@@ -277,7 +277,7 @@ func TestACaseThatDoesNotShowItIsToldApart(t *testing.T) {
 	}
 }
 
-// Two clients who meet on one key stay two when the anomaly is about that.
+// Two clients are not merged if the anomaly needs both.
 func TestClientsThatAreNeededStay(t *testing.T) {
 	out, err := Shrink(t.Context(), sixty(), Options{Judge: func(_ context.Context, c Case) (bool,
 		error,
@@ -293,7 +293,7 @@ func TestClientsThatAreNeededStay(t *testing.T) {
 	}
 }
 
-func TestFaultsFollowTheNodesThatAreLeft(t *testing.T) {
+func TestRemovingANodeRenamesFaultTargets(t *testing.T) {
 	c := Case{
 		Nodes: names(4), Threads: []harness.NodeID{"n1", "n2", "n4"}, Time: time.Second,
 		Steps: []harness.Step{{Thread: 1, Node: "n2", Key: "k"}, {Thread: 2, Node: "n4", Key: "k"}},

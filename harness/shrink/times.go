@@ -35,7 +35,7 @@ func (c Case) moved(f func(time.Duration) time.Duration) Case {
 	return c
 }
 
-// closed returns the case with the pause before a moment shortened.
+// closed returns the case with all times from before onwards moved earlier by the given amount.
 func (c Case) closed(before, by time.Duration) Case {
 	return c.moved(func(t time.Duration) time.Duration {
 		if t >= before {
@@ -58,25 +58,26 @@ func (c Case) Rounded(to time.Duration) Case {
 	return c
 }
 
-// targets counts the nodes of faults that strike several nodes independently.
+// targets counts the nodes of all faults that affect several nodes independently.
 func (c Case) targets() int {
 	n := 0
 	for _, f := range c.Schedule {
-		if lone(f) {
+		if hasIndependentTargets(f) {
 			n += len(f.Nodes)
 		}
 	}
 	return n
 }
 
-func lone(f harness.Fault) bool { return len(f.Links) == 0 && len(f.Nodes) > 1 }
+func hasIndependentTargets(f harness.Fault) bool { return len(f.Links) == 0 && len(f.Nodes) > 1 }
 
-// withoutTargets removes nodes from such faults. Each fault keeps at least one node.
+// withoutTargets removes a range of the nodes that targets counts. Each fault keeps at least one
+// node.
 func (c Case) withoutTargets(from, to int) Case {
 	c.Schedule = slices.Clone(c.Schedule)
 	at := 0
 	for i, f := range c.Schedule {
-		if !lone(f) {
+		if !hasIndependentTargets(f) {
 			continue
 		}
 		var left []harness.NodeID

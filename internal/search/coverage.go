@@ -17,12 +17,12 @@ import (
 // Coverage has the options of [Search.Cover].
 type Coverage struct {
 	Dir       string // for the results
-	Corpus    string // a file of seeds to begin with; optional
+	Corpus    string // a file of initial seeds; optional
 	UnitTests bool   // also list what only the store's unit tests reach
 }
 
-// Cover searches with workers that count the store's statements, and mutates the seeds that reach
-// new ones. The result is nil if the search did not start.
+// Cover runs a coverage-guided search: workers record which statements of the store they execute,
+// and seeds that reach new ones are mutated. The result is nil if the search did not start.
 func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err error) {
 	var corpus reach.Corpus
 	if o.Corpus != "" {
@@ -43,7 +43,7 @@ func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err erro
 		var reached reach.Map
 		var unread error
 		r, err = s.run(ctx, corpus.Seeds(s.First, s.Seeds, suite.Mutate), func(o seeds.Outcome) {
-			if unread != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // saved nothing
+			if unread != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // no profile
 				return
 			}
 			profiles, err := reach.Take(ctx, s.Counters, o.Seed)

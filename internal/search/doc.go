@@ -1,6 +1,5 @@
 // Package search runs randomized searches over seeds in deterministic simulation.
 //
-// [Search.Run] is
-// "cartwheel sim", [Hunt.RunPart] is "cartwheel hunt", and [Search.Cover] is a search guided by
-// coverage. Seeds run in worker processes, whose side is [Search.Work].
+// [Search.Run] is "cartwheel sim", [Hunt.RunPart] is "cartwheel hunt", and [Search.Cover] is a
+// search guided by coverage. Seeds run in worker processes, which call [Search.Work].
 package search

@@ -52,7 +52,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	return p, err
 }
 
-// resume claims a part in the hunt's folder, and runs it from its checkpoint on. options says how
+// resume locks a part in the hunt's folder, and runs it from its checkpoint. options returns how
 // seeds are run, given a folder for temporary files.
 func (h *Hunt) resume(ctx context.Context, p *hunt.Part, options func(scratch string) hunt.Options,
 ) (err error) {
@@ -78,8 +78,8 @@ func (h *Hunt) resume(ctx context.Context, p *hunt.Part, options func(scratch st
 	return hunt.Play(ctx, p, o)
 }
 
-// buildOf returns the file of a program, by default this one, and a name for its build. The version
-// alone would not tell two changed checkouts apart.
+// buildOf returns the path of a binary, by default the running one, and an identifier with its
+// hash. The version alone would not distinguish two modified checkouts.
 func buildOf(binary string) (file, name string, err error) {
 	// This link stays the same if "make build" replaces the program during a hunt.
 	file = cmp.Or(binary, "/proc/self/exe")

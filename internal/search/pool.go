@@ -17,7 +17,8 @@ import (
 // the result must not depend on it.
 const secondProcs = 4
 
-// WithBuild gives the workers a build with the bug, if there is one, until do returns.
+// WithBuild calls do. If a bug was requested, it first builds a binary with that bug for the
+// workers, and removes it afterwards.
 func (s *Search) WithBuild(ctx context.Context, do func() error) error {
 	if !s.Bug.Wanted() {
 		return do()
@@ -37,7 +38,7 @@ func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.O
 	}
 	o := seeds.Options{Seeds: of, Workers: s.Workers, Limit: s.Limit, Procs: secondProcs}
 	if s.Ties || s.ShrinkIn != "" {
-		o.Recheck = -1 // a second run would differ, or has no sum to compare
+		o.Recheck = -1 // with ties a second run differs; shrinking reports no hash
 	}
 	o.Command = func() *exec.Cmd {
 		cmd := exec.Command(cmp.Or(s.Program, self), slices.Concat(
@@ -45,7 +46,8 @@ func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.O
 			s.Flags, s.Bug.BuiltFlags())...)
 		cmd.Args[0] = self
 		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
-		if s.Counters != "" {                            // or it warns, before the text of a crash
+		// Otherwise the runtime prints a warning ahead of any crash output.
+		if s.Counters != "" {
 			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.Counters)
 		}
 		return cmd

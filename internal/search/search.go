@@ -14,7 +14,7 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// Settings decide which test a seed stands for.
+// Settings determine which test each seed runs.
 type Settings struct {
 	Knobs     suite.Knobs
 	GRPC      bool     // with real gRPC
@@ -43,7 +43,7 @@ type Search struct {
 	Figure     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
-// Check validates the tests of as many seeds as there are workloads.
+// Check validates the test of one seed per workload.
 func (s Settings) Check(first uint64) error {
 	if len(s.Workloads) == 0 {
 		return fmt.Errorf("%w: no workload", program.ErrUsage)
@@ -59,14 +59,13 @@ func (s Settings) Check(first uint64) error {
 	return nil
 }
 
-// grpcEvery: where settings vary, one in this many seeds uses real gRPC. Such a run takes twice the
-// time.
+// When settings vary, one seed in grpcEvery uses real gRPC, which takes twice as long.
 const grpcEvery = 8
 
 // Test returns the test of a seed.
 func (s Settings) Test(seed uint64) suite.Knobs {
 	k := s.Knobs
-	k.Cluster, _ = suite.Tier(s.GRPC, s.Ties) // Check has refused errors already
+	k.Cluster, _ = suite.Tier(s.GRPC, s.Ties) // Check has already validated these flags
 	k.Seed, k.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
 	if k.Workload == "all" {
 		k.Workload = suite.Crowd(seed)
@@ -82,10 +81,11 @@ func (s Settings) Test(seed uint64) suite.Knobs {
 	return k
 }
 
-// A seed of up to so many operations, and seconds of all nodes, ends well within the default limit.
+// The default time limit is ample for a run of up to limitOps operations and limitNodeSeconds of
+// run time summed over all nodes.
 const limitOps, limitNodeSeconds = 1000, 300
 
-// LimitFor returns how long a seed of a test may take, if one of the usual size may take usual.
+// LimitFor scales usual, the real-time limit for a run of ordinary size, up to the size of test k.
 func LimitFor(k suite.Knobs, usual time.Duration) time.Duration {
 	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
 	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
@@ -99,13 +99,14 @@ func (s Search) repeat(seed uint64) string {
 	return k.Command()
 }
 
-// eachOfAll is for searches of all workloads, in which few seeds have the same.
-const eachOfAll = 5
+// leastSeedsPerEvent is hunt.Rules.Least for searches over all workloads, in which only a few seeds run
+// each workload.
+const leastSeedsPerEvent = 5
 
 func (s Search) rules() hunt.Rules {
 	r := hunt.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
-		r.Least = eachOfAll
+		r.Least = leastSeedsPerEvent
 	}
 	return r
 }

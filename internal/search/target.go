@@ -24,10 +24,10 @@ import (
 )
 
 const (
-	// runsFolder, in a hunt's folder, has the runs that were not valid.
+	// runsFolder is the subfolder of a hunt that keeps the runs that were not valid.
 	runsFolder = "runs"
-	// troublesMax is how many runs in a row may break off before the hunt does.
-	troublesMax = 3
+	// abortsMax is the number of consecutive aborted runs after which the hunt stops.
+	abortsMax = 3
 	// shrinkTime is the time for shrinking one failure in a hunt without a budget.
 	shrinkTime = 15 * time.Minute
 )
@@ -40,14 +40,14 @@ type TargetHunt struct {
 
 	offer    suite.Offer
 	part     *hunt.Part
-	troubles int
+	aborts int
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.
 func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	p = hunt.Part{Number: h.Part, Plan: hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
-		Least: eachOfAll,
+		Least: leastSeedsPerEvent,
 	}}
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
@@ -72,7 +72,7 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	return p, err
 }
 
-// describe completes the plan by the offer, and prints what will be tried.
+// describe adds the available workloads and faults to the plan, and prints them.
 func (h *TargetHunt) describe(p *hunt.Plan) {
 	o := h.offer
 	p.Target, p.Skipped = cmp.Or(o.Store, "the store"), o.Skipped
@@ -93,7 +93,7 @@ func (h *TargetHunt) describe(p *hunt.Plan) {
 		}
 	}
 	for _, w := range o.Workloads {
-		if !strings.Contains(w, " ") { // a command may have secrets; its runs add the row
+		if !strings.Contains(w, " ") { // skip commands, which may contain secrets
 			p.Offered = append(p.Offered, hunt.WorkloadRow(w))
 		}
 	}
@@ -103,8 +103,8 @@ func (h *TargetHunt) describe(p *hunt.Plan) {
 	}
 }
 
-// unfinishedFolder returns the folder of the last hunt with this plan, or a new one if that hunt is
-// over. The store may have changed since, so its result does not stand for a new hunt.
+// unfinishedFolder returns the folder of the last hunt with this plan, or a new folder if that
+// hunt has finished. A finished hunt is not reused, because the store may have changed since.
 func (h *TargetHunt) unfinishedFolder(p hunt.Part) string {
 	base := filepath.Join(h.Results, p.Plan.Name(p.Build))
 	for n, dir := 2, base; ; n++ {
@@ -115,8 +115,9 @@ func (h *TargetHunt) unfinishedFolder(p hunt.Part) string {
 	}
 }
 
-// Draw returns the workload and the nemeses of a seed. Workloads take turns, and so do the kinds of
-// the first nemesis, so that a short hunt tries each. Half of the seeds have further kinds.
+// Draw returns the workload and the nemeses of a seed. Consecutive seeds cycle through the
+// workloads and through the kinds of the first nemesis, so that a short hunt tries each. Half of
+// the seeds add further kinds.
 func Draw(o suite.Offer, seed uint64) (workload string, nemeses []string) {
 	turn := func(n int, stream uint64) int {
 		return rand.New(rand.NewPCG(seed/uint64(n), stream)).Perm(n)[seed%uint64(n)]
@@ -136,7 +137,7 @@ func Draw(o suite.Offer, seed uint64) (workload string, nemeses []string) {
 	return o.Workloads[turn(len(o.Workloads), 2)], nemeses
 }
 
-// run runs one seed. A run that breaks off is unknown: on real nodes that is no proof of a bug.
+// run runs one seed. An aborted run counts as unknown: on real nodes it does not prove a bug.
 func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outcome)) error {
 	k, began := h.Knobs, time.Now()
 	workload, nemeses := Draw(h.offer, seed)
@@ -147,7 +148,7 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 		return errors.Is(err, suite.ErrKnobs) || errors.Is(err, runner.ErrRefused)
 	}
 	if first, _, _ := strings.Cut(nemeses[0], "+"); refused() && first != k.Nemesis {
-		k.Nemesis = first // the others cannot be combined with it
+		k.Nemesis = first // retry without the faults that cannot be combined
 		res, err = suite.Run(ctx, k, suite.Hooks{})
 	}
 	if ctx.Err() != nil || res.Dir == "" && !refused() {
@@ -171,16 +172,16 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 	h.Say("  seed %d, %s under %s: %s in %v", seed, cmp.Or(res.Plan.Suite, "no run"), k.Nemesis,
 		word, out.Took.Round(time.Second))
 	done(out)
-	if h.troubles++; err == nil {
-		h.troubles = 0
-	} else if h.troubles == troublesMax {
-		return fmt.Errorf("%d runs in a row broke off; the same command resumes the hunt. "+
-			"The last error: %w", troublesMax, err)
+	if h.aborts++; err == nil {
+		h.aborts = 0
+	} else if h.aborts == abortsMax {
+		return fmt.Errorf("%d runs in a row were aborted; the same command resumes the hunt. "+
+			"The last error: %w", abortsMax, err)
 	}
 	return nil
 }
 
-// discard removes the folder of the latest run, if it has one, and what refers to it.
+// discard removes the latest run's folder, if any, with its "latest" link and index entry.
 func discard(dir string) error {
 	if dir == "" {
 		return nil
@@ -190,7 +191,7 @@ func discard(dir string) error {
 		report.WriteIndex(runs))
 }
 
-// relative returns the folder of a run as a link from the hunt's folder.
+// relative returns the path of a run's folder relative to the hunt's folder.
 func (h *TargetHunt) relative(dir string) string {
 	if dir == "" {
 		return ""
@@ -198,7 +199,7 @@ func (h *TargetHunt) relative(dir string) string {
 	return runsFolder + "/" + filepath.Base(dir)
 }
 
-// shrink shrinks the run of a seed, in its share of the time that is left.
+// shrink shrinks the run of a seed, using an equal share of the remaining budget.
 func (h *TargetHunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 	began, open := time.Now(), h.part.Unshrunk()
 	budget := shrinkTime

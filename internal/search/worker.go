@@ -66,10 +66,10 @@ func (l *lineCounter) Write(p []byte) (int, error) {
 }
 
 const (
-	// shrinkTries ends the search for a smaller run. With a time instead, the shape would depend
-	// on the speed of the machine.
+	// shrinkTries limits the number of shrinking attempts. A time limit would make the result
+	// depend on the speed of the machine.
 	shrinkTries = 150
-	// shrinkLimit is how many times --limit such a search may take before it counts as hung.
+	// Shrinking counts as hung after shrinkLimit times --limit.
 	shrinkLimit = 20
 )
 

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/shrink"
 )
 
-// File has the case in a run's folder.
+// File is the name of the file that holds the case in a run's folder.
 const File = "case.json"
 
 // From derives a case from a recorded run.

@@ -29,15 +29,15 @@ type Options struct {
 	GRPC     bool          // use the simulation with real gRPC
 	Checker  string        // the checker that reports the anomaly
 	Kind     string        // the kind of the anomaly
-	Limit    time.Duration // real time for running and judging a case; default 10s
+	Limit    time.Duration // real time for running and checking a case; default 10s
 	HangWait time.Duration // real time for a cancelled run to end; default 10s
-	Control  bool          // the anomaly had to be found; only recorded
+	Control  bool          // marks the recorded run as a control run
 }
 
 // A Trial runs cases. It is not safe for concurrent use.
 type Trial struct {
 	o       Options
-	checked harness.Workload // with only that checker
+	checked harness.Workload // the workload with only Options.Checker
 	last    error            // why the last case did not run to its end
 }
 
@@ -94,9 +94,9 @@ func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
 // Last returns why the last case did not run to its end, or nil.
 func (t *Trial) Last() error { return t.last }
 
-// Record runs a case once more with all checkers, and writes the run's folder below dir. The
-// folder has the case, too. report is runner.Options.Report. repeat returns the command that
-// repeats the run from its folder.
+// Record runs a case once more with all checkers, and writes the run's folder, including the case,
+// below dir. report is runner.Options.Report. repeat returns the command that repeats the run from
+// its folder.
 func (t *Trial) Record(ctx context.Context, c shrink.Case, dir string, report func(string,
 	harness.Result, []harness.Op) error, repeat func(dir string) string,
 ) (harness.Result, error) {
@@ -136,8 +136,8 @@ func (t *Trial) options(c shrink.Case, w harness.Workload) runner.Options {
 	}
 }
 
-// play runs a case in a simulation. When ctx ends it cancels the run. If the run does not end,
-// play leaves it behind.
+// play runs a case in a simulation, and cancels the run when ctx ends. If the run then hangs, play
+// abandons its goroutines.
 func (t *Trial) play(ctx context.Context, c shrink.Case, o runner.Options) (*runner.Recording,
 	error,
 ) {

@@ -19,8 +19,8 @@ import (
 	"cartwheel/workloads/register"
 )
 
-// weak is a register judged by a promise that one replica for a read and one for a write
-// cannot keep.
+// weak is a register workload with R=1 and W=1 that is checked for linearizability, which it
+// violates.
 func weak() harness.Workload {
 	r, w := harness.ReadOptions{R: 1, Repair: "none"}, harness.WriteOptions{W: 1}
 	return harness.Workload{
@@ -47,13 +47,13 @@ func record(t *testing.T, w harness.Workload, seed uint64) *sim.Recording {
 	return rec
 }
 
-func TestACaseOfARecordedRunIsTheSameRun(t *testing.T) {
+func TestCaseReproducesTheRecordedHistory(t *testing.T) {
 	r := weak()
 	c := harness.Workload{
 		Name: "cart", Generator: cart.Generator, Replay: cart.Replay,
 		Invoke: r.Invoke, Checkers: r.Checkers,
 	}
-	d := cart.Deleted() // after the load, it waits for nodes to look for tombstones
+	d := cart.Deleted() // waits for a tombstone scan after the load
 	d.Checkers = r.Checkers
 	for _, w := range []harness.Workload{r, c, d} {
 		rec := record(t, w, 3)
@@ -80,7 +80,7 @@ func TestACaseOfARecordedRunIsTheSameRun(t *testing.T) {
 	}
 }
 
-// staleRead is a trial of a run that shows one.
+// staleRead returns a trial and a case that shows a stale read.
 func staleRead(t *testing.T, change func(*Options)) (*Trial, shrink.Case) {
 	t.Helper()
 	w := weak()
@@ -130,14 +130,14 @@ func TestAStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	}
 }
 
-func TestARunThatTakesTooLongShowsNothing(t *testing.T) {
+func TestTimedOutRunDoesNotShowTheAnomaly(t *testing.T) {
 	trial, c := staleRead(t, func(o *Options) { o.Limit = time.Nanosecond })
 	if shown, err := trial.Judge(t.Context(), c); shown || err != nil || trial.Last() == nil {
 		t.Errorf("got %t, %v, last %v", shown, err, trial.Last())
 	}
 }
 
-func TestAnInterruptedTrialSaysSo(t *testing.T) {
+func TestInterruptedTrialReturnsTheContextError(t *testing.T) {
 	trial, c := staleRead(t, func(*Options) {})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -146,14 +146,14 @@ func TestAnInterruptedTrialSaysSo(t *testing.T) {
 	}
 }
 
-func TestAHangIsToldAndLeftBehind(t *testing.T) {
+func TestHungSimulationIsReportedAndAbandoned(t *testing.T) {
 	release, ended := make(chan struct{}), make(chan struct{})
 	trial, c := staleRead(t, func(o *Options) {
 		o.Limit, o.HangWait = time.Millisecond, time.Millisecond
 		perform := o.Workload.Invoke
 		first := true
 		o.Workload.Invoke = func(ctx context.Context, cl harness.Client, op harness.Op) harness.Op {
-			if first { // the bubble cannot see this channel, so its time stands still
+			if first { // blocking on a channel from outside the bubble stops virtual time
 				first = false
 				<-release
 				defer close(ended)
@@ -185,10 +185,10 @@ func TestATrialNeedsAReplayAndItsChecker(t *testing.T) {
 	}
 }
 
-func TestACaseIsMadeOfWhatAPlanAndAHistorySay(t *testing.T) {
+func TestCaseFromPlanAndHistory(t *testing.T) {
 	p := harness.Plan{Nodes: []harness.NodeID{"n1", "n2"}, Concurrency: 3}
 	h := []harness.Op{
-		// not where the rule has it
+		// process 2 would use n1 by default
 		{Process: 2, Kind: harness.Invoke, F: harness.Put, Key: "k", Node: "n2"},
 		{Process: harness.NemesisProcess, Kind: harness.Invoke, F: "partition"},
 		{Process: 2, Kind: harness.Info, F: harness.Put, Key: "k", Node: "n2"},

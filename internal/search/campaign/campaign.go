@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// saveEvery is how much work a kill loses, besides the tests that are running.
+// saveEvery is the interval between checkpoints. A crash loses at most this much finished work.
 const saveEvery = 2 * time.Second
 
 // A Campaign runs tests of type T and tallies their results of type R. Its functions other than
@@ -19,7 +19,7 @@ type Campaign[T, R any] struct {
 	Tally func(R) (more bool)
 	// Save stores the tally: before the first test, every few seconds, and at the end. Optional.
 	Save func() error
-	// Progress prints the tally, as often as a [Backoff] is due. Optional.
+	// Progress prints the tally, at the growing intervals of a [Backoff]. Optional.
 	Progress func()
 }
 
@@ -29,7 +29,7 @@ func (c Campaign[T, R]) Run(ctx context.Context) error {
 	if c.Save == nil {
 		c.Save = func() error { return nil }
 	}
-	if err := c.Save(); err != nil { // better now than after the work
+	if err := c.Save(); err != nil { // detect an unwritable checkpoint before doing any work
 		return err
 	}
 	var unsaved error

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// sleepy is a pool whose tests take a second and return themselves. It needs a bubble.
+// sleepy returns a pool whose tests take a second and return their own number. Use it inside a
+// synctest bubble.
 func sleepy(workers int) Pool[int, int] {
 	return Workers(workers, func(_ context.Context, n int) (int, error) {
 		time.Sleep(time.Second)

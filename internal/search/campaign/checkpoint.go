@@ -16,13 +16,14 @@ var (
 	ErrLocked  = errors.New("in use by another process")
 )
 
-// ScratchSuffix turns the name of a checkpoint into that of its folder for temporary files.
+// ScratchSuffix is appended to a checkpoint's name to form the name of its temporary folder.
 const ScratchSuffix = ".tmp"
 
 // format is the version of the encoding.
 const format = 1
 
-// An envelope protects a tally on its way through logs and shared disks.
+// An envelope adds a version and a checksum to a tally, which may be damaged in logs or on shared
+// disks.
 type envelope struct {
 	Format int             `json:"cartwheel_hunt"`
 	Sum    uint32          `json:"crc32"`
@@ -74,7 +75,8 @@ func Lock(file string) (*Checkpoint, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", file, err)
 	}
-	// Some shared disks have no locks. Two processes then do the same work, which counts once.
+	// Some shared file systems do not support locks. Two processes may then duplicate work, but it
+	// is counted only once.
 	err = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", file, ErrLocked), c.lock.Close())

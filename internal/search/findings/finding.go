@@ -19,15 +19,16 @@ import (
 // A Finding is a published result that a test reproduces.
 type Finding struct {
 	target.Publication
-	Store  string // its name
-	Target string // its name or file, as for --target
+	Store  string // the store's name
+	Target string // the store's name or file, as for --target
 }
 
 // Name returns STORE/ID.
 func (f Finding) Name() string { return f.Store + "/" + f.ID }
 
-// Select returns the findings that the words name: STORE for all of a store, or STORE/ID. A store
-// is a built-in one or a file. Without words it returns those of all built-in stores.
+// Select returns the findings that the arguments name: STORE for all findings of a store, or
+// STORE/ID. STORE is a built-in name or a file. Without arguments it returns the findings of all
+// built-in stores.
 func Select(words []string) (selected []Finding, err error) {
 	if len(words) == 0 {
 		stores, err := target.Builtin()
@@ -95,8 +96,8 @@ func of(s target.Store, name string) (all []Finding) {
 // HasControl reports whether a version or setting is known in which the test passes.
 func (f Finding) HasControl() bool { return f.Fixed+f.Passes != "" }
 
-// Flags returns the flags of "cartwheel test" for the finding, or for its control. They lack the
-// schedule.
+// Flags returns the flags of "cartwheel test" for the finding, or for its control, without
+// --schedule.
 func (f Finding) Flags(control bool) string {
 	version, more := f.Version, ""
 	if control {

@@ -20,7 +20,7 @@ import (
 type Replay struct {
 	Findings []Finding
 	Count    int    // runs of each finding, and of each control
-	Seed     uint64 // of the first of them; the next has the next seed
+	Seed     uint64 // of the first run; later runs count up from it
 	Workers  int    // findings at a time
 	Folder   string // gets a folder for each finding
 	Program  string // see suite.Knobs
@@ -29,7 +29,7 @@ type Replay struct {
 	Done func(Finding, Row) error
 }
 
-// An outcome is a finding's row, or why its runs did not take place.
+// An outcome is a finding's row, or the error that prevented its runs.
 type outcome struct {
 	Finding
 	row Row

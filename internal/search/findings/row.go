@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness"
 )
 
-// A Row is how often a finding was reproduced.
+// A Row records how often a finding was reproduced.
 type Row struct {
 	Test    Tally `json:"test"`
 	Control Tally `json:"control,omitzero"`
@@ -24,7 +24,7 @@ type Tally struct {
 	Version   string `json:"version,omitempty"` // of the store
 	Guarantee string `json:"guarantee,omitempty"`
 	Runs      int    `json:"runs"`
-	Expected  int    `json:"expected"` // runs that showed the anomaly; of a control, valid runs
+	Expected  int    `json:"expected"` // runs that showed the anomaly; for a control, valid runs
 	Unknown   int    `json:"unknown,omitempty"`
 	Seconds   []int  `json:"seconds"` // of each run, without building images
 }
@@ -48,8 +48,8 @@ func (t Tally) Median() time.Duration {
 	return time.Duration(slices.Sorted(slices.Values(t.Seconds))[len(t.Seconds)/2]) * time.Second
 }
 
-// Verdict is valid if the finding was reproduced at least once, and its control passed and never
-// failed. It is unknown if only runs without a verdict stand in the way of that.
+// Verdict is valid if the finding was reproduced at least once, and its control passed at least
+// once and never failed. It is unknown if the finding or the control had only inconclusive runs.
 func (r Row) Verdict() harness.Verdict {
 	t, c := r.Test, r.Control
 	switch {
@@ -75,7 +75,7 @@ func Load(file string) (map[string]Row, error) {
 		err = errors.New("it is null")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is no record of findings: %w", file, err)
+		return nil, fmt.Errorf("%s is not a record of findings: %w", file, err)
 	}
 	return rows, nil
 }

@@ -21,7 +21,7 @@ import (
 // Random measures which share of random mutants a hunt finds.
 type Random struct {
 	Bugs      int
-	Each      time.Duration // CPU time of the search for each
+	Each      time.Duration // CPU time of the search per mutant
 	UnitTests bool          // also run the store's unit tests on them
 	Seed      uint64
 	Workers   int // default one for each core
@@ -76,11 +76,11 @@ func (r Random) report(h mechanical.Hunted) {
 }
 
 func (r Random) summarize(t mechanical.Tally) {
-	r.Print("a hunt of %v on one core runs %s, and reaches %d of %d places for a bug", r.Each,
+	r.Print("a hunt of %v on one core runs %s, and reaches %d of %d mutation sites", r.Each,
 		story.Count(t.Trials, "seed", "seeds"), t.Reached, t.Sites)
 	share := func(who string, found int) {
 		lo, hi := seeds.Interval(found, t.Tried)
-		r.Print("%s found %d of %s in these places: with 95 %% confidence %.0f to %.0f %%", who,
+		r.Print("%s found %d of %s at these sites: with 95 %% confidence %.0f to %.0f %%", who,
 			found, story.Count(t.Tried, "bug", "bugs"), 100*lo, 100*hi)
 	}
 	share("the hunt", t.ByHunt)
@@ -95,10 +95,11 @@ func (r Random) summarize(t mechanical.Tally) {
 	r.Figure("random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
 }
 
-// seedTrial has a worker run one seed of a hunt. Its report hashes all messages and answers.
+// seedTrial returns a trial in which a worker runs one seed. The worker's report has a hash of all
+// messages and responses.
 func seedTrial(binary string, seed uint64) mechanical.Trial {
 	name := fmt.Sprint("seed ", seed)
-	job, _ := json.Marshal(seeds.Job{Seed: seed}) // numbers always have a form
+	job, _ := json.Marshal(seeds.Job{Seed: seed}) // numbers always marshal
 	return mechanical.Trial{
 		Name: name, Input: string(job),
 		Command: slices.Concat([]string{"env"}, search.Settings{}.WorkerEnv(),

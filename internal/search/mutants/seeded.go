@@ -34,20 +34,22 @@ type Seeded struct {
 	Mutants []mutation.Mutant
 	Cluster string
 	Seed    uint64
-	Runs    int           // most runs of each mutant
+	Runs    int           // maximum runs per mutant
 	Time    time.Duration // of each load
-	Control int           // least number of runs of the correct store
+	Control int           // minimum runs of the unmodified store
 	Workers int           // simulated runs at the same time; default one for each core
 	Results string        // gets the matrix, and a folder for each run that is not valid
 	Resume  bool          // Results is the folder of an interrupted campaign
-	// Mutants were not chosen by the user, so a resumed campaign keeps those that it had.
+	// Default means that the user named no mutants. A resumed campaign then keeps its earlier
+	// selection.
 	Default bool
 	Logger  *slog.Logger
 	Say     func(format string, args ...any)
 }
 
-// Choose returns the mutants with these ids. Without ids it returns those of the gate if gate is
-// set, those marked for containers in Docker, and otherwise all.
+// Choose returns the mutants with these ids. Without ids it returns the whole catalogue,
+// restricted to mutants marked Gate if gate is set, and to those marked Docker if the cluster is
+// "docker".
 func Choose(ids []string, gate bool, cluster string) ([]mutation.Mutant, error) {
 	if len(ids) == 0 {
 		all, err := mutation.Catalogue()
@@ -163,7 +165,7 @@ func (s Seeded) try(ctx context.Context, c *program.Checkout, t mutation.Trial,
 	} else {
 		res, err = suite.Run(ctx, k, suite.Hooks{Logger: s.Logger})
 	}
-	if err == nil && res.Verdict == harness.Valid { // a thousand of them would fill a disk
+	if err == nil && res.Verdict == harness.Valid { // passing runs would fill the disk
 		res.Dir, err = "", os.RemoveAll(k.Results)
 	}
 	return res, err
@@ -179,8 +181,8 @@ func (s Seeded) report(t mutation.Trial, a mutation.Attempt) {
 		a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))
 }
 
-// Document publishes a matrix: its data beside the catalogue, and a table in the named file. If it
-// covers only a part of the catalogue, the other rows stay as they are.
+// Document saves a matrix as data beside the catalogue, and as a table in the named file. If part
+// is set, the matrix covers only some mutants and the other rows are kept.
 func Document(x mutation.Matrix, root, name string, part bool) error {
 	file := filepath.Join(root, mutation.PublishedFile)
 	p := x.Publish()

@@ -27,7 +27,7 @@ func (b Bug) String() string {
 	return "--overlay " + b.Overlay
 }
 
-// BuiltFlags returns the hidden flags by which a build learns that it contains the bug.
+// BuiltFlags returns the hidden flags that tell a binary which bug it was built with.
 func (b Bug) BuiltFlags() []string {
 	return []string{"--planted=" + b.Mutant, fmt.Sprint("--built=", b.Overlay != "")}
 }

@@ -33,7 +33,8 @@ var ErrUsage = errors.New("wrong usage")
 // StopTime is how long an interrupted child may take to clean up and write its results.
 const StopTime = 2 * time.Minute
 
-// Command returns a child whose arguments are all its settings: it gets no CARTWHEEL_ variables.
+// Command returns a child process that is configured only by its arguments: CARTWHEEL_ variables
+// are removed from its environment.
 func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 	child := exec.CommandContext(ctx, binary, args...)
 	child.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
@@ -48,8 +49,8 @@ func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ..
 	child := Command(ctx, binary, args...)
 	child.Args[0] = os.Args[0] // command lines that it prints must not name a temporary build
 	child.Stdout, child.Stderr = out, stderr
-	// An interrupt from a terminal reaches the child directly. A second one would end it at once,
-	// so it gets none from here.
+	// An interrupt from a terminal reaches the child directly. Do not send another, because a
+	// second interrupt would end the child without cleanup.
 	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, StopTime
 	verdict, err := verdictOf(child.Run())
 	if err != nil {
@@ -58,8 +59,8 @@ func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ..
 	return verdict, nil
 }
 
-// Test runs a child that is a "cartwheel test", and reads the result that it adds to a folder. The
-// child's output is shown only in an error.
+// Test runs child, a "cartwheel test" command, and returns the result that it writes into the
+// results folder. The child's output is shown only in an error.
 func Test(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
 	before := verdictFiles(results)
 	child.Args = append(child.Args, "--results", results)

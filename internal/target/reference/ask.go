@@ -12,23 +12,24 @@ import (
 	"cartwheel/harness/target/cartwheel"
 )
 
-// askSeparator stands before each word of an ask in the name of a workload.
-const askSeparator = "."
+// optionSeparator precedes each request option in a workload's name, as in "cart.r1.strict".
+const optionSeparator = "."
 
 var (
 	quorums = []string{"strict", "sloppy"}
 	repairs = []string{"async", "blocking", "none", "sampled"}
 )
 
-// An ask is what the requests of a workload ask for. Zero values leave it to the workload.
-type ask struct {
+// A requestOptions overrides the options of a workload's requests. Zero fields keep the workload's
+// own.
+type requestOptions struct {
 	r, w                       int
 	quorum, repair, durability string
 }
 
-// of returns the workload with such requests.
-func (a ask) of(w harness.Workload) harness.Workload {
-	if a == (ask{}) {
+// of returns w with these options applied.
+func (a requestOptions) of(w harness.Workload) harness.Workload {
+	if a == (requestOptions{}) {
 		return w
 	}
 	w.Read.R = cmp.Or(a.r, w.Read.R)
@@ -42,11 +43,11 @@ func (a ask) of(w harness.Workload) harness.Workload {
 	return w
 }
 
-// parseAsk reads words such as "r1.w3.strict.blocking", in any order.
-func parseAsk(words string) (a ask, err error) {
+// parseOptions reads words such as "r1.w3.strict.blocking", in any order.
+func parseOptions(words string) (a requestOptions, err error) {
 	copies := cartwheel.Replicas
-	for word := range strings.SplitSeq(words, askSeparator) {
-		n, _ := strconv.Atoi(strings.TrimLeft(word, "rw")) // 0 if it is no number
+	for word := range strings.SplitSeq(words, optionSeparator) {
+		n, _ := strconv.Atoi(strings.TrimLeft(word, "rw")) // 0 if it is not a number
 		fits := 1 <= n && n <= copies
 		switch {
 		case fits && word == fmt.Sprint("r", n) && a.r == 0:
@@ -58,31 +59,31 @@ func parseAsk(words string) (a ask, err error) {
 		case slices.Contains(repairs, word) && a.repair == "":
 			a.repair = word
 		default:
-			return ask{}, fmt.Errorf("%q: want at most one each of r1 to r%d; w1 to w%[2]d; %s; %s",
+			return requestOptions{}, fmt.Errorf("%q: want at most one each of r1 to r%d; w1 to w%[2]d; %s; %s",
 				word, copies, strings.Join(quorums, ", "), strings.Join(repairs, ", "))
 		}
 	}
 	return a, nil
 }
 
-// String returns the end of a workload's name.
-func (a ask) String() (words string) {
+// String returns the options as the suffix of a workload's name.
+func (a requestOptions) String() (words string) {
 	for _, word := range []string{fmt.Sprint("r", a.r), fmt.Sprint("w", a.w), a.quorum, a.repair} {
 		if word != "" && word != "r0" && word != "w0" {
-			words += askSeparator + word
+			words += optionSeparator + word
 		}
 	}
 	return words
 }
 
-// drawAsk draws one under which a workload is promised as much as before. Strict quorums still
-// overlap and repair as they did. What sloppy ones promise holds for all requests.
-func drawAsk(r *rand.Rand, w harness.Workload) ask {
+// drawOptions picks random request options that preserve the workload's guarantees. Strict quorums
+// still overlap and keep their repair mode. The guarantees of sloppy quorums hold for any options.
+func drawOptions(r *rand.Rand, w harness.Workload) requestOptions {
 	if w.Read.R == 0 || r.IntN(3) == 0 {
-		return ask{}
+		return requestOptions{}
 	}
 	copies := cartwheel.Replicas
-	a := ask{r: 1 + r.IntN(copies), w: 1 + r.IntN(copies)}
+	a := requestOptions{r: 1 + r.IntN(copies), w: 1 + r.IntN(copies)}
 	if w.Read.Strict {
 		a.w = max(a.w, copies+1-a.r)
 		return a

@@ -13,7 +13,7 @@ import (
 	"cartwheel/internal/engine"
 )
 
-func TestANameSaysWhatRequestsAskFor(t *testing.T) {
+func TestWorkloadNameSetsRequestOptions(t *testing.T) {
 	w, err := Workload("cart.strict.w3.blocking.r1")
 	if err != nil || w.Read != (harness.ReadOptions{R: 1, Strict: true, Repair: "blocking"}) ||
 		w.Write != (harness.WriteOptions{W: 3, Strict: true}) {
@@ -37,10 +37,10 @@ func TestANameSaysWhatRequestsAskFor(t *testing.T) {
 	}
 }
 
-func TestADrawnAskIsReadBackAndKeepsThePromises(t *testing.T) {
+func TestRandomOptionsRoundTripAndPreserveGuarantees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, _ := Workload(rapid.SampledFrom(Names(false)).Draw(t, "workload"))
-		a := drawAsk(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
+		a := drawOptions(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
 		got, err := Workload(w.Name + a.String())
 		want := a.of(w)
 		if err != nil || got.Read != want.Read || got.Write != want.Write {
@@ -57,11 +57,11 @@ func FuzzAsk(f *testing.F) {
 	f.Add("r1.w3.strict.blocking")
 	f.Add("none..r+1")
 	f.Fuzz(func(t *testing.T, words string) {
-		a, err := parseAsk(words)
+		a, err := parseOptions(words)
 		if err != nil {
 			return
 		}
-		if again, err := parseAsk(a.String()[1:]); err != nil || again != a {
+		if again, err := parseOptions(a.String()[1:]); err != nil || again != a {
 			t.Errorf("%q is read as %s, and that as %s, %v", words, a, again, err)
 		}
 	})

@@ -2,10 +2,10 @@ package reference
 
 import "math/rand/v2"
 
-// An aspect is a part of a run that a seed draws. The low 32 bits of a seed decide all aspects.
-// Above them each aspect has some bits that decide it alone. So a run that differs from another in
-// one aspect has a seed, too, and every command can repeat it. Operations and the times of faults
-// depend on all bits.
+// An aspect is one group of a run's random choices. The low 32 bits of a seed affect all aspects.
+// Above them, each aspect has a few bits that affect only that aspect. So a run that differs from
+// another in a single aspect also has a seed, and every command can repeat it. Operations and
+// fault times depend on all bits.
 type aspect uint64
 
 const (
@@ -15,7 +15,7 @@ const (
 	ofTiming
 	aspects
 
-	aspectBits = 5 // so that a seed stays exact in JSON and browsers, which keep 53 bits
+	aspectBits = 5 // keeps seeds within the 53 bits that JSON and browsers represent exactly
 )
 
 func (a aspect) shift() uint64 { return 32 + aspectBits*uint64(a) }
@@ -30,9 +30,9 @@ func (a aspect) of(seed uint64) uint64 {
 	return seed
 }
 
-// rand returns the numbers from which the aspect is drawn.
+// rand returns the random source for this aspect of a seed.
 func (a aspect) rand(seed uint64) *rand.Rand {
-	const salt = 0x5e771465 // keeps them apart from those of operations and faults
+	const salt = 0x5e771465 // separates these streams from those of operations and faults
 	return rand.New(rand.NewPCG(a.of(seed), salt+uint64(a)))
 }
 

@@ -16,7 +16,7 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// DefaultWorkload is that of a test which names none.
+// DefaultWorkload is used when a test names no workload.
 const DefaultWorkload = "cart"
 
 // A Store is the reference store, or a variant of it that a program has made.
@@ -35,8 +35,8 @@ func (s Store) Info() engine.Info {
 	}
 }
 
-// IsProgram reports whether the name of a workload is a command. A dot does not make it one,
-// because the names of this store's workloads have dots.
+// IsProgram reports whether a workload's name is a command. A dot does not imply a command here,
+// because this store's workload names contain dots.
 func (Store) IsProgram(workload string) bool { return strings.Contains(workload, "/") }
 
 // Stored returns the workload that checks a stored run.
@@ -54,15 +54,15 @@ const (
 	Quorum      = "quorum"
 	Repair      = "repair"
 	Durability  = "durability"
-	Vary        = "vary" // the seed draws the settings that nobody has set
+	Vary        = "vary" // choose the remaining settings randomly from the seed
 )
 
-// What nodes keep in memory under disk faults in containers: no block that was read, and few
-// writes. Otherwise all that a run writes stays in memory, and a disk that fails reads is never
-// read. A simulated disk fails above the storage engine, whatever that caches.
+// Cache and memtable sizes under disk faults in containers. With the defaults, all data of a run
+// stays in memory, so read faults would never be hit. The simulation does not need this: it
+// injects disk faults above the storage engine and its caches.
 const (
-	cacheLittle    = 1
-	memtableLittle = 16 << 10
+	smallCache    = 1
+	smallMemtable = 16 << 10
 )
 
 // Workload returns a test's workload with its settings.
@@ -76,26 +76,27 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	p.Need(t.Availability+t.DurableReplicas == "",
 		"--availability and --durable-replicas are for third-party stores")
 	p.Need(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
-	p.Need(!strings.Contains(t.Workload, together.Separator) || a == ask{},
+	p.Need(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+
 			"cart.r1.w3.strict+set", t.Workload)
 	if err := errors.Join(unknown, p.Err()); err != nil {
 		return harness.Workload{}, err
 	}
 	if varied {
-		w.Store = keepUp(vary(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
+		w.Store = scaleRates(vary(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
 		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
 	}
 	if !harness.Simulated(t.Cluster) && t.Does(harness.DisturbsDisk) {
-		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, cacheLittle)
-		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, memtableLittle)
+		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, smallCache)
+		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, smallMemtable)
 	}
 	w.Terms.Pace = t.Pace
 	return a.of(w), nil
 }
 
-// apply reads settings. Those of nodes go into o; it returns the others.
-func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Problems) (a ask,
+// apply parses settings. It stores node settings in o, and returns the request options and the
+// value of Vary.
+func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Problems) (a requestOptions,
 	varied bool,
 ) {
 	for _, setting := range settings {
@@ -135,7 +136,7 @@ func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Probl
 	return a, varied
 }
 
-// SettingsOf returns settings that give the requests and nodes of a stored plan.
+// SettingsOf returns the settings that reproduce the request and node options of a stored plan.
 func SettingsOf(p harness.Plan) (settings []string, err error) {
 	w, err := Workload(p.Workload)
 	if err != nil {

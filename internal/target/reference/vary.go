@@ -16,8 +16,8 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// varyDurability draws the durability of writes, where a lower one breaks no promise: with sloppy
-// quorums the coordinator's copy is on disk, and the others get it again.
+// varyDurability sometimes lowers the durability of writes, where that violates no guarantee: with
+// sloppy quorums the coordinator's copy is on disk, and the other replicas are repaired from it.
 func varyDurability(seed uint64, o harness.WriteOptions) string {
 	if o.Strict || o.W < 2 || o.Durability != "" || ofSettings.rand(seed).IntN(3) > 0 {
 		return ""
@@ -25,12 +25,12 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 	return "one"
 }
 
-// Swarm draws for a seed which faults strike, as a list of nemeses. If each run has only
-// some kinds of faults, and few of each kind, a search meets more of their combinations (Groce and
-// others, "Swarm Testing", 2012).
+// Swarm picks a random subset of faults for a seed, as a list of nemeses. If each run has only
+// some kinds of faults, and few of each kind, a search covers more combinations (Groce and others,
+// "Swarm Testing", 2012).
 func Swarm(seed uint64, workload string) string {
 	r := ofFaults.rand(seed)
-	// Only a store that has a second copy, and compares them, survives a disk that spoils writes.
+	// Surviving corrupted writes needs a second replica and anti-entropy.
 	if w, err := Workload(workload); r.IntN(4) == 0 && err == nil && w.Write.W > 1 &&
 		!w.Store.NoAntiEntropy {
 		return []string{"disk=bad-records", "disk=bad-hints,partition"}[r.IntN(2)]
@@ -47,12 +47,12 @@ func Swarm(seed uint64, workload string) string {
 	return strings.Join(list, ",")
 }
 
-// Fitting returns those of a list of nemeses that can strike so many nodes, or "none".
+// Fitting returns the nemeses in list that work with this number of nodes, or "none".
 func Fitting(list string, nodes int) string {
 	var left []string
 	for name, faults := range engine.Listed(list) {
 		if name == nemesis.PartitionKind && faults != nil && nodes <= cartwheel.Replicas {
-			// all nodes own each key, so none is left to cut its owners off from
+			// every node owns every key, so owners cannot be separated from other nodes
 			faults = slices.DeleteFunc(faults, func(f string) bool {
 				return f == harness.PreferenceList
 			})
@@ -70,9 +70,9 @@ func Fitting(list string, nodes int) string {
 	return cmp.Or(strings.Join(left, ","), "none")
 }
 
-// Crowd draws for a seed what clients do, as the name of a workload, of all that a correct store
-// passes. Every second seed has one workload as it is named. The others have "anything", "episodes"
-// and up to three more, each with quorums of its own, on nodes with the settings of all.
+// Crowd picks a workload name for a seed, from the workloads that a correct store passes. Even
+// seeds run a single unmodified workload. Odd seeds combine "anything", "episodes" and up to three
+// more, each with its own quorums, on nodes that have the settings of all of them.
 func Crowd(seed uint64) string {
 	all := Names(false)
 	if seed%2 == 0 {
@@ -85,8 +85,8 @@ func Crowd(seed uint64) string {
 		if more == 0 {
 			break
 		}
-		w, _ := workload(all[i]) // it is from the table
-		larger := combined + together.Separator + all[i] + drawAsk(r, w).String()
+		w, _ := workload(all[i]) // cannot fail: the name comes from Names
+		larger := combined + together.Separator + all[i] + drawOptions(r, w).String()
 		if _, err := Workload(larger); err == nil {
 			combined, more = larger, more-1
 		}
@@ -94,16 +94,16 @@ func Crowd(seed uint64) string {
 	return combined
 }
 
-// unfit are faults that a search does not ask for by name. They may destroy more than the
-// store promises to survive, or not fit the workload or the cluster.
-var unfit = map[string][]string{
+// excludedFaults lists the faults that a search never selects by name. They may destroy more than the store
+// guarantees to survive, or may not work with the workload or the cluster.
+var excludedFaults = map[string][]string{
 	nemesis.KillKind:       {"delete", "drain"},
 	nemesis.DiskKind:       {"truncated", "bit-flips", "bad-hints", "bad-records"},
 	nemesis.MembershipKind: {"amid-leave"},
 	nemesis.OperatorKind:   {harness.TaskRestore, harness.TaskRotate},
 }
 
-// some is a kind, limited to few of its faults in every second case.
+// some returns a nemesis for kind k. Half of the time it is restricted to a few of its faults.
 func some(r *rand.Rand, k nemesis.Kind) string {
 	if r.IntN(2) == 0 {
 		return k.Name
@@ -112,9 +112,9 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 	for range 1 + r.IntN(3) {
 		name := k.Faults[r.IntN(len(k.Faults))].Name
 		if name == nemesis.Tour {
-			return k.Name + "=" + name // it makes every change by itself
+			return k.Name + "=" + name // a tour already includes every membership change
 		}
-		if !slices.Contains(names, name) && !slices.Contains(unfit[k.Name], name) {
+		if !slices.Contains(names, name) && !slices.Contains(excludedFaults[k.Name], name) {
 			names = append(names, name)
 		}
 	}
@@ -124,9 +124,9 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 	return k.Name + "=" + strings.Join(names, "+")
 }
 
-// vary draws the store's settings from a seed, as FoundationDB does with its knobs. It leaves alone
-// what the workload or the user has set, and nothing that it draws changes what the store promises.
-// Most limits are far below those of a real cluster, so that short runs reach them.
+// vary randomizes the store's settings from a seed, as FoundationDB does with its knobs. It keeps
+// whatever the workload or the user has set, and never changes the store's guarantees. Most limits
+// are far below those of a real cluster, so that short runs reach them.
 func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	r, partitioned := ofSettings.rand(seed), o.Partitions > 0
 	draw := func(set bool, change func()) {
@@ -144,12 +144,13 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.CacheBytes > 0, func() { o.CacheBytes = 1 })
 	draw(o.CheckInterval > 0, func() { o.CheckInterval = check })
 	draw(o.FlushAfter > 0, func() { o.FlushAfter = flush })
-	// Without anti-entropy, an owner never gets a write whose hint found no room.
+	// Without anti-entropy, an owner would never get a write whose hint was dropped for lack of
+	// space.
 	draw(o.HintBytes > 0 || o.NoAntiEntropy, func() { o.HintBytes = hints })
 	draw(o.HintRate > 0, func() { o.HintRate = rate })
 	draw(partitioned, func() { o.Partitions = partitions })
 	draw(o.Routed, func() { o.Routed = true })
-	// Reads that begin together would race for the one hedge that is allowed.
+	// Batched reads would race for the single hedged request that is allowed.
 	draw(o.Hedged || o.Together, func() { o.Hedged = true })
 	batch, admission := 1+r.IntN(8), []time.Duration{-1, 5 * time.Millisecond}[r.IntN(2)]
 	draw(o.BatchKeys > 0, func() { o.BatchKeys = batch })
@@ -158,7 +159,7 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.TombstoneGrace > 0, func() {
 		if o.TombstoneInterval > 0 {
 			o.TombstoneGrace = grace
-		} else if prunes && !o.NoAntiEntropy { // vectors are pruned, and every tombstone must stay
+		} else if prunes && !o.NoAntiEntropy { // prune version vectors, but keep all tombstones
 			o.TombstoneInterval, o.TombstoneGrace = 2*time.Second, 1000*time.Hour
 		}
 	})
@@ -169,12 +170,12 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.Upgrading, func() { o.Upgrading = true })
 	releases := cartwheel.Releases()
 	release, upgrades := releases[r.IntN(len(releases))], r.IntN(3) == 0
-	// Only anti-entropy is sure to bring old keys to the node that has none.
+	// One node starts without the release's data, and only anti-entropy is sure to fill it.
 	fits := !partitioned && !o.NoAntiEntropy
 	draw(o.Release != "" || !fits || !upgrades, func() { o.Release = release })
 	requests, refuses := 2<<r.IntN(4), r.IntN(3) == 0
 	draw(o.RequestsMax > 0 || !refuses, func() { o.RequestsMax = requests })
-	// A default is only raised, so that quorums overlap as before.
+	// Only raise the default R or W, so that quorums still overlap.
 	raised := []*int{&o.R, &o.W, new(int)}[r.IntN(3)]
 	draw(o.R+o.W > 0, func() { *raised = cartwheel.Replicas })
 	grows := r.IntN(3) == 0
@@ -182,19 +183,20 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	return o
 }
 
-// opsOfRates is how many operations a run may have whose data the drawn rates move in time.
-const opsOfRates = 1000
+// baselineOps is the largest run, in operations, whose data the random hint and transfer rates can
+// move in time.
+const baselineOps = 1000
 
-// keepUp raises the rates that a seed has drawn for a run with more operations. Those that were
-// given stay.
-func keepUp(drawn, given harness.StoreOptions, ops float64) harness.StoreOptions {
-	times := int(min(max(ops/opsOfRates, 1), 1000))
+// scaleRates raises the random hint and transfer rates in proportion to a larger run. Rates that
+// were set explicitly are kept.
+func scaleRates(drawn, given harness.StoreOptions, ops float64) harness.StoreOptions {
+	times := int(min(max(ops/baselineOps, 1), 1000))
 	drawn.HintRate = cmp.Or(given.HintRate, drawn.HintRate*times)
 	drawn.TransferRate = cmp.Or(given.TransferRate, drawn.TransferRate*times)
 	return drawn
 }
 
-// drawBucket draws some options of a bucket.
+// drawBucket returns random bucket options.
 func drawBucket(r *rand.Rand) string {
 	n := 2 + r.IntN(2)
 	options := []string{fmt.Sprint("n=", n)}

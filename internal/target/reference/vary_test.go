@@ -7,8 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-// TestSeedsVaryEverySetting draws many settings: all that vary sets differ from the default
-// sometimes, and none always.
+// Each setting that vary randomizes must differ from its default in some seeds, but not in all.
 func TestSeedsVaryEverySetting(t *testing.T) {
 	const seeds = 200
 	set := map[string]int{}
@@ -31,7 +30,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 		"RequestsMax", "R", "W", "Grown",
 	} {
 		least := seeds / 8
-		if name == "Grown" { // it is drawn only where the disks of a release are not
+		if name == "Grown" { // rarer, because it excludes Release
 			least = seeds / 12
 		}
 		if n := set[name]; n < least || n > seeds*3/4 {
@@ -44,7 +43,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 	}
 }
 
-func TestVaryLeavesAloneWhatIsSet(t *testing.T) {
+func TestVaryKeepsExplicitSettings(t *testing.T) {
 	want := harness.StoreOptions{
 		MemtableBytes: 1 << 20, CacheBytes: 1 << 20, CheckInterval: 1, HintBytes: 1, HintRate: 1,
 		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1, BatchKeys: 1, Admission: 1,
@@ -58,7 +57,7 @@ func TestVaryLeavesAloneWhatIsSet(t *testing.T) {
 	}
 }
 
-func TestVaryLimitsNoHintsThatNothingMakesUpFor(t *testing.T) {
+func TestVaryDoesNotLimitHintsWithoutAntiEntropy(t *testing.T) {
 	for seed := range uint64(50) {
 		if o := vary(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
 			t.Fatalf("seed %d: %+v", seed, o)
@@ -66,12 +65,12 @@ func TestVaryLimitsNoHintsThatNothingMakesUpFor(t *testing.T) {
 	}
 }
 
-func TestDrawnRatesKeepUpWithTheLoad(t *testing.T) {
+func TestRandomRatesScaleWithTheLoad(t *testing.T) {
 	drawn := harness.StoreOptions{HintRate: 100, TransferRate: 200}
-	if got := keepUp(drawn, harness.StoreOptions{}, 450); got != drawn {
+	if got := scaleRates(drawn, harness.StoreOptions{}, 450); got != drawn {
 		t.Errorf("in a usual run: %+v", got)
 	}
-	got := keepUp(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
+	got := scaleRates(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
 	if want := (harness.StoreOptions{HintRate: 100, TransferRate: 3000}); got != want {
 		t.Errorf("in a heavy run: %+v, want %+v", got, want)
 	}

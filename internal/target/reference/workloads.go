@@ -36,19 +36,19 @@ func Workloads() []harness.Workload {
 	return all
 }
 
-// withCommon adds to a workload's checkers what all runs have.
+// withCommon adds the checkers that every run has to a workload's own.
 func withCommon(own []harness.Checker) []harness.Checker {
 	all := append(slices.Clone(own), checker.Progress())
 	for i, c := range all {
-		if slices.Contains(ofAnswers, c.Name()) {
+		if slices.Contains(responseCheckers, c.Name()) {
 			all[i] = checker.Outliving(c)
 		}
 	}
 	return all
 }
 
-// ofAnswers are the checkers that compare answers with what was acknowledged before.
-var ofAnswers = []string{
+// responseCheckers names the checkers that compare responses with previously acknowledged writes.
+var responseCheckers = []string{
 	"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones",
 }
 
@@ -62,8 +62,8 @@ func Names(controls bool) (names []string) {
 	return names
 }
 
-// Workload finds a workload by its name, or several that run at the same time: "cart+register".
-// A name may end with what the requests ask for: "cart.r1.w3.strict.blocking".
+// Workload looks up a workload by name, or a combination that runs concurrently: "cart+register".
+// A name may end with request options: "cart.r1.w3.strict.blocking".
 func Workload(name string) (harness.Workload, error) {
 	if !strings.Contains(name, together.Separator) {
 		return workload(name)
@@ -87,7 +87,7 @@ func Workload(name string) (harness.Workload, error) {
 }
 
 func workload(name string) (harness.Workload, error) {
-	base, words, asks := strings.Cut(name, askSeparator)
+	base, words, asks := strings.Cut(name, optionSeparator)
 	all := Workloads()
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
@@ -98,7 +98,7 @@ func workload(name string) (harness.Workload, error) {
 	if !asks {
 		return w, nil
 	}
-	a, err := parseAsk(words)
+	a, err := parseOptions(words)
 	if err != nil {
 		return w, engine.Invalidf("workload %q: %w", name, err)
 	}

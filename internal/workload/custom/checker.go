@@ -15,18 +15,18 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// Limits of what a finding keeps.
+// Limits on the size of a finding.
 const (
 	kindsMax = 20   // kinds of anomalies
 	opsMax   = 100  // operations of an anomaly
-	linesMax = 20   // of its story
-	textMax  = 1000 // bytes of such a line, a key or a summary
+	linesMax = 20   // lines of an anomaly's explanation
+	textMax  = 1000 // bytes of one such line, a key or a summary
 )
 
 // identifier matches the names of workloads and of kinds of anomalies.
 var identifier = regexp.MustCompile(`^[\pL\pN][\pL\pN_ .-]{0,59}$`)
 
-// Checker makes a user's checker one of a run. guarantee is what it verifies; optional.
+// Checker wraps a user's checker for use in a run. guarantee names what it verifies; optional.
 func Checker(c harness.Checker, guarantee string) harness.Checker { return checker{c, guarantee} }
 
 type checker struct {
@@ -34,16 +34,16 @@ type checker struct {
 	guarantee string
 }
 
-// Brief keeps the runner from searching for a minimal counterexample. That would show parts of the
-// history to a checker that was written for whole ones. The operations that it names are the
-// evidence.
+// Brief keeps the runner from searching for a minimal counterexample, which would pass partial
+// histories to a checker that was written for complete ones. The operations that the checker cites
+// serve as the evidence.
 func (c checker) Brief(harness.Plan) harness.Checker { return c }
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if why := unfinished(h); why != "" {
 		return finding.Unknown("not checked, because %s", why)
 	}
-	f, err := examined(c.Checker.Check(ctx, clientView(h)), h)
+	f, err := validated(c.Checker.Check(ctx, clientView(h)), h)
 	switch {
 	case err != nil:
 		return finding.Unknown("the checker %v", err)
@@ -56,7 +56,8 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// clientView returns a copy of the operations of clients. Final reads have their own function.
+// clientView returns a copy of the client operations. Final reads are included under the function
+// that the client executed, not as ReplicaRead.
 func clientView(h []harness.Op) (view []harness.Op) {
 	for _, op := range h {
 		if op.F == harness.ReplicaRead {
@@ -69,8 +70,8 @@ func clientView(h []harness.Op) (view []harness.Op) {
 	return view
 }
 
-// unfinished says why the final state is missing from the history of a run. A history without
-// phases comes from elsewhere, and is taken as it is.
+// unfinished returns why a history lacks its final reads, or "" if it has them. A history without
+// phases was imported, and is accepted as it is.
 func unfinished(h []harness.Op) string {
 	phased, ended, read := false, false, map[string]bool{}
 	for _, op := range h {
@@ -98,9 +99,9 @@ func notQuiescent(op harness.Op) bool {
 	return op.Phase == harness.Settle && op.Kind == harness.Info
 }
 
-// examined returns a user's finding as reports expect it: with counts, a summary and a few
-// examples of each kind. An error says why the finding cannot be believed.
-func examined(f harness.Finding, h []harness.Op) (harness.Finding, error) {
+// validated normalizes a user's finding for reports: it adds counts and a summary, and keeps a few
+// examples of each kind. It returns an error if the finding is inconsistent.
+func validated(f harness.Finding, h []harness.Op) (harness.Finding, error) {
 	switch {
 	case f.Verdict == harness.Unknown:
 		why := cmp.Or(plaintext.Clip(f.Summary, 3*textMax), "no reason was given")

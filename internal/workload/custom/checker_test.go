@@ -15,7 +15,7 @@ func says(f harness.Finding) harness.Checker {
 	return finding.NewChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
 }
 
-func TestAFindingIsBelievedOnlyIfItCanBeTrue(t *testing.T) {
+func TestInconsistentFindingIsUnknown(t *testing.T) {
 	final := func(index int, f string, phase harness.Phase, kind harness.Kind) harness.Op {
 		return harness.Op{
 			Index: index, Process: harness.FinalProcess, F: f, Phase: phase,
@@ -64,7 +64,7 @@ func TestAFindingIsBelievedOnlyIfItCanBeTrue(t *testing.T) {
 	}
 }
 
-func TestFinalReadsGoOnWhileNodesDifferOrTheCheckerObjects(t *testing.T) {
+func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {
 	for _, c := range []struct {
 		second  string
 		verdict harness.Verdict

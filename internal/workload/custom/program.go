@@ -22,7 +22,8 @@ import (
 const (
 	// answerLimit is how long a program may take for its greeting, and for one operation.
 	answerLimit = 10 * time.Second
-	// waitFor is the pause after a program had no operation, unless one completes earlier.
+	// waitFor is how long to wait before asking again when the program has no operation ready. A
+	// completion ends the wait early.
 	waitFor = 20 * time.Millisecond
 )
 
@@ -30,13 +31,13 @@ const (
 // third-party stores has these characters.
 func IsProgram(workload string) bool { return strings.ContainsAny(workload, "/. ") }
 
-// A Failure is the error of a program that was started, and did not greet.
+// A Failure is the error of a program that started but did not send a valid greeting.
 type Failure struct{ error }
 
 // A Program is a workload in any language; see [bridge.Workload]. One process generates the
 // operations of a run, and a new one does each check.
 type Program struct {
-	// Stderr receives the standard error of later processes; optional.
+	// Stderr receives the standard error of processes started after it is set; optional.
 	Stderr io.Writer
 
 	options  bridge.Options
@@ -45,7 +46,7 @@ type Program struct {
 	greeting bridge.WorkloadGreeting
 }
 
-// Find returns nil if a command could be started in a folder. It does not start it.
+// Find checks that a command can be executed in dir, without starting it.
 func Find(command, dir string) error {
 	words, err := bridge.Split(command)
 	if err == nil {
@@ -67,7 +68,7 @@ func Ask(ctx context.Context, command, dir string, secrets secret.Set, model har
 	if err := Find(command, dir); err != nil {
 		return nil, err
 	}
-	words, _ := bridge.Split(command) // Find has split it
+	words, _ := bridge.Split(command) // Find has already checked the syntax
 	name := nameOf(words)
 	for i, word := range words {
 		words[i] = secrets.Reveal(word)
@@ -84,7 +85,7 @@ func Ask(ctx context.Context, command, dir string, secrets secret.Set, model har
 	if err != nil {
 		return nil, Failure{secret.Error(err, secrets.Mask)}
 	}
-	_ = w.Close() // it was asked nothing; if it fails, it does so again in the run
+	_ = w.Close() // any real failure will recur during the run
 	p.greeting = w.WorkloadGreeting
 	if p.greeting.Name = cmp.Or(w.Name, name); !identifier.MatchString(p.greeting.Name) {
 		return nil, Failure{fmt.Errorf(
@@ -153,8 +154,8 @@ func (p programChecker) Check(ctx context.Context, h []harness.Op) (f harness.Fi
 	return f
 }
 
-// A source is the generator of a program. Unlike other generators it is mutable. That is safe
-// because each of its draws is due at once, and so is never dropped.
+// A source is a generator backed by a program. Unlike other generators it is mutable. That is safe
+// because each operation that it returns is due immediately, so the runner never discards one.
 type source struct {
 	next      func(process int, at time.Duration, completed []harness.Op) (harness.Draw, error)
 	close     func() error

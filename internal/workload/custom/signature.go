@@ -32,7 +32,7 @@ func Sign(dir string, p harness.Plan) error {
 }
 
 // Signed reports whether [Sign] has signed this plan. A folder from somebody else may name any
-// command, and only a signed one may be executed without being asked for.
+// command, so an unsigned command runs only if the user asks for it explicitly.
 func Signed(dir string, p harness.Plan) bool {
 	want, err := signature(p)
 	got, unread := os.ReadFile(filepath.Join(dir, signatureFile))
@@ -52,7 +52,7 @@ func signature(p harness.Plan) ([]byte, error) {
 		return nil, fmt.Errorf("%s is empty: remove it", file)
 	}
 	mac := hmac.New(sha256.New, key)
-	// A hash takes everything.
+	// Writing to a hash never fails.
 	_, _ = fmt.Fprintf(mac, "%q %q %q", p.Workload, p.Terms.Where.Dir, p.Terms.Prefix)
 	return fmt.Appendf(nil, "%x\n", mac.Sum(nil)), nil
 }

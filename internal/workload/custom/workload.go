@@ -14,12 +14,12 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// defaultRate is the operations a second of all clients, unless the workload or the test has one.
+// defaultRate is the total operations per second, unless the workload or the test sets a rate.
 const defaultRate = 100
 
 // A Workload is what a user supplies. Name, Generator and Checker are required.
 type Workload struct {
-	Name      string   // clients are told it
+	Name      string   // passed to clients
 	Guarantee string   // what the checker verifies, for the verdict
 	Needs     []string // functions that clients must have
 	Rate      float64
@@ -52,7 +52,7 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 	return w, nil
 }
 
-// closing passes Close through the rate limit.
+// closing forwards Close to the generator that the rate limiter wraps.
 type closing struct {
 	harness.Generator
 	own harness.Generator
@@ -65,8 +65,9 @@ func (g closing) Close() error {
 	return nil
 }
 
-// settling decides when the final reads are over. Nodes may agree on an incomplete answer, and only
-// the user's checker can tell, so a violation stands only if it is still there at the deadline.
+// settling decides when the final reads can stop. Nodes may agree on an incomplete answer, which
+// only the user's checker can detect, so a violation counts only if it persists until the
+// deadline.
 type settling struct {
 	checker harness.Checker
 	history []harness.Op // the load, and all rounds of final reads so far
@@ -96,6 +97,6 @@ func (s *settling) unsettled(ctx context.Context, h []harness.Op) []string {
 	return slices.Collect(maps.Keys(left))
 }
 
-// InGo ends the name of a workload whose checker is a Go value, so that nobody checks the stored
-// run as one of the built-in workload with that name.
+// InGo is appended to the name of a workload whose checker is a Go value, so that the stored run
+// is not rechecked as the built-in workload of the same name.
 const InGo = " (Go)"
