@@ -13,9 +13,9 @@ var (
 	checkName = regexp.MustCompile("`([^`]+)`|\\b((?:Test|Example|Fuzz|Benchmark)[A-Z]\\w+)")
 )
 
-// The checklist names tests by their package, in back quotes, and what follows it until the next
-// one. Each row has a test, or says why the line is left out. It stands at the top, beside
-// tidy_test.go, because it holds docs/ to the tests of every package, and "make lint" runs both.
+// Each row of docs/CHECKLIST.md names existing tests, or says why it is left out. A package in
+// backquotes applies to the test names after it. This test is in the root package, with
+// tidy_test.go, because it concerns every package and "make lint" runs both.
 func TestEveryLineOfTheChecklistHasItsTest(t *testing.T) {
 	text, err := os.ReadFile("docs/CHECKLIST.md")
 	if err != nil {

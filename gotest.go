@@ -78,7 +78,7 @@ type Run struct {
 	// FinalRead returns the operation that reads a key through a node after the load. It gets the
 	// key "" if operations had none. It needs a Generator. Default: a get of each key.
 	FinalRead func(key string) Op
-	Faults    []Fault // are injected in turn, in addition to those of Nemesis
+	Faults    []Fault // injected one at a time, in addition to those of Nemesis
 }
 
 // At returns a cluster of nodes that are already running. addresses maps each node's name to its

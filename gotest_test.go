@@ -18,8 +18,8 @@ import (
 	"cartwheel/harness"
 )
 
-// forgetful is a store of one value a key for all nodes. Every tenth put is acknowledged and
-// forgotten.
+// forgetful is an in-memory store shared by all nodes. If broken, it acknowledges every tenth put
+// without storing it.
 type forgetful struct {
 	mu     sync.Mutex
 	puts   int
@@ -53,22 +53,22 @@ func (s *forgetful) Delete(context.Context, string, []byte, WriteOptions) (Readi
 
 func (s *forgetful) Close() error { return nil }
 
-// witness is a test that is looked at from outside.
-type witness struct {
+// A recordingT records a test's errors instead of failing it.
+type recordingT struct {
 	*testing.T
 	errors []string
 }
 
-func (w *witness) Errorf(format string, args ...any) {
+func (w *recordingT) Errorf(format string, args ...any) {
 	w.errors = append(w.errors, fmt.Sprintf(format, args...))
 }
 
-func TestATestFailsWithTheStoryOfABrokenPromise(t *testing.T) {
+func TestViolationFailsTheTestWithAnExplanation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}
 	for _, broken := range []bool{false, true} {
-		w, store := &witness{T: t}, &forgetful{values: map[string]string{}, broken: broken}
+		w, store := &recordingT{T: t}, &forgetful{values: map[string]string{}, broken: broken}
 		res := Test(w, Run{
 			Name: "forgetful", Cluster: At(map[string]string{"n1": "", "n2": ""}),
 			Open:     func(context.Context, string, string) (Client, error) { return store, nil },
@@ -88,7 +88,7 @@ func TestATestFailsWithTheStoryOfABrokenPromise(t *testing.T) {
 	}
 }
 
-// The example is a module of its own, as that of a user is: outside the tree, with a replace line.
+// The example is built like a user's module: outside the tree, with a replace directive.
 func TestTheExampleModuleTestsItsStore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
@@ -120,7 +120,7 @@ func TestTheExampleModuleTestsItsStore(t *testing.T) {
 	}
 }
 
-// A tally is a store with one number. It forgets increments while it is sick, if it is broken.
+// A tally is a counter store. If broken, it drops increments while the fault "sickness" is active.
 type tally struct {
 	forgetful
 	sum  atomic.Int64
@@ -192,7 +192,7 @@ func TestARunTakesAGeneratorACheckerAndAFault(t *testing.T) {
 				Time: 10 * time.Second,
 			}
 			c.change(&r, s)
-			res, _ := r.Do(t.Context()) // the reasons have the error
+			res, _ := r.Do(t.Context()) // the error also appears in res.Reasons
 			if text := strings.Join(res.Reasons, "\n"); res.Verdict != c.want ||
 				!strings.Contains(text, c.says) {
 				t.Errorf("got %s, want %s with %q:\n%s", res.Verdict, c.want, c.says, text)

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// fakeProgram stands in for go and for every other program that a recipe runs. It logs its command
-// line, prints plausible output, and fails if it is call number $FAIL among those that matter.
+// fakeProgram replaces go and every other program that a recipe runs. It logs its command line,
+// prints plausible output, and fails on logged call number $FAIL. Mere queries are not logged.
 const fakeProgram = `#!/bin/sh
 call="${0##*/} $*"
 case $call in
@@ -123,7 +123,7 @@ func TestMakeSetsNoTimeoutWhereTIMEOrSEEDSDecideTheLength(t *testing.T) {
 	}
 }
 
-// The command waits until the reader has seen a tick, which therefore arrives in mid-line.
+// The command pauses in the middle of a line until the reader has seen a progress tick.
 func TestScriptsLoseNoOutputOfASilentCommand(t *testing.T) {
 	c := exec.CommandContext(t.Context(), "bash", "-c", `. internal/make/common.sh
 		slow() { printf 'a\nb'; until [ -e "$TICKED" ]; do sleep 0.1; done; printf 'c\nd'; return 7; }

@@ -20,9 +20,9 @@ import (
 	"unicode/utf8"
 )
 
-// layers is the table of docs/ARCHITECTURE.md: every package of ours and the packages
-// of ours that it may import. "x/..." stands for x and all below it. A package that is
-// not here fails: place it before you write it.
+// layers is the table of docs/ARCHITECTURE.md. It maps each package to the packages of this module
+// that it may import. "x/..." stands for x and all packages below it. A package that is not listed
+// fails the test.
 var layers = map[string][]string{
 	".": {
 		"harness", "harness/cluster/fixed", "internal/engine", "internal/report", "internal/target/thirdparty",
@@ -358,8 +358,9 @@ var moved = map[string]string{
 	"store/version/ancestor": "harness/lab/ancestor",
 }
 
-// pure packages compute: no context, goroutine, clock, global random, I/O or logger.
-// The harness's checkers may take a context, which is their budget, and run a worker pool.
+// pure lists the packages that only compute: no context, goroutine, clock, global randomness, I/O
+// or logger. Checkers are not listed, because they take a context as their time budget and run a
+// worker pool.
 var pure = []string{
 	"store/version", "harness/lab/ancestor", "store/ring", "store/ring/transition",
 	"harness/lab/strategy", "store/quorum", "store/merkle", "store/crdt",

@@ -16,8 +16,8 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// tiesRound is what arrivals are rounded to where they are to meet: packets take half a
-// millisecond to five.
+// tiesRound is the unit to which sim-ties rounds arrival times, so that packets often arrive
+// simultaneously. Their latency is 0.5 to 5 ms.
 const tiesRound = 2 * time.Millisecond
 
 // Tier returns the cluster name of a simulation tier: the default one, the one with real gRPC on
@@ -25,7 +25,7 @@ const tiesRound = 2 * time.Millisecond
 func Tier(grpc, ties bool) (string, error) {
 	switch {
 	case grpc && ties:
-		return "", engine.Invalidf("gRPC on the wire and messages that arrive at once are tiers of their own")
+		return "", engine.Invalidf("--grpc and --ties cannot be combined")
 	case grpc:
 		return sim.WorldGRPC, nil
 	case ties:
@@ -84,7 +84,7 @@ func (p prepared) execute(ctx context.Context) (harness.Result, error) {
 		return p.on(ctx, p.Env.Running, p.store.Prepare)
 	case Simulated(p.Test.Cluster):
 		return p.simulate(ctx)
-	case p.Test.Cluster == WorldKubernetes: // only [job.run] sends runs there
+	case p.Test.Cluster == WorldKubernetes: // only [job.run] can dispatch to Kubernetes
 		return engine.Failed(engine.Invalidf("%w", errNoKubernetes))
 	}
 	return p.inDocker(ctx)
@@ -150,12 +150,12 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	return p.on(ctx, cluster, nil)
 }
 
-// simulate does the run in one process and in virtual time, and checks it outside, where the
-// checkers' budgets are real.
+// simulate executes the run in one process and in virtual time. It checks the history outside the
+// simulation, so that the checkers' time budgets are in real time.
 func (p prepared) simulate(ctx context.Context) (harness.Result, error) {
 	k, h, o := p.Test, p.hooks, p.Options
 	if k.Image != "" || k.Overlay != "" && !p.job.built || p.job.keep {
-		return engine.Failed(engine.Invalidf("the simulated cluster has no image, no overlay and nothing to keep"))
+		return engine.Failed(engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
 	}
 	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}
 	if k.Cluster == sim.WorldTies {

@@ -19,8 +19,8 @@ func (k Knobs) Command() string { return k.job().command() }
 // defaults and the results directory.
 func (k Knobs) Arguments() []string { return k.job().arguments() }
 
-// program is how a command line calls this program from a folder: what "make build" makes, unless
-// it was called by another name.
+// program returns the program's name for a command line that runs in dir. The default is
+// bin/cartwheel, which "make build" creates.
 func program(name, dir string) string {
 	if dir != "" && strings.Contains(name, "/") && !filepath.IsAbs(name) {
 		name = filepath.Join(here(), name)
@@ -52,7 +52,7 @@ func (j job) command() string {
 }
 
 func (j job) arguments() []string {
-	usual := j.kind().Info() // only a target's file knows the rest
+	usual := j.kind().Info() // defaults known without reading a target file
 	t := j.WithDefaults(usual)
 	if j.hasDefaultTarget() {
 		t.Target = ""
@@ -68,7 +68,8 @@ func (j job) arguments() []string {
 		for _, value := range o.Values(&t) {
 			flag, field := o, o.InTest(&t)
 			if o.Field == "Settings" && usual.SettingFlags {
-				// To the flag of a setting, the zero value means "not set".
+				// A setting's own flag cannot express the zero value, which means "not set"; --set
+				// can.
 				name, given, _ := strings.Cut(value, "=")
 				if own, _ := option.Named(name); own.Setting &&
 					given != fmt.Sprint(own.InKnobs(&Knobs{})) {

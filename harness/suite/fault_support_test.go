@@ -26,8 +26,9 @@ const (
 	clusterColumns
 )
 
-// A supportRow is a line of that table. A cluster that lacks the kind's capability gets "no". Any
-// other gets its note, or else "yes"; for the simulation and our containers, what the kind says.
+// A supportRow is one row of that table. A cluster without the kind's capability gets "no". Any
+// other gets its note, or else "yes". For the simulation and our containers, the default note
+// comes from nemesis.Kind.
 type supportRow struct {
 	kind, title, proof string // the last two default to the kind's
 	notes              [clusterColumns]string
@@ -114,8 +115,8 @@ type (
 	}
 )
 
-// supportTable writes which cluster has which fault. It fails if a kind has no row, or if a row
-// claims what a cluster cannot do.
+// supportTable returns the table of which cluster supports which fault. It fails if a kind has no
+// row, or if a row claims a capability that a cluster lacks.
 func supportTable(t *testing.T) string {
 	t.Helper()
 	theirs, err := docker.Pods(docker.Options{

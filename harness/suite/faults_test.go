@@ -13,7 +13,7 @@ import (
 
 const faultsFile = "../../docs/FAULTS.md"
 
-// TestGoldenFaults holds the tables in docs/FAULTS.md to the kinds of fault; -rewrite writes it.
+// The tables in docs/FAULTS.md must match nemesis.Kinds; -rewrite regenerates them.
 func TestGoldenFaults(t *testing.T) {
 	text, err := os.ReadFile(faultsFile)
 	if err != nil {

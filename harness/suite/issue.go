@@ -48,9 +48,11 @@ func WriteIssue(w io.Writer, dir, program string) error {
 		issue.Command = secret.HideScript(p.Repeat)
 		issue.Needs = []string{"the folders and files that the command names"}
 	default:
-		// The seed does not give the faults of a run that was shrunk or had a schedule.
+		// The seed alone does not reproduce the faults of a run that was shrunk or used a schedule
+		// file.
 		if t.Schedule != "" || strings.HasSuffix(p.Suite, shrunkSuffix) {
-			faults, _ := json.Marshal(append([]harness.Fault{}, p.Schedule...)) // it was JSON
+			// Was decoded from JSON.
+			faults, _ := json.Marshal(append([]harness.Fault{}, p.Schedule...))
 			t.Schedule = "schedule.json"
 			issue.Schedule = strings.ReplaceAll(string(faults), `},{"id"`, "},\n {\"id\"")
 		}
@@ -61,11 +63,11 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	return issue.Write(w)
 }
 
-// storedSecrets returns the secrets that a stored run may contain. Earlier releases stored them as
-// they were given. Others are known if their variables are set.
+// storedSecrets returns the secrets that a stored run may contain. Earlier releases stored them in
+// plain text. Referenced secrets are known only if their variables are set.
 func storedSecrets(p harness.Plan) secret.Set {
 	set, w := secret.Set{}, p.Terms.Where
-	_ = set.Load(os.LookupEnv, p.Repeat) // those that are not set cannot be looked for
+	_ = set.Load(os.LookupEnv, p.Repeat) // unset variables leave nothing to mask
 	for name, value := range p.Terms.Settings {
 		if !strings.Contains(value, "***") { // it is not masked already
 			set.Setting(name, value)
@@ -77,7 +79,8 @@ func storedSecrets(p harness.Plan) secret.Set {
 	return set
 }
 
-// needs lists what the job's command refers to, and only its user has.
+// needs lists what somebody else would need to run the job's command: local files, programs, nodes
+// and secrets.
 func (j job) needs() (all []string) {
 	if j.byFile() {
 		all = append(all, j.Target)

@@ -25,7 +25,7 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// A job is a test together with what no file can store.
+// A job is a test together with the parts that cannot be serialized.
 type job struct {
 	engine.Test
 	Made
@@ -102,8 +102,8 @@ func (j job) describe() (s target.Store, err error) {
 	return s.WithCommands(j.Ready, j.Quiescent)
 }
 
-// implement returns the engine's store for a description. This is where the reference store and
-// third-party stores part.
+// implement returns the engine.Store for a target description: the reference store's
+// implementation or the third-party one.
 func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error) {
 	if s.Copies > 0 {
 		return reference.Store{
@@ -131,11 +131,11 @@ func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c h
 	case j.SSH != "" || j.SSHConfig != "":
 		c, err = j.hosts(ctx, s.Port, log)
 	case len(j.Attach) > 0 && j.NodesAt != "":
-		err = errors.New("nodes are attached to, or at addresses, but not both")
+		err = errors.New("--attach and --nodes-at cannot be combined")
 	case Simulated(j.Cluster) && (len(j.Attach) > 0 || j.NodesAt != ""):
-		err = errors.New("nodes that run already are not simulated: leave --cluster out")
+		err = errors.New("running nodes are not simulated: leave --cluster out")
 	case j.AllowDamage != "" && (len(j.Attach) == 0 || j.attachesToPods()):
-		err = errors.New("--allow-damage is for Docker containers that run already (--attach)")
+		err = errors.New("--allow-damage is for Docker running containers (--attach)")
 	case j.pods != nil:
 		return j.pods, nil
 	case j.attachesToPods():
@@ -169,17 +169,18 @@ func nodesAt(list string) (harness.Cluster, error) {
 			return nil, fmt.Errorf("nodes at %q: %w", part, err)
 		}
 		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-			return nil, fmt.Errorf("nodes at %q: port %q is none from 1 to 65535", part, port)
+			return nil, fmt.Errorf("nodes at %q: port %q is not a number from 1 to 65535", part, port)
 		}
 		if name == "" || at[harness.NodeID(name)] != "" {
-			return nil, fmt.Errorf("nodes at %q: each node has a name of its own", part)
+			return nil, fmt.Errorf("nodes at %q: each node needs a unique name", part)
 		}
 		at[harness.NodeID(name)] = address
 	}
 	return fixed.New(at), nil
 }
 
-// runName is unique among live runs: two of one instant on one machine differ in their process.
+// runName returns a name that is unique among live runs on this machine: a timestamp and the
+// process ID.
 func runName() string {
 	return fmt.Sprintf("%s-%d", time.Now().UTC().Format("20060102T150405.000"), os.Getpid())
 }

@@ -25,17 +25,17 @@ type Knobs struct {
 	// how times between faults are drawn, see [schedule.Gaps]; default "uniform"
 	Gaps        string
 	Cluster     string        // see Clusters; default "docker"
-	Seed        uint64        // of everything random
+	Seed        uint64        // determines all random choices
 	Time        time.Duration // of the load; default 30s, or more for a store that is slow
 	Nodes       int           // default 5
 	Concurrency int           // client threads; default twice the nodes
 	Rate        float64       // operations a second, all threads together; default: the workload's
 
-	R, W   int    // replicas to ask; default: the workload's
+	R, W   int    // read and write quorums; default: the workload's
 	Quorum string // "strict" or "sloppy"; default: the workload's
 	Repair string // of reads: "async", "blocking", "none" or "sampled"; default: the workload's
 
-	NoAntiEntropy bool   // nodes do not compare what they hold: hints and reads alone repair
+	NoAntiEntropy bool   // disables anti-entropy: only hints and reads repair replicas
 	HintBytes     uint64 // bytes of hints that a node keeps for others; default: the workload's
 	// bytes of hints a second that a node delivers to one owner; default: the workload's
 	HintRate int
@@ -49,11 +49,11 @@ type Knobs struct {
 	// Target is a built-in store, or a file that describes one; see package target. If it and the
 	// next six fields are empty, the run starts the reference store.
 	Target string
-	Store  *target.Store   `json:"-"` // the same as a value, for programs; not printed
+	Store  *target.Store   `json:"-"` // replaces Target with a Go value; not printed
 	There  harness.Cluster `json:"-"` // nodes that the calling program runs; not printed
 	// command of a program that talks to the store, see package bridge; default: the store's own
 	Client string
-	// where a file and a client are looked for; default: the current folder
+	// base folder for the target file and the client program; default: the current folder
 	Dir string
 	// comma-separated containers that are already running, see [docker.Attachment]; or
 	// k8s:NAMESPACE/statefulset/NAME
@@ -62,7 +62,7 @@ type Knobs struct {
 	// hosts on which nodes are already running: "n1=USER@HOST,n2=USER@HOST:PORT"; and the
 	// configuration file of ssh, by default the user's
 	SSH, SSHConfig string
-	// on which attached nodes serve clients; default: the only one that they expose
+	// the port on which attached nodes serve clients; default: the only one that they expose
 	Port int
 	// the data directory of attached containers, if disk faults may destroy what is in it
 	AllowDamage string
@@ -70,7 +70,7 @@ type Knobs struct {
 	// declares
 	Promises string
 	Settings string      // of the store: "NAME=VALUE,NAME=VALUE"
-	Pace     target.Pace // times that override the store's own
+	Pace     target.Pace // time limits that override the store's own
 	// commands that override the store's own, see [target.Store.WithCommands]
 	Ready, Quiescent string
 
@@ -82,8 +82,8 @@ type Knobs struct {
 	Image    string // of the store, present in the engine; default: see [docker.StoreImage]
 	Overlay  string // file for "go build -overlay" when the image is built
 	Built    bool   // this program was built with the Overlay, which a simulation needs
-	Mutant   string // bug of the catalogue that the Overlay or this build has in it, for Command
-	Control  bool   // the run must find something; so must those of workloads that ask too much
+	Mutant   string // id of the seeded bug in the Overlay or this build, for Command
+	Control  bool   // expect a violation; control workloads imply this
 	Results  string // folder for results; empty: nothing is written
 	// tcpdump filter for the packets to record, or [CaptureAll]; containers only. Default: no
 	// capture
@@ -102,7 +102,7 @@ const CaptureAll = docker.CaptureAll
 // ErrKnobs reports invalid settings.
 var ErrKnobs = engine.ErrInvalid
 
-// job converts the settings.
+// job converts the settings to a job.
 func (k Knobs) job() job {
 	j := job{Made: Made{k.Store, k.There}}
 	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Programs of the first release compare knobs and use them as keys.
+// Knobs must stay comparable: programs written for the first release use them as map keys.
 func TestKnobsCanBeCompared(t *testing.T) {
 	seen := map[Knobs]bool{{Seed: 1}: true}
 	if !seen[Knobs{Seed: 1}] || seen[Knobs{Seed: 2}] {
@@ -14,10 +14,10 @@ func TestKnobsCanBeCompared(t *testing.T) {
 	}
 }
 
-func TestKnobsThatMeanNothingToTheStoreAreRefused(t *testing.T) {
+func TestUnsupportedSettingsAreRefused(t *testing.T) {
 	for want, k := range map[string]Knobs{
 		"--promises is for third-party stores":  {Promises: "linearizable"},
-		"it is for containers that run already": {Port: 70},
+		"it is for running containers": {Port: 70},
 		"--hint-rate, --quorum: etcd has no such setting, only reads=linearizable|serializable": {
 			Target: "etcd", Quorum: "strict", HintRate: 5,
 		},
@@ -30,7 +30,7 @@ func TestKnobsThatMeanNothingToTheStoreAreRefused(t *testing.T) {
 		"cart needs a store that keeps s": {Target: "etcd", Workload: "cart"},
 		"no client for these nodes":       {NodesAt: "n1=127.0.0.1:1"},
 		"write NAME=HOST:PORT":            {NodesAt: "127.0.0.1:1", Target: "redis"},
-		"each node has a name of its own": {
+		"each node needs a unique name": {
 			NodesAt: "a=127.0.0.1:1,a=127.0.0.1:2",
 			Target:  "redis",
 		},

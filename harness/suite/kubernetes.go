@@ -56,7 +56,7 @@ func (j job) attachesToPods() bool {
 	return len(j.Attach) > 0 && strings.HasPrefix(j.Attach[0], WorldKubernetes+":")
 }
 
-// onKubernetes reports whether the run has yet to be sent there.
+// onKubernetes reports whether the run must still be dispatched to Kubernetes.
 func (j job) onKubernetes() bool {
 	return j.pods == nil && (j.Cluster == WorldKubernetes || j.attachesToPods())
 }
@@ -78,11 +78,11 @@ func (j job) send(ctx context.Context, h Hooks) (harness.Result, error) {
 	return res, err
 }
 
-// order checks what can be checked outside of the cluster.
+// order validates the job as far as possible outside the cluster, and returns its Order.
 func (j job) order(ctx context.Context) (_ Order, err error) {
 	secrets, err := j.secrets()
 	if err == nil {
-		_, err = j.concealed(secrets, nil) // the pod has no variables, and conceals them again
+		_, err = j.concealed(secrets, nil) // only validates: the pod conceals secrets itself
 	}
 	if err := errors.Join(j.invalid, err); err != nil {
 		return Order{}, err
@@ -108,7 +108,7 @@ func (j job) order(ctx context.Context) (_ Order, err error) {
 		return refuse("--cluster k8s starts only cartwheel's own store: " +
 			"deploy another one, and use --attach k8s:NAMESPACE/statefulset/NAME")
 	case j.Overlay != "" || j.NodesAt != "" || Simulated(j.Cluster):
-		return refuse("pods that run already take no --mutant, --overlay, --nodes-at or --cluster")
+		return refuse("running pods take no --mutant, --overlay, --nodes-at or --cluster")
 	}
 	store, err := j.describe()
 	if err != nil {
@@ -121,7 +121,8 @@ func (j job) order(ctx context.Context) (_ Order, err error) {
 		return refuse("--ready and --quiescent are not for Kubernetes")
 	}
 	o.Store.Port = cmp.Or(j.Port, store.Port)
-	// An absolute path in a client's command is one of the image, such as an interpreter's.
+	// An absolute path in a client's command, such as an interpreter, refers to the pod's image
+	// and is not uploaded.
 	words, _ := bridge.Split(j.Client) // j.describe has reported errors
 	if j.hasProgram() {
 		more, _ := bridge.Split(j.Workload) // the pod reports errors

@@ -10,7 +10,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A Question is what a workload answers.
+// A Question pairs a workload with the question that it answers about a store.
 type Question struct{ Workload, Asks string }
 
 // Questions lists the main workloads. The others are experiments.
@@ -38,8 +38,8 @@ func Workloads() []string { return reference.Names(true) }
 // Sound lists the workloads that a correct store passes.
 func Sound() []string { return reference.Names(false) }
 
-// Workload finds a workload of the reference store by its name, or several that run at the same
-// time: "cart+register". A name may end with what the requests ask for: "cart.r1.w3.strict".
+// Workload looks up a workload of the reference store by name, or a combination that runs
+// concurrently: "cart+register". A name may end with request options: "cart.r1.w3.strict".
 func Workload(name string) (harness.Workload, error) { return reference.Workload(name) }
 
 // AllNemeses stands for every kind of fault that the cluster and its target support.

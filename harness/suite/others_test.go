@@ -20,19 +20,19 @@ import (
 	"cartwheel/harness/target"
 )
 
-// drowsy is a store of another kind than ours: while its second node is paused, it acknowledges
-// writes and forgets them.
+// drowsy is a fake third-party store. While node n2 is paused, it acknowledges writes without
+// storing them.
 type drowsy struct {
 	nodes *fake.Cluster
 
-	mu     sync.Mutex // held for no longer than a map takes
+	mu     sync.Mutex // guards values; never held while sleeping
 	values map[string]string
 }
 
 func (s *drowsy) Get(
 	_ context.Context, key string, _ harness.ReadOptions,
 ) (r harness.Reading, err error) {
-	time.Sleep(time.Millisecond) // of the bubble
+	time.Sleep(time.Millisecond) // virtual time
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if v, ok := s.values[key]; ok {
@@ -62,7 +62,7 @@ func (s *drowsy) Delete(
 
 func (s *drowsy) Close() error { return nil }
 
-// made are the store and its nodes.
+// made returns a drowsy store and its nodes.
 func made() Made {
 	s := &drowsy{nodes: fake.New(3), values: make(map[string]string)}
 	open := func(context.Context, target.Hello) (harness.Client, error) { return s, nil }
@@ -73,13 +73,14 @@ func made() Made {
 	}}
 }
 
-// tells reports whether an error is of the knobs and says so much.
-func tells(err error, what string) bool {
+// isUsageError reports whether err is ErrKnobs and contains the given text.
+func isUsageError(err error, what string) bool {
 	return errors.Is(err, ErrKnobs) && strings.Contains(err.Error(), what)
 }
 
-// keeps checks which runs a folder of results has, and that the last of them is the latest.
-func keeps(t *testing.T, results string, dirs ...string) {
+// wantRuns checks that a results folder holds exactly these runs, and that "latest" points at the
+// last.
+func wantRuns(t *testing.T, results string, dirs ...string) {
 	t.Helper()
 	kept, err := filepath.Glob(filepath.Join(results, "2*"))
 	latest, lerr := os.Readlink(filepath.Join(results, "latest"))
@@ -89,8 +90,8 @@ func keeps(t *testing.T, results string, dirs ...string) {
 	}
 }
 
-// slept is the folder of a run that lost writes.
-func slept(t *testing.T, m Made) string {
+// runLosingWrites returns the folder of a run that lost writes.
+func runLosingWrites(t *testing.T, m Made) string {
 	t.Helper()
 	res, err := Run(t.Context(), Knobs{
 		Store: m.Store, There: m.There, Nemesis: "pause", Seed: 4, Time: 30 * time.Second, Rate: 20,
@@ -102,11 +103,11 @@ func slept(t *testing.T, m Made) string {
 	return res.Dir
 }
 
-func TestARunOfAnotherStoreIsJudgedAndPlayedAgain(t *testing.T) {
+func TestThirdPartyRunIsCheckedAndReplayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := made()
-		dir := slept(t, m)
-		for _, part := range []string{"", "core-1.jsonl"} { // which is judged as the whole
+		dir := runLosingWrites(t, m)
+		for _, part := range []string{"", "core-1.jsonl"} { // an excerpt uses the run's model
 			res, _, err := Judge(t.Context(), filepath.Join(dir, part), "", time.Minute)
 			if err != nil || res.Verdict != harness.Invalid ||
 				res.Findings[0].Checker != "register" {
@@ -114,7 +115,7 @@ func TestARunOfAnotherStoreIsJudgedAndPlayedAgain(t *testing.T) {
 			}
 		}
 		_, _, err := Judge(t.Context(), dir, "cart", time.Minute)
-		if !tells(err, "the run is of register") {
+		if !isUsageError(err, "the run is of register") {
 			t.Errorf("judged as carts: %v", err)
 		}
 		got, err := Replay(t.Context(), Replaying{Path: dir, Made: m})
@@ -123,16 +124,16 @@ func TestARunOfAnotherStoreIsJudgedAndPlayedAgain(t *testing.T) {
 			t.Errorf("played again: %s, %v: %+v", got.Result.Verdict, err, got.Result.Faults)
 		}
 		_, err = Replay(t.Context(), Replaying{Path: dir})
-		if !tells(err, "a program made drowsy") {
+		if !isUsageError(err, "a program made drowsy") {
 			t.Errorf("played again without its store: %v", err)
 		}
 	})
 }
 
-func TestARunOfAnotherStoreIsShrunkOnItsNodes(t *testing.T) {
+func TestThirdPartyRunIsShrunkOnItsNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := made()
-		dir := slept(t, m)
+		dir := runLosingWrites(t, m)
 		results := filepath.Dir(dir)
 		shrinking := Shrinking{
 			Path: filepath.Join(results, "latest"), Budget: time.Hour, Results: results, Made: m,
@@ -149,7 +150,7 @@ func TestARunOfAnotherStoreIsShrunkOnItsNodes(t *testing.T) {
 			len(p.Schedule) != 1 || p.Time != size.Time {
 			t.Errorf("the run that is kept: %s, %+v", got.Result.Verdict, p)
 		}
-		keeps(t, results, dir, got.Result.Dir)
+		wantRuns(t, results, dir, got.Result.Dir)
 		shrinking.Budget = 0
 		again, err := Shrink(t.Context(), shrinking)
 		if err != nil || again.Outcome.Tries != 1 || again.Outcome.Case.Size() != size {
@@ -158,27 +159,27 @@ func TestARunOfAnotherStoreIsShrunkOnItsNodes(t *testing.T) {
 	})
 }
 
-// What shows no anomaly again leaves no folder, and the link as it was.
-func TestARunThatIsNotShownAgainLeavesNothing(t *testing.T) {
+// If the anomaly does not reproduce, shrinking leaves no new folder and does not change "latest".
+func TestFailedShrinkLeavesNoFolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir := slept(t, made())
+		dir := runLosingWrites(t, made())
 		awake := made()
-		awake.There = fake.New(3) // whose second node is another
+		awake.There = fake.New(3) // the store does not see these nodes pause
 		s := Shrinking{Path: dir, Budget: time.Hour, Results: filepath.Dir(dir), Made: awake}
 		_, err := Shrink(t.Context(), s)
 		if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "5 runs") {
 			t.Errorf("got %v", err)
 		}
-		keeps(t, filepath.Dir(dir), dir)
+		wantRuns(t, filepath.Dir(dir), dir)
 		rewrite(t, dir, func(p *harness.Plan) { p.Schedule = nil })
-		if _, err := Shrink(t.Context(), s); !tells(err, "nothing to take away") {
+		if _, err := Shrink(t.Context(), s); !isUsageError(err, "nothing to remove") {
 			t.Errorf("without faults: %v", err)
 		}
 	})
 }
 
-// Faults last longer than a store needs to notice them.
-func TestARunIsAsSlowAsItsStore(t *testing.T) {
+// Faults last longer than the store's failure detection time.
+func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 	k := Knobs{
 		Target: "riak", NodesAt: "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3",
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
@@ -205,13 +206,14 @@ func TestARunIsAsSlowAsItsStore(t *testing.T) {
 		"type=":       `setting type: ""`,
 	} {
 		k.Settings = settings
-		if err := Check(k); !tells(err, says) {
+		if err := Check(k); !isUsageError(err, says) {
 			t.Errorf("%s: got %v", settings, err)
 		}
 	}
 }
 
-// A file and a client are looked for where the run was called, and then here.
+// A target file and a client are looked up in the run's original folder, and then in the current
+// one.
 func TestFilesOfAStoredRunAreFoundFromElsewhere(t *testing.T) {
 	const store = "name: mine\nport: 1\nprotocol: etcd\n"
 	const client = `#!/bin/sh
@@ -242,7 +244,7 @@ read none
 	if err := os.RemoveAll(first); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := load(dir, p, Made{}); !tells(err, "store.yaml") || !tells(err, first) {
+	if _, err := load(dir, p, Made{}); !isUsageError(err, "store.yaml") || !isUsageError(err, first) {
 		t.Errorf("gone: %v", err)
 	}
 	write(second)
@@ -251,7 +253,7 @@ read none
 	}
 }
 
-// stored returns the plan of a run of the knobs, but for its schedule, and a folder with its test.
+// stored returns the plan for the knobs, without a schedule, and a folder with the saved test.
 func stored(t *testing.T, k Knobs) (p harness.Plan, dir string) {
 	t.Helper()
 	a, err := k.job().prepare(t.Context(), Hooks{})
@@ -270,7 +272,7 @@ func stored(t *testing.T, k Knobs) (p harness.Plan, dir string) {
 	return p, dir
 }
 
-func TestAStoredTestComesBack(t *testing.T) {
+func TestStoredTestRoundTrips(t *testing.T) {
 	const weak = "reads=serializable"
 	for name, k := range map[string]Knobs{
 		"as it is":    {Target: "etcd", Seed: 7},
@@ -285,7 +287,8 @@ func TestAStoredTestComesBack(t *testing.T) {
 		if err != nil || got.command() != p.Repeat {
 			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.command(), p.Repeat)
 		}
-		if got, err = load(t.TempDir(), p, Made{}); err != nil { // as earlier releases stored it
+		// No test.json, as in earlier releases.
+		if got, err = load(t.TempDir(), p, Made{}); err != nil {
 			t.Fatal(err)
 		}
 		again, _ := stored(t, got.knobs())
@@ -316,7 +319,7 @@ func TestAStoredRunKeepsTheImageOfAThirdPartyStore(t *testing.T) {
 	}
 }
 
-func TestTheCommandNamesANumberOfNodesThatIsNotTheStores(t *testing.T) {
+func TestCommandIncludesANonDefaultNodeCount(t *testing.T) {
 	if p, _ := stored(t, Knobs{Target: "etcd", Nodes: 5}); !strings.Contains(p.Repeat, "--nodes 5") {
 		t.Error(p.Repeat)
 	}

@@ -71,7 +71,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		}
 	}
 	short := Knobs{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
-	if err := Check(short); !tells(err, "a run takes 55s at least") {
+	if err := Check(short); !isUsageError(err, "a run takes 55s at least") {
 		t.Errorf("a run that is too short: %v", err)
 	}
 }
@@ -99,7 +99,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 	}
 }
 
-func TestCommandsOfFlagsRunHereForNodesWithoutContainers(t *testing.T) {
+func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 	k := Knobs{Target: storeFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
 	a, err := k.job().prepare(t.Context(), Hooks{})
 	if err != nil {

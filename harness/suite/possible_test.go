@@ -32,7 +32,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 		{Knobs{Target: "etcd", Schedule: leader}, ""},
 		{Knobs{Nemesis: "partition=preference-list,kill=hint-holder"}, ""},
 	} {
-		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !tells(err, c.want) {
+		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !isUsageError(err, c.want) {
 			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
 		}
 	}
@@ -45,13 +45,14 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 	} {
 		m := made()
 		k := Knobs{Store: m.Store, There: m.There, Nemesis: "none", Schedule: file(f)}
-		if _, err := Run(t.Context(), k, Hooks{}); !tells(err, want) {
+		if _, err := Run(t.Context(), k, Hooks{}); !isUsageError(err, want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }
 
-// Two followers may never talk to each other, but each talks to the leader, whichever that is.
+// Followers may never talk to each other, so the flaky links must include one from whichever node
+// is the leader.
 func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
 	n, nodes := &nemesis.Packet{Names: []string{"flaky"}}, fake.New(5).Nodes()
 	n.Meet(made().Store.Target(target.Run{}))

@@ -18,8 +18,8 @@ import (
 
 func (j job) hasProgram() bool { return j.kind().IsProgram(j.Workload) }
 
-// ownWorkload gives the store the job's workload program, if it has one. The result connects the
-// program to the prepared run.
+// ownWorkload installs the job's workload program, if it has one, in the store. Call started with
+// the prepared run to connect the program's log and sign the run's folder.
 func (j *job) ownWorkload(ctx context.Context, env *engine.Env, described target.Store,
 ) (started func(*engine.Run), err error) {
 	store, thirdParty := env.Store.(thirdparty.Store)

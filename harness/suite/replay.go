@@ -19,7 +19,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A Replaying holds the options of [Replay].
+// Replaying holds the options of [Replay].
 type Replaying struct {
 	Path    string // the run's folder
 	Cluster string // where to run it; default: the original cluster
@@ -31,10 +31,10 @@ type Replaying struct {
 	Made
 }
 
-// A Replayed is the result of [Replay].
+// Replayed is the result of [Replay].
 type Replayed struct {
 	Stored  harness.Plan
-	Verdict harness.Verdict // that the stored run had
+	Verdict harness.Verdict // of the stored run
 	Result  harness.Result  // of the run that was just repeated
 
 	Inexact    string // why the histories need not be equal; empty: they must be
@@ -56,13 +56,13 @@ const historyName = "history.jsonl"
 // byte, unless the schedule was edited or the stored run did not finish. An error means that the
 // run could not be repeated; it is ErrKnobs if there is nothing to repeat.
 func Replay(ctx context.Context, r Replaying) (Replayed, error) {
-	dir, err := filepath.EvalSymlinks(r.Path) // the new run may move what it points at
+	dir, err := filepath.EvalSymlinks(r.Path) // the new run may repoint "latest"
 	if err != nil {
 		return Replayed{}, engine.Invalidf("%w", err)
 	}
 	stored, err := runner.Stored(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Replayed{}, engine.Invalidf("%s is no run's folder: %w", r.Path, err)
+		return Replayed{}, engine.Invalidf("%s is not a run's folder: %w", r.Path, err)
 	}
 	if err != nil {
 		return Replayed{}, err
@@ -78,7 +78,7 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	}
 	out.Inexact = inexact
 	if out.Inexact == "" && !complete(want) {
-		out.Inexact = "the stored run was cut short, which no seed repeats"
+		out.Inexact = "the stored run was cut short, which a replay cannot reproduce"
 	}
 	var got []byte
 	if out.Result, got, err = play(ctx, r.Results, r.Hooks); err != nil {
@@ -102,7 +102,8 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 // A player repeats a run and returns its history as bytes.
 type player func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error)
 
-// player finds out how to repeat the run of a folder, and why that is not exact.
+// player returns a function that repeats the run of a folder, and the reason why the replay need
+// not be exact, if any.
 func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	cluster := r.Cluster
 	if cluster == "" {
@@ -114,13 +115,13 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	}
 	if shrunk {
 		if cluster != "sim" {
-			return nil, "", engine.Invalidf("a shrunk run is of the simulated cluster: its clients act at set instants")
+			return nil, "", engine.Invalidf("a shrunk run can be replayed only with --cluster sim, because its operations have fixed times")
 		}
 		w, err := Workload(p.Workload)
 		if err != nil {
 			return nil, "", err
 		}
-		// whichever: all of them check what is recorded
+		// Any checker will do, because recording runs all of them.
 		t, err := trialOf(p, r.Store, w.Checkers[0].Name(), "")
 		if err != nil {
 			return nil, "", err
@@ -146,13 +147,13 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 		inexact = "on real machines a replay repeats the seed's operations and the faults, not their timing"
 	case !Exact(cluster):
 		inexact = fmt.Sprintf(
-			"in the %s world things happen at once, and their order is not repeated", cluster)
+			"on the %s cluster the order of simultaneous events is not deterministic", cluster)
 	case p.World != cluster:
 		inexact = fmt.Sprintf(
-			"the stored run is of the %s world, whose timing the %s world does not repeat", p.World,
+			"the stored run used the %s cluster, whose timing the %s cluster does not reproduce", p.World,
 			cluster)
 	case edited:
-		inexact = "its schedule was edited, which makes it another run"
+		inexact = "its schedule was edited, so this is a different run"
 	}
 	return func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error) {
 		k := k
@@ -167,7 +168,7 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 // faults sets the schedule to replay and reports whether it differs from the stored run's.
 func (r Replaying) faults(dir string, p harness.Plan, k *job) (edited bool, err error) {
 	path := filepath.Join(dir, "schedule.json")
-	if k.Dir != "" { // the command that does it again begins there
+	if k.Dir != "" { // the printed command changes directory first
 		if path, err = filepath.Abs(path); err != nil {
 			return false, engine.Invalidf("%w", err)
 		}
@@ -192,7 +193,7 @@ func (r Replaying) faults(dir string, p harness.Plan, k *job) (edited bool, err 
 	return !bytes.Equal(now, then), nil
 }
 
-// complete reports whether a history ends as one does that went its whole way.
+// complete reports whether a history ends with the marker of a finished run.
 func complete(history []byte) bool {
 	lines := bytes.Split(bytes.TrimSpace(history), []byte("\n"))
 	return bytes.Contains(lines[len(lines)-1], []byte(`"f":"`+runner.EndOp+`"`))

@@ -12,8 +12,7 @@ import (
 	"cartwheel/harness/cluster/sim/wire"
 )
 
-// countOf is how often a standing test does what it does: a few times, or as often as the
-// environment asks for.
+// countOf returns a repetition count from the named environment variable, or few if it is not set.
 func countOf(t *testing.T, name string, few int) int {
 	t.Helper()
 	text := os.Getenv(name)
@@ -27,8 +26,8 @@ func countOf(t *testing.T, name string, few int) int {
 	return n
 }
 
-// seeded is the run of a seed: both workloads by turns, under all faults there are. Changes of
-// members, whose runs take several times as long, are among those of one seed in four.
+// seeded returns the settings for a seed. Seeds alternate between two workloads, under all faults.
+// Only one seed in four has membership changes, because those runs take several times as long.
 func seeded(cluster string, seed int) Knobs {
 	faults := AllNemeses
 	if seed%4 < 3 {
@@ -40,8 +39,8 @@ func seeded(cluster string, seed int) Knobs {
 	}
 }
 
-// A seed gives one history and one sum of all packets, however many goroutines really
-// run at a time. CARTWHEEL_REPLAY_SEEDS asks for more seeds.
+// A seed gives the same history and packet checksum for any GOMAXPROCS. CARTWHEEL_REPLAY_SEEDS
+// sets the number of seeds.
 func TestASeedIsOneHistoryOnAnyNumberOfProcessors(t *testing.T) {
 	for _, cluster := range []string{sim.World, sim.WorldGRPC} {
 		t.Run(cluster, func(t *testing.T) { oneHistory(t, cluster) })
@@ -88,7 +87,7 @@ func oneHistory(t *testing.T, cluster string) {
 	}
 }
 
-// Nothing of a run is left when it is over. CARTWHEEL_BUBBLES asks for more runs.
+// A finished run leaks no goroutines or memory. CARTWHEEL_BUBBLES sets the number of runs.
 func TestRunsLeaveNoGoroutinesAndNoMemory(t *testing.T) {
 	run := func(seed int) {
 		t.Helper()
@@ -98,7 +97,7 @@ func TestRunsLeaveNoGoroutinesAndNoMemory(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	const warm = 6 // pools, tables and caches of the process fill once
+	const warm = 6 // warm-up runs, to fill the process's pools and caches
 	for seed := range warm {
 		run(seed)
 	}
@@ -113,13 +112,14 @@ func TestRunsLeaveNoGoroutinesAndNoMemory(t *testing.T) {
 	if goroutinesNow > goroutines {
 		t.Errorf("%d goroutines after %d runs, %d before", goroutinesNow, runs, goroutines)
 	}
-	const slack = 4 << 20 // one node's engine alone would be more than this in a few runs
+	const slack = 4 << 20 // leaking one storage engine per run would exceed this
 	if heapNow > heap+slack {
 		t.Errorf("%d KiB of heap in use after %d runs, %d KiB before", heapNow>>10, runs, heap>>10)
 	}
 }
 
-// left counts what is alive. Goroutines that are about to end get a moment to do so.
+// left returns the number of goroutines and the heap size. It waits briefly for goroutines to
+// exit.
 func left(want int) (goroutines int, heapBytes uint64) {
 	for range 100 {
 		if goroutines = runtime.NumGoroutine(); goroutines <= want {
@@ -128,7 +128,7 @@ func left(want int) (goroutines int, heapBytes uint64) {
 		time.Sleep(time.Millisecond)
 	}
 	runtime.GC()
-	runtime.GC() // what finalizers and pools let go
+	runtime.GC() // frees what finalizers and pools released
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return runtime.NumGoroutine(), m.HeapInuse

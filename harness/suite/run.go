@@ -22,11 +22,11 @@ import (
 type Hooks struct {
 	Planned  func(p harness.Plan, dir string) // before anything starts
 	Progress func(p runner.Progress)          // about twice a second; never concurrently
-	Note     func(text string)                // what happens before the run itself
+	Note     func(text string)                // reports setup steps, such as image builds
 	Logger   *slog.Logger                     // default discards
 	// receives the lines of the history as they are written
 	Journal io.Writer
-	Packets func(wire.Tally) // of a simulated run: what its network carried
+	Packets func(wire.Tally) // simulation only: network statistics
 }
 
 // Run runs a test. ErrKnobs and [runner.ErrRefused] mean that it did not start; any other error
@@ -57,7 +57,7 @@ func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
 	return p.execute(ctx)
 }
 
-// A prepared job has been checked, and lacks only its cluster.
+// A prepared job has been validated, and lacks only its cluster.
 type prepared struct {
 	*engine.Run
 	job   job
@@ -65,7 +65,8 @@ type prepared struct {
 	hooks Hooks
 }
 
-// prepare resolves the names of a job. In the test of the result, references stand for secrets.
+// prepare validates a job and resolves its names. In the resulting test, secrets are replaced by
+// references.
 func (j job) prepare(ctx context.Context, h Hooks) (p prepared, err error) {
 	secrets, err := j.secrets()
 	if err := errors.Join(j.invalid, err); err != nil {

@@ -24,8 +24,9 @@ func (j job) secrets() (secret.Set, error) {
 	return set, nil
 }
 
-// rewritten returns a command line with other words. It keeps the spelling if none has changed. A
-// line that cannot be split is passed as a script; its user reports the error.
+// rewritten applies change to the words of a command line. It keeps the original spelling if no
+// word changed. A line that cannot be split is passed to change as an "sh -c" script and returned
+// unchanged; the error is reported where the line is used.
 func rewritten(line string, change func(words []string) []string) string {
 	words, err := bridge.Split(line)
 	if err != nil {
@@ -96,7 +97,7 @@ func includeSecrets(set secret.Set, store target.Store) error {
 	return set.Load(os.LookupEnv, slices.Collect(maps.Values(target.Defaults(store.Settings)))...)
 }
 
-// isChoice reports whether a setting chooses among options, which are no secrets.
+// isChoice reports whether a setting selects from fixed options, which are not secret.
 func isChoice(known []target.Setting, name string) bool {
 	return slices.ContainsFunc(known, func(s target.Setting) bool {
 		return s.Name == name && secret.IsChoice(name, s.Values)
@@ -115,8 +116,8 @@ func published(known []target.Setting) []target.Setting {
 	return all
 }
 
-// storedSettings returns the settings of a run as its plan has them. Secrets among the defaults are
-// added to the set, but need no variable: the store's file has them.
+// storedSettings returns the settings as they are stored in the plan, without secrets. Secret
+// default values are added to the set, but need no variable, because the target file has them.
 func (p prepared) storedSettings(real map[string]string) map[string]string {
 	stored := target.Defaults(published(p.store.Settings))
 	for _, name := range slices.Sorted(maps.Keys(stored)) {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// chatty is a client that prints its arguments and settings, and repeats them in errors of puts. It
-// works only if it gets the secrets.
+// chatty is a client that prints its arguments and settings, and quotes them in the errors of
+// puts. It works only if it receives the secrets.
 const chatty = `#!/bin/sh
 read -r hello
 echo "$* $hello" >&2
@@ -68,7 +68,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 	}
 
 	_, err = Replay(t.Context(), Replaying{Path: res.Dir})
-	if !tells(err, "export CARTWHEEL_SECRET_PASSWORD=... CARTWHEEL_SECRET_CLIENT_PASSWORD=... "+
+	if !isUsageError(err, "export CARTWHEEL_SECRET_PASSWORD=... CARTWHEEL_SECRET_CLIENT_PASSWORD=... "+
 		"CARTWHEEL_SECRET_TOKEN=...") {
 		t.Errorf("without the variables: %v", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestTheStoreBearsAnythingFromClientsAndOperators(t *testing.T) {
+func TestStoreToleratesArbitraryClientsAndOperators(t *testing.T) {
 	for _, faults := range []string{
 		"operator=rotate,kill", "operator=misuse+backup", "membership=rivals", "membership=abort",
 		"membership=move",
@@ -22,13 +22,13 @@ func TestTheStoreBearsAnythingFromClientsAndOperators(t *testing.T) {
 	}
 }
 
-func TestTheHarnessBearsRareMomentsOfASoundStore(t *testing.T) {
+func TestRareInterleavingsOfACorrectStorePass(t *testing.T) {
 	for moment, k := range map[string]Knobs{
-		"a newer version ends a transfer amid its pause": {
+		"a newer layout ends a paused transfer": {
 			Seed: 5105, Workload: "anything+episodes",
 			Nemesis: "pause=coordinator+one,clock,membership=rebuild+abort",
 		},
-		"a restarted node tells its status amid its first request": {
+		"a restarted node reports its status during its first request": {
 			Seed: 6643, Workload: "anything+episodes+cart",
 			Nemesis: "partition,packet=slow,clock,disk,operator",
 		},

@@ -27,9 +27,9 @@ func (j job) shell(c harness.Cluster) target.Shell {
 	return localShell{j.Dir}
 }
 
-// runnable returns the store without those commands that cannot run in a shell. The commands of a
-// file were written for a container, and the ready command of a built-in store relies on how a run
-// starts its nodes.
+// runnable returns the store without the commands that cannot run in this shell. Commands from a
+// target file were written for a container, and a built-in store's ready command works only on
+// nodes that the run started.
 func (j job) runnable(s target.Store, shell target.Shell) target.Store {
 	_, local := shell.(localShell)
 	if j.Ready == "" && (local || j.Store == nil && !j.byFile() && s.Pods != nil) {

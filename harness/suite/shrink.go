@@ -16,11 +16,11 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// seedsMax is how many seeds of the simulation are tried for a run of another backend,
-// whose timing no seed repeats.
+// seedsMax is how many simulation seeds are tried to reproduce a run from a nondeterministic
+// backend.
 const seedsMax = 20
 
-// A Shrinking holds the options of [Shrink].
+// Shrinking holds the options of [Shrink].
 type Shrinking struct {
 	Path    string        // the run's folder
 	Anomaly string        // kind of anomaly to keep; default: the first that is reported
@@ -34,14 +34,14 @@ type Shrinking struct {
 	Made
 }
 
-// A Shrunk is the result of [Shrink].
+// Shrunk is the result of [Shrink].
 type Shrunk struct {
-	Checker string // that reports ...
-	Kind    string // ... this kind of anomaly
+	Checker string // the checker that reports the anomaly
+	Kind    string // the kind of anomaly
 	From    shrink.Size
 	Outcome shrink.Outcome
 	Result  harness.Result // of the smallest case, as a run of its own
-	Chances int            // runs in which a case could show it; 0: one run decides
+	Chances int            // attempts per case on real nodes; 0 in simulation, where one decides
 }
 
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
@@ -73,11 +73,11 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	if err != nil {
 		return out, err
 	}
-	s.note("%s reports %s: %s, in the %s world", out.Checker, out.Kind, out.From, stored.Plan.World)
+	s.note("%s reports %s: %s, on the %s cluster", out.Checker, out.Kind, out.From, stored.Plan.World)
 	if out.Outcome, err = s.search(ctx, t, stored.Plan.World, c); err != nil {
 		return out, err
 	}
-	// What was found by an interrupted search is worth its folder, too.
+	// Record the smallest case even if the search was interrupted.
 	out.Result, err = t.Record(context.WithoutCancel(ctx), out.Outcome.Case, s.Results,
 		engine.WriteReport, s.repeat)
 	if err == nil && !trial.Shows(out.Result, out.Checker, out.Kind) {
@@ -86,8 +86,8 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	return out, err
 }
 
-// judge checks the stored run again. The findings of a workload program are taken as they were
-// stored: the runs that follow execute it, from wherever it is by now.
+// judge checks the stored run again. For a workload program it uses the stored findings instead;
+// the runs that follow locate and execute the program.
 func (s Shrinking) judge(ctx context.Context) (harness.Result, []harness.Op, error) {
 	stored, err := runner.Stored(s.Path)
 	if p := stored.Plan; err == nil && kindOf(p).IsProgram(p.Workload) {
@@ -111,7 +111,8 @@ func (s Shrinking) repeat(dir string) string {
 	return strings.Join(append(words, Quoted(dir)), " ")
 }
 
-// reported finds the anomaly to keep: a checker and what kind it reports.
+// reported returns the checker and kind of the anomaly to preserve: the given kind, or else the
+// first.
 func reported(res harness.Result, kind string) (checker, found string, err error) {
 	var kinds []string
 	for _, f := range res.Findings {
@@ -132,7 +133,8 @@ func reported(res harness.Result, kind string) (checker, found string, err error
 	return "", "", engine.Invalidf("the run has no anomaly to keep: it is %s", res.Verdict)
 }
 
-// trialOf makes a trial of a run's workload, nemesis and consistency settings. No store is ours.
+// trialOf returns a trial with a run's workload, nemesis and consistency settings. A nil store
+// means the reference store.
 func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.Trial, error) {
 	if store == nil {
 		store = new(target.Store)
@@ -153,7 +155,7 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 		Suite:    strings.TrimSuffix(p.Suite, shrunkSuffix) + shrunkSuffix,
 		Workload: w, Store: *store,
 		Nemesis: func() harness.Nemesis {
-			n, _ := Nemesis(p.Nemesis) // it was found above
+			n, _ := Nemesis(p.Nemesis) // validated above
 			return n
 		},
 		GRPC: p.World == sim.WorldGRPC, Checker: checker, Kind: kind,
@@ -165,7 +167,7 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 	return t, nil
 }
 
-// shrunkSuffix names the suite of a shrunk run after that of the run it comes from.
+// shrunkSuffix is appended to a run's suite name to name the shrunk run.
 const shrunkSuffix = "-shrunk"
 
 // search runs the case as it is, then looks for a smaller one.
@@ -179,7 +181,7 @@ func (s Shrinking) search(ctx context.Context, t *trial.Trial, world string,
 	limited, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 	out, err := shrink.Shrink(limited, c, shrink.Options{Judge: t.Judge, Progress: s.Progress})
-	if limited.Err() != nil && out.Tries == 0 { // c was shown before
+	if limited.Err() != nil && out.Tries == 0 { // timed out at once, but c is known to fail
 		err = nil
 	}
 	if errors.Is(err, trial.ErrHang) && out.Tries > 0 {
@@ -190,8 +192,8 @@ func (s Shrinking) search(ctx context.Context, t *trial.Trial, world string,
 	return out, err
 }
 
-// shown finds a seed with which the simulation shows the anomaly: the case's own, or for
-// a run of another backend one of a few.
+// shown finds a seed with which the simulation shows the anomaly. For a deterministic run it tries
+// only the case's own seed, otherwise up to seedsMax.
 func (s Shrinking) shown(ctx context.Context, t *trial.Trial, world string,
 	c shrink.Case,
 ) (shrink.Case, int, error) {
@@ -212,13 +214,13 @@ func (s Shrinking) shown(ctx context.Context, t *trial.Trial, world string,
 			return c, i + 1, nil
 		}
 		if t.Last() != nil {
-			last = fmt.Errorf("; the last run went wrong: %w", t.Last())
+			last = fmt.Errorf("; the last run failed: %w", t.Last())
 		}
 		c.Seed++
 	}
-	why := "the same run in the simulation is another one"
+	why := "simulating the same run gave a different result"
 	if !Exact(world) {
-		why = fmt.Sprintf("the run is of the %s world, and %d seeds of the simulation with the same faults and operations do not show it", world, seeds)
+		why = fmt.Sprintf("the run used the %s cluster, and %d seeds of the simulation with the same faults and operations do not show it", world, seeds)
 	}
 	if last == nil {
 		return c, seeds, fmt.Errorf("%w: %s", shrink.ErrNotShown, why)

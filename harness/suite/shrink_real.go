@@ -17,27 +17,27 @@ import (
 )
 
 const (
-	// runsMax is how often a run of a third-party store is repeated until it shows its anomaly:
-	// machines do not repeat their timing.
+	// runsMax is the maximum number of attempts to reproduce an anomaly on real nodes, whose
+	// timing is not deterministic.
 	runsMax = 5
-	// gapLive is the shortest that a fault, or a pause between two, is made: machines take a while
-	// to react.
+	// gapLive is the minimum length of a fault, or of a pause between faults, because real nodes
+	// take time to react.
 	gapLive = time.Second
 )
 
-// A live trial runs the cases of a search where no simulation can: a stored run again and again,
-// with the faults and the time of the case. Clients do what they did. It keeps the folder of the
-// last run that shows the anomaly and removes those of others.
+// A live trial runs shrinking cases on real nodes. It repeats a stored run with the faults and the
+// duration of each case, and an unchanged workload. It keeps only the folder of the last run that
+// showed the anomaly.
 type live struct {
 	s             Shrinking
 	job           job
 	checker, kind string
-	attemptsMax   int            // runs of a case at most
+	attemptsMax   int            // maximum runs per case
 	runs          int            // so far
-	shown         harness.Result // of the last that shows it
+	shown         harness.Result // the last run that showed the anomaly
 }
 
-// live makes a run of another store smaller by its faults and its time.
+// live shrinks a run on real nodes by removing faults and shortening the load.
 func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) (Shrunk, error) {
 	p := stored.Plan
 	k, err := load(stored.Dir, p, s.Made)
@@ -46,12 +46,12 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 	}
 	k.program = s.Program
 	k.Name, k.results = strings.TrimSuffix(p.Suite, shrunkSuffix)+shrunkSuffix, s.Results
-	c := shrink.Case{ // one client, since the search is to take none away
+	c := shrink.Case{ // a single placeholder client, so that no client is removed
 		Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: p.Time, Schedule: p.Schedule,
 	}
 	out.From = c.Size()
 	if len(c.Schedule) == 0 && s.Budget > 0 {
-		return out, engine.Invalidf("the run had no faults: there is nothing to take away")
+		return out, engine.Invalidf("the run had no faults: there is nothing to remove")
 	}
 	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
 		out.Checker, out.Kind, out.From)
@@ -73,14 +73,14 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 		return out, fmt.Errorf("repeat the run: %w", err)
 	case !shows:
 		return out, fmt.Errorf("%w: %d runs with the same faults and operations do not show it; "+
-			"machines do not repeat their timing", shrink.ErrNotShown, l.runs)
+			"timing on real nodes is not reproducible", shrink.ErrNotShown, l.runs)
 	case l.s.Budget <= 0:
 		return out, nil
 	}
 	l.attemptsMax = min(l.runs+1, runsMax)
 	limited, cancel := context.WithTimeout(ctx, l.s.Budget)
 	defer cancel()
-	first := true // which was shown just now
+	first := true // the first case was reproduced above
 	judge := func(ctx context.Context, c shrink.Case) (bool, error) {
 		if first {
 			first = false
@@ -97,7 +97,7 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 	return out, nil
 }
 
-// judge runs a case until it shows the anomaly or has had its chances. It is a [shrink.Judge].
+// judge runs a case until it shows the anomaly, at most attemptsMax times. It is a [shrink.Judge].
 func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
 	var last error
 	whole := 0
@@ -135,7 +135,7 @@ func (l *live) play(ctx context.Context, c shrink.Case) (harness.Result, error) 
 	l.runs++
 	l.s.note("run %d: %s", l.runs, c.Size())
 	k, h := l.job, Hooks{}
-	if k.Time = c.Time; l.runs == 1 { // what happens before a run is printed once
+	if k.Time = c.Time; l.runs == 1 { // print setup notes only for the first run
 		h.Note = l.s.Note
 	}
 	if k.faults = append([]harness.Fault{}, c.Schedule...); len(k.faults) == 0 {
@@ -151,7 +151,8 @@ func (l *live) play(ctx context.Context, c shrink.Case) (harness.Result, error) 
 	return p.execute(ctx)
 }
 
-// link returns what lets "latest" point at the run that is kept, or where it does now.
+// link returns a function that points "latest" at the kept run, or else restores its current
+// target.
 func (l *live) link() func() {
 	before, err := os.Readlink(filepath.Join(l.s.Results, "latest"))
 	return func() {

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// stale is the folder of a run that was not linearizable.
+// stale returns the folder of a run that was not linearizable.
 func stale(t *testing.T, world string) string {
 	t.Helper()
 	res, err := Run(t.Context(), Knobs{
@@ -51,7 +51,7 @@ func rewrite(t *testing.T, dir string, change func(*harness.Plan)) {
 	}
 }
 
-// handful shrinks a run until it is small enough to be read, and interrupts the search then.
+// handful shrinks a run to a few operations, and then interrupts the search.
 func handful(t *testing.T, world string) (Shrunk, error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -66,7 +66,7 @@ func handful(t *testing.T, world string) (Shrunk, error) {
 	})
 }
 
-func TestAStoredRunIsShrunkAndPlayedAgain(t *testing.T) {
+func TestStoredRunIsShrunkAndReplayed(t *testing.T) {
 	for _, world := range []string{sim.World, sim.WorldGRPC} {
 		t.Run(world, func(t *testing.T) { shrunkAndPlayedAgain(t, world) })
 	}
@@ -106,8 +106,9 @@ func shrunkAndPlayedAgain(t *testing.T, world string) {
 	}
 }
 
-// What another world has shown is looked for with some seeds, and missed with an honest word.
-func TestARunOfAnotherWorldIsLookedForInTheSimulation(t *testing.T) {
+// A run from another backend is tried with several simulation seeds. If none reproduces it, the
+// error says so.
+func TestRealRunIsReproducedInSimulation(t *testing.T) {
 	small, err := handful(t, sim.World)
 	if err != nil {
 		t.Fatal(err)
@@ -124,22 +125,22 @@ func TestARunOfAnotherWorldIsLookedForInTheSimulation(t *testing.T) {
 	if err != nil || got.Result.Plan.World != "sim" {
 		t.Fatalf("got %v, %+v", err, got.Result.Plan)
 	}
-	if text := strings.Join(notes, "\n"); !strings.Contains(text, "docker world") ||
+	if text := strings.Join(notes, "\n"); !strings.Contains(text, "docker cluster") ||
 		!strings.Contains(text, "shows it with seed") {
 		t.Errorf("said %q", text)
 	}
-	rewrite(t, dir, func(p *harness.Plan) { // a store that keeps the promise
+	rewrite(t, dir, func(p *harness.Plan) { // quorums that are linearizable
 		p.Read, p.Write = harness.ReadOptions{R: 2, Strict: true, Repair: "blocking"},
 			harness.WriteOptions{W: 2, Strict: true}
 	})
 	_, err = Shrink(t.Context(), Shrinking{Path: dir, Results: t.TempDir()})
-	if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "docker world") ||
+	if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "docker cluster") ||
 		!strings.Contains(err.Error(), "20 seeds") {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestWhatCannotBeShrunkIsToldApart(t *testing.T) {
+func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 	valid, err := Run(t.Context(), Knobs{
 		Workload: "cart", Nemesis: "none", Cluster: "sim",
 		Time: 2 * time.Second, Rate: 5, Results: t.TempDir(),

@@ -15,11 +15,11 @@ import (
 	"cartwheel/harness/target"
 )
 
-func TestASlowStoreIsAwaitedAndAnUnpreparedOneIsNot(t *testing.T) {
+func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
 	const prepare, startup = "\n  make tables", "more than 5m0s to start, raise --startup"
 	for _, c := range []struct {
 		says         string
-		until, takes time.Duration // until when the node says so; when the run ends or begins
+		until, takes time.Duration // how long the node returns the error; expected wait
 		want         string
 	}{
 		{"connection refused", 4 * time.Minute, 4 * time.Minute, ""},
@@ -52,9 +52,9 @@ func TestASlowStoreIsAwaitedAndAnUnpreparedOneIsNot(t *testing.T) {
 	}
 }
 
-// A file is tried for each of its nodes and settings, and says what is wrong with it in words that
-// are not Go's.
-func TestFilesOfStoresTellTheirMistakesBeforeTheRun(t *testing.T) {
+// A target file's templates are evaluated for every node and setting. Errors do not mention Go
+// types.
+func TestTargetFileErrorsAreReportedBeforeTheRun(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{
 			"behind an if", `command: ['{{if ne .Number 1}}{{.Frist}}{{end}}']`,

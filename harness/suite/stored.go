@@ -17,7 +17,7 @@ import (
 	"cartwheel/internal/workload/custom"
 )
 
-// byFile reports whether a file describes the store, and not this program.
+// byFile reports whether the target is a file, as opposed to a built-in store.
 func (j job) byFile() bool {
 	name, _ := target.Split(j.Target)
 	return j.Target != "" && !target.IsBuiltin(name)
@@ -39,7 +39,7 @@ func (j job) located() harness.Where {
 	return w
 }
 
-// here is the folder in which the harness was called; empty if it is gone.
+// here returns the working directory, or "" if it no longer exists.
 func here() string {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -55,7 +55,7 @@ type Made struct {
 	There harness.Cluster // see [Knobs]
 }
 
-// load returns the job of a stored run, without what concerned only that one execution.
+// load returns the job of a stored run, without the options that applied only to that execution.
 func load(dir string, p harness.Plan, m Made) (job, error) {
 	t, err := engine.Load(dir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -74,11 +74,11 @@ func load(dir string, p harness.Plan, m Made) (job, error) {
 		j.Target = p.Target
 		switch {
 		case p.Repeat == "":
-			return j, engine.Invalidf("a program made %s and its nodes: only that can run it again",
+			return j, engine.Invalidf("a program made %s and its nodes, so only that program can repeat the run",
 				p.Target)
 		case j.byFile():
 			return j, engine.Invalidf(
-				"the run does not say where %s was; its command may do it again: %s", p.Target,
+				"the run does not say where %s was; try its original command: %s", p.Target,
 				p.Repeat)
 		}
 	}
@@ -95,14 +95,15 @@ func canSimulate(p harness.Plan) bool {
 		})
 }
 
-// testOf returns the test of a run whose folder has none, as those of a5945cc and 83c09d4.
+// testOf reconstructs the test from the plan, for runs without test.json: those of releases
+// a5945cc and 83c09d4.
 func testOf(p harness.Plan) (t engine.Test, err error) {
 	t = engine.Test{
 		Name: p.Suite, Where: p.Terms.Where, Model: p.Terms.Promise, Nodes: len(p.Nodes),
 		Workload: p.Workload, Concurrency: p.Concurrency, Rate: p.Rate, Nemesis: p.Nemesis,
 		Seed: p.Seed, Time: p.Time, Pace: p.Terms.Pace, Control: p.Control,
 	}
-	if slices.Contains(Clusters(), p.World) { // others are of nodes that ran already
+	if slices.Contains(Clusters(), p.World) { // other backends are external nodes
 		t.Cluster = p.World
 	}
 	if !p.ThirdParty() {
@@ -114,8 +115,8 @@ func testOf(p harness.Plan) (t engine.Test, err error) {
 	return t, err
 }
 
-// found looks for the file and the client of a stored run in the folder where that was called, and
-// if they are not there any more, in the current one.
+// found locates the target file and programs of a stored run: in dir, the run's original working
+// directory, or else in the current one.
 func (j job) found(dir string) (job, error) {
 	if dir == "" || dir == here() {
 		return j, j.findable()
@@ -126,8 +127,8 @@ func (j job) found(dir string) (job, error) {
 		return relocated, nil
 	}
 	if err := j.findable(); err != nil {
-		return j, fmt.Errorf("%w; %s, where the run was called, does not have it either: "+
-			"call this from the folder that has it", err, dir)
+		return j, fmt.Errorf("%w; it is not in %s, the run's original folder, either: "+
+			"run this command from the folder that has it", err, dir)
 	}
 	return j, nil
 }

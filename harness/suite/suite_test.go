@@ -16,7 +16,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-func TestEveryNameLeadsToItself(t *testing.T) {
+func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 	for _, name := range Workloads() {
 		w, err := Workload(name)
 		if err != nil || w.Name != name {
@@ -51,7 +51,7 @@ func TestEveryNameLeadsToItself(t *testing.T) {
 	}
 }
 
-func TestWrongKnobsAreAllToldAtOnce(t *testing.T) {
+func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	err := Check(Knobs{
 		Workload: "bank", Nemesis: "flood", Cluster: "moon", Time: -1, Nodes: 3,
 		W: 4, Quorum: "lax", Repair: "later", Rate: -2,
@@ -95,7 +95,7 @@ func TestWrongKnobsAreAllToldAtOnce(t *testing.T) {
 	}
 }
 
-func TestCommandDoesTheRunAgain(t *testing.T) {
+func TestCommandRepeatsTheRun(t *testing.T) {
 	for _, c := range []struct {
 		k    Knobs
 		want string
@@ -133,9 +133,8 @@ func TestCommandDoesTheRunAgain(t *testing.T) {
 	}
 }
 
-// A schedule brings what plays it, whatever nemesis is named beside it; what nothing plays is
-// refused.
-func TestAScheduleBringsItsNemeses(t *testing.T) {
+// A schedule adds the nemeses for its faults to --nemesis. An unknown kind of fault is refused.
+func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 	of := func(kinds ...string) (faults []harness.Fault) {
 		for i, kind := range kinds {
 			faults = append(faults, harness.Fault{
@@ -167,12 +166,12 @@ func TestAScheduleBringsItsNemeses(t *testing.T) {
 		}
 	}
 	err := Check(Knobs{Nemesis: "all", Schedule: scheduleFile(t, of("kil"))})
-	if !tells(err, `schedule.json: fault f1: there is no kind "kil", only partition`) {
+	if !isUsageError(err, `schedule.json: fault f1: there is no kind "kil", only partition`) {
 		t.Errorf("got %v for a misspelt kind", err)
 	}
 }
 
-// lastOptions is a client that remembers how it was asked.
+// lastOptions is a client that records the options of its last read and write.
 type lastOptions struct {
 	harness.Client
 	read  harness.ReadOptions
@@ -203,7 +202,7 @@ func TestQuorumKnobsReachTheClient(t *testing.T) {
 			Workload: name, R: 1, W: 3, Quorum: "sloppy", Repair: "none", NoAntiEntropy: true,
 			HintBytes: 7, HintRate: 5,
 		}).Workload
-		want := w.Store // and nothing else of it changes
+		want := w.Store // all other store options stay the same
 		want.NoAntiEntropy, want.HintBytes, want.HintRate = true, 7, 5
 		if turned.Store != want {
 			t.Errorf("%s: the store is set up as %+v", name, turned.Store)
@@ -224,8 +223,8 @@ func TestQuorumKnobsReachTheClient(t *testing.T) {
 	}
 }
 
-// Where a disk fails to read files, the store is set up to read some.
-func TestNodesWithBadDisksKeepLittleInMemory(t *testing.T) {
+// Under disk faults in containers, caches are small, so that reads reach the disk.
+func TestDiskFaultsUseSmallCaches(t *testing.T) {
 	for _, tt := range []struct {
 		cluster, nemesis string
 		little           bool
@@ -280,10 +279,10 @@ func options(t *testing.T, k Knobs) runner.Options {
 	return p.Options
 }
 
-// Wrong bits in records are found by the records' checksums: a replica's read fails, and none says
-// that there is nothing, or something else. Hash trees rely on the engine's checksums, which this
-// fault goes around, so that audits of them are left out here.
-func TestWrongBitsAreFoundAndNothingIsLost(t *testing.T) {
+// Record checksums detect bit flips: a replica's read fails, and never returns a missing or wrong
+// value. Hash trees rely on the storage engine's checksums, which this fault bypasses, so they are
+// not audited here.
+func TestBitFlipsAreDetectedAndNothingIsLost(t *testing.T) {
 	res, err := Run(t.Context(), Knobs{
 		Workload: "cart", Nemesis: "disk=bit-flips", Cluster: "sim",
 		Seed: 1, Time: 15 * time.Second,
@@ -297,8 +296,8 @@ func TestWrongBitsAreFoundAndNothingIsLost(t *testing.T) {
 		}
 	}
 	for _, f := range res.Findings {
-		// Where two of three copies of a record were damaged nobody can tell what it was: it is
-		// unknown then.
+		// The verdict may be unknown: a record is unrecoverable if two of its three copies were
+		// damaged.
 		if f.Verdict == harness.Invalid {
 			t.Errorf("%s: %s", f.Checker, f.Summary)
 		}

@@ -15,7 +15,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// An Offer is what a search can vary on one target.
+// An Offer lists the workloads and faults that a search can choose from on one target.
 type Offer struct {
 	Store     string   // its name and version
 	Arguments []string // describe the target and the search, with references in place of secrets
@@ -32,8 +32,8 @@ type FaultChoice struct {
 }
 
 // Survey finds out which workloads and faults a target supports. It builds images, but starts no
-// node. The workload "all" stands for every one that fits. Knobs.Nemesis limits the faults. What is
-// named must be possible.
+// node. The workload "all" stands for every supported one. Knobs.Nemesis limits the faults. Naming
+// an unsupported workload or fault is an error.
 func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer, err error) {
 	j := k.job()
 	j.results = ""
@@ -65,7 +65,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	return o, nil
 }
 
-// hidden returns the job with all workloads, and without its secrets.
+// hidden returns the job with the workloads as one list, and references in place of its secrets.
 func (j job) hidden(workloads []string) (job, error) {
 	j.Workload = strings.Join(workloads, ",")
 	secrets, err := j.secrets()
@@ -76,7 +76,7 @@ func (j job) hidden(workloads []string) (job, error) {
 	return j.concealed(secrets, store.Settings)
 }
 
-// fitting returns the workloads that the job can have.
+// fitting returns the requested workloads, with "all" expanded to those that the target supports.
 func (j job) fitting(ctx context.Context, asked []string) (fit []string, err error) {
 	remote := j.onKubernetes()
 	if remote { // which workloads fit depends only on the clients
@@ -111,13 +111,13 @@ func (j job) fitting(ctx context.Context, asked []string) (fit []string, err err
 
 var errSurveyed = errors.New("the cluster was only surveyed")
 
-// A surveyor stands in for the nemesis of a run. The runner shows it the target and the cluster
-// before anything starts, exactly as it does a real one, and it then refuses the run.
+// A surveyor replaces the nemesis of a run. Like any nemesis it is given the target and the
+// cluster before anything starts. It records which faults they support, and then aborts the run.
 type surveyor struct {
 	harness.Nemesis
 	prepared
 	offer  *Offer
-	ctx    context.Context // of the one call of Check, which has no parameter for it
+	ctx    context.Context // for Check, which has no context parameter
 	target harness.Target
 }
 
@@ -149,7 +149,7 @@ func (s *surveyor) Check(c harness.Cluster) error {
 		choice := FaultChoice{kind, s.possible(kinds[i], c), why != nil}
 		if why != nil && len(choice.Names) == 0 {
 			first, _, _ := strings.Cut(why.Error(), "\n")
-			first, _, _ = strings.Cut(first, "; choose another") // the user has chosen none
+			first, _, _ = strings.Cut(first, "; choose another") // advice that does not apply here
 			s.offer.Skipped = append(s.offer.Skipped, first)
 			continue
 		}
@@ -158,8 +158,8 @@ func (s *surveyor) Check(c harness.Cluster) error {
 	return errSurveyed
 }
 
-// possible returns the faults of a kind that the cluster and the store can have. Nodes that the run
-// did not start get no opt-in fault, except those that only aim at a role.
+// possible returns the faults of a kind that the cluster and the store support. On nodes that the
+// run did not start, it omits opt-in faults, except those that merely target a role.
 func (s *surveyor) possible(k nemesis.Kind, c harness.Cluster) (names []string) {
 	for _, m := range k.Faults {
 		if s.check(k.New([]string{m.Name}, schedule.Timing{}), c) != nil {

@@ -46,8 +46,8 @@ func (j job) oldStore() (target.Store, error) {
 	return s, nil
 }
 
-// startOld makes the nodes start on the old version, so that the image of the options becomes that
-// of the upgrade.
+// startOld makes the nodes start on the old version. The image that pods had becomes the upgrade
+// target.
 func (p prepared) startOld(ctx context.Context, pods *docker.Options) error {
 	from := p.Test.UpgradeFrom
 	if from == "" {

@@ -38,7 +38,7 @@ func TestUpgradesAndScriptsThatCannotWorkAreRefused(t *testing.T) {
 		{Knobs{Target: "etcd", Nemesis: "all", Schedule: script}, "name it in --nemesis"},
 		{Knobs{Nemesis: "kill=leader"}, "has no such role"},
 	} {
-		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !tells(err, c.want) {
+		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !isUsageError(err, c.want) {
 			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"cartwheel/nemesis"
 )
 
-// TestSeedsMeetEveryKindOfFault: a search of many seeds has each kind, and runs without it.
-func TestSeedsMeetEveryKindOfFault(t *testing.T) {
+// Each kind of fault appears in some seeds of a search, but not in all.
+func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 	const seeds = 200
 	seen := map[string]int{}
 	fresh, store := target.Own().Simulate(sim.Options{}, harness.StoreOptions{TombstoneInterval: 1})
@@ -51,8 +51,7 @@ func TestSeedsMeetEveryKindOfFault(t *testing.T) {
 	}
 }
 
-// TestCrowdsRunEveryWorkload: in a search of all, each workload plays alone and, if it can, with
-// others.
+// In a search over all workloads, each runs alone and, if it can be combined, with others.
 func TestCrowdsRunEveryWorkload(t *testing.T) {
 	alone, among := map[string]int{}, map[string]int{}
 	for seed := range uint64(400) {
@@ -98,9 +97,10 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 	}
 }
 
-// Some spoiled records are not read during the load. Without a scrub the final reads would be the
-// first to meet them, and with two bad nodes one may be damaged on both.
-func TestRecordsThatANodeSpoilsAreMendedInTheEnd(t *testing.T) {
+// Some corrupted records are not read during the load. Without a scrub the final reads would be
+// the first to find them. Only one node may corrupt records, or two copies of one could be
+// damaged.
+func TestCorruptedRecordsAreEventuallyRepaired(t *testing.T) {
 	for _, seed := range []uint64{92, 214, 496} {
 		res, err := Run(t.Context(), Knobs{
 			Workload: "cart-deleted-full", Nemesis: "disk=bad-records", Cluster: "sim", Seed: seed,
@@ -151,7 +151,8 @@ func TestAClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 	}
 }
 
-// Runs of earlier releases have only their plan, in which a seed has drawn any of the settings.
+// Runs of earlier releases store only their plan, so randomized settings must be recoverable from
+// it.
 func TestAStoredPlanGivesTheSameSettingsAgain(t *testing.T) {
 	for seed := range uint64(40) {
 		p, _ := stored(t, Knobs{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})

@@ -12,7 +12,7 @@ import (
 
 const workloadsFile = "../../docs/WORKLOADS.md"
 
-var rewriteDocs = flag.Bool("rewrite", false, "write docs/WORKLOADS.md anew from the workloads")
+var rewriteDocs = flag.Bool("rewrite", false, "regenerate the tables in docs/WORKLOADS.md and docs/FAULTS.md")
 
 const workloadsHead = `# Workloads
 
@@ -42,7 +42,7 @@ occurred under a run's faults and did not, the run is ` + "`unknown`" + `. Third
 | --- | --- | --- | --- | --- |
 `
 
-// TestGoldenWorkloads holds docs/WORKLOADS.md to the workloads; -rewrite writes it.
+// docs/WORKLOADS.md must match the workloads; -rewrite regenerates it.
 func TestGoldenWorkloads(t *testing.T) {
 	var b strings.Builder
 	first, all, _ := strings.Cut(workloadsHead, "## All workloads")
@@ -89,7 +89,8 @@ func TestGoldenWorkloads(t *testing.T) {
 	}
 }
 
-// terms are a workload's quorums; what is not said is up to the key's bucket.
+// terms describes a workload's request options. Options that it does not set come from the key's
+// bucket.
 func terms(w harness.Workload) string {
 	var words []string
 	if w.Read.R > 0 || w.Write.W > 0 {
@@ -116,7 +117,7 @@ func terms(w harness.Workload) string {
 	return strings.Join(words, ", ")
 }
 
-// setUp is how a workload wants the nodes, where that is not the default.
+// setUp describes a workload's non-default node settings.
 func setUp(o harness.StoreOptions) string {
 	var words []string
 	if o.NoAntiEntropy {

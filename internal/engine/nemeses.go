@@ -12,10 +12,10 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// Names in a list of nemeses that are no kind of fault.
+// Special names in a list of nemeses.
 const (
 	NoNemesis  = "none"
-	AllNemeses = "all" // every kind that the cluster and the store can have
+	AllNemeses = "all" // every kind that the cluster and the store support
 )
 
 // Kinds lists the kinds of faults.
@@ -27,7 +27,7 @@ func Kinds() (names []string) {
 }
 
 // Nemesis composes the nemeses of a comma-separated list. A kind may be followed by names of its
-// faults, as in "partition=halves+bridge,kill=coordinator". Paths of scripts begin in dir.
+// faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
 func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
 	kinds := nemesis.Kinds()
 	var parts []harness.Nemesis
@@ -44,13 +44,13 @@ func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) 
 		case nemesis.IsScript(name) && !seen[name]:
 		case name == AllNemeses:
 			return nil, Invalidf(
-				"nemesis %q: %q stands by itself; it is every kind that the cluster can have", list,
+				"nemesis %q: %q cannot be combined with others; it means every kind that the cluster supports", list,
 				AllNemeses)
 		case i < 0 && name != NoNemesis && !seen[name]:
 			return nil, Invalidf("there is no nemesis %q, only %s, %s, %s, or a script such as "+
 				"./fault.sh", name, NoNemesis, strings.Join(Kinds(), ", "), AllNemeses)
 		case faults != nil && (i < 0 || slices.Contains(faults, "")):
-			return nil, Invalidf("nemesis %q: which of its faults?", name)
+			return nil, Invalidf("nemesis %q: expected no \"=\", or a kind and its faults, as in kill=one+all", name)
 		case seen[name]:
 			return nil, Invalidf("nemesis %q is named twice", name)
 		case i >= 0:
@@ -108,15 +108,16 @@ func timing(gaps string, terms harness.Terms) schedule.Timing {
 }
 
 const (
-	// shortestFault is the least length of a fault by default. A store that is faster notices all.
+	// shortestFault is the default minimum length of a fault. A store with faster failure
+	// detection needs no longer faults.
 	shortestFault = 3 * time.Second
-	// faultMore is how much longer a run must be than the store takes to notice a fault.
+	// faultMore is how much longer a run must be than the store's failure detection time.
 	faultMore = 15 * time.Second
 )
 
-// loadTime returns the length of a load with faults that the store notices. A default that is too
-// short for one such fault makes room for two, and a chosen time for one. Only a test that
-// contradicts itself is refused.
+// loadTime extends the load if it is too short for a fault that the store detects. A default time
+// is extended to fit two such faults, and a time that the user chose to fit one. It returns an
+// error only if the user set both --time and a --notice that does not fit.
 func loadTime(t Test, chosen bool, store string, notice time.Duration) (time.Duration, error) {
 	least := notice + faultMore
 	switch {
@@ -163,11 +164,11 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 			list += "," + f.Kind
 		}
 	}
-	return append([]harness.Fault{}, faults...), list, nil // empty means no faults, nil new ones
+	return append([]harness.Fault{}, faults...), list, nil // non-nil: nil would mean random faults
 }
 
-// Scripts returns the nemesis for the scripts in a list of nemeses, or nil if there are none. Their
-// paths begin in dir.
+// Scripts returns the nemesis for the scripts in a list of nemeses, or nil if there are none.
+// Their paths are relative to dir.
 func Scripts(list, dir string) *nemesis.Script {
 	programs := make(map[string][]string)
 	for name, faults := range Listed(list) {

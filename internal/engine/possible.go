@@ -9,8 +9,8 @@ import (
 	"cartwheel/nemesis"
 )
 
-// hasRoles refuses faults, named or in a schedule, that choose their nodes by a role which the
-// store does not have, or which leaves nothing to cut.
+// hasRoles returns an error if a fault, named or scheduled, targets a role that the store lacks,
+// or partitions a role that every node has.
 func hasRoles(s Store, list string, schedule []harness.Fault, nodes int) error {
 	all := []string{
 		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
@@ -59,8 +59,8 @@ func hasRoles(s Store, list string, schedule []harness.Fault, nodes int) error {
 	return nil
 }
 
-// possibleOn refuses the faults of a schedule that need more than the cluster can do. The nemesis
-// checks only their kinds.
+// possibleOn returns an error if a scheduled fault needs an effect that the cluster does not
+// support. The nemesis checks only the kinds.
 func possibleOn(c harness.Cluster, schedule []harness.Fault) error {
 	for _, f := range schedule {
 		var needs, can []string

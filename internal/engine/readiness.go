@@ -13,33 +13,33 @@ import (
 )
 
 const (
-	silence = 5 * time.Second  // until it is told why a node does not serve
-	again   = 30 * time.Second // and until it is told again
-	// for clients that die or talk nonsense, maybe since the store is not up
-	forgiven = 10 * time.Second
+	firstNoteAfter = 5 * time.Second  // delay before the first message about an unready node
+	noteEvery   = 30 * time.Second // interval between further messages
+	// how long client programs may crash or violate the protocol, in case the store is not up yet
+	brokenClientGrace = 10 * time.Second
 
-	// for a missing table or bucket, which somebody may be creating right now
-	unprepared = 10 * time.Second
+	// how long a table or bucket may be missing, in case somebody is creating it right now
+	missingSchemaGrace = 10 * time.Second
 )
 
 // A readinessWaiter waits for nodes to start serving. It reports why they do not, and gives up
-// where waiting is of no use.
+// early on errors that waiting will not fix.
 type readinessWaiter struct {
 	note   func(format string, args ...any)
 	giveUp func()
-	// commands that nodes which run already need once
+	// one-time setup commands for externally managed nodes
 	prepare []string
 
-	missing time.Time // since when nodes have said that what prepare creates is missing
-	next    time.Time // when to tell
-	broken  time.Time // since when clients have done nothing but break the protocol
+	missing time.Time // since when nodes have reported a missing schema
+	next    time.Time // when to print the next message
+	broken  time.Time // since when clients have only violated the protocol
 	gaveUp  bool
 }
 
 func (w *readinessWaiter) waiting(e *NotReady) {
 	now := time.Now()
 	if w.next.IsZero() {
-		w.next = now.Add(silence)
+		w.next = now.Add(firstNoteAfter)
 	}
 	var b *bridge.Broken
 	switch {
@@ -55,12 +55,12 @@ func (w *readinessWaiter) waiting(e *NotReady) {
 		w.missing = now
 	}
 	if errors.Is(e, harness.ErrEnded) || errors.Is(e, harness.ErrSetup) ||
-		!w.broken.IsZero() && now.Sub(w.broken) > forgiven ||
-		!w.missing.IsZero() && now.Sub(w.missing) > unprepared {
+		!w.broken.IsZero() && now.Sub(w.broken) > brokenClientGrace ||
+		!w.missing.IsZero() && now.Sub(w.missing) > missingSchemaGrace {
 		w.gaveUp = true
 		w.giveUp()
 	} else if now.After(w.next) {
-		w.next = now.Add(again)
+		w.next = now.Add(noteEvery)
 		w.note("%s does not serve yet: %v", e.Node, e)
 	}
 }

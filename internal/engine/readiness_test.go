@@ -15,14 +15,14 @@ import (
 	"cartwheel/harness/bridge"
 )
 
-func TestTheWaitForANodeEndsWhereWaitingIsOfNoUse(t *testing.T) {
+func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 	died := &bridge.Broken{Rule: bridge.Stays, Problem: "the client ended"}
 	refused := errors.New("connection refused")
 	for _, c := range []struct {
 		name string
 		says func(time.Duration) error
 		ends time.Duration // 0: never
-		told int           // in the two minutes, or until then
+		told int           // expected number of messages
 	}{
 		{"a store that is slow", func(time.Duration) error { return refused }, 0, 4},
 		{"a client that dies", func(time.Duration) error { return died }, 11 * time.Second, 1},

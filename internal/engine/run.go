@@ -15,10 +15,10 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// Env is what a run needs and a test cannot hold. Only Store is required.
+// Env holds the parts of a run that cannot be serialized in a [Test]. Only Store is required.
 type Env struct {
 	Store   Store
-	Running harness.Cluster // nodes that somebody else runs
+	Running harness.Cluster // externally managed nodes
 	Faults  []harness.Fault // if not nil, they replace the test's own
 	Secrets secret.Set      // are masked in all output
 	Results string          // folder for results; empty: nothing is written
@@ -26,7 +26,7 @@ type Env struct {
 
 	// Command returns the command line that repeats a test.
 	Command func(Test) string
-	// Pages adds to a run's folder before its report is written.
+	// Pages writes extra files into a run's folder before its report is written.
 	Pages func(dir string, res harness.Result) error
 
 	Planned  func(p harness.Plan, dir string) // see [runner.Options], also for the next three
@@ -36,7 +36,7 @@ type Env struct {
 	Note     func(text string) // reports what happens before the load
 }
 
-// A Run is a test that has been checked, and lacks only its cluster.
+// A Run is a test that has been validated, and lacks only its cluster.
 type Run struct {
 	Test    Test // with its defaults
 	Env     Env
@@ -199,8 +199,9 @@ func Failed(err error) (harness.Result, error) {
 	return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 }
 
-// commandLimit returns how long a hook or a membership change may take: as long as a start of the
-// store, which also moves data. It is 0, the runner's default, for a store without such a time.
+// commandLimit returns the time limit for a hook or a membership change: the store's startup
+// limit, because startup also moves data. For a store without one it returns 0, the runner's
+// default.
 func commandLimit(p harness.Pace) time.Duration {
 	if p.Startup == 0 {
 		return 0

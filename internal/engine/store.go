@@ -24,24 +24,24 @@ type Store interface {
 	IsProgram(workload string) bool
 }
 
-// Info is what is known of a store before any test. Generic code takes its policies from here, and
-// does not infer them from other fields.
+// Info holds the static properties of a store. Generic code takes its policies from here, and does
+// not infer them from other fields.
 type Info struct {
 	Name     string
 	Workload string // the default
 	Nodes    int    // default size of a cluster
 	Least    int    // smallest size of a cluster
 	Replicas int    // of each key; 0: unknown
-	// Clients returns the fewest clients that a workload has by default; optional.
+	// Clients returns the minimum default number of clients for a workload; optional.
 	Clients func(workload string) int
-	// Workloads returns those that a search tries.
+	// Workloads returns the names of the workloads that a search tries.
 	Workloads func() []string
 
 	Recovery     runner.Recovery
 	Simulated    bool // its runs can be repeated in simulation
 	FromSource   bool // its image is built from this checkout, and its versions are git revisions
 	Secrets      bool // its settings and commands may contain secrets
-	SettingFlags bool // some of its settings have flags, see [Flag]
+	SettingFlags bool // some of its settings have their own flags, see package option
 }
 
 // Concurrency returns the default number of clients of a test.
@@ -52,7 +52,7 @@ func (s Info) Concurrency(t Test) int {
 	return max(2*t.Nodes, s.Clients(t.Workload))
 }
 
-// A Session tells a store about a run.
+// A Session holds what a store needs to know about one run.
 type Session struct {
 	Store    harness.StoreOptions
 	Workload string        // its name

@@ -17,11 +17,11 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A Test says which run to do. The zero value of a field is its default.
+// A Test is the serializable description of a run. The zero value of a field is its default.
 type Test struct {
 	Name string `json:"name,omitempty"` // of the run and its folder; default: the workload's
 
-	harness.Where // the store, and its nodes if somebody else runs them
+	harness.Where // the store, and its nodes if they are managed externally
 	// the store's settings, each as NAME=VALUE
 	Settings []string `json:"settings,omitempty"`
 	// the consistency model; default: the store's
@@ -44,7 +44,7 @@ type Test struct {
 
 	Nemesis  string `json:"nemesis,omitempty"`  // see [Nemesis]; default "partition"
 	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]
-	Schedule string `json:"schedule,omitempty"` // file of faults that replace the drawn ones
+	Schedule string `json:"schedule,omitempty"` // file of faults to replay
 
 	Seed uint64 `json:"seed"`
 	// of the load; default 30s, or more for a store that notices faults late
@@ -93,38 +93,39 @@ func (p Problems) Err() error {
 	return Invalidf("%w", errors.Join(p...))
 }
 
-// validate checks the numbers of a test with defaults. Names are checked where they are looked up.
+// validate checks the numeric fields of a test whose defaults are filled in. Names are checked
+// where they are looked up.
 func (t Test) validate(s Info, running int) error {
 	var p Problems
-	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: %s", t.Gaps,
+	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s", t.Gaps,
 		strings.Join(schedule.Gaps(), ", "))
 	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
 	p.Need(t.Nodes >= max(1, s.Least),
 		"%d nodes: the store keeps %d replicas of each key, so there must be at least as many",
 		t.Nodes, max(1, s.Least))
-	p.Need(running == 0 || t.Nodes == running, "%d nodes: %d run already", t.Nodes, running)
+	p.Need(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
 	for _, f := range TimeFlags(&t.Pace) {
 		p.Need(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
 	p.Need(t.Port == 0 || len(t.Attach) > 0 || t.SSH != "",
-		"port %d: it is for containers that run already (--attach), and for --ssh", t.Port)
+		"port %d: it is for running containers (--attach), and for --ssh", t.Port)
 	p.Need(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
-	p.Need(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a number from 0", t.Rate)
+	p.Need(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a finite number, 0 or more", t.Rate)
 	p.Need(t.Capture == "" || !harness.Simulated(t.Cluster),
-		"capture: a simulation has no packets. Leave it out, the trace.jsonl of a run with "+
-			"--cluster sim has its messages, or use --cluster docker")
+		"capture: a simulation has no packets. Omit --capture and read the messages in the run's "+
+			"trace.jsonl, or use --cluster docker")
 	p.Need(t.Image == "" || t.Overlay == "",
-		"an image and an overlay: the overlay would change nothing")
+		"--image and --overlay cannot be combined: the overlay would have no effect")
 	return p.Err()
 }
 
-// A TimeFlag is a field of a pace, with the flag that sets it.
+// A TimeFlag is a field of a [harness.Pace], with the flag that sets it.
 type TimeFlag struct {
 	Name  string
 	Value *time.Duration
 }
 
-// TimeFlags lists the fields of a pace.
+// TimeFlags lists the fields of p with their flags.
 func TimeFlags(p *harness.Pace) []TimeFlag {
 	return []TimeFlag{
 		{"--startup", &p.Startup},
@@ -158,7 +159,8 @@ func Load(dir string) (t Test, err error) {
 	return t, err
 }
 
-// withUpgrade returns the test's list of nemeses. An upgrade needs the one that restarts nodes.
+// withUpgrade returns the test's list of nemeses, with the kill nemesis added if an upgrade needs
+// it to restart nodes.
 func (t Test) withUpgrade() string {
 	switch {
 	case t.UpgradeFrom == "" || Includes(t.Nemesis, nemesis.KillKind):

@@ -23,7 +23,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A lab runs the experiments.
+// A lab runs the scenarios of "cartwheel anomaly" and collects their results.
 type lab struct {
 	app      *app
 	plans    []anomaly.Scenario
@@ -81,7 +81,7 @@ seeded in the store.`,
 	return c
 }
 
-// known lists all ids, each once.
+// known lists the distinct scenario ids.
 func known(all []anomaly.Scenario) []string {
 	var ids []string
 	for _, s := range all {
@@ -147,8 +147,8 @@ func (l *lab) run(ctx context.Context, checkout *program.Checkout, i int, overla
 	return o, err
 }
 
-// schedule writes the scenario's own faults to a file and returns its name, or "" if the nemesis
-// draws them.
+// schedule writes the scenario's fixed faults to a file and returns its name. It returns "" if the
+// nemesis plans random faults.
 func (l *lab) schedule(s anomaly.Scenario, dir string) (string, error) {
 	faults := s.Schedule(suite.Nodes(5), l.time)
 	if faults == nil {
@@ -169,15 +169,15 @@ func describeOutcome(o anomaly.Outcome) string {
 	return strings.Join(o.Misses, "; ")
 }
 
-// An observed is the result of one run, and which checkers found anomalies.
+// An observed is the result of one run, with the checkers that found anomalies.
 type observed struct {
 	anomaly.Outcome
 	scenario int
 	foundBy  string
 }
 
-// print prints the numbers of each run beside the published ones. If clients add no elements, it
-// prints which checkers found anomalies instead.
+// print prints the numbers of each run beside the published ones. For workloads without element
+// counts, it prints which checkers found anomalies instead.
 func (l *lab) print() error {
 	for i, s := range l.plans {
 		if len(l.outcomes[i]) == 0 {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAKnownAnomalyIsRepeated(t *testing.T) {
+func TestKnownAnomalyIsReproduced(t *testing.T) {
 	var out, said bytes.Buffer
 	code := run(t.Context(), []string{
 		"anomaly", "KA-05", "--runs", "1", "--time", "20s",

@@ -38,13 +38,14 @@ func (a *app) examineAttached(ctx context.Context, at attachment) error {
 	return err
 }
 
-// possibleFaults lists the kinds of fault that a cluster can have, and why it cannot have others.
+// possibleFaults lists the fault kinds that a cluster supports, and why it does not support the
+// others.
 func possibleFaults(cluster harness.Cluster, hooks bool) string {
 	var b strings.Builder
 	var able []string
 	refused := make(map[string]error)
 	for _, k := range nemesis.Kinds() {
-		// This is the check that "test" does, for a store that has only clients.
+		// "test" does the same check for a store without administrative commands.
 		if !hooks || k.Name != nemesis.OperatorKind {
 			refused[k.Name] = k.New(nil, schedule.Timing{}).Check(cluster)
 		}

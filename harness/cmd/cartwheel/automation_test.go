@@ -9,8 +9,8 @@ import (
 	"github.com/mattn/go-shellwords"
 )
 
-// The commands that we give to CI systems are not run here, but their flags must exist.
-func TestCommandsForCIAreUnderstood(t *testing.T) {
+// The commands in action.yml and docs/CI.md are not run here, but their flags must parse.
+func TestCommandsForCIParse(t *testing.T) {
 	command := regexp.MustCompile(`(?m)^[ -]*(cartwheel (?:.*\\\n)*.*)$`)
 	for _, file := range []string{"../../../action.yml", "../../../docs/CI.md"} {
 		text, err := os.ReadFile(file)

@@ -12,8 +12,8 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// A node that panics or waits for a mutex for ever takes its worker process with it. The
-// search must name the seed, show where, and count it as a failure.
+// A node that panics or deadlocks takes down its worker process. The search must name the seed,
+// show the stack trace, and count a failure.
 func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a binary")

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/checker/child"
 )
 
-func TestThisProgramAnswersASearch(t *testing.T) {
+func TestLinearizabilitySearchRunsInAChildProcess(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

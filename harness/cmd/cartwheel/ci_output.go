@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/report"
 )
 
-// ciOutput says which files results are written to for a CI system, beside standard output.
+// ciOutput names the files that receive results for a CI system, and collects those results.
 type ciOutput struct {
 	junit, summary string
 	results        []harness.Result
@@ -25,7 +25,7 @@ func (p *ciOutput) flags(f *pflag.FlagSet) {
 		"also append the results to this file, as Markdown, such as \"$GITHUB_STEP_SUMMARY\"")
 }
 
-// arguments returns the flags again, for a child that does the work.
+// arguments returns the same flags as arguments for a child process.
 func (p *ciOutput) arguments() (args []string) {
 	if p.junit != "" {
 		args = append(args, "--junit", p.junit)
@@ -42,7 +42,8 @@ func (a *app) printResult(res harness.Result) error {
 	return report.Text(a.out, res)
 }
 
-// publishSeeds sets the verdict of a search and writes the files, unless it did not start.
+// publishSeeds sets the verdict of a search and writes the CI files. r is nil if the search did
+// not start.
 func (a *app) publishSeeds(r *hunt.Result) error {
 	if r == nil {
 		return nil
@@ -52,7 +53,7 @@ func (a *app) publishSeeds(r *hunt.Result) error {
 		toFile(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
 }
 
-// publish writes the files. If there was no run it writes none.
+// publish writes the CI files, unless there was no run.
 func (a *app) publish() error {
 	if len(a.ci.results) == 0 {
 		return nil
@@ -61,7 +62,8 @@ func (a *app) publish() error {
 		toFile(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
 }
 
-// toFile writes a file, unless it has no name.
+// toFile opens the named file with the flag how and writes to it. It does nothing if name is
+// empty.
 func toFile[T any](name string, how int, write func(io.Writer, T) error, what T) (err error) {
 	if name == "" {
 		return nil

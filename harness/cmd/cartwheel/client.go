@@ -63,8 +63,8 @@ the address of the store.`,
 	return c
 }
 
-// clientOptions returns how to start a client with settings. It resolves their references to
-// secrets, and adds all their secrets to the set.
+// clientOptions returns the options for starting a client program. It resolves references to
+// secrets in the command and the settings, and adds all their secrets to the set.
 func (a *app) clientOptions(command string, settings []string, secrets secret.Set,
 ) (o bridge.Options, err error) {
 	o = bridge.Options{Settings: map[string]string{}, Stderr: a.err, Mask: secrets.Mask}

@@ -22,33 +22,34 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// A contrast alternates two ways to run a store. A way is the store's name and flags of "test".
+// A contrast alternates between two configurations. Each is a store's name followed by flags of
+// "test".
 type contrast struct {
 	*app
-	ways   [2]string
-	common []string // flags of both
-	seed   uint64   // of the first round, and the next round has the next one
+	configs   [2]string
+	common []string // flags for both configurations
+	seed   uint64   // of the first round; later rounds count up from it
 	rounds int
 	dir    string // gets a folder for each run
 }
 
 // A turn is one run of a comparison.
 type turn struct {
-	round, way int
+	round, config int
 	harness.Result
 }
 
-// turns alternates the way that begins a round, so that other load on the machine affects both
-// alike.
+// turns yields the runs in order. The configurations alternate in going first, so that other load
+// on the machine affects both alike.
 func (c contrast) turns(yield func(turn) bool) {
 	for i := range 2 * c.rounds {
-		if !yield(turn{round: i / 2, way: (i/2 + i) % 2}) {
+		if !yield(turn{round: i / 2, config: (i/2 + i) % 2}) {
 			return
 		}
 	}
 }
 
-// run runs both ways with the same seeds, and prints their results side by side.
+// run runs both configurations with the same seeds, and prints their results side by side.
 func (c contrast) run(ctx context.Context) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -62,18 +63,18 @@ func (c contrast) run(ctx context.Context) error {
 	err = campaign.Campaign[turn, turn]{
 		Tests: c.turns,
 		Pool: campaign.Workers(1, func(ctx context.Context, t turn) (_ turn, err error) {
-			c.print("round %d of %d: %s", t.round+1, c.rounds, c.name(t.way))
+			c.print("round %d of %d: %s", t.round+1, c.rounds, c.name(t.config))
 			child := exec.CommandContext(ctx, self,
-				append(args[t.way], "--seed", fmt.Sprint(c.seed+uint64(t.round)))...)
+				append(args[t.config], "--seed", fmt.Sprint(c.seed+uint64(t.round)))...)
 			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
 			child.WaitDelay = program.StopTime
 			if t.Result, err = program.Test(ctx, child, c.dir); err != nil {
-				err = fmt.Errorf("%s: %w", c.name(t.way), err)
+				err = fmt.Errorf("%s: %w", c.name(t.config), err)
 			}
 			return t, err
 		}),
 		Tally: func(t turn) bool {
-			sides[t.way].Runs = append(sides[t.way].Runs, t.Result)
+			sides[t.config].Runs = append(sides[t.config].Runs, t.Result)
 			c.print("  %s: %s", t.Word(), filepath.Join(t.Dir, report.IndexFile))
 			return true
 		},
@@ -84,14 +85,15 @@ func (c contrast) run(ctx context.Context) error {
 	return report.Contrast(c.out, sides[0], sides[1])
 }
 
-// name returns a way without the secrets in its flags.
-func (c contrast) name(i int) string { return secret.HideScript(c.ways[i]) }
+// name returns configuration i with its secrets masked.
+func (c contrast) name(i int) string { return secret.HideScript(c.configs[i]) }
 
-// prepare returns the arguments of "test" for both ways. It checks both before it builds anything.
+// prepare returns the arguments of "test" for both configurations. It validates both before it
+// builds anything.
 func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 	var revisions [2]string
-	for i, way := range c.ways {
-		if args[i], revisions[i], err = c.arguments(way); err != nil {
+	for i, config := range c.configs {
+		if args[i], revisions[i], err = c.arguments(config); err != nil {
 			return args, fmt.Errorf("%q: %w", c.name(i), err)
 		}
 	}
@@ -109,10 +111,10 @@ func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 	return args, nil
 }
 
-// arguments returns those of "test" for a way, and the revision of the reference store if it names
-// one.
-func (c contrast) arguments(way string) (args []string, revision string, err error) {
-	words, err := bridge.Split(way)
+// arguments returns the arguments of "test" for one configuration, and the git revision of the
+// reference store if it names one.
+func (c contrast) arguments(config string) (args []string, revision string, err error) {
+	words, err := bridge.Split(config)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: name a store and its flags as in a shell, or a run's folder",
 			errUsage)

@@ -31,7 +31,7 @@ func TestTwoStoredRunsAreCompared(t *testing.T) {
 	}
 }
 
-func TestTwoWaysToRunAStoreAreCompared(t *testing.T) {
+func TestTwoConfigurationsAreCompared(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	code, out, stderr := cartwheel(nil, "compare", "cartwheel", "cartwheel --workload register-weak",
 		"--cluster", "sim", "--workload", "register", "--time", "10s", "--count", "2", "--seed", "5",

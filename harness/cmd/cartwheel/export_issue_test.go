@@ -86,7 +86,7 @@ func TestAnIssueShowsNoSecretAndNoMarkup(t *testing.T) {
 	if found := regexp.MustCompile("hunter2|opensesame|\x1b").FindString(out); found != "" {
 		t.Errorf("the issue contains %q:\n%s", found, out)
 	}
-	// Code ends at the first run of as many backticks as it began with.
+	// A Markdown code span ends at the next run of as many backticks as opened it.
 	var outside strings.Builder
 	for rest := out; rest != ""; {
 		text, _, _ := strings.Cut(rest, "`")

@@ -26,7 +26,7 @@ A store is a built-in one, or a target file that lists its own findings under "p
 arguments all built-in findings run, which takes hours. docs/FINDINGS.md lists them.
 
 Exit codes: 0 each finding was reproduced at least once and no control failed, 1 otherwise, 2 runs
-without a verdict leave that open.`,
+were inconclusive.`,
 		Example: `  cartwheel findings --list
   cartwheel findings redis/failover --count 1
   cartwheel findings nats ./my-store.yaml`,

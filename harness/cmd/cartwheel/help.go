@@ -80,7 +80,8 @@ func commandHelp(c *cobra.Command) (text string) {
 	return text
 }
 
-// flagHelp groups the flags of commands that run tests. The others have few.
+// flagHelp formats the flags of a command. Only commands that run tests have enough flags to need
+// groups.
 func flagHelp(flags *pflag.FlagSet) (text string) {
 	if flags.Lookup("nemesis") == nil {
 		return wrapFlags(flags)

@@ -21,7 +21,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 	}
 	cluster := hosts.(*ssh.Cluster)
 	secrets := secret.Set{}
-	values, _ := store.Secrets() // a reference that is not set matters only to a run
+	values, _ := store.Secrets() // unset secret variables matter only for a real run
 	secrets.Include(values...)
 	found := cluster.Survey()
 	if found.Err != nil {

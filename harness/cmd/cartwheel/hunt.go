@@ -32,7 +32,7 @@ type huntOptions struct {
 	on       string // "k8s", or empty for this machine
 	kube     kube.Options
 	pods     int
-	podOf    string // the parts of the Job in which this process runs
+	podOf    string // in a pod: the part numbers of its Job
 	calledAs string // the name of the program that started the Job
 }
 
@@ -123,7 +123,7 @@ leaves these files in a new folder of the results:
 	h.kube.Flags(f)
 	f.StringVar(&h.podOf, "pod-of", "", "parts of the Job of this pod")
 	f.StringVar(&h.calledAs, "called-as", "", "name of the program in the commands that a pod prints")
-	_ = f.MarkHidden("pod-of") // harmless to fail: the flags exist
+	_ = f.MarkHidden("pod-of") // cannot fail: the flags exist
 	_ = f.MarkHidden("called-as")
 	c.AddCommand(a.mergeCommand())
 	return c
@@ -166,7 +166,7 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 	return nil
 }
 
-// huntHere runs one part on this machine. If that is the whole hunt, it gives the verdict, too.
+// huntHere runs one part on this machine. If that is the whole hunt, it also prints the verdict.
 func (a *app) huntHere(ctx context.Context, h huntOptions) error {
 	p, err := h.RunPart(ctx)
 	return a.partEnded(ctx, h, p, err)
@@ -188,7 +188,8 @@ func (a *app) partEnded(ctx context.Context, h huntOptions, p hunt.Part, err err
 	return nil
 }
 
-// huntEnded says what to do about an error. It returns nil if there are results to show.
+// huntEnded translates the error of a hunt for the user. It returns nil if there are results to
+// show.
 func (a *app) huntEnded(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, hunt.ErrOther), errors.Is(err, hunt.ErrClaimed):

@@ -34,7 +34,8 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 		return err
 	}
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, plan.Name(image.Name)))
-	// Two people with the same hunt must not collect each other's pods.
+	// The Job's name includes the host and folder, so that two people who run the same hunt do not
+	// collect each other's pods.
 	host, hostErr := os.Hostname()
 	home, err := filepath.Abs(h.Folder)
 	if err := errors.Join(hostErr, err, os.MkdirAll(h.Folder, 0o755)); err != nil {
@@ -58,9 +59,9 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	return a.merge(h.Folder, h.UnknownOK)
 }
 
-// huntInPod runs the part that the pod's index chooses among those of its Job, and prints it.
+// huntInPod runs the part that this pod's Job index selects, and prints the encoded result.
 func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
-	a.err = a.out // in a log, lines of two streams may overtake each other
+	a.err = a.out // a pod's log may reorder lines of different streams
 	numbers, err := hunt.ParseRanges(h.podOf)
 	if err != nil {
 		return fmt.Errorf("%w: --pod-of: %w", errUsage, err)
@@ -72,7 +73,7 @@ func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 			len(numbers)-1)
 	}
 	h.Part = numbers[index]
-	h.Knobs.Program = h.calledAs // its path in the image is of no use to the reader
+	h.Knobs.Program = h.calledAs // the path inside the image is useless in printed commands
 	p, err := h.RunPart(ctx)
 	if err == nil {
 		_, err = a.out.Write(p.Encode())

@@ -15,7 +15,8 @@ import (
 	"cartwheel/internal/search"
 )
 
-// targetSeeds is the number of seeds of a hunt that its budget ends.
+// targetSeeds is the default number of seeds on real nodes. It is so large that the budget ends
+// the hunt first.
 const targetSeeds = 100_000
 
 // searchFlagsOfHunts are the flags outside of [option.Table] that a hunt on real nodes has in
@@ -25,8 +26,8 @@ var searchFlagsOfHunts = []string{
 	"keep-going", "junit", "summary", "figures",
 }
 
-// onRealNodes reports whether the flags ask for a hunt on real nodes. It refuses those of the other
-// kind of hunt.
+// onRealNodes reports whether the flags ask for a hunt on real nodes. It returns an error if flags
+// for real nodes and for simulation are mixed.
 func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	real = slices.ContainsFunc([]string{"target", "attach", "nodes-at", "ssh"}, f.Changed)
 	f.Visit(func(g *pflag.Flag) {

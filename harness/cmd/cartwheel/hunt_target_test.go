@@ -56,7 +56,7 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	}
 	expect(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
 
-	// A finished hunt does not stand for a new one, and the last run may exceed the budget.
+	// A finished hunt is not reused for a new one, and the last run may exceed the budget.
 	for range 2 {
 		expect(t, append(hunt, "--budget", "1ms"), exitInvalid, "seed 0, queue", "1 run in")
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// lossy is a hunt in which seeds are short, and most of them lose a write.
+// lossy returns the arguments of a hunt with short runs, most of which lose a write.
 func lossy(folder string, more ...string) []string {
 	return slices.Concat([]string{
 		"hunt", "--workload=cart-lww", "--nemesis=none", "--time=1s", "--rate=100", "--nodes=3",
@@ -19,7 +19,8 @@ func lossy(folder string, more ...string) []string {
 	}, more)
 }
 
-// mustEnd runs a command, and returns its results without the line that names the page.
+// mustEnd runs a command, checks its exit code and output, and returns the output without the
+// report's path.
 func mustEnd(t *testing.T, want int, says string, args ...string) string {
 	t.Helper()
 	code, out, stderr := cartwheel(nil, args...)
@@ -30,7 +31,7 @@ func mustEnd(t *testing.T, want int, says string, args ...string) string {
 	return out
 }
 
-func TestAHuntFindsTheSameWholeSplitOrKilled(t *testing.T) {
+func TestHuntResultIsTheSameWhenSplitOrResumed(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	whole := mustEnd(t, exitInvalid, "6 of 6 seeds", lossy(t.TempDir())...)
 
@@ -79,13 +80,13 @@ func signalAt(t *testing.T, text string, signal syscall.Signal, args []string) {
 	}
 }
 
-func TestAHuntTellsTheShapeOfAFailure(t *testing.T) {
+func TestHuntReportsTheShapeOfAFailure(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	mustEnd(t, exitInvalid, "put under no fault: 1 of 1 shrunk",
 		lossy(t.TempDir(), "--seeds=3", "--shrink=1")...)
 }
 
-func TestAHuntRefusesWhatItCannotSplit(t *testing.T) {
+func TestHuntRefusesInvalidPartFlags(t *testing.T) {
 	for args, says := range map[string]string{
 		"--part 1":                      "both --part and --parts",
 		"--parts 2":                     "both --part and --parts",
@@ -93,7 +94,7 @@ func TestAHuntRefusesWhatItCannotSplit(t *testing.T) {
 		"--part 0 --parts 0":            "want 1 to 100",
 		"--part 0 --parts 101":          "want 1 to 100",
 		"--shrink -1":                   "negative",
-		"--first 18446744073709551615":  "there are no 100 seeds",
+		"--first 18446744073709551615":  "invalid seed range: 100 seeds",
 		"--coverage --part 0 --parts 2": "does not go with",
 		"--on slurm":                    "want k8s",
 		"--on k8s --part 0":             "takes no --part",

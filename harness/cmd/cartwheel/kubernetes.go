@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// examineKubernetes prints the role that a run needs. Its findings are comments, so that all of the
-// output can go to "kubectl apply".
+// examineKubernetes prints the RBAC role that a run needs. Check results are printed as YAML
+// comments, so that the whole output can be piped to "kubectl apply".
 func (a *app) examineKubernetes(ctx context.Context, at attachment) error {
 	c, set, err := a.k8s.Connect(strings.Join(at.to, ","))
 	if err != nil {
@@ -69,7 +69,8 @@ func (at attachment) onKubernetes() bool {
 	return slices.ContainsFunc(at.to, func(to string) bool { return strings.HasPrefix(to, "k8s:") })
 }
 
-// cleanKubernetes removes what ended runs have left in the current context, or what all have.
+// cleanKubernetes removes the objects of ended runs from the current context. If all is set, it
+// also removes those of runs in progress.
 func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
 	c, _, err := a.k8s.Connect("")
 	if err != nil {

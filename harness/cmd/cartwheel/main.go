@@ -11,8 +11,8 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The first signal ends the load and still heals everything. After it, default handling is
-	// back, so a second signal ends the process.
+	// The first signal ends the load and still heals all faults. It also restores default
+	// handling, so a second signal ends the process.
 	context.AfterFunc(ctx, stop)
 	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr))
 }

@@ -51,7 +51,7 @@ invalid, 2 the control has no verdict.`,
 			ctx := c.Context()
 			if random.Bugs != 0 {
 				if random.Bugs < 0 || random.Each <= 0 || len(ids) > 0 || s.Cluster != "sim" {
-					return fmt.Errorf("%w: --random %d, --each %v: numbers above 0, no IDs, and "+
+					return fmt.Errorf("%w: --random %d, --each %v: both must be positive; --random takes no IDs and runs "+
 						"in simulation only", errUsage, random.Bugs, random.Each)
 				}
 				random.Seed, random.Workers = s.Seed, s.Workers
@@ -76,10 +76,10 @@ invalid, 2 the control has no verdict.`,
 	f.StringVar(&s.Cluster, "cluster", "sim", "where the store runs: "+
 		strings.Join(suite.Clusters(), ", "))
 	f.Var(&budget, "budget",
-		"most runs for each bug, and length of the load in each (default: 10x60s in simulation, 5x30s in containers)")
+		"maximum runs for each bug, and length of the load in each (default: 10x60s in simulation, 5x30s in containers)")
 	f.Uint64Var(&s.Seed, "seed", 1,
 		"seed of the first run of each bug; the next run uses the next seed")
-	f.IntVar(&s.Control, "control", 0, "least number of runs of the correct store")
+	f.IntVar(&s.Control, "control", 0, "minimum number of runs of the correct store")
 	f.IntVar(&s.Workers, "workers", 0,
 		"number of simulated runs at the same time (default: one for each core)")
 	f.IntVar(&random.Bugs, "random", 0, "test this many random mutants instead")
@@ -96,7 +96,7 @@ invalid, 2 the control has no verdict.`,
 	return c
 }
 
-// A budget says how often a bug is tried before it counts as not found. It is a flag value.
+// A budget is the value of --budget: how many runs a bug gets before it counts as not found.
 type budget struct {
 	runs int
 	time time.Duration // of each load

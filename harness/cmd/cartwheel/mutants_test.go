@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// One planted bug goes all the way: built in, run, found, and the control left alone.
-func TestAPlantedBugIsFoundInTheSimulation(t *testing.T) {
+// End to end: a seeded bug is built, run and detected, and the control passes.
+func TestSeededBugIsFoundInSimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}

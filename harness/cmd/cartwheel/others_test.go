@@ -11,9 +11,9 @@ import (
 	"cartwheel/harness/target"
 )
 
-// What can be done with a run of ours can be done with one of a store that only a client knows,
-// also from another folder.
-func TestARunOfAnotherStoreIsGoodForAllCommands(t *testing.T) {
+// The commands that read stored runs also work for a store reached through a client program, even
+// from another working directory.
+func TestThirdPartyRunWorksWithAllCommands(t *testing.T) {
 	t.Setenv("PATH", strings.TrimPrefix(bridgetest.Python(t), "PATH="))
 	client, err := filepath.Abs("../../../docs/examples/client.py")
 	t.Chdir(t.TempDir())
@@ -67,7 +67,7 @@ func TestARunOfAnotherStoreIsGoodForAllCommands(t *testing.T) {
 	}
 }
 
-func TestTargetsTellsWhatIsKnownOfAStore(t *testing.T) {
+func TestTargetsDescribesAStore(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		code int
@@ -90,7 +90,7 @@ func TestTargetsTellsWhatIsKnownOfAStore(t *testing.T) {
 	}
 }
 
-// The commands of those pages are runs that there are.
+// The command of each published finding is a valid test.
 func TestPublishedFindingsHaveARun(t *testing.T) {
 	stores, err := target.Builtin()
 	if err != nil {

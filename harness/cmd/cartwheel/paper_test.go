@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestAFigureOfThePaperIsRepeated(t *testing.T) {
+func TestPaperFigureIsReproduced(t *testing.T) {
 	var out, said bytes.Buffer
 	dir := t.TempDir()
 	code := run(t.Context(), []string{"paper", "--figures", "strategies", "--runs", "1", "--results", dir},

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/cluster/k8s/remote"
 )
 
-// podCommand is what runs on Kubernetes start in their own pods.
+// podCommand is the hidden command that a Kubernetes run executes in the pods that it creates.
 func (a *app) podCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "pod idle|play|hold PID", Hidden: true,

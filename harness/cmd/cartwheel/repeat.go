@@ -29,7 +29,7 @@ func (a *app) repeat(c *cobra.Command, k suite.Knobs, count int, verbose bool) e
 		Pool: campaign.Workers(1, func(_ context.Context, n int) (harness.Verdict, error) {
 			a.print("run %d of %d", n, count)
 			err := a.test(c, k, verbose)
-			if a.verdict == "" { // the run did not start, and another would not either
+			if a.verdict == "" { // the run could not start, so do not retry
 				return "", err
 			}
 			errs = append(errs, err)

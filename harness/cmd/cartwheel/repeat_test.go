@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestARunIsRepeatedAndItsRateTold(t *testing.T) {
+func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "test", "--figures", "--count", "2", "--cluster", "sim-ties",
 		"--workload", "register-weak",
@@ -38,7 +38,7 @@ func TestARunIsRepeatedAndItsRateTold(t *testing.T) {
 	}
 }
 
-func TestRunsOfWhichNothingIsKnownDoNotCount(t *testing.T) {
+func TestFailureRateExcludesUnknownRuns(t *testing.T) {
 	var b strings.Builder
 	a := &app{out: &b, figures: true}
 	a.printRate([]harness.Verdict{harness.Valid, harness.Unknown, harness.Invalid, harness.Valid}, 4)

@@ -106,7 +106,7 @@ func seedOf(arg string) (uint64, bool) {
 // simulated reports whether the run of a folder will be repeated in a simulation.
 func simulated(dir, cluster string) bool {
 	if cluster == "" {
-		stored, _ := runner.Stored(dir) // the command that runs it reports errors
+		stored, _ := runner.Stored(dir) // errors are reported when the run is replayed
 		cluster = stored.Plan.World
 	}
 	return suite.Simulated(cluster)
@@ -133,7 +133,7 @@ func (a *app) replay(ctx context.Context, r suite.Replaying) error {
 		why := "two runs of this build differ as well: the simulation is not deterministic, " +
 			"which is a bug in it or in the store"
 		if out.Repeats {
-			why = "this build is deterministic, so another one made the folder, from other " +
+			why = "this build is deterministic, so the stored run came from a build with other " +
 				"source or with a seeded bug (--mutant, --overlay)"
 		}
 		return fmt.Errorf("%w: %s", errDiffers, why)
@@ -171,7 +171,7 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 		return err
 	}
 	if !suite.Exact(s.Test(seed).Cluster) {
-		a.print("not compared: with --ties things happen at once, and their order is not repeated")
+		a.print("not compared: with --ties the order of simultaneous events is not deterministic")
 		a.verdict = res.Verdict
 		return nil
 	}

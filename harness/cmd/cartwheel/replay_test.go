@@ -24,7 +24,7 @@ func rewrite(t *testing.T, dir, name, from, to string) {
 	}
 }
 
-func TestAStoredRunIsPlayedAgain(t *testing.T) {
+func TestReplayOfAStoredRun(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(t *testing.T, dir string)
@@ -98,8 +98,8 @@ func TestAStoredRunIsPlayedAgain(t *testing.T) {
 	}
 }
 
-// A seed of "sim --workload all" is played again with the flags of the search.
-func TestASeedIsPlayedWithTheFlagsOfItsSearch(t *testing.T) {
+// A seed of "sim --workload all" is replayed with the flags of the search.
+func TestReplayOfASeedUsesSearchFlags(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "replay", "7", "--workload", "all", "--time", "3s",
 		"--results", t.TempDir())
 	if code > exitUnknown || !strings.Contains(out, "EQUAL: ") {
@@ -107,7 +107,7 @@ func TestASeedIsPlayedWithTheFlagsOfItsSearch(t *testing.T) {
 	}
 }
 
-func TestAShrunkRunIsPlayedAgain(t *testing.T) {
+func TestReplayOfAShrunkRun(t *testing.T) {
 	results := t.TempDir()
 	if code, out, stderr := cartwheel(nil, "shrink", "--budget", "0s", "--results", results,
 		staleRun(t)); code != exitValid {
@@ -123,8 +123,8 @@ func TestAShrunkRunIsPlayedAgain(t *testing.T) {
 	}
 }
 
-// All knobs must come back from what is stored.
-func TestKnobsAreStoredWithTheRun(t *testing.T) {
+// A replay restores all settings from the stored run.
+func TestSettingsAreStoredWithTheRun(t *testing.T) {
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--workload", "register",
 		"--nemesis", "pause,partition", "--nodes", "4",
@@ -140,7 +140,7 @@ func TestKnobsAreStoredWithTheRun(t *testing.T) {
 	}
 }
 
-func TestASeedIsPlayedTwice(t *testing.T) {
+func TestReplayRunsASeedTwice(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "replay", "3", "--time", "5s", "--nemesis", "partition",
 		"--results", t.TempDir())
 	if code > exitUnknown || !strings.Contains(out, "EQUAL: two runs") {
@@ -148,7 +148,7 @@ func TestASeedIsPlayedTwice(t *testing.T) {
 	}
 }
 
-func TestReplayTellsWrongUsage(t *testing.T) {
+func TestReplayUsageErrors(t *testing.T) {
 	for _, args := range [][]string{
 		{},
 		{"no-such-folder"},

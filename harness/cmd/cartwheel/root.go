@@ -51,7 +51,8 @@ type app struct {
 // errUsage marks wrong arguments.
 var errUsage = program.ErrUsage
 
-// withoutClass removes the texts of errors that only choose the exit code. The cause follows them.
+// withoutClass strips the prefixes of sentinel errors that only select the exit code, leaving the
+// cause.
 var withoutClass = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrKnobs.Error()+": ", "")
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so

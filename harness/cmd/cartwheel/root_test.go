@@ -63,11 +63,11 @@ func TestExitCodes(t *testing.T) {
 			says: "unknown flag",
 		},
 		{
-			name: "flag out of form", args: []string{"test", "--time", "soon"}, code: exitUsage,
+			name: "malformed flag", args: []string{"test", "--time", "soon"}, code: exitUsage,
 			says: "invalid duration",
 		},
 		{
-			name: "environment out of form", env: map[string]string{"CARTWHEEL_TIME": "soon"},
+			name: "malformed environment variable", env: map[string]string{"CARTWHEEL_TIME": "soon"},
 			args: []string{"test"}, code: exitUsage, says: "CARTWHEEL_TIME",
 		},
 		{
@@ -101,7 +101,7 @@ func TestExitCodes(t *testing.T) {
 		},
 		{
 			name: "two tiers", args: []string{"sim", "--grpc", "--ties"}, code: exitUsage,
-			says: "tiers of their own",
+			says: "cannot be combined",
 		},
 		{name: "no runs", args: []string{"test", "--count", "0"}, code: exitUsage, says: "--count"},
 		{
@@ -155,11 +155,11 @@ func TestExitCodes(t *testing.T) {
 			says: "write quorum 6",
 		},
 		{
-			name: "too large a quorum in a word of before", args: []string{"test", "--r", "6"},
+			name: "too large a quorum with the old flag name", args: []string{"test", "--r", "6"},
 			code: exitUsage, says: "read quorum 6",
 		},
 		{
-			name: "too large a quorum in a letter", args: []string{"test", "-r", "6"},
+			name: "too large a quorum with the short flag", args: []string{"test", "-r", "6"},
 			code: exitUsage,
 			says: "read quorum 6",
 		},

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A run from the command line to the verdict, and the same history judged again. The
-// cluster is simulated, so a seed is the same run on every machine.
+// A run from the command line and a later check of its history give the same verdict. The cluster
+// is simulated, so a seed gives the same run on every machine.
 func TestRunAndCheckAgree(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -44,7 +44,7 @@ func TestRunAndCheckAgree(t *testing.T) {
 			latest := filepath.Join(results, "latest")
 			page, err := os.Stat(filepath.Join(latest, "index.html"))
 			if err != nil || !strings.Contains(out, page.Name()) {
-				t.Errorf("got no page that is told of: %v", err)
+				t.Errorf("the report is missing, or the output does not name it: %v", err)
 			}
 			again, retold, _ := cartwheel(nil, "check", "--summary", summary, latest)
 			if again != code {
@@ -65,7 +65,7 @@ func TestRunAndCheckAgree(t *testing.T) {
 	}
 }
 
-func TestInterruptedRunIsUnknownAndToldAll(t *testing.T) {
+func TestInterruptedRunIsUnknownAndWritesItsReport(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out, stderr bytes.Buffer

@@ -15,8 +15,8 @@ import (
 	"cartwheel/internal/text/secret/secrettest"
 )
 
-// leakyClient prints all that it is told, and the file "encoded". It acknowledges puts and keeps
-// nothing, so its runs are invalid. With the setting "quit" it ends before it greets.
+// leakyClient prints its arguments, its greeting and the file "encoded". It acknowledges puts and
+// stores nothing, so its runs are invalid. With the setting "quit" it exits before the handshake.
 const leakyClient = `#!/bin/sh
 read -r hello
 printf '%s\n' "$hello" "$@" >received

@@ -44,7 +44,7 @@ server. Only this machine can reach it; from another one, forward the port: ssh 
 			}
 			l, err := net.Listen("tcp", addr)
 			if err != nil {
-				return fmt.Errorf("%w: %w: another --addr may be free, 127.0.0.1:0 is", errUsage,
+				return fmt.Errorf("%w: %w: choose another --addr; 127.0.0.1:0 picks a free port", errUsage,
 					err)
 			}
 			a.print("http://%s/ shows %s; interrupt to end", l.Addr(), results)
@@ -64,7 +64,7 @@ func loopback(addr string) error {
 		return fmt.Errorf("%w: --addr %s: want 127.0.0.1:PORT: %w", errUsage, addr, err)
 	}
 	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return fmt.Errorf("%w: --addr %s: anyone could read there: want 127.0.0.1:PORT, and forward the port with ssh -L", errUsage, addr)
+		return fmt.Errorf("%w: --addr %s: other machines could read the results: want 127.0.0.1:PORT, and forward the port with ssh -L", errUsage, addr)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func TestServeShowsResultsUntilInterrupted(t *testing.T) {
 	}
 }
 
-func TestServeKeepsToThisMachine(t *testing.T) {
+func TestServeListensOnlyOnLoopback(t *testing.T) {
 	for _, args := range [][]string{
 		{"--addr", "0.0.0.0:0"},
 		{"--addr", ":8080"},

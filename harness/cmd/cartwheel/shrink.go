@@ -20,13 +20,13 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// liveBudget is the default time for a search on real machines, where each try takes a whole run.
+// liveBudget is the default time for shrinking on real nodes, where each try takes a whole run.
 const liveBudget = 15 * time.Minute
 
 // thirdPartyStore returns the name of the store that a folder's run tested, or "" for the reference
 // store.
 func thirdPartyStore(dir string) string {
-	stored, _ := runner.Stored(dir) // the command that runs it reports errors
+	stored, _ := runner.Stored(dir) // errors are reported when the run is used
 	if !stored.Plan.ThirdParty() {
 		return ""
 	}
@@ -82,7 +82,7 @@ nothing to shrink, 255 the harness itself failed.`,
 	f.StringVar(&s.Results, "results", "results", "folder for results")
 	bugFlags(f, &p)
 	f.StringVar(&s.Flags, "planted", "", "flags that built this command")
-	_ = f.MarkHidden("planted") // harmless to fail: the flag exists
+	_ = f.MarkHidden("planted") // cannot fail: the flag exists
 	return c
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// staleRun is the folder of a small run that was not linearizable.
+// staleRun returns the folder of a small run that was not linearizable.
 func staleRun(t *testing.T) string {
 	t.Helper()
 	results := t.TempDir()
@@ -20,7 +20,7 @@ func staleRun(t *testing.T) string {
 	return filepath.Join(results, "latest")
 }
 
-func TestShrinkWritesASmallerRunThatShowsTheSame(t *testing.T) {
+func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "shrink", "--results", results, staleRun(t))
 	if code != exitValid {
@@ -49,14 +49,14 @@ func TestShrinkWritesASmallerRunThatShowsTheSame(t *testing.T) {
 	}
 }
 
-func TestShrinkSaysWhenTheSimulationDoesNotShowIt(t *testing.T) {
+func TestShrinkReportsAnAnomalyThatDoesNotReproduce(t *testing.T) {
 	dir := staleRun(t)
 	verdict := filepath.Join(dir, "verdict.json")
 	data, err := os.ReadFile(verdict)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The history stays, but played again every replica is asked.
+	// The stored history keeps its anomaly, but a replay now uses R=W=3 and cannot reproduce it.
 	data = []byte(strings.NewReplacer(`"r": 1`, `"r": 3`, `"w": 1`, `"w": 3`).Replace(string(data)))
 	if err := os.WriteFile(verdict, data, 0o644); err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestShrinkSaysWhenTheSimulationDoesNotShowIt(t *testing.T) {
 	}
 }
 
-func TestShrinkTellsWrongUsage(t *testing.T) {
+func TestShrinkUsageErrors(t *testing.T) {
 	valid := t.TempDir()
 	if code, out, _ := cartwheel(nil, "test", "--cluster", "sim", "--nemesis", "none", "--time",
 		"2s", "--rate", "5", "--seed", "1", "--results", valid); code == exitFailed {
@@ -105,9 +105,9 @@ func TestShrinkTellsWrongUsage(t *testing.T) {
 	}
 }
 
-// The command that is built with a bug does the work, and its exit code is passed on. The
-// environment that asked for the bug must not make it build itself again.
-func TestABugIsPlantedByBuildingTheCommandAgain(t *testing.T) {
+// The rebuilt command does the work, and its exit code is passed on. It must not inherit
+// CARTWHEEL_MUTANT and build itself again.
+func TestSeedingABugRebuildsTheCommand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a binary")
 	}

@@ -51,8 +51,8 @@ example that a write was hinted. Here it is enough if each happens in one of the
 				return err
 			}
 			if isWorker {
-				// A signal ends a worker at once, so that its seed is tried again. A run that was
-				// only cancelled would be reported as a failure.
+				// A signal kills a worker immediately, so that its seed is retried. A run that was
+				// merely cancelled would be reported as a failure.
 				signal.Reset(os.Interrupt, syscall.SIGTERM)
 				return s.Work(context.WithoutCancel(c.Context()), c.InOrStdin(), a.out)
 			}
@@ -77,12 +77,11 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	f.StringVar(&s.ShrinkIn, "shrink-in", "", "folder in which a worker shrinks its seeds")
 	_ = f.MarkHidden("shrink-in")
 	_ = f.MarkHidden("counters")
-	_ = f.MarkHidden("worker") // harmless to fail: the flag exists
+	_ = f.MarkHidden("worker") // cannot fail: the flag exists
 	return c
 }
 
-// reportFailures runs the first seed of each kind of failure again, to leave its history and
-// report.
+// reportFailures reruns the first seed of each kind of failure, to write its history and report.
 func (a *app) reportFailures(ctx context.Context, s search.Search, r *hunt.Result, results string,
 ) error {
 	self, err := os.Executable()

@@ -18,8 +18,8 @@ import (
 	"cartwheel/internal/search"
 )
 
-// searchFlags adds the flags of a search. With them it understands every flag of "cartwheel test",
-// or says why a simulation has no use for it.
+// searchFlags adds the flags of a search. The command then accepts every flag of "cartwheel test",
+// or explains why it does not apply to a simulation.
 func searchFlags(c *cobra.Command, s *search.Search, of option.Commands) {
 	f := c.Flags()
 	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
@@ -114,7 +114,7 @@ func seedArgs(s search.Settings) (args []string) {
 			values = []string{strings.Join(values, ",")}
 		}
 		for _, value := range values {
-			if o.Typed && value == g.DefValue { // no variable can change it in a worker
+			if o.Typed && value == g.DefValue { // workers ignore this flag's variable
 				continue
 			}
 			args = append(args, "--"+g.Name+"="+value)

@@ -14,11 +14,12 @@ import (
 	"cartwheel/internal/search"
 )
 
-// beCartwheel makes this test binary the program: a search starts itself as its workers.
+// If the variable beCartwheel is set, the test binary acts as the cartwheel command. A search
+// needs this, because it starts its own binary as workers.
 const beCartwheel = "CARTWHEEL_TEST_BE_CARTWHEEL"
 
 func TestMain(m *testing.M) {
-	// Children that get these commands do not inherit the variable.
+	// Child processes for these commands do not inherit the variable.
 	if os.Getenv(beCartwheel) != "" || len(os.Args) > 1 &&
 		(os.Args[1] == searchName || os.Args[1] == "test") {
 		main()
@@ -26,7 +27,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestASearchRunsItsSeedsAndSumsUp(t *testing.T) {
+func TestSearchRunsItsSeedsAndPrintsASummary(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	code, out, stderr := cartwheel(nil, "sim", "--seeds", "4", "--time", "20s", "--rate", "60",
 		"--nemesis", "partition", "--workers", "2", "--allow-unknown", "--figures")
@@ -36,7 +37,7 @@ func TestASearchRunsItsSeedsAndSumsUp(t *testing.T) {
 	}
 }
 
-// The weak register must be found out, and the seed be named that does it.
+// The search must detect the weak register's violation, and print a command that reproduces it.
 func TestASearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	args := []string{"--workload", "register-weak", "--nemesis", "partition", "--time", "20s"}
@@ -61,7 +62,7 @@ func TestASearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	}
 }
 
-func TestASearchForNothingIsAUsageError(t *testing.T) {
+func TestSearchUsageErrors(t *testing.T) {
 	for _, args := range [][]string{
 		{"--seeds", "0"},
 		{"--workload", "nonsense"},
@@ -79,8 +80,8 @@ func TestASearchForNothingIsAUsageError(t *testing.T) {
 	}
 }
 
-// Whoever turns "test" into "sim" in a command line gets a search, or learns why there is none.
-func TestASearchKnowsEveryFlagOfARun(t *testing.T) {
+// Replacing "test" with "sim" in a command line gives a search, or an error that explains why not.
+func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 	ofNodes := []string{
 		"availability", "durable-replicas", "allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
@@ -127,7 +128,7 @@ func TestASearchLeavesReportsAndResultsForCI(t *testing.T) {
 	}
 }
 
-func TestAHuntFindsAPlantedBug(t *testing.T) {
+func TestHuntFindsASeededBug(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}

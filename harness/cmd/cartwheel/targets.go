@@ -58,7 +58,7 @@ func listStores(b *strings.Builder) error {
 	return nil
 }
 
-// tried says which servers have been run.
+// tried describes which real servers the target has been tested against.
 func tried(s target.Store) string {
 	if s.Untried {
 		return strings.TrimSuffix("not yet tried against a real server: "+s.Tried, ": ")
@@ -66,7 +66,7 @@ func tried(s target.Store) string {
 	return s.Tried
 }
 
-// describeStore writes the page of a store, which has this name on the command line.
+// describeStore writes the description of a store. name is its name on the command line.
 func describeStore(b *strings.Builder, s target.Store, name string) {
 	fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
 	if text := tried(s); text != "" {
@@ -127,7 +127,7 @@ func describeModel(p harness.Promise) string {
 	return "depends on the workload, see docs/GUARANTEES.md"
 }
 
-// values shows how a setting is set.
+// values formats a setting's --set flag with its allowed values.
 func values(s target.Setting) string {
 	return "--set " + s.Name + "=" + strings.Join(secret.HideValues(s.Name, s.Values), "|")
 }

@@ -126,9 +126,8 @@ func columns(names []string) (text string) {
 	return text
 }
 
-// programName returns how a printed command line should call this program: as it was called now.
-// For the temporary builds of "go run" and "go test" it returns "", which stands for the program
-// that "make build" makes.
+// programName returns the program name to use in printed commands: the one it was started with.
+// For the temporary binaries of "go run" and "go test" it returns "", which means bin/cartwheel.
 func programName(called string) string {
 	if strings.Contains(called, "/go-build") || strings.HasSuffix(called, ".test") {
 		return ""

@@ -15,7 +15,7 @@ import (
 // staleRead is a history in which first is read after second has replaced it.
 func staleRead(name, first, second string) string {
 	text := func(s string) []byte {
-		b, _ := json.Marshal(s) // a string always has a form
+		b, _ := json.Marshal(s) // strings always marshal
 		return b
 	}
 	at := fmt.Sprintf(`"key":%s,"node":%[1]s`, text(name))
@@ -48,7 +48,7 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 	}
 	outputs["the list in s.md"], _, _ = strings.Cut(outputs["s.md"], "<details>")
 	for name, text := range outputs {
-		if name == "index.html" { // a line break in a page does nothing
+		if name == "index.html" { // a newline is harmless in HTML
 			text = strings.ReplaceAll(text, "\nVALID", "")
 		}
 		if found := active.FindString(text); found != "" {
@@ -75,7 +75,7 @@ func TestAPrintedCommandKeepsItsArguments(t *testing.T) {
 	}
 }
 
-func TestFindingsTellValuesApart(t *testing.T) {
+func TestFindingsDistinguishSimilarValues(t *testing.T) {
 	long := strings.Repeat("x", 100)
 	order := regexp.MustCompile(`so (.*) comes before (.*)\.`)
 	for _, values := range [][2]string{

@@ -62,8 +62,8 @@ func serveList(t *testing.T, lossy bool) (address string) {
 }
 
 // inQueueProject changes to a new folder with the tutorial's programs, as a new user. It returns
-// the flags that run them against a list. If that is lossy, the load ends after a number of
-// operations in place of a time, so that a slow machine loses messages, too.
+// the flags that run them against a fake Redis list. If lossy is set, the load ends after a fixed
+// number of operations instead of a time, so that messages are lost on a slow machine too.
 func inQueueProject(t *testing.T, lossy bool) (flags []string) {
 	t.Setenv("PATH", strings.TrimPrefix(bridgetest.Python(t), "PATH="))
 	examples, err := filepath.Abs("../../../docs/examples")
@@ -124,7 +124,7 @@ func TestAWorkloadProgramPassesACorrectQueue(t *testing.T) {
 		"--workload ./message_queue.py")
 }
 
-func TestAWorkloadProgramIsGoodForAllCommands(t *testing.T) {
+func TestWorkloadProgramWorksWithAllCommands(t *testing.T) {
 	const headline = "INVALID: the store violated at-least-once delivery: at least"
 	expect(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid, headline,
 		"acknowledged message 1, but")

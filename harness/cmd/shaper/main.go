@@ -40,12 +40,12 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		return shaper.Serve(ctx, slog.New(slog.NewTextHandler(out, nil)))
 	case len(args) == 1 && args[0] == "probe":
 		ended, cancel := context.WithCancel(ctx)
-		cancel() // Serve sets everything up, and stops
+		cancel() // Serve then only does its setup and returns
 		return shaper.Serve(ended, slog.New(slog.DiscardHandler))
 	case len(args) == 1 && args[0] == "control":
 		return control(ctx, in, out)
 	case (len(args) == 1 || len(args) == 2) && args[0] == "clock":
-		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // it has to outlive its connection
+		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // must outlive the harness's connection
 		return vdso.Serve(ctx, strings.Join(args[1:], ""), []string{"/proc/self/exe", "witness"},
 			in, out)
 	case len(args) == 1 && args[0] == "witness":

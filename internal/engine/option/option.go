@@ -23,7 +23,7 @@ const (
 	Hunt             // on real nodes
 	Doctor
 
-	All = Compare | Sim | Hunt // that run tests
+	All = Compare | Sim | Hunt // all commands that run tests
 )
 
 // An Option is a flag that describes a run.
@@ -46,7 +46,8 @@ type Option struct {
 	List     bool // the flag may be repeated, and its values are joined with commas
 	Positive bool // 0 is refused, because it would silently mean the default
 	Always   bool // a printed command has the flag even with its default
-	// A search ignores the flag's CARTWHEEL_ variable, which is meant for tests of a real store.
+	// Typed makes searches ignore the flag's CARTWHEEL_ variable, which is meant for tests of a
+	// real store.
 	Typed bool
 }
 

@@ -180,7 +180,7 @@ var Table = []Option{
 			"in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'",
 	},
 
-	// These concern one execution, and are no part of its test.
+	// These apply to one execution, and are not stored in its test.
 	{
 		Name: "results", Knob: "Results", Group: Results, In: Compare, Default: "results",
 		Usage: "folder for results",

@@ -13,7 +13,8 @@ import (
 	"cartwheel/internal/engine/option"
 )
 
-// TypedOnly annotates a flag whose CARTWHEEL_ variable is meant for other commands.
+// TypedOnly annotates a flag that is read only from the command line, because its CARTWHEEL_
+// variable is meant for other commands.
 const TypedOnly = "typed only"
 
 // Test adds all flags, as "cartwheel test" has them.
@@ -24,7 +25,7 @@ func Test(f *pflag.FlagSet, k *suite.Knobs) {
 	}
 }
 
-// Add adds the flags that any of the commands takes.
+// Add adds the flags that at least one of the given commands takes.
 func Add(f *pflag.FlagSet, k *suite.Knobs, of option.Commands) {
 	f.SetNormalizeFunc(Normalize)
 	for _, o := range option.Table {
@@ -48,9 +49,9 @@ func bind(o option.Option, k *suite.Knobs) *pflag.Flag {
 	return flag
 }
 
-// An inQuery is the value of a flag that travels in [suite.Knobs.Flags].
+// An inQuery is the value of a flag that is stored in [suite.Knobs.Flags].
 type inQuery struct {
-	pflag.Value // checks what is typed
+	pflag.Value // validates the value
 	name        string
 	query       *string
 }
@@ -77,8 +78,8 @@ func Values(f *pflag.Flag) []string {
 	return []string{f.Value.String()}
 }
 
-// RefuseZero refuses a 0 for the flags that must be positive, and for further ones by name.
-// Internally 0 means "use the default", which nobody who types 0 wants.
+// RefuseZero returns an error if a flag marked Positive, or one of names, was set to 0. Internally
+// 0 means "use the default", which is not what a user who types 0 intends.
 func RefuseZero(flags *pflag.FlagSet, names ...string) (err error) {
 	flags.Visit(func(f *pflag.Flag) {
 		o, _ := option.Named(f.Name)

@@ -19,7 +19,7 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 	}
 	for _, o := range option.Table {
 		if o.Field == "" && !o.Setting {
-			continue // it concerns one execution
+			continue // not stored in the test
 		}
 		args := []string{
 			"--workload=w", "--time=1s", "--seed=1",

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// Parse returns the run that the flags of [Test] describe. It does not read the environment.
-// Flags that only the other sets have are allowed too.
+// Parse returns the run that the flags of [Test] describe. It does not read the environment. It
+// also accepts the flags in others.
 func Parse(args []string, others ...*pflag.FlagSet) (k suite.Knobs, err error) {
 	f := pflag.NewFlagSet("test", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
