@@ -20,20 +20,20 @@ const ClockKind = "clock"
 // may take long, because the clock of a stopped node cannot be read.
 type Clock struct {
 	Names  []string        // default all
-	Timing schedule.Timing // its rhythm
+	Timing schedule.Timing // fault durations and gaps
 
 	turns
 	registered
 }
 
-// clockNear is the error that a reading of a clock may have: a reading takes time.
-const clockNear = 300 * time.Millisecond
+// clockTolerance is the allowed error of a clock measurement, which takes time itself.
+const clockTolerance = 300 * time.Millisecond
 
 var clocks = Kind{
 	Name: ClockKind,
 	Faults: []schedule.Maker{
 		some.fault("bump", func(r *rand.Rand, f *harness.Fault) {
-			f.Skew = &harness.Skew{Offset: eitherWay(r, lasting(r, time.Second, 10*time.Minute))}
+			f.Skew = &harness.Skew{Offset: eitherWay(r, duration(r, time.Second, 10*time.Minute))}
 		}),
 		some.fault("drift", func(r *rand.Rand, f *harness.Fault) {
 			if f.Skew = (&harness.Skew{Drift: upTo(r, 0.3, 0.9)}); r.IntN(2) == 0 {
@@ -45,8 +45,8 @@ var clocks = Kind{
 		}),
 		some.fault("strobe", func(r *rand.Rand, f *harness.Fault) {
 			f.Skew = &harness.Skew{
-				Offset: eitherWay(r, lasting(r, time.Second, time.Minute)),
-				Strobe: lasting(r, 300*time.Millisecond, 900*time.Millisecond),
+				Offset: eitherWay(r, duration(r, time.Second, time.Minute)),
+				Strobe: duration(r, 300*time.Millisecond, 900*time.Millisecond),
 			}
 		}),
 	},
@@ -58,7 +58,7 @@ var clocks = Kind{
 	Proof:      "the patch, read back from each process; the measured offset",
 	Able:       has[harness.ClockSkewer],
 	needs:      "skew clocks",
-	why:        "that takes the right to trace the store's processes, which its pods do not get",
+	why:        "that needs permission to trace the store's processes, which its pods lack",
 }
 
 func eitherWay(r *rand.Rand, d time.Duration) time.Duration {
@@ -68,7 +68,7 @@ func eitherWay(r *rand.Rand, d time.Duration) time.Duration {
 	return d
 }
 
-// Name returns "clock", with the names that it is limited to.
+// Name returns "clock", followed by the selected fault names, if any.
 func (k *Clock) Name() string { return clocks.title(k.Names) }
 
 func (k *Clock) kinds() []string { return []string{ClockKind} }
@@ -76,7 +76,7 @@ func (k *Clock) kinds() []string { return []string{ClockKind} }
 // Check requires a cluster that can skew clocks, and known fault names.
 func (k *Clock) Check(c harness.Cluster) error { return clocks.check(c, k.Names) }
 
-// Plan draws faults, one at a time.
+// Plan schedules faults, one at a time.
 func (k *Clock) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	return clocks.draw(r, nodes, span, k.Timing, k.Names)
 }
@@ -90,13 +90,13 @@ func (k *Clock) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	cl, ok := c.(harness.ClockSkewer)
 	if !ok || len(f.Nodes) == 0 || f.Skew == nil {
 		e.problem("the cluster cannot skew clocks, or the fault names no node, or no skew")
-		return *e.Evidence, fmt.Errorf("inject %s: no clock to skew, or no way to", f.ID)
+		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
 	if err := k.begin(ctx, reg, e, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	k.look(ctx, e, cl, before, f, right)
+	k.verifyOffsets(ctx, e, cl, before, f, zeroOffset)
 	var errs []error
 	for _, n := range f.Nodes {
 		if err := cl.Skew(ctx, n, *f.Skew); err != nil {
@@ -129,37 +129,39 @@ func (k *Clock) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 	}
 	defer k.end()
 	if e.Injected > 0 {
-		reg.await(ctx, f.Nodes, reg.serves) // others cannot report their time
-		k.holds(ctx, pr, cl, f)
+		reg.await(ctx, f.Nodes, reg.serves) // stopped nodes cannot report their time
+		k.verifyActive(ctx, pr, cl, f)
 	}
 	var errs []error
 	for _, n := range f.Nodes {
-		if err := reg.persist(ctx, func() error {
+		if err := reg.retry(ctx, func() error {
 			return cl.Skew(ctx, n, harness.Skew{})
 		}); err != nil {
-			pr.problem("the clock of %s was not set right: %v", n, err)
-			errs = append(errs, fmt.Errorf("set the clock of %s right: %w", n, err))
+			pr.problem("the clock of %s was not reset: %v", n, err)
+			errs = append(errs, fmt.Errorf("reset the clock of %s: %w", n, err))
 		}
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
 	e.Healed = now()
-	k.look(ctx, pr, cl, after, f, right)
+	k.verifyOffsets(ctx, pr, cl, after, f, zeroOffset)
 	return nil
 }
 
-// holds verifies that the clocks are wrong by as much as they have to be.
-func (k *Clock) holds(ctx context.Context, e proof, cl harness.ClockSkewer, f harness.Fault) {
+// verifyActive verifies that the clocks are off by the expected amount.
+func (k *Clock) verifyActive(ctx context.Context, e proof, cl harness.ClockSkewer,
+	f harness.Fault,
+) {
 	if f.Skew.Strobe == 0 {
 		seenRight := lastBefore(*e.Evidence)
 		wrong := func() (want, most time.Duration) {
 			return f.Skew.At(e.now() - e.Injected), f.Skew.At(e.now() - seenRight)
 		}
-		// One that began late, or after the one before it was healed late, is given its time.
+		// A drifting clock needs time to become measurably wrong, so wait if the fault began late.
 		late, cancel := context.WithTimeout(ctx, hitLimit)
-		err := k.registry().persist(late, func() error {
-			if want, _ := wrong(); want.Abs() <= 2*clockNear {
+		err := k.registry().retry(late, func() error {
+			if want, _ := wrong(); want.Abs() <= 2*clockTolerance {
 				return fmt.Errorf("it was healed before its clocks were wrong by more than %v",
 					want)
 			}
@@ -170,14 +172,14 @@ func (k *Clock) holds(ctx context.Context, e proof, cl harness.ClockSkewer, f ha
 			e.problem("during: %v", err)
 			return
 		}
-		if k.look(ctx, e, cl, during, f, wrong) == 0 {
+		if k.verifyOffsets(ctx, e, cl, during, f, wrong) == 0 {
 			e.missed(
 				"during: no clock could be looked at: other faults kept all of the nodes from running",
 			)
 		}
 		return
 	}
-	// A jumping clock is looked at four times in each of its states, until both were seen.
+	// Sample a strobing clock four times per phase, until it was seen both skewed and correct.
 	for _, want := range []time.Duration{f.Skew.Offset, 0} {
 		seen := false
 		for range 12 {
@@ -192,8 +194,8 @@ func (k *Clock) holds(ctx context.Context, e proof, cl harness.ClockSkewer, f ha
 	}
 }
 
-// lastBefore is when the clocks were last seen right. They went wrong between then and the
-// injection.
+// lastBefore returns when the clocks were last seen to be correct. The skew began between then and
+// the recorded injection time.
 func lastBefore(e harness.Evidence) (at time.Duration) {
 	at = e.Injected // no node could be asked
 	for _, p := range e.Probes {
@@ -204,12 +206,12 @@ func lastBefore(e harness.Evidence) (at time.Duration) {
 	return at
 }
 
-// right is the offset of a clock that is right.
-func right() (want, most time.Duration) { return 0, 0 }
+// zeroOffset is the expected offset range of a correct clock.
+func zeroOffset() (want, most time.Duration) { return 0, 0 }
 
-// look reads the clock of each node that serves, and wants its offset to lie between those that
-// off returns before and after the reading. It returns how many clocks it could read.
-func (k *Clock) look(ctx context.Context, e proof, cl harness.ClockSkewer, when string,
+// verifyOffsets reads the clock of each running node, and verifies that its offset lies in the
+// range that off returns before and after the reading. It returns how many clocks it could read.
+func (k *Clock) verifyOffsets(ctx context.Context, e proof, cl harness.ClockSkewer, when string,
 	f harness.Fault, off func() (want, most time.Duration),
 ) (looked int) {
 	for _, n := range f.Nodes {
@@ -226,7 +228,7 @@ func (k *Clock) look(ctx context.Context, e proof, cl harness.ClockSkewer, when 
 			e.problem("%s: the clock of %s could not be read: %v", when, n, err)
 			continue
 		}
-		ok := lo-clockNear <= got && got <= hi+clockNear
+		ok := lo-clockTolerance <= got && got <= hi+clockTolerance
 		e.probe(when, fmt.Sprintf("%s off by %v, as by %v", n, want.Round(time.Millisecond),
 			got.Round(time.Millisecond)), true, ok)
 		if !ok {
@@ -236,8 +238,8 @@ func (k *Clock) look(ctx context.Context, e proof, cl harness.ClockSkewer, when 
 	return looked
 }
 
-// offset asks a node for its time. It retries, since a node that has just begun does not answer
-// yet; one that is paused or dead is asked once.
+// offset measures a node's clock offset. It retries, because a node that has just started does not
+// answer yet. A paused or dead node is asked only once.
 func (k *Clock) offset(ctx context.Context, cl harness.ClockSkewer,
 	n harness.NodeID,
 ) (ahead time.Duration, err error) {
@@ -246,13 +248,13 @@ func (k *Clock) offset(ctx context.Context, cl harness.ClockSkewer,
 	if !reg.serves(n) {
 		limit = time.Second
 	}
-	slow, patience := false, time.Second // short at first, since others want the lock as well
+	slow, timeout := false, time.Second // short at first, because it holds the lock
 	try := func(ctx context.Context) error {
-		once, cancel := context.WithTimeout(ctx, patience)
+		once, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		ahead, err = cl.Offset(once, n)
 		if slow = err != nil && once.Err() != nil; slow {
-			patience *= 2
+			timeout *= 2
 		}
 		if err != nil && reg.serves(n) {
 			return err
@@ -261,20 +263,21 @@ func (k *Clock) offset(ctx context.Context, cl harness.ClockSkewer,
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	// The time may have gone into waiting for the lock, or into starting a sidecar.
-	if reg.persist(limited, func() error { return try(limited) }) != nil && slow {
-		patience = limit
+	// After a timeout, try once more: the time may have been spent on the lock or on starting a
+	// sidecar.
+	if reg.retry(limited, func() error { return try(limited) }) != nil && slow {
+		timeout = limit
 		_ = try(ctx)
 	}
 	return ahead, err
 }
 
-// near reports whether the clock of one of the fault's nodes is off by so much.
+// near reports whether the clock of any of the fault's nodes is off by about want.
 func (k *Clock) near(ctx context.Context, cl harness.ClockSkewer, f harness.Fault,
 	want time.Duration,
 ) bool {
 	for _, n := range f.Nodes {
-		if got, err := k.offset(ctx, cl, n); err == nil && (got-want).Abs() <= clockNear {
+		if got, err := k.offset(ctx, cl, n); err == nil && (got-want).Abs() <= clockTolerance {
 			return true
 		}
 	}

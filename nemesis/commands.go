@@ -8,32 +8,32 @@ import (
 	"cartwheel/harness"
 )
 
-// A commanded target is a third-party store. Its tasks and its membership changes are commands of
-// its target file.
+// A commanded target is a third-party store whose administrative tasks and membership changes are
+// commands in its target file.
 type commanded interface {
 	// Faults lists the faults of a kind for which the store has commands. If there are none, the
 	// error says what to do.
 	Faults(c harness.Cluster, kind string) ([]string, error)
 	// Serving reports whether all members serve clients.
 	Serving(ctx context.Context, c harness.Cluster) bool
-	// Pace returns the store's times.
+	// Pace returns the store's time limits.
 	Pace() harness.Pace
 }
 
-// refusalLimit is how long a store may reject a command although all its members serve, on top of
-// its time to notice them. etcd, for example, changes no member until it has been connected to all
-// for five seconds.
+// refusalLimit is how long a store may keep rejecting a command while all its members serve, in
+// addition to its failure detection time. For example, etcd refuses membership changes until it
+// has been connected to all members for five seconds.
 const refusalLimit = 20 * time.Second
 
-// retry repeats a step that runs commands until it succeeds. Other faults may keep it from that, so
-// it gives up only when ctx ends, or when the step has kept failing on a store that serves. The
-// caller holds the registry's lock, and do is called with it.
-func (reg *registry) retry(ctx context.Context, store commanded, c harness.Cluster,
+// retryCommand repeats do until it succeeds. Other faults may be the cause of a failure, so it
+// gives up only when ctx ends, or when do has kept failing while the store serves. The caller
+// holds the registry's lock, and do is called with the lock held.
+func (reg *registry) retryCommand(ctx context.Context, store commanded, c harness.Cluster,
 	do func() error,
 ) error {
 	var failure error
-	var since time.Time // of failures that nothing excuses
-	err := reg.persistEvery(ctx, changeEvery, func() error {
+	var since time.Time // start of the current run of failures on a serving store
+	err := reg.retryPaced(ctx, changeEvery, func() error {
 		err := do()
 		if err == nil || ctx.Err() != nil {
 			return err

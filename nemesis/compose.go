@@ -46,7 +46,7 @@ type possible struct {
 	left  []harness.Skip
 }
 
-// Check is content if one of the nemeses is.
+// Check succeeds if the cluster supports at least one of the nemeses, and drops the others.
 func (p *possible) Check(cl harness.Cluster) error {
 	var errs []error
 	var able []harness.Nemesis
@@ -66,7 +66,8 @@ func (p *possible) Check(cl harness.Cluster) error {
 	return nil
 }
 
-// checkUnnamed checks a nemesis that nobody has named. A cluster may want it to be.
+// checkUnnamed checks a nemesis that the user did not name explicitly. A cluster may allow some
+// kinds only by name.
 func checkUnnamed(n harness.Nemesis, cl harness.Cluster) error {
 	if c, ok := cl.(interface{ OnlyByName(kind string) error }); ok {
 		if why := c.OnlyByName(n.Name()); why != nil {
@@ -76,22 +77,23 @@ func checkUnnamed(n harness.Nemesis, cl harness.Cluster) error {
 	return n.Check(cl)
 }
 
-// Meet tells all of them, since Check is still to find out which are left.
+// Meet passes the target to all nemeses, because Check has not selected any yet.
 func (p *possible) Meet(t harness.Target) { (&composed{parts: p.parts}).Meet(t) }
 
-// Skipped reports which nemeses are left out, and what those that are not leave out.
+// Skipped lists the unsupported nemeses, and the faults that the remaining ones skip.
 func (p *possible) Skipped() []harness.Skip {
 	return append(slices.Clone(p.left), skippedBy(p.Nemesis)...)
 }
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// A kindLister says which kinds of fault it makes. All nemeses of this package do.
+// A kindLister lists the kinds of fault that it injects. All nemeses of this package are one.
 type kindLister interface{ kinds() []string }
 
 type composed struct {
 	parts []harness.Nemesis
-	// the indexes of the parts that have planned a fault; not changed while faults are injected
+	// for each fault name, the indexes of the parts that plan it; read-only once faults are
+	// injected
 	owners map[faultName][]int
 }
 
@@ -147,14 +149,14 @@ func (c *composed) Check(cl harness.Cluster) error {
 	return c.checkOwners(cl.Nodes())
 }
 
-// lateMax is how much later than the first nemesis another begins at most.
+// lateMax is the maximum delay of a nemesis's plan relative to the first nemesis.
 const lateMax = 4 * time.Second
 
 func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	plans := make([][]harness.Fault, len(c.parts))
 	for i, n := range c.parts {
 		own := rand.New(rand.NewPCG(r.Uint64(), r.Uint64()))
-		late := time.Duration(0) // else the first faults of all would begin at one instant
+		late := time.Duration(0) // staggers the first faults of the nemeses
 		if i > 0 {
 			late = time.Duration(own.Int64N(max(1, int64(min(lateMax, span/8)))))
 		}

@@ -14,7 +14,7 @@ import (
 // A faultName identifies the faults that one nemesis injects.
 type faultName struct{ kind, name string }
 
-// sampleSpan is the length of a plan that shows which faults a nemesis has.
+// sampleSpan is the length of the sample plan that is used to discover a nemesis's faults.
 const sampleSpan = 30 * time.Minute
 
 // checkOwners finds out which faults the user's nemeses plan, because a replay gets its schedule
@@ -60,7 +60,7 @@ func (c *composed) owner(f harness.Fault) (harness.Nemesis, error) {
 	if declares >= 0 && (isBuiltin(f.Kind) || len(owners) == 0) {
 		return c.parts[declares], nil
 	}
-	if len(owners) == 0 { // the fault was written by hand
+	if len(owners) == 0 { // a hand-edited schedule
 		owners = c.candidates(f.Kind)
 	}
 	switch len(owners) {

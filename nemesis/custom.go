@@ -12,7 +12,7 @@ import (
 type customFault interface {
 	start(ctx context.Context) error
 	stop(ctx context.Context) error
-	// expect records whether the fault is active, and a problem if that is not what is wanted.
+	// expect records whether the fault is active, and a problem if that differs from want.
 	expect(ctx context.Context, e proof, when string, want bool)
 }
 
@@ -62,11 +62,11 @@ func (reg *registry) healCustom(ctx context.Context, e proof, f harness.Fault, c
 }
 
 // awaitRunning waits until no other fault stops the nodes, since the user's code may need them to
-// run. It returns how often they have been killed.
+// run. It returns how often they have been killed so far.
 func (reg *registry) awaitRunning(ctx context.Context, nodes []harness.NodeID) (kills int) {
 	ctx, cancel := context.WithTimeout(ctx, stoppedLimit)
 	defer cancel()
-	_ = reg.persist(ctx, func() error { // after the limit, the user's code reports what fails
+	_ = reg.retry(ctx, func() error { // after the limit, the user's code reports what fails
 		for _, n := range nodes {
 			if !reg.serves(n) {
 				return errHeld

@@ -26,26 +26,26 @@ const DiskKind = "disk"
 // which other replicas must repair. With bit-flips, reads return corruption that the storage
 // engine's checksums missed, which a store need not tolerate.
 //
-// Damage to the files of a third-party store stays, see [ThirdPartyDisks]. Only such a store has
-// the faults old, which puts an earlier copy of the data directory back, and empty.
+// Damage to the files of a third-party store is permanent, see [ThirdPartyDisks]. Only such a
+// store has the faults old, which restores an earlier copy of the data directory, and empty.
 type Disk struct {
 	Names  []string        // default all
-	Timing schedule.Timing // its rhythm
+	Timing schedule.Timing // fault durations and gaps
 
-	ability          // of the checked cluster
-	damagedNodes int // if that has [ThirdPartyDisks], else 0
+	ability          // the faults that the cluster supports; set by Check
+	damagedNodes int // see [ThirdPartyDisks]; 0 for other clusters
 	turns
 	registered
 }
 
-// few is a minority of the nodes, or one node where there is no minority.
+// few selects a minority of the nodes, but at least one.
 var few = target{1, func(r *rand.Rand, n int) int { return max(1, minority.count(r, n)) }}
 
 var disks = Kind{
 	Name: DiskKind,
 	Faults: []schedule.Maker{
 		few.fault(harness.DiskSlow, disk(func(r *rand.Rand) harness.DiskFault {
-			return harness.DiskFault{Slow: lasting(r, 20*time.Millisecond, 300*time.Millisecond)}
+			return harness.DiskFault{Slow: duration(r, 20*time.Millisecond, 300*time.Millisecond)}
 		})),
 		few.fault(harness.DiskWriteErrors, disk(func(r *rand.Rand) harness.DiskFault {
 			return harness.DiskFault{WriteErrors: upTo(r, 0.2, 1)}
@@ -61,25 +61,25 @@ var disks = Kind{
 		})),
 		one.fault(harness.DiskRotten, disk(rotten)),
 		one.fault(harness.DiskRotting, disk(rotting)),
-		asked("a stopped node is started on a file that lacks its end",
+		optIn("a node restarts with a truncated file",
 			one.fault(harness.DiskTruncated, disk(truncated))),
-		asked("simulated only: reads return wrong bits",
+		optIn("simulated only: reads return flipped bits",
 			few.fault(harness.DiskBitFlips, disk(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{BitFlips: upTo(r, 0.1, 0.5)}
 			}))),
-		asked("simulated only: a node writes wrong bits into hints",
+		optIn("simulated only: a node writes corrupted hints",
 			one.fault(harness.DiskBadHints, disk(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{BadHints: upTo(r, 0.5, 1)}
 			}))),
-		asked("simulated only: a node writes wrong bits into records",
+		optIn("simulated only: a node writes corrupted records",
 			one.fault(harness.DiskBadRecords, disk(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{BadRecords: upTo(r, 0.03, 0.06)}
 			}))),
-		asked("a node restarts on an earlier copy of its data",
+		optIn("a node restarts on an earlier copy of its data",
 			one.fault(harness.DiskOld, disk(func(*rand.Rand) harness.DiskFault {
 				return harness.DiskFault{Old: true, Stays: true}
 			}))),
-		asked("a node restarts without its data",
+		optIn("a node restarts without its data",
 			one.fault(harness.DiskEmpty, disk(func(*rand.Rand) harness.DiskFault {
 				return harness.DiskFault{Empty: true, Stays: true}
 			}))),
@@ -99,7 +99,7 @@ func replacesDisk(m schedule.Maker) bool {
 	return m.Name == harness.DiskOld || m.Name == harness.DiskEmpty
 }
 
-// disk sets how a fault's disks are bad.
+// disk returns a function that gives a fault a random DiskFault.
 func disk(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *harness.Fault) {
 	return func(r *rand.Rand, f *harness.Fault) {
 		d := draw(r)
@@ -107,7 +107,7 @@ func disk(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *harness.Fau
 	}
 }
 
-// Name returns "disk", with the names that it is limited to.
+// Name returns "disk", followed by the selected fault names, if any.
 func (d *Disk) Name() string { return disks.title(d.Names) }
 
 func (d *Disk) kinds() []string { return []string{DiskKind} }
@@ -118,9 +118,9 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 	if err := disks.check(c, d.Names); err != nil {
 		return err
 	}
-	if theirs, ok := c.(ThirdPartyDisks); ok {
-		d.damagedNodes = theirs.DamagedNodes()
-		d.ability, err = thirdPartyAbility(theirs, d.Names)
+	if thirdParty, ok := c.(ThirdPartyDisks); ok {
+		d.damagedNodes = thirdParty.DamagedNodes()
+		d.ability, err = thirdPartyAbility(thirdParty, d.Names)
 		return err
 	}
 	d.ability, err = disks.ability(c, d.Names, c.(harness.DiskFaulter).DiskFaults(),
@@ -146,13 +146,13 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 		confine(r, faults, nodes, d.damagedNodes)
 		return d.avoidFragileNodes(faults, nodes)
 	}
-	var spoils []harness.NodeID
+	var corrupting []harness.NodeID
 	for i, f := range faults {
 		if f.Name == harness.DiskBadRecords {
-			if spoils == nil {
-				spoils = f.Nodes
+			if corrupting == nil {
+				corrupting = f.Nodes
 			}
-			faults[i].Nodes = slices.Clone(spoils)
+			faults[i].Nodes = slices.Clone(corrupting)
 		}
 	}
 	return faults
@@ -167,16 +167,16 @@ func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	cl, ok := c.(harness.DiskFaulter)
 	if !ok || len(f.Nodes) == 0 || f.Disk == nil {
 		e.problem(
-			"the cluster cannot disturb disks, or the fault names no node, or no fault of a disk",
+			"the cluster cannot disturb disks, or the fault names no node, or no disk fault",
 		)
-		return *e.Evidence, fmt.Errorf("inject %s: no disk to disturb, or no way to", f.ID)
+		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
 	if err := d.begin(ctx, reg, e, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
 	if f.Disk.Stays {
-		err := d.damageForGood(ctx, e, c, f)
+		err := d.damagePermanently(ctx, e, c, f)
 		return *e.Evidence, err
 	}
 	if f.Disk.HarmsFile() {
@@ -190,7 +190,7 @@ func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	}
 	var errs []error
 	for _, n := range whom {
-		d.expectWell(ctx, e, cl, before, n)
+		d.expectHealthy(ctx, e, cl, before, n)
 		if k, ok := c.(harness.Killer); ok && f.Disk.Fails() && has[ThirdPartyDisks](c) {
 			reg.tolerateExit(n, f.ID, k)
 		}
@@ -215,7 +215,7 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	cl, ok := c.(harness.DiskFaulter)
 	if !ok || f.Disk == nil {
 		return fmt.Errorf(
-			"heal %s: the cluster cannot disturb disks, or there is no fault of a disk",
+			"heal %s: the cluster cannot disturb disks, or there is no disk fault",
 			f.ID,
 		)
 	}
@@ -231,17 +231,17 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 		return d.leaveDamage(ctx, pr, c, f)
 	}
 	if f.Disk.HarmsFile() {
-		return d.mend(ctx, pr, c, f)
+		return d.healDamage(ctx, pr, c, f)
 	}
 	if e.Injected > 0 {
 		d.count(ctx, pr, cl, f)
 	}
 	var errs []error
 	for _, n := range f.Nodes {
-		err := reg.persist(ctx, func() error { return cl.Undisturb(ctx, n) })
+		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
 		reg.endExits(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
-			err = reg.persist(ctx, func() error { return d.renew(ctx, killer, n) })
+			err = reg.retry(ctx, func() error { return d.renew(ctx, killer, n) })
 		}
 		if err != nil {
 			pr.problem("%s was not healed: %v", n, err)
@@ -253,13 +253,13 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	}
 	e.Healed = now()
 	for _, n := range f.Nodes {
-		d.expectWell(ctx, pr, cl, after, n)
+		d.expectHealthy(ctx, pr, cl, after, n)
 	}
 	return nil
 }
 
-// renew restarts a node's process. A dead one is started by the heal of its kill, and a paused
-// one cannot end.
+// renew restarts a node's process. It skips a dead node, which is restarted when its kill is
+// healed. It fails for a paused node, which cannot shut down.
 func (d *Disk) renew(ctx context.Context, c harness.Killer, n harness.NodeID) error {
 	reg := d.registry()
 	if reg.isDead(n) {
@@ -274,12 +274,13 @@ func (d *Disk) renew(ctx context.Context, c harness.Killer, n harness.NodeID) er
 	return reg.restart(ctx, c, n)
 }
 
-// count asks what the fault has hit; on one node at least it must have hit something.
+// count records how many disk operations the fault affected. There must be at least one.
 func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f harness.Fault) {
 	brief, cancel := context.WithTimeout(ctx, beginLimit)
 	defer cancel()
-	// Others get the lock meanwhile: they may have to start the nodes that use the disks.
-	_ = d.registry().persist(brief, func() error {
+	// Wait for the first hit. The lock is released meanwhile, so that other faults can restart the
+	// nodes that use the disks.
+	_ = d.registry().retry(brief, func() error {
 		if slices.ContainsFunc(f.Nodes, func(n harness.NodeID) bool {
 			hit, err := cl.Disturbed(brief, n)
 			return hit > 0 || err != nil
@@ -291,7 +292,7 @@ func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f har
 	for _, n := range f.Nodes {
 		hit, err := cl.Disturbed(ctx, n)
 		if err != nil {
-			e.problem("during: what the disk of %s did could not be counted: %v", n, err)
+			e.problem("during: the affected disk operations of %s could not be counted: %v", n, err)
 			continue
 		}
 		e.Hit += hit
@@ -307,8 +308,8 @@ func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f har
 	}
 }
 
-// expectWell wants that no fault has hit operations of a node's disk.
-func (d *Disk) expectWell(ctx context.Context, e proof, cl harness.DiskFaulter, when string,
+// expectHealthy verifies that no fault has affected operations on a node's disk.
+func (d *Disk) expectHealthy(ctx context.Context, e proof, cl harness.DiskFaulter, when string,
 	n harness.NodeID,
 ) {
 	e.state(when, n, "hit by its disk", false, func() (bool, error) {

@@ -9,10 +9,9 @@ import (
 	"cartwheel/harness"
 )
 
-// Damage to files: a node is killed, one file of its disk is damaged, and it is started again. Or
-// the file is damaged while the node runs. A store may refuse to begin or go on with such a disk,
-// or set aside what it cannot read. Either is as good: what it must not do is for the checkers to
-// find.
+// File corruption: a node is killed, one of its files is damaged, and it is restarted. Or the file
+// is damaged while the node runs. A store may refuse to run on such a disk, or set aside the data
+// that it cannot read. Both are acceptable; the checkers decide whether it violated a guarantee.
 
 func rotten(r *rand.Rand) harness.DiskFault {
 	return harness.DiskFault{File: r.Float64(), Rotten: 1 - r.Float64()}
@@ -22,8 +21,8 @@ func rotting(r *rand.Rand) harness.DiskFault {
 	return harness.DiskFault{File: r.Float64(), Rotting: 1 - r.Float64()}
 }
 
-// truncated empties half of the files, as file systems do that write names before contents, and
-// cuts the others short.
+// truncated returns a fault that empties a file in half of the cases, as a file system does that
+// writes metadata before contents. Otherwise it cuts off a random part.
 func truncated(r *rand.Rand) harness.DiskFault {
 	f := harness.DiskFault{File: r.Float64(), Truncated: 1}
 	if r.IntN(2) == 0 {
@@ -32,8 +31,8 @@ func truncated(r *rand.Rand) harness.DiskFault {
 	return f
 }
 
-// damage injects a fault that damages files. It verifies that, before, the nodes live and no file
-// is damaged.
+// damage injects a fault that damages files. It first verifies that the nodes are alive and that
+// no file is damaged yet.
 func (d *Disk) damage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil {
@@ -49,22 +48,22 @@ func (d *Disk) damage(ctx context.Context, e proof, c harness.Cluster, f harness
 	var errs []error
 	for _, n := range whom {
 		e.state(before, n, "alive", true, func() (bool, error) { return k.Alive(ctx, n) })
-		d.expectWell(ctx, e, cl, before, n)
+		d.expectHealthy(ctx, e, cl, before, n)
 		if !f.Disk.AtRest() {
 			if err := e.disturb(ctx, c, n, f); err != nil {
 				e.problem("no file of %s was damaged: %v", n, err)
 				errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			}
-			e.harmed(ctx, cl, n)
+			e.countDamaged(ctx, cl, n)
 			continue
 		}
-		reg.markDead(n, f.ID) // whatever comes of it, it is to be started again
+		reg.markDead(n, f.ID) // even after an error it must be restarted
 		if err := errors.Join(k.Kill(ctx, n), e.disturb(ctx, c, n, f)); err != nil {
 			e.problem("no file of %s was damaged: %v", n, err)
 			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			continue
 		}
-		e.harmed(ctx, cl, n)
+		e.countDamaged(ctx, cl, n)
 		if refusal := k.Restart(ctx, n); refusal != nil {
 			e.probe(during, fmt.Sprintf("%s refused to begin on a damaged disk", n), true, true)
 			continue
@@ -86,18 +85,18 @@ func (e proof) disturb(ctx context.Context, c harness.Cluster, n harness.NodeID,
 	})
 }
 
-// harmed counts the damaged files of a node. It does so at once, because the node may leave, with
-// its disk, before the heal.
-func (e proof) harmed(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
+// countDamaged records how many files of a node were damaged. It counts now, because the node may
+// leave the cluster with its disk before the fault is healed.
+func (e proof) countDamaged(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
 	hit, err := cl.Disturbed(ctx, n)
 	e.Hit += hit
 	e.probe(during, fmt.Sprintf("%s: %d files were damaged", n, hit), true, err == nil && hit > 0)
 }
 
-// mend heals a fault that damages files: it stops the nodes, restores files that are still
-// damaged, and starts them. It verifies that, just before, files are damaged; afterwards none is,
-// and the nodes live.
-func (d *Disk) mend(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
+// healDamage heals a fault that damages files: it stops the nodes, restores the files that are
+// still damaged, and restarts the nodes. It verifies that files had been damaged, and that
+// afterwards none is and the nodes are alive.
+func (d *Disk) healDamage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil {
 		return fmt.Errorf("heal %s: %w", f.ID, err)
@@ -107,15 +106,15 @@ func (d *Disk) mend(ctx context.Context, e proof, c harness.Cluster, f harness.F
 	for _, n := range f.Nodes {
 		hit, err := cl.Disturbed(ctx, n)
 		if err == nil && hit == 0 {
-			continue // it was left out, or never damaged
+			continue // the node was skipped, or never damaged
 		}
 		unmark(reg.dead, n, f.ID)
 		reg.markDead(n, f.ID)
-		err = errors.Join(err, reg.persist(ctx, func() error {
+		err = errors.Join(err, reg.retry(ctx, func() error {
 			return errors.Join(k.Kill(ctx, n), cl.Undisturb(ctx, n))
 		}))
 		if held := unmark(reg.dead, n, f.ID); err == nil && !held {
-			err = reg.persist(ctx, func() error { return k.Restart(ctx, n) })
+			err = reg.retry(ctx, func() error { return k.Restart(ctx, n) })
 		}
 		if err != nil {
 			e.problem("%s was not healed: %v", n, err)
@@ -130,13 +129,13 @@ func (d *Disk) mend(ctx context.Context, e proof, c harness.Cluster, f harness.F
 	}
 	e.Healed = e.now()
 	for _, n := range f.Nodes {
-		d.expectWell(ctx, e, cl, after, n)
+		d.expectHealthy(ctx, e, cl, after, n)
 		e.state(after, n, "alive", !reg.isDead(n), func() (bool, error) { return k.Alive(ctx, n) })
 	}
 	return nil
 }
 
-// diskAndKiller are the capabilities that it takes to damage files.
+// diskAndKiller returns the two capabilities that are needed to damage files.
 func diskAndKiller(c harness.Cluster) (harness.DiskFaulter, harness.Killer, error) {
 	cl, ok := c.(harness.DiskFaulter)
 	k, able := c.(harness.Killer)

@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-// ThirdPartyDisks are the disks of a store about whose files nothing is known. Damage to them stays
-// in place, and on the same minority of nodes for the whole run: with damage on a majority, a loss
-// would prove nothing.
+// ThirdPartyDisks is a cluster whose store has an unknown file layout. Damage to its files is
+// permanent, and is confined to the same minority of nodes for the whole run: with damage on a
+// majority, data loss would not be the store's fault.
 type ThirdPartyDisks interface {
 	damageLeaver
 	// RefusesDisk says why the named fault cannot be injected and what to do, or returns nil.
@@ -21,19 +21,19 @@ type ThirdPartyDisks interface {
 	DamagedNodes() int
 }
 
-// A damageLeaver can inject damage that stays.
+// A damageLeaver can inject permanent damage.
 type damageLeaver interface {
 	harness.DiskFaulter
 	// LeaveDamage ends the node's fault like Undisturb, but restores no file.
 	LeaveDamage(ctx context.Context, n harness.NodeID) error
 }
 
-// errRarelyRead is why read-errors is no default fault of a third-party store.
+// errRarelyRead is why read-errors is not a default fault for a third-party store.
 var errRarelyRead = errors.New("most stores serve a test's few keys from memory, " +
 	"so it is injected only by name")
 
-// thirdPartyAbility finds the faults that the cluster allows. It is an error if it refuses a named
-// one, or all.
+// thirdPartyAbility returns the disk faults that the cluster allows. It returns an error if the
+// cluster refuses a named fault, or all faults.
 func thirdPartyAbility(c ThirdPartyDisks, names []string) (a ability, err error) {
 	var errs []error
 	for _, m := range disks.chosen(names) {
@@ -54,7 +54,7 @@ func thirdPartyAbility(c ThirdPartyDisks, names []string) (a ability, err error)
 	return a, errors.Join(errs...)
 }
 
-// confine moves all damage to the same nodes, and makes it stay.
+// confine moves all file damage to the same count nodes, and makes it permanent.
 func confine(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count int) {
 	var minority []harness.NodeID
 	for _, i := range r.Perm(len(nodes))[:min(count, len(nodes))] {
@@ -68,8 +68,8 @@ func confine(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count
 	}
 }
 
-// avoidFragileNodes gives another node to each fault that needs a live one, and whose nodes may all
-// have exited because of their disks. A fault that finds no node is left out.
+// avoidFragileNodes moves a fault that needs a live node to another node, if all its own nodes may
+// have exited because of disk faults. It drops the fault if no node is available.
 func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID,
 ) (plan []harness.Fault) {
 	if d.damagedNodes == 0 {
@@ -101,9 +101,9 @@ func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID,
 	return plan
 }
 
-// damageForGood injects damage that stays. The nodes may be in any state, since no others may take
-// their place.
-func (d *Disk) damageForGood(ctx context.Context, e proof, c harness.Cluster, f harness.Fault,
+// damagePermanently injects permanent damage. The nodes may be dead or paused, because the damage
+// must not move to other nodes.
+func (d *Disk) damagePermanently(ctx context.Context, e proof, c harness.Cluster, f harness.Fault,
 ) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil || !has[damageLeaver](c) {
@@ -125,14 +125,15 @@ func (d *Disk) damageForGood(ctx context.Context, e proof, c harness.Cluster, f 
 			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			continue
 		}
-		e.harmed(ctx, cl, n)
+		e.countDamaged(ctx, cl, n)
 		e.Injected = e.now()
 	}
 	return errors.Join(errs...)
 }
 
-// leaveDamage heals a fault whose damage stays. An old disk is put in now. A node that has refused
-// to run gets its file back, as from an operator, so that later faults find it alive.
+// leaveDamage heals a fault whose damage is permanent. For the fault "old", this is when the old
+// copy is restored. A node that has refused to run gets its file back, as it would from an
+// operator, so that later faults find it alive.
 func (d *Disk) leaveDamage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	cl, ok := c.(damageLeaver)
 	k, able := c.(harness.Killer)
@@ -169,7 +170,7 @@ func (d *Disk) whileDead(ctx context.Context, e proof, when string, k harness.Ki
 ) error {
 	reg := d.registry()
 	reg.markDead(n, f.ID)
-	unmark(reg.dead, n, damagedFiles) // it gets another chance
+	unmark(reg.dead, n, damagedFiles) // it may start this time
 	err := k.Kill(ctx, n)
 	if err == nil {
 		err = change()
@@ -181,7 +182,7 @@ func (d *Disk) whileDead(ctx context.Context, e proof, when string, k harness.Ki
 	return err
 }
 
-// logDamage records what a change does to a node's files, if the cluster can tell.
+// logDamage runs change and records how it altered the node's files, if the cluster logs that.
 func (e proof) logDamage(ctx context.Context, c harness.Cluster, when string, n harness.NodeID,
 	change func() error,
 ) error {

@@ -14,46 +14,46 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// theirs is the cluster of a third-party store, whose nodes may refuse to run on damaged files.
-type theirs struct {
+// thirdParty is the cluster of a third-party store, whose nodes may refuse to run on damaged files.
+type thirdParty struct {
 	*fake.Cluster
 	refuses    bool
 	unrepaired bool // a restored file does not help
 	damaged    map[harness.NodeID]bool
 }
 
-func (c theirs) DamagedNodes() int { return 2 }
+func (c thirdParty) DamagedNodes() int { return 2 }
 
-func (c theirs) RefusesDisk(name string) error {
+func (c thirdParty) RefusesDisk(name string) error {
 	if name == harness.DiskOld {
 		return errors.New("it is not fair")
 	}
 	return nil
 }
 
-func (c theirs) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+func (c thirdParty) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	c.damaged[n] = c.damaged[n] || f.HarmsFile()
 	return c.Cluster.Disturb(ctx, n, f)
 }
 
-func (c theirs) Undisturb(ctx context.Context, n harness.NodeID) error {
+func (c thirdParty) Undisturb(ctx context.Context, n harness.NodeID) error {
 	c.damaged[n] = c.damaged[n] && c.unrepaired
 	return c.Cluster.Undisturb(ctx, n)
 }
 
-func (c theirs) LeaveDamage(ctx context.Context, n harness.NodeID) error {
+func (c thirdParty) LeaveDamage(ctx context.Context, n harness.NodeID) error {
 	return c.Cluster.Undisturb(ctx, n)
 }
 
-func (c theirs) Restart(ctx context.Context, n harness.NodeID) error {
+func (c thirdParty) Restart(ctx context.Context, n harness.NodeID) error {
 	if c.refuses && c.damaged[n] {
 		return harness.ErrEnded
 	}
 	return c.Cluster.Restart(ctx, n)
 }
 
-func TestDamageKeepsToOneMinorityInEveryPlan(t *testing.T) {
-	c := theirs{Cluster: fake.New(5)}
+func TestDamageIsConfinedToOneMinority(t *testing.T) {
+	c := thirdParty{Cluster: fake.New(5)}
 	for seed := range uint64(200) {
 		n := Compose(&Partition{}, &Pause{}, &Kill{}, &Disk{})
 		if err := n.Check(c); err != nil {
@@ -84,7 +84,7 @@ func TestDamageKeepsToOneMinorityInEveryPlan(t *testing.T) {
 	}
 }
 
-// play injects and heals faults one after the other, and wants each to be verified.
+// play injects and heals faults one after the other, and requires each to be verified.
 func play(t *testing.T, n harness.Nemesis, c harness.Cluster, now func() time.Duration,
 	faults ...harness.Fault,
 ) {
@@ -102,14 +102,14 @@ func TestANodeMayRefuseToRunOnDamagedFiles(t *testing.T) {
 	rotten := harness.DiskFault{Rotten: 0.5, Stays: true}
 	rotting := harness.DiskFault{Rotting: 0.5, Stays: true}
 	for name, tt := range map[string]struct {
-		cluster        theirs
+		cluster        thirdParty
 		damage         harness.DiskFault
 		alive, damaged bool
 	}{
-		"it runs, and the damage stays":  {theirs{}, rotten, true, true},
-		"it refuses, and gets its file":  {theirs{refuses: true}, rotten, true, false},
-		"it refuses for good":            {theirs{refuses: true, unrepaired: true}, rotten, false, true},
-		"it refuses at its next restart": {theirs{refuses: true}, rotting, false, true},
+		"it runs, and the damage stays":  {thirdParty{}, rotten, true, true},
+		"it refuses, and gets its file":  {thirdParty{refuses: true}, rotten, true, false},
+		"it refuses for good":            {thirdParty{refuses: true, unrepaired: true}, rotten, false, true},
+		"it refuses at its next restart": {thirdParty{refuses: true}, rotting, false, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := tt.cluster
@@ -130,7 +130,7 @@ func TestANodeMayRefuseToRunOnDamagedFiles(t *testing.T) {
 func TestANodeThatExitsOnAFailingDiskIsStartedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner, now := stage(t)
-		c, ctx := theirs{Cluster: inner, damaged: map[harness.NodeID]bool{}}, t.Context()
+		c, ctx := thirdParty{Cluster: inner, damaged: map[harness.NodeID]bool{}}, t.Context()
 		n := Compose(&Disk{}, &Kill{})
 		full := harness.Fault{
 			ID: "f1", Kind: DiskKind, Nodes: c.Nodes()[:1], Disk: &harness.DiskFault{Full: true},

@@ -36,8 +36,8 @@ func skewed(s harness.Skew) harness.Fault {
 	return f
 }
 
-// TestEveryWayADisturbanceCanFailIsNoticed plants each defect of a backend.
-func TestEveryWayADisturbanceCanFailIsNoticed(t *testing.T) {
+// Each case gives the fake backend a defect, which verification must detect.
+func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 	for _, tt := range []struct {
 		name          string
 		nemesis       harness.Nemesis
@@ -150,15 +150,15 @@ func TestEveryWayADisturbanceCanFailIsNoticed(t *testing.T) {
 					t.Fatalf("problems %q, want %q; proven %t", got, tt.want, e.Proven())
 				}
 				if tt.want == "" && !c.Healthy() {
-					t.Error("the cluster is not well again")
+					t.Error("the cluster is not healthy again")
 				}
 			})
 		})
 	}
 }
 
-// Whoever is paused does not tell its time: the heal of its clock waits for it.
-func TestAClockIsLookedAtWhenItsNodeRunsAgain(t *testing.T) {
+// A paused node cannot report its time, so healing a clock fault waits until it resumes.
+func TestClockIsVerifiedOnceItsNodeResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		n := Compose(&Clock{}, &Pause{})
@@ -179,8 +179,8 @@ func TestAClockIsLookedAtWhenItsNodeRunsAgain(t *testing.T) {
 	})
 }
 
-// A plan keeps pauses away from dead nodes, but a kill may be healed late.
-func TestAFaultOfDeadNodesWaitsForOneToLive(t *testing.T) {
+// Plans avoid pausing dead nodes, but a kill may be healed late.
+func TestFaultOnDeadNodesWaitsForARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		n := Compose(&Pause{}, &Kill{})
@@ -209,8 +209,8 @@ func TestAFaultOfDeadNodesWaitsForOneToLive(t *testing.T) {
 	})
 }
 
-// A fault that was late to begin is given a moment before it is healed.
-func TestAFaultThatMetNothingYetIsGivenAMoment(t *testing.T) {
+// If a fault has had no effect yet, healing waits briefly for one.
+func TestHealWaitsBrieflyForAnEffect(t *testing.T) {
 	for _, tt := range []struct {
 		nemesis harness.Nemesis
 		fault   harness.Fault
@@ -233,8 +233,8 @@ func TestAFaultThatMetNothingYetIsGivenAMoment(t *testing.T) {
 	}
 }
 
-// A disk that failed was given up by its process: the heal begins another, but leaves the dead
-// to their killer and waits for the paused.
+// A process may abandon a failed disk, so healing restarts it. A killed node is left for the kill
+// to restart, and a paused node is awaited.
 func TestAHealedDiskGetsANewProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
@@ -272,12 +272,12 @@ func TestAHealedDiskGetsANewProcess(t *testing.T) {
 			}
 		}
 		if !c.Healthy() {
-			t.Error("the cluster is not well again")
+			t.Error("the cluster is not healthy again")
 		}
 	})
 }
 
-func TestDisturbancesArePlannedAsFarAsTheClusterCan(t *testing.T) {
+func TestOnlySupportedFaultsArePlanned(t *testing.T) {
 	c := fake.New(5)
 	for _, tt := range []struct {
 		nemesis harness.Nemesis
@@ -286,7 +286,8 @@ func TestDisturbancesArePlannedAsFarAsTheClusterCan(t *testing.T) {
 		{&Packet{}, []string{"flaky", "lossy", "slow"}},
 		{&Packet{Names: []string{"lossy"}}, []string{"lossy"}},
 		{&Clock{}, []string{"bump", "drift", "freeze", "strobe"}},
-		{&Disk{}, []string{"full", "rotten", "rotting", "slow"}}, // the fake's, and nothing that must be asked for
+		// Supported by the fake, and not opt-in.
+		{&Disk{}, []string{"full", "rotten", "rotting", "slow"}},
 	} {
 		if err := tt.nemesis.Check(c); err != nil {
 			t.Fatal(err)
@@ -333,9 +334,9 @@ func TestDisturbancesArePlannedAsFarAsTheClusterCan(t *testing.T) {
 	}
 }
 
-// In a plan of all kinds each partition has a stretch in which no fault holds nodes, and yet
-// faults lie across the ends of partitions.
-func TestPlansLeaveRoomToPartitions(t *testing.T) {
+// In a composed plan, each partition has an interval without node faults. Node faults still
+// sometimes overlap the start or the end of a partition.
+func TestPartitionsHaveAnIntervalWithoutNodeFaults(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	across := map[string]int{}
 	for seed := range uint64(300) {
@@ -373,7 +374,7 @@ func TestPlansLeaveRoomToPartitions(t *testing.T) {
 	}
 }
 
-func TestAllThatIsPossibleIsPlayed(t *testing.T) {
+func TestPossibleKeepsOnlySupportedNemeses(t *testing.T) {
 	cut := func(c harness.Cluster) harness.Cluster {
 		return struct {
 			harness.Cluster
@@ -396,7 +397,7 @@ func TestAllThatIsPossibleIsPlayed(t *testing.T) {
 	}
 }
 
-func TestBadLinksAreSomewhereOpenByThePlan(t *testing.T) {
+func TestPacketFaultsKeepAnUnblockedLink(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	together := 0
 	for seed := range uint64(200) {
@@ -428,7 +429,7 @@ func TestBadLinksAreSomewhereOpenByThePlan(t *testing.T) {
 	}
 }
 
-func TestBadDisksAreUsedByThePlan(t *testing.T) {
+func TestDiskFaultsTargetRunningNodes(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	bad := 0
 	for seed := range uint64(300) {
@@ -451,7 +452,7 @@ func TestBadDisksAreUsedByThePlan(t *testing.T) {
 	}
 }
 
-func TestDamageAtRestIsDoneToTheDeadAndProven(t *testing.T) {
+func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 	for name, tt := range map[string]struct {
 		defect func(*fake.Defects)
 		refuse bool

@@ -17,9 +17,9 @@
 // # Add a fault to a kind
 //
 // If clusters already have the capability, the fault is one entry in the Faults of its kind, for
-// example in clock.go. Put it last and wrap it in asked, which makes it opt-in: a new default fault
-// would change the plans of stored seeds (golden_test.go). Then run "make golden", which writes the
-// table in docs/FAULTS.md.
+// example in clock.go. Put it last and wrap it in optIn: a new default fault would change the
+// plans of stored seeds (golden_test.go). Then run "make golden", which writes the table in
+// docs/FAULTS.md.
 //
 // # Add a way to disturb packets
 //
@@ -52,7 +52,7 @@
 //
 // If no capability of a cluster fits, declare one in harness/cluster.go and implement it in
 // harness/cluster/fake, sim and docker, with a test in clustertest. If its faults have parameters,
-// [harness.Fault] gets a field for them, and schedule.Validate a check. Checkers hold the store to
-// no availability guarantee under an effect that they do not know: see ReachUnder in
+// add a field to [harness.Fault] and a check to schedule.Validate. Checkers require no
+// availability from the store under an effect that they do not know: see ReachUnder in
 // harness/checker/timeline/reach.go.
 package nemesis

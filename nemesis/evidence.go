@@ -17,19 +17,19 @@ const (
 )
 
 const (
-	// at links that have to be open, before they count as cut: bad ones lose probes
+	// probes of a link that should be open before it counts as blocked; degraded links lose probes
 	looksMax = 6
-	// failed probes reported one by one, for each stage and expectation
+	// maximum failed probes that are reported individually, per stage and expectation
 	probesMax = 20
-	// for a node to be started by whoever holds it, and to tell its time
+	// how long to wait for another fault to restart a node, and for the node to report its time
 	beginLimit = 8 * time.Second
-	retryEvery = 100 * time.Millisecond // between two looks at what should come true soon
-	// for links to carry packets again; a look alone takes seconds on a busy machine
+	retryEvery = 100 * time.Millisecond // polling interval
+	// how long to wait for links to carry packets again; one probe takes seconds on a busy machine
 	openLimit = 15 * time.Second
-	heldLimit = time.Minute // for other faults to let go of most nodes
+	heldLimit = time.Minute // how long to wait for other faults to release most nodes
 )
 
-// A proof collects evidence.
+// A proof collects the evidence of one fault.
 type proof struct {
 	*harness.Evidence
 	now func() time.Duration
@@ -39,7 +39,7 @@ func (p proof) problem(format string, args ...any) {
 	p.Problems = append(p.Problems, fmt.Sprintf(format, args...))
 }
 
-// missed notes the problem that the fault met nothing to affect.
+// missed records the problem that the fault had nothing to affect.
 func (p proof) missed(why string) {
 	p.Missed = true
 	p.problem("%s", why)
@@ -52,7 +52,7 @@ func (p proof) probe(when, what string, want, got bool) {
 	})
 }
 
-// links records how many of the links were as wanted, and those that were not.
+// links records whether all the links were in the expected state, and lists those that were not.
 func (p proof) links(when string, links []harness.Link, open bool, seen map[harness.Link]bool) {
 	if len(links) == 0 {
 		return
@@ -77,8 +77,8 @@ func (p proof) links(when string, links []harness.Link, open bool, seen map[harn
 	}
 }
 
-// observable returns the links of which a probe tells. It leaves out, and records, those of
-// dead nodes that have no network: nothing can be found out about them.
+// observable returns the links for which a probe has a result. It omits, and records, the links of
+// dead nodes without a network, which cannot be probed.
 func (p proof) observable(
 	when string,
 	links []harness.Link,
@@ -94,8 +94,8 @@ func (p proof) observable(
 	return some
 }
 
-// state records whether a node is in a state, "n3 paused", and a problem if that is not as
-// wanted or cannot be told.
+// state records whether a node is in a state, such as "n3 paused". It records a problem if that
+// differs from want or cannot be determined.
 func (p proof) state(when string, n harness.NodeID, state string, want bool, look func() (bool,
 	error),
 ) {
@@ -113,12 +113,11 @@ func (p proof) state(when string, n harness.NodeID, state string, want bool, loo
 	}
 }
 
-// hitLimit is how long a fault may take to meet its first packet or operation. On a busy
-// machine it may begin late, and its heal does not wait for that.
+// hitLimit is how long healing waits for a fault to affect its first packet or operation. On a
+// busy machine a fault may be injected late, while its heal is still on time.
 const hitLimit = 3 * time.Second
 
-// awaitHit waits until a look finds that the fault has met something, but not longer than
-// hitLimit.
+// awaitHit polls until look reports that the fault has had an effect, for at most hitLimit.
 func awaitHit(ctx context.Context, look func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, hitLimit)
 	defer cancel()
@@ -126,7 +125,7 @@ func awaitHit(ctx context.Context, look func() bool) {
 	}
 }
 
-// wait sleeps and reports whether ctx let it.
+// wait sleeps for d, and reports whether ctx is still active.
 func wait(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -138,9 +137,9 @@ func wait(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// persist retries until it succeeds or ctx is over: what a fault leaves behind would spoil the
-// rest of the run.
-func persist(ctx context.Context, undo func() error) error {
+// retry calls undo until it succeeds or ctx ends. Healing must not give up early, because a
+// leftover fault would invalidate the rest of the run.
+func retry(ctx context.Context, undo func() error) error {
 	for {
 		err := undo()
 		if err == nil {

@@ -12,13 +12,13 @@ import (
 // A third-party store may exit when its disk fails or its files are damaged. That is correct, so
 // the registry lists such a node as dead, and other faults leave it alone.
 
-// damagedFiles stands in the registry for all damage that stays.
+// damagedFiles is the registry's pseudo fault ID for all permanent damage.
 const damagedFiles = "damaged files"
 
-// exits are the nodes that may exit by themselves.
+// exits tracks the nodes that are allowed to exit by themselves.
 type exits struct {
-	causes map[harness.NodeID][]string // faults, or damagedFiles; the last is blamed
-	killer harness.Killer              // tells whether they have
+	causes map[harness.NodeID][]string // fault IDs or damagedFiles; an exit counts for the last
+	killer harness.Killer              // to check whether a node has exited
 }
 
 // tolerateExit notes that a cause may make a node exit.
@@ -57,7 +57,8 @@ func (reg *registry) hold(ctx context.Context, e proof, s side, f harness.Fault)
 	return nil
 }
 
-// restart starts a node. One that may exit, and does so at once, is no error.
+// restart starts a node. If the node is allowed to exit and does so immediately, that is not an
+// error.
 func (reg *registry) restart(ctx context.Context, k harness.Killer, n harness.NodeID) error {
 	err := k.Restart(ctx, n)
 	if reg.mayExit(n) && errors.Is(err, harness.ErrEnded) {

@@ -21,14 +21,14 @@ const FuncKind = "custom"
 type Func struct {
 	Name   string
 	Inject func(ctx context.Context, node string) error
-	// Heal is called even if Inject failed, and again until it succeeds.
+	// Heal is called even if Inject failed, and is retried until it succeeds.
 	Heal func(ctx context.Context, node string) error
 	// Active observes whether the fault is in effect. It must be false before Inject, true after
 	// Inject and before Heal, and false after Heal. Otherwise the run is unknown.
 	Active func(ctx context.Context, node string) (bool, error)
 }
 
-// Funcs is the nemesis that injects such faults in turn.
+// Funcs is the nemesis that injects such faults one at a time.
 type Funcs []Func
 
 // Name returns "custom" with the names of the faults.
@@ -57,7 +57,7 @@ func (fs Funcs) Check(harness.Cluster) error {
 	return nil
 }
 
-// Plan draws the faults, one at a time.
+// Plan schedules the faults, one at a time.
 func (fs Funcs) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	k := Kind{Name: FuncKind}
 	for _, f := range fs {
@@ -124,7 +124,7 @@ type funcCall struct {
 func (c funcCall) start(ctx context.Context) error { return c.Inject(ctx, string(c.node)) }
 
 func (c funcCall) stop(ctx context.Context) error {
-	return c.reg.persist(ctx, func() error { return c.Heal(ctx, string(c.node)) })
+	return c.reg.retry(ctx, func() error { return c.Heal(ctx, string(c.node)) })
 }
 
 func (c funcCall) expect(ctx context.Context, e proof, when string, want bool) {

@@ -12,8 +12,8 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// TestGoldenPlans: stored seeds plan the faults that they planned when they were stored. The sums
-// change only if that is meant: a fault that takes part without being asked for does it.
+// Stored seeds must keep planning the same faults. Update the checksums only for an intended
+// change, such as a new default fault.
 func TestGoldenPlans(t *testing.T) {
 	roles := []string{"coordinator", "preference-list", "replicas", "hint-holder"}
 	nodes := fake.New(5).Nodes()

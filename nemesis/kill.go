@@ -15,10 +15,10 @@ import (
 // KillKind is the kind of a [Kill]'s faults.
 const KillKind = "kill"
 
-// Signals of a kill, as a fault's Signal has them. No signal is SignalKill.
+// Values of a kill's Fault.Signal. Empty means SignalKill.
 const (
 	SignalKill = "KILL" // the process ends at once; in a simulation its machine loses power
-	SignalTerm = "TERM" // the process is asked to end in an orderly way
+	SignalTerm = "TERM" // the process is asked to shut down gracefully
 )
 
 // A Kill crashes processes, and heals by restarting them on the same disks. The zero value injects
@@ -28,7 +28,7 @@ type Kill struct {
 	// the faults to inject; default all of the above; also roles, see [harness.Role], and lists of
 	// nodes ("n1-n3")
 	Names  []string
-	Timing schedule.Timing // its rhythm
+	Timing schedule.Timing // fault durations and gaps
 
 	upgrading bool // the nodes start on an old version
 	registered
@@ -55,8 +55,8 @@ func evicts(name string) bool { return name == podDeleted || name == podDrained 
 var errNoEvictor = errors.New(
 	"delete and drain need pods of Kubernetes: --attach k8s:NAMESPACE/statefulset/NAME")
 
-// allDeadMax is how long all nodes may be dead. It is long enough to forget all that is not
-// on disk; more would only be load that nobody serves.
+// allDeadMax is the longest time for which all nodes are dead. A short outage already loses
+// everything in memory; a longer one would only add failed requests.
 const allDeadMax = 2 * time.Second
 
 var kills = Kind{
@@ -66,19 +66,19 @@ var kills = Kind{
 		minority.fault("minority", nil),
 		majority.fault("majority", nil),
 		all.fault("all", nil),
-		described("all in turn", all.fault("rolling", nil)),
+		described("each node in turn", all.fault("rolling", nil)),
 		described("one, by SIGTERM", one.fault("terminate", terminated)),
-		described("all in turn, by SIGTERM; with `--upgrade-from` to a new version",
+		described("each node in turn, by SIGTERM; with `--upgrade-from` to a new version",
 			all.fault(upgradeName, terminated)),
-		asked("Kubernetes deletes a pod", one.fault(podDeleted, terminated)),
-		asked("Kubernetes evicts a pod from its cordoned machine",
+		optIn("Kubernetes deletes a pod", one.fault(podDeleted, terminated)),
+		optIn("Kubernetes evicts a pod from its cordoned machine",
 			one.fault(podDrained, terminated)),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Kill{Names: names, Timing: t}
 	},
 	Containers: "the Docker Engine sends KILL or TERM",
-	Simulated:  "loss of power, or an orderly end",
+	Simulated:  "power loss, or a graceful shutdown",
 	Proof:      "the state of each process",
 	Able:       has[harness.Killer],
 	needs:      "kill nodes",
@@ -86,7 +86,7 @@ var kills = Kind{
 
 func terminated(_ *rand.Rand, f *harness.Fault) { f.Signal = SignalTerm }
 
-// Name returns "kill", with the names that it is limited to.
+// Name returns "kill", followed by the selected fault names, if any.
 func (k *Kill) Name() string { return kills.title(k.Names) }
 
 func (k *Kill) kinds() []string { return []string{KillKind} }
@@ -126,8 +126,8 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	return schedule.Merge(plan)
 }
 
-// inTurn makes a fault of each of a fault's nodes, in their order: each node is down for
-// three quarters of its part of the time.
+// inTurn splits a fault into consecutive faults of one node each. Each node is down for three
+// quarters of its share of the time.
 func inTurn(f harness.Fault) []harness.Fault {
 	turn := (f.Stop - f.Start) / time.Duration(len(f.Nodes))
 	faults := make([]harness.Fault, len(f.Nodes))
@@ -155,7 +155,7 @@ func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 			"the cluster cannot kill nodes, or the fault names none, or an unknown signal %q",
 			f.Signal,
 		)
-		return *e.Evidence, fmt.Errorf("inject %s: nobody to kill, or no way to", f.ID)
+		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
 	if err := reg.hold(ctx, e, injecting, f); err != nil {
 		return *e.Evidence, err
@@ -170,11 +170,11 @@ func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 			e.problem("%s was not killed: %v", n, err)
 			errs = append(errs, err)
 		}
-		reg.markDead(n, f.ID) // whatever was said: it may be half dead, and is to be started again
+		reg.markDead(n, f.ID) // even after an error it may be dead and need a restart
 	}
 	if len(errs) < len(f.Nodes) {
 		e.Injected = now()
-		k.holds(ctx, e, cl, c.Nodes(), f)
+		k.verifyActive(ctx, e, cl, c.Nodes(), f)
 	}
 	if f.Upgrade && len(errs) == 0 {
 		errs = append(errs, upgrade(ctx, e, c, f))
@@ -194,7 +194,7 @@ func (k *Kill) end(ctx context.Context, c harness.Cluster, cl harness.Killer, n 
 	}
 	if p, ok := c.(harness.Pauser); ok && k.registry().isPaused(n) {
 		if err := p.Resume(ctx, n); err != nil {
-			return fmt.Errorf("resume %s, which is to end: %w", n, err)
+			return fmt.Errorf("resume %s to terminate it: %w", n, err)
 		}
 	}
 	pods, ok := c.(Evictor)
@@ -209,10 +209,10 @@ func (k *Kill) end(ctx context.Context, c harness.Cluster, cl harness.Killer, n 
 	return pods.DeletePod(ctx, n)
 }
 
-// drain waits for the disruption budget. Other faults go on meanwhile, since they may have spent
-// it.
+// drain evicts a pod once its disruption budget allows it. It releases the lock while waiting,
+// because other faults may have used up the budget.
 func (k *Kill) drain(ctx context.Context, pods Evictor, n harness.NodeID) (err error) {
-	waited := k.registry().persist(ctx, func() error {
+	waited := k.registry().retry(ctx, func() error {
 		var allowed bool
 		if allowed, err = pods.Drain(ctx, n); allowed || err != nil {
 			return nil
@@ -222,8 +222,8 @@ func (k *Kill) drain(ctx context.Context, pods Evictor, n harness.NodeID) (err e
 	return errors.Join(err, waited)
 }
 
-// terminate ends a process in an orderly way. One may end complaining, of its disk perhaps;
-// what counts is that it ended.
+// terminate shuts a process down gracefully. An error from the shutdown, for example about its
+// disk, is ignored if the process has exited.
 func terminate(ctx context.Context, c harness.Killer, n harness.NodeID) error {
 	err := c.Terminate(ctx, n)
 	if err == nil {
@@ -252,7 +252,7 @@ func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	}
 	defer reg.release()
 	if e.Injected > 0 {
-		k.holds(ctx, pr, cl, c.Nodes(), f)
+		k.verifyActive(ctx, pr, cl, c.Nodes(), f)
 	}
 	var errs []error
 	for _, n := range f.Nodes {
@@ -274,14 +274,14 @@ func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	return nil
 }
 
-// startAgain starts a dead node, unless another fault keeps it dead. The registry lists it as
-// dead until it lives.
+// startAgain restarts a dead node, unless another fault keeps it dead. The registry lists it as
+// dead until it has started.
 func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.NodeID,
 	fault string,
 ) error {
-	err := reg.persist(ctx, func() error {
+	err := reg.retry(ctx, func() error {
 		if slices.ContainsFunc(reg.dead[n], func(by string) bool { return by != fault }) {
-			return nil // another's to start, which held it first or holds it by now
+			return nil // another fault keeps it dead, and will restart it
 		}
 		return reg.restart(ctx, c, n)
 	})
@@ -289,10 +289,9 @@ func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.
 	return err
 }
 
-// holds verifies that the fault's nodes are dead and that, unless faults hold all nodes, one of
-// the others lives. Not all others need to live: a store may end because another fault has made
-// its disk bad.
-func (k *Kill) holds(ctx context.Context, e proof, cl harness.Killer, nodes []harness.NodeID,
+// verifyActive verifies that the fault's nodes are dead, and that one other node is alive unless
+// faults have killed all. One is enough, because a node may have exited due to a disk fault.
+func (k *Kill) verifyActive(ctx context.Context, e proof, cl harness.Killer, nodes []harness.NodeID,
 	f harness.Fault,
 ) {
 	reg := k.registry()

@@ -63,7 +63,7 @@ func TestEveryWayAKillCanFailIsNoticed(t *testing.T) {
 				if tt.later != nil {
 					c.Break(tt.later)
 				}
-				_ = k.Heal(ctx, c, f, &e, now) // its error is a problem as well
+				_ = k.Heal(ctx, c, f, &e, now) // the error is also recorded as a problem
 				if got := problems(e); (tt.want == "") != (got == "") || !strings.Contains(got,
 					tt.want) {
 					t.Fatalf("problems %q, want %q", got, tt.want)
@@ -76,9 +76,9 @@ func TestEveryWayAKillCanFailIsNoticed(t *testing.T) {
 	}
 }
 
-// A store may end because of its disk: that others live is proof enough that not just everything
-// was killed.
-func TestAKillIsProvenBesideAStoreThatEndedByItself(t *testing.T) {
+// A node may exit because of its disk. One live node is enough to show that the kill did not hit
+// all nodes.
+func TestKillIsVerifiedIfAnotherNodeExited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		k := &Kill{}
@@ -95,7 +95,7 @@ func TestAKillIsProvenBesideAStoreThatEndedByItself(t *testing.T) {
 	})
 }
 
-func TestAProcessThatRoseByItselfIsNoticed(t *testing.T) {
+func TestUnexpectedRestartIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		k := &Kill{}
@@ -113,9 +113,8 @@ func TestAProcessThatRoseByItselfIsNoticed(t *testing.T) {
 	})
 }
 
-// An overlap is a kill f1 of n2 and n4 beside a fault f2; steps are "+f1", inject, and
-// "-f1", heal. Both faults must be proven, whatever the order, with the words in the
-// evidence of f2.
+// Each case overlaps a kill f1 of n2 and n4 with a fault f2. In steps, "+f1" injects and "-f1"
+// heals. Both faults must be verified in any order, and the evidence of f2 must contain words.
 func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 	on := func(kind, signal string, nodes ...harness.NodeID) harness.Fault {
 		return harness.Fault{ID: "f2", Kind: kind, Signal: signal, Nodes: nodes}
@@ -126,7 +125,7 @@ func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 		other  harness.Fault
 		steps  string
 		words  string
-		lost   bool // f2 struck nobody, which is a problem
+		lost   bool // f2 affected no node, which is a problem
 	}{
 		{
 			name: "a kill ends a pause", other: on(PauseKind, "", "n2", "n3"),
@@ -205,7 +204,7 @@ func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 	}
 }
 
-func TestKillsArePlannedSoThatTheyCanBeProven(t *testing.T) {
+func TestKillsArePlannedToBeVerifiable(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	names, pauses := map[string]int{}, 0
 	for seed := range uint64(200) {
@@ -246,7 +245,7 @@ func TestKillsArePlannedSoThatTheyCanBeProven(t *testing.T) {
 	}
 }
 
-func TestKillsInTurnTakeEachNodeOnce(t *testing.T) {
+func TestRollingKillHitsEachNodeOnce(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	k := &Kill{Names: []string{"rolling"}}
 	plan := k.Plan(rand.New(rand.NewPCG(3, 1)), nodes, 11*time.Second)
@@ -264,7 +263,7 @@ func TestKillsInTurnTakeEachNodeOnce(t *testing.T) {
 	}
 }
 
-// evicting notes how pods were ended.
+// evicting records how pods were ended.
 type evicting struct {
 	*fake.Cluster
 	how string

@@ -18,8 +18,8 @@ const upgradeName = "upgrade"
 // upgradeDown is how long a node stays down for its upgrade, in a load that is long enough.
 const upgradeDown = 2 * time.Second
 
-// planUpgrade spreads one rolling upgrade over the load, so that the old version writes data, every
-// mix of versions serves for a while, and the new version has the end.
+// planUpgrade spreads one rolling upgrade over the load. The old version writes data first, every
+// mix of versions serves for a while, and the new version serves alone at the end.
 func planUpgrade(r *rand.Rand, nodes []harness.NodeID, span time.Duration) (plan []harness.Fault) {
 	step := span / time.Duration(len(nodes)+1)
 	down := min(upgradeDown, step/3)
@@ -33,7 +33,7 @@ func planUpgrade(r *rand.Rand, nodes []harness.NodeID, span time.Duration) (plan
 	return plan
 }
 
-// besideUpgrade returns the names of the other kills of a run with an upgrade.
+// besideUpgrade returns the names of the other kill faults in a run with an upgrade.
 func (k *Kill) besideUpgrade(nodes []harness.NodeID) (names []string) {
 	for _, m := range kills.plus(listed(k.Names, nodes)).chosen(k.Names) {
 		names = append(names, m.Name)

@@ -36,7 +36,8 @@ type Kind struct {
 	why   string // why a cluster may lack the capability
 }
 
-// kinds are in the order in which a nemesis of all kinds plans them, which seeds depend on.
+// kinds lists all kinds in the order in which "--nemesis all" plans them. Stored seeds depend on
+// this order.
 var kinds = []Kind{
 	partitions, pauses, kills, packets, clocks, disks, memberships, operators,
 	powerLosses,
@@ -45,8 +46,8 @@ var kinds = []Kind{
 // Kinds lists all kinds of fault.
 func Kinds() []Kind { return slices.Clone(kinds) }
 
-// SimulatedKinds lists the kinds of fault that a simulation has. Searches draw from them by
-// position, so what only containers can do is left out.
+// SimulatedKinds lists the kinds of fault that the simulation supports. Searches select from them
+// by position, so faults that need containers are omitted.
 func SimulatedKinds() []Kind {
 	simulated := slices.DeleteFunc(Kinds(), func(k Kind) bool { return k.Name == PowerKind })
 	for i, k := range simulated {
@@ -63,19 +64,19 @@ func has[Capability any](c harness.Cluster) bool {
 	return ok
 }
 
-// stops reports whether the fault's nodes serve nobody while it is active. An upgrade does not
-// count: it is short, and a plan must not leave out any node.
+// stops reports whether the fault stops its nodes while it is active. An upgrade does not count:
+// it is short, and plan adjustments must not drop it for any node.
 func stops(f harness.Fault) bool {
 	return !f.Upgrade && f.Does(harness.FreezesNodes|harness.KillsNodes)
 }
 
-// plus is the kind with further faults.
+// plus returns the kind with additional faults.
 func (k Kind) plus(faults []schedule.Maker) Kind {
 	k.Faults = slices.Concat(k.Faults, faults)
 	return k
 }
 
-// title names a nemesis as a command line does: the kind, and the faults that it is limited to.
+// title formats the kind and the selected fault names as on a command line.
 func (k Kind) title(names []string) string {
 	if len(names) == 0 {
 		return k.Name
@@ -83,7 +84,7 @@ func (k Kind) title(names []string) string {
 	return k.Name + "=" + strings.Join(names, "+")
 }
 
-// draw plans the named faults, one at a time; without names all that need not be asked for.
+// draw plans the named faults, one at a time. Without names it plans all that are not opt-in.
 func (k Kind) draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t schedule.Timing,
 	names []string,
 ) []harness.Fault {
@@ -119,7 +120,7 @@ func (k Kind) remedy(c harness.Cluster) string {
 	return cmp.Or(k.why, "its cluster does not implement this fault") + "; " + chooseAnother
 }
 
-// check says what keeps a cluster from having the named faults.
+// check returns an error if the cluster does not support the named faults.
 func (k Kind) check(c harness.Cluster, names []string) error {
 	var errs []error
 	bad := func(format string, args ...any) {
@@ -148,16 +149,16 @@ func (k Kind) check(c harness.Cluster, names []string) error {
 	return errors.Join(errs...)
 }
 
-// An ability is which faults of a kind a cluster can make, and which it cannot.
+// An ability lists which faults of a kind a cluster supports, and which it does not.
 type ability struct {
 	names []string
 	lacks []harness.Skip
 }
 
-// Skipped reports what the cluster cannot do.
+// Skipped lists the faults that the cluster does not support.
 func (a *ability) Skipped() []harness.Skip { return a.lacks }
 
-// either is what was asked for, or else what the cluster can make.
+// either returns the requested fault names, or all supported ones if there are none.
 func (a *ability) either(asked []string) []string {
 	if len(asked) > 0 {
 		return asked
@@ -165,8 +166,9 @@ func (a *ability) either(asked []string) []string {
 	return a.names
 }
 
-// ability finds the faults that a cluster can make. Does lists what a fault takes, can what the
-// cluster has. It is an error if a named fault cannot be made, or if none can.
+// ability determines which faults a cluster supports. does lists the effects that a fault needs,
+// and can those that the cluster has. It returns an error if a named fault is unsupported, or if
+// all are.
 func (k Kind) ability(c harness.Cluster, names, can []string,
 	does func(harness.Fault) []string,
 ) (a ability, err error) {

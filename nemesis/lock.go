@@ -9,21 +9,22 @@ import (
 	"cartwheel/harness"
 )
 
-// A lock is held over calls of the cluster. It is a channel, so that waiting for it ends with
-// the context and lets virtual time pass. The channel is made at first use, because it belongs
-// to the bubble of a simulation, and a nemesis may be older than that. The zero value works.
+// A lock is a mutex that may be held across calls to the cluster. It is a channel, so that a wait
+// can be cancelled and lets virtual time advance. The channel is created on first use, because it
+// must belong to the simulation's synctest bubble and a nemesis may be created outside it. The
+// zero value is ready to use.
 type lock struct {
 	once sync.Once
 	ch   chan struct{}
 }
 
-// moment is how long a lock rests between two holders. It is longer than the nanoseconds by
-// which a runner separates faults that are planned for one instant.
+// moment is the pause between two holders of a lock. It is longer than the nanoseconds by which
+// the runner separates faults that are planned for the same instant.
 const moment = time.Microsecond
 
-// acquire returns once the lock is held, or with the context's error. It then waits a moment.
-// In virtual time the holder before has recorded its fault by then, so that the scheduler does
-// not decide the order of the records.
+// acquire returns once the lock is held, or with the context's error. After acquiring it, it
+// sleeps briefly. In virtual time this lets the previous holder record its fault first, so that
+// the order of history lines does not depend on the scheduler.
 func (l *lock) acquire(ctx context.Context) error {
 	l.once.Do(func() { l.ch = make(chan struct{}, 1) })
 	select {
@@ -37,7 +38,7 @@ func (l *lock) acquire(ctx context.Context) error {
 
 func (l *lock) release() { <-l.ch }
 
-// A side of a fault is its injection or its heal.
+// A side is one of the two steps of a fault, injection or healing, with its words for messages.
 type side struct{ verb, done string }
 
 var (
@@ -45,7 +46,7 @@ var (
 	healing   = side{"heal", "healed"}
 )
 
-// hold acquires the lock to inject or heal a fault. A failure is a problem of the fault.
+// hold acquires the lock to inject or heal a fault. A failure is recorded in the fault's evidence.
 func (l *lock) hold(ctx context.Context, e proof, s side, f harness.Fault) error {
 	err := l.acquire(ctx)
 	if err == nil {
@@ -55,8 +56,8 @@ func (l *lock) hold(ctx context.Context, e proof, s side, f harness.Fault) error
 	return fmt.Errorf("%s %s: %w", s.verb, f.ID, err)
 }
 
-// await acquires a lock that the fault before holds until it is healed. If that takes too long, the
-// fault before has the problem, and this one is left out.
+// await acquires a lock that the previous fault holds until it is healed. On a timeout this fault
+// is recorded as missed; the previous fault reports the real problem.
 func (l *lock) await(ctx context.Context, e proof, f harness.Fault) error {
 	err := l.acquire(ctx)
 	if err == nil {
@@ -66,9 +67,9 @@ func (l *lock) await(ctx context.Context, e proof, f harness.Fault) error {
 	return fmt.Errorf("inject %s: %w", f.ID, err)
 }
 
-// turns keeps two faults of a nemesis from being active at once, since their probes would
-// look at the same clock or disk. Plans keep them apart, but a heal may be late: it may wait
-// for a node to run.
+// turns keeps two faults of a nemesis from being active at once, since their probes would observe
+// the same clock or disk. Plans keep them apart, but healing may be late because it waits for a
+// node to run.
 type turns struct {
 	turn  lock   // held while a fault is active
 	begun string // the active fault; guarded by the registry's lock
@@ -87,11 +88,11 @@ func (t *turns) begin(ctx context.Context, reg *registry, e proof, f harness.Fau
 	return nil
 }
 
-// has reports whether it is the fault's turn. Otherwise it never began, and what it would have
-// touched belongs to another. The caller holds the registry's lock.
+// has reports whether f is the active fault. If not, f was never injected, and healing it must not
+// touch the state of another fault. The caller holds the registry's lock.
 func (t *turns) has(f harness.Fault) bool { return t.begun == f.ID }
 
-// end passes the turn on. The caller holds the registry's lock.
+// end lets the next fault begin. The caller holds the registry's lock.
 func (t *turns) end() {
 	t.begun = ""
 	t.turn.release()

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// A waiter goes on at a later instant than the one at which the lock was released, so what
-// the holder does at once comes first.
-func TestALockIsHandedOverInALaterInstant(t *testing.T) {
+// A waiter resumes at a later virtual time than the release, so whatever the previous holder does
+// right after releasing happens first.
+func TestLockHandoverAdvancesVirtualTime(t *testing.T) {
 	for range 200 {
 		synctest.Test(t, func(t *testing.T) {
 			var l lock
@@ -26,7 +26,7 @@ func TestALockIsHandedOverInALaterInstant(t *testing.T) {
 			}
 			var wg sync.WaitGroup
 			for i := range 4 {
-				time.Sleep(time.Nanosecond) // they ask in turn
+				time.Sleep(time.Nanosecond) // fixes the order of the waiters
 				wg.Go(func() {
 					if err := l.acquire(t.Context()); err != nil {
 						t.Error(err)
@@ -36,7 +36,7 @@ func TestALockIsHandedOverInALaterInstant(t *testing.T) {
 						time.Sleep(time.Second)
 					}
 					l.release()
-					runtime.Gosched() // whoever waits may run first
+					runtime.Gosched() // gives a waiter the chance to run first
 					note(i)
 				})
 			}
@@ -48,7 +48,7 @@ func TestALockIsHandedOverInALaterInstant(t *testing.T) {
 	}
 }
 
-func TestWhoGivesUpTellsWhatWasWrongAndNotThatItsTimeWasOver(t *testing.T) {
+func TestRetryReturnsTheCauseRatherThanTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -58,7 +58,7 @@ func TestWhoGivesUpTellsWhatWasWrongAndNotThatItsTimeWasOver(t *testing.T) {
 		}
 		defer w.release()
 		tries := 0
-		err := w.persist(ctx, func() error {
+		err := w.retry(ctx, func() error {
 			if tries++; tries == 1 {
 				return moving
 			}

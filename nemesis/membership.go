@@ -21,42 +21,42 @@ const MembershipKind = "membership"
 // at a time. Healing reverts the change, removes added machines, and waits until all data has
 // moved.
 //
-// Names may ask for others:
+// Names may select other changes:
 //
-//   - tour: changes that overlap. Two machines join and leave again; then a member leaves, and
+//   - tour: overlapping changes. Two machines join and leave again; then a member leaves, and
 //     another is replaced. So five members become seven and then four.
 //   - late-leave, late-rebuild: the change begins when a partition has just ended.
 //   - amid-leave: a partition begins just before the change and ends with it (see [Compose]).
-//     The member that leaves is the one that hears the fewest others.
+//     The member that leaves is the most isolated one.
 //   - rebuild: a member loses its disk, and the node that starts afresh on the same machine takes
 //     its place for good. Undoing it would copy the data once more, and hide what was lost.
 //   - zombie: a dead member is replaced, comes back with its disk and asks for its place.
-//   - evict: a member that works is replaced as if it were lost, and has to notice.
+//   - evict: a healthy member is replaced as if it were lost, and has to notice.
 //   - weigh: a member gets a zone of its own and twice the capacity, so it owns far more.
 //   - abort: the same, and the operator aborts the change at once.
 //   - rivals: two operators commit different capacities at two nodes at the same moment.
 //   - move: a member gets another address for good. The heal takes the old one away.
 //   - rewind: a member gets back the disk that it had when the fault began, runs for a while,
-//     and is replaced. It should keep to itself what it brings back.
+//     and is replaced. Its stale data must not spread.
 //
-// Most nodes must know of each change before it is undone, and all of them afterwards. A node
-// that another fault holds or cuts off hears of it late, so not all nodes know at all times.
+// A majority of the nodes must know of each change before it is reverted, and all nodes must agree
+// afterwards. A majority is enough because other faults may stop or partition the rest.
 type Membership struct {
-	Names []string // of memberships; default join, leave and replace
-	// its rhythm; default a change of 8 to 12 seconds, and 15 to 25 between two: to undo one takes
-	// as long
+	Names []string // the changes to make; default join, leave and replace
+	// fault durations and gaps; by default a change lasts 8 to 12 seconds, with gaps of 15 to 25
+	// seconds, because reverting it takes as long
 	Timing schedule.Timing
 
 	store harness.MemberChanger // nil: the target has none
 	// nil unless the store is a third-party one, see membership_commands.go
 	commands commandedChanger
-	able     Kind // with the changes that it has commands for; set by Check
+	able     Kind // the changes that the store has commands for; set by Check
 	lacks    []harness.Skip
 	failed   bool // a change by commands was not verified; guarded by the registry's lock
-	// held while a change is made or undone, and by one that is not of a tour in between
+	// held from Inject to the end of Heal; in a tour only during each of the two calls
 	turn  lock
 	begun []harness.Fault // active changes; guarded by the registry's lock
-	// by rebuild: the node that has lost its disk; guarded by the registry's lock
+	// for each rebuild fault, the node that lost its disk; guarded by the registry's lock
 	lost map[string]harness.NodeID
 	registered
 }
@@ -65,30 +65,30 @@ var memberships = Kind{
 	Name: MembershipKind,
 	Faults: []schedule.Maker{
 		nobody.fault("join", nil),
-		oneOf(4).fault("leave", nil), // so that three are left, which is what replication takes
+		oneOf(4).fault("leave", nil), // three must remain, one for each replica
 		oneOf(4).fault("replace", nil),
-		asked(
+		optIn(
 			"five members grow to seven, then shrink to four",
 			target{5, all.count}.fault(Tour, nil),
 		),
-		asked("during a partition", oneOf(4).fault(amid+"leave", nil)),
-		asked("as a partition ends", oneOf(4).fault(late+"leave", nil)),
-		asked("a disk is lost, its machine stays", oneOf(4).fault(rebuild, nil)),
-		asked("", oneOf(4).fault(late+rebuild, nil)),
-		asked("a replaced node comes back", oneOf(4).fault(zombie, nil)),
-		asked("a member that works is taken for lost", oneOf(4).fault(evict, nil)),
-		asked("a member moves to another zone and owns more", oneOf(4).fault(weigh, nil)),
-		asked("simulated only: a member comes back with an old disk", oneOf(4).fault(rewind, nil)),
-		asked("a change is aborted", oneOf(4).fault(abort, nil)),
-		asked("two operators commit at once", oneOf(4).fault(rivals, nil)),
-		asked("simulated only: a member gets another address", oneOf(4).fault(move, nil)),
+		optIn("during a partition", oneOf(4).fault(amid+"leave", nil)),
+		optIn("as a partition ends", oneOf(4).fault(late+"leave", nil)),
+		optIn("a node loses its disk and is rebuilt in place", oneOf(4).fault(rebuild, nil)),
+		optIn("", oneOf(4).fault(late+rebuild, nil)),
+		optIn("a replaced node comes back", oneOf(4).fault(zombie, nil)),
+		optIn("a healthy member is replaced", oneOf(4).fault(evict, nil)),
+		optIn("a member moves to another zone and owns more", oneOf(4).fault(weigh, nil)),
+		optIn("simulated only: a member comes back with an old disk", oneOf(4).fault(rewind, nil)),
+		optIn("a change is aborted", oneOf(4).fault(abort, nil)),
+		optIn("two operators commit at once", oneOf(4).fault(rivals, nil)),
+		optIn("simulated only: a member gets another address", oneOf(4).fault(move, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Membership{Names: names, Timing: t}
 	},
-	Containers: "pods are added, emptied and removed",
+	Containers: "pods are added, wiped and removed",
 	Simulated:  "the same with simulated machines",
-	Proof:      "the members that a majority of the nodes knows",
+	Proof:      "the member list of a majority of the nodes",
 	Able: has[interface {
 		harness.Resizer
 		harness.Killer
@@ -97,7 +97,7 @@ var memberships = Kind{
 	why:   "only nodes that the run starts can join and leave",
 }
 
-// Name returns "membership", with the names that it is limited to.
+// Name returns "membership", followed by the selected fault names, if any.
 func (m *Membership) Name() string { return memberships.title(m.Names) }
 
 func (m *Membership) kinds() []string { return []string{MembershipKind} }
@@ -120,7 +120,7 @@ func (m *Membership) Check(c harness.Cluster) error {
 			MembershipKind))
 	}
 	if _, rewinds := c.(harness.Rewinder); slices.Contains(m.Names, rewind) && !rewinds {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: the cluster keeps no images of disks",
+		err = errors.Join(err, fmt.Errorf("nemesis %s: the cluster cannot save disk images",
 			MembershipKind))
 	}
 	if _, weighs := m.store.(harness.Weigher); slices.Contains(m.Names, weigh) && !weighs {
@@ -129,7 +129,7 @@ func (m *Membership) Check(c harness.Cluster) error {
 	}
 	if _, able := m.store.(harness.Rivals); !able &&
 		(slices.Contains(m.Names, abort) || slices.Contains(m.Names, rivals)) {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: the target has no %s and no %s",
+		err = errors.Join(err, fmt.Errorf("nemesis %s: the target does not support %s or %s",
 			MembershipKind, abort, rivals))
 	}
 	if _, moves := m.store.(harness.Mover); slices.Contains(m.Names, move) &&
@@ -144,11 +144,11 @@ func (m *Membership) Check(c harness.Cluster) error {
 	return err
 }
 
-// changeEvery is the pause before a refused change is asked for again: a store may have to
-// compute a layout before it can refuse.
+// changeEvery is the pause before a refused change is retried. It is long because a store may have
+// to compute a layout before it can refuse.
 const changeEvery = time.Second
 
-// A change is a change of members at work, with all that it takes.
+// A change holds everything that is needed to make or revert one membership change.
 type change struct {
 	proof
 	reg     *registry
@@ -156,14 +156,14 @@ type change struct {
 	cluster harness.Cluster
 	harness.Resizer
 	harness.Killer
-	store   harness.MemberChanger
-	inForce []harness.Fault // the other changes
-	lost    harness.NodeID  // of a rebuild: the node that has lost its disk
+	store  harness.MemberChanger
+	active []harness.Fault // the other active changes
+	lost   harness.NodeID  // rebuild only: the node that lost its disk
 }
 
 var errNoMembership = errors.New(
-	"the cluster has no more machines, or the target's members cannot change, " +
-		"or the fault names nobody",
+	"the cluster cannot add machines, or the target's members cannot change, " +
+		"or the fault does not name the right nodes",
 )
 
 func (m *Membership) change(c harness.Cluster, f harness.Fault, e *harness.Evidence,
@@ -203,7 +203,7 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 		return *ch.Evidence, err
 	}
 	end, limited := ctx.Deadline()
-	rushed := limited && time.Until(end) < time.Since(due) // the wait took most of its time
+	rushed := limited && time.Until(end) < time.Since(due) // waiting used most of the time limit
 	if err := ch.reg.hold(ctx, ch.proof, injecting, f); err != nil {
 		m.turn.release()
 		return *ch.Evidence, err
@@ -213,7 +213,7 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 		m.turn.release()
 		return *ch.Evidence, errEarlierChange
 	}
-	ch.inForce = slices.Clone(m.begun)
+	ch.active = slices.Clone(m.begun)
 	m.begun = append(m.begun, f)
 	if m.commands != nil {
 		err := commandedChange{ch, m.commands}.inject(ctx)
@@ -223,10 +223,10 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 		defer m.turn.release()
 	}
 	if err := ch.expectKnown(ctx, before); err != nil && inTour(f) {
-		// What the change before still moves may need the very node that would be wiped.
-		m.begun = ch.inForce
+		// The previous change may still be moving data from the node that this one would wipe.
+		m.begun = ch.active
 		return *ch.Evidence,
-			fmt.Errorf("change members for %s: the change before has not settled: %w", f.ID, err)
+			fmt.Errorf("change members for %s: the previous change has not settled: %w", f.ID, err)
 	}
 	if operation(f) == rebuild {
 		if m.lost == nil {
@@ -247,7 +247,7 @@ func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fa
 	return *ch.Evidence, nil
 }
 
-// make prepares the machines and asks the store for the change.
+// make prepares the machines and requests the change from the store.
 func (ch change) make(ctx context.Context) error {
 	f := ch.fault
 	if f.Spare != "" {
@@ -281,14 +281,13 @@ func (ch change) make(ctx context.Context) error {
 	})
 }
 
-// ask retries a request until the store accepts it: other faults may hold or cut off the node
-// that is asked.
+// ask retries a request until the store accepts it, because other faults may have stopped or
+// partitioned the node that receives it.
 func (ch change) ask(ctx context.Context, do func() error) error {
-	return ch.reg.persistEvery(ctx, changeEvery, func() error { return ch.reg.unlocked(ctx, do) })
+	return ch.reg.retryPaced(ctx, changeEvery, func() error { return ch.reg.unlocked(ctx, do) })
 }
 
-// empty kills a node and empties its disk. The heal starts the node again, whatever comes of
-// this.
+// empty kills a node and wipes its disk. Heal restarts the node even if this fails.
 func (ch change) empty(ctx context.Context, n harness.NodeID) error {
 	ch.reg.markDead(n, ch.fault.ID)
 	if err := ch.Kill(ctx, n); err != nil {
@@ -298,12 +297,12 @@ func (ch change) empty(ctx context.Context, n harness.NodeID) error {
 	return ch.Wipe(ctx, n)
 }
 
-// membersWithout are the members that the store should have without the change.
+// membersWithout returns the expected members without this change.
 func (ch change) membersWithout() []harness.NodeID {
-	return apply(ch.cluster.Nodes(), ch.inForce...)
+	return apply(ch.cluster.Nodes(), ch.active...)
 }
 
-// membersWith are the members that it should have while the change is active.
+// membersWith returns the expected members while this change is active.
 func (ch change) membersWith() []harness.NodeID { return apply(ch.membersWithout(), ch.fault) }
 
 // apply returns the members after some changes, sorted.
@@ -343,10 +342,10 @@ func (m *Membership) Heal(ctx context.Context, c harness.Cluster, f harness.Faul
 		return err
 	}
 	defer ch.reg.release()
-	ch.inForce = slices.DeleteFunc(slices.Clone(m.begun), func(g harness.Fault) bool {
+	ch.active = slices.DeleteFunc(slices.Clone(m.begun), func(g harness.Fault) bool {
 		return g.ID == f.ID
 	})
-	if len(ch.inForce) == len(m.begun) {
+	if len(ch.active) == len(m.begun) {
 		return nil // it never began
 	}
 	defer func() {
@@ -370,17 +369,17 @@ func (m *Membership) Heal(ctx context.Context, c harness.Cluster, f harness.Faul
 		ch.expectMostKnow(ctx)
 	}
 	if err := ch.undo(ctx); err != nil {
-		ch.problem("the members are not those of before again: %v; added and left: %v", err,
+		ch.problem("the original membership was not restored: %v; added machines remain: %v", err,
 			ch.Spares())
 		return fmt.Errorf("undo %s: %w", f.ID, err)
 	}
 	e.Healed = now()
-	_ = ch.expectKnown(ctx, after) // which is in the evidence
+	_ = ch.expectKnown(ctx, after) // a failure is recorded in the evidence
 	return nil
 }
 
-// undo reverts make, also one that failed half way. The store must have moved all data before a
-// machine goes.
+// undo reverts make, even if that failed halfway. The store must have moved all data before a
+// machine is removed.
 func (ch change) undo(ctx context.Context) error {
 	f := ch.fault
 	switch operation(f) {
@@ -395,14 +394,14 @@ func (ch change) undo(ctx context.Context) error {
 		}
 		return ch.settled(ctx, ch.membersWithout())
 	}
-	// nothing of what it has kept may come back
+	// Wipe the replaced node, so that its stale data cannot return.
 	if outlived := []string{evict, zombie}; slices.Contains(outlived, operation(f)) {
 		if err := ch.empty(ctx, f.Nodes[0]); err != nil {
 			return err
 		}
 	}
-	// Half a replacement waits for a node whose disk is gone, and nothing else can be changed: it
-	// has to be made first.
+	// An incomplete replacement leaves a member without a disk, which blocks all other changes.
+	// Finish the replacement first.
 	half := slices.Contains([]string{"replace", evict, zombie}, operation(f)) && ch.Injected == 0 &&
 		slices.Contains(ch.reg.dead[f.Nodes[0]], f.ID)
 	if half {
@@ -421,7 +420,7 @@ func (ch change) undo(ctx context.Context) error {
 			return err
 		}
 	}
-	// it may come back, but not as the node that has left
+	// A node that has left can rejoin only with an empty disk and a new name.
 	if operation(f) == "leave" && ch.Injected > 0 {
 		if err := ch.empty(ctx, f.Nodes[0]); err != nil {
 			return err
@@ -449,15 +448,15 @@ func (ch change) undo(ctx context.Context) error {
 	if err != nil || f.Spare == "" {
 		return err
 	}
-	return ch.reg.persist(ctx, func() error { return ch.Remove(ctx, f.Spare) })
+	return ch.reg.retry(ctx, func() error { return ch.Remove(ctx, f.Spare) })
 }
 
-// settled waits until every machine that serves knows the members and has no data to move.
-// Members that other changes have taken out do not count: nobody tells them any more.
+// settled waits until every running node knows the members and has no data to move. Nodes that
+// other changes have removed are not asked, because they no longer get updates.
 func (ch change) settled(ctx context.Context, members []harness.NodeID,
 	going ...harness.NodeID,
 ) error {
-	return ch.reg.persist(ctx, func() error {
+	return ch.reg.retry(ctx, func() error {
 		who, err := ch.serving(members, going)
 		if err != nil {
 			return err
@@ -466,12 +465,12 @@ func (ch change) settled(ctx context.Context, members []harness.NodeID,
 	})
 }
 
-// errHeld marks that other faults keep too many nodes from answering.
-var errHeld = errors.New("other faults hold the rest")
+// errHeld means that other faults have stopped nodes that must answer.
+var errHeld = errors.New("other faults have stopped the other nodes")
 
-// serving returns the machines that are to know the members. Most have to serve, and so have those
-// that are about to go: nobody else knows whether a machine may be emptied, and where all are dead
-// nobody knows anything.
+// serving returns the running nodes that must know the members. It returns errHeld unless a
+// majority runs, including all nodes in going: only a leaving node itself can confirm that its
+// disk may be wiped.
 func (ch change) serving(members, going []harness.NodeID) (who []harness.NodeID, err error) {
 	concerned := append(ch.membersWithout(), ch.membersWith()...)
 	for _, n := range append(ch.cluster.Nodes(), ch.Spares()...) {
@@ -491,7 +490,7 @@ func (ch change) serving(members, going []harness.NodeID) (who []harness.NodeID,
 	return who, nil
 }
 
-// agree wants each of some nodes to know the members and to have no data to move.
+// agree returns an error unless each node in who knows the members and has no data to move.
 func (ch change) agree(ctx context.Context, who, members []harness.NodeID) error {
 	for _, n := range who {
 		v, err := ch.store.View(ctx, ch.cluster, n)
@@ -507,13 +506,13 @@ func (ch change) agree(ctx context.Context, who, members []harness.NodeID) error
 	return nil
 }
 
-// expectMostKnow waits until most nodes know the changed members, and records which do.
+// expectMostKnow waits until a majority of the nodes knows the new members, and records which do.
 func (ch change) expectMostKnow(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, openLimit)
 	defer cancel()
 	nodes, want := ch.membersWithout(), ch.membersWith()
 	var knows []string
-	err := ch.reg.persist(ctx, func() error {
+	err := ch.reg.retry(ctx, func() error {
 		serving := slices.DeleteFunc(slices.Clone(nodes), func(n harness.NodeID) bool {
 			return !ch.reg.serves(n)
 		})
@@ -542,28 +541,28 @@ func (ch change) expectMostKnow(ctx context.Context) {
 	}
 }
 
-// settledWithin gives the store some time for the members without the change.
+// settledWithin waits up to timeout for the store to settle on the members without this change.
 func (ch change) settledWithin(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return ch.settled(ctx, ch.membersWithout())
 }
 
-// expectKnown waits until all nodes that serve know the members without the change, and records
-// it. It is patient: a node may just have begun to serve, and in a tour the change before may
-// still be under way.
+// expectKnown waits until all running nodes know the members without this change, and records the
+// result. The limit is generous: a node may have just started, and in a tour the previous change
+// may still be in progress.
 func (ch change) expectKnown(ctx context.Context, when string) error {
 	timeout := openLimit
 	if inTour(ch.fault) {
 		timeout *= 2
 	}
-	// That other faults last longer than planned, as on a busy machine, says nothing of the store:
-	// its time begins when most nodes run.
+	// Other faults may last longer than planned on a busy machine, which is not the store's fault.
+	// So the store's time limit starts only once a majority runs.
 	ctx, cancel := context.WithTimeout(ctx, heldLimit)
 	defer cancel()
 	err := errHeld
 	for errors.Is(err, errHeld) && ctx.Err() == nil {
-		if err = ch.reg.persist(ctx, func() error {
+		if err = ch.reg.retry(ctx, func() error {
 			_, err := ch.serving(ch.membersWithout(), nil)
 			return err
 		}); err == nil {

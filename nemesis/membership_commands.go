@@ -12,9 +12,10 @@ import (
 	"cartwheel/harness"
 )
 
-// The members of a third-party store change by commands of its target file. Such a store may need
-// to hear of a node before it starts, and a node that is no member may exit, or answer anything. So
-// only members are asked, and the registry tolerates the exit of nodes that join or leave.
+// The membership of a third-party store is changed by commands from its target file. Such a store
+// may need a new node to be announced before it starts, and a non-member may exit or give
+// arbitrary answers. So only members are queried, and the registry tolerates the exit of nodes
+// that join or leave.
 
 // A commandedChanger is a store whose members change by commands.
 type commandedChanger interface {
@@ -29,7 +30,7 @@ func commandedKind(store commandedChanger, c harness.Cluster) (Kind, error) {
 	k.Faults = nil
 	for _, m := range memberships.Faults {
 		if slices.Contains(names, operation(harness.Fault{Name: m.Name})) {
-			m.Nodes = min(m.Nodes, 3) // those that stay are a majority
+			m.Nodes = min(m.Nodes, 3) // the remaining two are a majority
 			k.Faults = append(k.Faults, m)
 		}
 	}
@@ -47,7 +48,7 @@ func (m *Membership) checkCommands(c harness.Cluster) error {
 	if err != nil {
 		return fmt.Errorf("nemesis %s: %w", MembershipKind, err)
 	}
-	const why = "leave needs 3 nodes and more than the store's least, " +
+	const why = "leave needs 3 nodes and more than the store's minimum, " +
 		"replace needs 3 nodes and the command membership.remove"
 	m.lacks = nil
 	for _, name := range []string{"leave", "replace"} {
@@ -74,18 +75,18 @@ func (m *Membership) kind() Kind {
 	return m.able
 }
 
-// A commandedChange is a change of a third-party store's members at work. Its methods are called
-// with the registry's lock.
+// A commandedChange makes or reverts one membership change of a third-party store. Its methods are
+// called with the registry's lock held.
 type commandedChange struct {
 	change
 	commands commandedChanger
 }
 
-// changedFor is how long clients use the changed members at least.
+// changedFor is the minimum time for which clients use the new membership.
 const changedFor = 2 * time.Second
 
-// inject makes the change. It verifies that a majority of the members printed the old members
-// before, and that a majority of the new members prints those afterwards.
+// inject makes the change. It verifies that a majority of the members reported the old membership
+// before, and that a majority of the new members reports the new one afterwards.
 func (ch commandedChange) inject(ctx context.Context) error {
 	if err := ch.expect(ctx, before, ch.membersWithout()); err != nil {
 		return err
@@ -116,7 +117,7 @@ func (ch commandedChange) make(ctx context.Context) error {
 	if operation(f) == "join" {
 		return ch.enroll(ctx, f.Spare, "")
 	}
-	// Its disk is wiped only when it is certain that the store has removed it.
+	// The old node's disk is wiped later, once the store has certainly removed it.
 	ch.reg.markDead(f.Nodes[0], f.ID)
 	if err := ch.Kill(ctx, f.Nodes[0]); err != nil {
 		return err
@@ -124,8 +125,8 @@ func (ch commandedChange) make(ctx context.Context) error {
 	return ch.enroll(ctx, f.Spare, f.Nodes[0])
 }
 
-// heal reverts the change, or what was done of it. It verifies that all members that run print the
-// old members again, and have no data left to move.
+// heal reverts the change, even a partial one. It verifies that all running members report the old
+// membership again, and have no data left to move.
 func (ch commandedChange) heal(ctx context.Context) error {
 	if err := ch.revert(ctx); err != nil {
 		ch.problem("the members were not restored: %v", err)
@@ -161,7 +162,7 @@ func (ch commandedChange) revert(ctx context.Context) error {
 	if !added {
 		return nil
 	}
-	return ch.reg.persist(ctx, func() error {
+	return ch.reg.retry(ctx, func() error {
 		if ch.heldByOthers(f.Spare) {
 			return fmt.Errorf("remove %s: %w", f.Spare, errHeld)
 		}
@@ -188,7 +189,7 @@ func (ch commandedChange) bringBack(ctx context.Context, n harness.NodeID) error
 				}
 			}
 			if removed = listed == 0; err == nil && !removed && listed < len(others) {
-				err = fmt.Errorf("the members disagree on whether %s is one", n)
+				err = fmt.Errorf("the members disagree on whether %s is a member", n)
 			}
 			return err
 		}); err != nil {
@@ -204,20 +205,21 @@ func (ch commandedChange) bringBack(ctx context.Context, n harness.NodeID) error
 	return ch.enroll(ctx, n, "")
 }
 
-// dismiss removes a member that runs. It runs on with its data, unless it exits by itself.
+// dismiss removes a running member. The node keeps running with its data, unless it exits by
+// itself.
 func (ch commandedChange) dismiss(ctx context.Context, n harness.NodeID) error {
 	ch.reg.tolerateExit(n, ch.fault.ID, ch.Killer)
 	return ch.ask(ctx, func() error { return ch.store.Leave(ctx, ch.cluster, n) })
 }
 
-// enroll makes a node with an empty disk a member, in place of gone unless that is empty.
+// enroll makes a node with an empty disk a member. If gone is set, the node replaces that member.
 func (ch commandedChange) enroll(ctx context.Context, n, gone harness.NodeID) error {
 	if err := ch.ask(ctx, func() error {
 		return ch.commands.Admit(ctx, ch.cluster, n, gone)
 	}); err != nil {
 		return err
 	}
-	id := ch.fault.ID // the node may exit if it cannot reach the others, and is then started again
+	id := ch.fault.ID // the node may exit if it cannot reach the others; it is then restarted
 	ch.reg.tolerateExit(n, id, ch.Killer)
 	return ch.retry(ctx, func() error {
 		if ch.heldByOthers(n) {
@@ -242,7 +244,7 @@ func (ch commandedChange) heldByOthers(n harness.NodeID) bool {
 }
 
 func (ch commandedChange) retry(ctx context.Context, do func() error) error {
-	return ch.reg.retry(ctx, ch.commands, ch.cluster, do)
+	return ch.reg.retryCommand(ctx, ch.commands, ch.cluster, do)
 }
 
 // ask retries a call of the store, without the registry's lock.
@@ -250,7 +252,7 @@ func (ch commandedChange) ask(ctx context.Context, do func() error) error {
 	return ch.retry(ctx, func() error { return ch.reg.unlocked(ctx, do) })
 }
 
-// expect records whether a majority of the members prints these members.
+// expect records whether a majority of the members reports this membership.
 func (ch commandedChange) expect(ctx context.Context, when string, members []harness.NodeID) error {
 	err := ch.await(ctx, members, false)
 	ch.probe(when, fmt.Sprintf("members %v known to a majority", members), true, err == nil)
@@ -260,8 +262,8 @@ func (ch commandedChange) expect(ctx context.Context, when string, members []har
 	return err
 }
 
-// await waits until a majority of the members prints these members. If settled is set, all that
-// run must do so, and have no data left to move.
+// await waits until a majority of the members reports this membership. If settled is set, all
+// running members must report it and have no data left to move.
 func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, settled bool) error {
 	return ch.retry(ctx, func() error {
 		running := slices.DeleteFunc(slices.Clone(members), func(n harness.NodeID) bool {

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-// Names of changes of members that have to be asked for.
+// Names of the opt-in membership changes.
 const (
 	abort   = "abort"
 	rivals  = "rivals"
@@ -21,15 +21,15 @@ const (
 	rewind  = "rewind"
 	weigh   = "weigh"
 	zombie  = "zombie"
-	Tour    = "tour" // several changes on top of each other, whose names are "tour-join" and so on
+	Tour    = "tour" // several overlapping changes, named "tour-join" and so on
 
-	// Before the name of a change: when it is made.
+	// Prefixes of a change's name that say when it happens.
 	amid = "amid-" // a partition begins just before the change and ends with it
 	late = "late-" // a partition has just ended
 )
 
-// operation is what a change of members does, whenever it is made: join, leave, replace, evict,
-// rebuild, rewind, weigh or zombie.
+// operation returns the basic operation of a membership fault, without its prefix: join, leave,
+// replace, evict, rebuild, rewind, weigh or zombie.
 func operation(f harness.Fault) string {
 	if f.Name == abort || f.Name == rivals || f.Name == move {
 		return weigh
@@ -53,7 +53,7 @@ func addsMachine(f harness.Fault) bool {
 	return slices.Contains([]string{"join", "replace", evict, zombie, rewind}, operation(f))
 }
 
-// Plan draws changes, one at a time. Each added machine has a name of its own.
+// Plan schedules changes one at a time. Each added machine gets a unique name.
 func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID,
 	span time.Duration,
 ) []harness.Fault {
@@ -72,7 +72,7 @@ func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID,
 	if slices.Contains(m.Names, Tour) {
 		return planTour(r, nodes, span)
 	}
-	// most of what goes on in a change that cannot end comes of time
+	// A change that a partition blocks needs to last long enough for the store's timers to fire.
 	if slices.ContainsFunc(m.Names, isAmid) {
 		t.FaultMin, t.FaultMax, t.Head = max(t.FaultMin, amidMin), max(t.FaultMax, amidMax),
 			max(t.Head, 2*amidAhead)
@@ -88,16 +88,16 @@ func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID,
 	return plan
 }
 
-// planTour plans one tour over the whole load: five members grow to seven, go back to five, shrink
-// to four, and while they are four one of them is wiped and replaced. There is time between two
-// changes in proportion to the load, of which it takes two minutes in containers.
+// planTour plans one tour over the whole load: five members grow to seven, go back to five, and
+// shrink to four, one of which is then wiped and replaced. The times are fractions of the load,
+// which should last two minutes in containers.
 func planTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	whom := r.Perm(len(nodes))
 	var plan []harness.Fault
 	for i, step := range []struct {
 		sort        string
-		from, until float64 // of the load
-		// which of the drawn nodes, from 1, and which of the added ones; 0: none
+		from, until float64 // fractions of the load
+		// indexes from 1 into the shuffled nodes and the added machines; 0: none
 		node, spare int
 	}{
 		{"join", 0.05, 0.46, 0, 1},
@@ -121,9 +121,9 @@ func planTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harnes
 	return plan
 }
 
-// damageAfterChanges leaves out lasting damage to files until the last change of members is over. A
-// damaged node may never run again, so a change could not end, and a disk that the change destroys
-// would be one more than the store has to survive.
+// damageAfterChanges drops permanent file damage that is planned before the last membership change
+// ends. A damaged node may never run again, so a change could not complete. And a disk that the
+// change wipes would be one more loss than the store has to survive.
 func damageAfterChanges(plan []harness.Fault) []harness.Fault {
 	var over time.Duration
 	for _, f := range plan {

@@ -36,8 +36,8 @@ var (
 	}
 )
 
-// TestEveryWayAChangeOfMembersCanFailIsNoticed plants each defect of a store and of a backend.
-func TestEveryWayAChangeOfMembersCanFailIsNoticed(t *testing.T) {
+// Each case gives the fake store or backend a defect, which verification must detect.
+func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		fault  harness.Fault
@@ -94,7 +94,7 @@ func TestEveryWayAChangeOfMembersCanFailIsNoticed(t *testing.T) {
 			name: "a machine that does not start again", fault: replaceOne, store: &fake.Store{},
 			defect: func(d *fake.Defects) {
 				d.RestartIdle = true
-			}, want: "added and left: [n6]", stays: true,
+			}, want: "added machines remain: [n6]", stays: true,
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -134,7 +134,7 @@ func TestEveryWayAChangeOfMembersCanFailIsNoticed(t *testing.T) {
 	}
 }
 
-// While a change is in force the members are others, and each side of it is probed.
+// A replacement changes the members while it is active, and is probed before, during and after.
 func TestAReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
@@ -166,9 +166,9 @@ func TestAReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
 	})
 }
 
-// Changes that are planned to overlap are made one after the other, and a node that has
-// left its place dead is left alone by pauses.
-func TestChangesOfMembersTakeTurnsAndOtherFaultsKnowOfThem(t *testing.T) {
+// Overlapping changes are made one after the other, and pauses skip a node that is dead because it
+// was replaced.
+func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		n := Compose(&Membership{}, &Pause{})
@@ -190,12 +190,12 @@ func TestChangesOfMembersTakeTurnsAndOtherFaultsKnowOfThem(t *testing.T) {
 		}
 		all.Wait()
 		if !c.Healthy() {
-			t.Error("the cluster is not well again")
+			t.Error("the cluster is not healthy again")
 		}
 	})
 }
 
-func TestChangesOfMembersArePlannedWithNamesOfTheirOwn(t *testing.T) {
+func TestAddedMachinesHaveUniqueNames(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	plan := Compose(&Membership{}, &Kill{}, &Pause{}).Plan(rand.New(rand.NewPCG(1, 1)), nodes,
 		3*time.Minute)
@@ -230,8 +230,8 @@ func acquainted(t harness.Target) *Membership {
 	return m
 }
 
-// A tour's changes come on top of each other, and each undoes its own: five members, seven, and
-// four of which one is a machine that has replaced another.
+// A tour's changes overlap, and each reverts only itself. The cluster goes from five members to
+// seven, and later to four, one of them a replacement.
 func TestATourGrowsShrinksAndReplaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
@@ -262,7 +262,7 @@ func TestATourGrowsShrinksAndReplaces(t *testing.T) {
 		var replaced bool
 		for time.Since(begin) < 2*time.Minute {
 			time.Sleep(time.Second)
-			v, err := s.View(t.Context(), c, plan[0].Spare) // which is there for the first part
+			v, err := s.View(t.Context(), c, plan[0].Spare) // a member in the first part
 			if err != nil {
 				v, err = s.View(t.Context(), c, unmoved(c.Nodes(), plan))
 			}
@@ -280,12 +280,12 @@ func TestATourGrowsShrinksAndReplaces(t *testing.T) {
 				sizes, want, replaced)
 		}
 		if !c.Healthy() {
-			t.Error("the cluster is not well again")
+			t.Error("the cluster is not healthy again")
 		}
 	})
 }
 
-// unmoved is a node that no fault of a plan names.
+// unmoved returns a node that no fault of a plan names.
 func unmoved(nodes []harness.NodeID, plan []harness.Fault) harness.NodeID {
 	return nodes[slices.IndexFunc(nodes, func(n harness.NodeID) bool {
 		return !slices.ContainsFunc(plan, func(f harness.Fault) bool {
@@ -302,7 +302,7 @@ func TestATourIsNamedAlone(t *testing.T) {
 	}
 }
 
-// A member comes back with an old disk, runs, and is replaced: it ends as a replacement does.
+// A member restarts on an old disk, runs, and is then replaced like any other.
 func TestARewindBringsBackAnOldDiskAndReplacesItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
@@ -317,13 +317,13 @@ func TestARewindBringsBackAnOldDiskAndReplacesItsNode(t *testing.T) {
 		}
 		e, err := m.Inject(t.Context(), c, f, now)
 		if err != nil || len(c.Rewound()) > 0 {
-			t.Fatalf("%v, rewoundFor %v", err, c.Rewound())
+			t.Fatalf("%v, rewound %v", err, c.Rewound())
 		}
 		if err := m.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() || !c.Healthy() {
 			t.Fatalf("%v, healthy %t, %+v", err, c.Healthy(), e)
 		}
 		if got := c.Rewound(); !slices.Equal(got, []harness.NodeID{"n3"}) || len(c.Spares()) > 0 {
-			t.Errorf("rewoundFor %v, spares %v", got, c.Spares())
+			t.Errorf("rewound %v, spares %v", got, c.Spares())
 		}
 		c.Break(func(d *fake.Defects) { d.RestartIdle = true })
 		e, _ = m.Inject(t.Context(), c, f, now)

@@ -6,8 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// makeHeavy makes the fault's member own more: by one operator, by two at once, or by one who then
-// aborts the change.
+// makeHeavy increases the capacity of the fault's member. For rivals, two operators do so at once;
+// for abort, the operator then cancels the change.
 func (ch change) makeHeavy(ctx context.Context) error {
 	r, able := ch.store.(harness.Rivals)
 	if ch.fault.Name != weigh && !able {
@@ -33,7 +33,7 @@ func (ch change) weigh(ctx context.Context, zone string, capacity int) error {
 	})
 }
 
-// move takes a step of changing the address of the fault's member.
+// move runs one step of changing the address of the fault's member.
 func (ch change) move(ctx context.Context,
 	step func(harness.Mover, context.Context, harness.Cluster, harness.NodeID) error,
 ) error {

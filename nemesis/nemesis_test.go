@@ -17,7 +17,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// stage starts a fake cluster and a clock. It runs inside a bubble.
+// stage starts a fake cluster and returns it with a clock. Call it inside a synctest bubble.
 func stage(t *testing.T) (*fake.Cluster, func() time.Duration) {
 	t.Helper()
 	c := fake.New(5)
@@ -34,7 +34,7 @@ var cutThree = harness.Fault{ID: "f1", Kind: PartitionKind, Name: "isolate", Lin
 
 func problems(e harness.Evidence) string { return strings.Join(e.Problems, "; ") }
 
-func TestAPartitionThatBitesIsProven(t *testing.T) {
+func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		p := &Partition{}
@@ -68,19 +68,19 @@ func TestAPartitionThatBitesIsProven(t *testing.T) {
 	})
 }
 
-// terse is a store whose nodes do not all talk to each other.
-type terse struct{ harness.Target }
+// noGossip is a store whose nodes do not all talk to each other.
+type noGossip struct{ harness.Target }
 
-func (terse) Gossips() bool { return false }
+func (noGossip) Gossips() bool { return false }
 
-// TestEveryWayAPartitionCanFailIsNoticed plants each defect of a backend.
+// Each case gives the fake backend a defect, which verification must detect.
 func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		defect  func(*fake.Defects) // from the start
 		later   func(*fake.Defects) // from the heal on
 		quiet   bool                // no traffic
-		store   harness.Target      // if it is told to the nemesis
+		store   harness.Target      // passed to Meet, if set
 		want    string              // problem
 		injects bool                // Inject returns no error
 		stays   bool                // the heal cannot undo it
@@ -99,7 +99,7 @@ func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
 		}, want: "it was not cut: no such chain"},
 		{name: "nothing was sent", quiet: true, want: "no packet met the rules", injects: true},
 		{
-			name: "nothing was sent, and nothing had to be", quiet: true, store: terse{},
+			name: "nothing was sent, and nothing had to be", quiet: true, store: noGossip{},
 			injects: true,
 		},
 		{name: "nothing was counted", defect: func(d *fake.Defects) {
@@ -204,7 +204,7 @@ func TestOverlappingPartitionsDoNotConfuseEachOther(t *testing.T) {
 	})
 }
 
-func TestConcurrentPartitionsAreProvenToo(t *testing.T) {
+func TestConcurrentPartitionsAreVerified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		p := &Partition{}
@@ -230,7 +230,7 @@ func TestConcurrentPartitionsAreProvenToo(t *testing.T) {
 		wg.Wait()
 		close(done)
 		for e := range done {
-			// Two cuts of a link: only one of them gets to discard its packets.
+			// If two partitions block a link, only one of them counts its dropped packets.
 			e.Problems = slices.DeleteFunc(e.Problems, func(s string) bool {
 				return strings.Contains(s, "no packet met")
 			})
@@ -354,7 +354,7 @@ func TestHealAfterAFailedInject(t *testing.T) {
 	})
 }
 
-// bare is a cluster without abilities.
+// bare is a cluster without optional capabilities.
 type bare struct{ harness.Cluster }
 
 func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
@@ -406,7 +406,7 @@ func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
 	}
 }
 
-func TestComposePlansOverlappingFaultsAndSendsEachHome(t *testing.T) {
+func TestComposePlansOverlappingFaultsAndDispatchesThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		n := Compose(&Partition{}, &Pause{})

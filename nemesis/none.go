@@ -15,20 +15,20 @@ type None struct{}
 // Name returns "none".
 func (None) Name() string { return "none" }
 
-// Check is content with every cluster.
+// Check accepts every cluster.
 func (None) Check(harness.Cluster) error { return nil }
 
-// Plan plans nothing.
+// Plan returns no faults.
 func (None) Plan(*rand.Rand, []harness.NodeID, time.Duration) []harness.Fault { return nil }
 
-// Inject refuses: there is no fault that None could have planned.
+// Inject returns an error, because None has no faults.
 func (None) Inject(_ context.Context, _ harness.Cluster, f harness.Fault,
 	_ func() time.Duration,
 ) (harness.Evidence, error) {
 	return harness.Evidence{}, unknownKind(f)
 }
 
-// Heal refuses like Inject.
+// Heal returns an error, like Inject.
 func (None) Heal(_ context.Context, _ harness.Cluster, f harness.Fault, _ *harness.Evidence,
 	_ func() time.Duration,
 ) error {

@@ -20,14 +20,14 @@ const OperatorKind = "operator"
 // other tasks. Those of a third-party store are the hooks of its target file.
 // They must neither lose data nor resurrect deleted data. A task waits until its node serves.
 type Operator struct {
-	Names  []string        // default all that the store's nodes can do
-	Timing schedule.Timing // its rhythm
+	Names  []string        // default: all tasks that the store supports
+	Timing schedule.Timing // fault durations and gaps
 
 	store harness.Operator // nil: the target has none
 	plain bool             // the cluster has no credentials
 	hooks commanded        // nil: the tasks are those of the reference store
-	able  Kind             // with the hooks as its faults; set by Check
-	// hooks that have failed for good; guarded by the registry's lock
+	able  Kind             // has the hooks as its faults; set by Check
+	// hooks that have failed permanently; guarded by the registry's lock
 	failed map[string]bool
 	turns
 	registered
@@ -37,9 +37,9 @@ var operators = Kind{
 	Name: OperatorKind,
 	Faults: []schedule.Maker{
 		described("a node refuses clients", one.fault(harness.TaskDrain, nil)),
-		described("a backup is merged into later data", one.fault(harness.TaskRestore, nil)),
+		described("a backup is restored over newer data", one.fault(harness.TaskRestore, nil)),
 		described("a node copies its disk", one.fault(harness.TaskBackup, nil)),
-		described("requests that must be refused", one.fault(harness.TaskMisuse, nil)),
+		described("invalid requests, which must be refused", one.fault(harness.TaskMisuse, nil)),
 		described("`sim-grpc` only: new certificates and token", one.fault(harness.TaskRotate, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
@@ -51,7 +51,7 @@ var operators = Kind{
 	Able:       func(harness.Cluster) bool { return true },
 }
 
-// Name returns "operator", with the names that it is limited to.
+// Name returns "operator", followed by the selected fault names, if any.
 func (o *Operator) Name() string { return operators.title(o.Names) }
 
 func (o *Operator) kinds() []string { return []string{OperatorKind} }
@@ -89,14 +89,14 @@ func (o *Operator) Check(c harness.Cluster) error {
 	return err
 }
 
-// tasks returns those that the store can do on its cluster.
+// tasks returns the tasks that the store supports on this cluster.
 func (o *Operator) tasks() []string {
 	return slices.DeleteFunc(slices.Clone(o.store.Tasks()), func(task string) bool {
 		return o.plain && task == harness.TaskRotate
 	})
 }
 
-// Plan draws tasks, one at a time.
+// Plan schedules tasks, one at a time.
 func (o *Operator) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	names := o.Names
 	if o.hooks != nil {
@@ -151,8 +151,8 @@ func (o *Operator) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
 // A taskFunc is the beginning or the end of a task.
 type taskFunc func(context.Context, harness.Cluster, harness.NodeID, string) (string, error)
 
-// do asks the fault's node until it has done its part. Other faults may keep it from that for a
-// while.
+// do retries one step of a task on the fault's node until it succeeds. Other faults may make it
+// fail for a while.
 func (o *Operator) do(ctx context.Context, c harness.Cluster, e proof, when string, f harness.Fault,
 	task taskFunc,
 ) error {
@@ -163,7 +163,7 @@ func (o *Operator) do(ctx context.Context, c harness.Cluster, e proof, when stri
 	defer cancel()
 	n, reg := f.Nodes[0], o.registry()
 	var done string
-	err := reg.persistEvery(ctx, changeEvery, func() error {
+	err := reg.retryPaced(ctx, changeEvery, func() error {
 		return reg.unlocked(ctx, func() (err error) {
 			done, err = task(ctx, c, n, f.Name)
 			return err
@@ -171,7 +171,7 @@ func (o *Operator) do(ctx context.Context, c harness.Cluster, e proof, when stri
 	})
 	e.probe(when, fmt.Sprintf("%s %s", n, done), true, err == nil)
 	if err != nil {
-		e.problem("%s: %s did not do its part of %s: %v", when, n, f.Name, err)
+		e.problem("%s: %s did not complete the task %s: %v", when, n, f.Name, err)
 		return fmt.Errorf("%s at %s: %w", f.Name, n, err)
 	}
 	return nil

@@ -18,8 +18,8 @@ func hookKind(store commanded, c harness.Cluster) (Kind, error) {
 	return k, err
 }
 
-// runHook runs a part of a hook until it has succeeded, and records what it did. A hook that has
-// failed for good gets only one attempt from then on: the run is unknown already.
+// runHook retries one step of a hook until it succeeds, and records what it did. A hook that has
+// already failed permanently gets only one attempt, because the run is unknown anyway.
 func (o *Operator) runHook(ctx context.Context, c harness.Cluster, e proof, when string,
 	f harness.Fault, part taskFunc,
 ) error {
@@ -43,7 +43,7 @@ func (o *Operator) runHook(ctx context.Context, c harness.Cluster, e proof, when
 	if o.failed[f.Name] {
 		err = attempt()
 	} else {
-		err = reg.retry(ctx, o.hooks, c, attempt)
+		err = reg.retryCommand(ctx, o.hooks, c, attempt)
 	}
 	if err != nil {
 		o.failed[f.Name] = true

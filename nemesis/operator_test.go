@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// workers is a store whose nodes do tasks, and refuse them a few times first.
+// workers is a fake store that refuses a task a few times before it runs it.
 type workers struct {
 	harness.Target
 	refuses int
@@ -77,8 +77,8 @@ func TestATaskIsRepeatedUntilItsNodeHasDoneIt(t *testing.T) {
 	}
 }
 
-// TestTasksAreThoseOfTheStore: a store that cannot restore is not asked to.
-func TestTasksAreThoseOfTheStore(t *testing.T) {
+// A store that does not support restore is not asked to run it.
+func TestOnlySupportedTasksArePlanned(t *testing.T) {
 	c := fake.New(5)
 	for _, tt := range []struct {
 		name  string

@@ -12,21 +12,20 @@ import (
 )
 
 const (
-	// after a change of members without faults that keep nodes apart
+	// time after a membership change that is kept free of partitions, pauses and kills
 	undoMax = 12 * time.Second
-	// of a change of members that begins during a partition
+	// how long before a membership change cutBeforeChanges starts a partition
 	cutAhead = time.Second
-	// from the end of a partition to a change of members that is late
+	// delay from the end of a partition to a "late" membership change
 	lateBy   = 100 * time.Millisecond
-	roomMax  = 2 * time.Second // of a partition without faults of nodes
-	shortest = time.Second     // no fault is cut shorter for it
+	roomMax  = 2 * time.Second // part of each partition that is kept free of node faults
+	shortest = time.Second     // adjustments drop faults that they make shorter than this
 )
 
-// keepNodesUpInPartitions moves pauses, kills and disk faults out of the first or the last part
-// of each partition. Where no node runs, a cut drops no packet and a minority acknowledges no
-// write, and the run would be unknown. Which part it is is random, so that some faults still
-// overlap an end of a partition. A fault in the way stops earlier or starts later, or is left
-// out.
+// keepNodesUpInPartitions moves pauses, kills and disk faults out of the first or the last part of
+// each partition. If no node ran, the partition would drop no packet and a minority would
+// acknowledge no write, so the run would be unknown. The part is chosen at random, so that some
+// faults still overlap an end of a partition. A conflicting fault is shortened or dropped.
 func keepNodesUpInPartitions(r *rand.Rand, faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, p := range faults {
@@ -52,7 +51,7 @@ func keepNodesUpInPartitions(r *rand.Rand, faults []harness.Fault) []harness.Fau
 	return dropStunted(plan, faults)
 }
 
-// dropStunted leaves out the faults that an adjustment has made shorter than a second.
+// dropStunted drops the faults that an adjustment has made shorter than a second.
 func dropStunted(plan, before []harness.Fault) (kept []harness.Fault) {
 	for i, f := range plan {
 		if lasts, planned := f.Stop-f.Start, before[i].Stop-before[i].Start; lasts >= min(shortest,
@@ -63,10 +62,10 @@ func dropStunted(plan, before []harness.Fault) (kept []harness.Fault) {
 	return kept
 }
 
-// quietAfterChanges moves partitions, pauses and kills out of the seconds after each change of
-// members. The change is undone then, which takes all nodes and never ends if they are cut
-// apart every few seconds. Faults are still injected while the change is made. The changes of a
-// tour overlap, so the seconds before each of them are kept quiet too.
+// quietAfterChanges moves partitions, pauses and kills out of the seconds after each membership
+// change. The change is reverted then, which needs all nodes and would never finish if they were
+// partitioned every few seconds. Faults are still injected while the change is made. The changes
+// of a tour overlap, so the seconds before each of them are kept free too.
 func quietAfterChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, m := range faults {
@@ -81,7 +80,7 @@ func quietAfterChanges(faults []harness.Fault) []harness.Fault {
 	return dropUnusedCuts(dropStunted(plan, faults))
 }
 
-// keepOut shortens partitions, pauses and kills so that none is active in a part of the load.
+// keepOut shortens partitions, pauses and kills so that none is active between from and to.
 func keepOut(plan []harness.Fault, from, to time.Duration) {
 	for i := range plan {
 		f := &plan[i]
@@ -96,9 +95,9 @@ func keepOut(plan []harness.Fault, from, to time.Duration) {
 	}
 }
 
-// cutBeforeChanges picks every other change of members at random and moves the next partition
-// to a second before it. All nodes hear of a change within moments, so one that comes first is
-// nearly done when the partition begins.
+// cutBeforeChanges picks half of the membership changes at random, and moves the next partition to
+// start a second before each. A change propagates within moments, so otherwise it would be nearly
+// complete when the partition begins.
 func cutBeforeChanges(r *rand.Rand, faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, m := range faults {
@@ -118,9 +117,9 @@ func cutBeforeChanges(r *rand.Rand, faults []harness.Fault) []harness.Fault {
 	return plan
 }
 
-// startLateChanges moves each "late" change of members to the end of the nearest partition.
-// What was written during the partition is then still on its way to its owners. The change
-// affects a node that the partition did not name, since that one has what the others lack.
+// startLateChanges moves each "late" membership change to the end of the nearest partition, when
+// writes from the partition have not yet reached their owners. The change targets a node outside
+// the partition's named side, because such a node has the writes that the others lack.
 func startLateChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
@@ -151,17 +150,18 @@ func startLateChanges(faults []harness.Fault) []harness.Fault {
 	return plan
 }
 
-// A change of members that is made during a partition.
+// Timing of a membership change that is made during a partition.
 const (
-	amidMin = 18 * time.Second // it lasts at least so long
-	amidMax = 22 * time.Second // and less than this
-	// nodes are cut apart so much before it: whoever is asked for it knows whom it reaches
+	amidMin = 18 * time.Second // minimum duration
+	amidMax = 22 * time.Second // maximum duration, exclusive
+	// the partition starts this much earlier, so that nodes have detected it when the change is
+	// requested
 	amidAhead = 3 * time.Second
 )
 
-// cutDuringChanges moves the nearest partition around each "amid" change of members, and leaves
-// out the partitions that this one would overlap. The change affects the node that the
-// partition cuts off most, so that this node does not hear of it.
+// cutDuringChanges extends the nearest partition to cover each "amid" membership change, and drops
+// the partitions that this one would overlap. The change targets the most isolated node, so that
+// this node does not learn of it.
 func cutDuringChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
@@ -195,8 +195,8 @@ func cutDuringChanges(faults []harness.Fault) []harness.Fault {
 	})
 }
 
-// mostCutOff is the node that hears the fewest others in a partition. Of equals it is one that
-// the partition names, then the first.
+// mostCutOff returns the node with the most blocked incoming links. Ties go to a node that the
+// partition names, and then to the first by name.
 func mostCutOff(p harness.Fault) (least harness.NodeID) {
 	deaf := make(map[harness.NodeID]int)
 	for _, l := range p.Links {
@@ -215,8 +215,8 @@ func mostCutOff(p harness.Fault) (least harness.NodeID) {
 	return least
 }
 
-// dropUnusedCuts leaves out partitions that only cut links of a node that is being replaced.
-// That node is dead, so nothing would be sent over the links.
+// dropUnusedCuts drops partitions that block only links of a node that is being replaced. That
+// node is dead, so nothing would be sent over the links.
 func dropUnusedCuts(faults []harness.Fault) []harness.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(p harness.Fault) bool {
 		gone := replacedIn(faults, p.Start, p.Start+shortest)
@@ -227,7 +227,7 @@ func dropUnusedCuts(faults []harness.Fault) []harness.Fault {
 	})
 }
 
-// replacedIn lists the nodes that are being replaced in a part of the load.
+// replacedIn lists the nodes that are being replaced between from and to.
 func replacedIn(faults []harness.Fault, from, to time.Duration) (gone []harness.NodeID) {
 	for _, m := range faults {
 		if m.Kind == MembershipKind && (operation(m) == "replace" || operation(m) == rewind) &&
@@ -242,11 +242,12 @@ func replacedIn(faults []harness.Fault, from, to time.Duration) (gone []harness.
 // take time to begin and to heal.
 const spareAround = 2 * time.Second
 
-// avoidDeadNodes gives faults of nodes other nodes than those that are planned to be dead,
-// where they could not be verified. A fault that finds no node is left out. Kills may affect any
-// node: a kill of a paused node ends the pause.
+// avoidDeadNodes moves node faults away from nodes that are planned to be dead, where they could
+// not be verified. It drops a fault if no node is available. Kills may target any node: a kill of
+// a paused node ends the pause.
 func avoidDeadNodes(faults []harness.Fault, nodes []harness.NodeID) []harness.Fault {
-	// Disks come last: they must be used, so it matters which nodes the others affect in the end.
+	// Move disk faults last: they need running nodes, so they depend on where the other faults end
+	// up.
 	faults = avoidDeadNodesIn(
 		faults,
 		nodes,
@@ -270,7 +271,7 @@ func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID,
 			continue
 		}
 		dead := deadAround(faults, f.Start)
-		// it would be gone before the heal can look at it
+		// A replaced node would be gone before Heal can verify the fault on it.
 		for _, n := range replacedIn(faults, f.Start, f.Stop+spareAround) {
 			dead[n] = true
 		}
@@ -297,8 +298,8 @@ func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID,
 	return plan
 }
 
-// deadAround lists the nodes that are planned to be dead around an instant, and those that are
-// no members then, whose disks may not be used.
+// deadAround lists the nodes that are planned to be dead around a time, and those that a
+// membership change has removed then, whose disks may be idle.
 func deadAround(faults []harness.Fault, at time.Duration) map[harness.NodeID]bool {
 	dead := make(map[harness.NodeID]bool)
 	for _, k := range faults {
@@ -312,9 +313,9 @@ func deadAround(faults []harness.Fault, at time.Duration) map[harness.NodeID]boo
 	return dead
 }
 
-// keepLinksOpen gives each packet fault at least one link that carries packets: no partition
-// cuts it, and neither of its nodes is being replaced. A fault without one gets all links, or
-// another pair if it was of a single pair.
+// keepLinksOpen gives each packet fault at least one link that carries packets: one that no
+// partition blocks and that has no node being replaced. A fault without such a link gets all
+// links, or another pair if it affected a single pair.
 func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
@@ -347,7 +348,7 @@ func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fau
 	return plan
 }
 
-// inUse is how long a node must run while its disk is bad, so that it uses the disk.
+// inUse is how long a node must run during a disk fault to be sure to use its disk.
 const inUse = 1500 * time.Millisecond
 
 // rarelyUp lists the nodes that are planned to be paused or dead for nearly all of a fault's
@@ -372,8 +373,8 @@ func rarelyUp(
 	return lazy
 }
 
-// quorumUp reports whether most nodes run for long enough of a fault's time. With fewer,
-// requests are refused before any disk is used.
+// quorumUp reports whether a majority of the nodes runs for long enough during a fault. Without
+// one, requests are refused before any disk is used.
 func quorumUp(faults []harness.Fault, nodes []harness.NodeID, f harness.Fault) bool {
 	moments := []time.Duration{f.Start, f.Stop}
 	for _, o := range faults {

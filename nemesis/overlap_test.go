@@ -11,8 +11,8 @@ import (
 	"cartwheel/nemesis/grudge"
 )
 
-// Where too few nodes run for a quorum nobody uses a disk.
-func TestADiskIsMadeBadOnlyWhileRequestsAreServed(t *testing.T) {
+// Without a running quorum, no request reaches a disk.
+func TestDiskFaultsNeedARunningQuorum(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	kill := func(from, to time.Duration, whom ...harness.NodeID) harness.Fault {
 		return harness.Fault{
@@ -54,8 +54,9 @@ func TestADiskIsMadeBadOnlyWhileRequestsAreServed(t *testing.T) {
 	}
 }
 
-// A change of members is undone in peace, and what cuts off a node that is gone anyway is left out.
-func TestAChangeOfMembersIsUndoneInPeace(t *testing.T) {
+// No partition is active while a membership change is reverted. A partition that only isolates the
+// replaced node is dropped.
+func TestNoPartitionWhileAMembershipChangeIsReverted(t *testing.T) {
 	change := harness.Fault{
 		ID: "m", Kind: MembershipKind, Name: "replace", Start: 10 * time.Second,
 		Stop: 20 * time.Second, Nodes: []harness.NodeID{"n4"},
@@ -105,8 +106,8 @@ func TestAChangeOfMembersIsUndoneInPeace(t *testing.T) {
 	}
 }
 
-// A change that is to be late begins when the nearest partition has ended, and strikes a node that
-// this did not name.
+// A "late" change begins when the nearest partition has ended, and targets a node outside the
+// partition's named side.
 func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 	change := harness.Fault{
 		Kind: MembershipKind, Name: late + "leave", Start: 10 * time.Second,
@@ -152,9 +153,9 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 	}
 }
 
-// A change that is to be made amid a partition lies within the one that begins nearest, meets no
-// other, and strikes a node that hears least.
-func TestChangesAmidAPartitionAreMadeWhereTheyAreNotHeard(t *testing.T) {
+// An "amid" change lies within the nearest partition, overlaps no other, and targets the most
+// isolated node.
+func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 	change := harness.Fault{
 		Kind: MembershipKind, Name: amid + "leave", Start: 10 * time.Second,
 		Stop: 28 * time.Second, Nodes: []harness.NodeID{"n1"},
@@ -171,7 +172,7 @@ func TestChangesAmidAPartitionAreMadeWhereTheyAreNotHeard(t *testing.T) {
 		deaf, alone := grudge.Deaf(r, nodes), grudge.Isolate(r, nodes)
 		for _, tt := range []struct {
 			cut  grudge.Cut
-			want []harness.NodeID // one of them
+			want []harness.NodeID // acceptable targets
 		}{{deaf, deaf.Side}, {alone, alone.Side}, {grudge.Halves(r, nodes), nil}} {
 			near, met, far := at(8, 12, tt.cut), at(20, 24, deaf), at(30, 34, deaf)
 			plan := cutDuringChanges([]harness.Fault{near, change, met, far})
@@ -204,8 +205,8 @@ func TestChangesAmidAPartitionAreMadeWhereTheyAreNotHeard(t *testing.T) {
 	}
 }
 
-// A partition that would begin just after a change begins just before it, every other time.
-func TestEveryOtherChangeBeginsWhileNodesAreCutApart(t *testing.T) {
+// In half of the cases, a partition planned just after a change is moved to just before it.
+func TestHalfOfTheChangesBeginDuringAPartition(t *testing.T) {
 	change := harness.Fault{
 		Kind: MembershipKind, Name: "leave", Start: 10 * time.Second,
 		Stop: 20 * time.Second,
@@ -237,8 +238,8 @@ func TestEveryOtherChangeBeginsWhileNodesAreCutApart(t *testing.T) {
 	}
 }
 
-// A node that is replaced does not come back before the change is undone, so what a fault did to it
-// in between could not be looked at: another takes its place, however much later the change begins.
+// A replaced node does not return until the change is reverted, so a fault on it could not be
+// verified. Such a fault moves to another node, even if the change begins after the fault.
 func TestNodesThatWillBeReplacedAreSpared(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	replace := harness.Fault{

@@ -21,10 +21,10 @@ const PacketKind = "packet"
 // one node, of a minority, or of all nodes. The zero value injects those that the cluster supports
 // and that are not opt-in.
 type Packet struct {
-	Names  []string        // of packets.Faults
-	Timing schedule.Timing // its rhythm
+	Names  []string        // the faults to inject; default all that are not opt-in
+	Timing schedule.Timing // fault durations and gaps
 
-	ability // of the checked cluster
+	ability // the faults that the cluster supports; set by Check
 	lock    lock
 	idle    bool // some pairs of nodes may never talk to each other
 }
@@ -35,10 +35,10 @@ var packets = Kind{
 	Name: PacketKind,
 	Faults: []schedule.Maker{
 		shaping("slow", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Delay: lasting(r, 20*time.Millisecond, 200*time.Millisecond)}
+			return harness.Shape{Delay: duration(r, 20*time.Millisecond, 200*time.Millisecond)}
 		}),
 		shaping("jittery", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Jitter: lasting(r, 50*time.Millisecond, 400*time.Millisecond)}
+			return harness.Shape{Jitter: duration(r, 50*time.Millisecond, 400*time.Millisecond)}
 		}),
 		shaping("lossy", someLinks, func(r *rand.Rand) harness.Shape {
 			return harness.Shape{Loss: upTo(r, 0.15, 0.4)}
@@ -47,19 +47,19 @@ var packets = Kind{
 			return harness.Shape{Duplicate: upTo(r, 0.2, 0.8)}
 		}),
 		shaping("reorder", someLinks, func(r *rand.Rand) harness.Shape {
-			// only what waits can be overtaken
+			// a packet can be overtaken only if it is delayed
 			return harness.Shape{Delay: 10 * time.Millisecond, Reorder: upTo(r, 0.2, 0.6)}
 		}),
 		shaping("corrupt", someLinks, func(r *rand.Rand) harness.Shape {
 			return harness.Shape{Corrupt: upTo(r, 0.15, 0.4)}
 		}),
-		described("little bandwidth", shaping("narrow", someLinks,
+		described("low bandwidth", shaping("narrow", someLinks,
 			func(r *rand.Rand) harness.Shape {
 				return harness.Shape{Rate: 4_000 + r.Int64N(28_000)}
 			})),
-		described("two nodes hardly hear each other", shaping(flaky, onePair,
+		described("heavy loss between two nodes", shaping(flaky, onePair,
 			func(r *rand.Rand) harness.Shape { return harness.Shape{Loss: upTo(r, 0.5, 0.7)} })),
-		asked("every third packet is lost", shaping("nth", someLinks,
+		optIn("every third packet is lost", shaping("nth", someLinks,
 			func(*rand.Rand) harness.Shape { return harness.Shape{Nth: 3} })),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
@@ -67,12 +67,12 @@ var packets = Kind{
 	},
 	Containers: "iptables, and a packet queue",
 	Simulated:  "delayed and lost messages",
-	Proof:      "packets changed or held up",
+	Proof:      "packets changed or delayed",
 	Able:       has[harness.Shaper],
 	needs:      "shape links",
 }
 
-// shaping is a fault that makes links bad.
+// shaping returns a named fault that degrades links.
 func shaping(name string, links func(*rand.Rand, []harness.NodeID) []harness.Link,
 	draw func(*rand.Rand) harness.Shape,
 ) schedule.Maker {
@@ -85,7 +85,7 @@ func shaping(name string, links func(*rand.Rand, []harness.NodeID) []harness.Lin
 	}
 }
 
-// Name returns "packet", with the names that it is limited to.
+// Name returns "packet", followed by the selected fault names, if any.
 func (p *Packet) Name() string { return packets.title(p.Names) }
 
 func (p *Packet) kinds() []string { return []string{PacketKind} }
@@ -106,7 +106,7 @@ func (p *Packet) Check(c harness.Cluster) (err error) {
 	return err
 }
 
-// Plan draws faults, one at a time.
+// Plan schedules faults, one at a time.
 func (p *Packet) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	plan := packets.draw(r, nodes, span, p.Timing, p.either(p.Names))
 	for i, f := range plan {
@@ -140,7 +140,7 @@ func linksOf(nodes []harness.NodeID, bad ...harness.NodeID) []harness.Link {
 // onePair draws the two links between two nodes.
 func onePair(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
 	order := shuffled(r, nodes)
-	_ = r.IntN(3) // which stored seeds expect
+	_ = r.IntN(3) // keeps the random sequence of stored seeds
 	return []harness.Link{{From: order[0], To: order[1]}, {From: order[1], To: order[0]}}
 }
 
@@ -201,7 +201,7 @@ func (p *Packet) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e
 	if e.Injected > 0 && p.count(ctx, pr, cl, f) && e.Hit == 0 {
 		pr.missed("no packet was changed or held up: nothing was sent over the links")
 	}
-	if err := persist(ctx, func() error { return cl.Unshape(ctx, f.ID) }); err != nil {
+	if err := retry(ctx, func() error { return cl.Unshape(ctx, f.ID) }); err != nil {
 		pr.problem("it was not healed: %v", err)
 		return fmt.Errorf("undo the shaping of %s: %w", f.ID, err)
 	}
@@ -210,11 +210,12 @@ func (p *Packet) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e
 	return nil
 }
 
-// count asks how many packets each link has changed or held up and reports whether it could.
+// count records how many packets the fault has changed or delayed, and verifies that exactly its
+// links are shaped. It returns false if the counters could not be read.
 func (p *Packet) count(ctx context.Context, e proof, cl harness.Shaper, f harness.Fault) bool {
 	hit, err := cl.Shaped(ctx, f.ID)
 	if err != nil {
-		e.problem("during: what was shaped could not be counted: %v", err)
+		e.problem("during: the shaped packets could not be counted: %v", err)
 		return false
 	}
 	met := 0
@@ -236,7 +237,7 @@ func (p *Packet) count(ctx context.Context, e proof, cl harness.Shaper, f harnes
 	return true
 }
 
-// expectNone wants that the cluster knows of no such shaping.
+// expectNone verifies that the cluster has no shaping for the fault.
 func (p *Packet) expectNone(ctx context.Context, e proof, cl harness.Shaper, when string,
 	f harness.Fault,
 ) {

@@ -27,11 +27,11 @@ const PartitionKind = "partition"
 // with "client" partition clients from nodes that still reach each other; so does "clients_n1-n2".
 type Partition struct {
 	Names  []string        // shapes to use; default all
-	Timing schedule.Timing // its rhythm
+	Timing schedule.Timing // fault durations and gaps
 
-	terse bool // nodes may have nothing to say to each other
+	allowZeroDrops bool // nodes may be idle, so a partition may drop no packet
 
-	lock  lock // one look or change at a time: a probe must not see half of another cut
+	lock  lock // serializes probes and changes, so that no probe sees a half-applied partition
 	links map[string][]harness.Link
 }
 
@@ -41,17 +41,17 @@ var partitions = Kind{
 		cutting("halves", 2, grudge.Halves),
 		described("one node", cutting("isolate", 2, grudge.Isolate)),
 		cutting("minority", 3, grudge.MinorityMajority),
-		described("each node hears another majority",
+		described("each node reaches a different majority",
 			cutting("majorities-ring", 3, grudge.MajoritiesRing)),
-		described("one node hears both halves", cutting("bridge", 3, grudge.Bridge)),
+		described("one node reaches both halves", cutting("bridge", 3, grudge.Bridge)),
 		cutting("one-way", 2, grudge.OneWay),
-		asked("a minority is heard and hears nobody else", cutting("deaf", 3, grudge.Deaf)),
-		asked("", cutting("minority-third", 4, grudge.MinorityThird)),
-		asked("a link goes and comes", cutting(flapping, 2, grudge.Flapping)),
-		asked("clients do not reach one node", cutting("client-one", 1, fromClients(one))),
-		asked("", cutting("client-minority", 3, fromClients(minority))),
-		asked("", cutting("client-majority", 3, fromClients(majority))),
-		asked("", cutting("client-one-way", 1, grudge.ClientsOneWay)),
+		optIn("a minority can send to the rest, but not receive", cutting("deaf", 3, grudge.Deaf)),
+		optIn("", cutting("minority-third", 4, grudge.MinorityThird)),
+		optIn("a link goes down and up", cutting(flapping, 2, grudge.Flapping)),
+		optIn("clients do not reach one node", cutting("client-one", 1, fromClients(one))),
+		optIn("", cutting("client-minority", 3, fromClients(minority))),
+		optIn("", cutting("client-majority", 3, fromClients(majority))),
+		optIn("", cutting("client-one-way", 1, grudge.ClientsOneWay)),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Partition{Names: names, Timing: t}
@@ -64,23 +64,23 @@ var partitions = Kind{
 	needs: "cut links",
 }
 
-// fromClients cuts as many nodes as a target counts off from clients.
+// fromClients returns a shape that partitions the target's number of nodes from the clients.
 func fromClients(t target) func(*rand.Rand, []harness.NodeID) grudge.Cut {
 	return func(r *rand.Rand, nodes []harness.NodeID) grudge.Cut {
 		return grudge.Clients(r, nodes, t.count(r, len(nodes)))
 	}
 }
 
-// flapping is a link that goes and comes: in a schedule, faults in a row.
+// flapping is a link that goes down and up repeatedly. A schedule has a fault for each outage.
 const flapping = "flapping"
 
-// groupings are the cuts that names write down, as "n1_n2-n3-n4" does: groups that do not hear
-// each other. Nodes in no group hear all.
+// groupings returns the partitions that names specify as explicit groups, such as "n1_n2-n3-n4",
+// and that of the leader. Nodes in no group keep all their links.
 func groupings(names []string) (cuts []schedule.Maker) {
 	cuts = leader(names)
 	for _, name := range names {
 		if strings.Contains(name, "_") {
-			cuts = append(cuts, asked("", cutting(name, 2,
+			cuts = append(cuts, optIn("", cutting(name, 2,
 				func(*rand.Rand, []harness.NodeID) grudge.Cut {
 					return grudge.Cut{Links: grudge.Groups(groupsOf(name))}
 				})))
@@ -108,13 +108,13 @@ func cutting(name string, nodes int, draw func(*rand.Rand,
 	}
 }
 
-// Name returns "partition", with the names that it is limited to.
+// Name returns "partition", followed by the selected fault names, if any.
 func (p *Partition) Name() string { return partitions.title(p.Names) }
 
 // Meet asks the target whether a partition must drop packets to be verified.
 func (p *Partition) Meet(t harness.Target) {
 	g, ok := t.(harness.Gossiper)
-	p.terse = ok && !g.Gossips()
+	p.allowZeroDrops = ok && !g.Gossips()
 }
 
 func (p *Partition) kinds() []string { return []string{PartitionKind} }
@@ -146,7 +146,7 @@ func (p *Partition) Plan(
 	var plan []harness.Fault
 	for _, f := range partitions.plus(groupings(p.Names)).draw(r, nodes, span, p.Timing, p.Names) {
 		if f.Name == flapping {
-			plan = append(plan, again(f, flapEvery, flapEvery)...)
+			plan = append(plan, splitRepeating(f, flapEvery, flapEvery)...)
 			continue
 		}
 		plan = append(plan, f)
@@ -154,13 +154,12 @@ func (p *Partition) Plan(
 	return schedule.Merge(plan)
 }
 
-// flapEvery is how long a flapping link is cut and carries packets, in turn. It is long
-// enough for each cut to be verified.
+// flapEvery is how long a flapping link stays down, and then up. It is long enough for each outage
+// to be verified.
 const flapEvery = 1500 * time.Millisecond
 
-// aimed is the fault with its links. A fault that only names nodes cuts them off from the
-// others.
-func aimed(c harness.Cluster, f harness.Fault) harness.Fault {
+// withLinks fills in the links of a fault that only names nodes: it isolates them from the others.
+func withLinks(c harness.Cluster, f harness.Fault) harness.Fault {
 	if len(f.Links) == 0 && len(f.Nodes) > 0 {
 		f.Links = grudge.Off(c.Nodes(), f.Nodes)
 	}
@@ -172,7 +171,7 @@ func aimed(c harness.Cluster, f harness.Fault) harness.Fault {
 func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, f := proof{&harness.Evidence{}, now}, aimed(c, f)
+	e, f := proof{&harness.Evidence{}, now}, withLinks(c, f)
 	net, ok := c.(harness.Partitioner)
 	if ok && len(f.Links) == 0 && f.Role != nil {
 		e.missed(fmt.Sprintf("all nodes were %s, so there was nothing to cut", f.Role.Name))
@@ -190,13 +189,13 @@ func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fau
 	if p.links == nil {
 		p.links = make(map[string][]harness.Link)
 	}
-	p.links[f.ID] = f.Links // from here on, whatever Cut says: it may have done half
+	p.links[f.ID] = f.Links // before Cut, which may fail halfway
 	if err := net.Cut(ctx, f.ID, f.Links); err != nil {
 		e.problem("it was not cut: %v", err)
 		return *e.Evidence, fmt.Errorf("cut links of %s: %w", f.ID, err)
 	}
 	e.Injected = now()
-	return *e.Evidence, p.holds(ctx, e, net, c.Nodes(), f)
+	return *e.Evidence, p.verifyActive(ctx, e, net, c.Nodes(), f)
 }
 
 // Heal reopens the fault's links, unless another fault blocks them too. It first verifies that the
@@ -205,7 +204,7 @@ func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fau
 func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
 	e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, f := proof{e, now}, aimed(c, f)
+	pr, f := proof{e, now}, withLinks(c, f)
 	net, ok := c.(harness.Partitioner)
 	if !ok {
 		return fmt.Errorf("heal %s: the cluster cannot heal links", f.ID)
@@ -214,12 +213,12 @@ func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault
 		return err
 	}
 	defer p.lock.release()
-	if e.Injected > 0 { // else there is nothing to verify
-		if err := p.holds(ctx, pr, net, c.Nodes(), f); err == nil {
+	if e.Injected > 0 { // otherwise there is nothing to verify
+		if err := p.verifyActive(ctx, pr, net, c.Nodes(), f); err == nil {
 			p.countDropped(ctx, pr, net, f)
 		}
 	}
-	if err := persist(ctx, func() error { return net.Mend(ctx, f.ID) }); err != nil {
+	if err := retry(ctx, func() error { return net.Mend(ctx, f.ID) }); err != nil {
 		pr.problem("it was not healed: %v", err)
 		return fmt.Errorf("heal the links of %s: %w", f.ID, err)
 	}
@@ -229,8 +228,8 @@ func (p *Partition) Heal(ctx context.Context, c harness.Cluster, f harness.Fault
 	return nil
 }
 
-// open lists the links that no fault cuts now: those between nodes, and for a fault that cuts
-// clients off also theirs. The caller holds the lock.
+// open lists the links that no fault blocks now: those between nodes, and those of clients if f
+// partitions clients. The caller holds the lock.
 func (p *Partition) open(nodes []harness.NodeID, f harness.Fault) []harness.Link {
 	cut := make(map[harness.Link]bool)
 	for _, links := range p.links {
@@ -245,9 +244,9 @@ func (p *Partition) open(nodes []harness.NodeID, f harness.Fault) []harness.Link
 	return slices.DeleteFunc(links, func(l harness.Link) bool { return cut[l] })
 }
 
-// holds verifies that the fault's links are blocked, and nothing else is but what other
-// faults block.
-func (p *Partition) holds(ctx context.Context, e proof, net harness.Partitioner,
+// verifyActive verifies that the fault's links are blocked, and that all links that no fault
+// blocks are open.
+func (p *Partition) verifyActive(ctx context.Context, e proof, net harness.Partitioner,
 	nodes []harness.NodeID, f harness.Fault,
 ) error {
 	open := p.open(nodes, f)
@@ -257,7 +256,7 @@ func (p *Partition) holds(ctx context.Context, e proof, net harness.Partitioner,
 		return fmt.Errorf("probe links of %s: %w", f.ID, err)
 	}
 	open, cut := e.observable(during, open, seen), e.observable(during, f.Links, seen)
-	for range looksMax - 1 { // a lost probe is no cut
+	for range looksMax - 1 { // a lost probe does not mean that a link is blocked
 		closed := slices.DeleteFunc(slices.Clone(open), func(l harness.Link) bool {
 			return seen[l]
 		})
@@ -316,13 +315,13 @@ func (p *Partition) countDropped(ctx context.Context, e proof, net harness.Parti
 		for _, n := range dropped {
 			e.Dropped += n
 		}
-		return err != nil || e.Dropped > 0 || p.terse
+		return err != nil || e.Dropped > 0 || p.allowZeroDrops
 	})
 	if err != nil {
 		e.problem("discarded packets could not be counted: %v", err)
 		return
 	}
-	if e.Dropped == 0 && !p.terse {
+	if e.Dropped == 0 && !p.allowZeroDrops {
 		e.missed("no packet met the rules: nothing was sent over the cut links")
 	}
 }

@@ -29,7 +29,7 @@ func planned(t *testing.T, names ...string) []harness.Fault {
 	return plan
 }
 
-func TestAFlappingLinkIsCutAgainAndAgain(t *testing.T) {
+func TestFlappingLinkIsBlockedRepeatedly(t *testing.T) {
 	plan := planned(t, "flapping")
 	again := 0
 	for i, f := range plan {
@@ -50,7 +50,7 @@ func TestAFlappingLinkIsCutAgainAndAgain(t *testing.T) {
 	}
 }
 
-func TestAStutteringNodeStopsAgainAndAgain(t *testing.T) {
+func TestStutteringNodeIsPausedRepeatedly(t *testing.T) {
 	plan := (&Pause{Names: []string{"stutter"}}).Plan(rand.New(rand.NewPCG(1, 1)),
 		fake.New(5).Nodes(), time.Minute)
 	again := 0
@@ -68,7 +68,7 @@ func TestAStutteringNodeStopsAgainAndAgain(t *testing.T) {
 	}
 }
 
-func TestAMapOfGroupsIsCutAsItIsWritten(t *testing.T) {
+func TestExplicitGroupsArePartitioned(t *testing.T) {
 	for _, f := range planned(t, "n1-n2_n3") {
 		want := []harness.Link{
 			{From: "n1", To: "n3"},
@@ -86,7 +86,7 @@ func TestAMapOfGroupsIsCutAsItIsWritten(t *testing.T) {
 	}
 }
 
-func TestClientsAreCutOffFromNodesThatHearEachOther(t *testing.T) {
+func TestClientPartitionsBlockOnlyClientLinks(t *testing.T) {
 	for name, side := range map[string]int{
 		"client-one": 1, "client-minority": 2,
 		"client-majority": 3, "client-one-way": 1, "clients_n4-n5": 2,
@@ -111,7 +111,7 @@ func TestClientsAreCutOffFromNodesThatHearEachOther(t *testing.T) {
 	}
 }
 
-func TestACutOfClientsIsProvenByTheirOwnLinks(t *testing.T) {
+func TestClientPartitionIsVerifiedOnClientLinks(t *testing.T) {
 	for leak, want := range map[bool]string{
 		false: "",
 		true:  "during: 1 of 2 links were not blocked, among them clients->n2",
@@ -146,9 +146,8 @@ func TestACutOfClientsIsProvenByTheirOwnLinks(t *testing.T) {
 	}
 }
 
-// Where dead nodes have no network nothing is known of their links, which makes no cut doubtful:
-// neither one that is among others nor one in a cluster that is dead as a whole. What was never
-// sent proves nothing all the same.
+// If dead nodes have no network, their links cannot be probed. That does not fail verification,
+// whether one node or all are dead. The partition must still drop a packet.
 func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 	for _, dead := range []int{1, 5} {
 		synctest.Test(t, func(t *testing.T) {
@@ -181,7 +180,7 @@ func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 	}
 }
 
-// A fault that names a side and no links, as one whose role was resolved does, cuts that off.
+// A fault with nodes but no links, such as one whose role was resolved, isolates those nodes.
 func TestASideWithoutLinksIsCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
@@ -200,8 +199,8 @@ func TestASideWithoutLinksIsCutOff(t *testing.T) {
 	})
 }
 
-// Whoever is named is struck, and nobody else; a node that is named twice is one.
-func TestNodesThatAreNamedAreStruck(t *testing.T) {
+// A fault affects exactly the named nodes. Duplicates in the name count once.
+func TestFaultTargetsTheNamedNodes(t *testing.T) {
 	for _, n := range []harness.Nemesis{
 		&Pause{Names: []string{"n4-n2-n4", "one"}},
 		&Kill{Names: []string{"n4-n2-n4", "rolling"}},
@@ -220,7 +219,7 @@ func TestNodesThatAreNamedAreStruck(t *testing.T) {
 	}
 }
 
-func TestSortsThatMustBeAskedForAreNotPlannedOtherwise(t *testing.T) {
+func TestOptInFaultsArePlannedOnlyByName(t *testing.T) {
 	for _, f := range planned(t) {
 		if f.Role != nil || f.Name == "flapping" {
 			t.Errorf("%s was planned without being asked for: %+v", f.ID, f)

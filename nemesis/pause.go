@@ -24,7 +24,7 @@ type Pause struct {
 	// Names select the nodes to pause: one, minority, majority, all, stutter (one node,
 	// repeatedly), roles (see [harness.Role]), or lists of nodes ("n1-n3"); default the first two.
 	Names  []string
-	Timing schedule.Timing // its rhythm
+	Timing schedule.Timing // fault durations and gaps
 
 	registered
 }
@@ -34,9 +34,9 @@ var pauses = Kind{
 	Faults: append(roles(),
 		one.fault("one", nil),
 		minority.fault("minority", nil),
-		asked("", majority.fault("majority", nil)),
-		asked("", all.fault("all", nil)),
-		asked("one node stops and goes on, again and again", one.fault(stutter, nil)),
+		optIn("", majority.fault("majority", nil)),
+		optIn("", all.fault("all", nil)),
+		optIn("one node is paused and resumed repeatedly", one.fault(stutter, nil)),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Pause{Names: names, Timing: t}
@@ -48,16 +48,16 @@ var pauses = Kind{
 	needs:      "pause nodes",
 }
 
-// stutter is a node that stops and goes on in turn, so that what it was sent while it ran
-// is answered late: a schedule has a fault for each stop.
+// stutter pauses and resumes one node repeatedly, so that it answers requests late. A schedule has
+// a separate fault for each pause.
 const stutter = "stutter"
 
 const (
-	stutterHeld = 1200 * time.Millisecond // longer than requests wait for it
-	stutterRuns = 600 * time.Millisecond  // long enough to be believed to run
+	stutterHeld = 1200 * time.Millisecond // longer than the request timeout
+	stutterRuns = 600 * time.Millisecond  // long enough for peers to consider it alive
 )
 
-// Name returns "pause", with the names that it is limited to.
+// Name returns "pause", followed by the selected fault names, if any.
 func (p *Pause) Name() string { return pauses.title(p.Names) }
 
 func (p *Pause) kinds() []string { return []string{PauseKind} }
@@ -67,12 +67,12 @@ func (p *Pause) Check(c harness.Cluster) error {
 	return pauses.plus(listed(p.Names, c.Nodes())).check(c, p.Names)
 }
 
-// Plan draws pauses, one at a time.
+// Plan schedules pauses, one at a time.
 func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var plan []harness.Fault
 	for _, f := range pauses.plus(listed(p.Names, nodes)).draw(r, nodes, span, p.Timing, p.Names) {
 		if f.Name == stutter {
-			plan = append(plan, again(f, stutterHeld, stutterRuns)...)
+			plan = append(plan, splitRepeating(f, stutterHeld, stutterRuns)...)
 			continue
 		}
 		plan = append(plan, f)
@@ -89,7 +89,7 @@ func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	cl, ok := c.(harness.Pauser)
 	if !ok || len(f.Nodes) == 0 {
 		e.problem("the cluster cannot pause nodes, or the fault names none")
-		return *e.Evidence, fmt.Errorf("inject %s: nobody to pause", f.ID)
+		return *e.Evidence, fmt.Errorf("inject %s: no node to pause", f.ID)
 	}
 	if err := reg.hold(ctx, e, injecting, f); err != nil {
 		return *e.Evidence, err
@@ -113,7 +113,7 @@ func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	}
 	if len(errs) < len(whom) {
 		e.Injected = now()
-		p.holds(ctx, e, cl, c.Nodes(), f)
+		p.verifyActive(ctx, e, cl, c.Nodes(), f)
 	}
 	return *e.Evidence, errors.Join(errs...)
 }
@@ -136,7 +136,7 @@ func (p *Pause) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 		for _, n := range reg.endedPauses[f.ID] {
 			pr.probe(during, fmt.Sprintf("%s paused until it was killed", n), true, true)
 		}
-		p.holds(ctx, pr, cl, c.Nodes(), f)
+		p.verifyActive(ctx, pr, cl, c.Nodes(), f)
 	}
 	delete(reg.endedPauses, f.ID)
 	var errs []error
@@ -144,7 +144,7 @@ func (p *Pause) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 		if unmark(reg.paused, n, f.ID) || reg.isDead(n) {
 			continue
 		}
-		if err := persist(ctx, func() error { return cl.Resume(ctx, n) }); err != nil {
+		if err := retry(ctx, func() error { return cl.Resume(ctx, n) }); err != nil {
 			pr.problem("%s was not resumed: %v", n, err)
 			errs = append(errs, fmt.Errorf("resume %s: %w", n, err))
 		}
@@ -159,10 +159,10 @@ func (p *Pause) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 	return nil
 }
 
-// holds verifies that those nodes are paused that the fault still holds, and that not
-// just everything is.
-func (p *Pause) holds(ctx context.Context, e proof, cl harness.Pauser, nodes []harness.NodeID,
-	f harness.Fault,
+// verifyActive verifies that the fault's nodes are still paused, unless they were killed, and that
+// one other node still runs.
+func (p *Pause) verifyActive(ctx context.Context, e proof, cl harness.Pauser,
+	nodes []harness.NodeID, f harness.Fault,
 ) {
 	reg := p.registry()
 	for _, n := range f.Nodes {

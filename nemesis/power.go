@@ -21,7 +21,7 @@ type Power struct {
 	// the faults to inject; default all of the above; also roles, see [harness.Role], and lists of
 	// nodes ("n1-n3")
 	Names  []string
-	Timing schedule.Timing // its rhythm
+	Timing schedule.Timing // fault durations and gaps
 
 	registered
 }
@@ -47,7 +47,7 @@ var powerLosses = Kind{
 		"use a target file with an image and a data directory",
 }
 
-// Name returns "power", with the names that it is limited to.
+// Name returns "power", followed by the selected fault names, if any.
 func (p *Power) Name() string { return powerLosses.title(p.Names) }
 
 func (p *Power) kinds() []string { return []string{PowerKind} }
@@ -85,16 +85,16 @@ func (p *Power) kill() *Kill {
 	return k
 }
 
-// Inject cuts the power of the fault's nodes at the same time. It verifies what a kill does, and
-// the canaries of each disk. A store that loses nothing may have synced everything, but one
-// without any file was not tested.
+// Inject cuts the power of the fault's nodes at the same time. It verifies that they are dead, as
+// a kill does, and checks the canary files on each disk. Losing no data is fine, since the store
+// may have synced everything, but an empty data directory means that nothing was tested.
 func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
 	e, reg, k := proof{&harness.Evidence{}, now}, p.registry(), p.kill()
 	if !powerLosses.Able(c) || len(f.Nodes) == 0 {
 		e.problem("the cluster cannot cut the power, or the fault names no node")
-		return *e.Evidence, fmt.Errorf("inject %s: no power to cut, or no way to", f.ID)
+		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
 	if err := reg.hold(ctx, e, injecting, f); err != nil {
 		return *e.Evidence, err
@@ -120,7 +120,7 @@ func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 		e.canaries(n, cuts[i])
 	}
 	if e.Injected > 0 {
-		k.holds(ctx, e, c.(harness.Killer), c.Nodes(), f)
+		k.verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
 		if files == 0 {
 			e.missed("the data directory has no files, so nothing could be lost: " +
 				"set \"data\" in the target file to where the store writes")

@@ -12,7 +12,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// powered is a cluster whose power cuts end as the test says.
+// powered is a fake cluster whose power cuts have a scripted result.
 type powered struct {
 	*fake.Cluster
 	cut      harness.PowerCut
@@ -60,7 +60,7 @@ func TestEveryWayAPowerLossCanFailIsNoticed(t *testing.T) {
 	}
 }
 
-// unnamed is a cluster that wants power loss to be asked for.
+// unnamed is a cluster that allows power loss only if it is named explicitly.
 type unnamed struct{ powered }
 
 func (unnamed) OnlyByName(kind string) error {

@@ -12,16 +12,16 @@ import (
 	"cartwheel/harness"
 )
 
-// A registry lists the active faults that keep nodes from running. Composed nemeses share
-// one, so that none takes the work of another for a failure. Its lock guards the fields, and is
-// held whenever a nemesis looks at a node or changes it.
+// A registry lists the active faults that stop nodes. Composed nemeses share one, so that none
+// mistakes the effect of another for a failure. Its lock guards the fields, and is held whenever a
+// nemesis probes or changes a node.
 type registry struct {
 	lock
 	dead        map[harness.NodeID][]string // faults that keep the node dead
 	paused      map[harness.NodeID][]string // faults that keep it paused
 	kills       map[harness.NodeID]int      // how often each node was killed
-	killsBefore map[string]int              // by custom fault: earlier kills of its nodes
-	endedPauses map[string][]harness.NodeID // nodes whose pause a kill has ended, by the pause
+	killsBefore map[string]int              // by custom fault: kills of its nodes before it began
+	endedPauses map[string][]harness.NodeID // by pause fault: its nodes that were killed meanwhile
 	exits       exits
 }
 
@@ -31,7 +31,7 @@ type registered struct {
 	at   *registry
 }
 
-// A sharer is a nemesis that takes a shared registry, before it is used.
+// A sharer is a nemesis that accepts a shared registry before its first use.
 type sharer interface{ share(*registry) }
 
 func (p *registered) share(reg *registry) { p.at = reg }
@@ -70,8 +70,8 @@ func (reg *registry) markPaused(n harness.NodeID, fault string) {
 	reg.paused[n] = append(reg.paused[n], fault)
 }
 
-// unmark removes a fault from a table of the registry. It reports whether another fault still
-// holds the node.
+// unmark removes a fault from a table of the registry. It reports whether the node still has
+// another fault in that table.
 func unmark(table map[harness.NodeID][]string, n harness.NodeID, fault string) (held bool) {
 	left := slices.DeleteFunc(table[n], func(f string) bool { return f == fault })
 	if len(left) == 0 {
@@ -85,8 +85,8 @@ func unmark(table map[harness.NodeID][]string, n harness.NodeID, fault string) (
 func (reg *registry) isDead(n harness.NodeID) bool   { return len(reg.dead[n]) > 0 }
 func (reg *registry) isPaused(n harness.NodeID) bool { return len(reg.paused[n]) > 0 }
 
-// await waits for a while until one of the nodes is as it should be. Others get the lock
-// meanwhile. Plans keep faults apart, but on a busy machine one may be healed late.
+// await waits up to beginLimit until the predicate is true for one of the nodes, and releases the
+// lock meanwhile. Plans keep faults apart, but on a busy machine one may be healed late.
 func (reg *registry) await(
 	ctx context.Context,
 	nodes []harness.NodeID,
@@ -94,7 +94,7 @@ func (reg *registry) await(
 ) {
 	ctx, cancel := context.WithTimeout(ctx, beginLimit)
 	defer cancel()
-	_ = reg.persist(ctx, func() error {
+	_ = reg.retry(ctx, func() error {
 		if slices.ContainsFunc(nodes, is) {
 			return nil
 		}
@@ -102,7 +102,7 @@ func (reg *registry) await(
 	})
 }
 
-// notDead returns the fault's nodes that no kill holds, and records which were left out.
+// notDead returns those of the nodes that no fault keeps dead, and records the others as skipped.
 func (reg *registry) notDead(
 	ctx context.Context,
 	e proof,
@@ -124,35 +124,35 @@ func (reg *registry) notDead(
 // serves reports whether no fault keeps the node from running.
 func (reg *registry) serves(n harness.NodeID) bool { return !reg.isDead(n) && !reg.isPaused(n) }
 
-// persist retries until it succeeds or ctx is over. The caller holds the lock. Others get it
-// between two tries, since the try may wait for what they heal.
-func (reg *registry) persist(ctx context.Context, do func() error) error {
-	return reg.persistEvery(ctx, retryEvery, do)
+// retry calls do until it succeeds or ctx ends. The caller holds the lock. It is released between
+// attempts, because do may depend on another fault being healed.
+func (reg *registry) retry(ctx context.Context, do func() error) error {
+	return reg.retryPaced(ctx, retryEvery, do)
 }
 
-// persistEvery is persist with another pause between two tries. It returns the error of the
-// last try that ctx did not cut short.
-func (reg *registry) persistEvery(
+// retryPaced is like retry, with the given pause between attempts. It returns the error of
+// the last attempt that ctx did not interrupt.
+func (reg *registry) retryPaced(
 	ctx context.Context,
 	pause time.Duration,
 	do func() error,
 ) error {
-	var told error
+	var lastErr error
 	for {
 		err := do()
 		if err == nil {
 			return nil
 		}
-		if ctx.Err() == nil || told == nil {
-			told = err
+		if ctx.Err() == nil || lastErr == nil {
+			lastErr = err
 		}
 		reg.release()
 		more := wait(ctx, pause)
 		_ = reg.acquire(
 			context.WithoutCancel(ctx),
-		) // fails only with its context, which has no end
+		) // cannot fail: the context is never cancelled
 		if !more {
-			return told
+			return lastErr
 		}
 	}
 }

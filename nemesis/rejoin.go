@@ -10,8 +10,7 @@ import (
 	"cartwheel/harness"
 )
 
-// nodeOn names the member that runs on a machine, as its neighbours know it; none if nobody
-// says.
+// nodeOn returns the name of the member on a machine as other nodes know it, or "" if none does.
 func (ch change) nodeOn(ctx context.Context, machine harness.NodeID) (node harness.NodeID) {
 	_ = ch.reg.unlocked(ctx, func() error {
 		for _, n := range ch.membersWithout() {
@@ -27,7 +26,7 @@ func (ch change) nodeOn(ctx context.Context, machine harness.NodeID) (node harne
 	return node
 }
 
-// rebuild empties the disk of a member. The node that begins on it takes the member's place.
+// rebuild wipes a member's disk. The new node that starts on it replaces the member.
 func (ch change) rebuild(ctx context.Context) error {
 	n := ch.fault.Nodes[0]
 	if err := ch.empty(ctx, n); err != nil {
@@ -39,8 +38,8 @@ func (ch change) rebuild(ctx context.Context) error {
 	return ch.ask(ctx, func() error { return ch.store.Replace(ctx, ch.cluster, n, n) })
 }
 
-// finishRebuild waits until the new node has its data. If the store has not given it its place
-// yet, it asks once more: nothing else brings the members back.
+// finishRebuild waits until the new node has its data. If the replacement was never accepted, it
+// requests it again, because nothing else restores the membership.
 func (ch change) finishRebuild(ctx context.Context) error {
 	n := ch.fault.Nodes[0]
 	if slices.Contains(ch.reg.dead[n], ch.fault.ID) {
@@ -58,9 +57,9 @@ func (ch change) finishRebuild(ctx context.Context) error {
 	return ch.settled(ctx, ch.membersWith(), n)
 }
 
-// reviveReplaced replaces a dead member and, once its successor has its data, starts it again
-// on its old disk. It then asks for its place under its old name, which a store should refuse.
-// If it does not, the checkers have to find what comes of that.
+// reviveReplaced replaces a dead member and, once the replacement has its data, restarts the old
+// member on its old disk. That node then tries to join under its old name, which a store should
+// refuse. If the store accepts it, the checkers detect any resulting anomaly.
 func (ch change) reviveReplaced(ctx context.Context) error {
 	f := ch.fault
 	n := f.Nodes[0]
@@ -92,16 +91,16 @@ func (ch change) reviveReplaced(ctx context.Context) error {
 	return nil
 }
 
-// revivedFor is how long a replaced member serves before it asks for its place.
+// revivedFor is how long a replaced member runs before it tries to rejoin.
 const revivedFor = 2 * time.Second
 
 // rewoundFor is how long a member runs on its old disk before it is replaced: long enough for
-// others to hear it and to compare with it.
+// gossip and anti-entropy with its peers.
 const rewoundFor = 6 * time.Second
 
-var errNoImages = errors.New("the cluster keeps no images of disks")
+var errNoImages = errors.New("the cluster cannot save disk images")
 
-// saveDisk takes the image of the disk that the member comes back with.
+// saveDisk saves the disk image on which the member is later restarted.
 func (ch change) saveDisk(ctx context.Context) error {
 	r, able := ch.cluster.(harness.Rewinder)
 	if !able {
@@ -117,8 +116,8 @@ func (ch change) saveDisk(ctx context.Context) error {
 }
 
 // restoreDisk restarts the member on the saved disk, lets it run, and then replaces it as an
-// operator would. It returns the replacement, which the caller undoes. It verifies that the member
-// ran on its old disk.
+// operator would. It returns the replacement change, which the caller reverts. It verifies that
+// the member ran on its old disk.
 func (ch change) restoreDisk(ctx context.Context) (change, error) {
 	n := ch.fault.Nodes[0]
 	r, able := ch.cluster.(harness.Rewinder)

@@ -19,8 +19,8 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// ScriptKind is the kind of a [Script]'s faults. Their name is the script's path. It is none of
-// [Kinds], since it has no faults until a user brings some.
+// ScriptKind is the kind of a [Script]'s faults. Their name is the script's path. It is not among
+// [Kinds], because all its faults are supplied by the user.
 const ScriptKind = "script"
 
 // IsScript reports whether a name in a list of nemeses is the path of a script.
@@ -30,11 +30,11 @@ func IsScript(name string) bool { return strings.Contains(name, "/") }
 // program gets an action and the affected nodes as arguments. "start" injects the fault, "stop"
 // heals it, and "verify" exits with 0 while it is active and with 1 otherwise.
 type Script struct {
-	// Programs has the nodes that each program's faults affect, by its path: "one", which is the
+	// Programs maps each program's path to the nodes that its faults affect: "one", which is the
 	// default, "minority", "majority", "all", a role, or a list such as "n1-n3".
 	Programs map[string][]string
-	Dir      string          // where programs run, and relative paths begin; default: here
-	Timing   schedule.Timing // its rhythm
+	Dir      string          // working directory, and base of relative paths; default: current
+	Timing   schedule.Timing // fault durations and gaps
 
 	lag     time.Duration // replaces verifyLimit in tests
 	started sync.Map      // the call of each fault that needs "stop", by its id
@@ -53,12 +53,12 @@ func (s *Script) Name() string {
 
 func (s *Script) kinds() []string { return []string{ScriptKind} }
 
-// kind returns the ways to choose nodes for a program.
+// kind returns a Kind whose faults are the ways to select nodes for a program.
 func (s *Script) kind(path string, nodes []harness.NodeID) Kind {
 	return Kind{
 		Name: path, Able: func(harness.Cluster) bool { return true },
-		Faults: append(roles(), one.fault("one", nil), asked("", minority.fault("minority", nil)),
-			asked("", majority.fault("majority", nil)), asked("", all.fault("all", nil))),
+		Faults: append(roles(), one.fault("one", nil), optIn("", minority.fault("minority", nil)),
+			optIn("", majority.fault("majority", nil)), optIn("", all.fault("all", nil))),
 	}.plus(listed(s.Programs[path], nodes))
 }
 
@@ -100,7 +100,7 @@ func (s *Script) Check(c harness.Cluster) error {
 	return errors.Join(errs...)
 }
 
-// Plan draws faults, one at a time.
+// Plan schedules faults, one at a time.
 func (s *Script) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var makers []schedule.Maker
 	for _, path := range slices.Sorted(maps.Keys(s.Programs)) {
@@ -160,11 +160,12 @@ type scriptCall struct {
 
 const (
 	scriptLimit  = 30 * time.Second // of one call
-	scriptOutput = 1 << 10          // bytes at the end of its output that an error repeats
+	scriptOutput = 1 << 10          // bytes of trailing output quoted in an error
 	verifyLimit  = 5 * time.Second  // for the effect of "start" or "stop" to show
 )
 
-// expect records what "verify" says, and a problem if that does not become what is wanted.
+// expect runs "verify" and records its result. If that differs from want, it retries briefly and
+// then records a problem.
 func (s scriptCall) expect(ctx context.Context, e proof, when string, want bool) {
 	status, output, err := s.run(ctx, "verify")
 	for end := time.Now().Add(cmp.Or(s.lag, verifyLimit)); err == nil && status <= 1 &&
@@ -204,9 +205,10 @@ func (s scriptCall) act(ctx context.Context, action string) error {
 	return nil
 }
 
-// run runs the program to its end. It returns the end of its output as the tail of a message.
+// run runs the program. It returns the exit status, and the end of the output formatted as the
+// suffix of an error message.
 func (s scriptCall) run(ctx context.Context, action string) (status int, tail string, err error) {
-	// A pipe would end the processes that "start" leaves in the background.
+	// Use a file: closing a pipe would kill the processes that "start" leaves in the background.
 	log, err := os.CreateTemp("", "cartwheel-script-")
 	if err != nil {
 		return 0, "", err

@@ -40,7 +40,7 @@ func TestAScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 		"exit status 127, not 0 or 1":        cases(":", ":", "no-such-program"),
 		"must not end with CRLF":             "#!/bin/sh\r\n",
 	} {
-		s := scriptIn(t, text, 0o755) // before any process starts, which would inherit the file
+		s := scriptIn(t, text, 0o755) // written before any fork, which would inherit it open
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			c := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "b:1"})

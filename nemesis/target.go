@@ -10,9 +10,9 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A target is how many random nodes a fault affects.
+// A target says how many random nodes a fault affects.
 type target struct {
-	nodes int // that the cluster must have
+	nodes int // minimum cluster size
 	count func(r *rand.Rand, n int) int
 }
 
@@ -25,11 +25,11 @@ var (
 	all      = target{1, func(_ *rand.Rand, n int) int { return n }}
 )
 
-// oneOf is one node of a cluster that has so many at least.
+// oneOf selects one node, in a cluster of at least the given size.
 func oneOf(nodes int) target { return target{nodes, one.count} }
 
-// fault makes a named fault of so many nodes. If set is not nil it decides the rest of the
-// fault.
+// fault returns a named fault on the target's number of random nodes. If set is not nil, it fills
+// in the fault's other fields.
 func (t target) fault(name string, set func(r *rand.Rand, f *harness.Fault)) schedule.Maker {
 	return schedule.Maker{
 		Name: name, Nodes: t.nodes,
@@ -46,46 +46,46 @@ func (t target) fault(name string, set func(r *rand.Rand, f *harness.Fault)) sch
 	}
 }
 
-// described adds to a fault what it does, where its name does not say it.
+// described adds a description to a fault whose name is not self-explanatory.
 func described(words string, m schedule.Maker) schedule.Maker {
 	m.Doc = words
 	return m
 }
 
-// asked makes a fault one that is opt-in: it runs only if it is named. The words
-// say what it does; they are empty where its name says it.
-func asked(words string, m schedule.Maker) schedule.Maker {
+// optIn marks a fault as opt-in: it is injected only if it is named. words describes it, and may
+// be empty if the name is self-explanatory.
+func optIn(words string, m schedule.Maker) schedule.Maker {
 	m.Asked, m.Doc = true, words
 	return m
 }
 
-// roles are faults of nodes that the store names when the fault is injected.
+// roles returns the faults whose nodes are selected by their role at the time of injection.
 func roles() (faults []schedule.Maker) {
 	for _, name := range []string{
 		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
 	} {
-		faults = append(faults, asked("", nobody.fault(name,
+		faults = append(faults, optIn("", nobody.fault(name,
 			func(r *rand.Rand, f *harness.Fault) {
 				if f.Role = (&harness.Role{Name: name}); name == harness.Replicas {
-					f.Role.Count = 1 + r.IntN(2) // of three, which is what stores keep
+					f.Role.Count = 1 + r.IntN(2) // of the usual three replicas
 				}
 			})))
 	}
 	return faults
 }
 
-// leader is the fault of a store's leader, if it is among the names. It is none of [roles], from
-// which stored seeds of the reference store choose by position.
+// leader returns the fault on the store's leader, if names includes it. It is not part of [roles],
+// because stored seeds of the reference store select from those by position.
 func leader(names []string) []schedule.Maker {
 	if !slices.Contains(names, harness.Leader) {
 		return nil
 	}
-	return []schedule.Maker{asked("", nobody.fault(harness.Leader,
+	return []schedule.Maker{optIn("", nobody.fault(harness.Leader,
 		func(_ *rand.Rand, f *harness.Fault) { f.Role = &harness.Role{Name: harness.Leader} }))}
 }
 
-// listed are faults of certain nodes: the leader, and those of the names that list some of the
-// cluster's, as "n1-n3" does.
+// listed returns the faults on specific nodes that names requests: the leader, and node lists such
+// as "n1-n3".
 func listed(names []string, nodes []harness.NodeID) []schedule.Maker {
 	faults := leader(names)
 	for _, name := range names {
@@ -97,13 +97,13 @@ func listed(names []string, nodes []harness.NodeID) []schedule.Maker {
 		}) {
 			continue
 		}
-		faults = append(faults, asked("", target{len(whom), nobody.count}.fault(name,
+		faults = append(faults, optIn("", target{len(whom), nobody.count}.fault(name,
 			func(_ *rand.Rand, f *harness.Fault) { f.Nodes = slices.Clone(whom) })))
 	}
 	return faults
 }
 
-// nodesOf reads a list of nodes as names of faults have it: "n1-n3".
+// nodesOf parses a node list such as "n1-n3".
 func nodesOf(list string) (nodes []harness.NodeID) {
 	for n := range strings.SplitSeq(list, "-") {
 		nodes = append(nodes, harness.NodeID(n))
@@ -111,8 +111,8 @@ func nodesOf(list string) (nodes []harness.NodeID) {
 	return nodes
 }
 
-// again splits a fault into several that are each active for a while, with pauses between.
-func again(f harness.Fault, held, gone time.Duration) (faults []harness.Fault) {
+// splitRepeating splits a fault into several that each last for held, separated by gaps of gone.
+func splitRepeating(f harness.Fault, held, gone time.Duration) (faults []harness.Fault) {
 	for at := f.Start; at < f.Stop; at += held + gone {
 		one := f
 		one.Start, one.Stop = at, min(at+held, f.Stop)
@@ -125,6 +125,7 @@ func again(f harness.Fault, held, gone time.Duration) (faults []harness.Fault) {
 
 func upTo(r *rand.Rand, low, high float64) float64 { return low + (high-low)*r.Float64() }
 
-func lasting(r *rand.Rand, low, high time.Duration) time.Duration {
+// duration returns a random duration in [low, high).
+func duration(r *rand.Rand, low, high time.Duration) time.Duration {
 	return low + time.Duration(r.Int64N(int64(high-low)))
 }

@@ -13,9 +13,9 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// A member that leaves is emptied only when it says itself that it may go: where nobody runs nobody
-// contradicts.
-func TestAMemberIsNotEmptiedWhileNobodyCanTellWhetherItMayGo(t *testing.T) {
+// A leaving member is wiped only after it has confirmed its handoff. If all nodes are dead, the
+// absence of objections is no confirmation.
+func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		w := &watched{Cluster: c}
@@ -33,7 +33,7 @@ func TestAMemberIsNotEmptiedWhileNobodyCanTellWhetherItMayGo(t *testing.T) {
 		})
 		time.Sleep(
 			time.Second,
-		) // most know of the change by now, and its data is still being moved
+		) // a majority knows of the change by now, and data is still being moved
 		all := harness.Fault{ID: "f2", Kind: KillKind, Name: "all", Nodes: c.Nodes()}
 		ek, err := n.Inject(t.Context(), w, all, now)
 		if err != nil {
@@ -54,9 +54,9 @@ func TestAMemberIsNotEmptiedWhileNobodyCanTellWhetherItMayGo(t *testing.T) {
 	})
 }
 
-// On a busy machine faults last longer than planned. A change that comes meanwhile waits for nodes
-// that it can ask.
-func TestAChangeOfMembersWaitsUntilOthersLetGoOfMostNodes(t *testing.T) {
+// On a busy machine faults last longer than planned. A membership change that is due meanwhile
+// waits until enough nodes run.
+func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		n := Compose(&Membership{}, &Kill{})
@@ -85,7 +85,8 @@ func TestAChangeOfMembersWaitsUntilOthersLetGoOfMostNodes(t *testing.T) {
 	})
 }
 
-// A change that has waited for its turn may have no time left. That says nothing of the store.
+// A change that has waited for the previous one may run out of time. That is not the store's
+// fault.
 func TestAChangeWhoseTurnCameLateIsMissed(t *testing.T) {
 	for wait, missed := range map[time.Duration]bool{time.Second: false, 40 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -105,7 +106,7 @@ func TestAChangeWhoseTurnCameLateIsMissed(t *testing.T) {
 	}
 }
 
-// watched notes whose disk was emptied.
+// watched records which disks were wiped.
 type watched struct {
 	*fake.Cluster
 	wiped []harness.NodeID
@@ -116,8 +117,7 @@ func (w *watched) Wipe(ctx context.Context, n harness.NodeID) error {
 	return w.Cluster.Wipe(ctx, n)
 }
 
-// replacing counts the replacements that were asked for, of which the first are not answered in
-// time.
+// replacing counts calls of Replace, and lets the first few time out.
 type replacing struct {
 	*fake.Store
 	silent, asked int
@@ -135,13 +135,13 @@ func (s *replacing) Replace(
 	return s.Store.Replace(ctx, nil, gone, by)
 }
 
-// A node whose disk was emptied for a replacement that did not come to an end is a member still,
-// and nothing can be changed before it is replaced.
-func TestHalfAReplacementIsMadeBeforeItIsUndone(t *testing.T) {
+// A node that was wiped for an incomplete replacement is still a member, and no other change is
+// possible until it is replaced.
+func TestIncompleteReplacementIsFinishedBeforeReverting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := stage(t)
 		s := &replacing{Store: &fake.Store{}, silent: 1}
-		if _, err := s.View(t.Context(), c, "n1"); err != nil { // so that it knows the members
+		if _, err := s.View(t.Context(), c, "n1"); err != nil { // initializes the fake's members
 			t.Fatal(err)
 		}
 		m := acquainted(s)
@@ -158,9 +158,9 @@ func TestHalfAReplacementIsMadeBeforeItIsUndone(t *testing.T) {
 	})
 }
 
-// A fault of clocks or disks that is healed late, since a node does not run, is over before the
-// next of its kind is looked at: it would be taken for the other's.
-func TestFaultsOfOneThingTakeTurns(t *testing.T) {
+// A clock or disk fault that is healed late must end before the next one of its kind is injected.
+// Otherwise its effect would be attributed to the next one.
+func TestClockAndDiskFaultsOfOneKindDoNotOverlap(t *testing.T) {
 	clock := func(id string, by time.Duration) harness.Fault {
 		return harness.Fault{
 			ID: id, Kind: ClockKind, Name: "bump", Nodes: []harness.NodeID{"n1"},
@@ -218,9 +218,9 @@ func TestFaultsOfOneThingTakeTurns(t *testing.T) {
 	}
 }
 
-// Over links of a node that is being replaced nothing is sent, so that a fault of packets takes
-// others.
-func TestAFaultOfPacketsMeetsSome(t *testing.T) {
+// Nothing is sent over the links of a node that is being replaced, so a packet fault moves to
+// other links.
+func TestPacketFaultsAvoidReplacedNodes(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	change := harness.Fault{
 		ID: "m", Kind: MembershipKind, Name: "replace", Start: 10 * time.Second,

@@ -14,16 +14,16 @@ import (
 type Finding struct {
 	Verdict harness.Verdict `json:"verdict"`
 	// A control run, which is expected to be invalid.
-	Control bool            `json:"control,omitempty"`
-	Reasons []string        `json:"reasons,omitempty"`
-	Lines   int             `json:"lines"` // length of the history
+	Control bool     `json:"control,omitempty"`
+	Reasons []string `json:"reasons,omitempty"`
+	Lines   int      `json:"lines"` // length of the history
 	// virtual time from the start of the load to the end of the run
 	Virtual time.Duration `json:"virtual"`
 
 	Thin    bool     `json:"thin,omitempty"`    // see harness.Result
 	Missing []string `json:"missing,omitempty"` // required events that did not happen
 	// Required events that happened, as "workload: event".
-	Seen    []string `json:"seen,omitempty"`
+	Seen []string `json:"seen,omitempty"`
 
 	Checker string `json:"checker,omitempty"` // the first checker that reported an anomaly
 	Anomaly string `json:"anomaly,omitempty"` // the kind of that checker's first anomaly
@@ -73,7 +73,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 			// In a run with several workloads, a checker's name is prefixed with its workload's.
 			f.Checker = c.Checker[strings.LastIndex(c.Checker, " ")+1:]
 			f.Anomaly = c.Anomalies[0].Kind
-			// The only detail: searches have no report.
+			// A search writes no report, so quote the anomaly here.
 			if story := c.Anomalies[0].Story; len(story) > 0 {
 				f.Reasons = append(slices.Clone(f.Reasons), "for example: "+story[0])
 			}

@@ -14,7 +14,7 @@ import (
 // Limits that keep a part small, however many seeds fail.
 const (
 	groupsMax = 50   // groups per Kind.End; one extra group collects all further kinds
-	remarkMax   = 4000 // bytes kept of the description of a group's first failure
+	remarkMax = 4000 // bytes kept of the description of a group's first failure
 	gistMax   = 160  // bytes of a message that are used to distinguish groups
 )
 
@@ -54,7 +54,7 @@ type Example struct {
 	Seed   uint64 `json:"seed,string"`
 	Repeat string `json:"repeat"`
 	// The run's folder, relative to the hunt's, if it was kept.
-	Run    string `json:"run,omitempty"`
+	Run string `json:"run,omitempty"`
 }
 
 // kindOf classifies a seed that is not valid.

@@ -26,10 +26,10 @@ type Plan struct {
 	// The other fields are for a hunt on real nodes.
 	Target string `json:"target,omitempty"` // the store, with its version
 	// real time for each part, after which no seed starts; 0: no limit
-	Budget  time.Duration `json:"budget,omitempty"`
+	Budget time.Duration `json:"budget,omitempty"`
 	// Names of the workloads and faults available, see Row.
-	Offered []string      `json:"offered,omitempty"`
-	Skipped []string      `json:"skipped,omitempty"` // why other faults are impossible
+	Offered []string `json:"offered,omitempty"`
+	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
 }
 
 // Validate returns all problems of the plan.

@@ -16,8 +16,8 @@ func TestKnobsCanBeCompared(t *testing.T) {
 
 func TestUnsupportedSettingsAreRefused(t *testing.T) {
 	for want, k := range map[string]Knobs{
-		"--promises is for third-party stores":  {Promises: "linearizable"},
-		"it is for running containers": {Port: 70},
+		"--promises is for third-party stores": {Promises: "linearizable"},
+		"it is for running containers":         {Port: 70},
 		"--hint-rate, --quorum: etcd has no such setting, only reads=linearizable|serializable": {
 			Target: "etcd", Quorum: "strict", HintRate: 5,
 		},

@@ -14,7 +14,7 @@ import (
 
 const (
 	firstNoteAfter = 5 * time.Second  // delay before the first message about an unready node
-	noteEvery   = 30 * time.Second // interval between further messages
+	noteEvery      = 30 * time.Second // interval between further messages
 	// how long client programs may crash or violate the protocol, in case the store is not up yet
 	brokenClientGrace = 10 * time.Second
 

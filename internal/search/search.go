@@ -99,8 +99,8 @@ func (s Search) repeat(seed uint64) string {
 	return k.Command()
 }
 
-// leastSeedsPerEvent is hunt.Rules.Least for searches over all workloads, in which only a few seeds run
-// each workload.
+// leastSeedsPerEvent is hunt.Rules.Least for searches over all workloads, in which only a few seeds
+// run each workload.
 const leastSeedsPerEvent = 5
 
 func (s Search) rules() hunt.Rules {

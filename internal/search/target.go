@@ -38,8 +38,8 @@ type TargetHunt struct {
 	Hunt
 	Budget time.Duration // see hunt.Plan
 
-	offer    suite.Offer
-	part     *hunt.Part
+	offer  suite.Offer
+	part   *hunt.Part
 	aborts int
 }
 

@@ -8,14 +8,14 @@ import (
 	"cartwheel/harness"
 )
 
-// A Cut is a set of links to cut.
+// A Cut is a network partition: a set of links to block.
 type Cut struct {
 	Links []harness.Link   // sorted, each once
-	Side  []harness.NodeID // the nodes that the shape is about, sorted
+	Side  []harness.NodeID // the nodes that the shape singles out, sorted
 }
 
-// Halves splits the nodes at random into two sides, as equal as can be, that do not
-// hear each other. The side named is the smaller one. It needs 2 nodes.
+// Halves splits the nodes at random into two sides of nearly equal size that cannot communicate.
+// Side is the smaller one. It needs 2 nodes.
 func Halves(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return split(r, nodes, len(nodes)/2)
 }
@@ -25,14 +25,14 @@ func Isolate(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return split(r, nodes, 1)
 }
 
-// MinorityMajority splits the nodes into a random minority, the side named, and the
-// rest, which is a majority. It needs 3 nodes.
+// MinorityMajority splits the nodes into a random minority, which is Side, and the remaining
+// majority. It needs 3 nodes.
 func MinorityMajority(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return split(r, nodes, 1+r.IntN((len(nodes)-1)/2))
 }
 
-// MinorityThird splits off as many random nodes, the side named, as are less than a third of all:
-// the rest has a quorum of any two thirds. It needs 4 nodes.
+// MinorityThird splits off the largest random group, Side, that is less than a third of the nodes,
+// so that the rest keeps a two-thirds quorum. It needs 4 nodes.
 func MinorityThird(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return split(r, nodes, (len(nodes)-1)/3)
 }
@@ -44,9 +44,8 @@ func split(r *rand.Rand, nodes []harness.NodeID, n int) Cut {
 	return cut(side, append(between(side, rest), between(rest, side)...))
 }
 
-// OneWay makes a random side, at most half of the nodes, that the rest cannot reach or
-// that cannot reach the rest; the other direction stays open. The side named is the
-// one whose packets are lost. It needs 2 nodes.
+// OneWay picks a random group of at most half of the nodes, and blocks one direction between it
+// and the rest. Side holds the nodes whose outgoing packets are dropped. It needs 2 nodes.
 func OneWay(r *rand.Rand, nodes []harness.NodeID) Cut {
 	order := shuffled(r, nodes)
 	n := 1 + r.IntN(len(nodes)/2)
@@ -57,16 +56,16 @@ func OneWay(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return cut(mute, between(mute, deaf))
 }
 
-// Deaf lets the largest random minority, the side named, hear nobody of the rest, who hear it: by
-// what a node is told it cannot know that it is not heard itself. It needs 3 nodes.
+// Deaf blocks all packets from the majority to the largest random minority, which is Side. The
+// minority can still send to the majority. It needs 3 nodes.
 func Deaf(r *rand.Rand, nodes []harness.NodeID) Cut {
 	order := shuffled(r, nodes)
 	n := (len(nodes) - 1) / 2
 	return cut(order[:n], between(order[n:], order[:n]))
 }
 
-// Bridge splits the nodes into two halves, as equal as can be, that hear each other
-// only through one random node, the side named, which hears all. It needs 3 nodes.
+// Bridge splits the nodes into two halves of nearly equal size that cannot communicate directly.
+// One random node, which is Side, can still reach both. It needs 3 nodes.
 func Bridge(r *rand.Rand, nodes []harness.NodeID) Cut {
 	order := shuffled(r, nodes)
 	bridge, rest := order[:1], order[1:]
@@ -74,22 +73,22 @@ func Bridge(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return cut(bridge, append(between(a, b), between(b, a)...))
 }
 
-// MajoritiesRing lets every node hear a majority of all nodes, itself included, while
-// no two nodes hear the same one. Nodes sit on a random ring and hear their neighbours
-// up to a distance; if a majority needs an odd number of others, also the node right
-// across. Side is empty: no node is special. It needs 3 nodes.
+// MajoritiesRing lets every node reach a majority of the nodes, itself included, but no two nodes
+// the same majority. Nodes are placed on a random ring and reach their neighbours up to some
+// distance. If a majority needs an odd number of other nodes, each also reaches the opposite node.
+// Side is empty. It needs 3 nodes.
 func MajoritiesRing(r *rand.Rand, nodes []harness.NodeID) Cut {
 	ring := shuffled(r, nodes)
 	n := len(ring)
-	others := n / 2 // that make a majority with oneself
+	others := n / 2 // peers that a node needs for a majority
 	reach, across := others/2, false
 	if others%2 == 1 {
 		if across = n%2 == 0; !across {
-			reach++ // no graph of odd n gives every node an odd number of links
+			reach++ // with odd n, not all nodes can have an odd number of peers
 		}
 	}
 	if n == 3 {
-		// A ring of three is complete; a path is the only shape that is left.
+		// A ring of three is fully connected, so use a path instead.
 		return cut(nil, append(between(ring[:1], ring[2:]), between(ring[2:], ring[:1])...))
 	}
 	var links []harness.Link
@@ -104,8 +103,8 @@ func MajoritiesRing(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return cut(nil, links)
 }
 
-// Groups lists the links between nodes of different groups, sorted. A node that is in no
-// group hears all.
+// Groups lists the links between nodes of different groups, sorted. A node that is in no group
+// keeps all its links.
 func Groups(groups [][]harness.NodeID) []harness.Link {
 	var links []harness.Link
 	for i, a := range groups {
@@ -118,7 +117,7 @@ func Groups(groups [][]harness.NodeID) []harness.Link {
 	return slices.Compact(sorted(links))
 }
 
-// Off lists the links between some nodes and all others, either way, sorted.
+// Off lists the links between side and all other nodes, in both directions, sorted.
 func Off(nodes, side []harness.NodeID) []harness.Link {
 	rest := slices.DeleteFunc(slices.Clone(nodes), func(n harness.NodeID) bool {
 		return slices.Contains(side, n)
@@ -126,21 +125,21 @@ func Off(nodes, side []harness.NodeID) []harness.Link {
 	return Groups([][]harness.NodeID{side, rest})
 }
 
-// Flapping is a link of two random nodes, either way. It needs 2 nodes.
+// Flapping blocks the link between two random nodes in both directions. It needs 2 nodes.
 func Flapping(r *rand.Rand, nodes []harness.NodeID) Cut {
 	pair := shuffled(r, nodes)[:2]
 	return cut(pair, append(between(pair[:1], pair[1:]), between(pair[1:], pair[:1])...))
 }
 
-// Clients cuts n random nodes, the side named, off from clients, both ways. Among themselves all
-// nodes hear each other. It needs n nodes.
+// Clients partitions n random nodes, which are Side, from the clients in both directions. All
+// nodes can still reach each other. It needs n nodes.
 func Clients(r *rand.Rand, nodes []harness.NodeID, n int) Cut {
 	side := shuffled(r, nodes)[:n]
 	return cut(side, WithClients(side))
 }
 
-// ClientsOneWay cuts one direction between clients and one random node, the side named: its
-// requests or its answers are lost. It needs 1 node.
+// ClientsOneWay blocks one direction between the clients and one random node, which is Side:
+// either requests or responses are lost. It needs 1 node.
 func ClientsOneWay(r *rand.Rand, nodes []harness.NodeID) Cut {
 	side := shuffled(r, nodes)[:1]
 	clients := []harness.NodeID{harness.Clients}
@@ -150,7 +149,7 @@ func ClientsOneWay(r *rand.Rand, nodes []harness.NodeID) Cut {
 	return cut(side, between(side, clients))
 }
 
-// WithClients lists the links between clients and the nodes, either way, sorted.
+// WithClients lists the links between the clients and the nodes, in both directions, sorted.
 func WithClients(nodes []harness.NodeID) []harness.Link {
 	return Groups([][]harness.NodeID{{harness.Clients}, nodes})
 }
@@ -185,7 +184,7 @@ func sorted(links []harness.Link) []harness.Link {
 	return links
 }
 
-// shuffled is a copy: the caller's order is its own.
+// shuffled returns a shuffled copy of nodes.
 func shuffled(r *rand.Rand, nodes []harness.NodeID) []harness.NodeID {
 	order := slices.Clone(nodes)
 	r.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })

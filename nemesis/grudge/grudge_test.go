@@ -20,7 +20,7 @@ func cluster(n int) []harness.NodeID {
 	return nodes
 }
 
-// hears returns whom each node hears, itself included, sorted.
+// hears returns, for each node, the nodes from which it receives packets, itself included.
 func hears(nodes []harness.NodeID, c Cut) map[harness.NodeID][]harness.NodeID {
 	view := make(map[harness.NodeID][]harness.NodeID)
 	for _, to := range nodes {
@@ -130,7 +130,7 @@ var shapes = map[string]struct {
 	}},
 }
 
-// twoSides checks that the named side and the rest hear all of their own and nothing else.
+// twoSides checks that Side and the rest are each fully connected, with no links between them.
 func twoSides(nodes []harness.NodeID, c Cut, least, most int) error {
 	if len(c.Side) < least || len(c.Side) > most {
 		return fmt.Errorf("side %v, want %d to %d nodes", c.Side, least, most)
@@ -146,7 +146,7 @@ func twoSides(nodes []harness.NodeID, c Cut, least, most int) error {
 	return nil
 }
 
-func TestShapesKeepTheirPromises(t *testing.T) {
+func TestPartitionShapesHaveTheirProperties(t *testing.T) {
 	for name, shape := range shapes {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
@@ -182,7 +182,7 @@ func TestMajoritiesRingOfFiveIsTight(t *testing.T) {
 	}
 }
 
-func TestOneWayGoesBothWaysOverTime(t *testing.T) {
+func TestOneWayBlocksEitherDirection(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 0))
 	sizes := make(map[int]bool)
 	for range 200 {
@@ -199,7 +199,7 @@ func TestAllListsEveryLinkOnce(t *testing.T) {
 	}
 }
 
-func TestGroupsPartNodesOfDifferentGroupsOnly(t *testing.T) {
+func TestGroupsBlockOnlyLinksBetweenGroups(t *testing.T) {
 	nodes := cluster(5)
 	view := hears(nodes, Cut{Links: Groups([][]harness.NodeID{nodes[:2], nodes[2:3], nodes[3:4]})})
 	want := map[harness.NodeID][]harness.NodeID{

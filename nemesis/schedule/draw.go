@@ -10,40 +10,40 @@ import (
 	"cartwheel/harness"
 )
 
-// A Maker makes faults of one name.
+// A Maker generates the faults with one kind and name.
 type Maker struct {
 	Kind  string
 	Name  string
-	Nodes int // that it needs at least
-	// Make decides whom it strikes and how: all of a fault but its id, kind, name and times.
-	// It is a function of its arguments.
+	Nodes int // minimum cluster size
+	// Make chooses the fault's nodes and parameters: everything except its id, kind, name and
+	// times. The result depends only on the arguments.
 	Make func(r *rand.Rand, nodes []harness.NodeID) harness.Fault
-	// Asked faults take part only where somebody asks for them by name. Draw ignores it.
+	// Asked marks an opt-in fault, which is injected only if it is named. Draw ignores this field.
 	Asked bool
-	Doc   string // what the fault does, where its name does not say it
+	Doc   string // a description, if the name is not self-explanatory
 }
 
-// Timing is the rhythm of a schedule: a quiet head, then faults with gaps between
-// them, then a quiet tail. A zero field has its default.
+// Timing sets the durations in a schedule: a fault-free head, then faults with gaps between them,
+// then a fault-free tail. A zero field means its default.
 type Timing struct {
 	Head     time.Duration // before the first fault; default 2s
 	Tail     time.Duration // after the last heal; default 3s
-	FaultMin time.Duration // a fault lasts at least this; default 3s
-	FaultMax time.Duration // and less than this; default 6s
-	GapMin   time.Duration // between a heal and the next fault at least; default 2s
-	GapMax   time.Duration // and less than this; default 4s
-	Gaps     string        // how gaps are drawn, of the Gaps constants; default GapsUniform
+	FaultMin time.Duration // minimum length of a fault; default 3s
+	FaultMax time.Duration // maximum length, exclusive; default 6s
+	GapMin   time.Duration // minimum time from a heal to the next fault; default 2s
+	GapMax   time.Duration // maximum time, exclusive; default 4s
+	Gaps     string        // distribution of gaps, see [Gaps]; default GapsUniform
 }
 
-// How gaps are drawn.
+// Distributions of the gaps between faults.
 const (
-	GapsUniform = "uniform" // all from GapMin to GapMax alike
-	GapsFixed   = "fixed"   // each is GapMin
-	// GapMin at least, and beyond that as between events of a Poisson process, to GapMax on average
+	GapsUniform = "uniform" // uniform between GapMin and GapMax
+	GapsFixed   = "fixed"   // always GapMin
+	// GapMin plus an exponentially distributed time; the mean gap is GapMax
 	GapsExponential = "exponential"
 )
 
-// Gaps lists the ways to draw gaps.
+// Gaps lists the distributions of gaps.
 func Gaps() []string { return []string{GapsUniform, GapsFixed, GapsExponential} }
 
 // gap draws the time to the next fault.
@@ -67,7 +67,7 @@ func (t Timing) withDefaults() Timing {
 	return t
 }
 
-// scaled fits a rhythm with at least one fault into a short span.
+// scaled shrinks all durations if necessary, so that at least one fault fits into span.
 func (t Timing) scaled(span time.Duration) Timing {
 	if whole := t.Head + t.FaultMax + t.Tail; span < whole {
 		f := float64(span) / float64(whole)
@@ -81,10 +81,9 @@ func (t Timing) scaled(span time.Duration) Timing {
 	return t
 }
 
-// Draw lays out faults for a load of the given length, one after the other. Makers
-// take turns in a shuffled order, so that each strikes before any strikes again; those
-// that need more nodes than there are do not take part. A span too short for one fault
-// squeezes the rhythm.
+// Draw schedules consecutive faults for a load of the given length. It goes through the makers in
+// shuffled rounds, so that each is used once before any is used again. Makers that need more nodes
+// than there are are skipped. If span is too short for one fault, all durations are scaled down.
 func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing,
 	makers []Maker,
 ) []harness.Fault {
@@ -104,7 +103,7 @@ func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing,
 		}
 		stop := at + between(r, t.FaultMin, t.FaultMax)
 		if stop > end {
-			if stop = end; stop < at+t.FaultMin { // a last one may be shorter, not stunted
+			if stop = end; stop < at+t.FaultMin { // shorten the last fault, down to FaultMin
 				return faults
 			}
 		}
@@ -117,7 +116,7 @@ func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing,
 	}
 }
 
-// Merge puts schedules together, in order of time and with new ids.
+// Merge combines schedules, sorts the faults by start time and renumbers them.
 func Merge(schedules ...[]harness.Fault) []harness.Fault {
 	all := slices.Concat(schedules...)
 	slices.SortStableFunc(all, func(a, b harness.Fault) int {

@@ -33,13 +33,13 @@ func Encode(faults []harness.Fault) ([]byte, error) {
 	return append(data, '\n'), nil
 }
 
-// line is a fault as people may write it.
+// line is a fault in the more lenient form that a schedule file allows.
 type line struct {
 	harness.Fault
-	Start moment `json:"start"` // instead of the fault's: nanoseconds, or like "2.5s"
+	Start moment `json:"start"` // overrides Fault.Start: nanoseconds, or a duration like "2.5s"
 	Stop  moment `json:"stop"`
-	// Groups is another way to say Links: nodes of different groups do not hear each other,
-	// one of no group hears all.
+	// Groups is an alternative to Links: it blocks the links between different groups. A node in
+	// no group keeps all its links.
 	Groups [][]harness.NodeID `json:"groups"`
 }
 
@@ -50,14 +50,14 @@ const faultMin = 10 * time.Millisecond
 // units says how to write a time.
 const units = `a number counts nanoseconds, so write two seconds as "2s" or 2000000000`
 
-// checkTimes refuses times that are incomplete or too close. Without any, [Validate] refuses the
-// fault.
+// checkTimes returns an error if only one of start and stop is set, or if they are too close. If
+// neither is set, [Validate] reports that.
 func (l line) checkTimes() error {
 	switch lasts := l.Stop.at - l.Start.at; {
 	case l.Start.set != l.Stop.set:
 		return fmt.Errorf("it needs both a start and a stop: %s", units)
 	case lasts > 0 && lasts < faultMin:
-		return fmt.Errorf("it lasts only %v, and the least is %v: %s", lasts, faultMin, units)
+		return fmt.Errorf("it lasts only %v, and the minimum is %v: %s", lasts, faultMin, units)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (m *moment) UnmarshalJSON(data []byte) (err error) {
 		}
 		return nil
 	case float64:
-		// Nobody means an instant within the first millisecond, other than 0.
+		// A positive time below one millisecond was almost certainly written in the wrong unit.
 		if (v <= 0 || v >= float64(time.Millisecond)) && math.Abs(v) < 1<<53 {
 			m.at = time.Duration(v)
 			return nil
@@ -90,9 +90,9 @@ func (m *moment) UnmarshalJSON(data []byte) (err error) {
 	return fmt.Errorf("%.40s is not a plausible time: %s", data, units)
 }
 
-// Decode reads a schedule and sorts it by start. Errors in the text name its line, a
-// misspelt field is one of them. It refuses times that look like another unit than
-// nanoseconds. Call [Validate] before playing it.
+// Decode reads a schedule and sorts it by start. Syntax errors and unknown fields are reported
+// with their line number. It refuses times that appear to be in a unit other than nanoseconds.
+// Call [Validate] before running the schedule.
 func Decode(data []byte) ([]harness.Fault, error) {
 	// Some editors begin a file with a byte order mark, and some write UTF-16.
 	data, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
@@ -115,7 +115,7 @@ func Decode(data []byte) ([]harness.Fault, error) {
 		}
 		if len(l.Groups) > 0 {
 			if len(l.Links) > 0 {
-				return nil, fmt.Errorf("schedule: fault %s has links and groups: which of them?",
+				return nil, fmt.Errorf("schedule: fault %s has both links and groups: use only one",
 					l.ID)
 			}
 			faults[i].Links = grudge.Groups(l.Groups)
@@ -127,7 +127,8 @@ func Decode(data []byte) ([]harness.Fault, error) {
 	return faults, nil
 }
 
-// typed are the rules for schedules: as encoding/json reads them, but a misspelt field is an error.
+// typed holds the JSON options for schedules: those of encoding/json, except that unknown and
+// duplicate fields are errors.
 var typed = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true),
 	jsontext.AllowDuplicateNames(false), jsonv1.ReportErrorsWithLegacySemantics(false))
 
@@ -145,7 +146,7 @@ func lineOf(data []byte, err error) int {
 	return 1 + bytes.Count(data[:min(int(at), len(data))], []byte("\n"))
 }
 
-// reason leaves out of an error what it says of Go's types.
+// reason rewords a JSON error without the names of Go types.
 func reason(err error) error {
 	var wrong *json.SemanticError
 	if errors.As(err, &wrong) {
@@ -163,8 +164,8 @@ func reason(err error) error {
 	return err
 }
 
-// Validate says everything that keeps a schedule from being played on the nodes within
-// a load of the given length.
+// Validate returns all problems that prevent a schedule from running on these nodes within a load
+// of the given length.
 func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration) error {
 	var errs []error
 	seen := make(map[string]bool)
@@ -199,8 +200,8 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 		if slices.Contains(nodes, f.Spare) {
 			bad("the machine %q that it adds is one of the cluster %v", f.Spare, nodes)
 		}
-		targets(f, nodes, bad)
-		does(f, bad)
+		validateTargets(f, nodes, bad)
+		validateParameters(f, bad)
 	}
 	return errors.Join(errs...)
 }
@@ -213,8 +214,8 @@ func nameOf(f harness.Fault, i int) string {
 	return "fault " + f.ID
 }
 
-// does checks that what a fault does to those it strikes can be done at all.
-func does(f harness.Fault, bad func(string, ...any)) {
+// validateParameters checks a fault's signal, shape, skew and disk fault.
+func validateParameters(f harness.Fault, bad func(string, ...any)) {
 	if !slices.Contains([]string{"", "KILL", "TERM"}, f.Signal) {
 		bad("signal %q: KILL or TERM", f.Signal)
 	}
@@ -233,8 +234,8 @@ func does(f harness.Fault, bad func(string, ...any)) {
 	}
 }
 
-// targets checks that links and nodes exist, each once.
-func targets(f harness.Fault, nodes []harness.NodeID, bad func(string, ...any)) {
+// validateTargets checks that a fault's links and nodes exist, and that none is listed twice.
+func validateTargets(f harness.Fault, nodes []harness.NodeID, bad func(string, ...any)) {
 	links := make(map[harness.Link]bool)
 	for _, l := range f.Links {
 		switch {

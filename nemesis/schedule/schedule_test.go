@@ -25,9 +25,9 @@ func maker(name string, least int) Maker {
 
 var makers = []Maker{maker("a", 1), maker("b", 1), maker("c", 1), maker("big", 9)}
 
-// TestDrawKeepsItsRhythm: quiet head and tail, durations and gaps within their limits,
-// valid by its own rules, the same for the same seed.
-func TestDrawKeepsItsRhythm(t *testing.T) {
+// A schedule has a fault-free head and tail, keeps durations and gaps within their limits, is
+// valid, and is the same for the same seed.
+func TestDrawRespectsItsTiming(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		span := time.Duration(rapid.Int64Range(int64(11*time.Second), int64(5*time.Minute)).Draw(t,
 			"span"))
@@ -116,7 +116,7 @@ func TestDecodeInvertsEncode(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %v, %v; want %v", got, err, want)
 	}
-	plain, err := json.Marshal(want) // as other parts of a run's folder have it
+	plain, err := json.Marshal(want) // the encoding of other files in a run's folder
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestDecodeInvertsEncode(t *testing.T) {
 	}
 }
 
-func TestDecodeReadsWhatPeopleWrite(t *testing.T) {
+func TestDecodeAcceptsHandWrittenSchedules(t *testing.T) {
 	got, err := Decode([]byte(`[
 	  {"id": "late", "kind": "pause", "name": "one", "start": "1m2.5s", "stop": 90000000000, "nodes": ["n1"]},
 	  {"id": "soon", "kind": "pause", "name": "one", "start": "250ms", "stop": "3s", "nodes": ["n2"]}]`))
@@ -213,7 +213,7 @@ func TestTimesInAnotherUnitAreRefused(t *testing.T) {
 	}
 }
 
-func TestValidateSaysAllThatIsWrong(t *testing.T) {
+func TestValidateReportsEachProblem(t *testing.T) {
 	good := harness.Fault{ID: "f1", Kind: "pause", Start: 1, Stop: 2, Nodes: five[:1]}
 	change := func(f func(*harness.Fault)) []harness.Fault {
 		bad := good
@@ -280,13 +280,13 @@ func TestValidateSaysAllThatIsWrong(t *testing.T) {
 	}
 }
 
-// Gaps are never shorter than the least, and on average as long as their sort says.
-func TestGapsAreDrawnAsAskedFor(t *testing.T) {
+// Gaps are never shorter than GapMin, and have the mean of their distribution.
+func TestGapsFollowTheirDistribution(t *testing.T) {
 	for gaps, want := range map[string]struct{ mean, most time.Duration }{
 		"":              {3 * time.Second, 4 * time.Second},
 		GapsUniform:     {3 * time.Second, 4 * time.Second},
 		GapsFixed:       {2 * time.Second, 2 * time.Second},
-		GapsExponential: {4 * time.Second, 0}, // now and then a long one
+		GapsExponential: {4 * time.Second, 0}, // no upper limit
 	} {
 		faults := Draw(rand.New(rand.NewPCG(1, 1)), []harness.NodeID{"n1"}, 4*time.Hour,
 			Timing{Gaps: gaps}, []Maker{{Kind: "k", Name: "a", Make: func(*rand.Rand,

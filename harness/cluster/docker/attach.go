@@ -37,7 +37,7 @@ type Attachment struct {
 	Damage      Damage // as [Options.Damage]
 }
 
-// An Attached cluster is made of running containers, whoever started them and whatever
+// An Attached cluster is made of containers that run already, whoever started them and whatever
 // their images hold. Beside each a sidecar container of ours shares its network, from which
 // faults are made. Stop takes the sidecars away and leaves the nodes as they were found: running,
 // with their own rules alone.

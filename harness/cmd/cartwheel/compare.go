@@ -49,7 +49,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 			}
 			a.print("SEED %d", k.Seed)
 			return contrast{
-				app: a, ways: [2]string(args), common: given(c.Flags()), seed: k.Seed,
+				app: a, configs: [2]string(args), common: given(c.Flags()), seed: k.Seed,
 				rounds: rounds,
 				dir:    dated(k.Results, "compare"),
 			}.run(c.Context())

@@ -26,11 +26,11 @@ import (
 // "test".
 type contrast struct {
 	*app
-	configs   [2]string
-	common []string // flags for both configurations
-	seed   uint64   // of the first round; later rounds count up from it
-	rounds int
-	dir    string // gets a folder for each run
+	configs [2]string
+	common  []string // flags for both configurations
+	seed    uint64   // of the first round; later rounds count up from it
+	rounds  int
+	dir     string // gets a folder for each run
 }
 
 // A turn is one run of a comparison.

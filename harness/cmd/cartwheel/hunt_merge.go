@@ -19,8 +19,8 @@ func (a *app) mergeCommand() *cobra.Command {
 		Use:   "merge FOLDER",
 		Short: "Merge the parts of a hunt into one verdict and one page",
 		Long: `Reads all files part-*.json in the folder and below it, also while they are running,
-and writes hunt.html. It names parts that are missing, unfinished, duplicated, damaged, or from other
-flags or another build. With any of these the hunt is not valid.`,
+and writes hunt.html. It names parts that are missing, unfinished, duplicated, damaged, or from
+other flags or another build. With any of these the hunt is not valid.`,
 		Example: `  cartwheel hunt merge parts`,
 		Args:    arguments(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -96,8 +96,8 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 
 // apply parses settings. It stores node settings in o, and returns the request options and the
 // value of Vary.
-func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Problems) (a requestOptions,
-	varied bool,
+func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Problems) (
+	a requestOptions, varied bool,
 ) {
 	for _, setting := range settings {
 		name, value, ok := strings.Cut(setting, "=")

@@ -94,8 +94,8 @@ func Crowd(seed uint64) string {
 	return combined
 }
 
-// excludedFaults lists the faults that a search never selects by name. They may destroy more than the store
-// guarantees to survive, or may not work with the workload or the cluster.
+// excludedFaults lists the faults that a search never selects by name. They may destroy more than
+// the store guarantees to survive, or may not work with the workload or the cluster.
 var excludedFaults = map[string][]string{
 	nemesis.KillKind:       {"delete", "drain"},
 	nemesis.DiskKind:       {"truncated", "bit-flips", "bad-hints", "bad-records"},

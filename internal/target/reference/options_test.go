@@ -53,7 +53,7 @@ func TestRandomOptionsRoundTripAndPreserveGuarantees(t *testing.T) {
 	})
 }
 
-func FuzzAsk(f *testing.F) {
+func FuzzParseOptions(f *testing.F) {
 	f.Add("r1.w3.strict.blocking")
 	f.Add("none..r+1")
 	f.Fuzz(func(t *testing.T, words string) {
