@@ -10,12 +10,12 @@ const (
 	Starts  = "is a program that can be started"
 	Greets  = "greets with its first line, before it connects to the store"
 	Speaks  = "speaks version 1 of the protocol"
-	Names   = "lists only valid function names"
+	Names   = "names functions that there are"
 	Prints  = "prints one JSON object a line, and nothing else"
-	Words   = "answers with the fields of docs/HISTORY.md"
+	Words   = "answers in the words of docs/HISTORY.md"
 	Answers = "answers each operation once"
-	Stays   = "keeps running until its input ends"
-	Ends    = "exits when its input ends"
+	Stays   = "stays until its input ends"
+	Ends    = "ends when its input ends"
 )
 
 // A Broken is the error for a client program that violated a rule of the protocol.
