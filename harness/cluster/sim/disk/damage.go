@@ -71,7 +71,7 @@ func nonEmptyFiles(fs vfs.FS, dir string) (all []*damage, err error) {
 			return nil, fmt.Errorf("look at %q: %w", at, err)
 		}
 		switch {
-		case name == "backups": // the node does not read its backups
+		case name == "backups", strings.Contains(name, ".damaged"): // the node does not use these
 		case info.IsDir():
 			below, err := nonEmptyFiles(fs, at)
 			if err != nil {
