@@ -114,8 +114,8 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 		return nil, "", err
 	}
 	if shrunk {
-		if cluster != "sim" {
-			return nil, "", engine.Invalidf("a shrunk run can be replayed only with --cluster sim, because its operations have fixed times")
+		if !Exact(cluster) {
+			return nil, "", engine.Invalidf("a shrunk run can be replayed only in simulation, because its operations have fixed times")
 		}
 		w, err := Workload(p.Workload)
 		if err != nil {
