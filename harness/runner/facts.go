@@ -232,7 +232,7 @@ func eventsOf(p harness.Plan, events []harness.Event,
 func troubled(res harness.Result, why string) harness.Result {
 	res.Trouble = why
 	switch {
-	case res.Verdict == harness.Invalid && strings.HasPrefix(why, notCleanedUp):
+	case res.Verdict == harness.Invalid && strings.HasPrefix(why, ErrNotCleanedUp.Error()):
 		res.Reasons = append([]string{why}, res.Reasons...)
 	case res.Verdict == harness.Invalid:
 		res.Reasons = append(res.Reasons, why)

@@ -273,8 +273,8 @@ func (r *run) insist(ctx context.Context,
 	return nil
 }
 
-// notCleanedUp begins the error of a cluster that may still have a fault, or a node that is down.
-const notCleanedUp = "the cluster was not cleaned up"
+// ErrNotCleanedUp marks a run whose cluster may still have a fault, or a node that is down.
+var ErrNotCleanedUp = errors.New("the cluster was not cleaned up")
 
 // stop saves the logs and stops the cluster. It has its own time limit, because ctx may have
 // ended.
@@ -295,7 +295,7 @@ func (r *run) stop(ctx context.Context, running bool) error {
 		return nil
 	}
 	if err := r.o.Cluster.Stop(ctx); err != nil {
-		return fmt.Errorf("%s: %w", notCleanedUp, err)
+		return fmt.Errorf("%w: %w", ErrNotCleanedUp, err)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ func untouched(res harness.Result) []string {
 	var nodes, clients tally
 	for _, r := range res.Faults {
 		planned := func(f harness.Fault) bool { return f.ID == r.Fault.ID }
-		if r.Fault.Kind != "partition" || !slices.ContainsFunc(res.Plan.Schedule, planned) {
+		if !r.Fault.Does(harness.BlocksLinks) || !slices.ContainsFunc(res.Plan.Schedule, planned) {
 			continue
 		}
 		t := &nodes

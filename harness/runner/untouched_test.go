@@ -45,7 +45,7 @@ func TestPartitionsMustDropPackets(t *testing.T) {
 }
 
 func TestAFailedCleanUpIsTheFirstReason(t *testing.T) {
-	why := notCleanedUp + ": n1 is down"
+	why := ErrNotCleanedUp.Error() + ": n1 is down"
 	for verdict, want := range map[harness.Verdict]harness.Verdict{
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {

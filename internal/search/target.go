@@ -172,6 +172,9 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 	h.Say("  seed %d, %s under %s: %s in %v", seed, cmp.Or(res.Plan.Suite, "no run"), k.Nemesis,
 		word, out.Took.Round(time.Second))
 	done(out)
+	if errors.Is(err, runner.ErrNotCleanedUp) { // the user must repair the nodes first
+		return err
+	}
 	if h.aborts++; err == nil {
 		h.aborts = 0
 	} else if h.aborts == abortsMax {
