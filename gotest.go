@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/report"
 	"cartwheel/internal/target/thirdparty"
@@ -79,7 +80,13 @@ type Run struct {
 	// key "" if operations had none. It needs a Generator. Default: a get of each key.
 	FinalRead func(key string) Op
 	Faults    []Fault // injected one at a time, in addition to those of Nemesis
+	// Crashes adds to the search for crashes. That needs a Cluster which is a [harness.LogFetcher],
+	// or a [harness.Killer] for exits.
+	Crashes CrashRules
 }
+
+// CrashRules are patterns for the lines of a store's logs, see docs/YOUR-STORE.md.
+type CrashRules = crash.Rules
 
 // At returns a cluster of nodes that are already running. addresses maps each node's name to its
 // HOST:PORT.
@@ -125,7 +132,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	run, err := engine.Prepare(ctx, engine.Test{
 		Model: r.Promises, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, engine.NoNemesis),
 		Seed: r.Seed, Rate: r.Rate, Time: cmp.Or(r.Time, 10*time.Second),
-		Pace: harness.Pace{Settle: r.Settle},
+		Pace: harness.Pace{Settle: r.Settle}, Crashes: r.Crashes,
 	}, engine.Env{
 		Store: thirdparty.Store{
 			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open, nil),

@@ -27,6 +27,7 @@ var layers = map[string][]string{
 	".": {
 		"harness", "harness/cluster/fixed", "internal/engine", "internal/report", "internal/target/thirdparty",
 		"harness/checker/finding", "harness/generator", "internal/workload/custom", "nemesis",
+		"internal/checker/crash",
 	},
 
 	"internal/text/plaintext":         {},
@@ -114,7 +115,11 @@ var layers = map[string][]string{
 	"harness/generator":         {"harness"},
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
+	"internal/checker/crash":    {"harness", "harness/checker/finding", "harness/checker/story"},
+	"internal/cluster/monitor":  {"harness", "internal/checker/crash"},
+	"internal/report/logs":      {"internal/cluster/monitor"},
 	"harness/runner": {
+		"internal/checker/crash", "internal/cluster/monitor",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime",
@@ -160,11 +165,12 @@ var layers = map[string][]string{
 	"harness/cluster/fake":        {"harness"},
 	"harness/cluster/fixed":       {"harness"},
 	"harness/cluster/docker": {
+		"internal/checker/crash", "internal/cluster/monitor",
 		"docker", "harness", "harness/cluster/clustertest",
 		"harness/cluster/docker/pcap", "internal/fault/inject",
 	},
 	"internal/fault/inject":     {"harness", "harness/cluster/docker/shaper", "internal/fault/vdso"},
-	"internal/cluster/ssh":      {"harness", "internal/fault/inject"},
+	"internal/cluster/ssh":      {"harness", "internal/cluster/monitor", "internal/fault/inject"},
 	"internal/fault/vdso":       {"harness"},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
@@ -183,6 +189,7 @@ var layers = map[string][]string{
 		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
 	},
 	"harness/target": {
+		"internal/checker/crash",
 		"harness", "harness/bridge", "harness/cluster/...",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
 		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret",
@@ -226,6 +233,7 @@ var layers = map[string][]string{
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
+		"internal/checker/crash", "internal/report/logs",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
 	},
@@ -261,12 +269,14 @@ var layers = map[string][]string{
 
 	"harness/cluster/k8s/job": {"harness/cluster/k8s/kube"},
 	"harness/cluster/k8s": {
+		"internal/cluster/monitor",
 		"harness", "harness/cluster/docker", "harness/cluster/k8s/kube", "internal/fault/inject",
 	},
 	"harness/cluster/k8s/play": {
 		"harness", "harness/cluster/docker", "harness/cluster/k8s/...", "harness/suite", "nemesis",
 	},
 	"harness/cluster/k8s/remote": {
+		"internal/cluster/monitor",
 		"harness", "harness/cluster/docker", "internal/report", "harness/runner", "harness/suite",
 		"harness/target/cartwheel", "nemesis",
 	},
@@ -301,10 +311,12 @@ var layers = map[string][]string{
 	"internal/workload": {"harness", "internal/checker/..."},
 
 	"internal/engine": {
+		"internal/checker/crash", "internal/cluster/monitor",
 		"harness", "harness/bridge", "harness/runner", "nemesis/...", "internal/report",
 		"internal/text/...",
 	},
 	"internal/target/thirdparty": {
+		"internal/checker/crash",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime",
 	},

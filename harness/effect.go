@@ -19,6 +19,7 @@ const (
 	RunsTask                          // an administrative task runs, such as a backup
 	RefusesClients                    // a node serves other nodes, but no clients
 	NeedsRealNodes                    // no simulation can repeat the fault
+	RunsUserCode                      // the user's code may do anything to any node
 
 	failsIO        // reads or writes of a disk return errors
 	losesDisk      // a member's disk is gone once the fault is injected
@@ -39,8 +40,8 @@ var declared = map[string]Effect{
 	"disk":       DisturbsDisk | MayRestart,
 	"membership": ChangesMembers | MayRestart,
 	"operator":   RunsTask,
-	"script":     NeedsRealNodes,
-	"custom":     NeedsRealNodes,
+	"script":     NeedsRealNodes | RunsUserCode,
+	"custom":     NeedsRealNodes | RunsUserCode,
 
 	"kill=delete": NeedsRealNodes,
 	"kill=drain":  NeedsRealNodes,

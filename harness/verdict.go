@@ -74,6 +74,8 @@ type Anomaly struct {
 	// ids of the faults that were active during one of Ops, or between a write and its loss; nil if
 	// the run had none, or if that is not known
 	Faults []string `json:"faults,omitzero"`
+	// of a crash: the place in the store's code, or what else tells it from other crashes
+	Site string `json:"site,omitempty"`
 	// the transactions that must each precede the next, if the anomaly is such a cycle
 	Cycle []Dependency `json:"cycle,omitempty"`
 }

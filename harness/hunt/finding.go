@@ -27,6 +27,7 @@ type Finding struct {
 
 	Checker string `json:"checker,omitempty"` // the first checker that reported an anomaly
 	Anomaly string `json:"anomaly,omitempty"` // the kind of that checker's first anomaly
+	Site    string `json:"site,omitempty"`    // of that anomaly, see [harness.Anomaly]
 
 	// The other fields are for a run on real nodes, see [RunFinding].
 	Repeat     string   `json:"repeat,omitempty"`
@@ -72,7 +73,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 		if c.Verdict == harness.Invalid && len(c.Anomalies) > 0 {
 			// In a run with several workloads, a checker's name is prefixed with its workload's.
 			f.Checker = c.Checker[strings.LastIndex(c.Checker, " ")+1:]
-			f.Anomaly = c.Anomalies[0].Kind
+			f.Anomaly, f.Site = c.Anomalies[0].Kind, c.Anomalies[0].Site
 			// A search writes no report, so quote the anomaly here.
 			if story := c.Anomalies[0].Story; len(story) > 0 {
 				f.Reasons = append(slices.Clone(f.Reasons), "for example: "+story[0])

@@ -25,11 +25,12 @@ type Kind struct {
 	Checker string `json:"checker,omitempty"`
 	// the kind of anomaly, or if no checker failed, the error message with numbers removed
 	What string `json:"what,omitempty"`
+	Site string `json:"site,omitempty"` // of a crash, see [harness.Anomaly]
 }
 
 // String names the kind in one line.
 func (k Kind) String() string {
-	words := []string{k.End, label.Checker(k.Checker), label.Kind(k.What)}
+	words := []string{k.End, label.Checker(k.Checker), label.Kind(k.What), k.Site}
 	if k.End == "found" {
 		words[0] = harness.Plan{Control: true}.Word(harness.Invalid)
 	}
@@ -71,7 +72,10 @@ func kindOf(o seeds.Outcome) Kind {
 	case o.Report.Error != "":
 		return Kind{End: "not run", What: gist(o.Report.Error)}
 	}
-	k := Kind{string(f.Verdict), f.Checker, cmp.Or(f.Anomaly, gist(strings.Join(f.Reasons, "\n")))}
+	k := Kind{
+		End: string(f.Verdict), Checker: f.Checker, Site: f.Site,
+		What: cmp.Or(f.Anomaly, gist(strings.Join(f.Reasons, "\n"))),
+	}
 	if f.Control && f.Verdict == harness.Invalid {
 		k.End = "found"
 	}

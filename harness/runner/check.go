@@ -42,11 +42,18 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Trouble != nil {
 		res = troubled(res, rec.Trouble.Error())
 	}
+	var stopped error
+	if rec.release != nil {
+		if stopped = rec.release(ctx, res); stopped != nil {
+			res = troubled(res, stopped.Error())
+		}
+	}
 	if rec.Dir == "" {
-		return res, nil
+		return res, stopped
 	}
 	var junit bytes.Buffer
 	errs := []error{
+		stopped,
 		saveJSON(filepath.Join(rec.Dir, verdictFile), res),
 		JUnit(&junit, res),
 		saveFile(filepath.Join(rec.Dir, junitFile), junit.Bytes()),
@@ -156,6 +163,9 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	res := harness.Result{
 		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(h),
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
+	}
+	if whole && len(w.Checkers) > 0 {
+		w.Checkers = withCrashes(w.Checkers, h)
 	}
 	var doubts []string
 	if err := formed(h); err != nil {

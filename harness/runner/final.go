@@ -39,6 +39,7 @@ func (r *run) final(ctx context.Context) error {
 			return err
 		}
 	}
+	r.recordIncidents(ctx, harness.Final)
 	end.Kind = harness.OK
 	r.mu.Lock()
 	if len(r.problems) > 0 {

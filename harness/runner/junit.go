@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -26,10 +27,14 @@ func JUnit(w io.Writer, res harness.Result) error {
 	for _, f := range res.Findings {
 		var lines []string
 		for _, a := range f.Anomalies {
-			lines = append(lines, fmt.Sprintf("%s, key %s:", a.Kind, plaintext.Line(a.Key)))
+			lines = append(lines, fmt.Sprintf("%s, %s:", a.Kind,
+				plaintext.Line(cmp.Or(a.Site, "key "+a.Key))))
 			for _, line := range a.Story {
 				lines = append(lines, "  "+plaintext.Line(line))
 			}
+		}
+		for _, w := range f.Warnings {
+			lines = append(lines, "warning: "+plaintext.Line(w))
 		}
 		add(f.Checker, f.Verdict, f.Summary, lines)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
 )
 
 // ErrRefused marks a run that was refused before anything started, because options are wrong or
@@ -79,6 +80,9 @@ type Options struct {
 	Dir     string    // where to make the run's folder; empty: nothing is written
 	Keep    bool      // leave the cluster running at the end
 	Journal io.Writer // gets a copy of the history while it is written; optional
+
+	// Monitor has the run look for crashes of real nodes; optional.
+	Monitor *monitor.Options
 
 	// Planned is called once before anything starts, for example to print the seed; optional.
 	Planned func(p harness.Plan, dir string)

@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/text/secret"
 )
 
@@ -44,6 +45,9 @@ type Recording struct {
 	Trouble error // why the run did not finish normally; nil if it did
 	// Attach adds further files to the run's folder before the report is made; optional.
 	Attach func(res harness.Result, h []harness.Op) error
+
+	// stops a cluster that waits for the verdict
+	release func(context.Context, harness.Result) error
 }
 
 // Run runs a test: [Play], then [Conclude].
@@ -53,7 +57,7 @@ type Recording struct {
 // A run that did not finish is Unknown, or Invalid if its history already shows an anomaly. If ctx
 // is cancelled, the load ends early and all faults are healed.
 func Run(ctx context.Context, o Options) (harness.Result, error) {
-	rec, err := Play(ctx, o)
+	rec, err := record(ctx, o, true)
 	if rec == nil {
 		return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 	}
@@ -64,7 +68,10 @@ func Run(ctx context.Context, o Options) (harness.Result, error) {
 // Play starts the cluster, runs the load with its faults and the final phase, and stops the
 // cluster. If the run was refused, the recording is nil. After any other error it holds what was
 // recorded until then.
-func Play(ctx context.Context, o Options) (*Recording, error) {
+func Play(ctx context.Context, o Options) (*Recording, error) { return record(ctx, o, false) }
+
+// record is [Play]. If the caller concludes the recording, the cluster may run until then.
+func record(ctx context.Context, o Options, concludes bool) (*Recording, error) {
 	o = o.withDefaults()
 	err := o.validate()
 	if err == nil && o.Nemesis != nil {
@@ -81,6 +88,8 @@ func Play(ctx context.Context, o Options) (*Recording, error) {
 		rec:   &Recording{Started: o.Started, Plan: plan(o)},
 		nodes: o.Cluster.Nodes(),
 		keys:  make(map[string]bool),
+
+		concludes: concludes,
 	}
 	r.restarts.expect(r.rec.Plan, o.Recovery == Observed)
 	r.begin()
@@ -143,6 +152,11 @@ type run struct {
 
 	damagedNodes sync.Map // see [run.damaged]
 
+	concludes  bool                            // see [record]
+	monitor    atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
+	unrecorded atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
+	stoppedAt  atomic.Int64                    // when the history's clock was stopped; 0: it runs
+
 	journal *history.Writer // all lines of the history
 	memory  *bytes.Buffer   // the journal's contents, if there is no folder
 
@@ -181,7 +195,7 @@ func (r *run) open() error {
 		if r.o.Journal != nil {
 			dst = io.MultiWriter(r.memory, r.o.Journal)
 		}
-		r.journal = history.NewWriter(dst, r.now)
+		r.journal = history.NewWriter(dst, r.historyTime)
 		return nil
 	}
 	var err error
@@ -198,7 +212,8 @@ func (r *run) open() error {
 	); err != nil {
 		return err
 	}
-	r.journal, err = history.Create(filepath.Join(r.rec.Dir, historyFile), r.o.Journal, r.now)
+	r.journal, err = history.Create(filepath.Join(r.rec.Dir, historyFile), r.o.Journal,
+		r.historyTime)
 	return err
 }
 
@@ -218,6 +233,9 @@ func (r *run) play(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()
 	if started != nil {
 		return fmt.Errorf("start cluster: %w", started)
+	}
+	if err := r.startMonitor(ctx); err != nil {
+		return err
 	}
 	if err := r.ready(ctx); err != nil {
 		return err
@@ -279,6 +297,8 @@ var ErrNotCleanedUp = errors.New("the cluster was not cleaned up")
 // stop saves the logs and stops the cluster. It has its own time limit, because ctx may have
 // ended.
 func (r *run) stop(ctx context.Context, running bool) error {
+	interrupted := ctx.Err() != nil
+	r.recordIncidents(ctx, "")
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.StopLimit)
 	defer cancel()
 	if running && r.rec.Dir != "" {
@@ -292,10 +312,13 @@ func (r *run) stop(ctx context.Context, running bool) error {
 	}
 	if r.o.Keep && running {
 		r.board.note("the cluster keeps running")
-		return nil
 	}
-	if err := r.o.Cluster.Stop(ctx); err != nil {
-		return fmt.Errorf("%w: %w", ErrNotCleanedUp, err)
+	if interrupted || !r.keepsData() {
+		return r.stopCluster(ctx, running)
+	}
+	r.rec.release = func(ctx context.Context, res harness.Result) error {
+		r.saveData(ctx, res)
+		return secret.Error(r.stopCluster(ctx, running), r.o.Mask)
 	}
 	return nil
 }

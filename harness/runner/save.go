@@ -24,6 +24,7 @@ const (
 	junitFile    = "junit.xml"
 	stacksFile   = "goroutines.txt"
 	logsDir      = "logs"
+	dataDir      = "data"
 	latestLink   = "latest"
 )
 
@@ -107,8 +108,8 @@ func faultList(fs []harness.Fault) []harness.Fault {
 	return fs
 }
 
-// saveLogs saves the logs of all nodes. A missing log is reported, but does not change the
-// verdict.
+// saveLogs saves the logs that no monitor has saved. A missing log is reported, but does not change
+// the verdict.
 func (r *run) saveLogs(ctx context.Context) {
 	fetcher, ok := r.o.Cluster.(harness.LogFetcher)
 	if !ok {
@@ -120,8 +121,11 @@ func (r *run) saveLogs(ctx context.Context) {
 		return
 	}
 	for _, n := range r.everyNode() {
-		if err := saveFrom(ctx, fetcher.Logs, n, filepath.Join(dir,
-			fileName(string(n))+".log")); err != nil {
+		path := filepath.Join(dir, fileName(string(n))+".log")
+		if _, err := os.Stat(path); err == nil {
+			continue
+		}
+		if err := saveFrom(ctx, fetcher.Logs, n, path); err != nil {
 			r.o.Logger.Warn("log was not kept", "node", n, "err", err)
 		}
 	}

@@ -43,7 +43,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		Name: f.Name, Doc: f.About, Promise: modelNamed(f.Promises),
 		Nodes: f.Nodes, Least: max(1, f.Least), Port: f.Port, Settings: f.settings(),
 		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
-		SSH: f.SSH.commands(), Published: f.Published,
+		SSH: f.SSH.commands(), Published: f.Published, Crashes: f.Crashes,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
 		Claims: f.claims,
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/yamlfile"
 )
@@ -47,7 +48,8 @@ type file struct {
 	Settle      string            `yaml:"settle"`
 	Tombstones  string            `yaml:"tombstones"`
 
-	Damage damage `yaml:"damage"`
+	Damage  damage      `yaml:"damage"`
+	Crashes crash.Rules `yaml:"crashes"`
 
 	Settings map[string][]string `yaml:"settings"`
 	Meanings map[string]string   `yaml:"meanings"`

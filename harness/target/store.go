@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/target/thirdparty"
 )
 
@@ -36,6 +37,8 @@ type Store struct {
 	Prepare []string
 	// Damage says how disk faults may damage the files of attached nodes.
 	Damage docker.Damage
+	// Crashes adds patterns and files to the search for crashes in the nodes' logs.
+	Crashes crash.Rules
 	// Tried says which real servers and versions the target has been tested with.
 	Tried string
 	// Untried is set if the clients have not been tested against a real server.

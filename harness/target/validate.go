@@ -69,6 +69,7 @@ func (f *file) problems() (all problems) {
 	all.need(err == nil, "durable-replicas", "%v", err)
 	f.container(&all)
 	f.checkDamage(&all)
+	f.Crashes.Check(func(field string, err error) { all.need(false, "crashes."+field, "%v", err) })
 	f.module(&all)
 	f.templates(&all)
 	f.findings(&all)

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/report"
 	"cartwheel/internal/text/secret"
 )
@@ -42,6 +43,8 @@ type Run struct {
 	Env     Env
 	Session Session
 	Options runner.Options // without Cluster and Target
+
+	monitor *monitor.Options // for real nodes
 }
 
 // restMax is the longest [harness.Workload.Rest] for which the default load is prolonged.
@@ -82,14 +85,15 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
 	}
 	nemesis, badNemesis := Nemesis(t.Nemesis, t.Dir, timing(t.Gaps, w.Terms))
-	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults); err != nil {
+	observed, badRules := t.monitorOptions(info)
+	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults, badRules); err != nil {
 		return nil, err
 	}
 	if err := hasRoles(env.Store, t.Nemesis, faults, len(nodes)); err != nil {
 		return nil, err
 	}
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
-	r := &Run{Test: t, Env: env}
+	r := &Run{Test: t, Env: env, monitor: observed}
 	if chosenTime != 0 && t.Time != chosenTime {
 		r.Notef("the load takes %v, not %v: %s detects a fault after up to %v (--notice)", t.Time,
 			chosenTime, info.Name, pace.Notice)
@@ -182,6 +186,7 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 	session.Waiting = waiter.waiting
 	o.Cluster, o.Target = c, r.Env.Store.Connect(session)
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
+	o.Monitor = r.monitor
 	res, err := runner.Run(running, o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {

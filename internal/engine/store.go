@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/crash"
 )
 
 // A Store is a system under test. It brings everything that depends on the system: its settings,
@@ -36,6 +37,8 @@ type Info struct {
 	Clients func(workload string) int
 	// Workloads returns the names of the workloads that a search tries.
 	Workloads func() []string
+
+	Crashes crash.Rules // what its logs say beyond the built-in patterns
 
 	Recovery     runner.Recovery
 	Simulated    bool // its runs can be repeated in simulation

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )
@@ -50,6 +51,10 @@ type Test struct {
 	// of the load; default 30s, or more for a store that notices faults late
 	Time time.Duration `json:"time,omitempty"`
 	Pace harness.Pace  `json:"pace,omitzero"` // overrides the store's times
+
+	Crashes crash.Rules `json:"crashes,omitzero"` // in addition to the store's
+	// how much of each node's data a failed run keeps; default [DefaultKeepData]
+	KeepData string `json:"keep_data,omitempty"`
 
 	Mutant  string `json:"mutant,omitempty"`  // the seeded bug that the store has
 	Control bool   `json:"control,omitempty"` // the run is expected to fail

@@ -49,6 +49,14 @@ func anomalyCount(f harness.Finding) int {
 	return max(n, len(f.Anomalies))
 }
 
+// warnings returns those of all checkers.
+func warnings(res harness.Result) (all []string) {
+	for _, f := range res.Findings {
+		all = append(all, f.Warnings...)
+	}
+	return all
+}
+
 // activeFaults names the faults that were active during the operations of an anomaly. It is empty
 // if the run had no faults, or if the result does not say.
 func activeFaults(res harness.Result, an *harness.Anomaly) string {

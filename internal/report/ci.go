@@ -44,7 +44,7 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		if r.Verdict == harness.Valid { // unknown seeds were allowed
 			class = string(harness.Valid)
 		}
-		ids := slices.DeleteFunc([]string{g.End, g.Checker, g.What}, func(id string) bool {
+		ids := slices.DeleteFunc([]string{g.End, g.Checker, g.What, g.Site}, func(id string) bool {
 			return id == ""
 		})
 		s.Add(strings.Join(ids, ": "), class, p.Since(g), g.Says)
@@ -73,6 +73,9 @@ func Summary(w io.Writer, results []harness.Result) error {
 		}
 		first, more := headline(res)
 		reasons := append([]string{brief(first, res.Findings)}, more...)
+		for _, warning := range warnings(res) {
+			reasons = append(reasons, "warning: "+warning)
+		}
 		if err := summarize(w, title(res), res.Word(), reasons, text.String()); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
@@ -69,9 +70,12 @@ func (i Issue) setup(b *strings.Builder) {
 	item("Store", i.text(p.Target))
 	item("Version", i.text(cmp.Or(p.Terms.Version, "not recorded, please add it")))
 	var violated []string
+	var besides string
 	for _, f := range i.Result.Findings {
 		switch {
 		case f.Verdict != harness.Invalid:
+		case f.Checker == crash.Name: // it is no part of a consistency model
+			besides = label.Guarantee(f.Checker)
 		case len(f.Properties) == 0:
 			violated = append(violated, label.Guarantee(f.Checker))
 		default:
@@ -83,6 +87,11 @@ func (i Issue) setup(b *strings.Builder) {
 		guarantee += ", as part of " + says
 	} else {
 		guarantee = cmp.Or(says, guarantee)
+	}
+	if len(violated) == 0 && besides != "" {
+		guarantee = besides
+	} else if besides != "" {
+		guarantee += "; " + besides
 	}
 	item("Guarantee violated", i.text(guarantee))
 	var settings []string
@@ -112,6 +121,9 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 	}
 	if active := activeFaults(i.Result, an); active != "" {
 		fmt.Fprintf(b, "Faults active during these operations: %s\n\n", i.text(active))
+	}
+	if an.Site != "" { // a crash has its log, and no operations
+		return
 	}
 	title, chosen := "The minimal history that shows it", an.Core
 	if len(chosen) == 0 {

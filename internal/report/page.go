@@ -32,6 +32,9 @@ type page struct {
 	Class     string // of the page and its verdict, see [class]
 	Headline  string
 	Reasons   []string // after the headline
+	Warnings  []warningView
+	Logs      bool   // the folder has a page of the logs
+	Data      []pair // archives of the nodes' data, with their sizes
 	Started   string
 	Tiles     []tile
 	Findings  []findingView
@@ -91,6 +94,8 @@ type anomalyView struct {
 	Graph   template.HTML
 	Caption string // of the graph
 	Core    *coreView
+	Log     []string // the lines of its story that quote a log
+	Moment  string   // the link to it in the logs
 }
 
 // A picture is an HTML page that a checker drew.
@@ -137,7 +142,7 @@ func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, err
 		p.Siblings = a.siblingRows()
 	}
 	p.Matrix = a.matrix()
-	p.Findings = a.findings()
+	p.Findings, p.Warnings = a.findings(), warningViews(res)
 	p.Pictures = pictures(res)
 	p.Faults = a.faultRows()
 	p.Ops, p.OpsCut = a.opRows()
@@ -249,7 +254,9 @@ func (a *analysis) findings() []findingView {
 					Anomaly: *an, Number: i + 1, Proof: a.proof(*an), Lanes: a.lanes(*an),
 					Active: activeFaults(a.res, an), Drawing: drawCycle(an.Cycle),
 				}
-				if a.versioned {
+				av.Story, av.Log = cutQuotes(*an)
+				av.Moment = a.moment(*an)
+				if a.versioned && an.Site == "" {
 					av.Graph, av.Caption = a.graph(*an)
 				}
 				if number := numbers[an]; number > 0 {

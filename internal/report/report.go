@@ -52,11 +52,16 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 			p.Beside = append(p.Beside, e.Name())
 		}
 	}
+	var logsErr error
+	p.Logs, logsErr = writeLogs(dir, res, h)
+	p.Data = archives(dir)
 	var buf bytes.Buffer
 	if err := p.render(&buf); err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
-	errs := []error{replace(filepath.Join(dir, IndexFile), buf.Bytes()), writeCores(dir, res, h)}
+	errs := []error{
+		replace(filepath.Join(dir, IndexFile), buf.Bytes()), writeCores(dir, res, h), logsErr,
+	}
 	for _, pic := range p.Pictures {
 		errs = append(errs, replace(filepath.Join(dir, pic.File), pic.data))
 	}

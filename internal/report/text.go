@@ -139,6 +139,9 @@ func (t *textWriter) verdict(res harness.Result) {
 	for _, r := range more {
 		_, _ = fmt.Fprintf(t.w, "  %s\n", r)
 	}
+	for _, w := range warnings(res) {
+		t.line("  warning: %s", w)
+	}
 	p, s := res.Plan, res.Stats
 	switch {
 	case p.World == "" && p.Suite != "":
@@ -177,7 +180,7 @@ func (t *textWriter) finding(res harness.Result, f harness.Finding) {
 			if an.Element != "" {
 				about = strings.TrimPrefix(about+", value "+story.Value(an.Element), ", ")
 			}
-			t.line("  %d. %s", i+1, cmp.Or(about, label.Kind(g.kind)))
+			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, label.Kind(g.kind)))
 			explanation := an.Story
 			if i > 0 {
 				explanation = explanation[:min(1, len(explanation))]

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -188,6 +189,10 @@ func (g *guests) id(n harness.NodeID) string { return g.found[slices.Index(g.nod
 // Logs writes what the node has printed since the sidecar was created. If that is nothing, it
 // writes the last lines, which may explain why the node does not serve.
 func (g *guests) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	return g.stampedLogs(ctx, n, monitor.Unstamped(w))
+}
+
+func (g *guests) stampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	r, p, err := g.pod(n)
 	if err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
@@ -195,11 +200,11 @@ func (g *guests) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error 
 	sidecar, err := r.cli.ContainerInspect(ctx, p.host)
 	written := counted{to: w}
 	if err == nil {
-		err = copyLogs(ctx, r.cli, p.store(), container.LogsOptions{Since: sidecar.Created},
+		err = copyStamped(ctx, r.cli, p.store(), container.LogsOptions{Since: sidecar.Created},
 			&written)
 	}
 	if err == nil && written.n == 0 {
-		err = copyLogs(ctx, r.cli, p.store(), container.LogsOptions{Tail: lastLines}, w)
+		err = copyStamped(ctx, r.cli, p.store(), container.LogsOptions{Tail: lastLines}, w)
 	}
 	return wrap(err, "logs of %s", n)
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -258,6 +259,10 @@ func (c *Cluster) Stop(ctx context.Context) error {
 
 // Logs writes what the node's store has printed, both streams in order.
 func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	return c.stampedLogs(ctx, n, monitor.Unstamped(w))
+}
+
+func (c *Cluster) stampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	if logs, ok := c.removedLogs(n); ok {
 		_, err := w.Write(logs)
 		return wrap(err, "logs of %s", n)
@@ -269,7 +274,7 @@ func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error
 	if _, err := w.Write(p.earlierLogs()); err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
 	}
-	if err := copyLogs(ctx, r.cli, p.store(), container.LogsOptions{}, w); err != nil {
+	if err := copyStamped(ctx, r.cli, p.store(), container.LogsOptions{}, w); err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
 	}
 	return nil

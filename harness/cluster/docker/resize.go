@@ -113,7 +113,7 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 		return wrap(err, "remove %s", n)
 	}
 	var logs bytes.Buffer
-	if c.Logs(ctx, n, &logs) == nil { // an earlier attempt may have removed the container
+	if c.stampedLogs(ctx, n, &logs) == nil { // an earlier attempt may have removed the container
 		r.removedLogs.Store(n, logs.Bytes())
 	}
 	if err := r.discard(ctx, n); err != nil {

@@ -34,7 +34,7 @@ func (r *running) recreate(ctx context.Context, n harness.NodeID, p *pod, wipe b
 	}
 	b, self := *p.made.Load(), peer{node: n, address: p.IP()}
 	logs := bytes.NewBuffer(slices.Clone(b.logs))
-	if err := copyLogs(ctx, r.cli, p.store(), container.LogsOptions{}, logs); err != nil {
+	if err := copyStamped(ctx, r.cli, p.store(), container.LogsOptions{}, logs); err != nil {
 		return fmt.Errorf("keep the logs: %w", err)
 	}
 	b.logs = logs.Bytes()

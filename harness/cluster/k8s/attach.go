@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/cluster/monitor"
 )
 
 // An Attached cluster is a StatefulSet that is already running. It tracks pods that are replaced,
@@ -34,7 +35,8 @@ type guest struct {
 	host     string       // the pod's machine
 	held     bool         // the process's exit is hidden from Kubernetes
 	cordoned string       // the machine that was cordoned to drain this pod
-	log      bytes.Buffer // logs of killed processes; grows until it exceeds logMax
+	log      bytes.Buffer // logs of earlier processes; grows until it exceeds logMax
+	logged   string       // the last container whose log is in log
 }
 
 // logMax limits the bytes of log that are kept from a node's earlier processes.
@@ -96,9 +98,12 @@ func (c *Attached) Stop(ctx context.Context) error {
 	return errors.Join(c.Restore(ctx), c.cluster.Stop(ctx))
 }
 
-// Logs writes the node's output since Start. It omits the output of processes that exited without
-// one of our faults.
+// Logs writes the node's output since Start. It omits that of pods which others have deleted.
 func (c *Attached) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+	return c.stampedLogs(ctx, id, monitor.Unstamped(w))
+}
+
+func (c *Attached) stampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
 	return c.on(ctx, "logs of", id, func(n *node) error {
 		if _, err := w.Write(n.log.Bytes()); err != nil {
 			return err
@@ -109,5 +114,5 @@ func (c *Attached) Logs(ctx context.Context, id harness.NodeID, w io.Writer) err
 
 func (c *Attached) currentLog(ctx context.Context, n *node, w io.Writer) error {
 	return c.opts.copyLog(ctx, n.pod,
-		kube.LogOptions{Container: c.workload.Container, Since: c.since}, w)
+		kube.LogOptions{Container: c.workload.Container, Since: c.since, Timestamps: true}, w)
 }

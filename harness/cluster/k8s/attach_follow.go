@@ -53,6 +53,7 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 	if err != nil || said == "" { // the process has exited, but its status is stale
 		return pod, err
 	}
+	c.keepPreviousLog(ctx, n)
 	found := parseProcess(said, id)
 	network, err := h.shell.Script(ctx, helperScript, "enter", found.pid)
 	if err == nil && (h != n.helper || network != n.network) {

@@ -110,7 +110,7 @@ func (c *Attached) end(ctx context.Context, what string, id harness.NodeID,
 func (c *Attached) Restart(ctx context.Context, id harness.NodeID) error {
 	return c.on(ctx, "restart", id, func(n *node) error {
 		if n.held {
-			if n.log.Len() < logMax {
+			if n.logged = n.process.container; n.log.Len() < logMax {
 				if err := c.currentLog(ctx, n, &n.log); err != nil {
 					c.opts.Logger.Warn("log of a killed process was lost", "node", id, "err", err)
 				}

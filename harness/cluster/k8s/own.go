@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -185,7 +186,11 @@ func (c *Own) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error
 
 // Logs writes what all processes of the node have printed.
 func (c *Own) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+	return c.stampedLogs(ctx, id, monitor.Unstamped(w))
+}
+
+func (c *Own) stampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
 	return c.on(ctx, "logs of", id, func(n *node) error {
-		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: tools}, w)
+		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: tools, Timestamps: true}, w)
 	})
 }

@@ -30,6 +30,7 @@ var flagGroups = []helpGroup{
 	{option.Load, "count"},
 	{option.Results, "junit summary verbose"},
 	{option.Timeouts, ""},
+	{option.Crashes, ""},
 	{"Distributed search", "part parts folder shrink on pods"},
 	{"Code coverage", "coverage unit-tests corpus"},
 	{"Kubernetes", "k8s-"},

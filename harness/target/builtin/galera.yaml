@@ -48,6 +48,11 @@ port: 3306
 data: /data
 protocol: mysql
 notice: 8s # evs.suspect_timeout is 5 s, and a new view takes a moment
+crashes:
+  exits: # a node aborts if its state transfer is cut off, or if it finds no primary component
+    - Will never receive state
+    - failed to open gcomm backend connection
+    - (SST|IST) .*failed|State transfer .*failed
 settings:
   isolation: [repeatable-read, serializable, read-committed]
   snapshot: ["off", "on"]

@@ -11,12 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/cluster/ssh"
 )
@@ -272,6 +274,27 @@ func TestHosts(t *testing.T) {
 			Seed: 1,
 		}, suite.Hooks{})
 		if err != nil || res.Verdict != harness.Valid {
+			t.Errorf("got %s, %v: %s", res.Verdict, err, res.Reasons)
+		}
+		if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+			return strings.HasSuffix(f.Summary, " expected") && len(f.Warnings) == 0
+		}) {
+			t.Errorf("the exits of killed nodes were not seen: %+v", res.Findings)
+		}
+	})
+	step("only what happens during a run is a crash", func(t *testing.T, l lab) {
+		const crashes = "echo 'Segmentation fault' >>/var/log/cartwheel-start.log"
+		l.on(0, crashes)
+		var once sync.Once
+		res, err := suite.Run(t.Context(), suite.Knobs{
+			SSH: hostList, SSHConfig: l.config, Target: targetFile, Results: t.TempDir(),
+			Nemesis: "none", Time: 3 * time.Second, Rate: 30, Seed: 1,
+		}, suite.Hooks{Progress: func(p runner.Progress) {
+			if p.Phase == harness.Load {
+				once.Do(func() { l.on(1, crashes) })
+			}
+		}})
+		if err != nil || !strings.Contains(res.Reasons[0], "crash freedom: n2 crashed by") {
 			t.Errorf("got %s, %v: %s", res.Verdict, err, res.Reasons)
 		}
 	})

@@ -14,6 +14,7 @@ const (
 	Load      = "Workload and faults"
 	Results   = "Results"
 	Timeouts  = "Timeouts and readiness"
+	Crashes   = "Crashes and logs"
 	Reference = "Reference store only"
 )
 
@@ -178,6 +179,32 @@ var Table = []Option{
 		Name: "capture", Field: "Capture", Group: Results, Bare: "all",
 		Usage: "record the packets of every node for Wireshark; --capture='FILTER' limits them, " +
 			"in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'",
+	},
+	{
+		Name: "crash-pattern", Field: "Crashes.Patterns", Group: Crashes, In: Compare | Hunt,
+		Typed: true,
+		Usage: "regular expression for lines of the nodes' logs that are crashes, in addition to " +
+			"the built-in ones; may be repeated",
+	},
+	{
+		Name: "crash-ignore", Field: "Crashes.Ignore", Group: Crashes, In: Compare | Hunt,
+		Typed: true,
+		Usage: "regular expression for a line of a crash report or exception that is to be " +
+			"ignored; may be repeated",
+	},
+	{
+		Name: "crash-exit", Field: "Crashes.Exits", Group: Crashes, In: Compare | Hunt, Typed: true,
+		Usage: "regular expression for a line with which the store announces a deliberate exit; " +
+			"may be repeated",
+	},
+	{
+		Name: "log-file", Field: "Crashes.Logs", Group: Crashes, In: Compare | Hunt, Typed: true,
+		Usage: "log file on the nodes to search and to keep, besides their output; may be repeated",
+	},
+	{
+		Name: "keep-data", Field: "KeepData", Group: Results, In: Compare | Hunt, Typed: true,
+		Usage: "how much of each node's data directory a failed run keeps, compressed; 0: nothing " +
+			"(default " + engine.DefaultKeepData + ")",
 	},
 
 	// These apply to one execution, and are not stored in its test.

@@ -11,6 +11,7 @@ var checkers = map[string]string{
 	"convergence":      "convergence",
 	"copies":           "replica monotonicity",
 	"counter":          "counter consistency",
+	"crashes":          "crash freedom",
 	"durable-replicas": "replica durability",
 	"elements":         "element durability",
 	"episodes":         "the model of its API",
@@ -129,6 +130,12 @@ var kinds = map[string]string{
 	"wrong-accounts":         "read(s) with missing or unknown accounts",
 	"wrong-balance":          "wrong final balance(s)",
 	"wrong-total":            "read(s) with a wrong total",
+
+	// Processes.
+	"crash":            "crash(es)",
+	"oom-kill":         "OOM kill(s)",
+	"sanitizer-report": "sanitizer report(s)",
+	"unexplained-exit": "unexplained exit(s)",
 
 	// Requests.
 	"acked-short":     "acknowledgement(s) without a quorum",

@@ -107,15 +107,23 @@ func (c *Client) Delete(ctx context.Context, r Resource, name string) error {
 
 // LogOptions choose a part of a pod's log.
 type LogOptions struct {
-	Container string    // default: the only one
-	Follow    bool      // stream until the container exits
-	Since     time.Time // default: from the beginning
+	Container  string    // default: the only one
+	Follow     bool      // stream until the container exits
+	Since      time.Time // default: from the beginning
+	Timestamps bool      // each line begins with the kubelet's time and a space
+	Previous   bool      // the log of the container's previous process
 }
 
 // Logs opens what a pod has printed. The caller closes it.
 func (c *Client) Logs(ctx context.Context, pod string, o LogOptions) (io.ReadCloser, error) {
 	q := c.request(http.MethodGet, Pods).Name(pod).SubResource("log").
 		Param("container", o.Container).Param("follow", fmt.Sprint(o.Follow))
+	if o.Timestamps {
+		q = q.Param("timestamps", "true")
+	}
+	if o.Previous {
+		q = q.Param("previous", "true")
+	}
 	if !o.Since.IsZero() {
 		q = q.Param("sinceTime", o.Since.UTC().Format(time.RFC3339))
 	}

@@ -3,7 +3,6 @@ package remote
 import (
 	"bytes"
 	"context"
-	"fmt"
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/cartwheel"
@@ -107,7 +106,7 @@ func dispatch(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
 		methods["Wipe"] = func() { err = c.Wipe(ctx, q.Node) }
 	}
 	if methods[q.Method] == nil {
-		return a, fmt.Errorf("the cluster has no method %s", q.Method)
+		return observe(ctx, c, q)
 	}
 	methods[q.Method]()
 	return a, err

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/cluster/monitor"
 )
 
 // A Job holds everything that the pod needs to start a run.
@@ -47,6 +48,7 @@ type Call struct {
 	Limit  time.Duration
 	Node   harness.NodeID
 	Fault  string
+	Path   string
 	Links  []harness.Link
 	Shape  harness.Shape
 	Skew   harness.Skew
@@ -60,6 +62,7 @@ type Answer struct {
 	Counts  map[harness.Link]uint64
 	Arrived map[harness.Link]bool
 	Log     []byte
+	Process monitor.Process
 }
 
 // An event is a notification from the pod. It is encoded as JSON, like a stored run.

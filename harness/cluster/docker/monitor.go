@@ -1,0 +1,197 @@
+package docker
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strconv"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/events"
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/client"
+	"github.com/docker/docker/pkg/stdcopy"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// Monitor is for the runner. It returns how to observe the nodes for crashes.
+func (c *Cluster) Monitor() monitor.Sources {
+	return monitor.Sources{
+		Stamped: c.stampedLogs, Ahead: c.ahead, File: c.readFile, Events: c.events(time.Now()),
+		Data: c.data, SeesRestarts: true,
+	}
+}
+
+func (c *customized) Monitor() monitor.Sources {
+	return c.cluster.withWrappers(c.cluster.Monitor())
+}
+
+// Monitor is for the runner. It returns how to observe the nodes for crashes.
+func (a *Attached) Monitor() monitor.Sources {
+	s := a.guests.withWrappers(a.guests.Monitor())
+	s.Stamped, s.Data = a.guests.stampedLogs, nil
+	return s
+}
+
+// ahead returns how far the engine's clock is ahead of ours, as that of a virtual machine may be.
+func (c *Cluster) ahead(ctx context.Context) time.Duration {
+	r, err := c.started()
+	if err != nil {
+		return 0
+	}
+	before := time.Now()
+	info, err := r.cli.Info(ctx)
+	after := time.Now()
+	there, perr := time.Parse(time.RFC3339Nano, info.SystemTime)
+	if err != nil || perr != nil || there.After(before) && there.Before(after) {
+		return 0
+	}
+	return there.Sub(before) - after.Sub(before)/2
+}
+
+// events returns a function that reports what has happened to the stores' containers from now on.
+func (c *Cluster) events(now time.Time) func(context.Context, func(monitor.Event)) error {
+	types := map[events.Action]crash.Type{
+		events.ActionDie: crash.Exit, events.ActionStart: crash.Start, events.ActionOOM: crash.OOM,
+	}
+	return func(ctx context.Context, report func(monitor.Event)) error {
+		r, err := c.started()
+		if err != nil {
+			return err
+		}
+		wanted := filters.NewArgs(filters.Arg("type", string(events.ContainerEventType)))
+		for action := range types {
+			wanted.Add("event", string(action))
+		}
+		since := strconv.FormatInt(now.Add(-time.Minute).Unix(), 10) // its clock may be behind
+		messages, errs := r.cli.Events(ctx, events.ListOptions{Filters: wanted, Since: since})
+		for {
+			select {
+			case err := <-errs:
+				return err
+			case m := <-messages:
+				e := monitor.Event{
+					Node: c.nodeOf(m.Actor), Type: types[m.Action], Time: time.Unix(0, m.TimeNano),
+				}
+				if code := m.Actor.Attributes["exitCode"]; code != "" {
+					e.Status = "status " + code
+				}
+				if e.Node != "" {
+					report(e)
+				}
+			}
+		}
+	}
+}
+
+// nodeOf returns the node whose store runs in a container, or ran; empty if there is none.
+func (c *Cluster) nodeOf(a events.Actor) harness.NodeID {
+	if a.Attributes[labelRun] == c.opts.Run && a.Attributes[labelRole] == "store" {
+		return harness.NodeID(a.Attributes[labelNode])
+	}
+	for _, n := range c.nodes {
+		if c.ContainerID(n) == a.ID {
+			return n
+		}
+	}
+	return ""
+}
+
+// copyStamped is [copyLogs] with the engine's time before each line.
+func copyStamped(ctx context.Context, cli *client.Client, id string, what container.LogsOptions,
+	w io.Writer,
+) error {
+	state, err := cli.ContainerInspect(ctx, id)
+	if err != nil {
+		return err
+	}
+	what.ShowStdout, what.ShowStderr, what.Timestamps = true, true, true
+	logs, err := cli.ContainerLogs(ctx, id, what)
+	if err != nil {
+		return err
+	}
+	if state.Config.Tty { // there is one stream, without frames
+		_, err = io.Copy(w, logs)
+	} else {
+		lines := &wholeLines{to: w}
+		_, err = stdcopy.StdCopy(lines, lines, logs)
+	}
+	return errors.Join(err, logs.Close())
+}
+
+// partSize is where the engine splits a line (defaultBufSize in moby's daemon/logger/copier.go).
+const partSize = 16 << 10
+
+// wholeLines takes one message of the engine with each write. It joins the parts of a long line,
+// which have a time each, and ends a line that a process has left unfinished.
+type wholeLines struct {
+	to   io.Writer
+	open bool
+}
+
+func (l *wholeLines) Write(p []byte) (int, error) {
+	text := p
+	if l.open {
+		_, text, _ = bytes.Cut(p, []byte(" "))
+	}
+	ended := bytes.HasSuffix(p, []byte("\n"))
+	if l.open = !ended && len(p) > partSize; !ended && !l.open {
+		text = append(bytes.Clone(text), '\n')
+	}
+	_, err := l.to.Write(text)
+	return len(p), err
+}
+
+// copyFrom passes a tar archive of a path in a node's container to read. It works while the store
+// is paused or dead.
+func (c *Cluster) copyFrom(ctx context.Context, n harness.NodeID, path string,
+	read func(io.Reader) error,
+) error {
+	// The engine mounts the container's volumes for this, which a power loss must not meet.
+	return c.on(ctx, "read "+path+" of", n, func(r *running, p *pod) error {
+		archive, _, err := r.cli.CopyFromContainer(ctx, p.store(), path)
+		if errdefs.IsNotFound(err) {
+			return fs.ErrNotExist
+		} else if err != nil {
+			return err
+		}
+		return errors.Join(read(archive), archive.Close())
+	})
+}
+
+func (c *Cluster) readFile(ctx context.Context, n harness.NodeID, path string, w io.Writer) error {
+	return c.copyFrom(ctx, n, path, func(archive io.Reader) error {
+		files := tar.NewReader(archive)
+		h, err := files.Next()
+		switch {
+		case err != nil:
+			return err
+		case h.Typeflag == tar.TypeSymlink:
+			return fmt.Errorf("it is a link to %s: name the file itself", h.Linkname)
+		case h.Typeflag != tar.TypeReg:
+			return errors.New("it is no regular file")
+		}
+		_, err = io.Copy(w, files)
+		return err
+	})
+}
+
+// data freezes the store meanwhile, so that its files fit together.
+func (c *Cluster) data(ctx context.Context, n harness.NodeID, w io.Writer) (err error) {
+	if c.Pause(ctx, n) == nil { // it may be dead
+		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), n)) }()
+	}
+	return c.copyFrom(ctx, n, c.opts.Data, func(archive io.Reader) error {
+		_, err := io.Copy(w, archive)
+		return err
+	})
+}

@@ -1,0 +1,115 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/fault/inject"
+)
+
+// withWrappers adds the restarts that the engine does not see, because a script or a supervisor in
+// the container makes them.
+func (c *Cluster) withWrappers(s monitor.Sources) monitor.Sources {
+	watches := map[harness.NodeID]*wrapperWatch{}
+	for _, n := range c.nodes {
+		if r, p, err := c.pod(n); err == nil {
+			watches[n] = &wrapperWatch{shell: newShell(r.cli, p.host)} // faults never wait for it
+		}
+	}
+	s.Process = func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
+		r, p, err := c.pod(n)
+		if err != nil {
+			return monitor.Process{}, err
+		}
+		w := watches[n]
+		err = w.look(ctx, r, p)
+		return monitor.Process{IDs: []string{strconv.Itoa(w.restarts)}}, err
+	}
+	s.Close = func() {
+		for _, w := range watches {
+			w.shell.Close()
+		}
+	}
+	return s
+}
+
+// A wrapperWatch counts the restarts of a store within its container. A store has restarted if a
+// new socket listens at its port, and a process has given way to one with the same command. Either
+// alone is not enough: stores reopen sockets, and replace workers.
+type wrapperWatch struct {
+	shell    inject.Shell
+	restarts int
+
+	sockets  []string          // inodes of those that listened last
+	started  string            // when the container had started then
+	commands map[string]string // of its processes then, by their ids
+}
+
+// listenersScript prints the inodes of the sockets that listen at a port. The kernel lists such
+// sockets first (Documentation/networking/proc_net_tcp.rst).
+const listenersScript = `for table in /proc/net/tcp /proc/net/tcp6; do
+	[ -r $table ] || continue
+	while read -r _ at _ state _ _ _ _ _ inode _; do
+		[[ $state = 0A || $state = st ]] || break
+		[[ $at != *:$1 ]] || echo "$inode"
+	done <$table
+done`
+
+func (w *wrapperWatch) look(ctx context.Context, r *running, p *pod) error {
+	out, err := w.shell.Script(ctx, listenersScript, fmt.Sprintf("%04X", r.plan.opts.Port))
+	sockets := strings.Fields(out)
+	known := func(inode string) bool { return slices.Contains(w.sockets, inode) }
+	if err == nil && len(sockets) == 0 {
+		// This is no news. A restart may have begun at any time since a socket was last seen.
+		err = errors.New("nothing listens at its port")
+	}
+	if err != nil || slices.ContainsFunc(sockets, known) {
+		return err
+	}
+	id := p.store()
+	before, err := r.cli.ContainerInspect(ctx, id)
+	if err != nil {
+		return err
+	}
+	top, err := r.cli.ContainerTop(ctx, id, nil)
+	if err != nil {
+		return err
+	}
+	after, err := r.cli.ContainerInspect(ctx, id)
+	if err != nil || after.State.StartedAt != before.State.StartedAt {
+		return err
+	}
+	commands, pid := map[string]string{}, slices.Index(top.Titles, "PID")
+	for _, row := range top.Processes {
+		if pid >= 0 && pid < len(row) {
+			commands[row[pid]] = row[len(row)-1]
+		}
+	}
+	if after.State.StartedAt == w.started && replaced(w.commands, commands) {
+		w.restarts++
+	}
+	w.sockets, w.started, w.commands = sockets, after.State.StartedAt, commands
+	return nil
+}
+
+// replaced reports whether a process has gone, and a new one has its command.
+func replaced(before, after map[string]string) bool {
+	gone := map[string]bool{}
+	for pid, command := range before {
+		if _, lives := after[pid]; !lives {
+			gone[command] = true
+		}
+	}
+	for pid, command := range after {
+		if _, old := before[pid]; !old && gone[command] {
+			return true
+		}
+	}
+	return false
+}

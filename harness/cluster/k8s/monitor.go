@@ -1,0 +1,118 @@
+package k8s
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// Monitor is for the runner. It returns how to observe the nodes for crashes.
+func (c *Own) Monitor() monitor.Sources {
+	return monitor.Sources{
+		Stamped: c.stampedLogs, File: c.readFile, Data: c.data, SeesRestarts: true,
+		Process: func(ctx context.Context, id harness.NodeID) (p monitor.Process, err error) {
+			err = c.on(ctx, "look at", id, func(n *node) (err error) {
+				p.IDs, err = n.processIDs(ctx)
+				return err
+			})
+			return p, err
+		},
+	}
+}
+
+// Monitor is for the runner. It returns how to observe the nodes for crashes.
+func (c *Attached) Monitor() monitor.Sources {
+	return monitor.Sources{Stamped: c.stampedLogs, File: c.readFile, Process: c.lookAtProcess}
+}
+
+// processIDs names the node's process if it lives: by its container, if it has one to itself.
+func (n *node) processIDs(ctx context.Context) ([]string, error) {
+	if state, err := n.state(ctx); err != nil || state == dead {
+		return nil, err
+	}
+	return []string{cmp.Or(n.process.container, n.process.pid+"@"+n.process.tick)}, nil
+}
+
+func (c *Attached) lookAtProcess(ctx context.Context, id harness.NodeID,
+) (p monitor.Process, err error) {
+	err = c.on(ctx, "look at", id, func(n *node) error {
+		pod, err := c.follow(ctx, n)
+		if err != nil {
+			return err
+		}
+		p = ending(pod, c.workload.status(pod))
+		p.IDs, err = n.processIDs(ctx)
+		return err
+	})
+	return p, err
+}
+
+// ending returns what Kubernetes knows of the last end of a container.
+func ending(pod corev1.Pod, s corev1.ContainerStatus) (p monitor.Process) {
+	p.Probed = slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
+		return c.Name == s.Name && (c.LivenessProbe != nil || c.StartupProbe != nil)
+	})
+	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil {
+		_, p.Ended, _ = strings.Cut(t.ContainerID, "://")
+		p.Status, p.OOM = fmt.Sprint("status ", t.ExitCode), t.Reason == "OOMKilled"
+	}
+	return p
+}
+
+// keepPreviousLog saves the log of a container that has ended without us, when the next one runs.
+func (c *Attached) keepPreviousLog(ctx context.Context, n *node) {
+	if n.process.container == "" || n.process.container == n.logged || n.log.Len() >= logMax {
+		return
+	}
+	n.logged = n.process.container
+	if err := c.opts.copyLog(ctx, n.pod, kube.LogOptions{
+		Container: c.workload.Container, Since: c.since, Timestamps: true, Previous: true,
+	}, &n.log); err != nil {
+		c.opts.Logger.Warn("log of an ended process lost", "node", n.id, "err", err)
+	}
+}
+
+// fileScript prints a plus and the end of a file, as a process sees it; nothing if there is none.
+const fileScript = `[ -d "/proc/$1/root/" ] || { echo "the store is down" >&2 && exit 1; }
+if [ -e "/proc/$1/root$2" ]; then echo -n + && tail -c "$3" "/proc/$1/root$2"; fi`
+
+func (c *cluster) readFile(ctx context.Context, id harness.NodeID, path string, w io.Writer) error {
+	return c.on(ctx, "read "+path+" of", id, func(n *node) error {
+		out, err := n.shell().Run(ctx, "", "bash", "-c", fileScript, "file", n.process.pid, path,
+			strconv.Itoa(monitor.WindowMax))
+		if text, exists := strings.CutPrefix(out, "+"); exists {
+			_, err = io.WriteString(w, text)
+		} else if err == nil {
+			err = fs.ErrNotExist
+		}
+		return err
+	})
+}
+
+func (c *Own) data(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
+	if c.Pause(ctx, id) == nil { // so that its files fit together; it may be dead
+		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), id)) }()
+	}
+	return c.on(ctx, "read the data of", id, func(n *node) error {
+		archive, err := c.opts.Client.Exec(ctx, n.pod, tools, "tar", "-C", "/", "-c", dataDir[1:])
+		if err != nil {
+			return err
+		}
+		defer func() { _ = archive.Close() }()
+		defer context.AfterFunc(ctx, func() { _ = archive.Close() })()
+		_, err = io.Copy(w, archive)
+		return err
+	})
+}

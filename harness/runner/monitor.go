@@ -1,0 +1,125 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// monitorLimit is how long it may take to fetch all logs, and to fetch all data.
+const monitorLimit = time.Minute
+
+// startMonitor begins to observe the nodes, if the options ask for it.
+func (r *run) startMonitor(ctx context.Context) error {
+	if r.o.Monitor == nil {
+		return nil
+	}
+	mask := r.o.Mask
+	if mask == nil {
+		mask = func(text string) string { return text }
+	}
+	m, err := monitor.Start(ctx, r.o.Cluster, r.o.Monitor.Rules, *r.epoch.Load(), mask)
+	r.monitor.Store(m)
+	r.unrecorded.Store(m)
+	return err
+}
+
+// recordIncidents saves the logs, and adds the crashes to the history, in a phase or in none. Only
+// the first call does so. The history's clock stops, so that checkers do not take the time for that
+// as time which the store was given.
+func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
+	m := r.unrecorded.Swap(nil)
+	if m == nil {
+		return
+	}
+	r.stoppedAt.Store(int64(r.now()))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), monitorLimit)
+	defer cancel()
+	var spares []harness.NodeID
+	for _, f := range r.rec.Plan.Schedule {
+		if f.Spare != "" && !slices.Contains(spares, f.Spare) {
+			spares = append(spares, f.Spare)
+		}
+	}
+	dir := ""
+	if r.rec.Dir != "" {
+		dir = filepath.Join(r.rec.Dir, logsDir)
+	}
+	lines := m.Finish(ctx, dir, *r.epoch.Load(), spares)
+	if r.journal.Len() == 0 {
+		return // the store has never served, and the run's error says why
+	}
+	for _, op := range lines {
+		op.Phase = phase
+		r.append(op)
+	}
+}
+
+// historyTime is the clock of the history.
+func (r *run) historyTime() time.Duration {
+	if at := r.stoppedAt.Load(); at != 0 {
+		return time.Duration(at)
+	}
+	return r.now()
+}
+
+// withCrashes adds the checker for crashes if the nodes were observed. It comes before the one for
+// liveness, because a crash is the better headline for a node that has not recovered.
+func withCrashes(checkers []harness.Checker, h []harness.Op) []harness.Checker {
+	if !crash.Watched(h) {
+		return checkers
+	}
+	at := slices.IndexFunc(checkers, func(c harness.Checker) bool { return c.Name() == "liveness" })
+	if at < 0 {
+		at = len(checkers)
+	}
+	return slices.Insert(slices.Clone(checkers), at, crash.Checker())
+}
+
+// keepsData reports whether the cluster has to outlast the check, after which its data may be
+// saved.
+func (r *run) keepsData() bool {
+	m := r.monitor.Load()
+	return r.concludes && r.rec.Dir != "" && m != nil && m.Data != nil && r.o.Monitor.KeepData > 0
+}
+
+// saveData saves the data directories if the run has failed. Missing ones change no verdict.
+func (r *run) saveData(ctx context.Context, res harness.Result) {
+	if res.Verdict == harness.Valid || res.Thin || res.Found() || ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, monitorLimit)
+	defer cancel()
+	var saving sync.WaitGroup
+	for _, n := range r.nodes {
+		saving.Go(func() {
+			err := r.monitor.Load().SaveData(ctx, n, filepath.Join(r.rec.Dir, dataDir),
+				r.o.Monitor.KeepData)
+			if err != nil {
+				r.o.Logger.Warn("data was not kept", "node", n, "err", err)
+			}
+		})
+	}
+	saving.Wait()
+}
+
+// stopCluster stops the cluster, unless it is to be kept. It has its own time limit, because ctx
+// may have ended.
+func (r *run) stopCluster(ctx context.Context, running bool) error {
+	if r.o.Keep && running {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.StopLimit)
+	defer cancel()
+	if err := r.o.Cluster.Stop(ctx); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotCleanedUp, err)
+	}
+	return nil
+}

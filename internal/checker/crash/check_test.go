@@ -1,0 +1,110 @@
+package crash
+
+import (
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// historyOf has incidents of n1, and a fault that begins at 10 s, and is healed from 20 s to 25 s.
+func historyOf(f harness.Fault, incidents ...Incident) (h []harness.Op) {
+	f.ID = "f1"
+	for i, at := range []time.Duration{10, 11, 20, 25} {
+		h = append(h, harness.Op{
+			Process: harness.NemesisProcess, Time: at * time.Second, Fault: &f,
+			Action: []string{"inject", "heal"}[i/2], Kind: []harness.Kind{harness.Invoke, harness.OK}[i%2],
+		})
+	}
+	h = append(h, Lines("n1", Watch{Lines: 9, Processes: true}, incidents)...)
+	for i := range h {
+		h[i].Index = i
+	}
+	return h
+}
+
+func at(seconds float64, is Type) Incident {
+	in := Incident{Type: is, At: time.Duration(seconds * float64(time.Second))}
+	switch is {
+	case Exit:
+		in.Status = "status 2"
+	case Fatal, Sanitizer, Exception:
+		in.Stack, in.Site, in.Message = "a", "store.go:20", "it broke"
+	}
+	return in
+}
+
+func TestWhatFaultsExplain(t *testing.T) {
+	n1, both := []harness.NodeID{"n1"}, []harness.NodeID{"n1", "n2"}
+	kill, pause := harness.Fault{Kind: "kill", Nodes: n1}, harness.Fault{Kind: "pause", Nodes: n1}
+	disk := func(d harness.DiskFault) harness.Fault {
+		return harness.Fault{Kind: "disk", Nodes: n1, Disk: &d}
+	}
+	polled, probed := at(20.5, Fatal), at(18, Exit)
+	polled.Lag, probed.Probed = time.Second, true
+	type all = []Incident
+	for name, c := range map[string]struct {
+		fault     harness.Fault
+		incidents all
+		want      string // kind of anomaly, "warning", or nothing
+	}{
+		"killed":              {kill, all{at(10.5, Exit), at(21, Start)}, ""},
+		"news of a kill late": {kill, all{at(20.1, Exit), at(21, Start)}, ""},
+		"noise at shutdown":   {kill, all{at(10.2, Exception), at(10.5, Exit)}, ""},
+		"panic at shutdown":   {kill, all{at(10.2, Fatal), at(10.5, Exit)}, "warning"},
+		"the same, seen late": {kill, all{at(10.5, Exit), polled}, "warning"},
+		"panic before a kill": {kill, all{at(9, Fatal), at(10.5, Exit)}, Crash},
+		"noise before a kill": {kill, all{at(9.9, Exception), at(10.5, Exit)}, "warning"},
+		"panic in recovery":   {kill, all{at(10.5, Exit), at(21, Start), at(22, Fatal), at(22, Exit)}, Crash},
+		"exit in recovery":    {kill, all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)}, UnexplainedExit},
+		"exit without peers": {
+			harness.Fault{Kind: "kill", Nodes: both},
+			all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)},
+			"warning",
+		},
+		"another node killed":  {harness.Fault{Kind: "kill", Nodes: both[1:]}, all{at(15, Exit)}, UnexplainedExit},
+		"exit after a pause":   {pause, all{at(21, Exit)}, UnexplainedExit},
+		"liveness probe":       {pause, all{probed}, "warning"},
+		"exit before the load": {pause, all{at(-3, Exit)}, "warning"},
+		"announced":            {pause, all{at(20, Announcement), at(21, Exit)}, ""},
+		"survived":             {pause, all{at(3, Exception)}, "warning"},
+		"not survived":         {pause, all{at(3, Exception), at(3.1, Exit)}, Crash},
+		"out of memory":        {pause, all{at(3, Exit), at(3.1, OOM)}, OOMKill},
+		"failed disk":          {disk(harness.DiskFault{Full: true}), all{at(15, Fatal), at(15, Exit)}, ""},
+		"long after it":        {disk(harness.DiskFault{Full: true}), all{at(50, Fatal)}, Crash},
+		"race on a bad disk":   {disk(harness.DiskFault{Full: true}), all{at(15, Sanitizer)}, SanitizerReport},
+		"slow disk":            {disk(harness.DiskFault{Slow: 1}), all{at(15, Fatal)}, Crash},
+		"damaged files":        {disk(harness.DiskFault{Rotten: 1, Stays: true}), all{at(50, Fatal), at(50, Exit)}, ""},
+		"removed":              {harness.Fault{Kind: "membership", Name: "leave", Nodes: n1}, all{at(15, Exit)}, ""},
+		"another one removed":  {harness.Fault{Kind: "membership", Nodes: both[1:]}, all{at(15, Fatal)}, Crash},
+		"script":               {harness.Fault{Kind: "script"}, all{at(15, Exit)}, ""},
+		"panic in a hook":      {harness.Fault{Kind: "operator", Nodes: n1}, all{at(15, Fatal)}, Crash},
+	} {
+		f := Checker().Check(t.Context(), historyOf(c.fault, c.incidents...))
+		got := strings.Repeat("warning", len(f.Warnings))
+		for kind, n := range f.Counts {
+			got += strings.Repeat(kind, n)
+		}
+		if got != c.want || (f.Verdict == harness.Invalid) != (len(f.Counts) > 0) {
+			t.Errorf("%s: got %q, want %q: %+v", name, got, c.want, f)
+		}
+	}
+}
+
+func TestCrashesAreGroupedByStack(t *testing.T) {
+	first, other := at(1, Fatal), at(5, Fatal)
+	first.Text, first.Log, first.Line = []string{"panic: it broke"}, "n1.log", 7
+	other.Stack, other.Site = "b", "ring.go:3"
+	f := Checker().Check(t.Context(), historyOf(harness.Fault{Kind: "pause"},
+		first, at(1.1, Exit), at(3, Fatal), other))
+	const want = `n1 crashed 2 times, first at +1.000 s: "it broke".
+The process of n1 exited with status 2 by +1.100 s.
+The first report is at logs/n1.log:7:
+| panic: it broke`
+	if !maps.Equal(f.Counts, map[string]int{Crash: 3}) || len(f.Anomalies) != 2 ||
+		strings.Join(f.Anomalies[0].Story, "\n") != want || f.Anomalies[1].Site != "ring.go:3" {
+		t.Errorf("got %+v", f)
+	}
+}

@@ -1,0 +1,6 @@
+// Package crash finds crashes of a store, and decides which of them a fault explains.
+//
+// At the end of a run, [Rules.Scanner] finds crash reports in the nodes' logs. They go into the
+// history as [Incident] lines, together with the exits of processes. [Checker] sees only those
+// lines and the faults, so a stored run can be checked again without its logs.
+package crash

@@ -1,0 +1,137 @@
+package crash
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	forever = time.Duration(math.MaxInt64 / 2)
+	// aftermath is how long after its heal a fault may still end a process: a store may meet the
+	// error of a failed write only at its next sync.
+	aftermath = 10 * time.Second
+	// announcedWithin is how long a store may take from the announcement of its exit to the exit.
+	announcedWithin = 10 * time.Second
+	// probedWithin is how long Kubernetes may take to end a process that has not answered its
+	// probes: the default grace period.
+	probedWithin = 30 * time.Second
+)
+
+// A fault is one of the history, with its times.
+type fault struct {
+	harness.Fault
+	begun, healing, healed time.Duration // the last two may be forever
+}
+
+func faultsOf(h []harness.Op) (all []fault) {
+	for _, op := range h {
+		if op.Process != harness.NemesisProcess || op.Fault == nil {
+			continue
+		}
+		i := slices.IndexFunc(all, func(f fault) bool { return f.ID == op.Fault.ID })
+		if i < 0 {
+			i, all = len(all), append(all, fault{*op.Fault, op.Time, forever, forever})
+		}
+		switch {
+		case op.Action != "heal":
+		case op.Kind == harness.Invoke:
+			all[i].healing = op.Time
+		case op.Kind == harness.OK || !op.Fault.Does(harness.ChangesMembers|harness.DisturbsDisk):
+			all[i].healed = op.Time
+		}
+	}
+	return all
+}
+
+func (in Incident) within(from, to time.Duration) bool {
+	return in.At >= from && in.At-in.Lag <= to
+}
+
+// An excuse says why an incident is no violation.
+type excuse struct {
+	why  string // continues "n1 exited ..."; empty: there is none
+	warn bool   // the user should hear of it all the same
+}
+
+// A timeline has all that may explain an incident.
+type timeline struct {
+	faults    []fault
+	incidents []Incident
+}
+
+// has reports whether the node of an incident has one of a type that satisfies ok.
+func (t timeline) has(of Incident, is Type, ok func(Incident) bool) bool {
+	return slices.ContainsFunc(t.incidents, func(in Incident) bool {
+		return in.Node == of.Node && in.Type == is && in.Index != of.Index && ok(in)
+	})
+}
+
+// excuse explains an incident by a fault that is meant to end the process, or may rightly do so.
+func (t timeline) excuse(in Incident) (found excuse) {
+	// Nothing that a fault does to a running store makes these right.
+	defect := in.Type == Sanitizer || in.Type == OOM
+	for _, f := range t.faults {
+		hit, until := slices.Contains(f.Nodes, in.Node), f.healed+aftermath
+		if f.Disk != nil && f.Disk.Damages() {
+			until = forever
+		}
+		switch {
+		case hit && f.Does(harness.KillsNodes) && t.stops(f, in):
+			return excuse{"while " + f.ID + " stopped it", in.Type == Fatal || defect}
+		case defect:
+		case hit && f.Disk != nil && f.Disk.Fails() && in.within(f.begun, until):
+			return excuse{why: "on the faulty disk of " + f.ID}
+		case f.Does(harness.ChangesMembers) && (hit && in.within(f.begun, until) ||
+			f.Spare == in.Node && in.within(f.begun, forever)):
+			found = excuse{"while " + f.ID + " changed its membership", in.Type == Fatal}
+		case f.Does(harness.RunsUserCode) && in.within(f.begun, until) && found.why == "":
+			found = excuse{"during " + f.ID + ", whose effects are not known", in.Type == Fatal}
+		}
+	}
+	announced := func(a Incident) bool { return a.precedes(in, announcedWithin) }
+	if found.why == "" && !defect && t.has(in, Announcement, announced) {
+		return excuse{why: "as it had announced"}
+	}
+	return found
+}
+
+// stops reports whether a kill was ending the process. A crash after the restart is the store's
+// own.
+func (t timeline) stops(f fault, in Incident) bool {
+	if in.within(f.begun, f.healing) {
+		return true
+	}
+	// The news of the kill itself may come late, but only once.
+	earlier := func(e Incident) bool { return e.At >= f.begun && e.At < in.At }
+	return in.Type == Exit && in.within(f.begun, f.healed) && !t.has(in, Exit, earlier) &&
+		!t.has(in, Start, earlier)
+}
+
+// doubt returns why an exit without a crash report may not be the store's fault.
+func (t timeline) doubt(in Incident) string {
+	if in.At-in.Lag < 0 {
+		return "before the load began"
+	}
+	back := t.has(in, Start, func(s Incident) bool { return s.At >= in.At })
+	for _, f := range t.faults {
+		hit := slices.Contains(f.Nodes, in.Node)
+		alone := len(f.Nodes) == 1 && !slices.ContainsFunc(t.faults, func(o fault) bool {
+			return o.ID != f.ID && in.within(o.begun, o.healed)
+		})
+		switch {
+		case in.Probed && in.within(f.begun, f.healed+probedWithin):
+			return "around " + f.ID + ", perhaps because its liveness probe failed"
+		case hit && f.Does(harness.RunsTask) && back && in.within(f.begun, f.healed):
+			return "while the command of " + f.ID + " ran"
+		// A store may refuse to start without its peers. Without a status, what has ended may also
+		// be a script that started it.
+		case hit && f.Does(harness.KillsNodes) && back && in.within(f.healing, f.healed) &&
+			(!alone || in.Status == ""):
+			return "while it was starting after " + f.ID
+		}
+	}
+	return ""
+}

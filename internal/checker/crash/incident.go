@@ -1,0 +1,120 @@
+package crash
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// Functions of history lines. Their completions have a result.
+const (
+	WatchOp    = "watch"    // one for each node; the result is a [Watch]
+	IncidentOp = "incident" // the result is an [Incident]
+)
+
+// A Watch says what was observed of a node.
+type Watch struct {
+	Lines     int      `json:"lines"`               // of its logs that were searched
+	Processes bool     `json:"processes,omitempty"` // exits could be seen
+	Problems  []string `json:"problems,omitempty"`  // what could not be observed
+}
+
+// A Type is what happened in an incident.
+type Type string
+
+// Incidents of processes.
+const (
+	Exit  Type = "exit"
+	Start Type = "start"
+	OOM   Type = "oom" // the kernel killed a process for lack of memory
+)
+
+// Incidents in logs.
+const (
+	Fatal        Type = "fatal"        // a report that only a dying process prints
+	Sanitizer    Type = "sanitizer"    // of a race detector or a sanitizer
+	Exception    Type = "exception"    // a report that a process may survive
+	Announcement Type = "announcement" // the store is about to exit, and the user allows that
+)
+
+// An Incident is something that happened to a node's process.
+type Incident struct {
+	Type Type `json:"type"`
+	// since the load began, and negative before. It may have happened up to Lag earlier.
+	At  time.Duration `json:"at"`
+	Lag time.Duration `json:"lag,omitempty"`
+
+	Status string `json:"status,omitempty"` // of an exit, if it is known
+	// of an exit: a liveness probe ends the process if it does not answer
+	Probed bool `json:"probed,omitempty"`
+
+	Log     string `json:"log,omitempty"`  // the file in the run's folder logs
+	Line    int    `json:"line,omitempty"` // in it, from 1
+	Message string `json:"message,omitempty"`
+	Site    string `json:"site,omitempty"`  // the innermost frame of the stack, or else the message
+	Stack   string `json:"stack,omitempty"` // equal for equal stack traces
+	// the report, or the last lines before an exit. Of equal reports only the first few have it.
+	Text    []string `json:"text,omitempty"`
+	Repeats int      `json:"repeats,omitempty"` // later equal reports that have no incident
+
+	Node  harness.NodeID `json:"-"`
+	Index int            `json:"-"` // of its line in the history
+}
+
+// Lines returns the history lines for a node, without indices and times.
+func Lines(n harness.NodeID, w Watch, incidents []Incident) (lines []harness.Op) {
+	add := func(f string, result any) {
+		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: f, Node: n}
+		done := op
+		done.Kind = harness.OK
+		done.Result, _ = json.Marshal(result) // it has only strings and numbers
+		lines = append(lines, op, done)
+	}
+	for _, in := range incidents {
+		add(IncidentOp, in)
+	}
+	add(WatchOp, w)
+	return lines
+}
+
+func is(op harness.Op, f string) bool {
+	return op.Process == harness.FinalProcess && op.Kind == harness.OK && op.F == f
+}
+
+// Watched reports whether a history says anything about crashes.
+func Watched(h []harness.Op) bool {
+	return slices.ContainsFunc(h, func(op harness.Op) bool { return is(op, WatchOp) })
+}
+
+// Incidents returns the incidents of a history in the order of time. The error is that of the first
+// line that cannot be read.
+func Incidents(h []harness.Op) (all []Incident, err error) {
+	for _, op := range h {
+		if !is(op, IncidentOp) {
+			continue
+		}
+		in := Incident{Node: op.Node, Index: op.Index}
+		if err := json.Unmarshal(op.Result, &in); err != nil {
+			return nil, unreadable(op, err)
+		}
+		all = append(all, in)
+	}
+	slices.SortStableFunc(all, func(a, b Incident) int { return cmp.Compare(a.At, b.At) })
+	return all, nil
+}
+
+func unreadable(op harness.Op, err error) error {
+	return fmt.Errorf("the result of operation %d is no %s: %w", op.Index, op.F, err)
+}
+
+// precedes reports whether the incident may have happened at most d before another one.
+func (in Incident) precedes(later Incident, d time.Duration) bool {
+	return in.At-in.Lag <= later.At+reordered && later.At-later.Lag-d <= in.At
+}
+
+// reordered is how much later than an exit its last output may get its time stamp.
+const reordered = 100 * time.Millisecond

@@ -1,0 +1,113 @@
+package crash
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"cartwheel/internal/text/plaintext"
+)
+
+var (
+	// partOfTrace matches the lines of stack traces, and the headings between them.
+	partOfTrace = re(`^(\s|$|#|goroutine \d+ |created by |\[signal |\S+\(.*\)$|Caused by: |` +
+		`stack backtrace:|note: |SUMMARY: |==|(Previous )?([Ww]rite|[Rr]ead) (at|of) |Goroutine |` +
+		`During handling of |The above exception |Current thread )`)
+	position = re(`([\w./@+-]+\.(?:go|rs|c|cc|cpp|cxx|h|hh|hpp|zig|java|kt|scala|clj|erl|ex))` +
+		`(?::|, line |"\},\s*\{line,)(\d+)|File "(.+)", line (\d+)`)
+	function  = re(`^\s*#\d+ +(?:0x\w+ in )?([\w:]+)`)
+	runtimes  = re(`(^|/)runtime/|^/rustc/|/libsanitizer/|/compiler-rt/`)
+	goroutine = re(`^goroutine \d+ .*:$`)
+	number    = re(`0x[0-9a-fA-F]+|[0-9a-fA-F-]*\d[0-9a-fA-F.-]*`)
+)
+
+// Limits of what an incident keeps of a report.
+const (
+	framesMax = 8   // that tell stacks apart
+	textMax   = 24  // lines
+	widthMax  = 300 // characters of each
+)
+
+const traceback = "Traceback (most recent call last):"
+
+// describe fills in an incident from the lines of its report.
+func (in *Incident) describe(lines []string) {
+	message, python := lines[0], false
+	for i, line := range lines {
+		if strings.Contains(line, traceback) {
+			python = true
+		} else if python && strings.HasPrefix(lines[i-1], " ") && unindented(line) {
+			message = line
+			if !slices.ContainsFunc(lines[i:], isTraceback) {
+				break
+			}
+		}
+	}
+	if strings.HasSuffix(message, ":") && !python && len(lines) > 1 { // Rust
+		message += " " + strings.TrimSpace(lines[1])
+	}
+	in.Message = plaintext.Clip(strings.TrimSpace(message), widthMax)
+	frames := framesOf(lines)
+	if python { // it prints the innermost frame last
+		slices.Reverse(frames)
+	}
+	if frames = frames[:min(len(frames), framesMax)]; len(frames) == 0 {
+		frames = []string{plaintext.Clip(number.ReplaceAllString(in.Message, "#"), 80)}
+	}
+	sum := sha256.Sum256([]byte(strings.Join(frames, "\n")))
+	in.Site, in.Stack, in.Text = frames[0], fmt.Sprintf("%x", sum[:4]), excerpt(lines)
+}
+
+func isTraceback(line string) bool { return strings.Contains(line, traceback) }
+
+func unindented(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
+
+// framesOf returns the places in the code that a report names, without those of runtimes.
+func framesOf(lines []string) (frames []string) {
+	goroutines := 0
+	for _, line := range lines {
+		if goroutine.MatchString(line) {
+			if goroutines++; goroutines > 1 { // the others have nothing to do with it
+				break
+			}
+		}
+		if m := position.FindStringSubmatch(line); m != nil {
+			if file := m[1] + m[3]; !runtimes.MatchString(file) {
+				frames = append(frames, path.Base(file)+":"+m[2]+m[4])
+			}
+		} else if m := function.FindStringSubmatch(line); m != nil && m[1][0] != '0' {
+			frames = append(frames, m[1])
+		}
+	}
+	return frames
+}
+
+// excerpt returns the beginning and the end of many lines.
+func excerpt(lines []string) (text []string) {
+	if over := len(lines) - textMax; over > 0 {
+		const head = textMax * 2 / 3
+		lines = slices.Concat(lines[:head], []string{"..."}, lines[head+over+1:])
+	}
+	for _, line := range lines {
+		text = append(text, plaintext.Clip(strings.ReplaceAll(line, "\t", "    "), widthMax))
+	}
+	return text
+}
+
+// recovered reports whether a Go program has printed a panic itself, and so has survived it.
+func recovered(lines []string) bool {
+	if !strings.HasPrefix(lines[0], "panic: ") && !strings.HasPrefix(lines[0], "fatal error: ") {
+		return false
+	}
+	at := slices.IndexFunc(lines, goroutine.MatchString)
+	return at < 0 || at+1 < len(lines) && strings.HasPrefix(lines[at+1], "runtime/debug.Stack(")
+}
+
+// ofMainThread reports whether an exception has reached the top of the main thread.
+func ofMainThread(lines []string) bool {
+	return strings.HasPrefix(lines[0], `Exception in thread "main"`) || lines[0] == traceback &&
+		len(lines) > 1 && (strings.HasSuffix(lines[1], "in <module>") ||
+		strings.HasSuffix(lines[1], "in _run_module_as_main"))
+}

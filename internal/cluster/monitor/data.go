@@ -1,0 +1,137 @@
+package monitor
+
+import (
+	"archive/tar"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"cartwheel/harness"
+)
+
+// leftOutFile is the last file of an archive that lacks others. It lists them.
+const leftOutFile = "LEFT-OUT.txt"
+
+var (
+	errTooBig = errors.New("the archive would be larger than --keep-data")
+	errSecret = errors.New("it contains a secret of the run")
+)
+
+// SaveData writes a node's data directory into the folder dir, as NODE.tar.gz of about limit bytes
+// at most. It leaves out whole files: those that do not fit, and those with a known secret.
+func (m *Monitor) SaveData(ctx context.Context, n harness.NodeID, dir string, limit int64) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	path := filepath.Join(dir, strings.TrimSuffix(logName(n, ""), ".log")+".tar.gz")
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	from, to := io.Pipe()
+	var fetching sync.WaitGroup
+	fetching.Go(func() { _ = to.CloseWithError(m.Data(ctx, n, to)) }) // the reader gets the error
+	a := &archive{file: f, limit: limit, mask: m.mask}
+	err = errors.Join(a.copy(tar.NewReader(from)), f.Close(), from.Close())
+	fetching.Wait()
+	if err != nil {
+		_ = os.Remove(path) // an incomplete file would look complete
+	}
+	return err
+}
+
+// An archive compresses each entry by itself, so that it can take the last one back. Readers of
+// gzip join such members (RFC 1952, section 2.2).
+type archive struct {
+	file        *os.File
+	size, limit int64
+	mask        func(string) string
+	zip         *gzip.Writer
+}
+
+func (a *archive) copy(from *tar.Reader) error {
+	a.zip, _ = gzip.NewWriterLevel(a, gzip.BestSpeed) // the level is valid
+	var leftOut strings.Builder
+	for {
+		h, err := from.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err == nil && a.mask(h.Name+" "+h.Linkname) != h.Name+" "+h.Linkname {
+			err = errSecret
+		} else if err == nil {
+			err = a.add(h, &secretGuard{from: from, mask: a.mask})
+		}
+		if !errors.Is(err, errTooBig) && !errors.Is(err, errSecret) {
+			if err != nil {
+				return err
+			}
+		} else if leftOut.Len() < blockMax {
+			fmt.Fprintf(&leftOut, "%s (%d bytes): %v\n", a.mask(h.Name), h.Size, err)
+		}
+	}
+	a.limit += 2 * blockMax
+	if leftOut.Len() > 0 {
+		h := &tar.Header{Name: leftOutFile, Mode: 0o644, Size: int64(leftOut.Len())}
+		if err := a.add(h, strings.NewReader(leftOut.String())); err != nil {
+			return err
+		}
+	}
+	a.zip.Reset(a)
+	return errors.Join(tar.NewWriter(a.zip).Close(), a.zip.Close())
+}
+
+// add appends an entry, or nothing.
+func (a *archive) add(h *tar.Header, contents io.Reader) error {
+	before := a.size
+	a.zip.Reset(a)
+	w := tar.NewWriter(a.zip)
+	err := w.WriteHeader(h)
+	if err == nil {
+		_, err = io.Copy(w, contents)
+	}
+	if err == nil {
+		err = w.Flush()
+	}
+	if err == nil {
+		err = a.zip.Close()
+	}
+	if err != nil {
+		a.size = before
+		return cmp.Or(a.file.Truncate(before), err)
+	}
+	return nil
+}
+
+func (a *archive) Write(p []byte) (int, error) {
+	if a.size+int64(len(p)) > a.limit {
+		return 0, errTooBig
+	}
+	n, err := a.file.WriteAt(p, a.size)
+	a.size += int64(n)
+	return n, err
+}
+
+// A secretGuard fails when it has read a secret.
+type secretGuard struct {
+	from io.Reader
+	mask func(string) string
+	tail string // of the last read, in which a secret may have begun
+}
+
+func (g *secretGuard) Read(p []byte) (int, error) {
+	n, err := g.from.Read(p)
+	text := g.tail + string(p[:n])
+	if g.mask(text) != text {
+		return 0, errSecret
+	}
+	g.tail = text[max(0, len(text)-4<<10):]
+	return n, err
+}

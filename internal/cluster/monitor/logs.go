@@ -1,0 +1,132 @@
+package monitor
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
+)
+
+// TimesExt is added to the name of a log for the file with the time of each line, in milliseconds
+// since the load began.
+const TimesExt = ".times"
+
+const (
+	lineMax  = 1 << 20  // bytes; a longer line is split
+	blockMax = 64 << 10 // bytes of lines that are masked together, since a secret may have several
+)
+
+var unsafeInName = regexp.MustCompile(`[^\w.-]`)
+
+// logName names the file in a run's folder for a node's output, or for one of its files.
+func logName(n harness.NodeID, file string) string {
+	name := string(n)
+	if file != "" {
+		name += "." + strings.TrimSuffix(file[1:], ".log")
+	}
+	return unsafeInName.ReplaceAllString(name, "-") + ".log"
+}
+
+// A stampReader reads the first word of a line: when it was printed, at most lag earlier.
+type stampReader func(word string) (at time.Time, lag time.Duration, ok bool)
+
+func engineStamps(ahead time.Duration) stampReader {
+	return func(word string) (time.Time, time.Duration, bool) {
+		at, err := time.Parse(time.RFC3339Nano, word)
+		return at.Add(-ahead), 0, err == nil
+	}
+}
+
+func polledStamps(word string) (time.Time, time.Duration, bool) {
+	first, second, _ := strings.Cut(word, "+")
+	at, err := strconv.ParseInt(first, 10, 64)
+	lag, lerr := strconv.ParseInt(second, 10, 64)
+	return time.Unix(0, at), time.Duration(lag), err == nil && lerr == nil
+}
+
+// process masks a stamped log, scans it, and saves it with its times. It returns how many lines it
+// has scanned.
+func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time, s *crash.Scanner,
+	fetch func(io.Writer) error,
+) (scanned int, err error) {
+	from, to := io.Pipe()
+	var fetching sync.WaitGroup
+	fetching.Go(func() { _ = to.CloseWithError(fetch(to)) }) // the reader gets the error
+	defer fetching.Wait()
+	defer func() { _ = from.Close() }()
+	r := bufio.NewReaderSize(from, lineMax)
+	if _, err := r.Peek(1); err != nil && !errors.Is(err, io.EOF) {
+		return 0, err
+	}
+	log, closeLog := create(dir, name)
+	times, closeTimes := create(dir, name+TimesExt)
+	type stamp struct{ at, lag time.Duration }
+	var block []byte
+	var stampsOfBlock []stamp
+	last, number, began := stamp{at: m.began.Sub(epoch)}, 0, m.began.Sub(epoch)
+	for err == nil {
+		var line []byte
+		if line, err = r.ReadSlice('\n'); errors.Is(err, bufio.ErrBufferFull) {
+			err = nil
+		}
+		if len(line) > 0 {
+			word, text, _ := bytes.Cut(line, []byte(" "))
+			if at, lag, ok := stamps(string(word)); ok {
+				next := stamp{at.Sub(epoch), lag}
+				if number+len(stampsOfBlock) > 0 { // two streams may overtake each other
+					next.at = max(next.at, last.at)
+				}
+				last, line = next, text
+			}
+			block = append(append(block, bytes.TrimSuffix(line, []byte("\n"))...), '\n')
+			stampsOfBlock = append(stampsOfBlock, last)
+		}
+		if len(block) < blockMax && err == nil {
+			continue
+		}
+		rest := m.mask(string(block))
+		for _, st := range stampsOfBlock {
+			var text string
+			text, rest, _ = strings.Cut(rest, "\n")
+			_, _ = log.WriteString(text + "\n") // closing returns the errors
+			_, _ = times.WriteString(strconv.FormatInt(st.at.Milliseconds(), 10) + "\n")
+			if number++; st.at >= began {
+				s.Add(number, st.at, st.lag, text)
+				scanned++
+			}
+		}
+		block, stampsOfBlock = block[:0], stampsOfBlock[:0]
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return scanned, errors.Join(err, closeLog(), closeTimes())
+}
+
+// create returns a writer to a new file, and what closes it. Without a folder, or if the file
+// cannot be made, the writer discards everything.
+func create(dir, name string) (w *bufio.Writer, done func() error) {
+	if dir == "" {
+		return bufio.NewWriter(io.Discard), func() error { return nil }
+	}
+	var f *os.File
+	err := os.MkdirAll(dir, 0o755)
+	if err == nil {
+		f, err = os.Create(filepath.Join(dir, name))
+	}
+	if err != nil {
+		return bufio.NewWriter(io.Discard), func() error { return err }
+	}
+	w = bufio.NewWriter(f)
+	return w, func() error { return errors.Join(w.Flush(), f.Close()) }
+}

@@ -1,0 +1,233 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
+)
+
+// Options say what a run observes and keeps.
+type Options struct {
+	Rules    crash.Rules
+	KeepData int64 // bytes of each node's data that a failed run keeps, compressed
+}
+
+const (
+	pollEvery = time.Second
+	// After a poll comes a pause at least so many times as long: the load needs the processors.
+	pollPause = 5
+	pollLimit = 20 * time.Second
+	eventsMax = 5000 // that are kept; a crash loop is obvious long before
+)
+
+// A Monitor observes a cluster from Start until Finish.
+type Monitor struct {
+	Sources
+	rules   crash.Rules
+	mask    func(string) string
+	began   time.Time
+	ahead   time.Duration
+	nodes   []harness.NodeID
+	spool   string // a temporary folder
+	stop    func()
+	polling sync.WaitGroup
+	polled  map[harness.NodeID][]*polledLog
+	watches map[harness.NodeID]*processWatch
+
+	mu     sync.Mutex // guards what follows, never a wait
+	events []Event
+	broken error // why Events has ended early
+}
+
+// Start begins to observe a cluster that has been started. Only what is logged after began counts.
+// mask removes secrets from a text. It returns nil if the cluster has nothing to observe.
+func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, began time.Time,
+	mask func(string) string,
+) (*Monitor, error) {
+	m := &Monitor{
+		Sources: SourcesOf(c), rules: rules, mask: mask, began: began, nodes: c.Nodes(),
+		polled: map[harness.NodeID][]*polledLog{}, watches: map[harness.NodeID]*processWatch{},
+	}
+	if m.Stamped == nil && m.Log == nil && m.Process == nil && len(rules.Logs) == 0 {
+		return nil, nil
+	}
+	var err error
+	if m.spool, err = os.MkdirTemp("", "cartwheel-logs-"); err != nil {
+		return nil, fmt.Errorf("monitor the nodes: %w", err)
+	}
+	if m.Ahead != nil {
+		m.ahead = m.Ahead(ctx)
+	}
+	// A poll that was cut short could leave a shell without its connection, so they run to their
+	// end.
+	calls := context.WithoutCancel(ctx)
+	ctx, m.stop = context.WithCancel(calls)
+	if m.Events != nil {
+		m.polling.Go(func() { m.follow(ctx) })
+	}
+	var first sync.WaitGroup
+	for _, n := range m.nodes {
+		for _, poll := range m.pollsOf(n) {
+			first.Add(1)
+			m.polling.Go(func() { repeat(ctx, calls, poll, sync.OnceFunc(first.Done)) })
+		}
+	}
+	first.Wait()
+	return m, nil
+}
+
+// pollsOf returns what has to be polled of a node.
+func (m *Monitor) pollsOf(n harness.NodeID) (polls []func(context.Context)) {
+	add := func(name, what string, fetch Fetch) {
+		l := &polledLog{
+			name: name, what: what, node: n, fetch: fetch, since: m.began, fresh: m.Data != nil,
+			spool: fmt.Sprintf("%s/%d-%d", m.spool, slices.Index(m.nodes, n), len(m.polled[n])),
+		}
+		m.polled[n], polls = append(m.polled[n], l), append(polls, l.poll)
+	}
+	if m.Stamped == nil && m.Log != nil {
+		add(logName(n, ""), "its log", m.Log)
+	}
+	for _, path := range m.rules.Logs {
+		add(logName(n, path), path, func(ctx context.Context, n harness.NodeID, w io.Writer) error {
+			if m.File == nil {
+				return errors.New("the harness cannot read files of these nodes")
+			}
+			return m.File(ctx, n, path, w)
+		})
+	}
+	if m.Process != nil {
+		m.watches[n] = &processWatch{node: n, look: m.Process}
+		polls = append(polls, m.watches[n].poll)
+	}
+	return polls
+}
+
+// repeat polls until ctx ends, and once more. It calls done after each poll.
+func repeat(ctx, calls context.Context, poll func(context.Context), done func()) {
+	for last := false; !last; {
+		last = ctx.Err() != nil
+		began := time.Now()
+		call, cancel := context.WithTimeout(calls, pollLimit)
+		poll(call)
+		cancel()
+		done()
+		select {
+		case <-ctx.Done():
+		case <-time.After(min(max(pollEvery, pollPause*time.Since(began)), pollLimit)):
+		}
+	}
+}
+
+func (m *Monitor) follow(ctx context.Context) {
+	err := m.Events(ctx, func(e Event) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if len(m.events) < eventsMax {
+			m.events = append(m.events, e)
+		}
+	})
+	if ctx.Err() == nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.broken = err
+	}
+}
+
+// Finish ends the observation, and returns the lines for the history, without indices and times.
+// It writes the logs into the folder dir, unless that is empty. epoch is the zero of the run's
+// clock. spares are machines that may have been added.
+func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spares []harness.NodeID,
+) []harness.Op {
+	m.stop()
+	m.polling.Wait()
+	nodes := slices.Concat(m.nodes, spares)
+	lines := make([][]harness.Op, len(nodes))
+	var finishing sync.WaitGroup
+	for i, n := range nodes {
+		finishing.Go(func() { lines[i] = m.finish(ctx, n, dir, epoch) })
+	}
+	finishing.Wait()
+	if m.Close != nil {
+		m.Close()
+	}
+	_ = os.RemoveAll(m.spool) // the system removes temporary files, too
+	return slices.Concat(lines...)
+}
+
+func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoch time.Time,
+) []harness.Op {
+	w := crash.Watch{Processes: m.Events != nil || m.Process != nil}
+	problem := func(what string, err error) {
+		if err != nil {
+			w.Problems = append(w.Problems, m.mask(fmt.Sprintf("%s: %v", what, err)))
+		}
+	}
+	exits, others := m.processIncidents(n, epoch)
+	problem("its process was not watched to the end", m.broken)
+	if p := m.watches[n]; p != nil && p.seen.IsZero() && m.Events == nil {
+		problem("its process was not seen", p.err)
+	}
+	read := func(name string, stamps stampReader, fetch func(io.Writer) error) error {
+		s := m.rules.Scanner(name, exits, m.SeesRestarts)
+		lines, err := m.process(dir, name, stamps, epoch, s, fetch)
+		w.Lines, others = w.Lines+lines, append(others, s.Finish()...)
+		return err
+	}
+	if m.Stamped != nil {
+		err := read(logName(n, ""), engineStamps(m.ahead), func(to io.Writer) error {
+			return m.Stamped(ctx, n, to)
+		})
+		if err != nil && !slices.Contains(m.nodes, n) {
+			return nil // it was never added
+		}
+		problem("its log was not read", err)
+	}
+	for _, l := range m.polled[n] {
+		err := l.err
+		if l.read {
+			if errors.Is(err, fs.ErrNotExist) {
+				err = nil // it went with the node's disk
+			}
+			err = cmp.Or(read(l.name, polledStamps, l.replay), err)
+		}
+		problem(l.what+" was not read", err)
+	}
+	return crash.Lines(n, w, append(exits, others...))
+}
+
+// processIncidents returns the exits of a node in the order of time, and its other incidents.
+func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time,
+) (exits, others []crash.Incident) {
+	var all []crash.Incident
+	for _, e := range m.events {
+		if at := e.Time.Add(-m.ahead); e.Node == n && !at.Before(m.began) {
+			all = append(all, crash.Incident{Type: e.Type, At: at.Sub(epoch), Status: e.Status})
+		}
+	}
+	if p := m.watches[n]; p != nil {
+		for _, c := range p.changes {
+			c.At = c.time.Sub(epoch)
+			all = append(all, c.Incident)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b crash.Incident) int { return cmp.Compare(a.At, b.At) })
+	for _, in := range all {
+		if in.Type == crash.Exit {
+			exits = append(exits, in)
+		} else {
+			others = append(others, in)
+		}
+	}
+	return exits, others
+}

@@ -1,0 +1,162 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/report/logs"
+)
+
+// writeLogs makes the page of the nodes' logs, and reports whether there is one.
+func writeLogs(dir string, res harness.Result, h []harness.Op) (bool, error) {
+	style, err := files.ReadFile("style.css")
+	if err != nil {
+		return false, err
+	}
+	return logs.Write(dir, logs.Page{
+		Title: fmt.Sprintf("%s, seed %d", res.Plan.Suite, res.Plan.Seed), Style: string(style),
+		Marks: marks(res, h),
+	})
+}
+
+// marks returns what the page of the logs shows between their lines.
+func marks(res harness.Result, h []harness.Op) []logs.Mark {
+	all := []logs.Mark{{Class: "phase", Text: "the load begins"}}
+	add := func(at time.Duration, class, text string) {
+		all = append(all, logs.Mark{At: at, Class: class, Text: text})
+	}
+	for _, p := range res.Phases {
+		if p.Phase != harness.Load {
+			add(p.Start, "phase", "the "+string(p.Phase)+" phase begins")
+		}
+	}
+	for _, op := range h {
+		if op.Process != harness.NemesisProcess || op.Fault == nil {
+			continue
+		}
+		step := map[[2]bool]string{
+			{false, true}: "is being injected", {false, false}: "has been injected",
+			{true, true}: "is being healed", {true, false}: "has been healed",
+		}[[2]bool{op.Action == "heal", op.Kind == harness.Invoke}]
+		if op.Error != "" {
+			step = "was not verified: " + op.Error
+		}
+		add(op.Time, "fault", fmt.Sprintf("%s (%s) %s", op.Fault.ID, Fault(*op.Fault), step))
+	}
+	incidents, _ := crash.Incidents(h) // the checker reports the error
+	for _, in := range incidents {
+		what := map[crash.Type]string{
+			crash.Exit: "has exited", crash.Start: "has started",
+			crash.OOM: "has had a process killed for lack of memory",
+		}[in.Type]
+		if in.Status != "" {
+			what += " with " + in.Status
+		}
+		if what != "" && in.Lag > 0 {
+			what += ", within the last " + short(in.Lag)
+		}
+		if what != "" {
+			add(in.At, "process", string(in.Node)+" "+what)
+		}
+	}
+	for _, f := range res.Findings {
+		for _, an := range f.Anomalies[:min(len(f.Anomalies), anomaliesMax)] {
+			if op, ok := lastOf(an, h); ok && an.Site == "" && len(an.Story) > 0 {
+				add(op.Time, "finding", label.Kind(an.Kind)+": "+an.Story[0])
+			}
+		}
+	}
+	return all
+}
+
+// lastOf returns the line of a history at which an anomaly has happened. That is its last operation
+// during the load, if it has one: a final read only reveals what went wrong earlier.
+func lastOf(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
+	for _, index := range slices.Sorted(slices.Values(an.Ops)) {
+		i, found := slices.BinarySearchFunc(h, index, func(op harness.Op, index int) int {
+			return cmp.Compare(op.Index, index)
+		})
+		if found && (!ok || h[i].Process != harness.FinalProcess) {
+			last, ok = h[i], true
+		}
+	}
+	return last, ok
+}
+
+// moment returns the link to an anomaly in the logs; empty if it has no time.
+func (a *analysis) moment(an harness.Anomaly) string {
+	op, ok := lastOf(an, a.ops)
+	if !ok {
+		return ""
+	}
+	in, _ := crash.Incidents([]harness.Op{op})
+	switch {
+	case len(in) == 0:
+	case in[0].Type == crash.Exit || in[0].Log == "":
+		op.Time = in[0].At
+	default:
+		return lineLink(in[0].Log, fmt.Sprint(in[0].Line))
+	}
+	return fmt.Sprintf("%s#at=%d", logs.File, op.Time.Milliseconds())
+}
+
+func lineLink(log, line string) string {
+	return logs.File + "#" + url.Values{"log": {log}, "line": {line}}.Encode()
+}
+
+// cutQuotes separates the sentences of a crash's story from the lines of its log.
+func cutQuotes(an harness.Anomaly) (story, quoted []string) {
+	for _, line := range an.Story {
+		if text, is := strings.CutPrefix(line, crash.Quote); is && an.Site != "" {
+			quoted = append(quoted, text)
+		} else {
+			story = append(story, line)
+		}
+	}
+	return story, quoted
+}
+
+// Moment returns the link to the first anomaly in the logs, or "".
+func (p *page) Moment() string {
+	if !p.Logs || len(p.Findings) == 0 || len(p.Findings[0].Groups) == 0 ||
+		len(p.Findings[0].Groups[0].Examples) == 0 {
+		return ""
+	}
+	return p.Findings[0].Groups[0].Examples[0].Moment
+}
+
+type warningView struct{ Text, Moment string }
+
+var seeLog = regexp.MustCompile(`, see logs/([\w.-]+):(\d+)$`)
+
+func warningViews(res harness.Result) (all []warningView) {
+	for _, w := range warnings(res) {
+		v := warningView{Text: w}
+		if m := seeLog.FindStringSubmatch(w); m != nil {
+			v.Moment = lineLink(m[1], m[2])
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// archives lists the data directories that a run has kept, with their sizes.
+func archives(dir string) (all []pair) {
+	entries, _ := os.ReadDir(filepath.Join(dir, "data")) // most runs have none
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			all = append(all, pair{e.Name(), thousands(int(info.Size()+999)/1000) + " KB"})
+		}
+	}
+	return all
+}

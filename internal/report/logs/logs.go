@@ -1,0 +1,152 @@
+package logs
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"html/template"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"cartwheel/internal/text/plaintext"
+)
+
+// File is the page in a run's folder.
+const File = "logs.html"
+
+const (
+	logsDir  = "logs"
+	partsDir = "logs-merged"
+	partSize = 1 << 20 // bytes
+)
+
+var (
+	//go:embed logs.html
+	layout string
+	//go:embed logs.js
+	script string
+)
+
+// A Page is what is shown besides the logs.
+type Page struct {
+	Title string
+	Style string // CSS
+	Marks []Mark
+}
+
+// A Mark is an event of the run that is shown between the lines.
+type Mark struct {
+	At    time.Duration // since the load began
+	Class string        // "phase", "fault", "process" or "finding"
+	Text  string
+}
+
+// An index tells the page which part has a time or a line.
+type index struct {
+	Logs  []string `json:"logs"`
+	Parts []part   `json:"parts"`
+}
+
+type part struct {
+	End   int64 `json:"end"`   // the time of its last row
+	Lines []int `json:"lines"` // of each log, how many there are up to its end
+}
+
+// Write makes the page from the logs with times in a run's folder. It reports whether there are
+// any.
+func Write(dir string, p Page) (written bool, err error) {
+	sources, err := open(filepath.Join(dir, logsDir))
+	defer func() {
+		for _, s := range sources {
+			s.close()
+		}
+	}()
+	if err == nil && len(sources) > 0 {
+		var x index
+		if x, err = merge(filepath.Join(dir, partsDir), sources, p.Marks); err == nil {
+			err = p.write(filepath.Join(dir, File), x)
+		}
+	}
+	if err != nil {
+		return false, fmt.Errorf("page of the logs: %w", err)
+	}
+	return len(sources) > 0, nil
+}
+
+func (p Page) write(path string, x index) error {
+	t, err := template.New(File).Parse(layout)
+	if err != nil {
+		return err
+	}
+	var page bytes.Buffer
+	if err := t.Execute(&page, map[string]any{
+		"Title": plaintext.Line(p.Title), "Style": template.CSS(p.Style), "Index": x,
+		"Script": template.JS(script),
+	}); err != nil {
+		return err
+	}
+	return os.WriteFile(path, page.Bytes(), 0o644)
+}
+
+// merge writes the parts. A row is [milliseconds, log, line, text]; a mark has its class in place
+// of the log's number.
+func merge(dir string, sources []*source, marks []Mark) (x index, err error) {
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+		return x, err
+	}
+	for _, s := range sources {
+		x.Logs = append(x.Logs, s.name)
+	}
+	marks = slices.SortedStableFunc(slices.Values(marks), func(a, b Mark) int {
+		return cmp.Compare(a.At, b.At)
+	})
+	var rows bytes.Buffer
+	enc, now := json.NewEncoder(&rows), part{Lines: make([]int, len(sources))}
+	add := func(at int64, of any, line int, text string) {
+		_ = enc.Encode([]any{at, of, line, plaintext.Lines(text)}) // a buffer takes everything
+		rows.WriteByte(',')
+		now.End = at
+	}
+	for done := false; !done; {
+		next := earliest(sources)
+		switch {
+		case len(marks) > 0 && (next < 0 || marks[0].At.Milliseconds() < sources[next].at):
+			add(marks[0].At.Milliseconds(), marks[0].Class, 0, marks[0].Text)
+			marks = marks[1:]
+		case next >= 0:
+			now.Lines[next]++
+			add(sources[next].at, next, now.Lines[next], sources[next].text)
+			if err := sources[next].advance(); err != nil {
+				return x, err
+			}
+		default:
+			done = true
+		}
+		if rows.Len() >= partSize || done {
+			text := fmt.Appendf(nil, "part(%d,[%s]);\n", len(x.Parts), rows.Bytes())
+			name := filepath.Join(dir, fmt.Sprintf("%d.js", len(x.Parts)))
+			if err := os.WriteFile(name, text, 0o644); err != nil {
+				return x, err
+			}
+			x.Parts = append(x.Parts, part{now.End, slices.Clone(now.Lines)})
+			rows.Reset()
+		}
+	}
+	return x, nil
+}
+
+// earliest returns the source whose line comes next, or -1 if all have ended.
+func earliest(sources []*source) int {
+	first := -1
+	for i, s := range sources {
+		if !s.ended && (first < 0 || s.at < sources[first].at) {
+			first = i
+		}
+	}
+	return first
+}

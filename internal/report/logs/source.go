@@ -1,0 +1,93 @@
+package logs
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"cartwheel/internal/cluster/monitor"
+)
+
+// lineMax is how many bytes of a line are shown.
+const lineMax = 16 << 10
+
+// A source reads a log together with its times.
+type source struct {
+	name  string
+	files []*os.File
+	log   *bufio.Reader
+	times *bufio.Scanner
+
+	at    int64 // of the present line, in milliseconds
+	text  string
+	ended bool
+}
+
+// open returns the logs of a folder that have times, each at its first line. The caller closes
+// them, also after an error.
+func open(dir string) (all []*source, err error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		name, ok := strings.CutSuffix(e.Name(), monitor.TimesExt)
+		isLog := func(e fs.DirEntry) bool { return e.Name() == name }
+		if !ok || !slices.ContainsFunc(entries, isLog) {
+			continue
+		}
+		s := &source{name: name}
+		all = append(all, s)
+		for _, file := range []string{name, e.Name()} {
+			f, err := os.Open(filepath.Join(dir, file))
+			if err != nil {
+				return all, err
+			}
+			s.files = append(s.files, f)
+		}
+		s.log, s.times = bufio.NewReaderSize(s.files[0], lineMax), bufio.NewScanner(s.files[1])
+		if err := s.advance(); err != nil {
+			return all, err
+		}
+	}
+	return all, err
+}
+
+// advance reads the next line. One without a time gets that of the line before.
+func (s *source) advance() error {
+	line, err := s.log.ReadSlice('\n')
+	s.text, s.ended = strings.TrimRight(string(line), "\r\n"), len(line) == 0
+	if errors.Is(err, bufio.ErrBufferFull) {
+		s.text += " … (the rest is in logs/" + s.name + ")"
+	}
+	for errors.Is(err, bufio.ErrBufferFull) {
+		_, err = s.log.ReadSlice('\n')
+	}
+	if strings.Contains(s.text, "\x1b") {
+		s.text = colour.ReplaceAllString(s.text, "")
+	}
+	if s.times.Scan() {
+		if at, err := strconv.ParseInt(s.times.Text(), 10, 64); err == nil {
+			s.at = at
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+var colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
+
+func (s *source) close() {
+	for _, f := range s.files {
+		_ = f.Close() // it was only read
+	}
+}
