@@ -37,6 +37,9 @@ func TestMain(m *testing.M) {
 		fmt.Println(len(all))
 	case "die":
 		panic("something broke")
+	case "flood":
+		fmt.Fprint(os.Stderr, strings.Repeat("#", 10*keepMax))
+		os.Exit(1)
 	case "babble":
 		fmt.Println("legal, I think")
 	}
@@ -98,6 +101,15 @@ func TestFailedChildGivesUnknownResult(t *testing.T) {
 		checker.Search{Steps: steps("b"), Time: time.Minute})
 	if a.Legal || !strings.Contains(a.Doubt, "failed") {
 		t.Errorf("no program: got %+v", a)
+	}
+}
+
+func TestChildOutputIsLimited(t *testing.T) {
+	a := as(t, "flood").Search(t.Context(), checker.Search{
+		Steps: steps("b"), Time: time.Minute, Memory: 1 << 30,
+	})
+	if got := strings.Count(a.Doubt, "#"); got != keepMax {
+		t.Errorf("kept %d bytes of the child's output, want %d", got, keepMax)
 	}
 }
 

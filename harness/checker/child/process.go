@@ -1,7 +1,6 @@
 package child
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -45,16 +44,16 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 	case ctx.Err() != nil:
 		a.Doubt = fmt.Sprintf("the search of %d operations was killed after its time of %v",
 			len(s.Steps), s.Time)
-	case err != nil && outOfMemory(stderr.String()):
+	case err != nil && outOfMemory(string(stderr)):
 		a.Doubt = fmt.Sprintf(
 			"the search of %d operations was ended by its memory budget of %d MiB", len(s.Steps),
 			s.Memory>>20)
 	case err != nil:
-		first, _, _ := strings.Cut(stderr.String(), "\n")
+		first, _, _ := strings.Cut(string(stderr), "\n")
 		a.Doubt = strings.TrimSuffix(fmt.Sprintf("the search process failed: %v: %s", err,
 			first), ": ")
 	default:
-		if err := json.Unmarshal(out.Bytes(), &a); err != nil {
+		if err := json.Unmarshal(out, &a); err != nil {
 			a = checker.Answer{Doubt: fmt.Sprintf("the search process gave no answer: %v",
 				err)}
 		}
@@ -90,10 +89,11 @@ func outOfMemory(stderr string) bool {
 	})
 }
 
-// head is a writer that keeps only the first keepMax bytes.
-type head struct{ bytes.Buffer }
+// head is a writer that keeps only the first keepMax bytes. It must not embed a bytes.Buffer:
+// io.Copy would call the buffer's ReadFrom and bypass the limit.
+type head []byte
 
 func (h *head) Write(p []byte) (int, error) {
-	h.Buffer.Write(p[:min(len(p), keepMax-h.Len())])
+	*h = append(*h, p[:min(len(p), keepMax-len(*h))]...)
 	return len(p), nil
 }
