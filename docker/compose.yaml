@@ -1,6 +1,6 @@
-# Five pods by hand, as the harness makes them: a host container that owns the network,
+# Five pods for manual use, like those of the harness: a host container that owns the network,
 # and a store container that joins it. "make up" builds the images and starts it,
-# "make down" removes it with its data. README.md here says more.
+# "make down" removes it with its data. See README.md in this folder.
 x-host: &host
   image: cartwheel-host:dev
   command: ["sleep", "infinity"]

@@ -1,5 +1,5 @@
-# What delays, reorders, duplicates and corrupts a pod's packets: one static binary.
-# It joins the network namespace of the pod's host container, with the right to change it.
+# The shaper: one static binary that delays, reorders, duplicates and corrupts a pod's packets.
+# It joins the network namespace of the pod's host container, with CAP_NET_ADMIN.
 FROM scratch
 COPY shaper /shaper
 ENTRYPOINT ["/shaper"]

@@ -1,4 +1,4 @@
-# A key has three owners and a quorum is two, so drains of machines take one node at a time.
+# A key has three owners and a quorum is two, so a drain may evict only one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

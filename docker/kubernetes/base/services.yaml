@@ -6,7 +6,7 @@ metadata:
 spec:
   ports: [{name: grpc, port: 7070}]
 ---
-# Gives each node a name. One that is not ready for clients still serves as a replica.
+# Gives each node a DNS name, even if it is not ready for clients: it still serves as a replica.
 apiVersion: v1
 kind: Service
 metadata:

@@ -7,7 +7,7 @@ spec:
   replicas: 5
   ordinals: {start: 1} # pod cartwheel-1 is node n1
   podManagementPolicy: Parallel
-  # Before an update takes the next node, the others must have found this one at its new address.
+  # Before an update restarts the next node, the others must have resolved this one's new address.
   # The cluster's DNS may answer with the old one for 30 seconds.
   minReadySeconds: 35
   template:
@@ -55,7 +55,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # The service stops sending clients here. Then SIGTERM drains the requests under way.
+            # The service stops sending clients here. Then SIGTERM drains the requests in flight.
             preStop:
               sleep: {seconds: 3}
           resources:

@@ -18,16 +18,15 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// An Attachment says which running containers are the nodes of a cluster.
+// An Attachment selects the running containers that are the nodes of a cluster.
 type Attachment struct {
 	Run string // as [Options.Run]
-	// At are containers, each word: a compose project, PROJECT/SERVICE, a container's name or id,
-	// or a label as KEY=VALUE.
+	// At selects the containers. Each element is a Compose project, PROJECT/SERVICE, a container's
+	// name or ID, or a label as KEY=VALUE.
 	At []string
-	// Port is the TCP port on which clients are served, in the container; 0: the only one that
-	// they all expose.
+	// Port is the container's TCP port for clients. Default: the only port that all nodes expose.
 	Port      int
-	Capture   string // as [Options.Capture]; names are those of nodes at the start
+	Capture   string // see [Options.Capture]; node names resolve to their initial addresses
 	HostImage string // as [Options.HostImage]
 	Logger    *slog.Logger
 
@@ -37,20 +36,20 @@ type Attachment struct {
 	Damage      Damage // as [Options.Damage]
 }
 
-// An Attached cluster is made of containers that run already, whoever started them and whatever
-// their images hold. Beside each a sidecar container of ours shares its network, from which
-// faults are made. Stop takes the sidecars away and leaves the nodes as they were found: running,
-// with their own rules alone.
+// An Attached cluster consists of containers that are already running, with any image. Each gets a
+// sidecar container that shares its network namespace and injects the faults. Stop removes the
+// sidecars and leaves the nodes as it found them: running, with only their own firewall rules.
 //
-// A node that was killed loses its network, and may come back at other addresses: ask for Address
-// and Inside again.
+// A killed node loses its network namespace and may restart with other addresses, so call Address
+// and Inside again after a restart.
 type Attached struct {
 	abilities
 	thirdPartyDisks
 	guests *guests
 }
 
-// powers are what can be done to stores of others. Their disks are their own.
+// powers are the operations that work on any third-party store. Disk faults are separate, see
+// [thirdPartyDisks].
 type powers interface {
 	harness.Cluster
 	harness.Partitioner
@@ -63,7 +62,7 @@ type powers interface {
 	harness.Refuser
 }
 
-// abilities are the powers over attached containers.
+// abilities are the operations that attached containers support.
 type abilities interface{ powers }
 
 // A Container is a node of an [Attached] cluster.
@@ -72,11 +71,11 @@ type Container struct {
 	Name    string
 	ID      string
 	Image   string
-	Clients string // how clients reach it, in words
+	Clients string // describes how clients reach it
 }
 
-// Attach finds the nodes and returns a cluster that is not started. It changes nothing yet, unless
-// a run that was killed has left its faults in the nodes: these are undone, as each start does.
+// Attach finds the nodes and returns a cluster that is not started. It changes nothing, except
+// that it undoes the faults that a killed run has left on the nodes.
 func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 	cli, err := connect(ctx)
 	if err != nil {
@@ -107,7 +106,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 			Capture: a.Capture, HostImage: a.HostImage, Logger: a.Logger,
 		}.withDefaults()),
 		found: nodes, here: here, refused: refusals(nodes, all),
-		common: shared(nodes)[0].network, meet: meeting(nodes),
+		common: shared(nodes)[0].network, meet: sharedNetworkIDs(nodes),
 	}
 	g.Cluster.pods = g.adoptAll
 	disks, err := attachedDisks(ctx, cli, g, a)
@@ -117,7 +116,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 	return &Attached{abilities: g, thirdPartyDisks: disks, guests: g}, nil
 }
 
-// find lists all containers, and those that are meant.
+// find returns all containers of the engine, and those that the attachment selects.
 func find(ctx context.Context, cli *client.Client, a Attachment) (all, nodes []guest, err error) {
 	if all, err = guestsOf(ctx, cli); err == nil {
 		nodes, err = choose(all, a.At, a.Port)
@@ -125,7 +124,7 @@ func find(ctx context.Context, cli *client.Client, a Attachment) (all, nodes []g
 	return all, nodes, err
 }
 
-// Inside is where other nodes reach the node, host:port.
+// Inside returns the host:port at which other nodes reach the node.
 func (a *Attached) Inside(n harness.NodeID) string {
 	i := slices.Index(a.guests.nodes, n)
 	if i < 0 {
@@ -161,7 +160,7 @@ func (a *Attached) Containers() (all []Container) {
 	return all
 }
 
-// guestsOf looks at all containers of an engine.
+// guestsOf inspects all containers of an engine.
 func guestsOf(ctx context.Context, cli *client.Client) ([]guest, error) {
 	listed, err := cli.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
@@ -176,7 +175,7 @@ func guestsOf(ctx context.Context, cli *client.Client) ([]guest, error) {
 	err = each(ids, func(id string) error {
 		g, err := look(ctx, cli, id)
 		if errdefs.IsNotFound(err) {
-			return nil // it has gone meanwhile
+			return nil // it was removed after the listing
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -186,10 +185,12 @@ func guestsOf(ctx context.Context, cli *client.Client) ([]guest, error) {
 	return all, err
 }
 
-// joinsMax is over how many containers a network may be joined. Compose knows one.
+// joinsMax limits a chain of containers that each join the next one's network namespace. Compose
+// creates only one level.
 const joinsMax = 4
 
-// look asks the engine for a container as it is now, in the network that it has joined.
+// look inspects a container. If it has joined another container's network namespace, the result
+// has that container's network settings.
 func look(ctx context.Context, cli *client.Client, id string) (guest, error) {
 	c, err := cli.ContainerInspect(ctx, id)
 	if err != nil {

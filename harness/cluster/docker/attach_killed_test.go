@@ -14,31 +14,31 @@ import (
 	"cartwheel/harness"
 )
 
-// TestHelperAttachesAndWaits is not a test: it is the process that the next one kills, with a link
-// that is cut, a node that is paused and one that is dead.
+// TestHelperAttachesAndWaits is not a test. It is the child process that the next test kills. It
+// blocks a link, pauses one node, kills another, and waits.
 func TestHelperAttachesAndWaits(t *testing.T) {
 	at := os.Getenv("CARTWHEEL_TEST_GUESTS")
 	if at == "" {
-		t.Skip("runs as a child of TestAttachedNodesAreSetRightAfterAKill")
+		t.Skip("runs as a child of TestCleanRestoresAttachedNodesAfterRunIsKilled")
 	}
 	ctx := t.Context()
 	a, err := Attach(ctx, Attachment{Run: runName(t), At: []string{at}, Logger: logger(t)})
 	do(t, err)
 	links := []harness.Link{{From: "n2", To: "n1"}, {From: "n1", To: "n2"}}
 	do(t, a.Start(ctx), a.Cut(ctx, "f1", links), a.Pause(ctx, "n2"), a.Kill(ctx, "n3"))
-	fmt.Println("guests are struck")
+	fmt.Println("faults are injected")
 	_, _ = io.Copy(io.Discard, os.Stdin) // until killed
 }
 
-// A condition is what a run must leave as it was.
+// A condition is the state of a container that a run must restore.
 type condition struct {
 	id, state, rules string
 	restarts         int
 	policy           container.RestartPolicy
 }
 
-// conditions of containers, and the rules in their networks, which a container beside each reads
-// after it has done something first.
+// conditions returns the state and firewall rules of containers. A sidecar reads the rules, after
+// it has run the script in first.
 func (l landlord) conditions(names []string, first string) map[string]condition {
 	l.Helper()
 	l.plan.opts.Run = l.name
@@ -74,7 +74,7 @@ func (l landlord) conditions(names []string, first string) map[string]condition 
 	return all
 }
 
-func TestAttachedNodesAreSetRightAfterAKill(t *testing.T) {
+func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
 	l := newLandlord(t)
 	var err error
 	if l.plan.hostImage, err = HostImage(t.Context(), "", logger(t)); err != nil {
@@ -85,7 +85,7 @@ func TestAttachedNodesAreSetRightAfterAKill(t *testing.T) {
 		r.host.RestartPolicy = container.RestartPolicy{Name: container.RestartPolicyAlways}
 		r.config.Labels = map[string]string{labelProject: l.name, labelService: fmt.Sprint("db", i)}
 	})
-	// The owner of the containers has rules of their own, in chains of their own.
+	// The containers already have rules in a chain of their owner's.
 	before := l.conditions(names, `iptables-nft -N MINE
 		iptables-nft -A MINE -s 192.0.2.9 -j DROP
 		iptables-nft -I INPUT -j MINE`)
@@ -97,17 +97,17 @@ func TestAttachedNodesAreSetRightAfterAKill(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := began(t, child)
-	v.await(t, "guests are struck")
+	v.await(t, "faults are injected")
 	if done, err := Clean(t.Context(), Stale); err != nil || done.Released > 0 {
-		t.Errorf("a live run's nodes were set right: %+v, %v", done, err)
+		t.Errorf("Clean restored the nodes of a live run: %+v, %v", done, err)
 	}
 	struck := fmt.Sprint(l.states(names))
 	if struck != "[running paused exited running]" {
 		t.Errorf("nodes are %s", struck)
 	}
 	v.kill(t)
-	// A sidecar may end as well: that of the first node, which is cut off. And where an engine
-	// cannot pause, a node is stopped by a signal.
+	// Stop the sidecar of the partitioned node as well. Also freeze a node with SIGSTOP, as a run
+	// does if the engine cannot pause.
 	c, err := l.plan.cli.ContainerInspect(t.Context(), names[0])
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +117,7 @@ func TestAttachedNodesAreSetRightAfterAKill(t *testing.T) {
 
 	done, err := Clean(t.Context(), Stale)
 	if err != nil || done.Released != 4 {
-		t.Errorf("got %+v, %v, want 4 nodes set right", done, err)
+		t.Errorf("got %+v, %v, want 4 nodes restored", done, err)
 	}
 	if _, err := l.plan.cli.ContainerInspect(t.Context(), sidecarName(c.ID)); err == nil {
 		t.Error("a sidecar is still there")
@@ -127,7 +127,7 @@ func TestAttachedNodesAreSetRightAfterAKill(t *testing.T) {
 	}
 	for name, now := range l.conditions(names, "") {
 		if name == names[2] && !strings.Contains(now.rules, "-A ") {
-			now.rules = before[name].rules // its network is a new one, without any rules
+			now.rules = before[name].rules // a restart created a new, empty network namespace
 		}
 		if now != before[name] {
 			t.Errorf("%s was %+v and is %+v", name, before[name], now)

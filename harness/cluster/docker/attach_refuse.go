@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// attachable says why the guests cannot be the nodes of a cluster, with a way out of each.
+// attachable returns an error, with a remedy, for each reason why the containers cannot be the
+// nodes of a cluster.
 func attachable(nodes []guest) error {
 	var errs []error
 	refuse := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -29,13 +30,13 @@ func attachable(nodes []guest) error {
 		case g.state != "running":
 			refuse("%s is not running but %s: start it first, or choose others", g.name, g.state)
 		case g.mode == "host":
-			refuse("%s has the network of its machine, in which a cut would hit everybody: "+
+			refuse("%s uses the host network, where a partition would affect the whole machine: "+
 				"start it without --network host", g.name)
 		case g.since == "":
-			refuse("%s has the network of a container that does not run: start that first", g.name)
+			refuse("%s shares the network of a stopped container: start that first", g.name)
 		}
 		if other := owners[g.owner]; other != "" {
-			refuse("%s and %s share one network namespace, so nothing can be cut between them: "+
+			refuse("%s and %s share one network namespace, so they cannot be partitioned: "+
 				"give each its own", other, g.name)
 		}
 		owners[g.owner] = g.name
@@ -61,7 +62,7 @@ func (g guest) networks() (names []string) {
 	return names
 }
 
-// shared lists the networks that all of the guests are on, as the first has them.
+// shared returns the first node's endpoints on the networks that all nodes are on.
 func shared(nodes []guest) []end {
 	if len(nodes) == 0 {
 		return nil
@@ -75,8 +76,7 @@ func (g guest) on(network string) bool {
 	return slices.ContainsFunc(g.ends, func(e end) bool { return e.network == network })
 }
 
-// portOf is the port of the store: that which is asked for, or else the only one that all nodes
-// expose.
+// portOf returns the store's port: the requested one, or else the only one that all nodes expose.
 func portOf(nodes []guest, asked int) (int, error) {
 	if asked < 0 || asked > 65535 {
 		return 0, fmt.Errorf("port %d: want 1 to 65535", asked)
@@ -90,17 +90,18 @@ func portOf(nodes []guest, asked int) (int, error) {
 	switch len(all) {
 	case 0:
 		return 0, errors.New("there is no TCP port that all nodes expose: " +
-			"say by --port where the store serves clients")
+			"set the store's client port with --port")
 	case 1:
 		return all[0], nil
 	}
 	return 0, fmt.Errorf(
-		"the nodes expose the ports %s: say by --port which of them is for clients",
+		"the nodes expose the ports %s: choose the client port with --port",
 		strings.Trim(fmt.Sprint(all), "[]"))
 }
 
-// meeting lists the networks on which at least two of the nodes are; all if there is one node.
-func meeting(nodes []guest) map[string]bool {
+// sharedNetworkIDs returns the networks that at least two nodes are on. For a single node it returns all of
+// its networks.
+func sharedNetworkIDs(nodes []guest) map[string]bool {
 	seen, meet := map[string]bool{}, map[string]bool{}
 	for _, g := range nodes {
 		for _, e := range g.ends {
@@ -113,12 +114,12 @@ func meeting(nodes []guest) map[string]bool {
 	return meet
 }
 
-// refusals says which kinds of fault the nodes cannot have, and why. All are the containers of the
-// engine.
+// refusals returns the kinds of fault that cannot be injected into the nodes, with the reasons.
+// all lists every container of the engine.
 func refusals(nodes, all []guest) map[string]error {
 	refused, onIPv6 := map[string]error{}, map[string]int{}
 	for _, g := range nodes {
-		if g.fleeting {
+		if g.autoRemove {
 			refused["kill"] = fmt.Errorf(
 				"%s was started with --rm, so that killing it would remove it: "+
 					"start it without, or choose other faults", g.name)
@@ -131,7 +132,7 @@ func refusals(nodes, all []guest) map[string]error {
 		for _, other := range all {
 			if other.id != g.id && other.owner == g.id && other.labels[labelRun] == "" {
 				refused["kill"] = fmt.Errorf(
-					"%s has joined the network of %s and would lose it for good "+
+					"%s has joined the network of %s and would lose it permanently "+
 						"when that is killed: stop it, or choose other faults", other.name, g.name)
 			}
 		}

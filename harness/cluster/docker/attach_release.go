@@ -29,12 +29,12 @@ func (v inventory) release(
 	err := each(sidecars, func(o object) error {
 		err := release(ctx, cli, o)
 		if err == nil {
-			err = insist(ctx, func() error {
+			err = retryBriefly(ctx, func() error {
 				force := container.RemoveOptions{Force: true}
 				return removed(0, cli.ContainerRemove(ctx, o.id, force))
 			})
 		}
-		if err == nil && o.role != roleClock { // its node has another sidecar, which counts
+		if err == nil && o.role != roleClock { // count each node once, by its network sidecar
 			released.Add(1)
 		}
 		return err
@@ -44,7 +44,7 @@ func (v inventory) release(
 }
 
 const (
-	releaseRounds = 6 // checks of a node
+	releaseRounds = 6 // how often release inspects a node
 	releaseStarts = 2 // attempts to start a node that keeps exiting
 	// stayUp is how long a node must keep running for its start to count.
 	stayUp = 2 * time.Second
@@ -69,7 +69,8 @@ func release(ctx context.Context, cli *client.Client, sidecar object) error {
 			name = now.name
 			exited := !alive(now) || started.since != "" && started.since != now.since
 			if exited && starts == releaseStarts {
-				_ = removeRules(ctx, cli, sidecar.id, now) // its network may be another container's
+				// it may share a namespace that still exists
+				_ = removeRules(ctx, cli, sidecar.id, now)
 				return fmt.Errorf("%s %w: it exits when it is started; see 'docker logs %[1]s', "+
 					"then run 'docker start %[1]s && cartwheel clean'", name, errNotRestored)
 			}
@@ -115,7 +116,7 @@ func revive(ctx context.Context, cli *client.Client, g guest) (bool, error) {
 		return true, cli.ContainerKill(ctx, g.id, "SIGCONT")
 	case "paused":
 		return true, cli.ContainerUnpause(ctx, g.id)
-	case "restarting": // by its own policy
+	case "restarting": // its restart policy is starting it
 		return true, nil
 	}
 	return true, run(ctx, cli, g.id)
@@ -128,7 +129,7 @@ func removeRules(ctx context.Context, cli *client.Client, sidecar string, g gues
 	}
 	state, err := cli.ContainerInspect(ctx, sidecar)
 	if errdefs.IsNotFound(err) {
-		return nil // somebody else has cleaned
+		return nil // another process has cleaned up
 	}
 	if err == nil && state.Config.Labels[labelRole] == roleClock {
 		return resetClock(ctx, cli, sidecar)

@@ -58,7 +58,7 @@ func (g *guests) Restart(ctx context.Context, n harness.NodeID) error {
 		if active, err := g.links.Active(ctx); err != nil {
 			return err
 		} else if active || g.clocks.skewed(n) {
-			// An engine that cannot pause leaves a moment without rules, and no more.
+			// If the engine cannot pause, the node runs without the rules for a moment.
 			_ = r.cli.ContainerPause(ctx, p.store())
 		}
 		_, err = g.follow(ctx, r, n, p)
@@ -67,7 +67,7 @@ func (g *guests) Restart(ctx context.Context, n harness.NodeID) error {
 			return err
 		}
 		g.opts.Logger.Info("node restarted", "node", n, "address", p.IP())
-		if err := r.plan.attend(ctx, p); err != nil {
+		if err := r.plan.awaitListening(ctx, p); err != nil {
 			return err
 		}
 		return r.trace(ctx, n, p)
@@ -76,8 +76,9 @@ func (g *guests) Restart(ctx context.Context, n harness.NodeID) error {
 
 func alive(g guest) bool { return g.state == "running" || g.state == "paused" }
 
-// present returns the nodes that have a network with their rules in it. A node may have exited and
-// restarted without us, for example by its restart policy.
+// present returns the locations of the nodes that have a network namespace, and makes sure that
+// their rules are installed. A node may have restarted on its own, for example by its restart
+// policy.
 func (g *guests) present(
 	ctx context.Context, nodes []harness.NodeID,
 ) (map[harness.NodeID]*inject.Location, error) {
@@ -112,8 +113,8 @@ func (g *guests) present(
 	return all, err
 }
 
-// follow moves a node's sidecar to the node's current network, and returns that location; nil if
-// the node has no network. The caller holds the pod's busy.
+// follow moves a node's sidecar to the node's current network namespace, and returns that
+// location, or nil if the node has no network. The caller holds p.busy.
 func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *pod,
 ) (*inject.Location, error) {
 	now, err := look(ctx, r.cli, p.store())
@@ -133,7 +134,7 @@ func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *po
 	}
 	moved := g.settled(n, here.location(now, g.meet, g.opts.Port))
 	if len(moved.Addresses) == 0 {
-		return nil, errors.New("it is on no network with other nodes any more")
+		return nil, errors.New("it no longer shares a network with the other nodes")
 	}
 	rejoined := false
 	err = g.links.Move(ctx, n, moved.Addresses[0].IP, func() (*inject.Node, error) {
@@ -141,7 +142,7 @@ func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *po
 		rejoined = err == nil
 		return &p.Node, err
 	})
-	if rejoined { // even if its rules failed
+	if rejoined { // even if installing the rules failed
 		err = errors.Join(err, r.plan.recapture(ctx, p))
 	}
 	if err != nil {
@@ -193,9 +194,9 @@ func (g *guests) Probe(ctx context.Context, links []harness.Link) (map[harness.L
 		}) {
 			return seen, failed
 		}
-		// What ended meanwhile may be why.
+		// A node exited or restarted during the probe, which may have affected the result.
 	}
-	return nil, errors.New("probe: nodes end and begin again all the time")
+	return nil, errors.New("probe: nodes keep exiting and restarting")
 }
 
 // joined reports whether both ends of a link have a network.

@@ -12,53 +12,53 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// Labels by which others tell what a container is of.
+// Labels that Docker Compose puts on its containers.
 const (
 	labelProject = "com.docker.compose.project"
 	labelService = "com.docker.compose.service"
-	labelOneOff  = "com.docker.compose.oneoff" // "True": by "docker compose run"
+	labelOneOff  = "com.docker.compose.oneoff" // "True" if started by "docker compose run"
 )
 
-// managers are who replaces containers that end, by a label of theirs.
+// managers maps a container label to the orchestrator that sets it. An orchestrator replaces
+// containers that exit.
 var managers = map[string]string{
 	"com.docker.swarm.task.id":     "Docker Swarm",
 	"io.kubernetes.container.name": "Kubernetes",
 }
 
-// A guest is a container that somebody else has started, as far as it matters to who attaches to
-// it.
+// A guest describes a container that the harness did not start.
 type guest struct {
 	id, name, image string
 	labels          map[string]string
-	state           string // the engine's word: "running", "paused", "exited", ...
-	fleeting        bool   // removed once it ends (--rm)
-	term            string // the signal that asks it to end, if its image names one
-	pids            string // the PID namespace that it has joined; empty: it has its own
+	state           string // as the engine reports it: "running", "paused", "exited", ...
+	autoRemove      bool   // it is removed when it exits (--rm)
+	term            string // its stop signal, if the image sets one
+	pids            string // the PID namespace that it has joined; empty if it has its own
 
-	// Of its network, which may be that of another container that it has joined.
-	owner string // id of the container whose network it is
-	mode  string // "host", "none", or another word of the engine's
-	since string // when that network began; empty: there is none now
+	// The remaining fields describe its network namespace, which may be another container's.
+	owner string // ID of the container that owns the namespace
+	mode  string // the engine's network mode, such as "host" or "none"
+	since string // when the owner started; empty if the owner is not running
 	ends  []end
 	ipv6  []string                 // names of the networks on which it has an IPv6 address
-	ports map[int][]netip.AddrPort // TCP ports that are exposed, and where they are published
+	ports map[int][]netip.AddrPort // exposed TCP ports, and where they are published
 }
 
-// An end is where a container is on a network.
+// An end is a container's endpoint on one network.
 type end struct {
-	network string // its id
+	network string // ID of the network
 	address netip.Addr
-	name    string // of the network
+	name    string // name of the network
 	within  netip.Prefix
 	gateway netip.Addr
 }
 
-// guestOf reads what the engine says of a container.
+// guestOf converts the result of a container inspection.
 func guestOf(c container.InspectResponse) guest {
 	g := guest{
 		id: c.ID, name: strings.TrimPrefix(c.Name, "/"),
 		image: c.Config.Image, labels: c.Config.Labels,
-		state: c.State.Status, fleeting: c.HostConfig.AutoRemove, term: c.Config.StopSignal,
+		state: c.State.Status, autoRemove: c.HostConfig.AutoRemove, term: c.Config.StopSignal,
 		owner: c.ID, mode: string(c.HostConfig.NetworkMode), ports: map[int][]netip.AddrPort{},
 		pids: string(c.HostConfig.PidMode),
 	}
@@ -103,7 +103,7 @@ func guestOf(c container.InspectResponse) guest {
 	return g
 }
 
-// in is the guest in the network of another container, which it has joined.
+// in returns g with the network settings of owner, whose namespace it has joined.
 func (g guest) in(owner guest) guest {
 	own := g.ports
 	g.ipv6 = owner.ipv6
@@ -122,7 +122,7 @@ func (g guest) exposes(port int) bool {
 
 func (g guest) service() string { return g.labels[labelProject] + "/" + g.labels[labelService] }
 
-// choose lists the guests that somebody means, in the order of their names, each once.
+// choose returns the containers that match any selector in at, sorted by name, without duplicates.
 func choose(all []guest, at []string, port int) ([]guest, error) {
 	all = slices.DeleteFunc(slices.Clone(all), func(g guest) bool {
 		return g.labels[labelRun] != "" || g.labels[labelOneOff] == "True"
@@ -131,25 +131,25 @@ func choose(all []guest, at []string, port int) ([]guest, error) {
 	var errs []error
 	chosen := map[string]bool{}
 	for _, what := range at {
-		some, err := meant(all, what, port)
+		some, err := matchSelector(all, what, port)
 		errs = append(errs, err)
 		for _, g := range some {
 			chosen[g.id] = true
 		}
 	}
 	if len(at) == 0 {
-		errs = append(errs, fmt.Errorf("attach to what? %s", whatRuns(all)))
+		errs = append(errs, fmt.Errorf("no containers to attach to were named; %s", whatRuns(all)))
 	}
 	return slices.DeleteFunc(all, func(g guest) bool { return !chosen[g.id] }), errors.Join(errs...)
 }
 
-// meant finds what one word of the user's stands for.
-func meant(all []guest, what string, port int) ([]guest, error) {
+// matchSelector returns the containers that match one selector, see [Attachment.At].
+func matchSelector(all []guest, what string, port int) ([]guest, error) {
 	those := func(match func(guest) bool) []guest {
 		return slices.DeleteFunc(slices.Clone(all), func(g guest) bool { return !match(g) })
 	}
 	if what == "" {
-		return nil, errors.New("attach to an empty name?")
+		return nil, errors.New("cannot attach to an empty name")
 	}
 	var some []guest
 	if key, value, label := strings.Cut(what, "="); label {
@@ -166,7 +166,7 @@ func meant(all []guest, what string, port int) ([]guest, error) {
 			some = those(func(g guest) bool { return strings.HasPrefix(g.id, what) })
 		}
 		if len(some) > 1 {
-			return nil, fmt.Errorf("%q begins the ids of %d containers: write more", what,
+			return nil, fmt.Errorf("%q matches the IDs of %d containers: use a longer prefix", what,
 				len(some))
 		}
 	}
@@ -176,8 +176,8 @@ func meant(all []guest, what string, port int) ([]guest, error) {
 	return some, nil
 }
 
-// nodesOf finds out which containers of a project are its store's nodes: all, if they have one
-// image, or else those that expose the port.
+// nodesOf returns the containers of a Compose project that are the store's nodes: all of them if
+// they have the same image, or else those that expose the port.
 func nodesOf(project []guest, name string, port int) ([]guest, error) {
 	some := project
 	if images(some) > 1 && port != 0 {
@@ -191,7 +191,7 @@ func nodesOf(project []guest, name string, port int) ([]guest, error) {
 		services[fmt.Sprintf("%s (%s)", g.service(), g.image)] = true
 	}
 	return nil, fmt.Errorf("which containers of the project %s are the nodes? "+
-		"Say by --port a port that only they expose, or choose among %s",
+		"Set --port to a port that only they expose, or choose among %s",
 		name, strings.Join(slices.Sorted(maps.Keys(services)), ", "))
 }
 
@@ -203,7 +203,7 @@ func images(some []guest) int {
 	return len(set)
 }
 
-// whatRuns says what there is to choose from.
+// whatRuns lists the running projects and containers, for an error message.
 func whatRuns(all []guest) string {
 	set := map[string]bool{}
 	for _, g := range all {
@@ -214,10 +214,10 @@ func whatRuns(all []guest) string {
 	if len(set) == 0 {
 		return "no container is running"
 	}
-	return "running are " + strings.Join(slices.Sorted(maps.Keys(set)), ", ")
+	return "running: " + strings.Join(slices.Sorted(maps.Keys(set)), ", ")
 }
 
-// natural compares names as people count: redis_2 comes before redis_10.
+// natural compares names in natural order: redis_2 comes before redis_10.
 func natural(a, b string) int {
 	digits := func(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }
 	for a != "" && b != "" {

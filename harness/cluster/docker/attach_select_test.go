@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// someGuests are containers as an engine has them, in no order: "PROJECT/SERVICE NAME IMAGE
-// PORT...".
+// someGuests builds containers from lines of the form "PROJECT/SERVICE NAME IMAGE PORT...".
 func someGuests(lines ...string) (all []guest) {
 	for i, line := range lines {
 		words := strings.Fields(line)
@@ -46,7 +45,7 @@ var manyGuests = someGuests(
 	"-/db lone db 5432", "-/db other db 5432", "-/x mine cartwheel",
 )
 
-func TestNodesAreChosenByWhatPeopleCallThem(t *testing.T) {
+func TestNodesAreSelectedByProjectNameIDOrLabel(t *testing.T) {
 	all := slices.Clone(manyGuests)
 	all[5].labels = maps.Clone(all[5].labels)
 	all[5].labels[labelOneOff] = "True"
@@ -54,22 +53,22 @@ func TestNodesAreChosenByWhatPeopleCallThem(t *testing.T) {
 	for _, c := range []struct {
 		at   string
 		port int
-		want string // names, or words of the error
+		want string // the names, or part of the error message
 	}{
 		{at: "etcd", want: "etcd-a etcd-b"},
 		{at: "shop/redis", want: "shop_redis_2 shop_redis_10"},
 		{at: "shop", port: 6379, want: "shop_redis_2 shop_redis_10"},
-		{at: "shop", want: "which containers of the project shop are the nodes? Say by --port a port " +
+		{at: "shop", want: "which containers of the project shop are the nodes? Set --port to a port " +
 			"that only they expose, or choose among shop/redis (redis), shop/web (web)"},
 		{at: "shop", port: 1, want: "which containers"},
 		{at: "role=db", want: "lone other"},
 		{at: "other lone other", want: "lone other"},
 		{at: all[6].id[:12], want: "lone"},
-		{at: "0000", want: `"0000" begins the ids of 7 containers`},
-		{at: "mine", want: `there is no project or container "mine"; running are etcd, lone, other, shop`},
+		{at: "0000", want: `"0000" matches the IDs of 7 containers`},
+		{at: "mine", want: `there is no project or container "mine"; running: etcd, lone, other, shop`},
 		{at: "nobody lone", want: `there is no project or container "nobody"`},
 		{at: "shop/nobody", want: "there is no"},
-		{at: "", want: "attach to what? running are etcd"},
+		{at: "", want: "no containers to attach to were named; running: etcd"},
 	} {
 		some, err := choose(all, strings.Fields(c.at), c.port)
 		var names []string
@@ -87,7 +86,7 @@ func TestNodesAreChosenByWhatPeopleCallThem(t *testing.T) {
 	}
 }
 
-func TestNamesAreOrderedAsPeopleCount(t *testing.T) {
+func TestNamesSortInNaturalOrder(t *testing.T) {
 	want := []string{"a", "a1", "a1b", "a01", "a2", "a10", "a10-2", "a10-10", "b"}
 	for i, a := range want {
 		for j, b := range want {
@@ -98,7 +97,7 @@ func TestNamesAreOrderedAsPeopleCount(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeANodeIsRefusedWithAWayOut(t *testing.T) {
+func TestUnsuitableContainersAreRefusedWithRemedy(t *testing.T) {
 	swarm := map[string]string{"com.docker.swarm.task.id": "x"}
 	for want, change := range map[string]func(n []guest){
 		"": func([]guest) {},
@@ -131,19 +130,19 @@ func TestWhatCannotBeANodeIsRefusedWithAWayOut(t *testing.T) {
 	}
 }
 
-func TestFaultsThatWouldHarmOthersAreRefused(t *testing.T) {
+func TestUnsafeFaultsAreRefusedForAttachedNodes(t *testing.T) {
 	nodes := slices.Clone(manyGuests[6:8])
 	if got := refusals(nodes, manyGuests); len(got) > 0 {
 		t.Errorf("got %v, want none", got)
 	}
 	sidecar := manyGuests[2].in(nodes[1])
-	fleeting, six := slices.Clone(nodes), slices.Clone(nodes)
-	fleeting[0].fleeting = true
+	autoRemove, six := slices.Clone(nodes), slices.Clone(nodes)
+	autoRemove[0].autoRemove = true
 	six[0].ipv6, six[1].ipv6 = []string{"net"}, []string{"net"}
 	for what, got := range map[string]error{
 		"has joined the network of other": refusals(nodes, append([]guest{sidecar},
 			nodes...))["kill"],
-		"lone was started with --rm":         refusals(fleeting, fleeting)["kill"],
+		"lone was started with --rm":         refusals(autoRemove, autoRemove)["kill"],
 		"the network net has IPv6 addresses": refusals(six, six)["partition"],
 	} {
 		if got == nil || !strings.Contains(got.Error(), what) {
@@ -152,7 +151,7 @@ func TestFaultsThatWouldHarmOthersAreRefused(t *testing.T) {
 	}
 }
 
-func TestThePortIsTheOnlyOneThatAllExpose(t *testing.T) {
+func TestDefaultPortIsTheOnlyCommonExposedPort(t *testing.T) {
 	for _, c := range []struct {
 		nodes []guest
 		asked int
@@ -161,7 +160,7 @@ func TestThePortIsTheOnlyOneThatAllExpose(t *testing.T) {
 		{nodes: manyGuests[6:8], want: "5432 <nil>"},
 		{nodes: manyGuests[3:6], want: "2379 <nil>"},
 		{nodes: manyGuests[3:6], asked: 99, want: "99 <nil>"},
-		{nodes: manyGuests[3:5], want: "0 the nodes expose the ports 2379 2380: say by --port"},
+		{nodes: manyGuests[3:5], want: "0 the nodes expose the ports 2379 2380: choose the client port"},
 		{nodes: manyGuests[5:7], want: "0 there is no TCP port that all nodes expose"},
 		{nodes: manyGuests[6:8], asked: 70000, want: "0 port 70000"},
 	} {
@@ -172,10 +171,10 @@ func TestThePortIsTheOnlyOneThatAllExpose(t *testing.T) {
 	}
 }
 
-func TestDockerDesktopIsReachedOnlyWhereClientsComeFromTheGateway(t *testing.T) {
+func TestDockerDesktopNeedsRelayUnlessPortIsOnLoopback(t *testing.T) {
 	for _, c := range []struct {
 		desktop         bool
-		published, want string // empty: by a relay
+		published, want string // an empty want means that a relay is needed
 	}{
 		{false, "0.0.0.0:7000", "127.0.0.1:7000"},
 		{true, "0.0.0.0:7000", ""},
@@ -189,7 +188,7 @@ func TestDockerDesktopIsReachedOnlyWhereClientsComeFromTheGateway(t *testing.T) 
 	}
 }
 
-func TestFiltersNameNodes(t *testing.T) {
+func TestCaptureFilterResolvesNodeNames(t *testing.T) {
 	names := map[string][]string{"n1": {"10.0.0.1"}, "n10": {"10.0.0.9", "10.1.0.9"}}
 	got := addressed("(host n1 or src host n10) and not port 10", names)
 	if got != "(host 10.0.0.1 or src host (10.0.0.9 or 10.1.0.9)) and not port 10" {

@@ -20,17 +20,17 @@ import (
 // exit, may return at other addresses, and must be left as they were found.
 type guests struct {
 	*Cluster
-	here    locals           // when they were chosen
-	found   []guest          // as they were when they were chosen, in the order of the nodes
-	common  string           // id of a network that all nodes are on
-	meet    map[string]bool  // ids of networks on which at least two are
-	refused map[string]error // kinds of fault that they cannot have
+	here    locals           // this machine's addresses at the time of Attach
+	found   []guest          // the containers at the time of Attach, in node order
+	common  string           // ID of a network that all nodes are on
+	meet    map[string]bool  // IDs of the networks that at least two nodes are on
+	refused map[string]error // unsupported kinds of fault, with the reasons
 
-	relayed bool   // clients go by a relay even if there is another way
-	relay   *relay // nil: there is none; written by Start alone
+	relayed bool   // use a relay even if clients could connect directly
+	relay   *relay // nil if there is none; only Start writes it
 }
 
-// Refuses says why faults of a kind cannot be made, or nil.
+// Refuses returns the reason why a kind of fault cannot be injected, or nil.
 func (g *guests) Refuses(kind string) error {
 	if err := g.refused[kind]; err != nil {
 		return err
@@ -98,7 +98,7 @@ func (g *guests) startRelay(ctx context.Context, r *running) (err error) {
 	return r.forward(ctx, g.relay, g.common, g.opts.Port)
 }
 
-// settled returns the location with the relay in it, if clients need that.
+// settled returns the location at which clients reach a node: through the relay if they need it.
 func (g *guests) settled(n harness.NodeID, at *inject.Location) *inject.Location {
 	if g.relay == nil || at.Endpoint != "" && !g.relayed {
 		return at
@@ -143,9 +143,9 @@ func (g *guests) adopt(ctx context.Context, p *plan, here locals, n harness.Node
 // errTaken means that another run has attached to a node.
 var errTaken = errors.New("another run is attached to it")
 
-// takenBy names the run whose sidecar has a guest's network.
+// takenBy returns an error that names the run attached to g, given the labels of its sidecar.
 func (g guest) takenBy(sidecar map[string]string) error {
-	then := "wait for its end, or end it and run 'cartwheel clean'"
+	then := "wait for it to finish, or stop it and run 'cartwheel clean'"
 	if Ownerless(sidecar) {
 		then = "it is gone, and 'cartwheel clean' says what keeps it from being removed"
 	}
@@ -173,7 +173,7 @@ func abandoned(nodes, all []guest) bool {
 	})
 }
 
-// sidecar is that of the guest's network, if there is one.
+// sidecar returns the sidecar in g's network namespace, if there is one.
 func (g guest) sidecar(all []guest) (guest, bool) {
 	for _, other := range all {
 		if other.name == sidecarName(g.owner) {
@@ -183,7 +183,7 @@ func (g guest) sidecar(all []guest) (guest, bool) {
 	return guest{}, false
 }
 
-// id is that of the node's container.
+// id returns the ID of the node's container.
 func (g *guests) id(n harness.NodeID) string { return g.found[slices.Index(g.nodes, n)].id }
 
 // Logs writes what the node has printed since the sidecar was created. If that is nothing, it
@@ -209,7 +209,7 @@ func (g *guests) stampedLogs(ctx context.Context, n harness.NodeID, w io.Writer)
 	return wrap(err, "logs of %s", n)
 }
 
-// counted notes how much was written.
+// counted is a writer that counts bytes.
 type counted struct {
 	to io.Writer
 	n  int64

@@ -22,11 +22,11 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A landlord has containers that no run of ours has started: chatters from scratch, of an ordinary
-// user, on a network of theirs.
+// A landlord starts containers outside of any run, for tests to attach to. They run
+// testdata/chatter as an unprivileged user, on their own network.
 type landlord struct {
 	*testing.T
-	name string // of its network, and before a dash of its containers
+	name string // name of its network, and prefix of its containers' names
 	plan *plan
 }
 
@@ -108,7 +108,7 @@ func (l landlord) runs(count int, change func(i int, r *recipe)) (names []string
 
 func (l landlord) address(i int) netip.Addr { return hostAddress(l.plan.within, i) }
 
-// attach returns a cluster of containers that is not started.
+// attach attaches to containers without starting the cluster.
 func (l landlord) attach(names ...string) *Attached {
 	l.Helper()
 	a, err := Attach(l.Context(), Attachment{Run: runName(l.T), At: names, Logger: logger(l.T)})
@@ -138,16 +138,17 @@ func (l landlord) start(a *Attached) {
 	})
 }
 
-// quiet makes containers that never say a word, at addresses of the engine's choice.
+// quiet configures containers that send nothing and have addresses assigned by the engine.
 func quiet(_ int, r *recipe) {
 	r.config.Cmd, r.net = r.config.Cmd[:1], nil
 }
 
-// That works outside of a checkout, too: the shaper is built from the one that the test came from.
+// The test runs outside a checkout, so the shaper must be built from the test binary's source
+// tree.
 func TestAttachedClusterConforms(t *testing.T) {
 	l := newLandlord(t)
 	a := l.attach(l.runs(4, func(_ int, r *recipe) {
-		// Neither gets in the way of a kill: a policy, and a signal of the image's own.
+		// Neither a restart policy nor a custom stop signal may interfere with kills.
 		r.host.RestartPolicy = container.RestartPolicy{Name: container.RestartPolicyAlways}
 		r.config.StopSignal = "SIGINT"
 	})...)
@@ -161,7 +162,7 @@ func TestAttachedClusterConforms(t *testing.T) {
 	}
 }
 
-// do makes steps of which each has to work.
+// do fails the test at the first step that returned an error.
 func do(t *testing.T, steps ...error) {
 	t.Helper()
 	for i, err := range steps {
@@ -171,7 +172,7 @@ func do(t *testing.T, steps ...error) {
 	}
 }
 
-// expectOpen wants all links between nodes open but those that are cut.
+// expectOpen checks that exactly the links in cut are blocked.
 func expectOpen(t *testing.T, a *Attached, when string, cut ...harness.Link) {
 	t.Helper()
 	got, err := a.Probe(t.Context(), clustertest.AllLinks(a.Nodes()))
@@ -185,9 +186,9 @@ func expectOpen(t *testing.T, a *Attached, when string, cut ...harness.Link) {
 	}
 }
 
-// Two nodes that come back at each other's addresses keep the cuts that are theirs, and are reached
-// where their ports are published by then.
-func TestCutsFollowNodesThatSwapTheirAddresses(t *testing.T) {
+// Two nodes restart with each other's addresses. Blocked links must follow the nodes, and clients
+// must reach them at their new published ports.
+func TestPartitionsFollowNodesThatSwapAddresses(t *testing.T) {
 	l := newLandlord(t)
 	names := l.runs(3, func(i int, r *recipe) {
 		quiet(i, r)
@@ -249,7 +250,7 @@ func TestTheSecondRunOnANodeIsRefused(t *testing.T) {
 		t.Errorf("left behind: %+v", left)
 	}
 	expectOpen(t, a, "after the second run")
-	// A run whose process is gone holds nothing, and what it has done is undone.
+	// Once a run's process is gone, another run can attach, and undoes its faults.
 	do(t, a.Kill(t.Context(), "n2"))
 	a.guests.now.lease.release()
 	if _, err := Attach(t.Context(), second); err != nil {
@@ -293,9 +294,10 @@ func TestClientsReachNodesByARelay(t *testing.T) {
 	reach(t, address)
 }
 
-// Faults of both kinds at once are proven: a node is cut off, killed and started again, and another
-// is dead while the cut is made and healed. Its packets are late and recorded in all its lives.
-func TestPartitionsAndKillsOfAttachedNodesAreProven(t *testing.T) {
+// Overlapping partitions and kills must be verified. One node is isolated, killed and restarted;
+// another is dead from before the partition until after it. Packet delay and capture must continue
+// across the restart.
+func TestPartitionsAndKillsOfAttachedNodesAreVerified(t *testing.T) {
 	l := newLandlord(t)
 	a, err := Attach(t.Context(), Attachment{
 		Run: runName(t), At: l.runs(4, nil), Capture: "udp and src host n2", Logger: logger(t),
@@ -319,7 +321,7 @@ func TestPartitionsAndKillsOfAttachedNodesAreProven(t *testing.T) {
 		e := proofs[f.ID]
 		do(t, both.Heal(t.Context(), a, f, &e, now))
 		if !e.Proven() {
-			t.Errorf("%s of %v is not proven: %+v", f.Kind, f.Nodes, e)
+			t.Errorf("%s of %v is not verified: %+v", f.Kind, f.Nodes, e)
 		}
 	}
 	late := harness.Link{From: "n2", To: "n1"}
@@ -344,7 +346,7 @@ func TestPartitionsAndKillsOfAttachedNodesAreProven(t *testing.T) {
 	var packets bytes.Buffer
 	do(t, a.Capture(t.Context(), "n1", &packets))
 	if from := l.address(1).AsSlice(); bytes.Count(packets.Bytes(), from) < 2 {
-		t.Errorf("in %d bytes are hardly any packets of n2", packets.Len())
+		t.Errorf("the capture of %d bytes has too few packets from n2", packets.Len())
 	}
 }
 
@@ -358,7 +360,7 @@ func probed(t *testing.T, a *Attached, links ...harness.Link) map[harness.Link]b
 }
 
 // Containers have link-local addresses on a network without IPv6, if their owner enables it.
-func TestAttachedNodesCannotMeetByIPv6(t *testing.T) {
+func TestIPv6IsBlockedBetweenAttachedNodes(t *testing.T) {
 	l := newLandlord(t)
 	if _, err := os.Stat("/proc/net/if_inet6"); err != nil {
 		t.Skip("this kernel has no IPv6")

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/cluster/clustertest"
 )
 
-// BenchmarkFaults measures what a nemesis waits for, on five nodes, and prints the medians
-// as figures: what one waits for usually, whatever else the machine does now and then.
+// BenchmarkFaults measures how long it takes to start five nodes and to apply and verify faults.
+// It prints medians, which occasional load on the machine does not affect.
 func BenchmarkFaults(b *testing.B) {
 	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
 		b.Skip("SKIPPED: needs a Docker Engine; CARTWHEEL_DOCKER=1 runs it")
@@ -51,7 +51,7 @@ func BenchmarkFaults(b *testing.B) {
 			b.Fatalf("%s is alive: %v, want %v", n, got, want)
 		}
 	}
-	c.Shapes() // the look at the kernel is a run's, not a fault's
+	c.Shapes() // detect kernel features now, so that it is not timed as part of a fault
 	for _, f := range []struct {
 		name                string
 		apply, verify, undo func()

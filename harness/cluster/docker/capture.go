@@ -20,29 +20,29 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// Packets are recorded by tcpdump in a container of its own, which shares the pod's network: so it
-// goes on whatever happens to the store. It sees what comes in before the packet filter does, and
-// what goes out after it. Its files are a ring in a volume, which goes with the run like everything
-// that carries its labels.
+// tcpdump records packets in a separate container that shares the pod's network namespace, so the
+// capture continues whatever happens to the store. It sees incoming packets before the packet
+// filter and outgoing packets after it. It writes a ring of files to a volume that is removed with
+// the run.
 
-// CaptureAll asks for the packets between nodes, and those of clients of the store's port.
+// CaptureAll captures all packets between nodes, and those between clients and the store's port.
 const CaptureAll = "all"
 
 // ErrFilter marks a filter that tcpdump does not understand.
-var ErrFilter = errors.New("tcpdump does not take this filter")
+var ErrFilter = errors.New("tcpdump rejects this filter")
 
 const (
 	captureDir    = "/capture"
-	captureFiles  = 8                // of the ring: the oldest is overwritten
-	captureFileMB = 8                // each, in millions of bytes
-	captureBuffer = 4096             // KiB that the kernel keeps for tcpdump
-	captureLimit  = 10 * time.Second // for tcpdump to begin
-	captureLag    = time.Second      // after which tcpdump asks the kernel for what it has
-	captureBegun  = "listening on"   // what it says then
+	captureFiles  = 8                // files in the ring; the oldest is overwritten
+	captureFileMB = 8                // size of each file, in millions of bytes
+	captureBuffer = 4096             // size of the kernel's capture buffer, in KiB
+	captureLimit  = 10 * time.Second // timeout for tcpdump to start
+	captureLag    = time.Second      // tcpdump reads the kernel's buffer at least this often
+	captureBegun  = "listening on"   // what tcpdump prints once it has started
 	clientsHost   = "clients"        // the gateway's name in a filter
 )
 
-// captureFilter is the filter that the options ask for, in tcpdump's words.
+// captureFilter returns the tcpdump filter for [Options.Capture].
 func (p *plan) captureFilter() string {
 	if p.opts.Capture != CaptureAll {
 		return p.opts.Capture
@@ -51,7 +51,7 @@ func (p *plan) captureFilter() string {
 		p.opts.Port)
 }
 
-// captureHosts are the names that a filter may use for addresses, as lines of a hosts file.
+// captureHosts returns the host names that a filter may use, as NAME:ADDRESS entries.
 func (p *plan) captureHosts() []string {
 	if p.opts.Capture == "" {
 		return nil
@@ -63,8 +63,8 @@ func (p *plan) captureHosts() []string {
 	return hosts
 }
 
-// startCapture adds a recorder to a pod, if packets are to be recorded, and returns once it
-// records.
+// startCapture adds a tcpdump container to a pod if capture is enabled, and waits until it is
+// recording.
 func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err error) {
 	if p.opts.Capture == "" {
 		return nil
@@ -72,8 +72,8 @@ func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err erro
 	made.capture, err = p.startAside(ctx, self.node, "capture", recipe{
 		config: &container.Config{
 			Image: p.hostImage, User: "0:0", Entrypoint: []string{},
-			// Whole packets, each written as it comes; no name is looked up, no user taken on,
-			// nobody else's packets.
+			// Capture whole packets and write each at once. Do not resolve names, drop privileges
+			// or use promiscuous mode.
 			Cmd: []string{
 				"tcpdump", "-i", cmp.Or(p.device, "eth0"), "-n", "-p", "-Z", "root", "-U", "-s",
 				"0", "-B", strconv.Itoa(captureBuffer),
@@ -84,7 +84,7 @@ func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err erro
 		host: &container.HostConfig{
 			NetworkMode:    container.NetworkMode("container:" + made.host),
 			ReadonlyRootfs: true,
-			// the second to stay root, which tcpdump does in form
+			// SETGID is needed because tcpdump sets its groups even with -Z root.
 			CapDrop: []string{"ALL"}, CapAdd: []string{"NET_RAW", "SETGID"},
 			SecurityOpt: []string{"no-new-privileges"},
 			Mounts: []mount.Mount{{
@@ -103,7 +103,8 @@ func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err erro
 	return wrap(err, "record packets")
 }
 
-// captures waits until a recorder has said as many times as it was started that it records.
+// captures waits until tcpdump has printed its start-up message lives times, once for each start
+// of its container.
 func (p *plan) captures(ctx context.Context, id string, lives int) error {
 	for begun := time.Now(); ; {
 		said, err := logsOf(ctx, p.cli, id)
@@ -118,7 +119,7 @@ func (p *plan) captures(ctx context.Context, id string, lives int) error {
 			return fmt.Errorf("tcpdump ended with status %d: %s", state.State.ExitCode,
 				strings.TrimSpace(said))
 		case time.Since(begun) > captureLimit:
-			return fmt.Errorf("tcpdump has not begun after %s: %s", captureLimit,
+			return fmt.Errorf("tcpdump has not started after %s: %s", captureLimit,
 				strings.TrimSpace(said))
 		}
 		if err := pause(ctx, 20*time.Millisecond); err != nil {
@@ -127,8 +128,8 @@ func (p *plan) captures(ctx context.Context, id string, lives int) error {
 	}
 }
 
-// recapture has a recorder go on in the new network of a host container that had ended. Its ring
-// begins again: of what was before, that stays which it does not overwrite.
+// recapture restarts tcpdump in the new network namespace of a restarted host container. The ring
+// starts again at its first file; earlier files remain until they are overwritten.
 func (p *plan) recapture(ctx context.Context, made *pod) error {
 	if made.capture == "" {
 		return nil
@@ -148,7 +149,8 @@ func (p *plan) recapture(ctx context.Context, made *pod) error {
 // Captures reports whether packets are recorded.
 func (c *Cluster) Captures() bool { return c.opts.Capture != "" }
 
-// Capture ends the recording of a node's packets and writes what there is: the newest 56 to 64 MB.
+// Capture stops recording a node's packets and writes the capture to w. Only the last 56 to 64 MB
+// are kept.
 func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	r, p, err := c.pod(n)
 	if err == nil && p.capture == "" {
@@ -160,8 +162,8 @@ func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) er
 	if err := pause(ctx, captureLag+captureLag/10); err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
-	// At its end it writes what it has, and tells what it missed. A container that does not run can
-	// be copied from, too.
+	// On exit tcpdump flushes its buffer and prints how many packets it missed. Files can still be
+	// copied from a stopped container.
 	if err := r.cli.ContainerStop(ctx, p.capture, container.StopOptions{}); err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
@@ -181,7 +183,7 @@ func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) er
 	return wrap(err, "packets of %s: logs of tcpdump", n)
 }
 
-// ring returns the files of a recorder.
+// ring returns the contents of the capture files in a tcpdump container.
 func (r *running) ring(ctx context.Context, id string) (parts [][]byte, err error) {
 	archive, _, err := r.cli.CopyFromContainer(ctx, id, captureDir)
 	if err != nil {
@@ -206,7 +208,7 @@ func (r *running) ring(ctx context.Context, id string) (parts [][]byte, err erro
 	}
 }
 
-// missedBy is how many packets tcpdump says that the kernel did not keep for it.
+// missedBy sums the "packets dropped by kernel" counts in tcpdump's output.
 func missedBy(said string) (missed int) {
 	for line := range strings.Lines(said) {
 		if count, is := strings.CutSuffix(strings.TrimSpace(line),
@@ -220,8 +222,8 @@ func missedBy(said string) (missed int) {
 	return missed
 }
 
-// CheckCapture asks the tcpdump of a host image whether it takes a filter for [Options.Capture], in
-// which nodes have names. If not the error is [ErrFilter], with what tcpdump says.
+// CheckCapture validates a filter for [Options.Capture] with the tcpdump of a host image. The
+// filter may use the names in nodes. An invalid filter yields [ErrFilter] with tcpdump's message.
 func CheckCapture(ctx context.Context, image, filter string, nodes []harness.NodeID) error {
 	if filter == "" || filter == CaptureAll {
 		return nil

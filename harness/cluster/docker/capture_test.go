@@ -15,7 +15,7 @@ import (
 	"cartwheel/harness/cluster/docker/pcap"
 )
 
-func TestCaptureFilterIsThatOfTheOptions(t *testing.T) {
+func TestCaptureFilterFollowsOptions(t *testing.T) {
 	p := &plan{
 		within: netip.MustParsePrefix("10.9.8.0/24"),
 		peers:  []peer{{node: "n1", address: netip.MustParseAddr("10.9.8.11")}},
@@ -38,7 +38,7 @@ func TestCaptureFilterIsThatOfTheOptions(t *testing.T) {
 	}
 }
 
-func TestMissedPacketsAreCountedOverAllLives(t *testing.T) {
+func TestMissedPacketsAreSummedAcrossRestarts(t *testing.T) {
 	said := "listening on eth0\n10 packets captured\n12 packets received by filter\n2 packets dropped by kernel\nlistening on eth0\n3 packets dropped by kernel\n"
 	if got := missedBy(said); got != 5 {
 		t.Errorf("got %d, want 5", got)
@@ -59,7 +59,7 @@ func captured(t *testing.T, c *Cluster, n harness.NodeID) [][]byte {
 	return packets
 }
 
-// ofPort counts packets of IPv4 on Ethernet from or to a port, and others.
+// ofPort counts the IPv4 packets from or to a port, and all other packets.
 func ofPort(packets [][]byte, port uint16) (of, others int) {
 	for _, p := range packets {
 		const record, link = 16, 14
@@ -89,32 +89,33 @@ func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
 	}
 	nodes := []harness.NodeID{"n1", "n2"}
 	if err := CheckCapture(t.Context(), image, o.Capture, nodes); err != nil {
-		t.Errorf("got %v for a filter that is well", err)
+		t.Errorf("got %v for a valid filter", err)
 	}
 	err = CheckCapture(t.Context(), image, "tcp prot 7000", nodes)
 	if !errors.Is(err, ErrFilter) || !strings.Contains(err.Error(), "syntax error") {
-		t.Errorf("got %v for a filter that is not, want %v and what tcpdump says", err, ErrFilter)
+		t.Errorf("got %v for an invalid filter, want %v and what tcpdump says", err, ErrFilter)
 	}
 	c := start(t, o)
-	for _, n := range nodes { // what a store goes through is none of the recorder's business
+	for _, n := range nodes { // pausing or killing the store must not stop the capture
 		if err := errors.Join(c.Pause(t.Context(), n), c.Resume(t.Context(), n), c.Kill(t.Context(),
 			n), c.Restart(t.Context(), n)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	// A network that ends takes the recording with it, until the store has another.
+	// Killing the host container stops the capture. A restart must resume it.
 	if err := errors.Join(
 		c.Kill(t.Context(), "n1"), c.now.cli.ContainerKill(t.Context(), c.now.pod("n1").host,
 			"SIGKILL"), c.Restart(t.Context(), "n1"),
 	); err != nil {
 		t.Fatal(err)
 	}
-	// A packet that is cut has arrived all the same: the recorder comes before the packet filter.
+	// Dropped packets are still captured, because tcpdump sees them before the packet filter.
 	if err := c.Cut(t.Context(), "f", []harness.Link{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
 	begun, sender := time.Now(), c.now.pod("n2").IP().AsSlice()
-	for limit := begun.Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) { // n2 sends on
+	// n2 keeps sending
+	for limit := begun.Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
 		dropped, err := c.Dropped(t.Context(), "f")
 		if err != nil {
 			t.Fatal(err)

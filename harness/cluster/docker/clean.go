@@ -22,18 +22,19 @@ type Scope int
 
 // Scopes.
 const (
-	Stale Scope = iota // what runs have left whose process is gone
-	All                // what any run has made, live ones too
-	// as Stale, and the images that nothing uses, which the next run builds again
+	Stale Scope = iota // the objects of runs whose process is gone
+	All                // the objects of all runs, including live ones
+	// Images is Stale plus unused images, which the next run builds again.
 	Images
 )
 
-// Cleaned counts what was removed, and nodes that a run had attached to and that are as they were.
+// Cleaned counts the objects that were removed. Released counts the attached nodes that were
+// restored.
 type Cleaned struct {
 	Runs, Containers, Networks, Volumes, Images, Released int
 }
 
-// Plus adds up.
+// Plus returns the sum of two counts.
 func (c Cleaned) Plus(d Cleaned) Cleaned {
 	return Cleaned{
 		c.Runs + d.Runs, c.Containers + d.Containers, c.Networks + d.Networks,
@@ -41,8 +42,8 @@ func (c Cleaned) Plus(d Cleaned) Cleaned {
 	}
 }
 
-// Clean removes what runs have made, by label alone. It returns an error that is
-// [ErrNoEngine] when there is no engine to clean.
+// Clean removes the objects that runs have created, which it finds by their labels. It returns
+// [ErrNoEngine] if no engine is reachable.
 func Clean(ctx context.Context, scope Scope) (Cleaned, error) {
 	cli, err := connect(ctx)
 	if err != nil {
@@ -52,8 +53,8 @@ func Clean(ctx context.Context, scope Scope) (Cleaned, error) {
 	return clean(ctx, cli, scope)
 }
 
-// cleanRounds is how many times clean looks for more: the engine may still be making what a
-// process asked for before it was killed, and that holds on to what is to be removed.
+// cleanRounds limits how often clean lists objects again. The engine may still be creating a
+// container for a killed process, and that container keeps its network and volumes in use.
 const cleanRounds = 10
 
 func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error) {
@@ -97,7 +98,7 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 	return done, wrap(err, "clean")
 }
 
-// removed forgives that a thing is gone already, or that somebody else is removing it.
+// removed returns the error of a removal, or nil if the object was already gone.
 func removed[T any](_ T, err error) error {
 	if errdefs.IsNotFound(err) {
 		return nil
@@ -105,17 +106,17 @@ func removed[T any](_ T, err error) error {
 	return err
 }
 
-// An object is anything that a run made.
+// An object is a container, network or volume that a run created.
 type object struct {
 	id, run  string
 	owner    owner
-	attached string // of a sidecar: the id of a container that is not ours
+	attached string // for a sidecar: the ID of the user's container
 	role     string
 }
 
 func (o object) sidecar() bool { return o.attached != "" }
 
-// An inventory is what runs have made.
+// An inventory lists objects by type.
 type inventory struct {
 	containers, networks, volumes []object
 }
@@ -134,7 +135,7 @@ func (v inventory) keep(f func(owner) bool) inventory {
 	return inventory{pick(v.containers), pick(v.networks), pick(v.volumes)}
 }
 
-// leases lists the locked files of the inventory's owners on this machine, each once.
+// leases returns the lock files of the inventory's owners on this machine, without duplicates.
 func (v inventory) leases(machine string) []string {
 	paths := map[string]bool{}
 	for _, o := range slices.Concat(v.containers, v.networks, v.volumes) {
@@ -178,8 +179,8 @@ func list(ctx context.Context, cli *client.Client, f filters.Args) (inventory, e
 	return v, nil
 }
 
-// remove removes everything in the inventory and adds to runs and, save for those, to done.
-// Containers go first: they hold on to networks and volumes.
+// remove removes everything in the inventory. It adds the names of the runs to runs, and the
+// counts of objects to done. Containers go first, because they keep networks and volumes in use.
 func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[string]bool,
 	done *Cleaned,
 ) error {
@@ -189,7 +190,7 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 		for _, o := range all {
 			runs[o.run] = true
 			eg.Go(func() error {
-				if err := insist(ctx, func() error { return f(ctx, o) }); err != nil {
+				if err := retryBriefly(ctx, func() error { return f(ctx, o) }); err != nil {
 					return fmt.Errorf("remove %s %s: %w", what, o.id, err)
 				}
 				return nil
@@ -220,8 +221,8 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 	)
 }
 
-// removeRun removes everything of one run. It looks again until nothing is left, because
-// the engine may still be finishing a creation that was given up.
+// removeRun removes all objects of one run. It repeats until none is left, because the engine may
+// still be finishing a creation that was canceled.
 func removeRun(ctx context.Context, cli *client.Client, run string) error {
 	var failed error
 	for range cleanRounds {
@@ -240,13 +241,13 @@ func removeRun(ctx context.Context, cli *client.Client, run string) error {
 			break
 		}
 	}
-	return errors.Join(fmt.Errorf("remove run %s: there is always something left", run), failed,
+	return errors.Join(fmt.Errorf("remove run %s: objects remain after repeated attempts", run), failed,
 		ctx.Err())
 }
 
-// insist repeats a removal a few times: engines refuse while another removal of the same
-// thing, or of something that uses it, is under way.
-func insist(ctx context.Context, f func() error) error {
+// retryBriefly retries f a few times with backoff. An engine refuses a removal while the same object, or
+// one that uses it, is being removed.
+func retryBriefly(ctx context.Context, f func() error) error {
 	var err error
 	for attempt := range 6 {
 		if err = f(); err == nil {

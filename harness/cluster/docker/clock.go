@@ -17,20 +17,20 @@ import (
 )
 
 const (
-	// for a store's time; a busy machine may be slow once, or twice
+	// asks is how often ClockOffset may query a clock, since a busy machine can be slow at times.
 	asks    = 10
-	soonest = 100 * time.Millisecond // an answer within this tells the time well enough
-	latest  = 200 * time.Millisecond // one that took longer does not tell it to a tenth of a second
+	soonest = 100 * time.Millisecond // a response this fast is accurate enough to stop
+	latest  = 200 * time.Millisecond // a slower response is not accurate to 0.1 s
 )
 
-// roleClock is that of the sidecar which skews a node's clock. It runs in the node's PID namespace,
-// and so it ends with the node.
+// roleClock is the role of the sidecar that skews a node's clock. It runs in the node's PID
+// namespace, so it exits with the node.
 const roleClock = "clock"
 
 // clocks are the clocks of a cluster's nodes. Each is made when it is first used.
 type clocks struct {
 	detect  sync.Once
-	image   string // of the sidecars
+	image   string // image of the sidecars
 	lacking error  // why the engine's machine cannot skew clocks
 
 	mu sync.Mutex
@@ -54,8 +54,8 @@ func (k *clocks) close() {
 	}
 }
 
-// Refuses says why the engine's machine cannot inject faults of a kind, or returns nil. The first
-// call for clocks tries a skew on a container of its own.
+// Refuses returns the reason why the engine's machine cannot inject a kind of fault, or nil. The
+// first call for clock faults tries a skew on a temporary container.
 func (c *Cluster) Refuses(kind string) error {
 	if kind == "clock" {
 		return c.detectClocks()
@@ -80,7 +80,8 @@ func (c *Cluster) detectClocks() error {
 		if err == nil {
 			c.clocks.image, err = tryClock(ctx, cli, host, c.opts.Root, c.opts.Logger)
 		}
-		if c.clocks.lacking = err; err != nil && !errors.Is(err, errNoProgram) { // it has a remedy
+		// errNoProgram includes its own remedy
+		if c.clocks.lacking = err; err != nil && !errors.Is(err, errNoProgram) {
 			c.clocks.lacking = fmt.Errorf("this engine cannot skew clocks: %w; %s", err, clockRemedy)
 		}
 	})
@@ -147,8 +148,8 @@ func (c *Cluster) clock(n harness.NodeID) (*inject.Clock, error) {
 	return c.clocks.of[n], nil
 }
 
-// Skew skews the wall clock of all processes in the node's container, also of those that start
-// later. A node that is dead has the skew when it restarts; a drift goes on meanwhile.
+// Skew skews the wall clock of all processes in the node's container, including those that start
+// later. A dead node gets the skew when it restarts; drift accumulates meanwhile.
 func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
 	return c.on(ctx, "skew the clock of", n, func(r *running, p *pod) error {
 		clock, err := c.clock(n)
@@ -163,13 +164,14 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 	})
 }
 
-// skewAgain gives a node that has just been started its skew, and keeps it frozen until then. The
-// verification of the fault finds a failure. The caller holds the pod's busy.
+// skewAgain reapplies the skew to a node that has just started, and keeps the node frozen
+// meanwhile. A failure is only logged, because verifying the fault detects it. The caller holds
+// p.busy.
 func (c *Cluster) skewAgain(ctx context.Context, r *running, n harness.NodeID, p *pod) {
 	if !c.clocks.skewed(n) {
 		return
 	}
-	_ = r.cli.ContainerPause(ctx, p.store()) // if it cannot, it has the true time a bit longer
+	_ = r.cli.ContainerPause(ctx, p.store()) // on failure the node sees the true time briefly
 	clock, err := c.clock(n)
 	if err == nil {
 		_, err = clock.Offset(ctx)
@@ -179,8 +181,8 @@ func (c *Cluster) skewAgain(ctx context.Context, r *running, n harness.NodeID, p
 	}
 }
 
-// Offset reads the vDSO of every process of the node back, and measures the offset: by the store's
-// own answer if there is an [Options.Wall], or else in a process that has the same vDSO.
+// Offset verifies the vDSO patch in every process of the node, and measures the clock's offset. It
+// queries the store if [Options.Wall] is set, or else a process with the same patch.
 func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Duration, err error) {
 	clock, err := c.clock(n)
 	if err == nil {
@@ -192,8 +194,8 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Dur
 	return offset, wrap(err, "offset of %s's clock", n)
 }
 
-// clockOpener starts a node's clock sidecar in place of the last one. The sidecar of an attached
-// node also marks it as needing clean-up, see [resetClock].
+// clockOpener returns a function that starts a node's clock sidecar, replacing the previous one.
+// The sidecar of an attached node also marks it as needing clean-up, see [resetClock].
 func (p *plan) clockOpener(n harness.NodeID, node *pod, image string, attached bool) inject.Opener {
 	var last string
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
@@ -216,7 +218,7 @@ func (p *plan) clockOpener(n harness.NodeID, node *pod, image string, attached b
 				NetworkMode:    "none",
 				PidMode:        container.PidMode("container:" + state.ID),
 				ReadonlyRootfs: true,
-				// the second for the memory of other users' processes
+				// DAC_OVERRIDE gives access to the memory of other users' processes.
 				CapDrop: []string{"ALL"}, CapAdd: []string{"SYS_PTRACE", "DAC_OVERRIDE"},
 				SecurityOpt: []string{"no-new-privileges"},
 				LogConfig:   container.LogConfig{Type: "none"},
@@ -232,8 +234,8 @@ func (p *plan) clockOpener(n harness.NodeID, node *pod, image string, attached b
 	}
 }
 
-// startAttached starts a container and returns its input and output. Its input ends when that is
-// closed, or when this process dies.
+// startAttached starts a container and returns a connection to its standard input and output. The
+// container reads EOF when the connection is closed or this process dies.
 func startAttached(ctx context.Context, cli *client.Client, id string) (io.ReadWriteCloser, error) {
 	conn, err := cli.ContainerAttach(ctx, id, container.AttachOptions{
 		Stream: true, Stdin: true, Stdout: true, Stderr: true,
@@ -251,8 +253,8 @@ func startAttached(ctx context.Context, cli *client.Client, id string) (io.ReadW
 	}{&frames{from: conn.Reader}, conn.Conn}, nil
 }
 
-// resetClock makes sure that the node of a clock sidecar has the true time. The sidecar does that
-// by itself when its input ends. If it did not end well, it runs once more without a request.
+// resetClock restores the true time on the node of a clock sidecar. The sidecar normally does that
+// when its input ends. If it exited with an error, it is run again with no skew.
 func resetClock(ctx context.Context, cli *client.Client, sidecar string) error {
 	seconds := 5
 	err := cli.ContainerStop(ctx, sidecar, container.StopOptions{Timeout: &seconds})
@@ -275,8 +277,8 @@ func resetClock(ctx context.Context, cli *client.Client, sidecar string) error {
 	return wrap(err, "correct the clock")
 }
 
-// ClockOffset measures how far a clock is ahead of ours. It asks a few times if the answer is slow,
-// and compares with the middle of the wait.
+// ClockOffset measures how far a clock is ahead of ours, compared with the midpoint of the
+// request. It retries if the response is slow.
 func ClockOffset(ask func() (time.Time, error)) (time.Duration, error) {
 	var offset time.Duration
 	best := time.Duration(-1)
@@ -295,7 +297,7 @@ func ClockOffset(ask func() (time.Time, error)) (time.Duration, error) {
 		}
 	}
 	if best > latest {
-		return 0, fmt.Errorf("it took %s or more to answer: too long to tell a tenth of a second",
+		return 0, fmt.Errorf("the response took %s or more: too slow to measure within 0.1 s",
 			best)
 	}
 	return offset, nil

@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness"
 )
 
-// wallOf reads a chatter's third line.
+// wallOf returns a chatter's wall time, which is the third line of its response.
 func wallOf(_ context.Context, c harness.Cluster, n harness.NodeID) (time.Time, error) {
 	conn, err := net.DialTimeout("tcp", c.Address(n), 5*time.Second)
 	if err != nil {
@@ -36,13 +36,13 @@ func wallOf(_ context.Context, c harness.Cluster, n harness.NodeID) (time.Time, 
 	return time.Unix(0, nanos), err
 }
 
-func TestClocksAreSkewedOneByOneAndOverLives(t *testing.T) {
+func TestClockSkewIsPerNodeAndSurvivesRestart(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
 	c := start(t, o)
 	ctx := t.Context()
-	// A tenth of a second is what Offset promises.
+	// Offset is accurate to a tenth of a second.
 	near := func(when string, n harness.NodeID, least, most time.Duration) {
 		t.Helper()
 		eventually(t, fmt.Sprintf("%s: %s is %s to %s ahead", when, n, least, most),
@@ -73,7 +73,7 @@ func TestClocksAreSkewedOneByOneAndOverLives(t *testing.T) {
 	if err := c.Restart(ctx, "n1"); err != nil {
 		t.Fatal(err)
 	}
-	near("in its next life", "n1", -time.Hour, -time.Hour)
+	near("after a restart", "n1", -time.Hour, -time.Hour)
 	set("n1", harness.Skew{Drift: 100})
 	near("drifting", "n1", 100*time.Second, time.Hour)
 	set("n1", harness.Skew{Offset: time.Hour, Strobe: 200 * time.Millisecond})
@@ -91,7 +91,7 @@ func TestClocksAreSkewedOneByOneAndOverLives(t *testing.T) {
 	}
 }
 
-// ahead waits until the chatter at a node's address is off by so much, to the minute.
+// ahead waits until a node's clock offset, rounded to minutes, equals want.
 func ahead(t *testing.T, c harness.Cluster, when string, n harness.NodeID, want time.Duration) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%s: %s is %s ahead", when, n, want), func() (bool, string) {
@@ -119,7 +119,7 @@ func TestClocksOfAttachedNodesAreSkewedAndCleaned(t *testing.T) {
 	do(t, cli.ContainerRestart(ctx, names[0], container.StopOptions{}))
 	ahead(t, a, "restarted by somebody else", "n1", time.Hour)
 
-	// The harness dies. One sidecar notices that, and the other one has been killed before.
+	// Simulate the death of the harness. n1's sidecar notices it; n2's is killed before it can.
 	do(t, a.Skew(ctx, "n2", hour))
 	sidecar := a.guests.now.plan.name(peer{node: "n2"}, roleClock)
 	do(t, cli.ContainerPause(ctx, sidecar))
@@ -131,7 +131,7 @@ func TestClocksOfAttachedNodesAreSkewedAndCleaned(t *testing.T) {
 	ahead(t, a, "cleaned", "n2", 0)
 }
 
-func TestNodesThatSeeOtherProcessesGetNoClockFaults(t *testing.T) {
+func TestClockFaultsAreRefusedWithSharedPIDNamespace(t *testing.T) {
 	err := refusals([]guest{{name: "db", pids: "host"}}, nil)["clock"]
 	if err == nil || !strings.Contains(err.Error(), "--pid host") {
 		t.Errorf("got %v, want an error that names the option", err)

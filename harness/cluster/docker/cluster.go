@@ -18,22 +18,22 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// ErrNotRunning is returned by what needs a started cluster.
+// ErrNotRunning is returned by methods that need a started cluster.
 var ErrNotRunning = inject.ErrNotRunning
 
 // A Cluster runs a store's nodes as pods on a Docker Engine. It can pause, kill and restart them,
 // inject disk faults, skew clocks and fetch logs. It partitions and shapes links by the methods of
 // [harness.Partitioner] and [harness.Shaper].
 type Cluster struct {
-	linkFaults // the methods of links that are public
+	linkFaults // exports the partition and shaping methods of links
 	links      *inject.Links
-	kernel     func() kernel // detects it on the first call
+	kernel     func() kernel // detects the kernel's features on the first call
 	loop       loopDisks
 	clocks     clocks
 
 	opts  Options
 	nodes []harness.NodeID
-	// makes them, and says by which packet filter
+	// pods creates the pods, and returns them with the iptables backend that they use.
 	pods func(context.Context, *plan) (map[harness.NodeID]*pod, string, error)
 
 	lifecycle chan struct{} // holds one token while Start or Stop works
@@ -47,18 +47,18 @@ type linkFaults interface {
 	harness.Shaper
 }
 
-// running is what Start has made. It is not changed afterwards, save for pods.
+// running is the state that Start creates. Only the set of pods changes afterwards.
 type running struct {
 	cli     *client.Client
 	lease   *lease
 	plan    *plan
 	backend string // "nft" or "legacy"
 
-	mu    sync.Mutex // guards what follows, never a wait
+	mu    sync.Mutex // guards the fields below; never held while blocking
 	pods  map[harness.NodeID]*pod
-	added []peer // machines beside those of the plan, in the order of their making
+	added []peer // nodes added after Start, in order of creation
 
-	removedLogs sync.Map // what the stores of removed machines have printed, by node
+	removedLogs sync.Map // logs of removed nodes, by node
 }
 
 // pod returns the node's pod, nil if there is none.
@@ -81,8 +81,7 @@ var (
 	_ harness.Resizer     = (*Cluster)(nil)
 )
 
-// New returns a cluster that is not started. It reports all that is wrong with the
-// options at once.
+// New returns a cluster that is not started. Its error lists all invalid options.
 func New(o Options) (*Cluster, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -122,8 +121,9 @@ func (c *Cluster) Address(n harness.NodeID) string {
 	return p.Location.Load().Endpoint
 }
 
-// AdminAddress is where the harness's own questions reach the node's store: apart from clients if
-// there is an Options.AdminPort, else where they do. It is empty before Start and after Stop.
+// AdminAddress returns the address for the harness's own requests to the node: the published
+// [Options.AdminPort] if there is one, or else the client address. It is empty before Start and
+// after Stop.
 func (c *Cluster) AdminAddress(n harness.NodeID) string {
 	_, p, err := c.pod(n)
 	if err != nil {
@@ -166,7 +166,7 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 	return nil
 }
 
-// launch is Start with an engine at hand.
+// launch does the work of Start, given a connection to the engine.
 func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, err error) {
 	if done, err := clean(ctx, cli, Stale); err != nil {
 		c.opts.Logger.Warn("stale runs not removed", "err", err)
@@ -180,14 +180,14 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 	}
 	defer func() {
 		if err != nil {
-			// ctx may be what ended it, and clean-up must happen all the same.
+			// Clean up even if ctx was canceled.
 			alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 			defer cancel()
 			err = errors.Join(err, removeRun(alone, cli, c.opts.Run))
 			held.release()
 		}
 	}()
-	// The lease is ours, so what carries this run's name has no owner any more.
+	// We hold the lease, so any object with this run's name is a leftover.
 	if err := removeRun(ctx, cli, c.opts.Run); err != nil {
 		return nil, err
 	}
@@ -209,7 +209,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 	return r, err
 }
 
-// ownPods starts the store that the options name, in a network of its own.
+// ownPods creates a network and starts the store's pods in it.
 func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID]*pod,
 	backend string, err error,
 ) {
@@ -225,8 +225,8 @@ func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID
 	return p.startAll(ctx)
 }
 
-// Stop removes everything that Start made, in its own time of 15 s at most, whether or
-// not ctx has ended.
+// Stop removes everything that Start created. It ignores the cancellation of ctx, and has its own
+// timeout of 15 s.
 func (c *Cluster) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
@@ -257,7 +257,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Logs writes what the node's store has printed, both streams in order.
+// Logs writes the store's standard output and standard error, interleaved.
 func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	return c.stampedLogs(ctx, n, monitor.Unstamped(w))
 }
@@ -280,7 +280,7 @@ func (c *Cluster) stampedLogs(ctx context.Context, n harness.NodeID, w io.Writer
 	return nil
 }
 
-// started returns what runs, or [ErrNotRunning].
+// started returns the state of the running cluster, or [ErrNotRunning].
 func (c *Cluster) started() (*running, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -302,8 +302,8 @@ func (c *Cluster) pod(n harness.NodeID) (*running, *pod, error) {
 	return r, p, nil
 }
 
-// each does something for several nodes at once and waits for all of them. One that fails
-// does not stop the others.
+// each calls f concurrently for all elements and joins the errors. One failure does not stop the
+// other calls.
 func each[T comparable](over []T, f func(T) error) error {
 	var eg errgroup.Group
 	errs := make([]error, len(over))
@@ -318,11 +318,11 @@ func each[T comparable](over []T, f func(T) error) error {
 	return errors.Join(errs...)
 }
 
-// lock takes a channel that serves as a lock: unlike a mutex it may be held over engine
-// calls, because waiting for it ends with ctx.
+// lock acquires a channel that is used as a lock. Unlike a mutex it may be held during engine
+// calls, because ctx cancels the wait.
 func lock(ctx context.Context, l chan struct{}) error {
 	if err := ctx.Err(); err != nil {
-		return err // a choice between two that are ready is a random one
+		return err // select would choose at random if the lock is free too
 	}
 	select {
 	case l <- struct{}{}:

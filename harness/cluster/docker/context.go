@@ -25,11 +25,10 @@ type dockerContext struct {
 	}
 }
 
-// engineOptions lead to the engine that the docker command uses as well: that of DOCKER_HOST, or of
-// the context in DOCKER_CONTEXT, or of the one that "docker context use" chose. The name of the
-// context is empty if there is none.
+// engineOptions selects the same engine as the docker command: by DOCKER_HOST, then
+// DOCKER_CONTEXT, then "docker context use". name is the selected context, or empty.
 func engineOptions() (name string, opts []client.Opt, err error) {
-	home, _ := os.UserHomeDir() // without a home nothing is stored there
+	home, _ := os.UserHomeDir() // without a home directory there are no contexts
 	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker"))
 	host, opts := os.Getenv(client.EnvOverrideHost), []client.Opt{client.FromEnv}
 	if host == "" {
@@ -47,12 +46,12 @@ func engineOptions() (name string, opts []client.Opt, err error) {
 	return name, opts, nil
 }
 
-// chosenContext returns the name of a stored context, or nothing for the engine of this machine.
+// chosenContext returns the name of the selected context, or "" for the default engine.
 func chosenContext(dir string) string {
 	name := os.Getenv("DOCKER_CONTEXT")
 	if name == "" {
 		var config struct{ CurrentContext string }
-		// The docker command, too, goes on without a file that it cannot read.
+		// The docker command also ignores an unreadable file.
 		_ = readJSON(filepath.Join(dir, "config.json"), &config)
 		name = config.CurrentContext
 	}

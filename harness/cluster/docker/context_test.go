@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// fakeEngine answers like an engine that is asked whether it is there.
+// fakeEngine responds to an engine ping.
 func fakeEngine(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Api-Version", "1.41") }
 
 // storeFile writes a file below dir, as "docker context create" does.
@@ -36,7 +36,7 @@ func storeContext(t *testing.T, dir, name, host string) (id string) {
 	return id
 }
 
-func TestTheEngineIsThatOfTheDockerCommand(t *testing.T) {
+func TestEngineIsSelectedLikeDockerCLI(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "docker.sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
@@ -59,7 +59,7 @@ func TestTheEngineIsThatOfTheDockerCommand(t *testing.T) {
 
 	for _, tt := range []struct {
 		what, current, context, host string
-		want                         string // its address, or words of the error
+		want                         string // the engine's address, or part of the error message
 	}{
 		{what: "docker context use", current: "here", want: "unix://" + socket},
 		{what: "DOCKER_CONTEXT wins", current: "off", context: "secured", want: far},
@@ -88,7 +88,7 @@ func TestTheEngineIsThatOfTheDockerCommand(t *testing.T) {
 	}
 }
 
-func TestWithoutAChoiceThereIsNoContext(t *testing.T) {
+func TestNoContextIsSelectedByDefault(t *testing.T) {
 	dir := t.TempDir()
 	for _, config := range []string{"{}", `{"currentContext":"default"}`, "damaged"} {
 		storeFile(t, dir, "config.json", config)

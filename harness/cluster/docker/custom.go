@@ -16,28 +16,28 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// Custom is what an image of others wants. Its store runs as the image says, with a root that can
-// be written to and the rights that the engine gives by default. Members are as for
-// Options.Command.
+// Custom configures a third-party image. Its store runs as the image specifies, with a writable
+// root file system and the engine's default capabilities. The members arguments are those of
+// [Options.Command].
 type Custom struct {
 	User       string // default: the image's
-	MainAlone  bool   // a pause freezes the container's main process, and no other in it
+	MainAlone  bool   // pause only the container's main process
 	Entrypoint func(n harness.NodeID, members map[harness.NodeID]string) []string
 	Env        func(n harness.NodeID, members map[harness.NodeID]string) []string
-	// by their path
+	// Files returns the files to put into the container, by path.
 	Files func(n harness.NodeID, members map[harness.NodeID]string) map[string]string
-	// Ready is a command in a node's container that ends with 0 once the store serves.
+	// Ready returns a command for a node's container that exits with 0 once the store is serving.
 	Ready func(n harness.NodeID, members map[harness.NodeID]string) []string
-	// Once are commands that run in the first node's container when all are ready, one after the
-	// other. One that exits with an error is tried again for a while, see [harness.ErrSetup].
+	// Once are commands that run in order in the first node's container when all nodes are ready.
+	// A command that fails is retried for a while, see [harness.ErrSetup].
 	Once []func(n harness.NodeID, members map[harness.NodeID]string) []string
-	// Joining has the Command and the Custom of a node that joins a running store. Its members are
-	// the present ones and itself. Default: no node can join.
+	// Joining has the Command and Custom for a node that joins a running store. They receive the
+	// current members plus the new node. Default: no node can join.
 	Joining *Options
 }
 
-// Pods returns a cluster that is not started, with the abilities that its store has: one of others
-// has a clock, a disk and members of its own.
+// Pods returns a cluster that is not started. If [Options.Custom] is set, the cluster has only the
+// methods that work for a third-party store.
 func Pods(o Options) (harness.Cluster, error) {
 	c, err := New(o)
 	if err != nil || o.Custom == nil {
@@ -51,7 +51,7 @@ func Pods(o Options) (harness.Cluster, error) {
 	return made, nil
 }
 
-// customized runs a store of others.
+// customized is a cluster that runs a third-party store.
 type customized struct {
 	powers
 	thirdPartyDisks
@@ -59,11 +59,11 @@ type customized struct {
 	once    setup
 }
 
-// ErrEnded is the error of a node that is to serve and has ended. Nobody starts it again.
+// ErrEnded means that a node that should be serving has exited, and will not be restarted.
 var ErrEnded = harness.ErrEnded
 
-// Ready asks the store. The first time that all nodes are ready it does what is to be done once:
-// before that, none may be able to serve a client.
+// Ready checks that a node is serving. The first time that all nodes are ready, it runs the
+// commands of [Custom.Once], which the store may need before it can serve clients.
 func (c *customized) Ready(ctx context.Context, n harness.NodeID) error {
 	if err := c.serves(ctx, n); err != nil {
 		return err
@@ -91,7 +91,7 @@ func (c *customized) Stop(ctx context.Context) error {
 	return c.powers.Stop(ctx)
 }
 
-// serves asks a node's container.
+// serves checks that a node's container is running and that its readiness command succeeds.
 func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.cluster.pod(n)
 	if err != nil {
@@ -145,7 +145,7 @@ func (c *customized) Exec(ctx context.Context, n harness.NodeID, command []strin
 	return c.cluster.exec(ctx, n, command)
 }
 
-// Inside is where other nodes reach the node, host:port.
+// Inside returns the host:port at which other nodes reach the node.
 func (c *customized) Inside(n harness.NodeID) string {
 	r, err := c.cluster.started()
 	if err != nil {
@@ -154,8 +154,8 @@ func (c *customized) Inside(n harness.NodeID) string {
 	return r.reached()[n]
 }
 
-// Terminate asks the store to end, and ends one that takes long to, as "docker stop" does: stores
-// of others may wait for peers that they cannot reach.
+// Terminate sends the stop signal and kills the store after a timeout, like "docker stop". A
+// third-party store may wait forever for peers that it cannot reach.
 func (c *customized) Terminate(ctx context.Context, n harness.NodeID) error {
 	return stopped(ctx, c.powers, n)
 }
@@ -170,7 +170,7 @@ func stopped(ctx context.Context, nodes harness.Killer, n harness.NodeID) error 
 
 func (p *plan) mainAlone() bool { return p.opts.Custom != nil && p.opts.Custom.MainAlone }
 
-// customize changes a store's recipe to what its image wants.
+// customize applies [Options.Custom] to the recipe of a store's container.
 func (p *plan) customize(self peer, r recipe) recipe {
 	custom := p.opts.Custom
 	if custom == nil {
@@ -186,8 +186,8 @@ func (p *plan) customize(self peer, r recipe) recipe {
 	return r
 }
 
-// bring puts the files of a store of others into its container, which has not started.
-func (p *plan) bring(ctx context.Context, self peer, id string) error {
+// copyFiles copies [Custom.Files] into a container before it starts.
+func (p *plan) copyFiles(ctx context.Context, self peer, id string) error {
 	if p.opts.Custom == nil {
 		return nil
 	}

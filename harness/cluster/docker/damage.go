@@ -23,7 +23,7 @@ type fileDamage struct {
 }
 
 // damage corrupts the files of a store, which must be stopped if the fault requires that. The
-// caller holds the pod's busy.
+// caller holds p.busy.
 func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 	f harness.DiskFault,
 ) (err error) {
@@ -32,7 +32,7 @@ func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 			return err
 		}
 	}
-	if f.Old { // the copy is then what a kill would have left
+	if f.Old { // freeze the store, so that the copy is crash-consistent
 		froze, failed := p.freezeAll(ctx, r.cli)
 		if froze {
 			defer func() {
@@ -58,7 +58,7 @@ func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
 	return nil
 }
 
-// repairFile undoes the last damage, if there is any. The caller holds the pod's busy.
+// repairFile undoes the last damage, if there is any. The caller holds p.busy.
 func (r *running) repairFile(ctx context.Context, p *pod) error {
 	if !p.files.undoable {
 		return nil
@@ -73,8 +73,9 @@ func (r *running) repairFile(ctx context.Context, p *pod) error {
 	return nil
 }
 
-// changeFiles runs a command in a container that has the store's data, and a volume for what the
-// command keeps. The container is removed at once: a mount that stays would outlast a power loss.
+// changeFiles runs a command in a temporary container that mounts the store's data, and a volume
+// for the command's backups. The container is removed at once, because a remaining mount would
+// keep the file system mounted during a power loss.
 func (r *running) changeFiles(ctx context.Context, p *pod, command func(dir string) []string,
 ) error {
 	n := p.files.node
@@ -141,8 +142,8 @@ func mountOf(all []container.MountPoint, dir string) (m mount.Mount, below strin
 	}, below, nil
 }
 
-// refill gives an emptied volume what a new one has: the files of the image and of the target
-// file. The engine copies the former when it creates a container.
+// refill gives an emptied volume the contents of a new one: the files from the image and from the
+// target file. The engine copies the image's files when it creates a container.
 func (r *running) refill(ctx context.Context, n harness.NodeID, p *pod) error {
 	store, err := r.cli.ContainerInspect(ctx, p.store())
 	if err != nil {
@@ -159,7 +160,7 @@ func (r *running) refill(ctx context.Context, n harness.NodeID, p *pod) error {
 	}
 	return errors.Join(
 		r.cli.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true}),
-		r.plan.bring(ctx, peer{node: n}, p.store()))
+		r.plan.copyFiles(ctx, peer{node: n}, p.store()))
 }
 
 // stopped returns an error if the store is running.
@@ -168,12 +169,12 @@ func (r *running) stopped(ctx context.Context, p *pod) error {
 	if err == nil && state.State.Running {
 		err = errors.New("its files are in use: stop it first")
 	}
-	return wrap(err, "look at the store")
+	return wrap(err, "inspect the store")
 }
 
 // DamageLog says what faults have changed in the node's files, in order, with offsets and hashes.
 func (c *Cluster) DamageLog(ctx context.Context, n harness.NodeID) (log []string, err error) {
-	err = c.on(ctx, "look at the files of", n, func(_ *running, p *pod) error {
+	err = c.on(ctx, "inspect the files of", n, func(_ *running, p *pod) error {
 		log = append(log, p.files.log...)
 		return nil
 	})

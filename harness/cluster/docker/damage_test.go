@@ -40,7 +40,7 @@ func TestOnlyTheMountOfTheDataDirectoryIsDamaged(t *testing.T) {
 	}
 }
 
-func TestUnfairDamageIsRefused(t *testing.T) {
+func TestUnsurvivableDamageIsRefused(t *testing.T) {
 	for _, tt := range []struct {
 		nodes      int
 		damage     Damage
@@ -78,7 +78,7 @@ func filesOf(t *testing.T, c *Cluster, n harness.NodeID, script string) string {
 }
 
 // The image runs as an ordinary user, and ships a file in its data directory.
-func TestAThirdPartyDiskLosesPowerRotsAndIsReplaced(t *testing.T) {
+func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 	needEngine(t)
 	ctx, o := t.Context(), quietOptions(t, runName(t))
 	cli, err := connect(ctx)
@@ -117,7 +117,7 @@ func TestAThirdPartyDiskLosesPowerRotsAndIsReplaced(t *testing.T) {
 	pods, err := Pods(o)
 	must(err)
 	c := pods.(*customized)
-	c.cluster.loop.wanted.Store(true) // what PreparePower tries first has its own test
+	c.cluster.loop.wanted.Store(true) // skip the probe in PreparePower, which has its own test
 	must(c.Start(ctx))
 	t.Cleanup(func() { must(c.Stop(context.Background())) })
 	see := func(when, want string) {

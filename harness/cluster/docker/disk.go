@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// DiskFaults lists what can be done to disks here: only damage to files where processes may not
-// be traced. The first call tries that on the engine, as that of Shapes does.
+// DiskFaults lists the supported disk faults. If the engine forbids ptrace, these are only the
+// ones that damage files. The first call probes the engine, like [Cluster.Shapes].
 func (c *Cluster) DiskFaults() []string {
 	return inject.DiskFaults(c.kernel().traces)
 }
@@ -62,7 +62,7 @@ func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 
 // Disturbed counts the calls that the active fault has delayed or failed, across restarts.
 func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
-	err = c.on(ctx, "look at the disk of", n, func(r *running, p *pod) error {
+	err = c.on(ctx, "inspect the disk of", n, func(r *running, p *pod) error {
 		now, err := r.traced(ctx, p)
 		hit = p.hit + now
 		return err
@@ -70,8 +70,8 @@ func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, 
 	return hit, err
 }
 
-// trace replaces the node's tracer and returns once it has attached. It attaches to a paused store
-// when that resumes, and to a dead one when that restarts. The caller holds the pod's busy.
+// trace replaces the node's strace container and returns once strace has attached. A paused store
+// is traced when it resumes, and a dead one when it restarts. The caller holds p.busy.
 func (r *running) trace(ctx context.Context, n harness.NodeID, p *pod) error {
 	if err := r.untrace(ctx, p); err != nil || p.fault == (harness.DiskFault{}) {
 		return err
@@ -99,7 +99,7 @@ func (r *running) trace(ctx context.Context, n harness.NodeID, p *pod) error {
 			return nil
 		}
 		if time.Since(begun) > inject.TraceTimeout {
-			return errors.Join(fmt.Errorf("strace did not attach to the store in %s; it said: %s",
+			return errors.Join(fmt.Errorf("strace did not attach to the store in %s; its output: %s",
 				inject.TraceTimeout, said), r.untrace(ctx, p))
 		}
 		if err := pause(ctx, 20*time.Millisecond); err != nil {
@@ -126,7 +126,7 @@ func (r *running) untrace(ctx context.Context, p *pod) error {
 	return nil
 }
 
-// traced counts the calls that the present tracer has hit.
+// traced counts the calls that the current tracer has delayed or failed.
 func (r *running) traced(ctx context.Context, p *pod) (uint64, error) {
 	if p.tracer == "" {
 		return 0, nil
@@ -140,9 +140,9 @@ func (r *running) tracerLog(ctx context.Context, id string) (string, error) {
 	return said, wrap(err, "logs of the tracer")
 }
 
-// startTracer adds a container to a pod that runs strace in the process namespace of
-// another. If that fails nothing stays behind. It stays if it ends, as it does with a store that
-// exits at the first failed call: its log is the evidence.
+// startTracer starts a container that runs strace in the PID namespace of the container of. On
+// failure it leaves nothing behind. If the tracer exits, for example with a store that crashes at
+// the first failed call, the container is kept, because its log is the fault's evidence.
 func (p *plan) startTracer(ctx context.Context, n harness.NodeID, of string,
 	command []string,
 ) (id string, err error) {
@@ -155,7 +155,7 @@ func (p *plan) startTracer(ctx context.Context, n harness.NodeID, of string,
 			NetworkMode:    "none",
 			PidMode:        container.PidMode("container:" + of),
 			ReadonlyRootfs: true,
-			// the second to see which file a descriptor is
+			// DAC_READ_SEARCH lets strace resolve file descriptors to paths.
 			CapDrop: []string{"ALL"}, CapAdd: []string{"SYS_PTRACE", "DAC_READ_SEARCH"},
 			SecurityOpt: []string{"no-new-privileges"},
 			LogConfig: container.LogConfig{
@@ -174,7 +174,7 @@ func (p *plan) startTracer(ctx context.Context, n harness.NodeID, of string,
 	return id, nil
 }
 
-// tryTracer finds out whether processes may be traced, on a container that runs.
+// tryTracer tests on a running container whether the engine allows ptrace.
 func tryTracer(ctx context.Context, p *plan, of string) (bool, error) {
 	r := &running{cli: p.cli, plan: p}
 	tried := &pod{fault: harness.DiskFault{Slow: time.Millisecond}}

@@ -11,7 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// lastSync is a chatter's fourth line.
+// lastSync returns the duration and result of a chatter's last sync, from the fourth line of its
+// response.
 func lastSync(c harness.Cluster, n harness.NodeID) (took time.Duration, how string, err error) {
 	conn, err := net.DialTimeout("tcp", c.Address(n), 5*time.Second)
 	if err != nil {
@@ -34,7 +35,7 @@ func lastSync(c harness.Cluster, n harness.NodeID) (took time.Duration, how stri
 	return time.Duration(ms) * time.Millisecond, how, err
 }
 
-func TestDisksAreBadOneByOneAndOverLives(t *testing.T) {
+func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
@@ -85,9 +86,9 @@ func TestDisksAreBadOneByOneAndOverLives(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	see("in its next life", "n1", "read-only file system", 0)
+	see("after a restart", "n1", "read-only file system", 0)
 	if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit <= before {
-		t.Errorf("hit %d calls in two lives and %d in the first, %v", hit, before, err)
+		t.Errorf("hit %d calls in all and %d before the restart, %v", hit, before, err)
 	}
 	if err := c.Undisturb(ctx, "n1"); err != nil {
 		t.Fatal(err)

@@ -15,9 +15,9 @@ import (
 
 // Damage says how the files of a third-party store may be damaged.
 type Damage struct {
-	// Files are the patterns of files whose bits may flip or whose ends may be cut, as in a shell.
-	// One with a slash is matched against the path in the data directory, and its * also matches
-	// slashes; any other against the name alone. Default: all files.
+	// Files are shell patterns for the files that may get bit flips or be truncated. A pattern
+	// with a slash is matched against the path in the data directory, and its * also matches
+	// slashes. Other patterns are matched against the file name. Default: all files.
 	Files []string
 	// Nodes is how many nodes have damage in a run. It must be a minority of the replicas of every
 	// key. Default: 1.
@@ -33,18 +33,19 @@ type diskFaulter interface {
 	LeaveDamage(ctx context.Context, n harness.NodeID) error
 }
 
-// thirdPartyDisks are the disk faults of a third-party store, within what its user allows. They
-// implement ThirdPartyDisks of package nemesis.
+// thirdPartyDisks injects the disk faults that the user allows for a third-party store. It
+// implements nemesis.ThirdPartyDisks.
 type thirdPartyDisks struct {
 	diskFaulter
 	of *Cluster
 
-	unnamed   error // why "all" leaves faults of the data directory out; nil if it does not
+	unnamed   error // why "all" omits faults of the data directory; nil if it includes them
 	protected error // why only delays are allowed
 	untraced  error // why the store's processes must not be traced
 }
 
-// startedDisks are the disks of nodes that the run starts. data is empty unless it was named.
+// startedDisks returns the disks of nodes that the run starts. data is the data directory in the
+// target file, or empty.
 func startedDisks(c *Cluster, data string) thirdPartyDisks {
 	d := thirdPartyDisks{diskFaulter: c, of: c}
 	if data == "" {
@@ -53,8 +54,8 @@ func startedDisks(c *Cluster, data string) thirdPartyDisks {
 	return d
 }
 
-// attachedDisks are the disks of attached containers. Without a directory that the user has given
-// up, nothing is done that could destroy data.
+// attachedDisks returns the disks of attached containers. They refuse every fault that could
+// destroy data, unless [Attachment.AllowDamage] is set.
 func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachment,
 ) (thirdPartyDisks, error) {
 	d := thirdPartyDisks{diskFaulter: g.Cluster, of: g.Cluster}
@@ -111,7 +112,7 @@ func (d thirdPartyDisks) RefusesDisk(name string) error {
 	files := whole || slices.Contains(inject.DiskFaults(false), name)
 	switch nodes := len(d.of.nodes); {
 	case !whole && !slices.Contains(inject.DiskFaults(true), name):
-		return errors.New("only a simulation has it")
+		return errors.New("only a simulation supports it")
 	case name != harness.DiskSlow && d.protected != nil:
 		return d.protected
 	case whole && !slices.Contains(d.of.opts.Damage.Survives, name):
@@ -125,7 +126,7 @@ func (d thirdPartyDisks) RefusesDisk(name string) error {
 	case d.untraced != nil:
 		return d.untraced
 	case !d.of.kernel().traces:
-		return errors.New("the engine lets no process trace another: see 'cartwheel doctor'")
+		return errors.New("the engine does not allow ptrace: see 'cartwheel doctor'")
 	}
 	return nil
 }

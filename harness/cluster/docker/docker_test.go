@@ -41,7 +41,7 @@ func chatterOptions(t *testing.T, run string) Options {
 	}
 }
 
-// talkative makes a node talk to all others.
+// talkative returns the arguments that make a chatter send to all other nodes.
 func talkative(n harness.NodeID, members map[harness.NodeID]string) []string {
 	command := []string{fmt.Sprint(chatterPort)}
 	for m, address := range members {
@@ -52,12 +52,12 @@ func talkative(n harness.NodeID, members map[harness.NodeID]string) []string {
 	return command
 }
 
-// joining makes a node talk to its seeds.
+// joining returns the arguments that make a chatter send to its seeds.
 func joining(_ harness.NodeID, _ string, seeds []string) []string {
 	return append([]string{fmt.Sprint(chatterPort)}, seeds...)
 }
 
-// quietOptions are those of a cluster whose stores never say a word.
+// quietOptions returns the options of a cluster whose nodes send nothing to each other.
 func quietOptions(t *testing.T, run string) Options {
 	o := chatterOptions(t, run)
 	o.Command = func(harness.NodeID, map[harness.NodeID]string) []string {
@@ -127,7 +127,7 @@ func TestClusterConforms(t *testing.T) {
 	}
 }
 
-// reach waits until a node answers and returns what it says.
+// reach waits until a node responds, and returns the first line of its response.
 func reach(t *testing.T, address string) string {
 	t.Helper()
 	var last error
@@ -145,7 +145,7 @@ func reach(t *testing.T, address string) string {
 	return ""
 }
 
-// ask connects to a node and returns what it says about itself.
+// ask connects to a node and returns the first line of its response.
 func ask(address string, patience time.Duration) (string, error) {
 	conn, err := net.DialTimeout("tcp", address, patience)
 	if err != nil {
@@ -158,7 +158,7 @@ func ask(address string, patience time.Duration) (string, error) {
 	return bufio.NewReader(conn).ReadString('\n')
 }
 
-func TestStoreIsAnOrdinaryUserWithNothingButItsVolume(t *testing.T) {
+func TestStoreIsUnprivilegedAndWritesOnlyToItsVolume(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 1
@@ -178,14 +178,14 @@ func TestStoreIsAnOrdinaryUserWithNothingButItsVolume(t *testing.T) {
 	}
 }
 
-func TestPublishedPortsSurviveACutButNotAPause(t *testing.T) {
+func TestClientsReachPartitionedNodesButNotPausedOnes(t *testing.T) {
 	needEngine(t)
 	c := start(t, quietOptions(t, runName(t)))
 	if err := c.Cut(t.Context(), "f1", clustertest.AllLinks(c.Nodes())); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range c.Nodes() {
-		reach(t, c.Address(n)) // a cut between nodes is none from clients
+		reach(t, c.Address(n)) // a partition between nodes does not affect clients
 	}
 	if err := c.Pause(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
@@ -199,8 +199,8 @@ func TestPublishedPortsSurviveACutButNotAPause(t *testing.T) {
 	reach(t, c.Address("n1"))
 }
 
-// Clients are cut off while nodes hear each other: who is connected gets no answer, and what is
-// sent is discarded and counted, in one direction or the other.
+// Clients are partitioned from a node while the nodes still reach each other. In either direction,
+// requests get no response, and the dropped packets are counted.
 func TestClientsAreCutOff(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
@@ -234,7 +234,7 @@ func TestClientsAreCutOff(t *testing.T) {
 			t.Errorf("%s->%s is cut, and n1 said %q", cut.From, cut.To, said)
 		}
 		reach(t, c.Address("n2"))
-		if err := conn.Close(); err != nil { // of which n1 is to be told, and it says goodbye too
+		if err := conn.Close(); err != nil { // causes packets in both directions
 			t.Fatal(err)
 		}
 		for lost, left := uint64(0), 100; lost == 0; left-- {
@@ -255,9 +255,9 @@ func TestClientsAreCutOff(t *testing.T) {
 	}
 }
 
-// Who is cut off from clients can be asked all the same, so what a client cut does to a node is no
-// secret.
-func TestANodeThatIsCutOffFromClientsAnswersTheHarness(t *testing.T) {
+// The admin port stays reachable during a partition from clients, so the harness can still observe
+// the node.
+func TestAdminPortWorksDuringClientPartition(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes, o.AdminPort, o.Env = 1, chatterPort+1, []string{fmt.Sprintf("ADMIN=%d", chatterPort+1)}
@@ -330,8 +330,8 @@ func TestVanishedRulesAreNoticed(t *testing.T) {
 	}
 }
 
-// A datagram that nobody saw says something of the link only if it was sent.
-func TestASenderThatIsOutOfOrderIsNoCut(t *testing.T) {
+// A probe that does not arrive shows a blocked link only if it was actually sent.
+func TestFailedProbeSendIsNotABlockedLink(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 3
@@ -358,7 +358,7 @@ func TestASenderThatIsOutOfOrderIsNoCut(t *testing.T) {
 		!got[broken] || !got[whole] {
 		t.Errorf("with the route: got %v, %v; want both open", got, err)
 	}
-	// What is sent and lost on the way, before the receiver's rules, is a link that is down.
+	// A probe that is sent and dropped before the receiver's rules counts as a blocked link.
 	do(r.pods["n2"], "iptables-"+r.backend, "-t", "raw", "-A", "PREROUTING", "-s",
 		p.IP().String(), "-j", "DROP")
 	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil || got[broken] ||
@@ -376,7 +376,7 @@ func TestNodesCanBeFrozenBySignal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.stopped.Store(true) // as Pause does where the engine cannot
+	p.stopped.Store(true) // as Pause does if the engine cannot pause
 	if err := settle(t.Context(), r.cli, p, true, func() error {
 		return r.cli.ContainerKill(t.Context(), p.store(), "SIGSTOP")
 	}); err != nil {
@@ -385,7 +385,7 @@ func TestNodesCanBeFrozenBySignal(t *testing.T) {
 	if frozen, err := c.Paused(t.Context(), "n1"); err != nil || !frozen {
 		t.Errorf("after SIGSTOP: got %v, %v; want paused", frozen, err)
 	}
-	// The engine's pause may come late, on top of it: one resume undoes both.
+	// A delayed pause by the engine may come on top of the signal. One Resume must undo both.
 	if err := r.cli.ContainerPause(t.Context(), p.store()); err != nil {
 		t.Fatal(err)
 	}
@@ -443,7 +443,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 		{name: "the store ends at once", change: func(o *Options) {
 			o.Command = func(harness.NodeID, map[harness.NodeID]string) []string { return nil }
 		}, want: "usage: chatter"},
-		// Commands are asked for when the first containers exist and others do not.
+		// Command is called when only some of the containers exist.
 		{name: "given up half-way", change: func(o *Options) {
 			whole := o.Command
 			o.Command = func(n harness.NodeID, members map[harness.NodeID]string) []string {

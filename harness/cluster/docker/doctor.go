@@ -14,7 +14,7 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// A Check is one thing that [Examine] looked at.
+// A Check is the result of one test by [Examine].
 type Check struct {
 	Name   string // "engine", "host image", "packet filter", ...
 	Level  Level
@@ -51,8 +51,8 @@ func (r *Report) add(name string, level Level, detail, remedy string) {
 	r.Checks = append(r.Checks, Check{name, level, detail, remedy})
 }
 
-// Examine looks at the engine and what a run would need of it. If the host image exists
-// it starts a container for a moment, to try the kernel. Root is the checkout, as in [Build].
+// Examine checks that the engine has what a run needs. If the host image exists, it briefly starts
+// containers to probe the kernel. root is the checkout, as in [Build].
 func Examine(ctx context.Context, root string) Report {
 	var r Report
 	cli, err := connect(ctx)
@@ -76,7 +76,7 @@ func Examine(ctx context.Context, root string) Report {
 		r.clock(ctx, cli, ref, root)
 	} else {
 		r.add("packet filter", Lacking, "not tried: there is no host image yet",
-			"the first run makes it and tries")
+			"the first run builds the image and checks this")
 	}
 	r.leftovers(ctx, cli)
 	return r
@@ -113,7 +113,7 @@ func (r *Report) engine(ctx context.Context, cli *client.Client) bool {
 	return true
 }
 
-// storeImage finds out where the store's program comes from.
+// storeImage reports where the store's binary comes from.
 func (r *Report) storeImage(ctx context.Context, cli *client.Client, root string) {
 	const name = "store image"
 	version, err := cli.ServerVersion(ctx)
@@ -129,7 +129,8 @@ func (r *Report) storeImage(ctx context.Context, cli *client.Client, root string
 	r.add(name, Fine, from.String(), "")
 }
 
-// hostImage reports whether the image is there and, if not, whether it can be made.
+// hostImage reports whether the host image exists or can be built. It returns the image's name if
+// it exists.
 func (r *Report) hostImage(ctx context.Context, cli *client.Client) (bool, string) {
 	const name = "host image"
 	ref, _, err := hostRef()
@@ -167,7 +168,7 @@ func (r *Report) hostImage(ctx context.Context, cli *client.Client) (bool, strin
 	return false, ""
 }
 
-// kernel tries packet filter and traffic shaping where faults will happen.
+// kernel probes the packet filter, traffic shaping and ptrace in a container.
 func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root string) {
 	k, err := tryKernel(ctx, cli, ref, root, nil)
 	if err != nil {
@@ -180,7 +181,7 @@ func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root strin
 	if k.traces {
 		r.add("disk faults", Fine, strings.Join(inject.DiskFaults(k.traces), ", "), "")
 	} else {
-		r.add("disk faults", Lacking, fmt.Sprintf("only %s, since no process may trace another: %v",
+		r.add("disk faults", Lacking, fmt.Sprintf("only %s, since ptrace is not allowed: %v",
 			strings.Join(inject.DiskFaults(k.traces), ", "), k.untraced),
 			"use an engine that grants SYS_PTRACE, or the simulated cluster")
 	}
@@ -191,12 +192,12 @@ func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root strin
 	if k.QueueErr != nil {
 		shapes += fmt.Sprintf(" (%v)", k.QueueErr)
 	}
-	r.add("packet shaping", Lacking, "the kernel can make only: "+shapes,
+	r.add("packet shaping", Lacking, "the kernel supports only: "+shapes,
 		"use a kernel with xt_statistic and nfnetlink_queue, or the simulated cluster for the others")
 }
 
-// scratch lends a run of its own, without any node, to who wants to try something, and removes what
-// that leaves.
+// scratch calls try with the plan of a temporary run that has no nodes, and then removes
+// everything that try created.
 func scratch(ctx context.Context, cli *client.Client, image, what string,
 	try func(*plan) error,
 ) (err error) {
@@ -207,7 +208,7 @@ func scratch(ctx context.Context, cli *client.Client, image, what string,
 	}
 	defer l.release()
 	p := &plan{
-		// nobody's
+		// The subnet is reserved for documentation (RFC 5737), so it is not in use.
 		cli: cli, hostImage: image, network: "bridge",
 		within: netip.MustParsePrefix("192.0.2.0/24"),
 		opts:   Options{Run: run, Port: 1}.withDefaults(),
@@ -225,7 +226,7 @@ func scratch(ctx context.Context, cli *client.Client, image, what string,
 func (p *plan) startIdle(ctx context.Context) (id string, err error) {
 	self := peer{node: "n1"}
 	recipe := p.hostConfig(self)
-	recipe.net, recipe.host.NetworkMode = nil, "none" // the kernel is the same without one
+	recipe.net, recipe.host.NetworkMode = nil, "none" // probing the kernel needs no network
 	recipe.host.PortBindings = nil
 	if id, err = p.create(ctx, self, "host", recipe); err != nil {
 		return "", err

@@ -21,9 +21,9 @@ const engineRemedy = `start one:
   another engine:                choose it with 'docker context use', or set DOCKER_HOST, for example to unix:///path/to/docker.sock
 or use the simulated cluster, which needs no engine: cartwheel test --cluster sim, make test-partition CLUSTER=sim`
 
-// connect returns a client of an engine that answers. It asks the one that was chosen, see
-// [engineOptions]. Where none was, it asks the usual socket, then those of desktop and rootless
-// engines.
+// connect returns a client for a reachable engine. It uses the selected engine, see
+// [engineOptions]. If none is selected, it tries the default socket, then those of desktop and
+// rootless engines.
 func connect(ctx context.Context) (*client.Client, error) {
 	chosen, opts, err := engineOptions()
 	if err != nil {
@@ -71,11 +71,11 @@ func Reachable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_ = cli.Close() // it was asked, and that was all
+	_ = cli.Close()
 	return nil
 }
 
-// ping asks for a sign of life, and on the way settles the API version.
+// ping checks that the engine responds, and negotiates the API version.
 func ping(ctx context.Context, cli *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -87,7 +87,7 @@ func ping(ctx context.Context, cli *client.Client) error {
 	return nil
 }
 
-// otherSockets lists where engines listen that run for one user.
+// otherSockets lists the sockets of per-user engines: rootless and desktop ones.
 func otherSockets() []string {
 	sockets := []string{fmt.Sprintf("/run/user/%d/docker.sock", os.Getuid())}
 	if home, err := os.UserHomeDir(); err == nil {

@@ -17,9 +17,9 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// execute runs a command in a container and returns its output. It feeds it stdin and
-// waits for its end; a status other than zero is an [inject.ExitError] with what it said. If
-// ctx ends first the command may still run on.
+// execute runs a command in a container with stdin as its input, and returns its standard output.
+// A non-zero exit status yields an [inject.ExitError] with its standard error. If ctx is canceled,
+// the command may keep running.
 func execute(ctx context.Context, cli *client.Client, id, stdin string, command ...string) (string,
 	error,
 ) {
@@ -41,7 +41,8 @@ func executor(cli *client.Client, id string) inject.RunFunc {
 	}
 }
 
-// newShell returns a shell in a container. If its bash is lost, the command runs again by itself.
+// newShell returns a shell in a container. If its bash process is lost, the command is retried as
+// a separate exec.
 func newShell(cli *client.Client, id string) inject.Shell {
 	return inject.NewShell(opener(cli, id), executor(cli, id))
 }
@@ -67,11 +68,11 @@ func opener(cli *client.Client, id string) inject.Opener {
 	}
 }
 
-// frames takes the engine's frames off a stream of which only standard output is attached: eight
-// bytes before each, the last four of which are its length.
+// frames strips the engine's framing from a stream that carries only standard output. Each frame
+// has an eight-byte header whose last four bytes are the payload's length.
 type frames struct {
 	from io.Reader
-	left uint32 // of the present frame
+	left uint32 // bytes left in the current frame
 }
 
 func (f *frames) Read(p []byte) (int, error) {
@@ -116,7 +117,7 @@ func stream(ctx context.Context, cli *client.Client, id, stdin string, stdout, s
 		return 0, fmt.Errorf("exec: %w", err)
 	}
 	defer conn.Close()
-	// The stream is a hijacked connection that knows nothing of contexts.
+	// The stream is a hijacked connection, which ignores ctx.
 	defer context.AfterFunc(ctx, conn.Close)()
 
 	if stdin != "" {
@@ -133,8 +134,8 @@ func stream(ctx context.Context, cli *client.Client, id, stdin string, stdout, s
 	return exitStatus(ctx, cli, created.ID)
 }
 
-// exitStatus waits for the end of a command whose output has ended: the engine closes the
-// streams a moment before it books the exit.
+// exitStatus waits for the exit status of a command whose output has ended. The engine closes the
+// streams slightly before it records the exit.
 func exitStatus(ctx context.Context, cli *client.Client, exec string) (int, error) {
 	for range 200 {
 		state, err := cli.ContainerExecInspect(ctx, exec)
@@ -151,7 +152,7 @@ func exitStatus(ctx context.Context, cli *client.Client, exec string) (int, erro
 	return 0, errors.New("exec: output ended but the command still runs")
 }
 
-// pause waits, or returns why it could not.
+// pause sleeps for d, or returns ctx's error if ctx is done first.
 func pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -8,10 +8,10 @@ import (
 	"cartwheel/harness"
 )
 
-// capture is what of the nodes' packets is recorded, and by which device they pass.
+// capture returns the tcpdump filter and the network device for attached nodes.
 //
-// A recorder shares the hosts file of the container whose network it joins, which is not ours to
-// write: so a filter gets addresses for names, those that nodes have at the start.
+// tcpdump shares the hosts file of the user's container, which we must not modify. So node names
+// in the filter are replaced with the nodes' initial addresses.
 func (g *guests) capture(pods map[harness.NodeID]*pod) (filter, device string) {
 	if len(g.meet) > 1 {
 		device = "any"
@@ -49,7 +49,7 @@ func (g *guests) capture(pods map[harness.NodeID]*pod) (filter, device string) {
 
 var filterWord = regexp.MustCompile(`[A-Za-z0-9_.-]+`)
 
-// addressed puts addresses in place of names into a filter of tcpdump's.
+// addressed replaces the names in a tcpdump filter with their addresses.
 func addressed(filter string, names map[string][]string) string {
 	return filterWord.ReplaceAllStringFunc(filter, func(word string) string {
 		switch at := names[word]; len(at) {

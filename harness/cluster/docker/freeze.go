@@ -14,15 +14,15 @@ import (
 	"cartwheel/harness"
 )
 
-// Attempts at pausing before SIGSTOP is tried: the freezer is known to fail in passing
-// under load and for good where an engine has no cgroups of its own.
+// pauseAttempts is how often the engine's pause is tried before SIGSTOP. The cgroup freezer can
+// fail temporarily under load, and always fails on an engine without cgroups.
 const pauseAttempts = 4
 
-// Pause freezes the node's store: it neither runs nor dies. The pod's network stays up.
-// It returns when the store is seen to be frozen. A dead store cannot be paused.
+// Pause freezes the node's store, and returns once it is observed to be frozen. The pod's network
+// stays up. Pausing a dead store is an error.
 func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "pause", n, func(r *running, p *pod) error {
-		// The signal comes from outside the container, so even its first process obeys.
+		// A signal from outside the container also stops its PID 1.
 		stop := func() error {
 			p.stopped.Store(true)
 			return settle(ctx, r.cli, p, true, func() error {
@@ -46,8 +46,7 @@ func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Resume lets the node's store run on. It returns when the store is seen to run, or not to
-// be there any more: its end has ended the pause.
+// Resume unfreezes the node's store. It returns once the store is observed to be running or dead.
 func (c *Cluster) Resume(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "resume", n, func(r *running, p *pod) error {
 		err := settle(ctx, r.cli, p, false, func() error { return p.thaw(ctx, r.cli) })
@@ -59,7 +58,7 @@ func (c *Cluster) Resume(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// thaw undoes both ways of freezing, as far as they are active.
+// thaw undoes the engine's pause and SIGSTOP, whichever is active.
 func (p *pod) thaw(ctx context.Context, cli *client.Client) error {
 	state, err := cli.ContainerInspect(ctx, p.store())
 	if err != nil {
@@ -93,9 +92,9 @@ func (c *Cluster) Paused(ctx context.Context, n harness.NodeID) (bool, error) {
 // thawed.
 var errDead = errors.New("the store has ended")
 
-// settle makes a store frozen or running by the given call and looks whether it is. Only
-// the state counts: what engines say about pausing a paused container differs, and a call
-// may have worked although it returned an error.
+// settle repeats call until the store's frozen state equals want. It goes by the observed state
+// only: engines respond differently to pausing a paused container, and a call that returned an
+// error may have worked.
 func settle(ctx context.Context, cli *client.Client, p *pod, want bool, call func() error) error {
 	var said error
 	for attempt := range pauseAttempts {
@@ -118,13 +117,13 @@ func settle(ctx context.Context, cli *client.Client, p *pod, want bool, call fun
 		}
 	}
 	if said == nil {
-		said = errors.New("the engine agreed but nothing changed")
+		said = errors.New("the engine reported success, but the state did not change")
 	}
 	return said
 }
 
-// isFrozen looks at the engine's word and, where the store was stopped by a signal of
-// which the engine keeps no record, at its processes.
+// isFrozen reports whether a store is paused. The engine does not track SIGSTOP, so after that
+// signal isFrozen inspects the process state.
 func isFrozen(ctx context.Context, cli *client.Client, p *pod) (bool, error) {
 	state, err := cli.ContainerInspect(ctx, p.store())
 	if err != nil {
@@ -139,8 +138,8 @@ func isFrozen(ctx context.Context, cli *client.Client, p *pod) (bool, error) {
 	return stoppedBySignal(ctx, cli, p.store())
 }
 
-// stoppedBySignal reports whether the main process of a container is stopped, without its engine's
-// doing: an engine's signal reaches no other.
+// stoppedBySignal reports whether the main process of a container is stopped by a signal. Signals
+// sent through the engine reach only that process.
 func stoppedBySignal(ctx context.Context, cli *client.Client, id string) (bool, error) {
 	state, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
@@ -160,7 +159,7 @@ func stoppedBySignal(ctx context.Context, cli *client.Client, id string) (bool, 
 	}), nil
 }
 
-// wrap adds what was being done to an error, if there is one.
+// wrap adds context to an error. It returns nil for nil.
 func wrap(err error, format string, args ...any) error {
 	if err == nil {
 		return nil

@@ -18,11 +18,11 @@ import (
 	recipes "cartwheel/docker"
 )
 
-// debianBase is what host.Dockerfile begins with.
+// debianBase is the base image of host.Dockerfile.
 const debianBase = "debian:bookworm-slim"
 
-// Limits of fetching the base image. A registry that is out of reach must not cost more
-// than the first; one that answers may be slow.
+// Timeouts for obtaining the base image. An unreachable registry costs only registryTimeout; one
+// that responds gets pullTimeout.
 const (
 	registryTimeout = 15 * time.Second
 	pullTimeout     = 5 * time.Minute
@@ -69,8 +69,8 @@ func hostImage(ctx context.Context, cli *client.Client, log *slog.Logger) (strin
 	return ref, wrap(err, "host image")
 }
 
-// debian makes an image by its recipe, which begins with Debian's base image. Where that is not to
-// be had it is made of Debian's packages: those of the host image, or the given ones.
+// debian builds an image from a Dockerfile that starts from debianBase. If that fails, it builds
+// the image from Debian packages: the given ones, or by default those of the host image.
 func debian(ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind string,
 	recipe []byte, packages []string,
 ) error {
@@ -108,7 +108,7 @@ func hostRef() (ref string, recipe []byte, err error) {
 	return "cartwheel-host:" + digest(recipe, script), recipe, nil
 }
 
-// obtain returns nil if an image is there or could be pulled.
+// obtain pulls an image unless it is present.
 func obtain(ctx context.Context, cli *client.Client, ref string) error {
 	if there, err := hasImage(ctx, cli, ref); there || err != nil {
 		return err
@@ -160,7 +160,7 @@ func importBase(ctx context.Context, cli *client.Client, ref, kind string,
 	}
 	cmd := exec.CommandContext(ctx, "sh", append([]string{program, version.Arch, out},
 		packages...)...)
-	// Asked to end it tidies up after itself, which it cannot do when killed.
+	// On SIGINT the script removes its temporary files, which it cannot do when killed.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
 	if said, err := cmd.CombinedOutput(); err != nil {
@@ -171,7 +171,7 @@ func importBase(ctx context.Context, cli *client.Client, ref, kind string,
 		return err
 	}
 	defer func() { err = errors.Join(err, archive.Close()) }()
-	// The transport closes what it sends if it can; the file is ours to close.
+	// Hide Close from the HTTP transport, which would otherwise close our file.
 	source := struct{ io.Reader }{archive}
 	progress, err := cli.ImageImport(ctx, image.ImportSource{Source: source, SourceName: "-"}, ref,
 		image.ImportOptions{

@@ -24,13 +24,13 @@ import (
 	recipes "cartwheel/docker"
 )
 
-// storeUser is whom store.Dockerfile gives the data directory to. It has no name and no
-// rights anywhere.
+// storeUser is the unprivileged user that owns the data directory in store.Dockerfile.
 const storeUser = "65532:65532"
 
 // A Build says what goes into a store image.
 type Build struct {
-	Root    string       // the checkout; default: around the working directory, or as installed
+	// the checkout; default: the one that holds the working directory, or installed binaries
+	Root    string
 	Package string       // main package to build; default ./store/cmd/cartwheeld
 	Overlay string       // file for "go build -overlay", which swaps source files; default none
 	Logger  *slog.Logger // default discards
@@ -54,7 +54,7 @@ func storeImage(ctx context.Context, b Build) (string, error) {
 	return binaryImage(ctx, cli, b, "store", "cartwheeld", file{name: "data/", mode: 0o755})
 }
 
-// shaperImage builds the image of what disturbs packets.
+// shaperImage builds the image of the packet shaper.
 func shaperImage(ctx context.Context, cli *client.Client, root string, log *slog.Logger) (string,
 	error,
 ) {
@@ -65,8 +65,8 @@ func shaperImage(ctx context.Context, cli *client.Client, root string, log *slog
 	return ref, wrap(err, "shaper image")
 }
 
-// binaryImage builds an image of that kind from docker/KIND.Dockerfile, whose context holds
-// the binary by that name and more files.
+// binaryImage builds an image from docker/KIND.Dockerfile. The build context holds the binary
+// under the given name, and the files in more.
 func binaryImage(ctx context.Context, cli *client.Client, b Build, kind, name string,
 	more ...file,
 ) (string, error) {
@@ -97,11 +97,11 @@ func binaryImage(ctx context.Context, cli *client.Client, b Build, kind, name st
 	return ref, err
 }
 
-// compile builds the binary for the engine's machine, which need not be this one. Without
-// the version control's stamp a commit that leaves the code alone leaves the image alone.
+// compile builds the binary for the engine's architecture, which may differ from ours. It omits
+// the VCS stamp, so that a commit that does not change the code does not change the image.
 //
-// The last binary of each name stays, so that the next run need not link it again: the go command
-// sees whether it is up to date. Runs that begin together build it once.
+// The last binary of each name is kept, so that the go command can skip linking if it is up to
+// date. A lock makes concurrent runs build it only once.
 func compile(ctx context.Context, root string, b Build, arch string) ([]byte, error) {
 	name := "program-" + filepath.Base(b.main())
 	l, err := await(ctx, name)
@@ -135,7 +135,7 @@ func compile(ctx context.Context, root string, b Build, arch string) ([]byte, er
 	return os.ReadFile(out)
 }
 
-// Tag gives an image one more name, which moves there if another image has it.
+// Tag adds a name to an image. If another image has that name, the name is moved.
 func Tag(ctx context.Context, ref, name string) error {
 	cli, err := connect(ctx)
 	if err != nil {
@@ -145,7 +145,7 @@ func Tag(ctx context.Context, ref, name string) error {
 	return wrap(cli.ImageTag(ctx, ref, name), "tag %s as %s", ref, name)
 }
 
-// checkout returns the root of our source tree, around dir.
+// checkout returns the root of the cartwheel source tree that contains dir.
 func checkout(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -161,7 +161,7 @@ func checkout(dir string) (string, error) {
 	}
 }
 
-// digest names content. It is short enough for a tag and long enough to be unique.
+// digest returns a content hash that is short enough for an image tag.
 func digest(parts ...[]byte) string {
 	h := sha256.New()
 	for _, p := range parts {
@@ -171,8 +171,8 @@ func digest(parts ...[]byte) string {
 	return fmt.Sprintf("%x", h.Sum(nil)[:8])
 }
 
-// once makes an image unless it is there. Of processes that want the same image one makes
-// it and the others wait.
+// once builds an image unless it exists. If several processes need the same image, one builds it
+// and the others wait.
 func once(ctx context.Context, cli *client.Client, ref string, make func() error) error {
 	if there, err := hasImage(ctx, cli, ref); there || err != nil {
 		return err
@@ -203,9 +203,9 @@ type file struct {
 	data []byte
 }
 
-// buildImage builds from a context that holds a Dockerfile. It asks for the classic builder:
-// the newer one needs a session, and neither recipe has any use for it. Engines have both; the
-// classic one is deprecated without a date (https://docs.docker.com/engine/deprecated/).
+// buildImage builds an image from files that include a Dockerfile. It uses the classic builder,
+// because BuildKit needs a session and the recipes use none of its features. The classic builder
+// is deprecated, with no removal date (https://docs.docker.com/engine/deprecated/).
 func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files []file) error {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
@@ -238,8 +238,8 @@ func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files
 	return wrap(errors.Join(err, built.Body.Close()), "build %s", ref)
 }
 
-// follow reads an engine's progress report to its end and returns the error in it, with
-// what was printed last. It calls begun, if given, at the first sign of progress.
+// follow reads an engine's progress stream to its end. It returns the error that the stream
+// reports, with the last lines of output. It calls begun, if not nil, at the first message.
 func follow(r io.Reader, begun func()) error {
 	var printed []string
 	for d := json.NewDecoder(r); ; {

@@ -13,10 +13,10 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// removeImages removes our images with that label, but for those that a container has. Images of
-// others that were built from ours inherit the label, and may have given ours further names: so it
-// takes away the names that we gave, and never by force. The engine removes an image with its last
-// name (Engine API, ImageDelete).
+// removeImages removes our images with the given label, except those that a container uses. Users'
+// images that derive from ours inherit the label, and users may have added tags to ours. So it
+// removes only our own tags, and never by force. The engine deletes an image with its last tag
+// (Engine API, ImageDelete).
 func removeImages(ctx context.Context, cli *client.Client, label string) (removed int, err error) {
 	containers, err := cli.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
@@ -39,7 +39,7 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 			}
 			did, err := cli.ImageRemove(ctx, name, image.RemoveOptions{PruneChildren: true})
 			if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
-				continue // somebody else was faster: it is gone, or a container has it
+				continue // it was removed, or a container started using it, after the listing
 			}
 			if err != nil {
 				return removed, fmt.Errorf("remove image %s: %w", name, err)
@@ -54,6 +54,6 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 	return removed, nil
 }
 
-// builtAs reports whether name is that of an image of this kind that cartwheel has built. Labels do
-// not tell, because an image that a user derives from it inherits them.
+// builtAs reports whether name is a tag that cartwheel gives to images of this kind. Labels are
+// not enough, because derived images inherit them.
 func builtAs(name, kind string) bool { return strings.HasPrefix(name, "cartwheel-"+kind+":") }

@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/image"
 )
 
-func TestImagesThatOthersUseStay(t *testing.T) {
+func TestImagesInUseAreNotRemoved(t *testing.T) {
 	needEngine(t)
 	cli, err := connect(t.Context())
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 type (
 	// An Opener starts a process beside a node and returns its standard input and output.
 	Opener = inject.Opener
-	// A Shell runs scripts beside a node, one at a time, in an image of [ToolsImage].
+	// A Shell runs scripts one at a time in a node's sidecar, whose image is [ToolsImage].
 	Shell = inject.Shell
 	// A Site is a node's network namespace: its IPv4 address, and a [Shell] in it.
 	Site = inject.Site
@@ -21,7 +21,8 @@ type (
 	Network = inject.Network
 )
 
-// NewShell returns a shell whose bash starts with the first script, and again after it was lost.
+// NewShell returns a shell. Its bash process starts with the first script, and restarts if it is
+// lost.
 func NewShell(open Opener) Shell { return inject.NewShell(open, nil) }
 
 // NewNetwork installs rules at all sites. They stay until [RemoveRulesScript] runs there.

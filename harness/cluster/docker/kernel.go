@@ -17,9 +17,9 @@ const detectTimeout = 3 * time.Minute
 // A kernel says which faults the engine's machine supports.
 type kernel struct {
 	inject.Kernel
-	traces   bool   // one process may fail the system calls of another
-	untraced error  // why not
-	shaper   string // the image of the shaper, if that was tried
+	traces   bool   // ptrace is allowed, so strace can inject errors into system calls
+	untraced error  // why ptrace is not allowed
+	shaper   string // the shaper's image, if it was built
 }
 
 // Shapes lists the supported packet faults: loss by the packet filter, and all others by a shaper
@@ -33,7 +33,7 @@ func (c *Cluster) detectKernel() kernel {
 	defer cancel()
 	k, err := c.tryKernel(ctx)
 	if err = errors.Join(err, k.QueueErr); err != nil {
-		c.opts.Logger.Warn("packets cannot be shaped, or disks not disturbed, in every way",
+		c.opts.Logger.Warn("some packet or disk faults are not supported",
 			"err", err)
 	}
 	return k

@@ -12,18 +12,18 @@ import (
 	"cartwheel/harness"
 )
 
-// Limits of the end of a store. An orderly one takes a few seconds at most.
+// Timeouts for a store to exit. A graceful shutdown takes a few seconds at most.
 const (
 	killLimit = 20 * time.Second
 	termLimit = 15 * time.Second
-	// The first process of a container does not hear a signal that comes before it listens, as
-	// right after its start. So one that has not ended after this time is asked once more.
+	// askAgain is the time after which the stop signal is sent again. A container's PID 1 ignores
+	// signals until it has installed a handler, for example just after it starts.
 	askAgain = 5 * time.Second
 )
 
-// Kill ends the node's store by SIGKILL, also one that is paused, and returns when the
-// engine says that it does not run. Its volume, the pod's address, its published port
-// and its packet filter stay. Killing a dead node is no error.
+// Kill sends SIGKILL to the node's store, even if it is paused, and returns once the engine
+// reports that it has exited. The pod keeps its volume, address, published port and firewall
+// rules. Killing a dead node is not an error.
 func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "kill", n, func(r *running, p *pod) error {
 		kill := func(paused bool) error {
@@ -42,9 +42,9 @@ func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Terminate ends the node's store by SIGTERM and returns when the engine says that it does
-// not run. One that has not ended after 15 s runs on, and that is an error, as is a paused
-// one, which cannot obey. Terminating a dead node is no error.
+// Terminate sends SIGTERM to the node's store and returns once the engine reports that it has
+// exited. It returns an error if the store is paused, or is still running after 15 s; the store is
+// then left running. Terminating a dead node is not an error.
 func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "terminate", n, func(r *running, p *pod) error {
 		status, err := p.terminate(ctx, r.cli, termLimit)
@@ -64,7 +64,7 @@ func (p *pod) terminate(ctx context.Context, cli *client.Client,
 	var asked time.Time
 	return p.end(ctx, cli, patience, func(bool) error {
 		if time.Since(asked) < askAgain {
-			return nil // a second signal may mean something else to it
+			return nil // some stores treat a second signal as a forced exit
 		}
 		err := cli.ContainerKill(ctx, p.store(), cmp.Or(p.term, "SIGTERM"))
 		if err == nil {
@@ -74,10 +74,9 @@ func (p *pod) terminate(ctx context.Context, cli *client.Client,
 	})
 }
 
-// Restart starts the node's store again, on its volume and in its pod, and returns when it listens,
-// or takes long to. Should the pod have lost its rules, or its host container have ended, it gets
-// both back first. Restarting a running node is no error. A store that ends at once is one, with
-// what it said.
+// Restart starts the node's store again in its pod, and returns once it listens or after
+// listenLimit. It first restores the pod's host container and rules if they were lost. Restarting
+// a running node is not an error. If the store exits at once, the error includes its last output.
 func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "restart", n, func(r *running, p *pod) error {
 		state, err := r.cli.ContainerInspect(ctx, p.store())
@@ -96,10 +95,10 @@ func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 		}
 		c.skewAgain(ctx, r, n, p)
 		c.opts.Logger.Info("node restarted", "node", n)
-		if err := r.plan.attend(ctx, p); err != nil {
+		if err := r.plan.awaitListening(ctx, p); err != nil {
 			return err
 		}
-		return r.trace(ctx, n, p) // its disk is as bad as before
+		return r.trace(ctx, n, p) // reapply an active disk fault
 	})
 }
 
@@ -137,7 +136,7 @@ func (c *Cluster) Alive(ctx context.Context, n harness.NodeID) (bool, error) {
 	return state.State.Running, nil
 }
 
-// on changes the state of a node's store, one change at a time.
+// on calls change while it holds the node's lock, and adds what and the node to its error.
 func (c *Cluster) on(ctx context.Context, what string, n harness.NodeID, change func(*running,
 	*pod) error,
 ) error {
@@ -154,9 +153,8 @@ func (c *Cluster) on(ctx context.Context, what string, n harness.NodeID, change 
 // errStillRuns means that a store was asked to end and has not.
 var errStillRuns = errors.New("it still runs")
 
-// end calls for a store's end until it does not run, and returns its exit status. Only
-// the state counts: a signal that the engine refuses because the store has ended has
-// done its work.
+// end repeats call until the store has exited, and returns its exit status. It goes by the
+// observed state only, since the engine rejects a signal for a store that has just exited.
 func (p *pod) end(ctx context.Context, cli *client.Client, limit time.Duration,
 	call func(paused bool) error,
 ) (status int, err error) {

@@ -28,7 +28,7 @@ func lives(t *testing.T, c *Cluster, n harness.NodeID) int {
 	return strings.Count(logs.String(), "chatter serves\n")
 }
 
-func TestANodesLivesShareAddressRulesVolumeAndLogs(t *testing.T) {
+func TestRestartKeepsAddressRulesVolumeAndLogs(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
@@ -44,7 +44,7 @@ func TestANodesLivesShareAddressRulesVolumeAndLogs(t *testing.T) {
 		call func(context.Context, harness.NodeID) error
 	}{{"kill", c.Kill}, {"terminate", c.Terminate}} {
 		expectAlive(t, c, "before "+end.name, n, true)
-		for range 2 { // the second time it is dead
+		for range 2 { // the second call finds it dead
 			if err := end.call(ctx, n); err != nil {
 				t.Fatalf("%s: %v", end.name, err)
 			}
@@ -54,7 +54,7 @@ func TestANodesLivesShareAddressRulesVolumeAndLogs(t *testing.T) {
 		if said, err := ask(address, 300*time.Millisecond); err == nil {
 			t.Errorf("after %s: it said %q", end.name, said)
 		}
-		// Probes meet the host container alone, so rules are proven while the store is dead.
+		// Probes involve only the host container, so they verify rules while the store is dead.
 		all := clustertest.AllLinks(c.Nodes())
 		for _, when := range []string{"dead", "restarted"} {
 			got, err := c.Probe(ctx, all)
@@ -63,7 +63,7 @@ func TestANodesLivesShareAddressRulesVolumeAndLogs(t *testing.T) {
 				t.Errorf("%s and %s: got %v, %v; want n2->n1 cut and n1->n2 open", end.name, when,
 					got, err)
 			}
-			for range 2 { // the second time it runs
+			for range 2 { // the second call finds it running
 				if err := c.Restart(ctx, n); err != nil {
 					t.Fatalf("restart after %s: %v", end.name, err)
 				}
@@ -74,13 +74,13 @@ func TestANodesLivesShareAddressRulesVolumeAndLogs(t *testing.T) {
 			t.Errorf("after %s: published at %s, was %s", end.name, now, address)
 		}
 		if again := reach(t, address); again == first || !strings.Contains(again, "lives: ") {
-			t.Errorf("after %s: it says %q, as before: its volume does not know of another life",
+			t.Errorf("after %s: it says %q, as before: its volume did not record the restart",
 				end.name, again)
 		} else {
 			first = again
 		}
 		if got := lives(t, c, n); got != i+2 {
-			t.Errorf("after %s: logs tell of %d lives, want %d", end.name, got, i+2)
+			t.Errorf("after %s: logs show %d starts, want %d", end.name, got, i+2)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestAKillEndsAPause(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// as Pause does where the engine cannot
+	// Freeze the store as Pause does if the engine cannot pause.
 	bySignal := func(ctx context.Context, _ harness.NodeID) error {
 		p.stopped.Store(true)
 		return settle(ctx, r.cli, p, true, func() error {
@@ -128,7 +128,7 @@ func TestAKillEndsAPause(t *testing.T) {
 			t.Fatal(err)
 		}
 		if frozen, err := c.Paused(ctx, "n1"); err != nil || frozen {
-			t.Errorf("a new life begins paused: %v, %v", frozen, err)
+			t.Errorf("the restarted node is paused: %v, %v", frozen, err)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestARestartThatFailsSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := c.Restart(t.Context(), "n1")
-	for range 100 { // a process that ends a moment later is found by Alive
+	for range 100 { // the store may exit just after Restart returns
 		if alive, aerr := c.Alive(t.Context(), "n1"); aerr != nil || !alive {
 			break
 		}
@@ -177,8 +177,8 @@ func TestARestartThatFailsSaysWhy(t *testing.T) {
 	}
 }
 
-// A pod that has lost its network, and its rules with it, is whole again when its store is
-// restarted: its address, its published ports, the cut that is active, and the refusal of IPv6.
+// If a pod has lost its network namespace or its rules, restarting the store must restore its
+// address, its published ports, the active partition and the rules that block IPv6.
 func TestARestartedPodGetsItsRulesBack(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// commandsOf builds what people run: the command line, and a Ginkgo suite.
+// commandsOf builds the cartwheel command and a Ginkgo suite.
 func commandsOf(t *testing.T) (cartwheel, suite string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -29,7 +29,7 @@ func commandsOf(t *testing.T) (cartwheel, suite string) {
 	return cartwheel, suite
 }
 
-// ownedBy lists what carries the name of a run that a process made: such names end with its number.
+// ownedBy lists the objects of a process's runs, whose names end with its PID.
 func ownedBy(t *testing.T, pid int) (left inventory) {
 	t.Helper()
 	cli, err := connect(t.Context())
@@ -55,12 +55,12 @@ func ownedBy(t *testing.T, pid int) (left inventory) {
 	}
 }
 
-// TestNothingStaysOfRealRunsKilledAtAnyMoment is kill -9 of "cartwheel test" and of a suite at
-// random moments, from their first second to the end of their load, and "cartwheel clean" after
-// each; a cluster beside them goes on.
-func TestNothingStaysOfRealRunsKilledAtAnyMoment(t *testing.T) {
+// The test sends SIGKILL to "cartwheel test" and to a suite at random times between their start
+// and the end of their load. "cartwheel clean" must then remove everything, and leave another
+// running cluster alone.
+func TestCleanRemovesCommandsKilledAtRandomTimes(t *testing.T) {
 	needEngine(t)
-	t.Parallel() // with the other of its kind: a clean takes what any killed run left
+	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	cartwheel, suite := commandsOf(t)
 	beside := newBystander(t)
 	seed := rand.Uint64()
@@ -77,7 +77,7 @@ func TestNothingStaysOfRealRunsKilledAtAnyMoment(t *testing.T) {
 			"RESULTS="+t.TempDir())
 		return cmd
 	}
-	for i := range 4 { // the command or a suite, killed as it starts or after the first fault
+	for i := range 4 { // the command or a suite, killed during start-up or after a fault
 		var cmd *exec.Cmd
 		if i%2 == 1 {
 			cmd = ran(filepath.Join(root, "workloads", "cart"), suite, "-ginkgo.label-filter=chaos",
@@ -97,7 +97,7 @@ func TestNothingStaysOfRealRunsKilledAtAnyMoment(t *testing.T) {
 		pid := cmd.Process.Pid
 		v.kill(t)
 		before := ownedBy(t, pid)
-		// The engine may still be making what it was asked for, so that clean finds nothing yet.
+		// The engine may still be creating an object that the first clean does not see.
 		eventually(t, fmt.Sprintf("run %d, killed %s after it said %q, leaves nothing", i, moment,
 			words), func() (bool, string) {
 			said, err := ran(root, cartwheel, "clean").CombinedOutput()
@@ -114,7 +114,7 @@ func TestNothingStaysOfRealRunsKilledAtAnyMoment(t *testing.T) {
 	beside.unharmed(t)
 }
 
-// began starts a command whose words can be awaited.
+// began starts a command so that the test can wait for its output.
 func began(t *testing.T, cmd *exec.Cmd) victim {
 	t.Helper()
 	out, err := cmd.StdoutPipe()

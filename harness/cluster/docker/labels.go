@@ -12,25 +12,25 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
-// Labels of everything that a run makes.
+// Labels on the objects that a run creates.
 const (
 	labelOurs = "cartwheel"      // "true"
 	labelRun  = "cartwheel.run"  // the run's name
-	labelNode = "cartwheel.node" // containers and volumes: whose
+	labelNode = "cartwheel.node" // on containers and volumes: the node that they belong to
 	labelRole = "cartwheel.role" // containers: "host", "store", "companion", ...
-	labelPid  = "cartwheel.pid"  // the process that made it, for people
-	// where that process runs: its lease can be judged only there
+	labelPid  = "cartwheel.pid"  // the creating process, for diagnostics only
+	// the host name of that process; its lease can be checked only there
 	labelMachine = "cartwheel.machine"
-	labelLease   = "cartwheel.lease" // path of its locked file
-	labelSince   = "cartwheel.since" // when it began, Unix seconds
-	// sidecars: id of the container that they are attached to
+	labelLease   = "cartwheel.lease" // path of the process's lock file
+	labelSince   = "cartwheel.since" // when the run began, in Unix seconds
+	// on sidecars: the ID of the container that they are attached to
 	labelAttached = "cartwheel.attached"
-	// sidecars: the state in which that was found, for people
+	// on sidecars: that container's initial state, for diagnostics only
 	labelFound = "cartwheel.found"
 	labelImage = "cartwheel.image" // images, which outlive runs: "store" or "host"
 )
 
-// An owner is the process that a run's objects belong to, as its labels tell.
+// An owner is the process that created an object, according to the object's labels.
 type owner struct {
 	machine string
 	lease   string
@@ -51,14 +51,14 @@ func (o owner) labels(run string) map[string]string {
 func ownerOf(labels map[string]string) owner {
 	seconds, err := strconv.ParseInt(labels[labelSince], 10, 64)
 	if err != nil {
-		seconds = 0 // a label nobody could have written: treat it as old
+		seconds = 0 // treat an invalid label as very old
 	}
 	return owner{machine: labels[labelMachine], lease: labels[labelLease], since: time.Unix(seconds,
 		0)}
 }
 
-// Claim marks a run as live until release is called or this process dies. It returns the labels
-// for what the run makes, by which [Ownerless] judges it. It needs no engine.
+// Claim marks a run as live until release is called or this process dies. It returns the labels to
+// put on the run's objects, which [Ownerless] checks. It needs no engine.
 func Claim(ctx context.Context, run string) (labels map[string]string, release func(), err error) {
 	held, err := holdRun(ctx, run)
 	if err != nil {
@@ -69,7 +69,7 @@ func Claim(ctx context.Context, run string) (labels map[string]string, release f
 }
 
 // Unreleased reports whether a process has died with a [Claim] on a run whose name has the prefix.
-// Forget removes these claims.
+// Calling forget removes those claims.
 func Unreleased(prefix string) (some bool, forget func()) {
 	paths, _ := filepath.Glob(filepath.Join(leaseDir(), "run-"+prefix+"*.lock"))
 	paths = slices.DeleteFunc(paths, func(path string) bool {
@@ -83,8 +83,8 @@ func Unreleased(prefix string) (some bool, forget func()) {
 	}
 }
 
-// holdRun takes the lease of a run. Whoever looks for stale runs holds it for a moment, hence the
-// short wait.
+// holdRun acquires the lease of a run. It waits briefly, because a scan for stale runs holds the
+// lease for a moment.
 func holdRun(ctx context.Context, run string) (*lease, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -95,17 +95,17 @@ func holdRun(ctx context.Context, run string) (*lease, error) {
 	return held, nil
 }
 
-// Ownerless reports whether the run is gone that has made what has these labels.
+// Ownerless reports whether the run that created an object with these labels is gone.
 func Ownerless(labels map[string]string) bool {
 	return ownerOf(labels).stale(machine(), time.Now(), holderGone)
 }
 
-// abandonedAfter is the age at which a run counts as left behind even if its owner
-// cannot be asked. No run lasts that long.
+// abandonedAfter is the age at which a run counts as abandoned if its lease cannot be checked. No
+// run lasts that long.
 const abandonedAfter = 6 * time.Hour
 
-// stale reports whether the owner is gone. A live owner on this machine is never stale,
-// however old its run. An owner that cannot be judged from here is by its age.
+// stale reports whether the owner is gone. A live owner on this machine is never stale, however
+// old its run. If the lease cannot be checked from here, the run's age decides.
 func (o owner) stale(machine string, now time.Time, gone func(path string) (bool, error)) bool {
 	if o.machine == machine && o.lease != "" {
 		if dead, err := gone(o.lease); err == nil {
@@ -124,8 +124,8 @@ func machine() string {
 	return name
 }
 
-// ours selects everything that any run made, or one run if it is named. What has no run
-// was started by hand: it inherits the other labels from our images.
+// ours returns a filter for the objects of one run, or of all runs if run is empty. It requires
+// the run label, because containers that users start from our images inherit the other labels.
 func ours(run string) filters.Args {
 	of := labelRun
 	if run != "" {

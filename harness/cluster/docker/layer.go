@@ -29,7 +29,7 @@ func ProgramImage(ctx context.Context, base string, b Build) (ref string, err er
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
-	if base != "" { // its name may come to mean another image
+	if base != "" { // use the image's ID, since its tag may move
 		if err := obtain(ctx, cli, base); err != nil {
 			return "", err
 		}
@@ -49,7 +49,8 @@ func ProgramImage(ctx context.Context, base string, b Build) (ref string, err er
 	})
 }
 
-// selfOrProgram returns the running program if that is the one asked for, and fit for an image.
+// selfOrProgram returns the running executable if it is the requested program and is a static
+// Linux binary for arch. Otherwise it builds or finds the program.
 func (b Build) selfOrProgram(ctx context.Context, arch string) ([]byte, error) {
 	self, ok := debug.ReadBuildInfo()
 	if ok && self.Path == path.Join(self.Main.Path, b.main()) && b.Overlay == "" &&
@@ -60,7 +61,7 @@ func (b Build) selfOrProgram(ctx context.Context, arch string) ([]byte, error) {
 	return b.program(ctx, arch)
 }
 
-// Arch returns the kind of machine for which the engine builds images, such as amd64.
+// Arch returns the engine's architecture, such as amd64.
 func Arch(ctx context.Context) (string, error) {
 	cli, err := connect(ctx)
 	if err != nil {

@@ -11,9 +11,8 @@ import (
 	"time"
 )
 
-// A lease is a locked file. The kernel releases the lock when its process is gone, also
-// by kill -9, and children do not inherit it: so whoever can take the lock knows that
-// its holder is dead.
+// A lease is a locked file. The kernel releases the lock when its process exits, even by SIGKILL,
+// and children do not inherit it. So if the lock can be taken, its previous holder is dead.
 type lease struct {
 	path string
 	file *os.File
@@ -32,8 +31,8 @@ func acquire(name string) (*lease, error) {
 		return nil, fmt.Errorf("lease %s: %w", name, err)
 	}
 	path := filepath.Join(leaseDir(), name+".lock")
-	// A holder removes the file before it lets go of it, so a lock on a file that is no
-	// longer there is worth nothing: then try again.
+	// A holder removes the file before it unlocks it, so we may have locked a removed file. In
+	// that case, try again.
 	for range 100 {
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 		if err != nil {
@@ -54,7 +53,7 @@ func acquire(name string) (*lease, error) {
 	return nil, fmt.Errorf("lease %s: its file keeps vanishing", name)
 }
 
-// await takes the lease of that name once its holder lets go of it.
+// await waits until it can acquire the named lease.
 func await(ctx context.Context, name string) (*lease, error) {
 	for {
 		l, err := acquire(name)
@@ -67,7 +66,7 @@ func await(ctx context.Context, name string) (*lease, error) {
 	}
 }
 
-// release lets go of the lease. A second time it does nothing.
+// release releases the lease. It is idempotent.
 func (l *lease) release() {
 	if l == nil || l.file == nil {
 		return
@@ -78,8 +77,7 @@ func (l *lease) release() {
 	l.file = nil
 }
 
-// dropLease removes the file that a killed process has left, if it is one of this user's
-// and nobody holds it.
+// dropLease removes the lock file of a killed process, if it belongs to this user and is unlocked.
 func dropLease(path string) {
 	name, ok := strings.CutSuffix(filepath.Base(path), ".lock")
 	if !ok || filepath.Dir(path) != leaseDir() {
@@ -99,9 +97,9 @@ func sameFile(f *os.File, path string) bool {
 	return err == nil && os.SameFile(a, b)
 }
 
-// holderGone reports whether the process that held the lease at path is gone: it left no
-// file, or one that nobody has locked. It changes nothing. When it cannot tell, as with
-// another user's file, it says so by an error.
+// holderGone reports whether the process that held the lease at path is gone: the file is missing
+// or unlocked. It changes nothing. It returns an error if it cannot tell, as with another user's
+// file.
 func holderGone(path string) (bool, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -111,7 +109,7 @@ func holderGone(path string) (bool, error) {
 		return false, fmt.Errorf("lease: %w", err)
 	}
 	defer func() { _ = f.Close() }()
-	// A shared lock does not get in the way of others who ask the same question.
+	// A shared lock does not block concurrent checks.
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return false, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// pull pulls an image from a fake engine that has none, and returns the credentials that it got.
+// pull pulls an image through a fake engine, and returns the credentials that the engine received.
 func pull(t *testing.T, image string, status int) (registry.AuthConfig, error) {
 	t.Helper()
 	sent := make(chan string, 1)

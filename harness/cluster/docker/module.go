@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// labelVersion is the label in which an image of [ModuleImage] has its module's version.
+// labelVersion is the label that holds the module version of an image built by [ModuleImage].
 const labelVersion = "cartwheel.version"
 
 // A Module is a program that is built from a published Go module, without cgo.
@@ -27,9 +27,9 @@ type Module struct {
 	Base    string // the image to which it is added; default: an empty one
 }
 
-// ModuleImage makes an image with a program of others, unless it is there, and returns its name. It
-// needs the go command and no image registry. The name depends only on m, so a later call builds
-// and downloads nothing, and v1.35 stays what it was the first time.
+// ModuleImage builds an image with a third-party Go program, unless it exists, and returns its
+// name. It needs the go command, but no image registry. The name depends only on m, so a later
+// call builds and downloads nothing, and v1.35 keeps the patch version that it first resolved to.
 func ModuleImage(ctx context.Context, b Build, m Module) (string, error) {
 	what := m.Package + "@" + m.Version
 	if b.Logger == nil {
@@ -97,9 +97,8 @@ func (m Module) compile(ctx context.Context, arch string) (binary []byte, versio
 	return binary, strings.TrimPrefix(info.Main.Version, "v"), nil
 }
 
-// StoreVersion returns the version of the store in an image: that of its module if [ModuleImage]
-// made it, and that of the first package if [PackagesImage] did. Of other images it is not known,
-// and empty.
+// StoreVersion returns the version of the store in an image: the module's version for a
+// [ModuleImage], and the first package's for a [PackagesImage]. It returns "" for other images.
 func StoreVersion(ctx context.Context, image string, packages []string) (string, error) {
 	cli, err := connect(ctx)
 	if err != nil {

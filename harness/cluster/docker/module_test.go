@@ -14,8 +14,8 @@ import (
 	"github.com/docker/docker/api/types/image"
 )
 
-// publish makes a folder the only source of Go modules. It has v1.2.3 of one module, with a library
-// at its root and a program in cmd.
+// publish points GOPROXY at a directory that serves v1.2.3 of one module, with a library at its
+// root and a program in cmd.
 func publish(t *testing.T, path string) {
 	t.Helper()
 	mod := []byte("module " + path + "\n\nreplace a.example/beside => ../beside\n")

@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	subnetsTried = 12 // on how many of the free subnets the engine may refuse to create a network
+	subnetsTried = 12 // how many free subnets are tried before giving up
 	firstHost    = 11 // node i has the subnet's address firstHost+i; the gateway has 1
 )
 
-// subnets are those that runs choose from: 10.213.0.0/24 and up.
+// subnet returns the i-th subnet that runs can use, starting at 10.213.0.0/24.
 func subnet(i int) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 213, byte(i), 0}), 24)
 }
 
-// hostAddress is the i-th node's.
+// hostAddress returns the address of the i-th node in a subnet.
 func hostAddress(s netip.Prefix, i int) netip.Addr {
 	a := s.Addr().As4()
 	a[3] = byte(firstHost + i)
 	return netip.AddrFrom4(a)
 }
 
-// candidates orders the subnets that do not overlap with any in use. Runs begin at
-// different places, so that those which start together rarely want the same.
+// candidates returns the subnets that overlap none in use. The order depends on the run's name, so
+// that concurrent runs rarely choose the same subnet.
 func candidates(run string, used []netip.Prefix) []netip.Prefix {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(run)) // a hash never fails
@@ -50,9 +50,9 @@ next:
 	return free
 }
 
-// createNetwork makes the run's network and returns its id and subnet. Another run may
-// take a subnet between our look and our creation; the engine then refuses, in words that
-// differ from version to version. So on a refusal it looks again and takes the next.
+// createNetwork creates the run's network and returns its ID and subnet. Another run may take a
+// subnet after we list them, and the engine's error for that varies by version. So after any error
+// it lists the subnets again and tries the next.
 func createNetwork(ctx context.Context, cli *client.Client, run string,
 	labels map[string]string,
 ) (string, netip.Prefix, error) {
@@ -101,8 +101,8 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 	return "", netip.Prefix{}, fmt.Errorf("network: %w", errors.Join(refusals...))
 }
 
-// usedSubnets are those of the engine's networks and of this machine's interfaces, which
-// the engine does not look at when it is told a subnet.
+// usedSubnets returns the subnets of the engine's networks and of this machine's interfaces. The
+// engine does not check the interfaces when it is given an explicit subnet.
 func usedSubnets(ctx context.Context, cli *client.Client) ([]netip.Prefix, error) {
 	networks, err := cli.NetworkList(ctx, network.ListOptions{})
 	if err != nil {
@@ -128,9 +128,9 @@ func usedSubnets(ctx context.Context, cli *client.Client) ([]netip.Prefix, error
 	return used, nil
 }
 
-// uninterrupted makes an engine call that creates something. A call that is given up may
-// still create it, after we have looked for what to remove; so it is not given up: if ctx
-// has ended it is not made, and otherwise it is waited for.
+// uninterrupted makes an engine call that creates something, and does not let ctx cancel it. A
+// canceled call could still create the object after clean-up has run. If ctx is already done, the
+// call is not made.
 func uninterrupted(ctx context.Context, f func(context.Context) error) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -17,7 +17,7 @@ const (
 	// port. A store that listens may still have to elect a leader.
 	onceRetries = time.Minute
 	oncePause   = time.Second // between two attempts
-	onceOutput  = 4 << 10     // bytes at the end of its output that an error repeats
+	onceOutput  = 4 << 10     // how many trailing bytes of output an error includes
 )
 
 // Exit statuses with which shells and the engine report a command that could not be run.
@@ -30,23 +30,22 @@ const (
 // never started again, even if callers stop waiting for it.
 type setup struct {
 	steps int
-	// run runs a command to its end
+	// run runs a command and waits for it to exit.
 	run func(ctx context.Context, step int) (output string, status int, err error)
 	// listening reports whether all nodes have opened the port for clients
 	listening func(ctx context.Context) bool
 
 	running sync.WaitGroup
-	abort   atomic.Pointer[context.CancelFunc] // of the last attempt
+	abort   atomic.Pointer[context.CancelFunc] // cancels the last attempt
 
 	busy    chan struct{} // holds a token while the fields below are used
 	next    int           // the first command that has not succeeded
-	attempt chan error    // receives the result of the command that runs; nil: none does
-	failed  error         // of the last attempt
-	failing time.Time     // since when it has failed although the nodes listen
+	attempt chan error    // receives the result of the running command; nil if none runs
+	failed  error         // the last attempt's error
+	failing time.Time     // time of the first failure after all nodes were listening
 }
 
-// advance runs the commands that are left, up to the first failure. Before each, ready must
-// succeed.
+// advance runs the remaining commands, up to the first failure. It calls ready before each.
 func (s *setup) advance(ctx context.Context, ready func() error) error {
 	if err := lock(ctx, s.busy); err != nil {
 		return err

@@ -15,11 +15,11 @@ import (
 func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
 	const s = time.Second
 	for name, c := range map[string]struct {
-		takes   time.Duration // each attempt of the second command
-		status  int           // with which it fails
+		takes   time.Duration // duration of each attempt of the second command
+		status  int           // its exit status when it fails
 		until   time.Duration // when it stops failing
 		listens time.Duration // when the nodes open their port
-		runs    []int         // of both commands
+		runs    []int         // expected number of attempts of each command
 		err     string
 	}{
 		"slow":              {takes: 100 * s, runs: []int{1, 1}},
@@ -45,7 +45,8 @@ func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
 					},
 				}
 				var err error
-				for range 200 { // a caller that is impatient, and goes on after the end
+				// the caller times out often, and keeps calling after the setup ends
+				for range 200 {
 					ctx, cancel := context.WithTimeout(t.Context(), 2*s)
 					err = once.advance(ctx, func() error { return nil })
 					cancel()

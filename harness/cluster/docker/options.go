@@ -16,46 +16,46 @@ import (
 
 // Options say what a [Cluster] runs.
 type Options struct {
-	Run   string // name of the run, in labels and names; unique among live runs; required
+	Run   string // the run's name, unique among live runs; required
 	Nodes int    // default 5, at most 64
-	Image string // of the store; see [StoreImage]; required
+	Image string // the store's image, see [StoreImage]; required
 	// Upgrade is the image to which [Cluster.Upgrade] moves a node. Default: there is none.
 	Upgrade string
-	// Command is what a node's store container runs, after the image's entry point. Members
-	// are the addresses of all nodes as they reach each other, host:port. It may be called
-	// for several nodes at once. Default: the image's own command.
+	// Command returns the arguments for the entry point of a node's store container. members has
+	// the host:port at which each node is reached by the others. It may be called concurrently.
+	// Default: the image's own command.
 	Command func(n harness.NodeID, members map[harness.NodeID]string) []string
-	// Join is what the store container runs of a machine that was added or wiped: its node is
-	// called name, is reached by the others at address, and finds the cluster at seeds. Default:
-	// there are no such machines.
+	// Join is like Command for a node that was added or wiped. The node has the given name and
+	// address, and contacts the cluster at seeds. Default: nodes cannot join.
 	Join func(name harness.NodeID, address string, seeds []string) []string
 	Port int // TCP port on which the store serves, in the pod; required
-	// AdminPort is another TCP port of the store's, for the harness's own questions: it is
-	// published as well, and cutting clients off leaves it alone. Default: none, so that
-	// a node that is cut off from clients cannot be asked either.
+	// AdminPort is a second TCP port of the store, for the harness's own requests. It is also
+	// published, and partitions from clients do not block it. Default: none, so the harness cannot
+	// query a node that is partitioned from clients.
 	AdminPort int
-	Env       []string // of the store, NAME=value
-	User      string   // of the store, uid:gid; default 65532:65532
+	Env       []string // the store's environment, as NAME=value
+	User      string   // the store's uid:gid; default 65532:65532
 	Data      string   // where the store keeps its data, a volume; default /data
-	Damage    Damage   // how the files there may be damaged
+	Damage    Damage   // how the data files may be damaged
 
-	// Custom is what an image of others wants; default: the image is like that of our own store.
+	// Custom configures a third-party image. Default: the image is like the reference store's.
 	Custom *Custom
 
-	// ClockFile is where the store, in its container, looks for a text that says how wrong
-	// its clock is: "offset=1m0s drift=0.5 strobe=2s since=<Unix nanoseconds>", empty if it
-	// is right. Only pods on Kubernetes get it: a [Cluster] skews any store without such a file.
+	// ClockFile is the path of a file in the container from which the store reads its clock skew:
+	// "offset=1m0s drift=0.5 strobe=2s since=<Unix nanoseconds>", or empty for none. Only
+	// Kubernetes pods use it; a [Cluster] can skew any store without it.
 	ClockFile string
 	// Wall asks a node's store for its time. Default: a process of ours measures the offset.
 	Wall func(ctx context.Context, c harness.Cluster, n harness.NodeID) (time.Time, error)
 
-	// Capture is a filter of tcpdump's: what every node receives and sends that matches is
-	// recorded, see [Cluster.Capture]. In it nodes go by name, and clients are the host "clients".
-	// [CaptureAll] is what it says. Default: nothing is recorded.
+	// Capture is a tcpdump filter. Matching packets are recorded at every node, see
+	// [Cluster.Capture]. The filter may use node names, and the host name "clients". See also
+	// [CaptureAll]. Default: nothing is recorded.
 	Capture string
 
-	HostImage string // of the host containers; default: built by [HostImage]
-	// the checkout, to build the shaper from; default: around the working directory
+	HostImage string // image of the host containers; default: built by [HostImage]
+	// Root is the checkout to build the shaper from. Default: the one that contains the working
+	// directory.
 	Root string
 
 	// Bind is the address of the engine's machine on which stores are published; default
@@ -64,11 +64,11 @@ type Options struct {
 	Logger *slog.Logger // default discards
 }
 
-// Limits of what a cluster does on its own behalf.
+// Limits of a cluster.
 const (
 	nodesMax    = 64
-	callTimeout = 30 * time.Second // an engine call that must not be interrupted
-	stopTimeout = 15 * time.Second // removing everything
+	callTimeout = 30 * time.Second // for an engine call that must not be canceled
+	stopTimeout = 15 * time.Second // for removing all of a run's objects
 )
 
 func (o Options) withDefaults() Options {
@@ -108,7 +108,7 @@ func (o Options) validate() error {
 		complain("port %d: want 1 to 65535", o.Port)
 	}
 	if o.AdminPort < 0 || o.AdminPort > 65535 || o.AdminPort == o.Port {
-		complain("admin port %d: want 1 to 65535, and another than the port", o.AdminPort)
+		complain("admin port %d: want 1 to 65535, different from the client port", o.AdminPort)
 	}
 	if !strings.HasPrefix(o.Data, "/") {
 		complain("data directory %q: not an absolute path", o.Data)

@@ -31,8 +31,8 @@ func PackagesImage(ctx context.Context, b Build, packages ...string) (string, er
 	return ref, wrap(err, "%s", what)
 }
 
-// PackageVersion returns the version of a package in an image of [PackagesImage], as the program's
-// authors write it.
+// PackageVersion returns the upstream version of a Debian package in an image built by
+// [PackagesImage].
 func PackageVersion(ctx context.Context, image, name string) (version string, err error) {
 	cli, err := connect(ctx)
 	if err != nil {
@@ -50,7 +50,7 @@ func PackageVersion(ctx context.Context, image, name string) (version string, er
 	return version, wrap(err, "version of %s", name)
 }
 
-// Pull brings an image that is not there from its registry.
+// Pull pulls an image from its registry, unless it is present.
 func Pull(ctx context.Context, ref string) error {
 	cli, err := connect(ctx)
 	if err != nil {

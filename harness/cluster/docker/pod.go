@@ -33,20 +33,22 @@ import (
 type pod struct {
 	inject.Node // its shell runs in the host container
 	host        string
-	storeID     atomic.Value // string; another container after a wipe
-	capture     string       // the container that records packets; none if they are not recorded
-	// how the store's container was made; nil for an attached one
+	storeID     atomic.Value // string; changes after a wipe
+	capture     string       // the tcpdump container; empty without capture
+	// made is the specification of the store's container, or nil for an attached node.
 	made atomic.Pointer[blueprint]
-	// holds one token while the store is frozen, thawed, ended, started or wiped
+	// busy is a lock that is held while the store is paused, resumed, stopped, started or wiped.
 	busy    chan struct{}
-	stopped atomic.Bool // frozen by SIGSTOP, where the engine cannot pause
-	term    string      // the signal that asks the store to end; default SIGTERM
-	wiped   int         // how often the store's volume was made again; guarded by busy
+	stopped atomic.Bool // frozen by SIGSTOP instead of the engine's pause
+	term    string      // the store's stop signal; default SIGTERM
+	wiped   int         // how often the store's volume was recreated; guarded by busy
 
-	// Of the store's disk; guarded by busy.
-	fault  harness.DiskFault // active, also after a restart
-	tracer string            // its container; none without a fault, or while the store is dead
-	// calls hit by tracers of this fault that are gone, or files damaged by it
+	// The state of disk faults, guarded by busy.
+	fault harness.DiskFault // the active fault, which persists across restarts
+	// the strace container; empty without a fault, or if the store is dead
+	tracer string
+	// hit counts the calls that this fault's earlier tracers affected, or the files that it
+	// damaged.
 	hit   uint64
 	files fileDamage
 }
@@ -61,9 +63,9 @@ type plan struct {
 	labels    map[string]string
 	hostImage string
 	network   string
-	within    netip.Prefix // addresses of the network
-	peers     []peer       // that the cluster begins with
-	device    string       // whose packets are recorded; default eth0
+	within    netip.Prefix // the network's subnet
+	peers     []peer       // the initial nodes
+	device    string       // the device to capture on; default eth0
 	unstarted bool         // start leaves the store's container stopped
 	onLoop    bool         // data volumes are on loop devices, see power.go
 }
@@ -76,8 +78,8 @@ type peer struct {
 
 func (p *plan) gateway() netip.Addr { return p.within.Addr().Next() }
 
-// location is where a pod with that address is. The engine forwards published ports from the
-// network's gateway.
+// location returns the location of a pod with the given address. The engine forwards published
+// ports from the network's gateway.
 func (p *plan) location(address netip.Addr) *inject.Location {
 	return &inject.Location{
 		Addresses: []inject.Address{{Network: p.network, IP: address}},
@@ -87,13 +89,13 @@ func (p *plan) location(address netip.Addr) *inject.Location {
 	}
 }
 
-// planned is the location of one of the peers, whose pod may not exist yet.
+// planned returns the location of a peer, whose pod may not exist yet.
 func (p *plan) planned(n harness.NodeID) *inject.Location {
 	i := slices.IndexFunc(p.peers, func(m peer) bool { return m.node == n })
 	return p.location(p.peers[i].address)
 }
 
-// reached are the addresses at which peers reach each other.
+// reached returns the addresses at which peers reach each other.
 func (p *plan) reached() map[harness.NodeID]string {
 	members := map[harness.NodeID]string{}
 	for _, m := range p.peers {
@@ -106,7 +108,7 @@ func (p *plan) reach(m peer) string {
 	return net.JoinHostPort(m.address.String(), strconv.Itoa(p.opts.Port))
 }
 
-// startAll starts all pods at once and returns them with the packet filter that works.
+// startAll starts all pods concurrently, and returns them with their iptables backend.
 func (p *plan) startAll(ctx context.Context) (map[harness.NodeID]*pod, string, error) {
 	members := p.reached()
 	return p.each(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
@@ -114,7 +116,7 @@ func (p *plan) startAll(ctx context.Context) (map[harness.NodeID]*pod, string, e
 	})
 }
 
-// each makes the pods of all peers at once.
+// each calls start concurrently for all peers, and collects the pods.
 func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod, string,
 	error),
 ) (map[harness.NodeID]*pod, string, error) {
@@ -138,11 +140,11 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 		closeShells(pods)
 		return nil, "", err
 	}
-	// One kernel gives all pods the same answer. If not, one of them met a passing failure,
-	// and rules of two kinds in one cluster are not worth having.
+	// All pods share one kernel, so they should detect the same backend. A difference means a
+	// transient failure, and mixing backends in one cluster is not supported.
 	if len(backends) != 1 {
 		closeShells(pods)
-		return nil, "", errors.New("pods found different packet filters to work")
+		return nil, "", errors.New("the pods detected different iptables backends")
 	}
 	for backend := range backends {
 		return pods, backend, nil
@@ -157,8 +159,8 @@ func closeShells(pods map[harness.NodeID]*pod) {
 	}
 }
 
-// start makes one pod. The store's container is made while the host's starts, and started
-// only when the rules are in place.
+// start starts one pod. The store's container is created while the host container starts, and is
+// started only after the rules are installed.
 func (p *plan) start(ctx context.Context, self peer, command []string) (made *pod, backend string,
 	err error,
 ) {
@@ -183,7 +185,7 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 		if err != nil {
 			return err
 		}
-		return p.bring(both, self, id)
+		return p.copyFiles(both, self, id)
 	})
 	eg.Go(func() (err error) {
 		if err = p.run(both, made.host); err != nil {
@@ -204,7 +206,7 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 	if err := p.run(ctx, made.store()); err != nil {
 		return nil, "", fmt.Errorf("store container: %w", err)
 	}
-	return made, backend, p.attend(ctx, made)
+	return made, backend, p.awaitListening(ctx, made)
 }
 
 // equip installs a pod's rules and starts its packet capture. It returns the iptables backend that
@@ -218,12 +220,12 @@ func (p *plan) equip(ctx context.Context, self peer, made *pod,
 	return backend, p.startCapture(ctx, self, made)
 }
 
-// attendLimit limits the wait for a store to listen. A slower start is not an error: callers keep
+// listenLimit limits the wait for a store to listen. A slower start is not an error: callers keep
 // waiting.
-const attendLimit = 5 * time.Second
+const listenLimit = 5 * time.Second
 
-// listenScript ends as soon as somebody listens at a port, or soon after attendLimit. It waits
-// without a process of its own: to begin one costs a busy machine more than the look.
+// listenScript exits once a process listens on a port, or soon after listenLimit. It sleeps with a
+// builtin, because on a busy machine starting a process costs more than the check.
 const listenScript = `printf -v port %04X "$1"
 exec 9<> <(:) # a pipe to which nobody writes
 for ((i = 0; i < 125; i++)); do
@@ -231,23 +233,23 @@ for ((i = 0; i < 125; i++)); do
 	read -rt 0.04 -u 9
 done`
 
-// attend waits until a store that was started listens, or has ended, and then says why.
-func (p *plan) attend(ctx context.Context, made *pod) error {
-	brief, enough := context.WithTimeout(ctx, attendLimit)
+// awaitListening waits until a newly started store listens or exits. If it exits, the error says why.
+func (p *plan) awaitListening(ctx context.Context, made *pod) error {
+	brief, enough := context.WithTimeout(ctx, listenLimit)
 	defer enough()
 	ended, broken := p.cli.ContainerWait(brief, made.store(), container.WaitConditionNotRunning)
 	listens, asked := context.WithCancel(brief)
 	var asking sync.WaitGroup
 	asking.Go(func() {
 		defer asked()
-		// Whatever it says, the store's own state counts.
+		// Ignore the result: the container's state is checked below.
 		_, _ = made.Shell.Run(brief, "", "bash", "-c", listenScript, "listen",
 			strconv.Itoa(p.opts.Port))
 	})
 	select {
 	case <-ended:
 	case err := <-broken:
-		p.opts.Logger.Debug("waiting for the store's end ended", "err", err)
+		p.opts.Logger.Debug("stopped waiting for the store to exit", "err", err)
 	case <-listens.Done():
 	}
 	enough()
@@ -284,16 +286,15 @@ func discard(ctx context.Context, cli *client.Client, id string) {
 	_ = cli.ContainerRemove(alone, id, container.RemoveOptions{Force: true})
 }
 
-// A recipe is what the engine wants to know about a container.
+// A recipe holds the arguments for creating a container.
 type recipe struct {
-	config *container.Config // its labels are those of the run, and these
+	config *container.Config // create adds the run's labels to it
 	host   *container.HostConfig
 	net    *network.NetworkingConfig
-	name   string // default: after the run, the node and the container's role
+	name   string // default: derived from the run, the node and the role
 }
 
-// exposed are the ports that are published, as the engine writes them: that of clients, and that of
-// the harness's own questions if there is one.
+// exposed returns the ports to publish: the client port, and the admin port if there is one.
 func (p *plan) exposed() (ports nat.PortSet, bindings nat.PortMap) {
 	ports, bindings = nat.PortSet{}, nat.PortMap{}
 	for _, port := range []int{p.opts.Port, p.opts.AdminPort} {
@@ -307,8 +308,8 @@ func (p *plan) exposed() (ports nat.PortSet, bindings nat.PortMap) {
 
 func tcp(port int) nat.Port { return nat.Port(strconv.Itoa(port) + "/tcp") }
 
-// toolbox describes a container that idles, with the tools of the host image at hand. Its only
-// right beyond an ordinary process's is to change its network.
+// toolbox describes an idle container with the tools of the host image. Its only capabilities are
+// for changing its network.
 func (p *plan) toolbox(on container.NetworkMode) recipe {
 	yes := true
 	return recipe{
@@ -344,7 +345,7 @@ func (p *plan) hostConfig(self peer) recipe {
 	return r
 }
 
-// command is what the store of a node runs with which the cluster begins; nil: what its image says.
+// command returns the store's arguments for an initial node, or nil for the image's default.
 func (p *plan) command(n harness.NodeID, members map[harness.NodeID]string) []string {
 	if p.opts.Command == nil {
 		return nil
@@ -352,9 +353,9 @@ func (p *plan) command(n harness.NodeID, members map[harness.NodeID]string) []st
 	return p.opts.Command(n, members)
 }
 
-// storeConfig describes the container of the store: no rights, no writable file outside
-// its data volume. A new volume takes over the owner of the image's directory at its
-// path, which is how an ordinary user comes to own it.
+// storeConfig describes the store's container, which has no capabilities and can write only to its
+// data volume. A new volume inherits the owner of the image's directory at that path, so the
+// unprivileged user owns it.
 func (p *plan) storeConfig(self peer, host string, command []string) recipe {
 	config := &container.Config{
 		Image: p.opts.Image, Env: p.opts.Env, User: p.opts.User,
@@ -368,7 +369,7 @@ func (p *plan) storeConfig(self peer, host string, command []string) recipe {
 			CapDrop:        []string{"ALL"},
 			SecurityOpt:    []string{"no-new-privileges"},
 			Mounts:         []mount.Mount{p.volume(self.node, "data", p.opts.Data)},
-			// The logs must be readable through the engine, whatever its default.
+			// The logs must be readable through the API, whatever the default log driver is.
 			LogConfig: container.LogConfig{
 				Type:   "json-file",
 				Config: map[string]string{"max-size": "64m", "max-file": "2"},
@@ -448,10 +449,10 @@ func (p *plan) locate(ctx context.Context, made *pod) error {
 	return errors.Join(cerr, aerr)
 }
 
-// lastLines is how much of a log tells why a store does not run.
+// lastLines is how many log lines are shown to explain why a store is not running.
 const lastLines = "20"
 
-// stillRuns says why a store has ended, if it has.
+// stillRuns returns nil if the store is running, or else [ErrEnded] with its last log lines.
 func stillRuns(ctx context.Context, cli *client.Client, id string) error {
 	state, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
@@ -464,12 +465,12 @@ func stillRuns(ctx context.Context, cli *client.Client, id string) error {
 	if err := copyLogs(ctx, cli, id, container.LogsOptions{Tail: lastLines}, &last); err != nil {
 		fmt.Fprintf(&last, "(no logs: %v)", err)
 	}
-	return fmt.Errorf("%w with status %d; it said:\n%s", ErrEnded, state.State.ExitCode,
+	return fmt.Errorf("%w with status %d; its output:\n%s", ErrEnded, state.State.ExitCode,
 		last.String())
 }
 
-// copyLogs writes what a container has printed, both streams in order: all, or what the options
-// choose.
+// copyLogs writes a container's standard output and standard error, interleaved. what can limit
+// the range.
 func copyLogs(ctx context.Context, cli *client.Client, id string, what container.LogsOptions,
 	w io.Writer,
 ) error {
@@ -482,7 +483,7 @@ func copyLogs(ctx context.Context, cli *client.Client, id string, what container
 	return errors.Join(err, logs.Close())
 }
 
-// logsOf is all that a container has printed.
+// logsOf returns a container's whole log.
 func logsOf(ctx context.Context, cli *client.Client, id string) (string, error) {
 	var b strings.Builder
 	err := copyLogs(ctx, cli, id, container.LogsOptions{}, &b)

@@ -37,7 +37,7 @@ const (
 // loopDisks is the state of a cluster's disks that can lose power.
 type loopDisks struct {
 	try     sync.Once
-	refused error       // why the engine cannot have them; read it after try
+	refused error       // why the engine does not support them; valid after try
 	wanted  atomic.Bool // PreparePower has succeeded
 	flushed sync.Map    // nodes whose setup has been written to their disk
 }
@@ -107,7 +107,8 @@ func tryPower(ctx context.Context, cli *client.Client, hostImage string) error {
 	})
 }
 
-// startIdleOnLoop starts a pod whose store is a host container, with its data on a loop device.
+// startIdleOnLoop starts a pod with an idle container in place of the store, and its data on a
+// loop device.
 func (p *plan) startIdleOnLoop(ctx context.Context, n harness.NodeID) (*pod, error) {
 	p.onLoop = true
 	r := p.toolbox("none")
@@ -146,7 +147,7 @@ func (p *plan) provideDisk(ctx context.Context, self peer) error {
 	if _, err := p.cli.VolumeInspect(ctx, name); !errdefs.IsNotFound(err) {
 		return err
 	}
-	step := "clear" // the node was wiped, and keeps its device
+	step := "clear" // a wiped node reuses its device
 	_, err := p.cli.ContainerInspect(ctx, p.name(self, keeperRole))
 	if errdefs.IsNotFound(err) {
 		step = "attach"
@@ -266,7 +267,7 @@ func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod) (cut ha
 // freezeAll freezes all processes of a store, unless it is frozen or dead. It reports whether it
 // did.
 func (p *pod) freezeAll(ctx context.Context, cli *client.Client) (froze bool, err error) {
-	err = insist(ctx, func() error {
+	err = retryBriefly(ctx, func() error {
 		state, err := cli.ContainerInspect(ctx, p.store())
 		if err != nil || !state.State.Running || state.State.Paused {
 			return err

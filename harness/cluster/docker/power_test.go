@@ -67,8 +67,8 @@ func (p loopPod) inKeeper(t *testing.T, script string) string {
 	return p.script(t, p.plan.name(peer{node: p.node}, keeperRole), script)
 }
 
-// The guard is only ever aimed at a second loop device that this test has made. Were it broken, any
-// other directory would stop a disk of the machine.
+// The test tries the guard only on a second loop device that it has created. If the guard were
+// broken, trying any other directory would shut down one of the machine's disks.
 func TestOnlyTheRunsOwnLoopDeviceIsShutDown(t *testing.T) {
 	onLoop(t, []harness.NodeID{"other", "own"}, func(pods []loopPod) {
 		other, own := pods[0], pods[1]

@@ -12,16 +12,15 @@ import (
 	"runtime"
 )
 
-// errNoProgram means that an image lacks the program that it is made of.
+// errNoProgram means that the binary for an image can be neither found nor built.
 var errNoProgram = errors.New("no program for the image")
 
-// installed is where an installation keeps programs for images, seen from the folder of cartwheel
-// itself. Below it each kind of machine has a folder, such as linux-arm64: that of the engine need
-// not be ours.
+// installed is the directory of the installed binaries for images, relative to the cartwheel
+// executable. It has a subdirectory per architecture, such as linux-arm64, because the engine's
+// may differ from ours.
 const installed = "../lib/cartwheel"
 
-// An origin says where a program for an image comes from: a file that is ready, or else a checkout
-// to build it from.
+// An origin is the source of a binary for an image: a prebuilt file, or else a checkout.
 type origin struct{ file, root string }
 
 func (o origin) String() string {
@@ -31,7 +30,7 @@ func (o origin) String() string {
 	return "built from " + o.root
 }
 
-// origin finds the program for the engine's kind of machine.
+// origin locates the program for the engine's architecture.
 func (b Build) origin(arch string) (origin, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -43,9 +42,9 @@ func (b Build) origin(arch string) (origin, error) {
 	return b.originFor(self, arch)
 }
 
-// originFor finds the program for whoever runs the file self. In a checkout people want to see what
-// they have changed, so that comes first. Then comes what was installed with this file, and last
-// the checkout that it was built from.
+// originFor locates the program, given the path of the running executable. The current checkout
+// comes first, so that local changes take effect. Next come the binaries installed with the
+// executable, and last the checkout that it was built from.
 func (b Build) originFor(self, arch string) (origin, error) {
 	root, err := checkout(b.Root)
 	_, noGo := exec.LookPath("go")
@@ -57,7 +56,7 @@ func (b Build) originFor(self, arch string) (origin, error) {
 	if _, err := os.Stat(file); err == nil && b.Overlay == "" {
 		return origin{file: file}, nil
 	}
-	// With -trimpath the compiler keeps no folder.
+	// With -trimpath, source is not an absolute path and is skipped.
 	_, source, _, _ := runtime.Caller(0)
 	for _, near := range []string{self, source} {
 		if root, err := checkout(near); err == nil && filepath.IsAbs(near) && noGo == nil {
@@ -78,7 +77,7 @@ func ShaperProgram(ctx context.Context, arch string) ([]byte, error) {
 	return Build{Package: "./harness/cmd/shaper"}.program(ctx, arch)
 }
 
-// program returns the static binary for the engine's kind of machine.
+// program returns the static binary for the given architecture.
 func (b Build) program(ctx context.Context, arch string) ([]byte, error) {
 	from, err := b.origin(arch)
 	if err != nil {

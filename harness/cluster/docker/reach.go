@@ -13,19 +13,19 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// locals are what this machine has to reach containers by.
+// locals describes how this machine can reach containers.
 type locals struct {
-	own     func(netip.Addr) bool   // an address of this machine
-	bridges map[string]netip.Prefix // by network: this machine's address on its bridge
+	own     func(netip.Addr) bool   // reports whether an address is this machine's
+	bridges map[string]netip.Prefix // this machine's address on each network's bridge
 	// desktop says that the engine is Docker Desktop. It forwards a port that is published on all
 	// addresses from an address that cannot be known (docker/desktop-feedback#255), so no rule
 	// could match the clients. Ports on the loopback address arrive from the gateway.
 	desktop bool
 }
 
-// localsOf looks at this machine's interfaces. A network's bridge is known by its name, which has
-// the network's id in it: an address alone might as well belong to somebody's LAN, as where the
-// engine runs in a virtual machine.
+// localsOf inspects this machine's interfaces. It identifies a network's bridge by its name, which
+// contains the network's ID. An address is not enough: if the engine runs in a virtual machine,
+// the same address may belong to the LAN.
 func localsOf(ctx context.Context, cli *client.Client) (locals, error) {
 	l := locals{bridges: map[string]netip.Prefix{}}
 	info, err := cli.Info(ctx)
@@ -71,7 +71,7 @@ func localsOf(ctx context.Context, cli *client.Client) (locals, error) {
 	return l, nil
 }
 
-// within reports whether an address is one of the network's.
+// within reports whether an address is in one of the network's subnets.
 func within(n network.Summary, a netip.Addr) bool {
 	for _, c := range n.IPAM.Config {
 		if p, err := netip.ParsePrefix(c.Subnet); err == nil && p.Contains(a) {
@@ -81,7 +81,7 @@ func within(n network.Summary, a netip.Addr) bool {
 	return false
 }
 
-// published is where an engine has published the guest's port for this machine.
+// published returns the address at which this machine can reach g's published port.
 func (l locals) published(g guest, port int) (string, bool) {
 	for _, at := range g.ports[port] {
 		host := at.Addr()
@@ -98,7 +98,7 @@ func (l locals) published(g guest, port int) (string, bool) {
 	return "", false
 }
 
-// direct is the guest's own address, if this machine is on one of its networks.
+// direct returns g's own address, if this machine is on one of its networks.
 func (l locals) direct(g guest, port int) (string, bool) {
 	for _, e := range g.ends {
 		if bridge, on := l.bridges[e.network]; on && bridge.Contains(e.address) {
@@ -108,7 +108,7 @@ func (l locals) direct(g guest, port int) (string, bool) {
 	return "", false
 }
 
-// how says by which way clients reach the guest.
+// how describes how clients reach g.
 func (l locals) how(g guest, port int) string {
 	if at, is := l.published(g, port); is {
 		return at + ", where its port is published"
@@ -117,12 +117,12 @@ func (l locals) how(g guest, port int) string {
 		return at + ", its own address: this machine is on its network"
 	}
 	if l.desktop && len(g.ports[port]) > 0 {
-		return "by a relay of ours: Docker Desktop hides the source of connections to its published port"
+		return "through a relay container: Docker Desktop hides the source of connections to its published port"
 	}
-	return "by a relay of ours: its port is not published, and this machine is not on its network"
+	return "through a relay container: its port is not published, and this machine is not on its network"
 }
 
-// location is where the guest is now on the networks where nodes meet.
+// location returns g's addresses on the networks in meet, which it shares with other nodes.
 func (g guest) location(meet map[string]bool, port int) *inject.Location {
 	at := &inject.Location{Clients: inject.ClientPath{Port: port}, Since: g.since}
 	for _, e := range g.ends {
@@ -133,7 +133,7 @@ func (g guest) location(meet map[string]bool, port int) *inject.Location {
 	return at
 }
 
-// location is where the guest is now on the networks where nodes meet, and where clients reach it.
+// location is [guest.location] plus the endpoint for clients and their source addresses.
 func (l locals) location(g guest, meet map[string]bool, port int) *inject.Location {
 	at := g.location(meet, port)
 	for _, e := range g.ends {

@@ -14,20 +14,20 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// A relay is a container of ours by which clients reach nodes whose ports are not published and
-// whose network this machine is not on, as with an engine in a virtual machine. It publishes a port
-// for each node and forwards it by rules of its own network alone. To the nodes all clients come
-// from its address.
+// A relay is a container that forwards clients to nodes whose ports are not published and whose
+// network this machine is not on, as with an engine in a virtual machine. It publishes one port
+// per node, and forwards it with NAT rules in its own namespace. The nodes see the relay's address
+// as the source of all clients.
 type relay struct {
 	id       string
 	address  netip.Addr                // on the nodes' network
-	clients  map[harness.NodeID]string // where it is reached for the node's sake, host:port
-	stations []harness.NodeID          // by port, from relayPort
+	clients  map[harness.NodeID]string // the published host:port for each node
+	stations []harness.NodeID          // the nodes in port order, starting at relayPort
 }
 
-const relayPort = 7001 // of the first node, in the relay
+const relayPort = 7001 // the relay's port for the first node
 
-// relayScript hooks a chain into the relay's network and replaces what is in it.
+// relayScript installs the relay's NAT chain, and replaces its rules with those on standard input.
 const relayScript = `read -rd '' rules
 for backend in nft legacy; do
 	saved=$("iptables-$backend-save" -t nat 2>/dev/null) || continue
@@ -41,7 +41,7 @@ exit 1`
 // startRelay makes a relay for the nodes on a network.
 func (p *plan) startRelay(ctx context.Context, nodes []harness.NodeID, on string) (*relay, error) {
 	made := &relay{clients: map[harness.NodeID]string{}, stations: nodes}
-	r := p.toolbox("bridge") // nothing is published of a network that is internal
+	r := p.toolbox("bridge") // the nodes' network may be internal, and cannot publish ports then
 	r.host.Sysctls = map[string]string{"net.ipv4.ip_forward": "1"}
 	r.config.ExposedPorts, r.host.PortBindings = nat.PortSet{}, nat.PortMap{}
 	for i := range nodes {
@@ -79,13 +79,13 @@ func (p *plan) startRelay(ctx context.Context, nodes []harness.NodeID, on string
 		}
 		if made.clients[n] == "" || !made.address.IsValid() {
 			return nil, errors.New("relay: the engine has not published its ports, " +
-				"or has it on no network with the nodes")
+				"or it shares no network with the nodes")
 		}
 	}
 	return made, nil
 }
 
-// forward has the relay's ports lead to where the nodes are now.
+// forward points the relay's ports at the nodes' current addresses.
 func (r *running) forward(ctx context.Context, by *relay, on string, port int) error {
 	var rules strings.Builder
 	for i, n := range by.stations {
@@ -101,7 +101,7 @@ func (r *running) forward(ctx context.Context, by *relay, on string, port int) e
 	return wrap(err, "relay")
 }
 
-// through is the location of a node that clients reach by the relay.
+// through returns a copy of at in which clients reach the node through the relay.
 func (by *relay) through(n harness.NodeID, at *inject.Location) *inject.Location {
 	moved := *at
 	moved.Endpoint = by.clients[n]

@@ -15,9 +15,8 @@ import (
 // ErrFixed means that the store under test does not say how a node joins.
 var ErrFixed = errors.New("nodes of this store cannot join: see Options.Join")
 
-// Add makes a pod beside those that the cluster began with. Its store is told to join. No rule
-// of other pods names it: what is cut between them does not cut it off. The store of a [Custom]
-// image is not started: see Enlist.
+// Add creates an additional pod whose store joins the cluster. Existing partitions do not apply to
+// it. The store of a [Custom] image is not started: see Enlist.
 func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	if err := inject.CheckName("machine", string(n)); err != nil {
 		return err
@@ -32,7 +31,7 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	case !c.opts.joinable():
 		err = ErrFixed
 	case r.pod(n) != nil:
-		err = errors.New("there is one of that name")
+		err = errors.New("a node with that name exists")
 	}
 	if err == nil {
 		err = r.add(ctx, n)
@@ -46,7 +45,7 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 func (r *running) add(ctx context.Context, n harness.NodeID) error {
 	self := peer{node: n, address: hostAddress(r.plan.within, r.slot())}
 	if !r.plan.within.Contains(self.address) {
-		return errors.New("the network has no further address")
+		return errors.New("the network has no free address")
 	}
 	own := *r.plan
 	own.opts.Image, own.unstarted = r.imageAmong(r.plan.nodes(), n), own.opts.Custom != nil
@@ -56,7 +55,7 @@ func (r *running) add(ctx context.Context, n harness.NodeID) error {
 		err = fmt.Errorf("its packet filter is %s, those of the others are %s", backend, r.backend)
 	}
 	if err != nil {
-		// ctx may be what ended it, and clean-up must happen all the same.
+		// Clean up even if ctx was canceled.
 		alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 		defer cancel()
 		return errors.Join(err, r.discard(alone, n))
@@ -69,7 +68,8 @@ func (r *running) add(ctx context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// slot is the number of the first address that no pod has. Adding takes turns.
+// slot returns the index of the first unused address. Calls of Add are serialized, so it stays
+// free.
 func (r *running) slot() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -84,7 +84,8 @@ func (r *running) slot() int {
 	}
 }
 
-// join is what a machine's store runs that is no member; its name tells how often it was wiped.
+// join returns the store's arguments for a joining node. The node's name includes how often it was
+// wiped.
 func (p *plan) join(self peer, wiped int) []string {
 	if p.opts.Join == nil {
 		return p.command(p.peers[0].node, p.reached()) // it never runs: Enlist replaces it
@@ -99,10 +100,10 @@ func (p *plan) join(self peer, wiped int) []string {
 	return p.opts.Join(harness.Life(self.node, wiped), p.reach(self), seeds)
 }
 
-// Remove takes an added pod away with all that it has.
+// Remove removes an added pod, with its containers and volumes.
 func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	if slices.Contains(c.nodes, n) {
-		return fmt.Errorf("remove %s: the cluster began with it", n)
+		return fmt.Errorf("remove %s: it is one of the initial nodes", n)
 	}
 	if err := lock(ctx, c.lifecycle); err != nil {
 		return fmt.Errorf("remove %s: %w", n, err)
@@ -130,7 +131,7 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// removedLogs returns what the store of a machine has printed, if that was removed.
+// removedLogs returns the saved logs of a removed node.
 func (c *Cluster) removedLogs(n harness.NodeID) ([]byte, bool) {
 	r, err := c.started()
 	if err != nil || r.pod(n) != nil {
@@ -141,7 +142,7 @@ func (c *Cluster) removedLogs(n harness.NodeID) ([]byte, bool) {
 	return logs, ok
 }
 
-// discard removes all that carries the node's name.
+// discard removes all objects that are labeled with the node.
 func (r *running) discard(ctx context.Context, n harness.NodeID) error {
 	of := ours(r.plan.opts.Run)
 	of.Add("label", labelNode+"="+string(n))
@@ -174,9 +175,10 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 			return ErrFixed
 		}
 		if alive, err := c.Alive(ctx, n); alive || err != nil {
-			return cmp.Or(err, errors.New("it lives: kill it first"))
+			return cmp.Or(err, errors.New("it is running: kill it first"))
 		}
-		if err := r.repairFile(ctx, p); err != nil { // what has the volume would keep it
+		// finish any pending repair before the volume is removed
+		if err := r.repairFile(ctx, p); err != nil {
 			return err
 		}
 		p.wiped++
@@ -198,7 +200,7 @@ func (o Options) joinable() bool {
 	return o.Join != nil || o.Custom != nil && o.Custom.Joining != nil
 }
 
-// nodes lists those that the cluster begins with.
+// nodes lists the initial nodes.
 func (p *plan) nodes() (all []harness.NodeID) {
 	for _, m := range p.peers {
 		all = append(all, m.node)
@@ -213,7 +215,7 @@ func (r *running) peers() []peer {
 	return slices.Concat(r.plan.peers, r.added)
 }
 
-// reached are the addresses at which all machines reach each other.
+// reached returns the addresses at which all nodes, including added ones, reach each other.
 func (r *running) reached() map[harness.NodeID]string {
 	all := *r.plan
 	all.peers = r.peers()
@@ -236,7 +238,7 @@ func (c *customized) Wipe(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Wipe(ctx, n)
 }
 
-// Enlist gives a dead node the container of one that joins the members when it is started.
+// Enlist recreates a dead node's container, so that it joins the given members when it starts.
 func (c *customized) Enlist(ctx context.Context, n harness.NodeID, members []harness.NodeID) error {
 	o := c.cluster.opts
 	return c.cluster.on(ctx, "enlist", n, func(r *running, p *pod) error {

@@ -15,13 +15,13 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// heard is what a chatter tells about the datagrams of one peer.
+// heard is a chatter's statistics about the datagrams from one peer.
 type heard struct {
 	Got, Twice, Overtaken, Missing int
 	Fastest, Slowest               time.Duration
 }
 
-// listenTo asks node n what it has heard from a peer since it was asked last.
+// listenTo returns what l.To has received from l.From since the last call.
 func listenTo(t *testing.T, c *Cluster, l harness.Link) heard {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", c.Address(l.To), 5*time.Second)
@@ -47,7 +47,7 @@ func listenTo(t *testing.T, c *Cluster, l harness.Link) heard {
 	return all[p.IP().String()]
 }
 
-// eventually waits until a look shows what is wanted.
+// eventually polls look until it returns true.
 func eventually(t *testing.T, what string, look func() (bool, string)) {
 	t.Helper()
 	var last string
@@ -64,8 +64,7 @@ func eventually(t *testing.T, what string, look func() (bool, string)) {
 	t.Fatalf("%s: did not happen within %s; at last: %s", what, clustertest.Patience, last)
 }
 
-// needQueue skips where the kernel has no packet queue. The skip is honest: Shapes must
-// say the same.
+// needQueue skips the test if Shapes reports that the kernel has no packet queue.
 func needQueue(t *testing.T, c *Cluster) {
 	t.Helper()
 	if can := c.Shapes(); !slices.Contains(can, harness.ShapeDelay) {
@@ -73,7 +72,7 @@ func needQueue(t *testing.T, c *Cluster) {
 	}
 }
 
-func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
+func TestEveryShapeAffectsPacketsAsSpecified(t *testing.T) {
 	needEngine(t)
 	o := chatterOptions(t, runName(t))
 	o.Nodes = 2
@@ -84,8 +83,8 @@ func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		shape harness.Shape
-		shows func(h heard) bool // of some packets
-		never func(h heard) bool // of no packets
+		shows func(h heard) bool // must hold for some sample
+		never func(h heard) bool // must hold for no sample
 	}{
 		{name: "loss", shape: harness.Shape{Loss: 0.5}, shows: func(h heard) bool {
 			return h.Missing > 0 && h.Got > 0
@@ -110,7 +109,7 @@ func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
 		{name: "reorder", shape: harness.Shape{Reorder: 0.3}, shows: func(h heard) bool {
 			return h.Overtaken > 0
 		}, never: func(h heard) bool { return h.Twice > 0 }},
-		// The receiver's checksum finds out, so what is spoilt does not reach the store.
+		// The receiver's checksum detects corrupted packets, so they look like losses.
 		{name: "corrupt", shape: harness.Shape{Corrupt: 0.5}, shows: func(h heard) bool {
 			return h.Missing > 0 && h.Got > 0
 		}},
@@ -130,7 +129,7 @@ func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Logf("shaped within %s", time.Since(begun))
-			// What was under way passes; at most two rounds later everything heard was shaped.
+			// Discard the statistics of packets that were in flight before the fault.
 			settled := listenTo(t, c, there)
 			_ = pause(t.Context(), 2*late)
 			listenTo(t, c, back)
@@ -142,7 +141,7 @@ func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
 				}
 				return test.shows(h), fmt.Sprintf("%+v, at first %+v", h, settled)
 			})
-			eventually(t, "the way back is as ever", func() (bool, string) {
+			eventually(t, "the reverse link is unaffected", func() (bool, string) {
 				h := listenTo(t, c, back)
 				return h.Got > 0 && h.Fastest < late && h.Twice+h.Missing == 0, fmt.Sprintf("%+v",
 					h)
@@ -157,7 +156,7 @@ func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
 				}
 				return got[there] > 0, fmt.Sprint(got)
 			})
-			// A bad link is no cut one.
+			// A degraded link must not be reported as blocked.
 			if got, err := c.Probe(t.Context(), []harness.Link{there, back}); err != nil ||
 				!got[there] || !got[back] {
 				t.Errorf("probes under %s: got %v, %v; want both open", test.name, got, err)
@@ -177,7 +176,7 @@ func TestEveryShapeDoesToPacketsWhatItSays(t *testing.T) {
 	}
 }
 
-func TestShapingsOverlapAndDoNotDisturbCuts(t *testing.T) {
+func TestShapesCombineWithEachOtherAndPartitions(t *testing.T) {
 	needEngine(t)
 	o := chatterOptions(t, runName(t))
 	o.Nodes = 3
@@ -218,14 +217,14 @@ func TestShapingsOverlapAndDoNotDisturbCuts(t *testing.T) {
 	if err != nil || len(got) != 2 || got[ab] == 0 || got[cb] == 0 {
 		t.Errorf("got %v, %v; want counts of both links", got, err)
 	}
-	// A shaper that dies lets packets pass, and is missed.
+	// If the shaper dies, packets pass and Shaped returns an error.
 	r, err := c.started()
 	must(err)
 	must(r.cli.ContainerKill(ctx, r.plan.name(peer{node: "n2"}, "shaper"), "SIGKILL"))
 	if got, err := c.Shaped(ctx, "f2"); err == nil {
 		t.Errorf("a dead shaper's counts: %v", got)
 	}
-	// another one
+	// Shaping again starts a new shaper.
 	must(c.Shape(ctx, "f2", []harness.Link{cb}, harness.Shape{Delay: 300 * time.Millisecond}))
 	eventually(t, "a new shaper works", func() (bool, string) {
 		h := listenTo(t, c, cb)
@@ -235,7 +234,7 @@ func TestShapingsOverlapAndDoNotDisturbCuts(t *testing.T) {
 	must(c.Unshape(ctx, "f2"))
 }
 
-func TestShapesThatCannotBeMadeAreRefused(t *testing.T) {
+func TestUnsupportedShapesAreRefused(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2

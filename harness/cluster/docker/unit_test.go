@@ -113,9 +113,8 @@ func TestSubnetsAvoidThoseInUse(t *testing.T) {
 	}
 }
 
-// A cluster by hand runs our images, whose labels its containers inherit: it is nobody's
-// leftover.
-func TestOnlyWhatARunMadeIsOurs(t *testing.T) {
+// A manually started cluster inherits labels from our images, but must not count as a leftover.
+func TestOursMatchesOnlyObjectsOfRuns(t *testing.T) {
 	run := owner{}.labels("r1")
 	byHand := map[string]string{labelOurs: "true", labelImage: "store"}
 	for _, c := range []struct {
@@ -245,7 +244,7 @@ func TestKillReleasesALease(t *testing.T) {
 	if err := child.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = child.Wait() // says that it was killed
+	_ = child.Wait() // the error only reports the kill
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("the killed process tidied up, so this test shows nothing: %v", err)
 	}
@@ -292,7 +291,7 @@ func TestFollowFindsTheErrorInAProgressReport(t *testing.T) {
 	}
 }
 
-func TestDigestTellsPartsApart(t *testing.T) {
+func TestDigestDependsOnPartBoundaries(t *testing.T) {
 	if digest([]byte("ab"), []byte("c")) == digest([]byte("a"), []byte("bc")) {
 		t.Error("different parts have one digest")
 	}

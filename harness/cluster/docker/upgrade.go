@@ -12,16 +12,16 @@ import (
 	"cartwheel/harness"
 )
 
-// A blueprint says how a pod's store container was made, so that it can be made again. It is not
-// changed once a pod has it.
+// A blueprint records how a pod's store container was created, so that it can be recreated. It is
+// immutable once stored in a pod.
 type blueprint struct {
-	plan    plan // a copy of the cluster's, with this container's image, configuration and peers
+	plan    plan // a copy of the cluster's plan, with this container's image, options and peers
 	command []string
-	logs    []byte // of the pod's earlier containers
+	logs    []byte // output of the pod's earlier containers
 }
 
 // recreate replaces a dead node's container. The data volume stays, unless wipe is set. change
-// edits the blueprint of the old container. The caller holds the pod's token.
+// edits the blueprint of the old container. The caller holds p.busy.
 func (r *running) recreate(ctx context.Context, n harness.NodeID, p *pod, wipe bool,
 	change func(*blueprint),
 ) error {
@@ -30,7 +30,7 @@ func (r *running) recreate(ctx context.Context, n harness.NodeID, p *pod, wipe b
 		return fmt.Errorf("inspect: %w", err)
 	}
 	if state.State.Running {
-		return errors.New("it lives: kill it first")
+		return errors.New("it is running: kill it first")
 	}
 	b, self := *p.made.Load(), peer{node: n, address: p.IP()}
 	logs := bytes.NewBuffer(slices.Clone(b.logs))
@@ -39,14 +39,14 @@ func (r *running) recreate(ctx context.Context, n harness.NodeID, p *pod, wipe b
 	}
 	b.logs = logs.Bytes()
 	change(&b)
-	// Only anonymous volumes go with a container.
+	// RemoveVolumes removes only anonymous volumes, so the data volume stays.
 	if err := removed(0, r.cli.ContainerRemove(ctx, p.store(),
 		container.RemoveOptions{Force: true, RemoveVolumes: true})); err != nil {
 		return fmt.Errorf("remove the store's container: %w", err)
 	}
 	p.made.Store(&b)
 	if wipe {
-		if err := insist(ctx, func() error {
+		if err := retryBriefly(ctx, func() error {
 			return removed(0, r.cli.VolumeRemove(ctx, r.plan.name(self, "data"), true))
 		}); err != nil {
 			return fmt.Errorf("remove the volume: %w", err)
@@ -59,7 +59,7 @@ func (r *running) recreate(ctx context.Context, n harness.NodeID, p *pod, wipe b
 	}
 	p.storeID.Store(id)
 	p.stopped.Store(false)
-	return b.plan.bring(ctx, self, id)
+	return b.plan.copyFiles(ctx, self, id)
 }
 
 // earlierLogs returns what the pod's earlier containers have printed.
@@ -70,8 +70,8 @@ func (p *pod) earlierLogs() []byte {
 	return nil
 }
 
-// imageAmong returns the image for a node that joins members. It is the new one once all of them
-// have that, because an upgraded cluster may refuse the old version.
+// imageAmong returns the image for a node that joins members. Once all of them are upgraded it is
+// the new image, because an upgraded cluster may refuse the old version.
 func (r *running) imageAmong(members []harness.NodeID, self harness.NodeID) string {
 	o := r.plan.opts
 	old := func(n harness.NodeID) bool {

@@ -34,7 +34,7 @@ func TestHelperStartsAClusterAndWaits(t *testing.T) {
 	}
 }
 
-// disturb makes and heals a fault of every kind.
+// disturb injects and heals a fault of every kind.
 func disturb(t *testing.T, c *Cluster) {
 	t.Helper()
 	ctx, n, all := t.Context(), c.Nodes()[0], clustertest.AllLinks(c.Nodes())
@@ -84,7 +84,7 @@ func newVictim(t *testing.T, run string, env ...string) victim {
 	return victim{child, bufio.NewScanner(out)}
 }
 
-// await reads what the victim says until it says that.
+// await reads the victim's output until a line contains words.
 func (v victim) await(t *testing.T, words string) {
 	t.Helper()
 	var said []string
@@ -97,13 +97,13 @@ func (v victim) await(t *testing.T, words string) {
 	t.Fatalf("the victim did not say %q but:\n%s", words, strings.Join(said, "\n"))
 }
 
-// kill is kill -9.
+// kill sends SIGKILL and waits for the process.
 func (v victim) kill(t *testing.T) {
 	t.Helper()
 	if err := v.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = v.cmd.Wait() // says that it was killed
+	_ = v.cmd.Wait() // the error only reports the kill
 }
 
 func TestKilledRunsAreCleanedUp(t *testing.T) {
@@ -134,10 +134,10 @@ func TestKilledRunsAreCleanedUp(t *testing.T) {
 	if done.Runs < 1 || done.Containers < 4 {
 		t.Errorf("got %+v, want at least the killed run's 4 containers", done)
 	}
-	reach(t, survivor.Address("n1")) // the live run did not suffer
+	reach(t, survivor.Address("n1")) // the live run is unaffected
 }
 
-// A bystander is a cluster with a cut that goes on beside runs that are killed.
+// A bystander is a cluster with one blocked link that keeps running while other runs are killed.
 type bystander struct {
 	cluster *Cluster
 	cut     harness.Link
@@ -156,7 +156,7 @@ func newBystander(t *testing.T) bystander {
 	return b
 }
 
-// unharmed wants it to have all that it had, to serve, and its cut to hold, and no other.
+// unharmed checks that the bystander still has its objects, serves, and blocks only its one link.
 func (b bystander) unharmed(t *testing.T) {
 	t.Helper()
 	if now := leftBy(t, b.cluster.opts.Run); len(now.containers) != len(b.has.containers) ||
@@ -171,12 +171,11 @@ func (b bystander) unharmed(t *testing.T) {
 	}
 }
 
-// TestNothingStaysOfRunsKilledAtAnyMoment kills runs while they start and while they are at
-// faults of every kind, and another run beside them goes on.
-// What is left belongs to the killed run alone and goes at the next clean.
-func TestNothingStaysOfRunsKilledAtAnyMoment(t *testing.T) {
+// The test kills runs during start-up and during faults of every kind. Clean must remove what they
+// leave, and must not affect another running cluster.
+func TestCleanRemovesRunsKilledAtRandomTimes(t *testing.T) {
 	needEngine(t)
-	t.Parallel() // with the other of its kind: a clean takes what any killed run left
+	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	beside := newBystander(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -185,16 +184,16 @@ func TestNothingStaysOfRunsKilledAtAnyMoment(t *testing.T) {
 		run := fmt.Sprintf("%s-%d", runName(t), i)
 		v := newVictim(t, run, "CARTWHEEL_TEST_BUSY=1")
 		v.await(t, "victim begins")
-		most := time.Second // its start
+		most := time.Second // kill it during start-up
 		if i%2 == 1 {
 			v.await(t, "victim is ready")
-			most = 3 * time.Second // its faults
+			most = 3 * time.Second // kill it during its faults
 		}
 		moment := time.Duration(r.Int64N(int64(most)))
 		_ = pause(t.Context(), moment)
 		v.kill(t)
 		before := leftBy(t, run)
-		// The engine may still be making what it was asked for, so that clean finds nothing yet.
+		// The engine may still be creating an object that the first clean does not see.
 		eventually(t, fmt.Sprintf("run %d, killed after %s, leaves nothing", i, moment),
 			func() (bool, string) {
 				if _, err := Clean(t.Context(), Stale); err != nil {

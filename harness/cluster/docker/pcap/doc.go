@@ -1,5 +1,5 @@
 // Package pcap joins the files of a ring of captured packets into one.
 //
-// It knows of libpcap's classic format no more than where a record begins and when it was captured.
-// All is in memory. It is pure.
+// It parses only the lengths and timestamps of records in the classic libpcap format. It works in
+// memory and has no side effects.
 package pcap

@@ -11,15 +11,16 @@ import (
 )
 
 const (
-	headBytes = 24 // of a file
-	// before each packet: seconds, micro- or nanoseconds, bytes that follow, bytes on the wire
+	headBytes = 24 // size of the file header
+	// recordBytes is the size of a packet's header: seconds, micro- or nanoseconds, captured
+	// length and original length.
 	recordBytes = 16
 )
 
-// ErrFormat marks what is no capture.
-var ErrFormat = errors.New("not a capture of packets")
+// ErrFormat means that the input is not a pcap file.
+var ErrFormat = errors.New("not a pcap file")
 
-// order finds out in which order a file's machine wrote the bytes of a number.
+// order detects a file's byte order from its magic number.
 func order(file []byte) (binary.ByteOrder, error) {
 	if len(file) < headBytes {
 		return nil, fmt.Errorf("%w: %d bytes", ErrFormat, len(file))
@@ -32,8 +33,8 @@ func order(file []byte) (binary.ByteOrder, error) {
 	return nil, fmt.Errorf("%w: it begins with %x", ErrFormat, file[:4])
 }
 
-// Packets splits a file into the records of its packets, each with the bytes before it. A last one
-// that was not written to its end is left out.
+// Packets splits a file into packet records, each including its header. It omits a truncated last
+// record.
 func Packets(file []byte) ([][]byte, error) {
 	o, err := order(file)
 	if err != nil {
@@ -50,9 +51,9 @@ func Packets(file []byte) ([][]byte, error) {
 	return packets, nil
 }
 
-// Join writes one file with the packets of all parts, those of the part first that began first, and
-// returns how many there are. Parts come from one machine. One too short for a head has no packets;
-// if all are, that is [ErrFormat].
+// Join concatenates capture files from one machine, in order of their first packets, and returns
+// the number of packets. It skips parts that are shorter than a file header. If all are, it
+// returns [ErrFormat].
 func Join(w io.Writer, parts [][]byte) (packets int, err error) {
 	type piece struct {
 		begun [2]uint32
@@ -62,7 +63,7 @@ func Join(w io.Writer, parts [][]byte) (packets int, err error) {
 	var pieces []piece
 	for _, part := range parts {
 		if len(part) < headBytes {
-			continue // it was being begun
+			continue // tcpdump had only just created it
 		}
 		all, err := Packets(part)
 		if err != nil {
@@ -71,12 +72,12 @@ func Join(w io.Writer, parts [][]byte) (packets int, err error) {
 		if head == nil {
 			head = part[:headBytes]
 		} else if !bytes.Equal(head, part[:headBytes]) {
-			return 0, fmt.Errorf("%w: parts are of different kinds", ErrFormat)
+			return 0, fmt.Errorf("%w: the files have different headers", ErrFormat)
 		}
 		if len(all) == 0 {
 			continue
 		}
-		o, _ := order(part) // it has one: its packets are known
+		o, _ := order(part) // Packets has already validated the header
 		size := 0
 		for _, p := range all {
 			size += len(p)
@@ -88,7 +89,7 @@ func Join(w io.Writer, parts [][]byte) (packets int, err error) {
 		})
 	}
 	if head == nil {
-		return 0, fmt.Errorf("%w: there is no file with a head", ErrFormat)
+		return 0, fmt.Errorf("%w: no file has a complete header", ErrFormat)
 	}
 	slices.SortStableFunc(pieces, func(a, b piece) int {
 		return cmp.Or(cmp.Compare(a.begun[0], b.begun[0]), cmp.Compare(a.begun[1], b.begun[1]))

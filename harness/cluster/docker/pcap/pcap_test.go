@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// capture makes a file with a packet for each second, of that many bytes.
+// capture builds a file with one packet per argument, which is both its timestamp and its size.
 func capture(o binary.AppendByteOrder, seconds ...uint32) []byte {
 	b := o.AppendUint32(nil, 0xa1b2c3d4)
 	b = append(b, make([]byte, headBytes-4)...)
@@ -29,7 +29,7 @@ func TestPartsAreJoinedInTheOrderOfTime(t *testing.T) {
 	}
 }
 
-func TestAPacketThatWasNotWrittenToItsEndIsLeftOut(t *testing.T) {
+func TestTruncatedLastPacketIsOmitted(t *testing.T) {
 	whole := capture(binary.LittleEndian, 3, 9)
 	for cut := 1; cut < recordBytes+9; cut++ {
 		var got bytes.Buffer
@@ -40,7 +40,7 @@ func TestAPacketThatWasNotWrittenToItsEndIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoCaptureIsRefused(t *testing.T) {
+func TestInvalidFilesAreRefused(t *testing.T) {
 	for name, parts := range map[string][][]byte{
 		"nothing":         nil,
 		"too short":       {[]byte("x")},

@@ -14,11 +14,11 @@ import (
 // Queue is the number of the packet filter's queue that the shaper serves.
 const Queue = 7
 
-// socket is where the shaper is told what to do: an abstract address, which belongs to
-// the pod's network namespace and needs no file.
+// socket is the shaper's control socket. It is an abstract address, which belongs to the pod's
+// network namespace and needs no file.
 const socket = "@cartwheel-shaper"
 
-// patience is how long a shaper may take to come up or to answer.
+// patience is the timeout for a shaper to start or respond.
 const patience = 10 * time.Second
 
 // A Fault is what one fault does to a link.
@@ -29,20 +29,20 @@ type Fault struct {
 
 // A Request changes what is done to packets.
 type Request struct {
-	// Links are the faults of each link, by the sender's IP address, instead of all that
-	// were in force before. Null leaves everything as it is.
+	// Links replaces all active faults. It is keyed by the sender's IP address. Null changes
+	// nothing.
 	Links map[string][]Fault `json:"links"`
 }
 
-// Reply counts the packets that each fault in force has changed or held up, by the
-// sender's address and the fault's name, since it was first asked for.
+// Reply counts the packets that each active fault has changed or delayed since it was injected, by
+// the sender's address and the fault's name.
 type Reply struct {
 	Hit   map[string]map[string]uint64 `json:"hit"`
 	Error string                       `json:"error,omitempty"`
 }
 
-// Ask tells the namespace's shaper what to do and returns its counts. It waits up to 10 s
-// for one that has just been started.
+// Ask sends a request to the shaper in this network namespace and returns its counts. It waits up
+// to 10 s for a shaper that is starting.
 func Ask(ctx context.Context, q Request) (Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -66,7 +66,7 @@ func Ask(ctx context.Context, q Request) (Reply, error) {
 	return r, nil
 }
 
-// dial connects, repeatedly while nobody listens yet.
+// dial connects to the shaper, and retries until it listens.
 func dial(ctx context.Context) (net.Conn, error) {
 	for {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)

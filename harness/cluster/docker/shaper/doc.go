@@ -1,12 +1,11 @@
-// Package shaper makes a pod's incoming links bad in user space: it delays, reorders,
-// duplicates and corrupts packets and limits their rate, where the kernel has no netem.
+// Package shaper degrades a pod's incoming links in user space, so it works on kernels without
+// netem. It delays, reorders, duplicates and corrupts packets, and limits their rate.
 //
-// It runs in a container of its own that joins the pod's network namespace. A rule of the
-// pod's packet filter hands the packets of shaped peers to a queue (NFQUEUE); [Serve] takes
-// them from there, decides what happens to each, and gives them back in time. So it sees
-// packets, not byte streams, and every protocol between nodes, in both directions of a
-// connection by itself; a proxy would not. Should it die, the rule lets packets pass and
-// [Ask] fails. Which packets are lost is not its business: the packet filter can do that alone.
+// It runs in its own container, in the pod's network namespace. A packet filter rule sends packets
+// from the affected peers to a queue (NFQUEUE). [Serve] reads them, decides what happens to each,
+// and releases them when they are due. Unlike a proxy, it works on packets, so it handles every
+// protocol and each direction separately. If it dies, the rule lets packets pass and [Ask] fails.
+// Packet loss is left to the packet filter.
 //
-// A packet that is held stays in the kernel, which keeps 8,192 of them and discards more.
+// Delayed packets stay in the kernel, which queues 8,192 of them and drops any more.
 package shaper

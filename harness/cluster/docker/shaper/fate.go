@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// overtaken is how much later a reordered packet comes: on a bridge, where a round trip
-	// takes a fraction of a millisecond, others pass it for sure.
+	// overtaken is the delay of a reordered packet. A round trip on a bridge takes under a
+	// millisecond, so later packets are sure to overtake it.
 	overtaken = 20 * time.Millisecond
-	// backlog is how far ahead a limited link may be booked. What comes on top is lost, as
-	// in a router whose buffer is full.
+	// backlog is the maximum queueing delay of a rate-limited link. Further packets are dropped,
+	// as by a router whose buffer is full.
 	backlog = 2 * time.Second
 )
 
-// A fate is what becomes of a packet. The zero fate lets it pass at once.
+// A fate says what happens to a packet. The zero value lets it pass at once.
 type fate struct {
-	lost   bool // the link has no room for it
+	lost   bool // the link's queue is full
 	after  time.Duration
-	copies int // in addition
-	flip   int // this bit of what follows the IP header, counted modulo its length; if corrupt
+	copies int // number of duplicates
+	flip   int // if spoilt, the payload bit to flip, modulo the payload's length
 	spoilt bool
 }
 
@@ -31,7 +31,7 @@ type fate struct {
 type disturbance struct {
 	Fault
 	rand *rand.Rand
-	free time.Duration // when a limited link has room for the next packet
+	free time.Duration // when a rate-limited link can send the next packet
 	hit  uint64
 }
 
@@ -41,8 +41,8 @@ func newDisturbance(f Fault, from netip.Addr) *disturbance {
 	return &disturbance{Fault: f, rand: rand.New(rand.NewPCG(h.Sum64(), 0))}
 }
 
-// decide adds to a packet's fate. Every chance is drawn, whatever came of those before, so
-// that faults are independent of each other. Now is monotonic, size in bytes.
+// decide applies the fault to a packet's fate. It draws every random number regardless of earlier
+// outcomes, so that the effects are independent. now is monotonic, and size is in bytes.
 func (d *disturbance) decide(f *fate, now time.Duration, size int) {
 	s, before := d.Shape, *f
 	if s.Rate > 0 {
@@ -72,13 +72,13 @@ func (d *disturbance) decide(f *fate, now time.Duration, size int) {
 	}
 }
 
-// state is what is in force. It is safe for concurrent use.
+// state holds the active faults. It is safe for concurrent use.
 type state struct {
 	mu    sync.Mutex
 	links map[netip.Addr][]*disturbance
 }
 
-// set replaces what is in force, unless links is nil. A fault that stays keeps its count.
+// set replaces the active faults, unless links is nil. A fault that stays active keeps its count.
 func (s *state) set(links map[string][]Fault) error {
 	if links == nil {
 		return nil
@@ -119,7 +119,7 @@ func (s *state) hit() map[string]map[string]uint64 {
 	return hit
 }
 
-// decide is the fate of a packet from a peer under all faults in force.
+// decide applies all active faults of a link to one packet.
 func (s *state) decide(from netip.Addr, now time.Duration, size int) (f fate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

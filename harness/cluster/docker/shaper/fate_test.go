@@ -24,13 +24,13 @@ func TestALinkUnderNoFaultLetsEverythingPass(t *testing.T) {
 		t.Errorf("got %+v, want nothing done", got)
 	}
 	if err := s.set(map[string][]Fault{"n2": nil}); err == nil {
-		t.Error("a link from nowhere was taken")
+		t.Error("an invalid sender address was accepted")
 	}
 }
 
-// TestFatesAreWhatTheShapesSay: chances of 0 never strike, those of 1 always do, delays of
-// all faults add up, and a fault counts the packets that it did something to.
-func TestFatesAreWhatTheShapesSay(t *testing.T) {
+// Effects with probability 0 never happen, and those with 1 always do. The delays of all faults
+// add up, and each fault counts the packets that it affected.
+func TestPacketFatesMatchShapes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sure := rapid.SampledFrom([]float64{0, 1})
 		var faults []Fault
@@ -44,7 +44,7 @@ func TestFatesAreWhatTheShapesSay(t *testing.T) {
 				Jitter:    time.Duration(rapid.SampledFrom([]int{0, 500}).Draw(t, "jitter")),
 				Duplicate: sure.Draw(t, "duplicate"), Reorder: sure.Draw(t, "reorder"),
 				Corrupt: sure.Draw(t, "corrupt"),
-				Loss:    sure.Draw(t, "loss"), // none of ours
+				Loss:    sure.Draw(t, "loss"), // the shaper must ignore it
 			}
 			faults = append(faults, Fault{name, s})
 			least += s.Delay
@@ -77,7 +77,7 @@ func TestFatesAreWhatTheShapesSay(t *testing.T) {
 	})
 }
 
-func TestALimitedLinkIsBookedAheadUntilItIsFull(t *testing.T) {
+func TestRateLimitedLinkQueuesUntilFull(t *testing.T) {
 	s := &state{}
 	if err := s.set(map[string][]Fault{peer.String(): {{
 		"f1",
@@ -85,14 +85,14 @@ func TestALimitedLinkIsBookedAheadUntilItIsFull(t *testing.T) {
 	}}}); err != nil {
 		t.Fatal(err)
 	}
-	for i := range 21 { // a tenth of a second each, all at once
+	for i := range 21 { // simultaneous packets that take 0.1 s each
 		got := s.decide(peer, time.Minute, 100)
 		if want := time.Duration(i+1) * 100 * time.Millisecond; got.lost || got.after != want {
 			t.Fatalf("packet %d: got %+v, want it %s later", i, got, want)
 		}
 	}
 	if got := s.decide(peer, time.Minute, 100); !got.lost {
-		t.Errorf("two seconds are booked: got %+v, want it lost", got)
+		t.Errorf("two seconds are queued: got %+v, want it lost", got)
 	}
 	if got := s.decide(peer, 2*time.Minute, 100); got.lost || got.after != 100*time.Millisecond {
 		t.Errorf("a minute later: got %+v, want the link free again", got)
@@ -108,7 +108,7 @@ func TestALimitedLinkIsBookedAheadUntilItIsFull(t *testing.T) {
 	}
 }
 
-func TestASpoiltPacketDiffersInOneBitBehindItsHeader(t *testing.T) {
+func TestCorruptionFlipsOnePayloadBit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		head := rapid.IntRange(5, 15).Draw(t, "header words")
 		packet := rapid.SliceOfN(rapid.Byte(), head*4+1, head*4+50).Draw(t, "packet")

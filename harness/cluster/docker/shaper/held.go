@@ -7,13 +7,12 @@ import (
 	"time"
 )
 
-// held keeps packets until they are due. Those due at the same instant go in the order in
-// which they came.
+// held keeps packets until they are due. Packets that are due at the same time keep their order.
 type held struct {
 	mu   sync.Mutex
 	all  byTime
 	seq  uint64
-	wake chan struct{} // capacity 1: something new is the first to be due
+	wake chan struct{} // capacity 1; signals that the earliest due time has changed
 }
 
 // An entry is a packet and what to do with it when it is due.
@@ -34,12 +33,12 @@ func (h *held) add(due time.Duration, send func()) {
 	if first {
 		select {
 		case h.wake <- struct{}{}:
-		default: // it will look anyway
+		default: // a wake-up is already pending
 		}
 	}
 }
 
-// take removes the first packet if it is due, else it says how long that will take.
+// take removes the first packet if it is due. Otherwise it returns the time to wait.
 func (h *held) take(now time.Duration) (send func(), wait time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -27,7 +27,8 @@ func TestHeldPacketsComeWhenDueAndInOrder(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		h.add(now(), func() { got = append(got, fmt.Sprint("e", now())) }) // while it sleeps
+		// added while run is waiting
+		h.add(now(), func() { got = append(got, fmt.Sprint("e", now())) })
 		synctest.Wait()
 		if want := []string{"a1s", "b1s", "c2s", "d3s", "e1m0s"}; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)

@@ -9,7 +9,7 @@ import (
 	"github.com/mdlayher/netlink"
 )
 
-// The kernel's packet queue speaks netlink: linux/netfilter/nfnetlink_queue.h.
+// Netlink constants of the kernel's packet queue, from linux/netfilter/nfnetlink_queue.h.
 const (
 	subsystem  = 3 << 8 // NFNL_SUBSYS_QUEUE
 	msgPacket  = subsystem
@@ -29,19 +29,19 @@ const (
 	verdictDrop   = 0
 	verdictAccept = 1
 
-	heldMax    = 8192    // packets that the kernel keeps for us; more are discarded
-	bufferSize = 8 << 20 // of the socket; the kernel grants it to CAP_NET_ADMIN
+	heldMax    = 8192    // the kernel drops packets beyond this queue length
+	bufferSize = 8 << 20 // socket receive buffer; this size needs CAP_NET_ADMIN
 )
 
-// A queue hands out packets and takes verdicts. Verdicts may come in any order and from
-// any goroutine; receive is for one.
+// A queue receives packets and sends verdicts. Verdicts may be sent in any order and from any
+// goroutine. Only one goroutine may call receive.
 type queue struct {
 	conn *netlink.Conn
-	out  int // raw socket for copies
+	out  int // raw socket for sending duplicates
 	out6 int // the same for IPv6; -1 if the kernel has none
 }
 
-// openQueue binds the number. Packets that come before that pass.
+// openQueue binds the queue with that number. Until then, packets bypass it.
 func openQueue(number uint16) (*queue, error) {
 	conn, err := netlink.Dial(syscall.NETLINK_NETFILTER, nil)
 	if err != nil {
@@ -64,7 +64,7 @@ func (q *queue) setUp(number uint16) (err error) {
 	for _, a := range []netlink.Attribute{
 		{Type: attrConfigCmd, Data: []byte{cmdBind, 0, 0, syscall.AF_INET}},
 		{Type: attrConfigMaxLen, Data: length},
-		{Type: attrConfigParams, Data: params}, // from here on packets come
+		{Type: attrConfigParams, Data: params}, // packets start arriving after this
 	} {
 		m, err := message(msgConfig, netlink.Request|netlink.Acknowledge, number, a)
 		if err != nil {
@@ -83,7 +83,7 @@ func (q *queue) setUp(number uint16) (err error) {
 	return nil
 }
 
-// message is a netlink message to the queue of that number.
+// message builds a netlink message for the queue with that number.
 func message(kind netlink.HeaderType, flags netlink.HeaderFlags, number uint16,
 	attrs ...netlink.Attribute,
 ) (netlink.Message, error) {
@@ -100,7 +100,7 @@ func message(kind netlink.HeaderType, flags netlink.HeaderFlags, number uint16,
 type queued struct {
 	id     uint32
 	number uint16
-	data   []byte // from the IP header on
+	data   []byte // starts at the IP header
 }
 
 // receive waits for packets.
@@ -135,8 +135,8 @@ func (q *queue) receive() ([]queued, error) {
 	return packets, nil
 }
 
-// judge ends the wait of a packet. One that is accepted goes on as changed, if changed is
-// not nil.
+// judge sends the verdict for a packet. If changed is not nil, it replaces the contents of an
+// accepted packet.
 func (q *queue) judge(p queued, accept bool, changed []byte) error {
 	verdict := uint32(verdictDrop)
 	if accept {
@@ -159,8 +159,8 @@ func (q *queue) judge(p queued, accept bool, changed []byte) error {
 	return nil
 }
 
-// inject sends a packet to where it is meant for, which is here: it comes in by the
-// loopback interface, and the rules let it pass there.
+// inject sends a duplicate of a packet. Its destination is local, so it arrives on the loopback
+// interface, where the rules do not queue it again.
 func (q *queue) inject(packet []byte) error {
 	_, to, ok := endpoints(packet)
 	if !ok {

@@ -12,11 +12,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// failuresMax is how many times in a row the queue may fail to hand out packets.
+// failuresMax is how many consecutive receive errors end the shaper.
 const failuresMax = 100
 
-// Serve disturbs packets as [Ask] says, until ctx ends. It needs the rights to change the
-// network namespace and to send raw packets.
+// Serve shapes packets as requested through [Ask], until ctx is done. It needs CAP_NET_ADMIN and
+// CAP_NET_RAW.
 func Serve(ctx context.Context, log *slog.Logger) error {
 	q, err := openQueue(Queue)
 	if err != nil {
@@ -45,13 +45,13 @@ func Serve(ctx context.Context, log *slog.Logger) error {
 			}
 		}
 	})
-	eg.Go(func() error { // the others wait for these
+	eg.Go(func() error { // unblock the other goroutines on shutdown
 		<-ctx.Done()
 		return errors.Join(listener.Close(), q.conn.SetReadDeadline(time.Unix(1, 0)))
 	})
 	err = eg.Wait()
 	if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
-		err = nil // it was told to end
+		err = nil // normal shutdown
 	}
 	return errors.Join(err, q.close())
 }
@@ -67,7 +67,7 @@ func pump(ctx context.Context, q *queue, s *state, h *held, now func() time.Dura
 			return nil
 		}
 		if err != nil {
-			// The kernel also reports here that it no longer knows a packet: its device has gone.
+			// The kernel also reports an error here if a queued packet's device has gone.
 			if failures++; failures > failuresMax {
 				return err
 			}
@@ -91,7 +91,7 @@ func pump(ctx context.Context, q *queue, s *state, h *held, now func() time.Dura
 	}
 }
 
-// deliver carries out a packet's fate, once its time has come.
+// deliver applies a packet's fate when the packet is due.
 func deliver(q *queue, p queued, f fate, log *slog.Logger) {
 	var changed []byte
 	if f.spoilt {

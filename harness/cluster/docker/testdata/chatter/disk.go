@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// note writes to a file, syncs it and reads it back, for ever. The function that it returns tells
-// how long the last sync took, in milliseconds, and how it or the read ended.
+// note keeps writing, syncing and reading a file in the background. The returned function reports
+// the duration of the last sync in milliseconds, and the last error.
 func note(path string) (func() string, error) {
 	f, err := os.Create(path)
 	if err != nil {

@@ -1,12 +1,12 @@
-// Chatter is the least that a store can be to a cluster: it keeps talking to all other
-// nodes, counts its lives in a file on its volume and tells whoever connects about itself,
-// in a first line, of what it has heard from others since it was asked last, in a second,
-// of the hour by its own clock, in a third, and of its last write to its volume, in a fourth.
+// Chatter is a minimal store for cluster tests. It keeps sending datagrams to its peers, and
+// counts its starts in a file on its volume. It answers each TCP connection with four lines: its
+// user and start count, what it has received since the last connection, its wall time, and the
+// result of its last disk write.
 //
 //	chatter PORT [PEER...]
 //
-// ADMIN=port in the environment makes it tell so at a second port as well, STUBBORN=1 in the
-// environment makes it ignore SIGTERM, LIVES=n makes it refuse to live more than n times.
+// Environment: ADMIN=port answers on a second port too, STUBBORN=1 ignores SIGTERM, and LIVES=n
+// fails every start after the n-th.
 package main
 
 import (
@@ -26,7 +26,7 @@ func main() {
 	os.Exit(1)
 }
 
-// run returns only when it cannot go on.
+// run returns only on an error.
 func run(args []string) error {
 	if len(args) == 0 {
 		return fmt.Errorf("usage: chatter PORT [PEER...]")
@@ -51,7 +51,7 @@ func run(args []string) error {
 		if err != nil {
 			return err
 		}
-		// The process lives until it is killed, and so do these.
+		// These goroutines run until the process is killed.
 		go talk(conn)
 	}
 	heard, err := listen(args[0])
@@ -81,7 +81,7 @@ func run(args []string) error {
 	return <-failed
 }
 
-// serve tells whoever connects.
+// serve writes the status lines to each connection.
 func serve(l net.Listener, tell func(io.Writer)) error {
 	for {
 		conn, err := l.Accept()
@@ -93,7 +93,7 @@ func serve(l net.Listener, tell func(io.Writer)) error {
 	}
 }
 
-// obey ends the process at SIGTERM. The first process of a container has no default action.
+// obey exits on SIGTERM. A container's PID 1 has no default signal actions.
 func obey() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)
@@ -112,7 +112,7 @@ func count(path string) (int, error) {
 	if err != nil && !os.IsNotExist(err) {
 		return 0, err
 	}
-	n, _ := strconv.Atoi(string(text)) // none at first
+	n, _ := strconv.Atoi(string(text)) // the file is empty or missing at first
 	n++
 	return n, os.WriteFile(path, []byte(strconv.Itoa(n)), 0o600)
 }

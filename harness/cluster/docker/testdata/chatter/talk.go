@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// talk sends numbered datagrams with the time of day, three at once.
+// talk sends bursts of three datagrams, each with a sequence number and a timestamp.
 func talk(conn net.Conn) {
 	n := uint64(0)
 	for range time.Tick(50 * time.Millisecond) {
@@ -19,18 +19,18 @@ func talk(conn net.Conn) {
 	}
 }
 
-// Heard is what came from one peer.
+// Heard has the statistics of one peer's datagrams.
 type Heard struct {
-	Got       int           // datagrams
-	Twice     int           // of which had come before
-	Overtaken int           // of which came after one with a higher number
-	Missing   int           // numbers between the first and the last that did not come
-	Fastest   time.Duration // on its way
+	Got       int           // datagrams received
+	Twice     int           // duplicates
+	Overtaken int           // received after one with a higher number
+	Missing   int           // gaps in the sequence numbers
+	Fastest   time.Duration // shortest one-way delay
 	Slowest   time.Duration
 }
 
-// listen receives datagrams on a port. The function that it returns tells what has come
-// since it was called last, by the sender's address.
+// listen receives datagrams on a port. The returned function reports and resets the statistics, by
+// sender address.
 func listen(port string) (func() map[string]Heard, error) {
 	at, err := net.ResolveUDPAddr("udp4", ":"+port)
 	if err != nil {
