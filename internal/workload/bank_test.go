@@ -17,8 +17,8 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// bank is a whole workload with operations on several keys. Accounts begin with 0 and may be
-// overdrawn. A client does
+// bank is a complete example of a workload with multi-key operations. Accounts start at 0 and may
+// be overdrawn. Its operations are:
 //
 //	{"f":"transfer","keys":[FROM,TO],"args":{"amount":3}}
 //	{"f":"balances","keys":[...]}, whose result has a number for each key

@@ -16,11 +16,11 @@ type Definition struct {
 	Name   string
 	Doc    string // one sentence
 	Things string // what clients read and write, in the plural: "registers"
-	// Transactions says that it checks isolation models. The others check those of single keys.
+	// Transactions is set if the workload checks isolation levels, and not single-key models.
 	Transactions bool
-	Clients      int // the fewest that a run has by default
-	// For returns the workload for one store. An error says why the store cannot have it, as the
-	// rest of a sentence that begins with Name.
+	Clients      int // minimum for the default number of clients
+	// For returns the workload for one store. An error says why the store is not supported; its
+	// text is appended to Name to form a sentence.
 	For func(harness.Terms) (Parts, error)
 }
 
@@ -30,8 +30,8 @@ type Parts struct {
 	harness.Workload
 	// Checks are all that the workload can verify. The consistency model selects among them.
 	Checks []property.Check
-	// Invariant names what the Checkers verify, if that follows from the model but does not prove
-	// it. The verdict then names the invariant, and no Checks are needed.
+	// Invariant names what the Checkers verify, if the model implies it but it does not imply the
+	// model. The verdict then names the invariant, and no Checks are needed.
 	Invariant string
 }
 
@@ -42,7 +42,7 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	if t.Promise, err = harness.ParsePromise(string(t.Promise)); err != nil {
 		return harness.Workload{}, err
 	}
-	// These are one model: its name depends on whether operations are transactions.
+	// These are the same model, under its names for single keys and for transactions.
 	if t.Promise == harness.Linearizable || t.Promise == harness.StrictSerializable {
 		if t.Promise = harness.Linearizable; d.Transactions {
 			t.Promise = harness.StrictSerializable

@@ -29,13 +29,13 @@ var functions = []string{"get", "transfer", "balances", "enqueue", "drain"}
 // A fakeStore is a bank and a queue. It speaks the client protocol over TCP. The answer to its
 // seventh write is lost.
 type fakeStore struct {
-	broken bool // every fifth write is done only half, or not at all
+	broken bool // every fifth write is applied partly or not at all
 
 	mu       sync.Mutex
 	writes   int
 	balances map[string]int
 	items    []json.RawMessage
-	asked    map[string]bool // functions with their keys
+	asked    map[string]bool // the requests received, as "FUNCTION KEY"
 }
 
 func (s *fakeStore) do(op harness.Op) map[string]any {

@@ -14,7 +14,7 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// queue is a whole workload without keys. A client does
+// queue is a complete example of a workload without keys. Its operations are:
 //
 //	{"f":"enqueue","args":"item"}
 //	{"f":"drain"}, whose result has the items that it removed

@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// withoutSiblings returns a workload on a data type whose writes only real time orders. Clients
-// need get and the given functions.
+// withoutSiblings returns a workload for a data type without causal contexts, where only real time
+// orders writes. Clients must support get and the given functions.
 func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...string,
 ) (c workload.Parts, err error) {
 	if err := workload.Needs(t, append([]string{harness.Get}, functions...)); err != nil {
@@ -40,14 +40,13 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 	}
 	c.Unsettled = final.Unsettled
 	if data == property.Register && !final.AnyWinner {
-		c.Checkers = append(c.Checkers, // beyond the model, so it never fails a run
+		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
 	}
 	return c, nil
 }
 
-// compareCopies adds the comparison of a node's own copies across a crash, if clients can read
-// them.
+// compareCopies adds the check of local copies across crashes, if clients can read them.
 func compareCopies(c *workload.Parts, t harness.Terms, data property.Type) {
 	if c.CrashReads = slices.Contains(t.Can, harness.GetLocal); c.CrashReads {
 		c.Checkers = append(c.Checkers, property.DurableReplicas(data, t))
@@ -65,8 +64,8 @@ func linearizable(data property.Type) harness.Checker {
 	return property.Linearizable(data, quick)
 }
 
-// withSiblings returns a workload that does the operations of w on values that clients merge, with
-// contexts. The given checkers verify that merged values lack no write.
+// withSiblings returns a workload with the operations of w, in which clients merge siblings and
+// pass contexts. The checkers in merged verify that merged values lack no write.
 func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker,
 ) (workload.Parts, error) {
 	if !t.Contexts {
@@ -106,6 +105,6 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
 		Unsettled: unsettled,
 	}}
-	compareCopies(&parts, t, property.Register) // each put has a value of its own
+	compareCopies(&parts, t, property.Register) // every put writes a unique value
 	return parts, nil
 }

@@ -64,9 +64,9 @@ const (
 	long               // longer than the tombstone lifetime
 )
 
-// lifecycles are the plans that new keys take in turn. A key is put, deleted, put again and so on,
-// with these pauses in between. Only its last write shows at the end, so about half of the keys end
-// deleted. The first quickLifecycles plans never wait.
+// lifecycles are the plans that are assigned to new keys in rotation. A key is put, deleted, put
+// again and so on, with these pauses in between. Only its last write is visible at the end, so
+// about half of the plans end with a delete. The first quickLifecycles plans never wait.
 var lifecycles = [][]pause{
 	{none, none},
 	{none},
@@ -82,11 +82,12 @@ var lifecycles = [][]pause{
 
 const (
 	quickLifecycles = 3
-	shortMax        = 8 * time.Second // of a short pause, plus the time to notice a fault
+	// longest short pause, not counting the time to detect a fault
+	shortMax        = 8 * time.Second
 	restSpread      = 5 * time.Second // a long pause exceeds the lifetime by up to this much
 	lifetimeDefault = 5 * time.Second // assumed if the tombstone lifetime is not known
 	waitingMax      = 500             // waiting keys; beyond that, new keys get quick lifecycles
-	attemptsMax     = 8               // of a write, and of a probe
+	attemptsMax     = 8               // attempts at a write, or at a probe
 	retryAfter      = 250 * time.Millisecond
 )
 
@@ -96,19 +97,19 @@ const (
 type deleter struct {
 	plans        [][]pause
 	pace         harness.Pace
-	load         time.Duration // its planned length; 0: not known
-	waiting      []lifecycle   // the first to be due comes first
+	load         time.Duration // planned duration of the load; 0 if unknown
+	waiting      []lifecycle   // sorted by due time
 	visits       []visit       // by thread
-	keys, values int           // so far
+	keys, values int           // how many were generated so far
 }
 
 // A lifecycle is the progress of one key through its plan.
 type lifecycle struct {
 	key      string
 	plan     []pause
-	writes   int    // that were acknowledged or are indeterminate
-	attempts int    // of the next write
-	value    string // of the last write, if it was an acknowledged put
+	writes   int    // acknowledged or indeterminate writes so far
+	attempts int    // failed attempts at the next write
+	value    string // the last write's value, if it was an acknowledged put
 	due      time.Duration
 }
 
@@ -117,7 +118,7 @@ func (l lifecycle) deletesNext() bool { return l.writes%2 == 1 }
 type visit struct {
 	lifecycle
 	step   step
-	token  []byte // of the first read
+	token  []byte // the context that the first read returned
 	probes int
 }
 
@@ -135,7 +136,7 @@ const (
 
 func deletions(t harness.Terms) func(harness.Setup) harness.Generator {
 	plans := lifecycles
-	if t.Promise == harness.SiblingsKept { // tombstones without names cannot be told apart
+	if t.Promise == harness.SiblingsKept { // at most one delete per key: tombstones may lack IDs
 		plans = slices.DeleteFunc(slices.Clone(plans), func(p []pause) bool { return len(p) > 2 })
 	}
 	return func(s harness.Setup) harness.Generator {
@@ -144,7 +145,8 @@ func deletions(t harness.Terms) func(harness.Setup) harness.Generator {
 	}
 }
 
-// ready returns the deleter with a visit for each thread, which the caller may change.
+// ready returns a copy of the deleter with a visit for each thread. The caller may modify the
+// visits.
 func (g deleter) ready(c harness.GenContext) deleter {
 	visits := make([]visit, len(c.All))
 	copy(visits, g.visits)

@@ -21,7 +21,7 @@ func TestAClientThatCannotDeleteIsRefused(t *testing.T) {
 	}
 }
 
-func TestKeysRestPastTheTombstoneLifetime(t *testing.T) {
+func TestDeletedKeysStayIdlePastTombstoneLifetime(t *testing.T) {
 	const lifetime = 40 * time.Second
 	w, err := New("delete", harness.Terms{
 		Promise: harness.EventuallyOne, Abilities: deleting, Pace: harness.Pace{Tombstones: lifetime},
@@ -54,22 +54,22 @@ func TestKeysRestPastTheTombstoneLifetime(t *testing.T) {
 	}
 }
 
-// An unreliable store is correct, but requests fail, and a write without an answer takes effect at
-// once, later or never.
+// An unreliable store is correct, but some requests fail, and a write that times out takes effect
+// at once, later or never.
 type unreliable struct {
-	family  // with drops set it is a register
-	delayed []harness.Op
-	marks   bool // reads show tombstones, without a name
+	siblingStore // with drops set it is a register
+	delayed      []harness.Op
+	marks        bool // reads show tombstones, without write IDs
 }
 
 func (s *unreliable) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	if len(s.delayed) > 0 && r.IntN(30) == 0 {
-		s.family.do(s.delayed[0], r)
+		s.siblingStore.do(s.delayed[0], r)
 		s.delayed = s.delayed[1:]
 	}
 	switch fate := r.IntN(20); {
 	case fate > 3:
-		op, took := s.family.do(op, r)
+		op, took := s.siblingStore.do(op, r)
 		op.Siblings, op.Token = s.shown(op.Key)
 		if op.IsWrite() {
 			op.Siblings, op.Token, op.Write = nil, nil, ""
@@ -79,7 +79,7 @@ func (s *unreliable) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration)
 		op.Kind, op.Error = harness.Fail, "refused"
 		return op, time.Millisecond
 	case fate == 1:
-		s.family.do(op, r)
+		s.siblingStore.do(op, r)
 	case fate == 2:
 		s.delayed = append(s.delayed, op)
 	}
@@ -88,7 +88,7 @@ func (s *unreliable) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration)
 }
 
 func (s *unreliable) shown(key string) ([]harness.Sibling, []byte) {
-	siblings, token := s.family.shown(key)
+	siblings, token := s.siblingStore.shown(key)
 	if s.drops {
 		token = nil
 	}
@@ -111,7 +111,7 @@ func TestACorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 			t.Fatal(err)
 		}
 		for seed := range uint64(6) {
-			s := &unreliable{family: family{drops: !able.Contexts, keys: map[string][]harness.Sibling{}}}
+			s := &unreliable{siblingStore: siblingStore{drops: !able.Contexts, keys: map[string][]harness.Sibling{}}}
 			s.marks = seed%2 == 1
 			h, err := gentest.Simulate(w.Generator(harness.Setup{Seed: seed}),
 				gentest.Options{Seed: seed, Threads: 4, OpsMax: 1500, Execute: s.do})
@@ -121,7 +121,7 @@ func TestACorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 			for i := range h {
 				h[i].Node = harness.NodeID(fmt.Sprint("n", 1+h[i].Process%4))
 			}
-			if got, told := judged(t, w, finally(h, s.shown)); got != harness.Valid {
+			if got, told := checkAll(t, w, finally(h, s.shown)); got != harness.Valid {
 				t.Errorf("%s, seed %d: got %s:\n%s", model, seed, got, told)
 			}
 		}

@@ -4,8 +4,8 @@ import "cartwheel/harness/suite"
 
 // diskTrials are the runs with power loss and damaged files.
 //
-// Redis runs alone, because Sentinel may promote a replica that is behind, however the primary has
-// synced.
+// Redis runs as a single node, because Sentinel may promote a lagging replica even if the primary
+// has synced.
 var diskTrials = []trial{
 	{"Redis with appendfsync always survives power loss", "", suite.Knobs{
 		Suite: "redis-power-always", Target: "redis", Settings: "appendfsync=always",

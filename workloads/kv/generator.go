@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	perKey     = 5   // most clients of one key; the search for an order is exponential in them
-	opsMax     = 100 // operations on a key before its clients begin a new one
-	opsSession = 40  // the same for registers that promise only session guarantees
-	// the same if only the final value is judged; few, because each key has only one last write
-	// that can be lost
-	opsFew      = 12
-	leftMax     = 8   // most writes of unknown outcome on a key, for the same reason as perKey
-	defaultRate = 150 // operations a second, all clients together
-	// the same if each write needs its own key, because all keys are read at the end
+	perKey     = 5   // maximum clients per key; the linearizability search is exponential in this
+	opsMax     = 100 // maximum operations per key
+	opsSession = 40  // opsMax for registers with only session guarantees
+	// opsFew is opsMax if only the final value is checked. It is small, because only a key's last
+	// write can be found lost, so more keys test more.
+	opsFew           = 12
+	indeterminateMax = 8   // maximum indeterminate writes per key, which also slow the search
+	defaultRate      = 150 // operations a second, all clients together
+	// keysRate is the default rate if each write needs its own key. It is low, because every key
+	// is read at the end.
 	keysRate  = 40
 	amountMax = 5 // largest number that is added to a counter at once
 )
@@ -68,7 +69,7 @@ func operations(m model, p harness.Promise) func(harness.Setup) harness.Generato
 // A genState is the state of all groups. It is immutable: shared data is copied before it changes.
 type genState struct {
 	model  model
-	most   int // on a key before a new one replaces it
+	most   int // maximum operations per key
 	groups []group
 	keys   int // keys so far; the number of the next one
 	values int // values written or added so far
@@ -76,12 +77,12 @@ type genState struct {
 
 // A group is the clients that share a key.
 type group struct {
-	key    string
-	ops    int
-	left   int            // writes of unknown outcome
-	seen   string         // a recent value, to compare with
-	added  []string       // keySet: the keys of the elements
-	tokens map[int][]byte // by thread: the token of its last answer, if the store has contexts
+	key           string
+	ops           int
+	indeterminate int            // writes of unknown outcome
+	seen          string         // a recent value, as the expected value of a compare-and-set
+	added         []string       // keySet: the keys of the elements
+	tokens        map[int][]byte // each thread's last context, if the store has contexts
 }
 
 func (g genState) fresh() (genState, group) {
@@ -105,7 +106,7 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
 	at := thread % len(g.groups)
-	if own := g.groups[at]; own.ops >= g.most || own.left >= leftMax {
+	if own := g.groups[at]; own.ops >= g.most || own.indeterminate >= indeterminateMax {
 		var next group
 		g, next = g.fresh()
 		g.groups[at] = next
@@ -160,11 +161,11 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	thread := c.Thread(op.Process)
 	own := &g.groups[thread%len(g.groups)]
 	if own.key != op.Key {
-		return g // an earlier key, or one of an element
+		return g // the group has moved on, or this is an element's key
 	}
 	switch {
 	case op.Kind == harness.Info:
-		own.left++
+		own.indeterminate++
 	case op.Kind != harness.OK:
 	case op.F != harness.Get:
 		own.seen = op.Value

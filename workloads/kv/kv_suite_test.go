@@ -17,7 +17,8 @@ import (
 	"cartwheel/workloads/spec"
 )
 
-// schedules is a folder for the schedules of findings. It is set before Ginkgo builds its tree.
+// schedules is the directory for the fault schedules of findings. It is set before Ginkgo builds
+// the spec tree.
 var schedules string
 
 func TestStores(t *testing.T) {
@@ -26,20 +27,20 @@ func TestStores(t *testing.T) {
 	RunSpecs(t, "third-party stores")
 }
 
-// Images are built first, and compiling Weaviate takes seven minutes of processor time.
+// The timeout includes building images; compiling Weaviate takes seven minutes of CPU time.
 var limit = SpecTimeout(20*time.Minute + spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
 
 // A trial is a run whose outcome is known.
 type trial struct {
-	says  string // what it finds
-	finds string // the kind of anomaly that must be found; empty: the store keeps its promise
+	says  string // the expected outcome, for the spec's title
+	finds string // the expected kind of anomaly; empty if the run must be valid
 	knobs suite.Knobs
 }
 
-// allTrials returns the trials of this package, and those of the findings in the built-in target
-// files. It writes their schedules into dir.
+// allTrials returns this package's trials, plus one for each finding in the built-in target files.
+// It writes the findings' schedules into dir.
 func allTrials(dir string) ([]trial, error) {
 	all := slices.Concat(basicTrials, deleteTrials, clockTrials, diskTrials, operationTrials,
 		transactionTrials)
@@ -57,10 +58,11 @@ func allTrials(dir string) ([]trial, error) {
 	return all, err
 }
 
-// raceFindings do not show in every run, so they are left to "cartwheel findings", which repeats.
+// raceFindings do not reproduce in every run, so they are left to "cartwheel findings", which
+// retries.
 var raceFindings = []string{"weaviate/lost-write", "nats/old-leader"}
 
-// quickTrials names the runs of STORES=quick, for which every CI run has time.
+// quickTrials names the runs of STORES=quick, which are short enough for every CI run.
 var quickTrials = []string{
 	"etcd", "etcd-serializable", "etcd-clock", "etcd-txn", "redis-failover",
 	"redis-appendfsync", "redis-power-always", "swift", "swift-reclaim",
@@ -75,17 +77,17 @@ var basicTrials = []trial{
 	{"NATS keeps linearizable registers under kills", "", suite.Knobs{
 		Suite: "nats", Target: "nats", Workload: "register", Nemesis: "kill",
 	}},
-	{"Redis with Sentinel keeps a set while nothing happens", "", suite.Knobs{
+	{"Redis with Sentinel keeps a set without faults", "", suite.Knobs{
 		Suite: "redis-calm", Target: "redis", Workload: "set", Nemesis: "none",
 	}},
-	{"Redis Cluster keeps a set while nothing happens", "", suite.Knobs{
+	{"Redis Cluster keeps a set without faults", "", suite.Knobs{
 		Suite: "redis-cluster-calm", Target: "redis-cluster", Workload: "set", Nemesis: "none",
 	}},
-	{"Syncthing keeps what was written side by side, with a file for each write", "", suite.Knobs{
+	{"Syncthing keeps concurrent writes as separate files", "", suite.Knobs{
 		Suite: "syncthing", Target: "syncthing", Workload: "register",
 		Nemesis: "partition,pause,kill",
 	}},
-	{"Tarantool counts what every node adds", "", suite.Knobs{
+	{"Tarantool counts the increments of all nodes", "", suite.Knobs{
 		Suite: "tarantool-counter", Target: "tarantool", Workload: "counter",
 		Nemesis: "partition,pause,kill",
 	}},
@@ -94,12 +96,13 @@ var basicTrials = []trial{
 	}},
 	{"Weaviate keeps a set with an object for each element", "", suite.Knobs{
 		Suite: "weaviate-set", Target: "weaviate", Workload: "set",
-		// A node starts so slowly that kills of all of them would leave hardly an operation.
+		// Nodes start so slowly that killing all of them would leave almost no operations.
 		Nemesis: "partition,pause,kill=n3",
 	}},
 }
 
-// chosen returns the trials of the stores that STORES names, with commas between; empty: all.
+// chosen returns the trials that the comma-separated names in STORES select, or all if it is
+// empty.
 func chosen(names string) (some []trial, err error) {
 	trials, err := allTrials(schedules)
 	if err != nil || names == "" {
@@ -117,8 +120,8 @@ func chosen(names string) (some []trial, err error) {
 	return some, nil
 }
 
-// selectedBy reports whether a word of STORES selects the trial: its store in any version, its own
-// name, or "quick".
+// selectedBy reports whether an element of STORES selects the trial. That can be its store without
+// a version, its suite name, or "quick".
 func (t trial) selectedBy(word string) bool {
 	store, _, _ := strings.Cut(t.knobs.Target, ":")
 	if store == ownEtcd {
@@ -131,7 +134,7 @@ func (t trial) selectedBy(word string) bool {
 var _ = Describe("third-party stores", Label("stores"), func() {
 	some, err := chosen(os.Getenv("STORES"))
 	if err != nil {
-		It("finds the stores that are chosen", func() { Fail(err.Error()) })
+		It("has a valid STORES setting", func() { Fail(err.Error()) })
 	}
 	for _, t := range some {
 		It("finds that "+t.says, limit, func(ctx SpecContext) {

@@ -15,26 +15,26 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A toy is a store in memory, correct but for what its fields say.
-type toy struct {
-	stale   bool // now and then a read shows what was there two writes ago
-	loses   int  // one acknowledged write in so many is dropped
-	differs bool // a node keeps what others have replaced
+// A memStore is an in-memory store that is correct unless its fields enable a defect.
+type memStore struct {
+	stale   bool // some reads return the value from two writes ago
+	loses   int  // drop one in this many acknowledged writes
+	differs bool // one node keeps an overwritten value
 	kind    string
 
-	values map[string][]string // all that a key has held
+	values map[string][]string // every value that each key has held
 }
 
-func (s *toy) now(key string) string {
+func (s *memStore) now(key string) string {
 	if all := s.values[key]; len(all) > 0 {
 		return all[len(all)-1]
 	}
 	return ""
 }
 
-func (s *toy) set(key, value string) { s.values[key] = append(s.values[key], value) }
+func (s *memStore) set(key, value string) { s.values[key] = append(s.values[key], value) }
 
-func (s *toy) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
+func (s *memStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind = harness.OK
 	now := s.now(op.Key)
 	lost := s.loses > 0 && r.IntN(s.loses) == 0
@@ -67,7 +67,7 @@ func (s *toy) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	return op, time.Duration(1 + r.IntN(int(8*time.Millisecond)))
 }
 
-func (s *toy) grown(now, element string) string {
+func (s *memStore) grown(now, element string) string {
 	if s.kind == "counter" {
 		n, _ := strconv.Atoi(now)
 		by, _ := strconv.Atoi(element)
@@ -76,14 +76,14 @@ func (s *toy) grown(now, element string) string {
 	var v struct {
 		Items []string `json:"items"`
 	}
-	_ = json.Unmarshal([]byte(now), &v) // at first there is nothing
+	_ = json.Unmarshal([]byte(now), &v) // now is empty for a new key
 	v.Items = append(v.Items, element)
 	text, _ := json.Marshal(v)
 	return string(text)
 }
 
-// play makes a whole run's history: a load, and a final read of every key on every node.
-func play(t *testing.T, w harness.Workload, s *toy) []harness.Op {
+// play generates the history of a run: the load, and a final read of every key on every node.
+func play(t *testing.T, w harness.Workload, s *memStore) []harness.Op {
 	t.Helper()
 	s.values, s.kind = make(map[string][]string), w.Name
 	g := w.Generator(harness.Setup{Concurrency: 10, Seed: 3})
@@ -142,8 +142,8 @@ func finally(h []harness.Op, show func(key string) ([]harness.Sibling, []byte)) 
 	return h
 }
 
-// judged is the worst of all verdicts, and what the checkers told.
-func judged(t *testing.T, w harness.Workload, h []harness.Op) (harness.Verdict, string) {
+// checkAll returns the worst verdict of the workload's checkers, and their summaries.
+func checkAll(t *testing.T, w harness.Workload, h []harness.Op) (harness.Verdict, string) {
 	t.Helper()
 	var verdicts []harness.Verdict
 	var told []string
@@ -159,7 +159,7 @@ var everything = harness.Abilities{
 	Can: []string{harness.Get, harness.Put, harness.CAS, harness.Add, harness.Append},
 }
 
-func TestAPromiseChoosesWhatBreaksIt(t *testing.T) {
+func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 	const v, x = harness.Valid, harness.Invalid
 	plain := harness.Abilities{Can: []string{harness.Get, harness.Put}}
 	for _, c := range []struct {
@@ -183,14 +183,14 @@ func TestAPromiseChoosesWhatBreaksIt(t *testing.T) {
 		{"list-append", harness.EventuallyOne, everything, v, v, x, x},
 	} {
 		for _, s := range []struct {
-			name string
-			toy  toy
-			want harness.Verdict
+			name     string
+			memStore memStore
+			want     harness.Verdict
 		}{
-			{"good", toy{}, c.good},
-			{"stale", toy{stale: true}, c.stale},
-			{"loses", toy{loses: 50}, c.loses},
-			{"differs", toy{differs: true}, c.differs},
+			{"good", memStore{}, c.good},
+			{"stale", memStore{stale: true}, c.stale},
+			{"loses", memStore{loses: 50}, c.loses},
+			{"differs", memStore{differs: true}, c.differs},
 		} {
 			t.Run(
 				fmt.Sprintf("%s/%s/%d/%s", c.workload, c.promise, len(c.able.Can), s.name),
@@ -199,8 +199,8 @@ func TestAPromiseChoosesWhatBreaksIt(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					h := play(t, w, &s.toy)
-					if got, told := judged(t, w, h); got != s.want {
+					h := play(t, w, &s.memStore)
+					if got, told := checkAll(t, w, h); got != s.want {
 						t.Errorf("got %s, want %s:\n%s", got, s.want, told)
 					}
 				},
@@ -209,13 +209,13 @@ func TestAPromiseChoosesWhatBreaksIt(t *testing.T) {
 	}
 }
 
-func TestAWorkloadThatAStoreCannotHaveIsRefused(t *testing.T) {
+func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		workload string
 		promise  harness.Promise
 		can      string
 		contexts bool
-		want     string // part of the error; empty: it can
+		want     string // part of the error; empty if the workload is supported
 	}{
 		{"register", harness.Linearizable, "get put", false, ""},
 		{"set", harness.EventuallyOne, "get put", false, ""},
@@ -247,14 +247,14 @@ func TestAWorkloadThatAStoreCannotHaveIsRefused(t *testing.T) {
 	}
 }
 
-// A family keeps siblings: a put replaces what its context covers. Contexts are lists of writes.
-type family struct {
-	drops  bool // it keeps the last write only
+// A siblingStore is an in-memory store with siblings: a put replaces the writes that its context lists.
+type siblingStore struct {
+	drops  bool // keep only the last write
 	writes int
 	keys   map[string][]harness.Sibling
 }
 
-func (f *family) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
+func (f *siblingStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind = harness.OK
 	if op.F != harness.Get {
 		covered := strings.Fields(string(op.Context))
@@ -276,7 +276,7 @@ func (f *family) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	return op, time.Duration(1 + r.IntN(int(8*time.Millisecond)))
 }
 
-func (f *family) shown(key string) (siblings []harness.Sibling, token []byte) {
+func (f *siblingStore) shown(key string) (siblings []harness.Sibling, token []byte) {
 	for _, s := range f.keys[key] {
 		token = fmt.Appendf(token, "%s ", s.Write)
 	}
@@ -294,7 +294,7 @@ func TestSiblingsThatAreDroppedAreFound(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			f := &family{drops: drops, keys: map[string][]harness.Sibling{}}
+			f := &siblingStore{drops: drops, keys: map[string][]harness.Sibling{}}
 			g := w.Generator(harness.Setup{Concurrency: 10, Seed: 3})
 			h, err := gentest.Simulate(g, gentest.Options{
 				Seed: 3, Threads: 10, OpsMax: 1000,
@@ -305,7 +305,7 @@ func TestSiblingsThatAreDroppedAreFound(t *testing.T) {
 			}
 			h = finally(h, f.shown)
 			want := map[bool]harness.Verdict{false: harness.Valid, true: harness.Invalid}[drops]
-			if got, told := judged(t, w, h); got != want {
+			if got, told := checkAll(t, w, h); got != want {
 				t.Errorf("%s, drops siblings %t: got %s, want %s:\n%s", name, drops, got, want,
 					told)
 			}

@@ -14,7 +14,7 @@ import (
 	"cartwheel/workloads/spec"
 )
 
-// ownEtcd is a target file with further commands, and with a hook that does nothing.
+// ownEtcd is a target file with additional commands, and a hook that does nothing.
 const ownEtcd = "testdata/etcd-leader.yaml"
 
 // operationTrials are the runs with hooks, scripts, membership changes and upgrades.

@@ -42,7 +42,7 @@ func Docs(name string) string {
 	return ""
 }
 
-// Clients returns the fewest clients that a run of a workload has by default.
+// Clients returns a workload's minimum for the default number of clients.
 func Clients(name string) int {
 	for _, d := range all {
 		if d.Name == name {
@@ -52,8 +52,8 @@ func Clients(name string) int {
 	return 0
 }
 
-// New returns a workload for a store. If the store's clients lack an operation, or the store
-// promises too little, the error says so and lists the workloads that are possible.
+// New returns a workload for a store. If the store's clients lack an operation, or its consistency
+// model is too weak, the error says so and lists the supported workloads.
 func New(name string, t harness.Terms) (harness.Workload, error) {
 	why := fmt.Errorf("there is no workload %q for this store", name)
 	var fit []string

@@ -14,10 +14,10 @@ import (
 // faultsMax is how many faults an explanation describes.
 const faultsMax = 3
 
-// tellFaults names the faults that can have cost the write w. They need not overlap an operation:
-// a power loss happens after the acknowledgement. So the search runs from the write to the first of
-// the reads that have lacked it ever since.
-func (f FinalState) tellFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
+// explainFaults adds the faults that may have caused the loss of w to an anomaly. They need not
+// overlap an operation, since a power loss happens after the acknowledgement. So it lists the
+// faults between the write and the read from which on w was always missing.
+func (f FinalState) explainFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
 	if len(faults) == 0 {
 		return
 	}
@@ -53,7 +53,7 @@ type clockError struct {
 	offset time.Duration // negative: behind
 	node   harness.NodeID
 	fault  string
-	exact  bool // the error was the same during all of the operation
+	exact  bool // the offset was constant during the operation
 }
 
 // clockErrors returns the least and the greatest error of a node's clock during an operation.
@@ -81,9 +81,10 @@ func clockErrors(o *operation, n harness.NodeID, faults []timeline.Window) (low,
 	return low, high
 }
 
-// skewCause returns an explanation if clock skew can have given an earlier write a later timestamp
-// than the lost one, and otherwise "". Timestamps usually come from the node that a client asks.
-// The clocks of other nodes are blamed only if the run had no other kind of fault since.
+// skewCause returns an explanation if clock skew may have given an earlier write a later timestamp
+// than the lost one, and otherwise "". Timestamps usually come from the node that receives the
+// request. Other nodes' clocks are considered only if no other kind of fault was active after the
+// lost write began.
 func skewCause(earlier, lost *operation, faults []timeline.Window) string {
 	if earlier == nil || earlier.end >= lost.inv.Time {
 		return ""

@@ -49,7 +49,7 @@ func TestALossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 			"a node that was not asked", first + inject + second + heal + end, behind,
 			"the clock of n1 was 60.0 s behind",
 		},
-		{"but not beside another fault", first + inject + second + heal + kill + end, behind, ""},
+		{"other nodes, with a kill", first + inject + second + heal + kill + end, behind, ""},
 		{"the wrong way", inject + first + heal + second + end, behind, ""},
 		{"too little", inject + first + heal + second + end, harness.Skew{Offset: time.Second}, ""},
 		{"between the writes", first + inject + heal + second + end, ahead, ""},
@@ -78,7 +78,7 @@ func TestALossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 	}
 }
 
-func TestALossNamesTheFaultsUntilItWasFirstMissed(t *testing.T) {
+func TestLostWriteListsFaultsBeforeFirstMissingRead(t *testing.T) {
 	fault := func(id string) string {
 		return "fault " + id + " inject power all nodes=n1; fault " + id + " heal; "
 	}

@@ -25,7 +25,7 @@ func TestSmallHistories(t *testing.T) {
 		want    string // the kinds of anomalies, or the verdict
 	}{
 		{"a write on two of three nodes is not lost", register.Lost(), three + "final n3 x", "valid"},
-		{"it is stale", register.Convergence(), three + "final n3 x sees=a", "stale-replica"},
+		{"a write missing on one node is stale", register.Convergence(), three + "final n3 x sees=a", "stale-replica"},
 		{
 			"only the last round counts", register.Convergence(),
 			three + "final n3 x; final n1 x sees=b; final n2 x sees=b; final n3 x sees=b", "valid",
@@ -35,7 +35,7 @@ func TestSmallHistories(t *testing.T) {
 			"0 put x a; 1 put x b; 0 ok; 1 ok; final n1 x sees=a; final n2 x sees=b", "divergent",
 		},
 		{
-			"so have nodes that each lack an element", set.Convergence(),
+			"nodes that each lack an element have diverged", set.Convergence(),
 			"0 add x a ok; 1 add x b ok; final n1 x S(a); final n2 x S(b)", "divergent",
 		},
 		{
@@ -56,11 +56,11 @@ func TestSmallHistories(t *testing.T) {
 			deleted + "final n1 x; final n2 x sees=a", "resurrected",
 		},
 		{
-			"which is not counted again", register.Convergence(),
+			"a resurrected key is not also divergent", register.Convergence(),
 			deleted + "final n1 x; final n2 x sees=a", "valid",
 		},
 		{
-			"unless any write may win", lww.Convergence(),
+			"a resurrected key is divergent under lww", lww.Convergence(),
 			deleted + "final n1 x; final n2 x sees=a", "divergent",
 		},
 		{"a delete may be the winner", lww.Lost(), deleted + "0 put x b ok; final n1 x", "valid"},
@@ -70,7 +70,7 @@ func TestSmallHistories(t *testing.T) {
 			"0 put x a ok; 0 delete x info; 1 put x b ok; final n1 x", "valid",
 		},
 		{
-			"and so may a put", register.Lost(), "0 put x a info; 1 delete x ok; final n1 x sees=a",
+			"a put may arrive late", register.Lost(), "0 put x a info; 1 delete x ok; final n1 x sees=a",
 			"valid",
 		},
 		{
@@ -91,7 +91,7 @@ func TestSmallHistories(t *testing.T) {
 			"0 put x a ok; 1 delete x info; 0 get x ok; 0 put x b ok; final n1 x", "not-linearizable",
 		},
 		{"one add must win", winner.Lost(), "0 add x 2 ok; final n1 x sees=0", "lost-count"},
-		{"any may", winner.Lost(), "0 add x 2 ok; 1 add x 3 ok; final n1 x sees=2", "valid"},
+		{"any add may win", winner.Lost(), "0 add x 2 ok; 1 add x 3 ok; final n1 x sees=2", "valid"},
 		{"an answer of another type", set.Lost(), "0 add x a ok; final n1 x sees=a", "unknown"},
 		{
 			"an element twice", property.Phantoms(property.Set, false),
@@ -102,7 +102,7 @@ func TestSmallHistories(t *testing.T) {
 			"0 add x 2 info; 1 get x ok sees=4", "impossible-count",
 		},
 		{
-			"or twice if the client says so", property.Phantoms(property.Counter, true),
+			"an add of unknown outcome may count twice with doubles", property.Phantoms(property.Counter, true),
 			"0 add x 2 info; 1 get x ok sees=4", "valid",
 		},
 		{
@@ -123,7 +123,7 @@ func TestSmallHistories(t *testing.T) {
 			"0 add x a ok; 1 add x b ok; 0 get x ok S(a); 0 get x ok S(b,a)", "valid",
 		},
 		{
-			"but not lose elements", property.Sessions(property.List),
+			"a list must not lose elements", property.Sessions(property.List),
 			"0 add x a ok; 1 add x b ok; 0 get x ok S(a,b); 0 get x ok S(a)", "read-went-back",
 		},
 		{
@@ -156,7 +156,8 @@ func TestSmallHistories(t *testing.T) {
 	}
 }
 
-// historyOf reads a script of [checkertest.History], with adds, sets and lists of a store.
+// historyOf parses a [checkertest.History] script, extended with adds and with set and list
+// values.
 func historyOf(t *testing.T, script string) []harness.Op {
 	h := checkertest.History(t, strings.NewReplacer("; ", "\n", "S(", "sees=(", " add x ",
 		" put x +").Replace(script))

@@ -34,8 +34,8 @@ const (
 	losesTable weakness = "loses table" // every node answers with an error from then on
 )
 
-// claimMatrix is the defect matrix for claims beyond the consistency model. Its marks are those of
-// [matrix]; "w" is valid with a warning.
+// claimMatrix is the defect matrix for claims beyond the consistency model. It uses the marks of
+// [matrix], plus "w" for valid with a warning.
 const claimMatrix = `
 #                        sound elects stops hangs keys crawls forgets table
 -                          .     .     w     w     .     .      w      X
@@ -50,7 +50,7 @@ durable                    .     .     w     w     .     .      X      X
 
 var weaknesses = []weakness{sound, elects, stops, hangs, someKeys, crawls, forgets, losesTable}
 
-// n1 is stopped for faultLength from each of these times on.
+// faultStarts are the times at which n1 is stopped, each for faultLength.
 var faultStarts = []time.Duration{4 * s, 20 * s}
 
 const faultLength = 9 * s
@@ -100,7 +100,7 @@ func (c weakClient) Put(ctx context.Context, key, value string, token []byte, o 
 	return c.directClient.Put(ctx, key, value, token, o)
 }
 
-// Do is get-local.
+// Do implements get-local.
 func (c weakClient) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if _, again := c.refilled.LoadOrStore(op.Key, true); again && c.weakness == forgets &&
 		time.Since(c.start) > faultStarts[0] {
@@ -176,7 +176,7 @@ func TestForgottenWritesAreFoundWithSiblings(t *testing.T) {
 	}
 }
 
-func TestAPermanentErrorIsTheHeadlineAndEndsTheWait(t *testing.T) {
+func TestPermanentErrorIsReportedFirstAndEndsTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		res, h := runWeak(t, harness.EventuallyOne, "-", losesTable)
 		if !strings.Contains(res.Reasons[0], `every node still answers "stream not found"`) ||

@@ -17,16 +17,16 @@ import (
 // LocalCopies checks [Convergence] of registers by the nodes' own copies, see [harness.GetLocal].
 // A quorum read can hide a replica that keeps a deleted value, until the tombstones expire.
 //
-// Only a copy that holds a value is judged, because a node may be no replica of the key. And only
-// the last round counts, so a store may rely on read repair.
+// A copy is checked only if it holds a value, because the node may not be a replica of the key.
+// Only the last round of reads counts, so a store may rely on read repair.
 func LocalCopies() harness.Checker { return newChecker("local-copies", Register, checkCopies) }
 
 // UnsettledCopies returns the keys for which [LocalCopies] would report an anomaly or a doubt.
 func UnsettledCopies(h []harness.Op) (names []string) {
-	keys, _ := keysOf(Register, h) // every answer is a valid register
+	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
 	supported := slices.ContainsFunc(keys, (*key).anyCopyRead)
 	for _, k := range keys {
-		if _, odd := k.oddCopies(); len(odd) > 0 || supported && k.unreadCopy() != nil {
+		if _, odd := k.staleCopies(); len(odd) > 0 || supported && k.unreadCopy() != nil {
 			names = append(names, k.name)
 		}
 	}
@@ -62,9 +62,9 @@ func (k *key) copies() (first, last []*operation) {
 	return slices.DeleteFunc(first, failed), slices.DeleteFunc(last, failed)
 }
 
-// oddCopies returns the last final reads, and the copies with a value that these do not show. Keys
-// on which the final reads disagree are left to the other checkers.
-func (k *key) oddCopies() (s state, odd []*operation) {
+// staleCopies returns the state of the last final reads, and the local copies that hold a value
+// which those reads lack. Keys whose final reads disagree are left to the other checkers.
+func (k *key) staleCopies() (s state, odd []*operation) {
 	if s = (FinalState{Type: Register}).last(k); !s.whole || s.differ {
 		return s, nil
 	}
@@ -91,7 +91,7 @@ func checkCopies(_ context.Context, keys []*key, _ []harness.Op) harness.Finding
 			unread++
 			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", r.inv.Node, r.done.Error))
 		}
-		s, odd := k.oddCopies()
+		s, odd := k.staleCopies()
 		if len(odd) == 0 {
 			if s.whole && !s.differ {
 				late += len(beyond(first, s.reads[0]))
@@ -118,7 +118,7 @@ func checkCopies(_ context.Context, keys []*key, _ []harness.Op) harness.Finding
 	case slices.ContainsFunc(keys, (*key).anyCopyRead):
 		doubts = append(doubts, fmt.Sprintf("a local copy of %s could not be read (%s)",
 			story.Count(unread, "key", "keys"), failure))
-	default: // a built-in client offers the call also to nodes that lack it
+	default: // built-in clients offer get-local even if the store does not support it
 		checked += ", because no node answered the call: " + failure
 	}
 	if late > 0 {
@@ -130,8 +130,9 @@ func checkCopies(_ context.Context, keys []*key, _ []harness.Op) harness.Finding
 			" kept a value in a local copy that reads do not show"})
 }
 
-// tellCopies says what the nodes held before the final reads could repair anything.
-func (k *key) tellCopies(a *harness.Anomaly) {
+// explainCopies adds to an anomaly what the nodes held before the final reads could cause read
+// repair.
+func (k *key) explainCopies(a *harness.Anomaly) {
 	first, _ := k.copies()
 	var held []string
 	for _, c := range first {

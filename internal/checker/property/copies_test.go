@@ -16,13 +16,13 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-// A maskingClient answers gets correctly, but the own copy of n3 misses every delete.
+// A maskingClient answers gets correctly, but n3's local copy misses every delete.
 type maskingClient struct {
 	directClient
 	stale   *sync.Map // the copies of n3
 	repairs bool      // a get during the final reads repairs n3
 	refuses bool      // no local copy can be read
-	hides   bool      // that of n3 cannot
+	hides   bool      // n3's local copy cannot be read
 }
 
 func (c maskingClient) Get(ctx context.Context, key string, o harness.ReadOptions,
@@ -48,7 +48,7 @@ func (c maskingClient) Do(_ context.Context, op harness.Op) (r harness.Reading, 
 	if value, ok := c.stale.Load(op.Key); ok && c.node == "n3" {
 		r.Siblings = []harness.Sibling{{Value: value.(string)}}
 	}
-	return r, nil // the other nodes are no replicas
+	return r, nil // the other nodes are not replicas
 }
 
 func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {

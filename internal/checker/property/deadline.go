@@ -17,10 +17,10 @@ var curable = []string{
 	replica.Divergent, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
 }
 
-// allowForDelay qualifies an invalid finding that rests on the final reads alone. Eventual
-// consistency has no deadline, but a run has one. If the store was still at work by then, the
-// finding is unknown. If nothing but the deadline suggests that the store had finished, the
-// finding says so.
+// allowForDelay qualifies an invalid finding that depends only on the final reads. Eventual
+// consistency has no deadline, but a run does. If the store was still converging at the deadline,
+// the finding becomes unknown. Otherwise its summary says whether the store reported quiescence or
+// a timer ended the wait.
 func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	for kind := range f.Counts {
 		if !slices.Contains(curable, kind) {
@@ -33,7 +33,7 @@ func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	}
 	waited := seconds(h[len(h)-1].Time - h[start].Time)
 	switch {
-	case slices.ContainsFunc(h[start:], stillAtWork):
+	case slices.ContainsFunc(h[start:], stillConverging):
 		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
 		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
 	case h[start].Action == harness.AskQuiescent:
@@ -46,9 +46,9 @@ func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	return f
 }
 
-// stillAtWork reports whether a line of the runner says that it stopped waiting too early: the
+// stillConverging reports whether a history line shows that the runner stopped waiting too early: the
 // store was not quiescent, or keys were still converging.
-func stillAtWork(op harness.Op) bool {
+func stillConverging(op harness.Op) bool {
 	return op.Phase == harness.Settle && op.Kind == harness.Info ||
 		slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {
 			return f.Kind == harness.Unfinished

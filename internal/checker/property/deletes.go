@@ -11,11 +11,11 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// DeleteEvents returns the events without which a run has not tested deletes.
+// DeleteEvents returns the events that must occur for a run to have tested deletes.
 func DeleteEvents() []harness.Event {
 	count := func(name string, is func(k *key, w *operation) bool) harness.Event {
 		return harness.Event{Name: name, Count: func(h []harness.Op) (n int) {
-			keys, _ := keysOf(Register, h) // every answer is a valid register
+			keys, _ := keysOf(Register, h) // no error: any response is a valid register value
 			for _, k := range keys {
 				for _, w := range k.acked {
 					if is(k, w) {
@@ -34,8 +34,8 @@ func DeleteEvents() []harness.Event {
 	}
 }
 
-// LinearizableDeletes checks [Linearizability] of registers that are also deleted. The check of the
-// final state comes first, because it tells resurrected values from buried writes.
+// LinearizableDeletes checks [Linearizability] of registers with deletes. It checks the final
+// state first, because that distinguishes resurrected values from buried writes.
 func LinearizableDeletes(tombstones time.Duration) harness.Checker {
 	stages := FirstViolation(FinalState{Type: Register, Tombstones: tombstones}.Lost(),
 		Phantoms(Register, false), newChecker("", Register, searchOrders))
@@ -74,7 +74,8 @@ func (k *key) resurrected(reads []*operation) (put, del *operation) {
 	return nil, nil
 }
 
-// buriedBy returns the earlier delete that still holds although the put w is lost, or nil.
+// buriedBy returns the delete before the lost put w, if all final reads show the key as deleted.
+// Otherwise it returns nil.
 func (k *key) buriedBy(w *operation, s state) *operation {
 	if slices.ContainsFunc(s.reads, func(r *operation) bool { return len(r.shown) > 0 }) {
 		return nil
@@ -132,8 +133,9 @@ func (k *key) explainStale() (a harness.Anomaly, found bool) {
 	return a, false
 }
 
-// rested describes how many deleted keys were written again after their tombstones had expired.
-func (f FinalState) rested(keys []*key) string {
+// deleteSummary returns a summary clause that counts deletes, puts after a delete, and puts after the
+// tombstone had expired.
+func (f FinalState) deleteSummary(keys []*key) string {
 	deletes, again, late := 0, 0, 0
 	for _, k := range keys {
 		for _, w := range k.acked {

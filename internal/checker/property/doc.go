@@ -11,4 +11,24 @@
 //
 // [Liveness] applies to every model. It rejects runs in which the store served too little for the
 // other checks to mean anything.
+//
+// # Example
+//
+// A store claims eventual consistency. These operations on one register run one after the other,
+// and all succeed:
+//
+//	process 0: put a
+//	process 0: put b
+//	final read through n1    returns b
+//	final read through n2    returns a
+//
+// First, [Of] lists the model's properties, and [Select] picks a check for each:
+//
+//   - [Phantoms] passes, because clients wrote both a and b.
+//   - [FinalState.Lost] requires b, since its put began after that of a had ended. It passes,
+//     because n1 shows b.
+//   - [FinalState.Convergence] finds that n2 lacks a write that n1 has, and reports a stale replica.
+//
+// If both nodes had returned a, they would have converged, but b would be a lost write. A store
+// that claims only last-write-wins would pass that history, because any write of a key may win.
 package property

@@ -60,7 +60,7 @@ func (d durableCheck) check(_ context.Context, keys []*key, h []harness.Op) harn
 			crashedCopy{op.Element, op.Key, op.Node}
 		k, held := byName[op.Key], before[id]
 		switch {
-		case k == nil || read.decode(d.typ) != nil: // get-local may know only registers
+		case k == nil || read.decode(d.typ) != nil: // get-local may support only registers
 		case op.Action == harness.BeforeCrash:
 			before[id] = read
 		case held != nil && !excused(faults, read.end):
@@ -92,8 +92,8 @@ func (d durableCheck) check(_ context.Context, keys []*key, h []harness.Op) harn
 	return f
 }
 
-// excused reports whether an earlier fault lets a copy go back without the store being at fault: a
-// disk was lost or damaged, keys moved to other members, or timestamps are out of order.
+// excused reports whether an earlier fault may legitimately roll a local copy back: a disk was
+// lost or damaged, keys moved to other members, or clocks were skewed.
 func excused(faults []timeline.Window, at time.Duration) bool {
 	return slices.ContainsFunc(faults, func(w timeline.Window) bool {
 		return w.Begun <= at && (w.Fault.DiskLoss() != harness.NoDiskLoss ||
@@ -104,7 +104,7 @@ func excused(faults []timeline.Window, at time.Duration) bool {
 // forgotten returns an acknowledged write that a copy held and has lost, or nil.
 func (d durableCheck) forgotten(k *key, held, now *operation) *operation {
 	if d.typ == Counter {
-		// Only acknowledged adds count, and any that may have failed may be the missing ones.
+		// Only acknowledged adds must survive, so the count may drop by the sum of the others.
 		doubtful, last := 0, (*operation)(nil)
 		for _, w := range k.ops {
 			if w.isWrite() && w.inv.Time <= held.end && w.outcome != harness.Fail {

@@ -19,13 +19,13 @@ type FinalState struct {
 	Type Type
 	// AnyWinner asks only for [NoLostKeys] instead of [NoLostWrites].
 	AnyWinner bool
-	// Tombstones is the store's tombstone lifetime, for explanations; 0: not known.
+	// Tombstones is the store's tombstone lifetime, for explanations, or 0 if unknown.
 	Tombstones time.Duration
 }
 
-// A state is the class of a key after one round of final reads.
+// A state classifies a key after one round of final reads.
 type state struct {
-	reads  []*operation // that succeeded
+	reads  []*operation // the reads that succeeded
 	whole  bool         // every node answered
 	lost   []*operation // acknowledged writes that no node shows
 	behind []*operation // reads that lack an acknowledged write
@@ -34,8 +34,8 @@ type state struct {
 
 func (s state) converged() bool { return s.whole && len(s.lost) == 0 && !s.differ }
 
-// missing returns the acknowledged writes that a final read should reflect and does not. The last
-// of them stands for all where a read does not show single writes.
+// missing returns the acknowledged writes that a final read should reflect but does not. For
+// registers and counters, whose reads do not list individual writes, it returns only the last.
 func (f FinalState) missing(k *key, read *operation) []*operation {
 	if len(k.acked) == 0 {
 		return nil
@@ -61,7 +61,8 @@ func sum(adds []*operation) (n int) {
 	return n
 }
 
-// rounds splits the final reads of a key where a node is asked again.
+// rounds splits the final reads of a key into rounds. A new round starts when a node is read
+// again.
 func (k *key) rounds() (all [][]*operation) {
 	for _, r := range k.finals {
 		again := func(o *operation) bool { return o.inv.Node == r.inv.Node }
@@ -111,7 +112,7 @@ func (f FinalState) last(k *key) state {
 
 // Unsettled returns the keys that have not converged, see [harness.Workload].
 func (f FinalState) Unsettled(_ context.Context, h []harness.Op) (names []string) {
-	keys, _ := keysOf(f.Type, h) // waiting cures no malformed answer; the checkers report it
+	keys, _ := keysOf(f.Type, h) // waiting cannot fix a malformed response; the checkers report it
 	for _, k := range keys {
 		if !f.last(k).converged() {
 			names = append(names, k.name)
@@ -131,7 +132,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 ) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
-	var took []time.Duration // of keys that a final read found unconverged
+	var took []time.Duration // convergence times of the keys that were not converged at first
 	compared, converged, loadEnd := 0, 0, endOfLoad(h)
 	for _, k := range keys {
 		s := f.last(k)
@@ -154,7 +155,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
 				w := f.missing(k, s.behind[0])[0]
 				a := k.explainFinal(w, s, "it is missing on "+story.Nodes(nodes))
-				f.tellFaults(&a, k, w, timeline.Windows(h))
+				f.explainFaults(&a, k, w, timeline.Windows(h))
 				return a
 			})
 		default:
@@ -180,8 +181,8 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 		clause{replica.Divergent, "of " + all + " diverged between nodes"})
 }
 
-// convergedAt returns since when all final reads have found a key converged, and whether an earlier
-// one did not. Otherwise the time says only when the harness came to read the key.
+// convergedAt returns the time from which all final reads found a key converged. late reports
+// whether an earlier round found it unconverged; if not, the time is only that of the first read.
 func (f FinalState) convergedAt(k *key) (at time.Duration, late bool) {
 	for _, round := range slices.Backward(k.rounds()) {
 		if !f.classify(k, round).converged() {
@@ -192,7 +193,7 @@ func (f FinalState) convergedAt(k *key) (at time.Duration, late bool) {
 	return at, false
 }
 
-// endOfLoad returns when the last client operation ended and the last fault was healed.
+// endOfLoad returns the time by which all client operations had ended and all faults were healed.
 func endOfLoad(h []harness.Op) time.Duration {
 	for _, op := range slices.Backward(h) {
 		if op.Process != harness.FinalProcess {
@@ -209,8 +210,8 @@ func nodesOf(reads []*operation) (nodes []harness.NodeID) {
 	return nodes
 }
 
-// explainFinal lists what each node shows of a key. If w is not nil, it begins with that write and
-// its fate.
+// explainFinal lists what each node shows for a key. If w is not nil, the explanation starts with
+// that write, and fate says what became of it.
 func (k *key) explainFinal(w *operation, s state, fate string) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Ops: lines(s.reads...)}
 	switch {
@@ -234,6 +235,6 @@ func (k *key) explainFinal(w *operation, s state, fate string) harness.Anomaly {
 		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d at %s).", story.Nodes(nodesOf(equal)),
 			k.describe(first), first.inv.Index, story.Time(first.end)))
 	}
-	k.tellCopies(&a)
+	k.explainCopies(&a)
 	return a
 }

@@ -33,7 +33,7 @@ const (
 type operation struct {
 	inv, done *harness.Op   // done is inv if the operation never completed
 	outcome   harness.Kind  // OK, Fail or Info
-	end       time.Duration // of an operation that succeeded; otherwise timeline.Forever
+	end       time.Duration // completion time if it succeeded; otherwise timeline.Forever
 
 	value  string   // write: the value or element; empty for a delete
 	shown  []string // read: the values or elements; sorted, except in a list
@@ -56,12 +56,12 @@ type key struct {
 	typ     Type
 	ops     []*operation          // writes, and reads that succeeded
 	acked   []*operation          // writes that succeeded
-	byValue map[string]*operation // writes; of several deletes, the one that may have been last
+	byValue map[string]*operation // writes by value; "" maps to the delete that may have been last
 	finals  []*operation          // every attempt at a final read
-	locals  []*operation          // every attempt to read a node's own copy at the end
+	locals  []*operation          // every attempt to read a node's local copy at the end
 }
 
-// keysOf groups a history by key. It fails if an answer is not of the data type.
+// keysOf groups a history by key. It fails if a response is not a value of the data type.
 func keysOf(t Type, h []harness.Op) ([]*key, error) {
 	keys := make(map[string]*key)
 	for _, p := range history.Pairs(h) {
@@ -169,7 +169,8 @@ func (k *key) predates(read, w *operation) bool {
 	}
 	return !slices.ContainsFunc(read.shown, func(value string) bool {
 		source := k.byValue[value]
-		return source == nil || source.end >= w.inv.Time // nil: a phantom, reported as such
+		// nil is a phantom, which Phantoms reports
+		return source == nil || source.end >= w.inv.Time
 	})
 }
 
@@ -196,7 +197,7 @@ func (k *key) describe(read *operation) string {
 	return "[" + strings.Join(values, ", ") + "]"
 }
 
-// newChecker returns a checker that looks at a history key by key.
+// newChecker returns a checker that passes the history, grouped by key, to check.
 func newChecker(name string, t Type,
 	check func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding,
 ) harness.Checker {
@@ -209,7 +210,7 @@ func newChecker(name string, t Type,
 	})
 }
 
-// A clause describes the anomalies of one kind: it follows their number.
+// A clause is the summary text for one kind of anomaly. It is printed after their count.
 type clause struct{ kind, text string }
 
 // conclude returns the finding of a collector. If it is invalid, its summary has one clause for

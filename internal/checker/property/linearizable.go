@@ -14,12 +14,12 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// notLinearizable is register.NotLinearizable, whose package imports this one.
+// notLinearizable repeats register.NotLinearizable, to avoid an import cycle.
 const notLinearizable = "not-linearizable"
 
-// Linearizable checks [Linearizability] of sets, lists and counters. quick finds most violations
-// and explains them well. It runs after the checks of the final state, which tell lost writes from
-// stale nodes. What passes all of these is decided by a search for an order.
+// Linearizable checks [Linearizability] of sets, lists and counters. The final-state checks run
+// first, because they distinguish lost writes from stale nodes. Next comes quick, which finds most
+// violations and explains them well. If all pass, a search for a linearization decides.
 func Linearizable(t Type, quick harness.Checker) harness.Checker {
 	final := FinalState{Type: t}
 	stages := []harness.Checker{final.Lost(), final.Convergence(), quick, Phantoms(t, false)}
@@ -29,8 +29,8 @@ func Linearizable(t Type, quick harness.Checker) harness.Checker {
 	return FirstViolation(stages...)
 }
 
-// FirstViolation runs checkers until one finds a violation. It has the name of the first, and its
-// finding if all are valid.
+// FirstViolation runs checkers in order until one finds a violation. It takes the first checker's
+// name, and returns that checker's finding if all are valid.
 func FirstViolation(stages ...harness.Checker) harness.Checker {
 	return finding.NewChecker(stages[0].Name(), func(ctx context.Context, h []harness.Op,
 	) (worst harness.Finding) {

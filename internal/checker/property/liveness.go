@@ -20,13 +20,13 @@ import (
 const (
 	// Unrecovered is a node that never served again after all faults were healed.
 	Unrecovered = "unrecovered"
-	// PermanentError is the same for all nodes at once, if they answer with one error that does not
-	// suggest trying again. Usually the store has lost its data.
+	// PermanentError means that no node served again, and all return the same non-retryable error.
+	// Usually the store has lost its data.
 	PermanentError = "permanent-error"
 )
 
-// Liveness checks that the store was there to be tested. A store that serves nothing violates no
-// consistency model, so a run is unknown if
+// Liveness checks that the store served enough requests to be tested. A store that serves nothing
+// violates no consistency model, so a run is unknown if
 //
 //   - the store rejected most reads or most writes while no fault was active,
 //   - a fault was injected while the store was already down, or
@@ -51,8 +51,8 @@ func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {
 type class struct {
 	name   string
 	writes bool
-	// least is the share of them that at least one node must serve while no fault is active. It is
-	// lower for writes, which may be served by one node at a time.
+	// least is the fraction of these requests that at least one node must serve while no fault is
+	// active. It is lower for writes, which only one node at a time may accept.
 	least float64
 }
 
@@ -76,7 +76,7 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	free := faultFree(faults, uptime.RecoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
-	wasted := make(map[string]span) // by fault
+	wasted := make(map[string]span) // the outage that covered each fault, by fault ID
 	for _, c := range classes {
 		if !slices.ContainsFunc(requests, func(r request) bool { return r.write == c.writes }) {
 			continue // all operations of a queue are writes
@@ -111,13 +111,14 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// rejected says how the store failed to serve the class in fault-free time, if it did.
+// rejected describes how the store failed to serve this class of requests while no fault was
+// active, or returns "".
 func (c class) rejected(requests []request, down, free []span) string {
 	var total, lost time.Duration
 	for _, s := range free {
 		total += s.to - s.from
 		for _, d := range down {
-			if d.to-d.from >= downMin { // where transactions abort, most gaps have a failure
+			if d.to-d.from >= downMin { // ignore the short gaps that aborted transactions cause
 				lost += s.overlap(d)
 			}
 		}
@@ -145,15 +146,16 @@ func (c class) rejected(requests []request, down, free []span) string {
 	case !enough:
 		return fmt.Sprintf("only %d of %d %ss succeeded while no fault was active%s", ok, all,
 			c.name, lastError)
-	case lost > total/2: // requests that hang are few, but take long
+	case lost > total/2: // hanging requests are few, so also compare by time
 		return fmt.Sprintf("no %s succeeded for %s of the %s without a fault%s", c.name,
 			seconds(lost), seconds(total), lastError)
 	}
 	return ""
 }
 
-// wastedFaults reports faults that began and ended within an outage, and so tested nothing. Where
-// another fault was active the outage is legitimate, so these count only if they are the majority.
+// wastedFaults reports faults that began and ended within an outage, and so tested nothing. An
+// outage during an overlapping fault is legitimate, so such faults are reported only if most
+// faults were wasted.
 func wastedFaults(faults []fault, wasted map[string]span) []string {
 	var ids []string
 	var first span
@@ -183,13 +185,13 @@ func lastHealed(faults []fault) (at time.Duration) {
 	return at
 }
 
-// finalService looks at the final reads. It collects and returns the nodes that never recovered,
-// with their permanent error if that is true of all. It also returns doubts about other nodes that
-// left keys unread.
+// finalService checks the final reads. It records and returns the nodes that never recovered, and
+// their common permanent error if no node recovered. It returns doubts for other nodes that failed
+// some final reads.
 func finalService(found *finding.Collector, h []harness.Op, requests []request, faults []fault,
 	wasted map[string]span,
 ) (dead []harness.NodeID, common string, doubts []string) {
-	// The faults are to blame only if the store worked before them, and they are really gone.
+	// Blame the faults only if the store worked before them, and all were verifiably healed.
 	blame := len(faults) > 0 && wasted[faults[0].id] == span{} &&
 		!slices.ContainsFunc(faults, func(f fault) bool { return !f.verified })
 	healed := lastHealed(faults)

@@ -23,7 +23,7 @@ func (f FinalState) Lost() harness.Checker {
 type losses struct {
 	FinalState
 	*finding.Collector
-	kind   string // of an ordinary loss
+	kind   string // the anomaly kind of an ordinary loss
 	faults []timeline.Window
 	skewed int // losses that clock skew explains
 }
@@ -39,7 +39,7 @@ func (l *losses) add(kind string, k *key, w, earlier *operation, explain func() 
 		if cause != "" {
 			a.Ops, a.Story = append(a.Ops, lines(earlier)...), append(a.Story, cause)
 		}
-		l.tellFaults(&a, k, w, l.faults)
+		l.explainFaults(&a, k, w, l.faults)
 		return a
 	})
 }
@@ -106,7 +106,7 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 	case f.Type == Counter:
 		loss = "of " + all + " lost acknowledged adds on all nodes"
 	}
-	result := conclude(l.Collector, writes+" of "+all+f.rested(keys), doubts, map[string]float64{
+	result := conclude(l.Collector, writes+" of "+all+f.deleteSummary(keys), doubts, map[string]float64{
 		"keys": float64(written), "acknowledged": float64(acked), "lost": float64(l.Total()),
 	},
 		clause{replica.Resurrected, "of " + all + " had a deleted value resurrected"},

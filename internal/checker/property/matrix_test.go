@@ -131,14 +131,14 @@ func rows() (all [][]string) {
 	return all
 }
 
-// A new workload or model fails here until it has its rows.
+// This test fails for a new workload or model until the matrix has rows for it.
 func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 	for _, name := range kv.Names() {
 		for _, claim := range harness.Claims() {
 			_, terms := storeFor(name, claim.Promise)
 			w, err := kv.New(name, terms)
 			if err == nil && w.Terms.Promise != claim.Promise {
-				continue // another name for the model of a row
+				continue // an alias of a model that has its own row
 			}
 			listed := slices.ContainsFunc(rows(), func(row []string) bool {
 				return row[0] == name && row[1] == string(claim.Promise)
@@ -162,8 +162,8 @@ func TestAModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 	}
 }
 
-// Every cell is a whole run, most through the client protocol. Its load is a number of operations,
-// not a time, so a slow machine changes no verdict.
+// Each cell is a complete run, and most use the client protocol. The load is limited by operations
+// and not by time, so a slow machine changes no verdict.
 func TestDefectMatrix(t *testing.T) {
 	relay := bridgetest.Build(t, "testdata/relay/main.go")
 	var cells errgroup.Group
@@ -197,7 +197,7 @@ func runCell(t *testing.T, relay string, store *fakeStore, terms harness.Terms) 
 	described := target.Store{Name: "fake", Protocol: target.Program([]string{relay, address}, "")}
 	if slices.Contains(isolation.Models(), terms.Promise) &&
 		store.defect != none && store.defect != hidesSuccess {
-		// Processes take most of the time, and these defects add nothing to the protocol.
+		// Skip the client process, which is slow. These defects do not exercise the protocol.
 		described.Protocol = target.Clients(terms.Abilities,
 			func(_ context.Context, h target.Hello) (harness.Client, error) {
 				return directClient{store: store, node: h.Node}, nil
@@ -226,10 +226,12 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 			}
 		}
 	}
-	// What some node shows is not lost, and what none shows is not merely stale.
+	// A write that some node shows must not be reported as lost, nor one that no node shows as
+	// stale.
 	lost := func(kind string) bool { return strings.HasPrefix(kind, "lost-") }
 	kinds := kindsOf(res)
-	// A transaction on a node that is behind really overwrites what it has not seen.
+	// A transaction on a lagging node overwrites writes that it has not seen, so they are really
+	// lost.
 	overwrites := res.Plan.Workload == "counter" || strings.HasPrefix(res.Plan.Workload, "txn-")
 	if d == fallsBehind && !overwrites && slices.ContainsFunc(kinds, lost) ||
 		d == keepsNothing && slices.Contains(kinds, "stale-replica") {

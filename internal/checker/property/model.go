@@ -22,7 +22,7 @@ const (
 	NoLostWrites Property = "no lost writes"
 	// NoLostKeys: a key with an acknowledged write ends up with one of its writes.
 	NoLostKeys Property = "no lost keys"
-	// Convergence: in the end all nodes show the same.
+	// Convergence: all nodes eventually return the same value.
 	Convergence Property = "convergence"
 	// ReadYourWrites: a client's reads reflect its own acknowledged writes.
 	ReadYourWrites Property = "read-your-writes"
@@ -91,8 +91,8 @@ func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// Alone returns the checker for the search for a small counterexample: with an index of its own,
-// and without regard to how long the run waited.
+// Alone returns the checker to use when minimizing a counterexample. It does not share an index,
+// and ignores how long the run waited for convergence.
 func (c Check) Alone() harness.Checker {
 	if shared, ok := c.Checker.(interface{ Alone() harness.Checker }); ok {
 		return shared.Alone()

@@ -70,7 +70,7 @@ type fault struct {
 	span
 	id       string
 	verified bool
-	held     time.Duration // until healing began
+	held     time.Duration // the time at which healing began
 }
 
 // faultsOf returns the faults that were injected, in order.
@@ -92,7 +92,7 @@ func faultsOf(h []harness.Op) (all []fault) {
 	return all
 }
 
-// faultFree returns the parts of a load that neither a fault nor the recovery from one touches.
+// faultFree returns the periods of the load outside of all faults and their recovery times.
 func faultFree(faults []fault, recovery, end time.Duration) (free []span) {
 	var from time.Duration
 	for _, f := range faults {

@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// Phantoms checks [NoPhantoms] for every read, also the final ones. With doubles, a write of
-// unknown outcome may have been applied twice.
+// Phantoms checks [NoPhantoms] for every read, including the final ones. If doubles is set, a
+// write of unknown outcome may have been applied twice.
 func Phantoms(t Type, doubles bool) harness.Checker {
 	p := phantomCheck{
 		doubles: doubles, unwritten: datatype.PhantomElement, failed: datatype.PhantomElement,

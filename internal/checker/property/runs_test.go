@@ -19,20 +19,21 @@ import (
 
 const s = time.Second
 
-// A scenario is a run of 30 s on virtual time, with a deadline of 30 s to converge. Its functions
-// get the time since the start.
+// A scenario is a run of 30 s in virtual time, with 30 s more to converge. Its functions receive
+// the time since the start.
 type scenario struct {
-	name      string
-	model     harness.Promise // default: each of eventual and siblings
-	pauses    []time.Duration // when a pause of 4 s begins
-	rejects   func(now time.Duration, n harness.NodeID, op harness.Op) bool
-	hangs     bool                                    // rejected requests time out
-	hides     func(now time.Duration, write int) bool // whether all nodes fail to show a write
-	quiescent time.Duration                           // from when the store says so; 0: it cannot
+	name    string
+	model   harness.Promise // default: run with both eventual and siblings
+	pauses  []time.Duration // when a pause of 4 s begins
+	rejects func(now time.Duration, n harness.NodeID, op harness.Op) bool
+	hangs   bool                                    // rejected requests time out
+	hides   func(now time.Duration, write int) bool // whether all nodes fail to show a write
+	// when the store starts reporting quiescence; 0 if it cannot report it
+	quiescent time.Duration
 
 	want  harness.Verdict
-	says  string // in a reason of the verdict, or in a valid finding
-	finds string // a kind of anomaly
+	says  string // expected text in the verdict's reasons or a valid finding
+	finds string // the expected kind of anomaly
 }
 
 type quiescing struct {
@@ -147,7 +148,7 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 			want: harness.Unknown, says: "no read succeeded for 2",
 		},
 		{
-			name: "down for good without faults", rejects: down(20*s, time.Hour),
+			name: "down permanently without faults", rejects: down(20*s, time.Hour),
 			want: harness.Unknown, says: "n1 did not answer the final reads",
 		},
 		{

@@ -18,10 +18,10 @@ func Sessions(t Type) harness.Checker { return newChecker("steady", t, checkSess
 // A session is what one client knows of a key.
 type session struct {
 	*key
-	writes []*operation // its own, acknowledged
+	writes []*operation // the client's acknowledged writes
 	last   *operation   // its last read that showed something, or may have shown a delete
 
-	newest   *operation            // register: of the writes that it has read, the last to begin
+	newest   *operation            // register: the latest-invoked write that it has read
 	newestBy *operation            // register: the read that showed newest
 	replaced map[string]*operation // register: values that it saw replaced, and by which read
 	seen     map[string]*operation // set, list: the first read that showed each element
@@ -96,7 +96,8 @@ func (s *session) contradicted(read *operation) *operation {
 			return own
 		case s.newest != nil && s.predates(read, s.newest):
 			return s.newestBy
-		case len(read.shown) == 1: // concurrent writes may be in any order, but only in one
+		// concurrent writes may be seen in any order, but must not alternate
+		case len(read.shown) == 1:
 			return s.replaced[read.shown[0]]
 		}
 	case Counter:

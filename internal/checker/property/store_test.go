@@ -25,7 +25,7 @@ const (
 	invents      defect = "invents"       // some reads show what nobody wrote
 	appliesTwice defect = "applies-twice"
 	fallsBehind  defect = "falls-behind"  // n3 never gets the writes of other nodes
-	diverges     defect = "diverges"      // no node does
+	diverges     defect = "diverges"      // no node gets the writes of others
 	resurrects   defect = "resurrects"    // a key's first write is applied again after each later one
 	hidesSuccess defect = "hides-success" // reports some writes as failed, and applies them
 	isDown       defect = "is-down"       // rejects everything after the first requests
@@ -38,18 +38,18 @@ const (
 type version struct {
 	id, value string
 	node      harness.NodeID
-	replaces  []string // with siblings: ids
+	replaces  []string // IDs of the versions that it supersedes, with siblings
 	deletes   bool
 }
 
 // A fakeStore has three nodes that share a log of writes for each key, so it is linearizable
-// unless it has a defect. Defects go by counts, not by time or chance.
+// unless it has a defect. Request counts trigger the defects, so they are deterministic.
 type fakeStore struct {
 	workload string
 	can      []string
 	siblings bool
 	defect   defect
-	// Hooks for defects that go by time; optional.
+	// Optional hooks for time-dependent defects.
 	rejects func(n harness.NodeID, op harness.Op) bool
 	hides   func(v version) bool
 
@@ -57,7 +57,7 @@ type fakeStore struct {
 
 	mu                          sync.Mutex
 	logs                        map[string][]version
-	unread                      map[string]bool // keys, since their last write
+	unread                      map[string]bool // keys that were not read since their last write
 	requests, writes, lastWrite int
 }
 
@@ -225,7 +225,7 @@ func (s *fakeStore) converse(conn net.Conn) {
 type directClient struct {
 	store *fakeStore
 	node  harness.NodeID
-	hangs bool // on errors, until the request times out
+	hangs bool // after an error, block until the request times out
 }
 
 func (c directClient) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {

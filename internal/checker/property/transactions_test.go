@@ -74,7 +74,7 @@ func (c *fakeCells) Append(ctx context.Context, key, text string) error {
 }
 
 // Between any two reads, one transaction aborts and one commits.
-func TestAbortedTransactionsAreNoOutage(t *testing.T) {
+func TestAbortedTransactionsAreNotAnOutage(t *testing.T) {
 	var h []harness.Op
 	for i := range 300 {
 		op := harness.Op{Kind: harness.Invoke, F: txn.Txn, Node: "n1", ReadOnly: i%3 == 0}
