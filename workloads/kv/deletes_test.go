@@ -111,7 +111,9 @@ func TestACorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 			t.Fatal(err)
 		}
 		for seed := range uint64(6) {
-			s := &unreliable{siblingStore: siblingStore{drops: !able.Contexts, keys: map[string][]harness.Sibling{}}}
+			s := &unreliable{siblingStore: siblingStore{
+				drops: !able.Contexts, keys: map[string][]harness.Sibling{},
+			}}
 			s.marks = seed%2 == 1
 			h, err := gentest.Simulate(w.Generator(harness.Setup{Seed: seed}),
 				gentest.Options{Seed: seed, Threads: 4, OpsMax: 1500, Execute: s.do})

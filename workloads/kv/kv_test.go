@@ -247,7 +247,8 @@ func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 	}
 }
 
-// A siblingStore is an in-memory store with siblings: a put replaces the writes that its context lists.
+// A siblingStore is an in-memory store with siblings: a put replaces the writes that its context
+// lists.
 type siblingStore struct {
 	drops  bool // keep only the last write
 	writes int

@@ -99,8 +99,8 @@ func portOf(nodes []guest, asked int) (int, error) {
 		strings.Trim(fmt.Sprint(all), "[]"))
 }
 
-// sharedNetworkIDs returns the networks that at least two nodes are on. For a single node it returns all of
-// its networks.
+// sharedNetworkIDs returns the networks that at least two nodes are on. For a single node it
+// returns all of its networks.
 func sharedNetworkIDs(nodes []guest) map[string]bool {
 	seen, meet := map[string]bool{}, map[string]bool{}
 	for _, g := range nodes {

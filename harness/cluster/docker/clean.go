@@ -245,8 +245,8 @@ func removeRun(ctx context.Context, cli *client.Client, run string) error {
 		ctx.Err())
 }
 
-// retryBriefly retries f a few times with backoff. An engine refuses a removal while the same object, or
-// one that uses it, is being removed.
+// retryBriefly retries f a few times with backoff. An engine refuses a removal while the same
+// object, or one that uses it, is being removed.
 func retryBriefly(ctx context.Context, f func() error) error {
 	var err error
 	for attempt := range 6 {

@@ -233,7 +233,8 @@ for ((i = 0; i < 125; i++)); do
 	read -rt 0.04 -u 9
 done`
 
-// awaitListening waits until a newly started store listens or exits. If it exits, the error says why.
+// awaitListening waits until a newly started store listens or exits. If it exits, the error says
+// why.
 func (p *plan) awaitListening(ctx context.Context, made *pod) error {
 	brief, enough := context.WithTimeout(ctx, listenLimit)
 	defer enough()

@@ -14,10 +14,10 @@ import (
 // faultsMax is how many faults an explanation describes.
 const faultsMax = 3
 
-// explainFaults adds the faults that may have caused the loss of w to an anomaly. They need not
+// addFaults adds the faults that may have caused the loss of w to an anomaly. They need not
 // overlap an operation, since a power loss happens after the acknowledgement. So it lists the
 // faults between the write and the read from which on w was always missing.
-func (f FinalState) explainFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
+func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
 	if len(faults) == 0 {
 		return
 	}

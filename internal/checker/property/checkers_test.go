@@ -25,7 +25,10 @@ func TestSmallHistories(t *testing.T) {
 		want    string // the kinds of anomalies, or the verdict
 	}{
 		{"a write on two of three nodes is not lost", register.Lost(), three + "final n3 x", "valid"},
-		{"a write missing on one node is stale", register.Convergence(), three + "final n3 x sees=a", "stale-replica"},
+		{
+			"a write missing on one node is stale", register.Convergence(),
+			three + "final n3 x sees=a", "stale-replica",
+		},
 		{
 			"only the last round counts", register.Convergence(),
 			three + "final n3 x; final n1 x sees=b; final n2 x sees=b; final n3 x sees=b", "valid",
@@ -102,7 +105,8 @@ func TestSmallHistories(t *testing.T) {
 			"0 add x 2 info; 1 get x ok sees=4", "impossible-count",
 		},
 		{
-			"an add of unknown outcome may count twice with doubles", property.Phantoms(property.Counter, true),
+			"an add of unknown outcome may count twice with doubles",
+			property.Phantoms(property.Counter, true),
 			"0 add x 2 info; 1 get x ok sees=4", "valid",
 		},
 		{

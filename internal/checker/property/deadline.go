@@ -46,8 +46,8 @@ func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	return f
 }
 
-// stillConverging reports whether a history line shows that the runner stopped waiting too early: the
-// store was not quiescent, or keys were still converging.
+// stillConverging reports whether a history line shows that the runner stopped waiting too early:
+// the store was not quiescent, or keys were still converging.
 func stillConverging(op harness.Op) bool {
 	return op.Phase == harness.Settle && op.Kind == harness.Info ||
 		slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {

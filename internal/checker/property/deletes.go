@@ -133,8 +133,8 @@ func (k *key) explainStale() (a harness.Anomaly, found bool) {
 	return a, false
 }
 
-// deleteSummary returns a summary clause that counts deletes, puts after a delete, and puts after the
-// tombstone had expired.
+// deleteSummary returns a summary clause that counts deletes, puts after a delete, and puts after
+// the tombstone had expired.
 func (f FinalState) deleteSummary(keys []*key) string {
 	deletes, again, late := 0, 0, 0
 	for _, k := range keys {

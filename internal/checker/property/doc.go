@@ -27,7 +27,7 @@
 //   - [Phantoms] passes, because clients wrote both a and b.
 //   - [FinalState.Lost] requires b, since its put began after that of a had ended. It passes,
 //     because n1 shows b.
-//   - [FinalState.Convergence] finds that n2 lacks a write that n1 has, and reports a stale replica.
+//   - [FinalState.Convergence] reports a stale replica, because n2 lacks a write that n1 has.
 //
 // If both nodes had returned a, they would have converged, but b would be a lost write. A store
 // that claims only last-write-wins would pass that history, because any write of a key may win.

@@ -155,7 +155,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
 				w := f.missing(k, s.behind[0])[0]
 				a := k.explainFinal(w, s, "it is missing on "+story.Nodes(nodes))
-				f.explainFaults(&a, k, w, timeline.Windows(h))
+				f.addFaults(&a, k, w, timeline.Windows(h))
 				return a
 			})
 		default:

@@ -39,7 +39,7 @@ func (l *losses) add(kind string, k *key, w, earlier *operation, explain func() 
 		if cause != "" {
 			a.Ops, a.Story = append(a.Ops, lines(earlier)...), append(a.Story, cause)
 		}
-		l.explainFaults(&a, k, w, l.faults)
+		l.addFaults(&a, k, w, l.faults)
 		return a
 	})
 }
