@@ -13,11 +13,11 @@ var (
 	checkName = regexp.MustCompile("`([^`]+)`|\\b((?:Test|Example|Fuzz|Benchmark)[A-Z]\\w+)")
 )
 
-// Each row of docs/CHECKLIST.md names existing tests, or says why it is left out. A package in
+// Each row of docs/store/CHECKLIST.md names existing tests, or says why it is left out. A package in
 // backquotes applies to the test names after it. This test is in the root package, with
 // tidy_test.go, because it concerns every package and "make lint" runs both.
 func TestEveryLineOfTheChecklistHasItsTest(t *testing.T) {
-	text, err := os.ReadFile("docs/CHECKLIST.md")
+	text, err := os.ReadFile("docs/store/CHECKLIST.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -81,7 +81,7 @@ const (
 )
 
 // An Op is one line of a history: an invocation or its completion. A completion repeats the fields
-// of its invocation. results/README.md explains the names of the fields on disk. Unset fields are
+// of its invocation. docs/HISTORY.md explains the names of the fields on disk. Unset fields are
 // left out.
 type Op struct {
 	Index int `json:"index"` // position in the history, from 0

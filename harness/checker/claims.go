@@ -18,7 +18,7 @@ const (
 	LWW       Mode = "lww"        // last write wins: concurrent writes are discarded
 )
 
-// Modes lists all modes, in the order of the columns of docs/GUARANTEES.md.
+// Modes lists all modes, in the order of the columns of docs/store/GUARANTEES.md.
 var Modes = []Mode{WriteBack, Strict, Weak, Sloppy, LWW}
 
 // Claims are the guarantees that a workload checks for a store in a mode. The zero Claims are those

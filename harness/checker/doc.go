@@ -24,7 +24,7 @@
 // whatever depends on it.
 //
 // [Claims] are the guarantees to check. One table, in promises.go, maps them to the anomalies that
-// make a finding invalid; all others are only measured. docs/GUARANTEES.md is generated from it.
+// make a finding invalid; all others are only measured. It generates docs/store/GUARANTEES.md.
 //
 // An acknowledged write must survive. An indeterminate write may take effect at any later time, or
 // never. Checkers take histories that history.Validate accepts. They keep no state, use a fixed
@@ -40,7 +40,7 @@
 //     function, and what a history must contain.
 //  3. Add litmus histories to testdata/litmus: a valid one, and one for each kind of anomaly, each
 //     with a comment that explains its verdict. 'make golden' writes the verdicts; review them.
-//     litmus_test.go fails until these exist and docs/CHECKERS.md has a line for the checker.
+//     litmus_test.go fails until these exist and docs/dev/CHECKERS.md has a line for the checker.
 //  4. Export its function in checkers.go and its kinds in kinds.go, and add it to the Checkers of
 //     the workloads that it should check, for example in workloads/cart/workload.go. If the store
 //     guarantees the property only in some modes, add a row to promises.go. Without a row, every

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-const guaranteesFile = "../../docs/GUARANTEES.md"
+const guaranteesFile = "../../docs/store/GUARANTEES.md"
 
 const guaranteesHead = `# Guarantees
 
@@ -34,7 +34,7 @@ table, which is generated from their code (` + "`harness/checker/promises.go`" +
 
 `
 
-// TestGuaranteesGolden compares docs/GUARANTEES.md with the table; -rewrite regenerates the file.
+// TestGuaranteesGolden compares docs/store/GUARANTEES.md with the table; -rewrite regenerates the file.
 func TestGuaranteesGolden(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(guaranteesHead)

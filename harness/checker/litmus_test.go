@@ -21,7 +21,7 @@ import (
 )
 
 // The litmus files must contain an example of each kind of anomaly, a valid history for each
-// checker, and a comment above each history. docs/CHECKERS.md must have a line for each checker.
+// checker, and a comment above each history. docs/dev/CHECKERS.md must have a line for each checker.
 func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 	files, err := filepath.Glob("testdata/litmus/*")
 	if err != nil || len(files) == 0 {
@@ -50,13 +50,13 @@ func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 			t.Errorf("no history shows %s", kind)
 		}
 	}
-	page, err := os.ReadFile("../../docs/CHECKERS.md")
+	page, err := os.ReadFile("../../docs/dev/CHECKERS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range Names() {
 		if !strings.Contains(string(page), "\n| `"+name+"` |") {
-			t.Errorf("docs/CHECKERS.md says nothing of %s", name)
+			t.Errorf("docs/dev/CHECKERS.md says nothing of %s", name)
 		}
 		if !strings.Contains(corpus, "\n"+name+": valid") {
 			t.Errorf("no history is valid for %s", name)

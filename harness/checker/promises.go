@@ -6,7 +6,7 @@ import (
 
 // A promise is one row of the table of guarantees: a property, and the modes that guarantee it.
 type promise struct {
-	property   string // description for docs/GUARANTEES.md
+	property   string // description for docs/store/GUARANTEES.md
 	checker    string // name of the checker that checks it
 	kinds      []string
 	modes      map[Mode]bool
@@ -24,7 +24,7 @@ var (
 )
 
 // promises is the table of guarantees. It decides which anomalies are violations, and
-// docs/GUARANTEES.md is generated from it. Sources: section 4 of the Dynamo paper, Bailis and
+// docs/store/GUARANTEES.md is generated from it. Sources: section 4 of the Dynamo paper, Bailis and
 // others (PBS, 2012), and Attiya, Bar-Noy and Dolev (1995) for write-back reads.
 var promises = []promise{
 	{

@@ -48,24 +48,24 @@ var supportRows = []supportRow{
 	{kind: nemesis.PauseKind, notes: notes{overSSH: "with `find`"}},
 	{kind: nemesis.KillKind, notes: notes{overSSH: "with `find` and `start`"}},
 	{
-		kind: nemesis.KillKind, title: "[`--upgrade-from`](OPERATIONS.md#upgrades)",
+		kind: nemesis.KillKind, title: "[`--upgrade-from`](#upgrades)",
 		proof: "each node's image; operations while versions were mixed",
 		notes: notes{no, "a new container on the same volume", withData, no, no, no, no},
 	},
 	{
-		kind: nemesis.ClockKind, title: "[`clock`](CLOCKS.md)",
+		kind: nemesis.ClockKind, title: "[`clock`](#clock-skew)",
 		notes: notes{inOurPods: "a file that its clock follows", overSSH: "with `find`"},
 	},
 	{
-		kind: nemesis.PowerKind, title: "[`power`](DISKS.md#power-loss)",
+		kind: nemesis.PowerKind, title: "[`power`](#power-loss)",
 		notes: notes{inTheirContainers: withData},
 	},
 	{
-		kind: nemesis.DiskKind, title: "[`disk`, slow or failing](DISKS.md#slow-and-failing-disks)",
+		kind: nemesis.DiskKind, title: "[`disk`, slow or failing](#slow-and-failing-disks)",
 		notes: notes{inOurContainers: "strace", whenAttached: "`slow`; others " + onRequest},
 	},
 	{
-		kind: nemesis.DiskKind, title: "[`disk`, damaged files](DISKS.md#damaged-files)",
+		kind: nemesis.DiskKind, title: "[`disk`, damaged files](#damaged-files)",
 		proof: "file, offset, hashes before and after",
 		notes: notes{
 			inOurContainers: "a container that shares the volume", inTheirContainers: withData,
@@ -81,18 +81,18 @@ var supportRows = []supportRow{
 		},
 	},
 	{
-		kind: nemesis.MembershipKind, title: "[`membership`](OPERATIONS.md#membership-changes)",
+		kind: nemesis.MembershipKind, title: "[`membership`](#membership-changes)",
 		notes: notes{inSimulation: "simulated machines", inTheirContainers: "with `membership`"},
 	},
 	{
-		kind: nemesis.OperatorKind, title: "[`operator`](OPERATIONS.md#hooks)",
+		kind: nemesis.OperatorKind, title: "[`operator`](TARGET-FILES.md#hooks)",
 		proof: "what the node reports; a hook's output",
 		notes: notes{
 			"the admin API", "the admin API", "with `hooks`", "with `hooks`", "", no, "with `hooks`",
 		},
 	},
 	{
-		kind: nemesis.OperatorKind, title: "[a script](OPERATIONS.md#fault-scripts)",
+		kind: nemesis.OperatorKind, title: "[a script](#fault-scripts)",
 		proof: "its `verify` step", notes: notes{no, "yes", "", "", no, no},
 	},
 }

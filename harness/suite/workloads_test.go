@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-const workloadsFile = "../../docs/WORKLOADS.md"
+const workloadsFile = "../../docs/store/WORKLOADS.md"
 
-var rewriteDocs = flag.Bool("rewrite", false, "regenerate the tables in docs/WORKLOADS.md and docs/FAULTS.md")
+var rewriteDocs = flag.Bool("rewrite", false, "regenerate the tables in docs/store/WORKLOADS.md and docs/FAULTS.md")
 
 const workloadsHead = `# Workloads
 
@@ -28,7 +28,7 @@ nodes. You can vary and combine the names below:
   checkers. The nodes get the settings of all of them. Workloads without anti-entropy, and
   ` + "`session-library`" + `, can be combined only with workloads that have the same settings.
 
-` + "`sim --workload all`" + ` [picks such combinations at random](HUNTS.md#what-a-seed-draws). The tables are generated from
+` + "`sim --workload all`" + ` [picks such combinations at random](../dev/SIMULATION.md#what-a-seed-draws). The tables are generated from
 the code (` + "`make golden`" + `). Start with these six:
 
 ## All workloads
@@ -36,13 +36,13 @@ the code (` + "`make golden`" + `). Start with these six:
 A workload marked **expected failure** checks a guarantee that the store does not give in that
 configuration. Its run must be invalid, which tests the checkers. If a required event could have
 occurred under a run's faults and did not, the run is ` + "`unknown`" + `. Third-party stores have
-[workloads of their own](YOUR-STORE.md#workloads).
+[workloads of their own](../YOUR-STORE.md#workloads).
 
 | workload | description | requests | node settings | required events |
 | --- | --- | --- | --- | --- |
 `
 
-// docs/WORKLOADS.md must match the workloads; -rewrite regenerates it.
+// docs/store/WORKLOADS.md must match the workloads; -rewrite regenerates it.
 func TestGoldenWorkloads(t *testing.T) {
 	var b strings.Builder
 	first, all, _ := strings.Cut(workloadsHead, "## All workloads")

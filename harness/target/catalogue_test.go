@@ -22,6 +22,7 @@ func TestGoldenBuiltinStores(t *testing.T) {
 		t.Fatal(err)
 	}
 	tried := "| `--target` | has been run with |\n| --- | --- |\n"
+	experimental := "| experimental " + tried[2:]
 	times := "| `--target` | `notice` | with `--attach` | `settle` |\n| --- | --- | --- | --- |\n"
 	for _, s := range all[1:] {
 		if s.Tried == "" || s.Pace == nil {
@@ -35,13 +36,18 @@ func TestGoldenBuiltinStores(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		tried += fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
+		row := fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
+		if strings.HasPrefix(s.Tried, "only the client") {
+			experimental += row
+		} else {
+			tried += row
+		}
 		times += fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.Name, seconds(own.Notice),
 			seconds(attached.Notice), seconds(own.Settle))
 	}
-	checkTable(t, "../../README.md", tried)
-	checkTable(t, "../../docs/YOUR-STORE.md", tried)
-	checkTable(t, "../../docs/YOUR-STORE.md", times)
+	for _, table := range []string{tried, experimental, times} {
+		checkTable(t, "../../docs/STORES.md", table)
+	}
 }
 
 func seconds(d time.Duration) string {

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness"
 )
 
-// File is the name of the trace in a run's folder. Its fields are explained in results/README.md.
+// File is the name of the trace in a run's folder. Its fields are in docs/dev/SIMULATION.md.
 const File = "trace.jsonl"
 
 // LinesMax is how many lines a run's folder keeps at most.

@@ -35,7 +35,7 @@ const (
 	openFilesMax             = 500
 	// bits per key in the Bloom filters: 1% of the lookups of a missing key read the table
 	filterBits = 10
-	// the format of the engine's files; a newer one needs a row in docs/COMPATIBILITY.md, because
+	// the format of the engine's files; a newer one needs a row in docs/dev/FORMATS.md, because
 	// no older release can read it
 	engineFormat = pebble.FormatValueSeparation
 	// with longer waits, other nodes would consider this one down

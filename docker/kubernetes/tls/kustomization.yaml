@@ -1,4 +1,4 @@
-# The base deployment with TLS. It needs the secret cartwheel-tls: see docs/KUBERNETES.md.
+# The base deployment with TLS. It needs the secret cartwheel-tls: see docs/store/KUBERNETES.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../base]

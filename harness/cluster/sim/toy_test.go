@@ -16,7 +16,7 @@ import (
 )
 
 // A toy is a minimal node: it pings its peers and stores bytes. It follows the rules for code in
-// the simulation (docs/HARNESS.md, the simulated cluster).
+// the simulation (docs/dev/SIMULATION.md).
 type toy struct {
 	storepb.UnimplementedPeerServer
 	seams Seams

@@ -35,7 +35,7 @@ format.
 Models:
 ` + modelHelp() + `
 Maelstrom's workloads broadcast, g-set, g-counter, pn-counter and lin-kv are accepted as models.
-list-append also takes Elle's transactions of several micro-operations; see docs/TRANSACTIONS.md.
+list-append also takes Elle's transactions of several micro-operations; see docs/CHECKS.md.
 
 Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict counts.`,
 		Example: `  cartwheel check results/latest
@@ -111,7 +111,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	c.Flags().StringVar(&m.Isolation, "promises", "",
 		"with --model: the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
-			"or a strong- or strong-session- variant; see docs/TRANSACTIONS.md")
+			"or a strong- or strong-session- variant; see docs/CHECKS.md#isolation-models")
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")
 	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false,

@@ -54,7 +54,7 @@ supports. --workload and --nemesis limit the choice.
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
-With --on k8s the parts run as a Job in the current context. See docs/HUNTS.md.
+With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.
 
 With --coverage it builds the store of this checkout with counters, and prints which share of each
 package the runs execute. Every third seed is then a mutation of one that reached something new. It

@@ -78,7 +78,7 @@ func TestTargetsDescribesAStore(t *testing.T) {
 			"with --set type=default only lww", "https://aphyr.com/posts/285",
 			"cartwheel test --target riak --set type=default --workload set",
 		}},
-		{"targets cartwheel", exitValid, []string{"docs/GUARANTEES.md"}},
+		{"targets cartwheel", exitValid, []string{"docs/store/GUARANTEES.md"}},
 		{"targets none", exitUsage, []string{`there is no store "none"`}},
 	} {
 		code, out, stderr := cartwheel(nil, strings.Fields(c.args)...)

@@ -94,7 +94,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	}
 	if s.Name == target.OwnName {
 		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", columns(cartwheelstore.SettingNames()))
-		fmt.Fprintf(b, "\nWorkloads, which docs/WORKLOADS.md explains\n%s", columns(suite.Workloads()))
+		fmt.Fprintf(b, "\nWorkloads, which docs/store/WORKLOADS.md explains\n%s", columns(suite.Workloads()))
 	}
 	if len(s.Published) > 0 {
 		b.WriteString("\nPublished\n")
@@ -124,7 +124,7 @@ func describeModel(p harness.Promise) string {
 			return string(c.Promise) + ": " + c.Doc
 		}
 	}
-	return "depends on the workload, see docs/GUARANTEES.md"
+	return "depends on the workload, see docs/store/GUARANTEES.md"
 }
 
 // values formats a setting's --set flag with its allowed values.

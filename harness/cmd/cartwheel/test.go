@@ -37,7 +37,7 @@ faults. Then it heals all faults, reads the final state from every node, and che
 history against the store's consistency model. The report is written to results/latest.
 
 --target chooses the store: one that "cartwheel targets" lists, or your own, described in a YAML
-file (docs/YOUR-STORE.md). The default is the reference store, a Dynamo-style store that is part
+file (docs/TARGET-FILES.md). The default is the reference store, a Dynamo-style store that is part
 of this project.
 
 ` + workloadsHelp() + `

@@ -10,7 +10,7 @@ import (
 )
 
 // busy are the daemon flags for many concurrent clients that overwrite the same keys.
-// docs/PERFORMANCE.md gives the benefit and the cost of each.
+// docs/store/PERFORMANCE.md gives the benefit and the cost of each.
 var busy = []string{"--group-commit=2ms", "--memtable-bytes=2097152", "--bucket=:repair=sampled"}
 
 // TestBench is what 'make bench-store' runs. CARTWHEEL_BENCH_STORE is the daemon's binary,

@@ -64,7 +64,7 @@ var Table = []Option{
 	{
 		Name: "ssh", Field: "SSH", Group: Store, In: Hunt | Doctor, Typed: true, List: true,
 		Usage: "hosts on which the nodes are running, and which you can log in to: " +
-			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/SSH.md",
+			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/REMOTE.md",
 	},
 	{
 		Name: "ssh-config", Field: "SSHConfig", Group: Store, In: Hunt | Doctor, Typed: true,

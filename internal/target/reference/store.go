@@ -72,7 +72,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	var p engine.Problems
 	a, varied := s.apply(t.Settings, &w.Store, &p)
 	p.Need(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
-		"it guarantees, see docs/GUARANTEES.md", s.Name)
+		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
 	p.Need(t.Availability+t.DurableReplicas == "",
 		"--availability and --durable-replicas are for third-party stores")
 	p.Need(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")

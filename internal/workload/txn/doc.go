@@ -5,5 +5,5 @@
 //
 //	[["r","x",null],["append","y",5],["w","z",7]]
 //
-// Its result is the same list, with the value that each read returned. See docs/TRANSACTIONS.md.
+// Its result is the same list, with the value that each read returned. See docs/CHECKS.md.
 package txn

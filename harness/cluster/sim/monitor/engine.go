@@ -88,7 +88,7 @@ func (e *engine) read(key, value []byte) {
 	}
 }
 
-// prunedFormat is the first byte of a record with pruned entries (docs/COMPATIBILITY.md).
+// prunedFormat is the first byte of a record with pruned entries (docs/dev/FORMATS.md).
 const prunedFormat = 2
 
 // inspect decodes a record or hint. It returns nil for other keys and for corrupted values.

@@ -97,7 +97,7 @@ func (l *life) checkIssued(v version.Version, was *held) {
 }
 
 // checkFormat verifies that versions are sent in the first release's format, unless one of them
-// expires (docs/COMPATIBILITY.md).
+// expires (docs/dev/FORMATS.md).
 func (l *life) checkFormat(state []byte) {
 	expires := slices.ContainsFunc(decoded(state).Versions, func(v version.Version) bool {
 		return v.Expires != 0
