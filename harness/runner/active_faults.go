@@ -11,7 +11,8 @@ import (
 // noteActiveFaults sets [harness.Anomaly.Faults] for all anomalies of a run with faults.
 func noteActiveFaults(res harness.Result, h []harness.Op) {
 	var anomalies []*harness.Anomaly
-	spans := map[int][2]time.Duration{} // from invocation to completion, by the index of either
+	// invocation and completion time, by the index of either line
+	spans := map[int][2]time.Duration{}
 	for _, f := range res.Findings {
 		for i, a := range f.Anomalies {
 			for _, op := range a.Ops {
@@ -34,17 +35,17 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 		}
 	}
 	for _, a := range anomalies {
-		named := a.Faults // by the checker
+		named := a.Faults // the faults that the checker named
 		a.Faults = []string{}
 		for _, f := range res.Faults {
-			from, to := f.Evidence.Began(), f.Evidence.Healed // 0: never
+			from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if it was never healed
 			endsAfter := func(op int) bool { return spans[op][1] >= from }
 			beginsBefore := func(op int) bool { return to == 0 || spans[op][0] <= to }
 			active := slices.ContainsFunc(a.Ops, func(op int) bool {
 				return endsAfter(op) && beginsBefore(op)
 			})
 			if f.Fault.Does(harness.DropsUnsynced) || f.Fault.LeavesDamage() {
-				// Such a fault also counts if it lies between the operations.
+				// Such a fault also counts if it happened between the operations.
 				active = slices.ContainsFunc(a.Ops, endsAfter) &&
 					slices.ContainsFunc(a.Ops, beginsBefore)
 			}

@@ -10,18 +10,20 @@ import (
 )
 
 const (
-	copiesMax = 100 // keys that are compared across one crash
-	// The reads before a crash begin copiesLead before it, and end copiesGap before it. The gap
-	// lets a node finish the sync of a write that it already shows.
+	copiesMax = 100 // maximum keys compared across one crash
+	// The reads before a crash start copiesLead before it, and end copiesGap before it. The gap
+	// gives a node time to sync a write that is already visible.
 	copiesLead, copiesGap = 500 * time.Millisecond, 50 * time.Millisecond
-	copiesEvery           = 25 * time.Millisecond // between two looks for new writes, or for a node
+	// polling interval for new writes, or for a restarted node
+	copiesEvery = 25 * time.Millisecond
 )
 
-// crashCopies holds the state of the reads that [harness.Workload.CrashReads] asks for. Repair soon
-// refills a replica that has forgotten writes in a crash, so the final reads would not notice.
+// crashCopies holds the state of the reads for [harness.Workload.CrashReads]. They are needed
+// because repair soon refills a replica that lost writes in a crash, so the final reads would not
+// notice.
 type crashCopies struct {
 	mu     sync.Mutex
-	writes []keyWrite           // the latest acknowledged ones, oldest first
+	writes []keyWrite           // the latest acknowledged writes, oldest first
 	read   map[crashOf][]string // the keys that were read before a crash, newest first
 }
 
@@ -46,7 +48,7 @@ func (c *crashCopies) observe(op harness.Op) {
 	c.writes = append(c.writes[max(0, len(c.writes)-copiesMax+1):], keyWrite{op.Key, op.Index})
 }
 
-// next returns the newest write whose key has not been read since.
+// next returns the newest write whose key has not been read since that write.
 func (c *crashCopies) next(read map[string]int) (keyWrite, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,8 +60,9 @@ func (c *crashCopies) next(read map[string]int) (keyWrite, bool) {
 	return keyWrite{}, false
 }
 
-// readBeforeCrash reads the copies of the nodes that a fault is about to kill at a time. The reads
-// do not delay the fault. The caller must wait for the result before the load ends.
+// readBeforeCrash starts reading the local copies on the nodes that a fault will kill at the given
+// time. The reads do not delay the fault. The caller must wait for the returned group before the
+// load ends.
 func (r *run) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Duration,
 	over <-chan struct{},
 ) *sync.WaitGroup {
@@ -68,7 +71,7 @@ func (r *run) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Dura
 		!r.until(ctx, at-copiesLead, over) {
 		return reading
 	}
-	if len(nodes) == 0 { // a role chooses them later
+	if len(nodes) == 0 { // the fault names a role, so any node may be chosen
 		nodes = r.nodes
 	}
 	for _, n := range nodes {
@@ -91,7 +94,7 @@ func (r *run) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Dura
 	return reading
 }
 
-// readAfterRestart reads the copies again that were read before a node's crash.
+// readAfterRestart rereads the local copies that were read before a node's crash.
 func (r *run) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
 	r.copies.mu.Lock()
 	keys := r.copies.read[crashOf{f.ID, n}]

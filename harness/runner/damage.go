@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// damaged reports whether a fault has left damage in the node's files. Such a node is right to
-// refuse requests, so the run goes on without it. The answers that it does give are checked.
+// damaged reports whether a fault has left damage in the node's files. Such a node may refuse
+// requests, so the run continues without it. Any responses that it does give are checked.
 func (r *run) damaged(n harness.NodeID) bool {
 	_, is := r.damagedNodes.Load(n)
 	return is
@@ -24,8 +24,8 @@ func (r *run) noteDamage(f harness.Fault, e harness.Evidence) {
 	}
 }
 
-// withoutDamaged ends the headline of a valid run in which damaged nodes did not serve after their
-// last restart.
+// withoutDamaged returns a suffix for the headline of a valid run. It names the damaged nodes that
+// did not serve after their last restart, or is empty.
 func withoutDamaged(faults []harness.FaultRecord) string {
 	damaged, down := map[harness.NodeID]bool{}, map[harness.NodeID]bool{}
 	for _, f := range faults {
@@ -53,16 +53,16 @@ func restartsNodes(f harness.Fault) bool {
 	return f.EndsProcesses() || f.Disk != nil && f.Disk.Fails()
 }
 
-// damagedLast orders the replicas of a key for a round of final reads. Checkers begin a new round
-// where a node is asked again, so one that may be left out must not come first.
+// damagedLast moves damaged nodes to the end of a round of final reads. Checkers detect a new
+// round when a node is read again, so a node whose read may be omitted must not come first.
 func (r *run) damagedLast(nodes []harness.NodeID) []harness.NodeID {
 	intact := func(n harness.NodeID) bool { return !r.damaged(n) }
 	return append(slices.DeleteFunc(slices.Clone(nodes), r.damaged),
 		slices.DeleteFunc(slices.Clone(nodes), intact)...)
 }
 
-// recordAnswered records a final read of a damaged node only if it succeeds. No client runs any
-// more, so the late invocation changes the order of no operations.
+// recordAnswered records a final read of a damaged node only if it succeeds. No clients are
+// running, so writing the invocation late does not reorder any operations.
 func (f *finalReads) recordAnswered(op harness.Op) (harness.Op, error) {
 	switch op.Kind {
 	case harness.Invoke:

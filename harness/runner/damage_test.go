@@ -30,7 +30,7 @@ func (verified) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e *h
 	return nil
 }
 
-// refusing is the store of the other tests, whose n2 refuses the final reads.
+// refusing is a store whose n2 refuses the final reads.
 type refusing struct{ *store }
 
 func (s refusing) ReadReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
@@ -45,7 +45,7 @@ func TestOnlyADamagedNodeMayRefuseTheFinalReads(t *testing.T) {
 	for _, tt := range []struct {
 		damaged  harness.NodeID
 		stays    bool
-		refusals bool // are in the history, for the checkers
+		refusals bool // whether the history should contain the refused reads
 	}{{"n2", true, false}, {"n1", true, true}, {"n2", false, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newBed(bugs{}, 1)

@@ -16,5 +16,5 @@
 // Play returns, its goroutines have ended. The exception is a client that ignores its deadline:
 // Play waits for it only up to a limit.
 //
-// All times are since the beginning of the load.
+// All times are relative to the start of the load.
 package runner

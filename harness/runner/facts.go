@@ -22,8 +22,7 @@ func statsOf(h []harness.Op) harness.Stats {
 	return s
 }
 
-// latencyOf returns quantiles of the time that acknowledged operations took: the smallest time that
-// so many did not exceed.
+// latencyOf returns nearest-rank percentiles of the latency of acknowledged operations.
 func latencyOf(h []harness.Op) harness.Latency {
 	took := make([]time.Duration, 0, len(h)/2)
 	for _, p := range history.Pairs(h) {
@@ -124,7 +123,7 @@ func planOf(h []harness.Op) harness.Plan {
 	return p
 }
 
-// incomplete returns what is missing from a complete run.
+// incomplete returns the reasons why a history is not that of a complete run.
 func incomplete(h []harness.Op) []string {
 	var doubts []string
 	ended := false
@@ -226,9 +225,9 @@ func eventsOf(p harness.Plan, events []harness.Event,
 	return records, missing, doubts
 }
 
-// troubled adds to a result why its run did not finish normally. Such a run is never valid. The
-// reason becomes the headline, unless a guarantee was violated. A failed clean-up always comes
-// first, because the user must act on it.
+// troubled adds to a result the reason why its run did not finish normally. Such a run is never
+// valid. The reason becomes the headline, unless a guarantee was violated. A failed clean-up
+// always comes first, because the user must act on it.
 func troubled(res harness.Result, why string) harness.Result {
 	res.Trouble = why
 	switch {

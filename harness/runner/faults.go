@@ -11,15 +11,15 @@ import (
 	"cartwheel/harness"
 )
 
-// standMost limits how long a fault that began late is kept active after its planned end.
-const standMost = 2 * time.Second
+// lateFaultMax caps the minimum duration of a fault that was injected late.
+const lateFaultMax = 2 * time.Second
 
-// pendingEvery is how often a load in overtime checks whether it may end.
+// pendingEvery is how often a load that runs past its planned time checks whether it may end.
 const pendingEvery = 100 * time.Millisecond
 
 // fault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once if
 // the load ends. After the end of the load it does not begin. On a busy machine a fault may begin
-// late. It then still lasts half of its planned time, up to [standMost], because a shorter fault
+// late. It then still lasts half of its planned time, up to [lateFaultMax], because a shorter fault
 // would test nothing. See [restarts] for how recovery delays later faults.
 func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
@@ -50,7 +50,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		return
 	}
 	r.act(f, Inject, &evidence, func() error {
-		// On a busy machine the change of members before this one may take longer, too.
+		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.o.FaultLimit+r.o.Overtime)
 		defer cancel()
 		return guarded(func() (err error) {
@@ -58,18 +58,18 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 			return err
 		})
 	})
-	r.board.struck(f)
+	r.board.injected(f)
 	r.noteDamage(f, evidence)
 	stop := f.Stop + delay
 	if evidence.Injected > 0 {
-		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, standMost))
+		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMax))
 	}
 	if !r.until(ctx, stop+own, over) {
 		sleep(context.WithoutCancel(ctx), own+1)
 	}
 	proven()
 	r.act(f, Heal, &evidence, func() error {
-		// An interrupted run heals, too. Healing may have to wait until other faults are over.
+		// Heal even if the run was interrupted. Healing may have to wait for other faults to end.
 		limit := r.o.FaultLimit + max(0, r.o.Time+delay-r.now())
 		healing, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
@@ -88,8 +88,8 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	}
 }
 
-// lookEvery is how often the target is asked for the nodes of a role while no node has it.
-const lookEvery = 100 * time.Millisecond
+// rolePollInterval is the polling interval while no node has a fault's role.
+const rolePollInterval = 100 * time.Millisecond
 
 // leaderLimit is how long a target may take to name its leader. It may have to start a program.
 const leaderLimit = 30 * time.Second
@@ -125,14 +125,14 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
 			f.Nodes, f.Role = nodes, &role
 			return nil
 		}
-		if now := r.now(); now+lookEvery >= end || !r.until(ctx, now+lookEvery, over) {
+		if now := r.now(); now+rolePollInterval >= end || !r.until(ctx, now+rolePollInterval, over) {
 			return errors.Join(fmt.Errorf("find the nodes for the fault: %w was %s in time", errNoNode,
 				role.Name), err)
 		}
 	}
 }
 
-// until waits for a time. It returns false if the load ends first.
+// until waits until the given time. It returns false if the load ends first.
 func (r *run) until(ctx context.Context, at time.Duration, over <-chan struct{}) bool {
 	timer := time.NewTimer(at - r.now())
 	defer timer.Stop()
@@ -170,8 +170,8 @@ func (r *run) act(f harness.Fault, action string, evidence *harness.Evidence, do
 	r.append(op)
 }
 
-// append writes a line of the nemesis. If that fails, the next line of a client or closing the
-// journal returns the error.
+// append writes a nemesis line to the journal. It only logs an error, because the next client line
+// or closing the journal returns it again.
 func (r *run) append(op harness.Op) {
 	if _, err := r.journal.Append(op); err != nil {
 		r.o.Logger.Error("journal line was lost", "f", op.F, "err", err)

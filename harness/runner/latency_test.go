@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestLatencyIsThatOfAcknowledgedOperations(t *testing.T) {
+func TestLatencyCoversOnlyAcknowledgedOperations(t *testing.T) {
 	var h []harness.Op
 	took := func(process int, kind harness.Kind, d time.Duration) {
 		h = append(h, harness.Op{Process: process, Kind: harness.Invoke, Time: time.Hour},

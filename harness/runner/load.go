@@ -47,7 +47,7 @@ func (r *run) load(ctx context.Context) error {
 	close(over)
 	faults.Wait()
 	s.join()
-	if c, ok := gen.(io.Closer); ok { // a user's generator, which may have failed
+	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := guarded(c.Close); err != nil {
 			r.problem("%v", err)
 		}
@@ -72,23 +72,23 @@ type scheduler struct {
 	results chan outcome
 	begun   time.Duration // when the last operation began
 	workers sync.WaitGroup
-	err     error // ends the load
+	err     error // the first error, which ends the load
 
 	homes  []harness.NodeID // the nodes that clients use
-	roster harness.Roster   // nil: they do not change
+	roster harness.Roster   // nil if the membership is fixed
 }
 
 // A thread is one of the concurrent clients.
 type thread struct {
 	process int
 	worker  *worker
-	op      *harness.Op   // the operation under way, or nil
-	giveUp  time.Duration // when op is given up
-	stale   bool          // the members have changed since its worker was hired
+	op      *harness.Op   // the operation in flight, or nil
+	giveUp  time.Duration // when op is abandoned
+	stale   bool          // the membership has changed since its worker started
 }
 
 // serve starts operations until the time is up, the generator is done, ctx ends or something
-// fails. Then it waits for the operations under way.
+// fails. Then it waits for the operations in flight.
 func (s *scheduler) serve(ctx context.Context) error {
 	for t := range s.o.Concurrency {
 		s.threads = append(s.threads, thread{process: t, worker: s.hire(ctx, t)})
@@ -100,7 +100,7 @@ func (s *scheduler) serve(ctx context.Context) error {
 	}
 	hurried := false
 	for s.busy() {
-		// calls were cancelled, and have the grace period to return
+		// The calls were canceled, so wait for only the grace period.
 		if ctx.Err() != nil && !hurried {
 			hurried = true
 			for t := range s.threads {
@@ -115,8 +115,9 @@ func (s *scheduler) serve(ctx context.Context) error {
 	return s.err
 }
 
-// end returns when the load is over. The load may be extended until all faults that have begun are
-// verified, and by the time that restarts take; then end returns when to ask again.
+// end returns when the load ends. The load is extended by the time that restarts take, and until
+// all started faults have been active long enough. While the end is not yet known, it returns the
+// time of the next check.
 func (s *scheduler) end() time.Duration {
 	now := s.now()
 	delay, final := s.restarts.delay()
@@ -204,10 +205,10 @@ func (s *scheduler) begin(op harness.Op) {
 	s.mu.Unlock()
 	th.op, th.giveUp = &op, s.begun+s.o.OpTimeout+s.o.Grace
 	s.update(op)
-	th.worker.jobs <- op // never blocks: the worker is idle, and the channel holds one
+	th.worker.jobs <- op // never blocks: the worker is idle, and the channel is buffered
 }
 
-// wait returns after the next result, at the given time, or when ctx ends. It also gives up
+// wait returns after the next result, at the given time, or when ctx ends. It also abandons
 // overdue operations.
 func (s *scheduler) wait(ctx context.Context, until time.Duration) {
 	timer := time.NewTimer(until - s.now())
@@ -233,7 +234,7 @@ func (s *scheduler) wait(ctx context.Context, until time.Duration) {
 func (s *scheduler) complete(out outcome) {
 	th := &s.threads[out.worker.thread]
 	if th.worker != out.worker || th.op == nil {
-		return // it was given up before
+		return // the operation was already abandoned
 	}
 	op := *th.op
 	if diff := history.Differences(op, out.op); len(diff) > 0 {
@@ -295,7 +296,8 @@ func (s *scheduler) busy() bool {
 	return slices.ContainsFunc(s.threads, func(th thread) bool { return th.op != nil })
 }
 
-// nextGiveUp returns when the next operation is overdue, or a time far away if none is under way.
+// nextGiveUp returns when the next operation becomes overdue, or a distant time if none is in
+// flight.
 func (s *scheduler) nextGiveUp() time.Duration {
 	next := s.now() + time.Hour
 	for _, th := range s.threads {

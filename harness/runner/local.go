@@ -6,8 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// readLocal reads each node's own copy of a key, if the workload asks for that. It comes before the
-// ordinary final reads, which may repair the copies. It returns only errors of the journal.
+// readLocal reads each node's local copy of a key, if the workload asks for that. It runs before
+// the ordinary final reads, which may repair the copies. It returns only journal errors.
 func (f *finalReads) readLocal(ctx context.Context, nodes []harness.NodeID, key string) error {
 	if !f.o.Workload.LocalReads {
 		return nil

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	overloadEvery   = 100 * time.Millisecond // between two samples
-	overloadSamples = 10                     // that are averaged
-	// A machine is overloaded if the harness wakes up so late, or has so many runnable threads for
-	// each core.
+	overloadEvery   = 100 * time.Millisecond // sampling interval
+	overloadSamples = 10                     // samples per average
+	// The machine counts as overloaded if the harness's timers fire this late (lag), or if there
+	// are this many runnable threads per core (queue).
 	lagBusy, lagSevere     = 50 * time.Millisecond, 500 * time.Millisecond
 	queueBusy, queueSevere = 2, 8
 )
@@ -24,7 +24,8 @@ const (
 // An overload lists the times in which this machine was short of CPU during the load.
 type overload []uptime.Overload
 
-// measureOverload samples the machine until the result is called. It does nothing in virtual time.
+// measureOverload samples the machine's load until stop is called. It does nothing in virtual
+// time.
 func (r *run) measureOverload(ctx context.Context) (stop func()) {
 	if r.o.StallAfter == 0 || r.o.Recovery != Observed {
 		return func() {}
@@ -67,8 +68,8 @@ func (all overload) report() json.RawMessage {
 	return data
 }
 
-// runnable returns how many threads of a Linux machine want a core, see proc_loadavg(5). Elsewhere
-// it returns 0, and only the harness's own lag counts.
+// runnable returns the number of runnable threads on Linux, see proc_loadavg(5). Elsewhere it
+// returns 0, and only the harness's own lag counts.
 func runnable() (threads int) {
 	data, _ := os.ReadFile("/proc/loadavg")
 	var average float64
@@ -76,7 +77,8 @@ func runnable() (threads int) {
 	return threads
 }
 
-// machineCores counts the cores that [runnable] refers to, which a container's limit does not.
+// machineCores counts the cores of the whole machine, ignoring a container's CPU limit, because
+// [runnable] covers the whole machine too.
 func machineCores() int {
 	data, _ := os.ReadFile("/proc/stat")
 	return max(1, bytes.Count(data, []byte("\ncpu")))

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	permanentEvery = 2 * time.Second // between two probes of all nodes
-	// How long all nodes must give the same error, beyond the store's time to notice faults. A
-	// table that is missing is a clearer sign than an error that the harness does not know.
+	permanentEvery = 2 * time.Second // interval between probes of all nodes
+	// How long all nodes must return the same error, in addition to the store's failure detection
+	// time. An error about missing data is clearer evidence than an unrecognized error.
 	missingAfter = 10 * time.Second
 	unknownAfter = 30 * time.Second
 )
@@ -23,9 +23,9 @@ type permanentError struct {
 	since, probed time.Duration
 }
 
-// hopeless reports whether all nodes have given the same permanent error for so long that waiting
-// for the store to recover is of no use. The caller has been waiting since a time. Only the waits
-// end early; the checkers decide what the failures mean.
+// hopeless reports whether all nodes have returned the same permanent error for so long that
+// further waiting is pointless. waitingSince is when the caller began to wait. This only shortens
+// waits; the checkers decide what the failures mean.
 func (r *run) hopeless(ctx context.Context, waitingSince time.Duration) bool {
 	p := &r.permanent
 	if r.o.Recovery != Observed || r.now() < waitingSince+permanentEvery ||

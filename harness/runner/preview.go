@@ -14,9 +14,11 @@ import (
 )
 
 const (
-	// After a preview comes a pause so many times as long: the load needs the processors.
+	// previewPause is the pause after a preview, as a multiple of its duration. It leaves the CPU
+	// to the load.
 	previewPause = 30
-	// Longer histories get no more previews, which would take much memory beside the nodes.
+	// previewLinesMax is the longest history that gets previews. Longer ones would compete with
+	// the nodes for memory.
 	previewLinesMax = 200_000
 )
 
@@ -39,7 +41,8 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 	return func() { cancel(); looking.Wait() }
 }
 
-// previewOnce reports what the checkers see, in the progress and in the run's folder.
+// previewOnce checks the history so far, and writes the result to the progress and the run's
+// folder.
 func (r *run) previewOnce(ctx context.Context) error {
 	until := r.now().Round(time.Second).String()
 	h, _, err := history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
@@ -55,14 +58,14 @@ func (r *run) previewOnce(ctx context.Context) error {
 	case ctx.Err() == nil:
 		res.SoFar = "nothing found up to " + until
 	default:
-		return nil // not all checkers have looked
+		return nil // not all checkers have finished
 	}
 	r.board.change(func() { r.board.soFar = res.SoFar })
 	return saveJSON(filepath.Join(r.rec.Dir, verdictFile), res)
 }
 
-// suspected returns the kinds of anomalies in the beginning of a history. They are no verdict: an
-// element that is missing may still come back, and lost writes show only in the final reads.
+// suspected returns the kinds of anomalies in a partial history. They are not a verdict: a missing
+// element may still reappear, and lost writes show only in the final reads.
 func suspected(ctx context.Context, checkers []harness.Checker, h []harness.Op) []string {
 	kinds := map[string]bool{}
 	for _, c := range checkers {

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/runner"
 )
 
-func TestPreviewsTellWhatCheckersSeeAndDecideNothing(t *testing.T) {
-	// An element is missing from the tenth second on, and back in the end.
+func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
+	// The checker reports a lost element from 10 s on, but not for the complete history.
 	missing := judgeBy(func(_ context.Context, h []harness.Op) harness.Finding {
 		if last := h[len(h)-1]; last.Time < 10*time.Second || last.F == runner.EndOp {
 			return harness.Finding{Verdict: harness.Valid}

@@ -127,7 +127,7 @@ func (b *board) completed(k harness.Kind) {
 	count(&b.counts, k)
 }
 
-func (b *board) struck(f harness.Fault) {
+func (b *board) injected(f harness.Fault) {
 	b.change(func() {
 		b.active = append(b.active, f)
 		slices.SortFunc(b.active, func(x, y harness.Fault) int { return cmp.Compare(x.ID, y.ID) })

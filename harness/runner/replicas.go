@@ -16,8 +16,8 @@ import (
 const (
 	// rereadPause is the shortest pause between two rounds of final reads.
 	rereadPause = 500 * time.Millisecond
-	// failuresMax is how many final reads in a row a node of a third-party store may fail before
-	// the rest of the round leaves it out. Each failure may take a whole timeout.
+	// failuresMax is how many consecutive final reads a third-party node may fail before it is
+	// skipped for the rest of the round. Each failure may take a whole timeout.
 	failuresMax = 3
 )
 
@@ -28,13 +28,13 @@ type finalReads struct {
 	// the history before the final reads, if the workload needs it
 	load   []harness.Op
 	round  []harness.Op                // the lines of the current round
-	failed map[harness.NodeID][]string // in this round, since a node's last answer
-	// the same for reads of local copies
+	failed map[harness.NodeID][]string // each node's consecutive errors in this round
+	// failedLocal is like failed, for reads of local copies.
 	failedLocal map[harness.NodeID][]string
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
 
-	invocation harness.Op       // of the current read of a damaged node
+	invocation harness.Op       // held back until a damaged node's read succeeds
 	excused    []harness.NodeID // damaged nodes that have refused a read
 }
 
@@ -47,8 +47,8 @@ func (r *run) finalLimit() time.Duration {
 }
 
 // replicas reads every key on every replica, and rereads keys until they have converged or the
-// deadline has passed. It returns a flaw if keys were still converging by then, and only errors of
-// the journal.
+// deadline has passed. It returns a [harness.Flaw] if keys were still converging at the deadline.
+// It returns only journal errors.
 func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.finalLimit())
 	defer cancel()
@@ -84,8 +84,9 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	return []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: what}}, err
 }
 
-// mayRegress reports whether keys that have converged may still change: an eventually consistent
-// store may deliver writes from the time of a fault late, and this one cannot say when it is done.
+// mayRegress reports whether converged keys may still change. An eventually consistent store may
+// deliver writes late after a fault, and without [harness.Quiescer] we cannot tell when it has
+// finished.
 func (f *finalReads) mayRegress() bool {
 	_, asked := f.o.Target.(harness.Quiescer)
 	return !asked && f.o.Recovery == Observed && f.o.Workload.Unsettled != nil &&
@@ -99,14 +100,15 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 	progressing bool, err error,
 ) {
 	keys := slices.Sorted(maps.Keys(f.keys))
-	var first, progress time.Duration // when the first round ended, and the last that gained a key
+	// end of the first round, and of the last in which a key converged
+	var first, progress time.Duration
 	for round := 1; ; round++ {
 		before := len(keys)
 		if keys, err = f.readRound(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
 			return len(keys), false, err
 		}
 		now := f.now()
-		if round == 1 { // it may have taken long
+		if round == 1 { // the first round may have used up the deadline
 			first = now
 			least := min(f.o.EqualLimit, cmp.Or(f.o.ConvergeLimit, f.o.EqualLimit)) / 2
 			deadline = max(deadline, now+least)
@@ -150,7 +152,7 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 		left = f.unsettled(ctx, keys)
 	}
 	if len(left) > failuresMax && f.o.Recovery == Observed {
-		// Keys that a node cannot read must not keep it from being asked for the others.
+		// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
 		left = slices.Concat(left[failuresMax:], left[:failuresMax])
 	}
 	return left, nil
@@ -181,8 +183,8 @@ func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] })
 }
 
-// readKey reads a key on all its replicas and reports whether that is all: they are equal, or the
-// store has said so.
+// readKey reads a key on all its replicas. It reports whether no reread is needed: the replicas
+// are equal, or the store has reported quiescence.
 func (f *finalReads) readKey(ctx context.Context, key string) (same bool, err error) {
 	var nodes []harness.NodeID
 	if err := guarded(func() (err error) {

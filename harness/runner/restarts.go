@@ -16,11 +16,11 @@ import (
 // that is planned after another one's heal waits for that, and then for the planned gap. Faults
 // that have begun are healed on time, because a node may need the others in order to serve.
 type restarts struct {
-	all     []*restart   // not changed during the load
+	all     []*restart   // immutable during the load
 	active  atomic.Int32 // faults that have begun and have not been undone
 	overdue sync.Map     // nodes that have not served since they missed the startup limit
 
-	read, wrote atomic.Int64 // when a client last did so successfully
+	read, wrote atomic.Int64 // time of the last successful read and write
 	missed      atomic.Int64 // when the store last failed to recover in time
 }
 
@@ -28,14 +28,14 @@ type restarts struct {
 type restart struct {
 	id      string
 	planned time.Duration
-	done    chan struct{} // closed when the store serves again, or is not waited for
-	delay   time.Duration // how much later than planned that was; read it after done
+	done    chan struct{} // closed when the store serves again, or the wait is abandoned
+	delay   time.Duration // how much later than planned that was; valid once done is closed
 }
 
-// expect notes the faults that a run waits for: all of them if recovery is [Observed].
-// Otherwise a plan relies on how its faults overlap, so only a plan of kills alone is stretched,
-// and only where restarts take real time. An upgrade is always waited for, so that it takes one
-// node down at a time.
+// expect selects the faults whose recovery the run waits for. With all set, for [Observed]
+// recovery, that is every fault. Otherwise a plan relies on how its faults overlap, so it is
+// stretched only if it consists of kills and is not simulated. Upgrades are always waited for, so
+// that they take one node down at a time.
 func (s *restarts) expect(p harness.Plan, all bool) {
 	other := func(f harness.Fault) bool { return !f.EndsProcesses() }
 	all = all || !harness.Simulated(p.World) && !slices.ContainsFunc(p.Schedule, other)
@@ -100,7 +100,7 @@ func (s *restarts) before(f harness.Fault) (delay time.Duration) {
 	return delay
 }
 
-// delay returns how far the schedule is behind, and whether it can fall behind any further.
+// delay returns how far the schedule is behind. final is true once it cannot fall further behind.
 func (s *restarts) delay() (delay time.Duration, final bool) {
 	final = true
 	for _, g := range s.all {
@@ -115,12 +115,12 @@ func (s *restarts) delay() (delay time.Duration, final bool) {
 }
 
 const (
-	serveEvery = 250 * time.Millisecond // between two questions to a node that does not serve yet
-	serveNote  = 5 * time.Second        // until the progress says why it does not
+	serveEvery = 250 * time.Millisecond // interval between readiness checks of a restarted node
+	serveNote  = 5 * time.Second        // after this, the progress shows why the node is not ready
 )
 
-// awaitNodes ends a kill when its nodes serve again. A node that does not is no problem of the
-// fault: the history and the final reads show it.
+// awaitNodes waits until the nodes of a kill serve again, and records that as the heal time. A
+// node that stays down does not invalidate the fault; the history and the final reads show it.
 func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Evidence) {
 	probes := make([]harness.Probe, len(f.Nodes))
 	var waiting sync.WaitGroup
@@ -153,7 +153,7 @@ func (r *run) awaitNode(ctx context.Context, n harness.NodeID) error {
 	if r.o.Workload.CrashReads { // repair may refill the node soon after it serves
 		pause = copiesEvery
 	}
-	if r.damaged(n) { // it may never serve again
+	if r.damaged(n) { // a damaged node may never serve again
 		startup = min(startup, r.o.ConvergeLimit)
 	}
 	for deadline := began + startup; ; {

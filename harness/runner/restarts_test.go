@@ -43,7 +43,7 @@ func (c *sluggish) started(ctx context.Context) []harness.NodeID {
 	})
 }
 
-// onSluggish is the store of the other tests on such a cluster.
+// onSluggish is the test store on a sluggish cluster.
 type onSluggish struct {
 	*store
 	nodes *sluggish
@@ -107,7 +107,7 @@ func TestAKillLastsUntilItsNodesServe(t *testing.T) {
 	}
 }
 
-func TestFaultsThatARestartedNodeWaitsForAreHealed(t *testing.T) {
+func TestFaultsAreHealedWhileARestartIsPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const s = time.Second
 		nodes := fake.New(5).Nodes()

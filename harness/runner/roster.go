@@ -6,8 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// followMembers spreads the idle threads over the store's members after these have changed. Each
-// goes on as a new process with a new client, because a session does not span nodes.
+// followMembers redistributes idle threads over the store's members after a membership change.
+// Each thread continues as a new process with a new client, because a session does not span nodes.
 func (s *scheduler) followMembers() {
 	if s.roster == nil {
 		return
@@ -38,7 +38,7 @@ func (r *run) roster() harness.Roster {
 	return nil
 }
 
-// everyNode lists the nodes that clients may have used, with those that were added for a while.
+// everyNode lists the nodes that clients may have used, including temporarily added ones.
 func (r *run) everyNode() []harness.NodeID {
 	nodes := slices.Clone(r.nodes)
 	if r.roster() == nil {

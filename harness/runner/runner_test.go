@@ -27,7 +27,7 @@ import (
 	"cartwheel/nemesis"
 )
 
-// bed is a run to be changed by a test before it is played.
+// A bed is a test setup for a run. A test can change its options before running it.
 type bed struct {
 	cluster *fake.Cluster
 	store   *store
@@ -54,7 +54,7 @@ func (d *bed) run(t *testing.T) (harness.Result, []harness.Op, error) {
 	return res, h, err
 }
 
-// knowing is a store that knows who has which role.
+// knowing is a store that resolves roles with the given function.
 type knowing struct {
 	*store
 	find func(harness.Role) ([]harness.NodeID, error)
@@ -66,12 +66,12 @@ func (k knowing) Find(_ context.Context, _ harness.Cluster, r harness.Role) ([]h
 	return k.find(r)
 }
 
-// A fault that names a role is resolved when it strikes; the history keeps both.
-func TestARoleIsResolvedWhenTheFaultStrikes(t *testing.T) {
+// A fault's role is resolved at injection, and the history records both the role and the nodes.
+func TestRoleIsResolvedAtInjection(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		find func(asked int, r harness.Role) ([]harness.NodeID, error)
-		want string // a reason
+		want string // part of the expected reason
 	}{
 		{name: "at once", find: func(int, harness.Role) ([]harness.NodeID, error) {
 			return []harness.NodeID{"n3"}, nil
@@ -122,7 +122,7 @@ func TestARoleIsResolvedWhenTheFaultStrikes(t *testing.T) {
 	}
 }
 
-// slow takes its time to inject faults, as a busy machine does.
+// slow is a nemesis that injects faults late, as on a busy machine.
 type slow struct {
 	harness.Nemesis
 	by time.Duration
@@ -135,9 +135,9 @@ func (s slow) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return s.Nemesis.Inject(ctx, c, f, now)
 }
 
-// A fault that strikes when it should be healed already is in force for half of its time, or for
-// two seconds.
-func TestAFaultThatStrikesLateIsInForceAllTheSame(t *testing.T) {
+// A fault that is injected after its planned end is still active for half of its planned duration,
+// up to two seconds.
+func TestLateFaultGetsMinimumDuration(t *testing.T) {
 	for _, lasts := range []time.Duration{2 * time.Second, 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newBed(bugs{}, 1)
@@ -154,16 +154,16 @@ func TestAFaultThatStrikesLateIsInForceAllTheSame(t *testing.T) {
 			held, want := e.Healed-e.Injected, min(lasts/2, 2*time.Second)
 			if !e.Proven() || held < want || held > want+time.Second ||
 				e.Injected < 10*time.Second {
-				t.Errorf("planned for %v: in force from %v for %v, want %v; %+v", lasts, e.Injected,
+				t.Errorf("planned for %v: active from %v for %v, want %v; %+v", lasts, e.Injected,
 					held, want, e)
 			}
 		})
 	}
 }
 
-// Where the load may go on for it, one that strikes after the load's time meets operations.
-// Otherwise the load ends when its time is up.
-func TestALoadGoesOnForFaultsThatStrikeLate(t *testing.T) {
+// With overtime, the load is extended so that a late fault overlaps operations. Without it, the
+// load ends on time.
+func TestOvertimeExtendsLoadForLateFaults(t *testing.T) {
 	for _, overtime := range []time.Duration{0, 3 * time.Second, 30 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newBed(bugs{}, 1)
@@ -183,7 +183,7 @@ func TestALoadGoesOnForFaultsThatStrikeLate(t *testing.T) {
 					last = op.Time
 				}
 			}
-			// It strikes at 14s, and is in force for one.
+			// The fault is injected at 14 s, and is active for 1 s.
 			want := min(10*time.Second+overtime, 15*time.Second)
 			if last > want+time.Second || last < want-time.Second {
 				t.Errorf("with %v of overtime the last operation began at %v, want about %v",
@@ -191,7 +191,7 @@ func TestALoadGoesOnForFaultsThatStrikeLate(t *testing.T) {
 			}
 			if e := res.Faults[0].Evidence; overtime > 5*time.Second &&
 				e.Healed-e.Injected < time.Second {
-				t.Errorf("in force from %v to %v", e.Injected, e.Healed)
+				t.Errorf("active from %v to %v", e.Injected, e.Healed)
 			}
 		})
 	}
@@ -199,7 +199,7 @@ func TestALoadGoesOnForFaultsThatStrikeLate(t *testing.T) {
 
 func reasons(res harness.Result) string { return strings.Join(res.Reasons, "\n") }
 
-func TestAGoodRunIsValidAndWasHard(t *testing.T) {
+func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{}, 7)
 		res, h, err := d.run(t)
@@ -279,8 +279,8 @@ func TestOneSeedGivesOneHistory(t *testing.T) {
 	}
 }
 
-// apart checks that no two operations begin at the same instant: they would tie again
-// at their deadlines, and ties are decided by chance.
+// apart checks that no two operations start at the same instant. Their deadlines would tie too,
+// and ties are broken nondeterministically.
 func apart(t *testing.T, journal string) {
 	t.Helper()
 	h, _, err := history.Read(strings.NewReader(journal))
@@ -308,7 +308,7 @@ func difference(first, again string) string {
 	return fmt.Sprintf("%d and %d lines", len(a), len(b))
 }
 
-func TestARunInRealTimeIsAllTheSame(t *testing.T) {
+func TestRunWorksInRealTime(t *testing.T) {
 	d := newBed(bugs{}, 7)
 	d.options.Nemesis, d.options.Time, d.options.Rate = nil, 300*time.Millisecond, 1000
 	res, h, err := d.run(t)
@@ -340,7 +340,7 @@ func BenchmarkJournaledOperations(b *testing.B) {
 	}
 }
 
-// TestVerdicts: each way in which a run can go wrong has its verdict and its reason.
+// Each way in which a run can go wrong must give the right verdict and reason.
 func TestVerdicts(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -357,22 +357,22 @@ func TestVerdicts(t *testing.T) {
 			reason: "an acknowledged write is missing",
 		},
 		{
-			name: "lost writes although faults did not bite", bugs: bugs{forgets: true},
+			name: "lost writes although a fault was not verified", bugs: bugs{forgets: true},
 			verdict: harness.Invalid,
 			defects: func(d *fake.Defects) {
 				d.MendIdle = true
 			}, reason: "an acknowledged write is missing",
 		},
 		{
-			name: "cuts do not bite", defects: func(d *fake.Defects) { d.CutIdle = true },
+			name: "partitions have no effect", defects: func(d *fake.Defects) { d.CutIdle = true },
 			verdict: harness.Unknown, reason: "(partition ",
 		},
 		{
-			name: "pauses do not bite", defects: func(d *fake.Defects) { d.PauseIdle = true },
+			name: "pauses have no effect", defects: func(d *fake.Defects) { d.PauseIdle = true },
 			verdict: harness.Unknown, reason: "is not paused",
 		},
 		{
-			name: "never quiet", bugs: bugs{neverWell: true}, verdict: harness.Unknown,
+			name: "never quiescent", bugs: bugs{neverWell: true}, verdict: harness.Unknown,
 			reason: "did not become quiescent: n2 still holds a hint",
 		},
 		{
@@ -513,8 +513,8 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// A journal that could not be made durable is found out when all lines are written.
-func TestATroubledRunIsNeverValid(t *testing.T) {
+// A failure to sync the journal is detected only after all lines are written.
+func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{}, 7)
 		rec, err := runner.Play(t.Context(), d.options)
@@ -536,8 +536,9 @@ func TestATroubledRunIsNeverValid(t *testing.T) {
 	})
 }
 
-// What cut a run short is in no history, so it is told again from the stored verdict.
-func TestAJudgementKeepsWhatCutTheRunShort(t *testing.T) {
+// The history does not record why a run was cut short, so a recheck takes it from the stored
+// verdict.
+func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 	d := newBed(bugs{}, 7)
 	d.options.Dir = t.TempDir()
 	var rec *runner.Recording
@@ -580,10 +581,10 @@ func TestRefusalsComeBeforeTheClusterStarts(t *testing.T) {
 		{"no workload", func(o *runner.Options) {
 			o.Workload = harness.Workload{}
 		}, "has no generator"},
-		{"a schedule for nobody", func(o *runner.Options) {
+		{"a schedule without a nemesis", func(o *runner.Options) {
 			o.Nemesis, o.Schedule = nil, []harness.Fault{{ID: "f1"}}
 		}, "no nemesis to inject them"},
-		{"a home that is no node", func(o *runner.Options) {
+		{"an unknown home node", func(o *runner.Options) {
 			o.Concurrency, o.Homes = 1, []harness.NodeID{"n9"}
 		}, `"n9"`},
 		{"too few homes", func(o *runner.Options) {
@@ -610,15 +611,15 @@ func TestRefusalsComeBeforeTheClusterStarts(t *testing.T) {
 
 type bare struct{ harness.Cluster }
 
-// What does not heed its context cannot hang a run: it ends, says so, and keeps what the harness
-// was doing.
+// Code that ignores its context cannot hang a run. The run ends, reports the stall and saves the
+// goroutine stacks.
 func TestARunThatStallsEndsAsUnknown(t *testing.T) {
-	dir := t.TempDir() // removed when all that was left to itself has ended
+	dir := t.TempDir() // removed only after the stuck goroutines have ended
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{stuckLook: true}, 1)
 		d.options.Time, d.options.StallAfter, d.options.Dir = 10*time.Second, 5*time.Second, dir
 		began := time.Now()
-		defer close(d.store.stuck) // the leak ends after the run
+		defer close(d.store.stuck) // release the stuck goroutine after the run
 		res, h, err := d.run(t)
 		if !errors.Is(err, runner.ErrStalled) || res.Verdict != harness.Unknown ||
 			!strings.Contains(res.Reasons[0],
@@ -638,8 +639,8 @@ func TestARunThatStallsEndsAsUnknown(t *testing.T) {
 	})
 }
 
-// A run that has what it needs is not disturbed by the watch.
-func TestAWatchedRunIsTheSameRun(t *testing.T) {
+// The stall watchdog must not affect a healthy run.
+func TestStallWatchdogLeavesHealthyRunAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{}, 1)
 		d.options.StallAfter = time.Second
@@ -654,7 +655,7 @@ func TestAStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
 		d := newBed(bugs{stuckPut: 5}, 3)
 		d.options.Nemesis, d.options.Concurrency = nil, 5
 		d.options.StopLimit = time.Second
-		// the leak ends after the run
+		// Release the stuck goroutine after the run.
 		time.AfterFunc(2*time.Minute, func() { close(d.store.stuck) })
 		res, h, err := d.run(t)
 		if err != nil || res.Verdict != harness.Unknown || !strings.Contains(reasons(res),
@@ -718,7 +719,7 @@ func TestAnInfoReplacesTheProcessAndItsClient(t *testing.T) {
 	})
 }
 
-func TestThreadsTalkToTheirHomes(t *testing.T) {
+func TestThreadsUseTheirAssignedNodes(t *testing.T) {
 	homes := []harness.NodeID{"n3", "n3", "n1"}
 	for _, given := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -750,7 +751,7 @@ func TestThreadsTalkToTheirHomes(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedRunHealsStopsAndSaysWhatIsKnown(t *testing.T) {
+func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{}, 4)
 		d.options.Dir = t.TempDir()
@@ -786,7 +787,7 @@ func TestAnInterruptedRunHealsStopsAndSaysWhatIsKnown(t *testing.T) {
 	})
 }
 
-// A recording cluster has packets of some nodes.
+// recording is a cluster that has packet captures of all nodes but n2.
 type recording struct {
 	*fake.Cluster
 	on bool
@@ -802,7 +803,7 @@ func (r recording) Capture(_ context.Context, n harness.NodeID, w io.Writer) err
 	return err
 }
 
-func TestPacketsAreKeptIfTheyAreRecordedAndChangeNoVerdict(t *testing.T) {
+func TestPacketCapturesAreSavedWithoutAffectingVerdict(t *testing.T) {
 	for _, on := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newBed(bugs{}, 4)
@@ -825,8 +826,8 @@ func TestPacketsAreKeptIfTheyAreRecordedAndChangeNoVerdict(t *testing.T) {
 	}
 }
 
-// A cluster that does not start is the whole story: what follows from it is noise.
-func TestARunThatDoesNotStartSaysWhyAndNoMore(t *testing.T) {
+// If the cluster does not start, the reasons must not list the consequences of that.
+func TestFailedStartReportsOnlyItsCause(t *testing.T) {
 	d := newBed(bugs{}, 4)
 	d.options.Dir = t.TempDir()
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -838,10 +839,10 @@ func TestARunThatDoesNotStartSaysWhyAndNoMore(t *testing.T) {
 	}
 }
 
-func TestFinalPhaseReadsAgainWhatDiffers(t *testing.T) {
+func TestFinalPhaseRereadsOnlyDivergentKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{forgets: true}, 11)
-		time.AfterFunc(32*time.Second, func() { // repair comes late, but it comes
+		time.AfterFunc(32*time.Second, func() { // repair starts late
 			d.store.mu.Lock()
 			d.store.bugs.forgets = false
 			d.store.mu.Unlock()
@@ -872,12 +873,12 @@ func TestFinalPhaseReadsAgainWhatDiffers(t *testing.T) {
 	})
 }
 
-// simulated is a cluster on which nothing arrives late.
+// simulated is a cluster that claims to be a simulation, where no message arrives late.
 type simulated struct{ *fake.Cluster }
 
 func (simulated) World() string { return "sim" }
 
-func TestAQuietStoreIsAskedOnceInSimulation(t *testing.T) {
+func TestQuiescentSimulatedStoreIsReadOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{forgets: true}, 11)
 		d.options.Cluster = simulated{d.cluster}
@@ -897,7 +898,7 @@ func TestAQuietStoreIsAskedOnceInSimulation(t *testing.T) {
 	})
 }
 
-func TestTheFolderTellsEverythingAndIsJudgedAlike(t *testing.T) {
+func TestStoredRunIsCompleteAndRechecksTheSame(t *testing.T) {
 	for _, b := range []bugs{{}, {forgets: true}, {neverWell: true}} {
 		t.Run(fmt.Sprintf("%+v", b), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { testFolder(t, b) })
@@ -910,7 +911,7 @@ func testFolder(t *testing.T, b bugs) {
 	root := t.TempDir()
 	d.options.Dir, d.options.Suite, d.options.Mutant, d.options.Repeat = root, "a suite/1", "M48",
 		"cartwheel test --seed 11"
-	// the bubble's time is its own
+	// The time in a synctest bubble is fake, so set the start time.
 	d.options.Started = time.Date(2026, 11, 22, 21, 4, 9, 0, time.UTC)
 	var planned, reported string
 	d.options.Planned = func(p harness.Plan, dir string) {
@@ -949,7 +950,7 @@ func testFolder(t *testing.T, b bugs) {
 		t.Fatal(err)
 	}
 	if stored.Plan.Mutant != "M48" {
-		t.Errorf("the plan does not tell of the planted bug: %+v", stored.Plan)
+		t.Errorf("the plan does not name the seeded bug: %+v", stored.Plan)
 	}
 	again, h2, err := runner.JudgeDir(t.Context(), res.Dir, func(p harness.Plan) (harness.Workload,
 		error,
@@ -973,7 +974,7 @@ func testFolder(t *testing.T, b bugs) {
 	}
 }
 
-func TestAHistoryFileAloneCanBeJudged(t *testing.T) {
+func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "found.jsonl")
 	lines := `{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","key":"k","value":"v","node":"n2"}
 {"index":1,"time":2,"process":0,"kind":"ok","f":"put","key":"k","value":"v","node":"n2"}
@@ -988,7 +989,7 @@ func TestAHistoryFileAloneCanBeJudged(t *testing.T) {
 		t.Fatalf("%v, %+v", err, res)
 	}
 	if !strings.Contains(reasons(res), "line 3 is cut short") {
-		t.Errorf("reasons %q do not tell of the broken line", res.Reasons)
+		t.Errorf("reasons %q do not mention the truncated line", res.Reasons)
 	}
 	if err := os.WriteFile(path, []byte(lines+lines), 0o644); err != nil {
 		t.Fatal(err)
@@ -1010,7 +1011,7 @@ func TestACheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
 	})
 }
 
-func TestProgressTellsOfEveryPhaseAndFault(t *testing.T) {
+func TestProgressReportsEveryPhaseAndFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newBed(bugs{}, 7)
 		var seen []runner.Progress
@@ -1032,7 +1033,7 @@ func TestProgressTellsOfEveryPhaseAndFault(t *testing.T) {
 		}
 		if phases[harness.Load] < 60 || phases[runner.Starting] == 0 ||
 			phases[runner.Judging] != 1 || struck != len(res.Faults) || active == 0 {
-			t.Fatalf("phases %v, %d strikes of %d, %d active", phases, struck, len(res.Faults),
+			t.Fatalf("phases %v, %d injections of %d, %d active", phases, struck, len(res.Faults),
 				active)
 		}
 		if fastest < 30 || fastest > 120 {
@@ -1074,7 +1075,7 @@ func TestJUnitCountsUnknownAsAnError(t *testing.T) {
 	}
 }
 
-// An echo judges by the plan that it was told.
+// echo is a checker whose finding reflects the plan that it was given.
 type echo struct{ plan harness.Plan }
 
 func (e echo) Name() string { return "echo" }
@@ -1089,7 +1090,7 @@ func (e echo) Check(context.Context, []harness.Op) harness.Finding {
 	return f
 }
 
-func TestACheckerIsToldThePlan(t *testing.T) {
+func TestCheckerReceivesThePlan(t *testing.T) {
 	p := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 7}}
 	w := harness.Workload{Checkers: []harness.Checker{echo{}}}
 	f := runner.Judge(t.Context(), p, w, nil, time.Second).Findings

@@ -46,8 +46,8 @@ func (r *run) settle(ctx context.Context) error {
 	return err
 }
 
-// scrub has nodes that wrote bad records look for them. The final reads would be the first to meet
-// some, and a store cannot repair what it does not know of.
+// scrub makes the nodes that wrote corrupted records scan for them. Otherwise the final reads
+// would be the first to find some, too late for the store to repair them.
 func (r *run) scrub(ctx context.Context) {
 	s, able := r.o.Target.(harness.Scrubber)
 	for _, f := range r.rec.Plan.Schedule {
@@ -62,11 +62,12 @@ func (r *run) scrub(ctx context.Context) {
 	}
 }
 
-// quietPoll is the pause between two questions. Each asks all nodes for all their counters.
+// quietPoll is the interval between quiescence checks. Each check fetches all counters of all
+// nodes.
 const quietPoll = 500 * time.Millisecond
 
-// quiet waits until the store is quiescent. At the time limit it returns what is still going on,
-// and whether the store itself reported that, when it was asked last.
+// quiet waits until the store is quiescent. On timeout it returns the last reason why it was not.
+// told is true if the last response came from the store, and was not an error.
 func (r *run) quiet(ctx context.Context) (last string, told bool) {
 	q, ok := r.o.Target.(harness.Quiescer)
 	if !ok {

@@ -15,11 +15,10 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// store is a target in memory with siblings: every node has a copy of every key, a
-// write names what it supersedes, quorums are majorities, and what a cut or pause kept
-// from a node is delivered by anti-entropy when the cluster is asked whether it is
-// quiet. Its latencies are hashes of what is asked and when, so that a bubble's run is
-// a function of its seed.
+// store is an in-memory target with siblings and majority quorums. Every node has a copy of every
+// key, and each write lists the writes that it supersedes. Anti-entropy runs when Quiet is called.
+// Latencies are hashes of the request and the time, so a run in a synctest bubble depends only on
+// its seed.
 type store struct {
 	bugs bugs
 
@@ -30,18 +29,18 @@ type store struct {
 	opened int
 }
 
-// bugs make the store break its promises, or its contract with the harness.
+// bugs make the store violate its guarantees, or its contract with the harness.
 type bugs struct {
-	forgets   bool // no anti-entropy: what was missed stays missed
-	neverWell bool // Quiet always finds something
+	forgets   bool // no anti-entropy, so missed writes are never repaired
+	neverWell bool // Quiet never reports quiescence
 	refuses   bool // every operation fails
 	noClient  bool // Open fails
 	notReady  bool // nodes never serve
 	stuckLook bool // Quiet ignores its deadline
-	stuckPut  int  // this put's client ignores its deadline, from 1
+	stuckPut  int  // the n-th put ignores its deadline; 0 for none
 }
 
-// versions are one copy of a key.
+// versions is one node's copy of a key.
 type versions struct {
 	Live map[string]string // write id -> value
 	Past map[string]bool   // superseded
@@ -174,7 +173,7 @@ func (refused) Definite() bool { return true }
 
 func (c *client) Close() error { return nil }
 
-// heard contacts every node and returns those that answer, the own one included.
+// heard contacts every node and returns those that respond, including the client's own node.
 func (c *client) heard(ctx context.Context, what ...any) ([]harness.NodeID, error) {
 	if c.store.bugs.refuses {
 		return nil, refused{}

@@ -9,13 +9,13 @@ import (
 	"cartwheel/harness/history"
 )
 
-// mixedVersions says how many operations succeeded while nodes ran two versions. They count only
-// in those stages of an upgrade in which nodes of both versions served: otherwise one version may
-// have worked alone. If there is no such stage, the result is a doubt.
+// mixedVersions reports how many operations succeeded while nodes ran two versions. It counts only
+// the stages of an upgrade in which nodes of both versions served, since otherwise one version may
+// have worked alone. If there is no such stage, it returns a doubt.
 func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h []harness.Op,
 ) (remark, doubt []string) {
 	upgrades := make(map[harness.NodeID]harness.Evidence)
-	var restarts []time.Duration // each begins a stage
+	var restarts []time.Duration // each restart begins a new stage
 	for _, f := range faults {
 		if f.Fault.Upgrade && f.Evidence.Proven() {
 			restarts = append(restarts, f.Evidence.Healed)

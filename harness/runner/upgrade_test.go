@@ -24,7 +24,7 @@ func TestAnUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
 	}{
 		{map[time.Duration]harness.NodeID{5: "n1", 14: "n1", 15: "n2", 40: "n3"}, "2 operations"},
 		{map[time.Duration]harness.NodeID{5: "n1", 40: "n3"}, "never served side by side"},
-		// The versions do not understand each other, and the majority serves.
+		// The versions are incompatible, so only the one with a majority serves.
 		{map[time.Duration]harness.NodeID{14: "n2", 15: "n3", 24: "n1", 25: "n2"}, "never served"},
 	} {
 		var h []harness.Op

@@ -9,8 +9,8 @@ import (
 	"cartwheel/internal/report/label"
 )
 
-// decide returns the verdict and its reasons. The first reason is the headline. Any doubt makes a
-// run unknown that would be valid: see unproven, incomplete, idle and eventsOf for what raises one.
+// decide returns the verdict and its reasons. The first reason is the headline. Any doubt turns a
+// valid run into an unknown one; see unverified, incomplete, idle and eventsOf for their sources.
 func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	store, model := storeName(res.Plan), res.Plan.Terms.Says
 	var broken, unsure, checked []string
@@ -22,7 +22,7 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		switch {
 		case f.Verdict == harness.Valid:
 			for _, p := range f.Properties {
-				// A model of one property has the same name.
+				// Skip a property that has the model's own name.
 				if !slices.Contains(checked, p) && !strings.HasPrefix(model, p) {
 					checked = append(checked, p)
 				}
@@ -36,7 +36,7 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 			if model == "" || len(f.Properties) == 0 {
 				violated = label.Guarantee(f.Checker)
 			}
-			what, remark := label.CutRemark(what) // a headline has no room for it
+			what, remark := label.CutRemark(what) // the remark is too long for a headline
 			if broken = []string{store + " violated " + violated + ": " + what}; remark != "" {
 				broken = append(broken, remark)
 			}

@@ -69,7 +69,7 @@ func within(limit time.Duration, done <-chan error) (err error, ended bool) {
 // watch returns why the run has stalled, or nil when it has ended. The result is then still in
 // done.
 func (r *run) watch(done chan error) error {
-	const looks = 20 // checks in the shortest silence that counts as a stall
+	const looks = 20 // checks per StallAfter
 	tick := time.NewTicker(max(r.o.StallAfter/looks, time.Millisecond))
 	defer tick.Stop()
 	began := time.Now()
@@ -100,18 +100,18 @@ func (r *run) watch(done chan error) error {
 func (r *run) silence(p harness.Phase) time.Duration {
 	switch p {
 	case Starting:
-		return 2 * r.o.StartLimit // to start, and to serve
+		return 2 * r.o.StartLimit // once for starting, and once for readiness
 	case harness.Load: // at its end, faults are healed and clients are waited for
 		return max(r.o.OpTimeout+r.o.Grace+r.o.FaultLimit+r.o.StopLimit, r.between()) +
 			time.Duration(min(1, len(r.restarts.all)))*r.o.StartLimit
 	case harness.Settle:
 		return r.o.SettleLimit
 	}
-	// from one answer to the next, and until the cluster has stopped
+	// The final phase may be silent between two responses, and while the cluster stops.
 	return max(auditOps*r.o.OpTimeout+time.Second, 2*r.o.StopLimit, r.o.ConvergeLimit)
 }
 
-// between returns a time in which even a slow load begins an operation.
+// between returns a generous bound on the gap between two operations, at the configured rate.
 func (r *run) between() time.Duration {
 	if r.o.Rate == 0 {
 		return 0

@@ -11,10 +11,10 @@ import (
 // A worker does the operations of one thread, one at a time, with its own client.
 type worker struct {
 	run    *run
-	ctx    context.Context // of the run: a cancelled run cancels its calls
+	ctx    context.Context // the run's context; canceling it cancels calls
 	thread int
-	node   harness.NodeID  // the run's: if the run is cancelled, so are calls
-	jobs   chan harness.Op // holds one; closed by dismiss
+	node   harness.NodeID  // the node that its client connects to
+	jobs   chan harness.Op // capacity 1; closed by dismiss
 	gone   chan struct{}   // closed by dismiss: nobody receives results any more
 	out    chan<- outcome
 	client harness.Client // nil until needed and after every Info

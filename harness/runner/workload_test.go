@@ -10,13 +10,13 @@ import (
 	"cartwheel/harness/generator"
 )
 
-// key changes every second: what is never superseded must not grow too long.
+// key returns a key that changes every second, because blind writes make siblings pile up.
 func key(c harness.GenContext) string {
 	return fmt.Sprintf("k%d-%d", c.Time/time.Second, c.Rand.IntN(8))
 }
 
-// tags is a workload: writers add values to keys, blindly, so that every
-// acknowledged one must be on every replica at the end.
+// tags is a workload of blind writes, so every acknowledged value must be on every replica at the
+// end.
 func tags(checkers ...harness.Checker) harness.Workload {
 	return harness.Workload{
 		Name: "tags",
@@ -96,7 +96,7 @@ func (kept) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// judgeBy is a checker made of a function.
+// judgeBy adapts a function to a checker.
 type judgeBy func(context.Context, []harness.Op) harness.Finding
 
 func (judgeBy) Name() string { return "by" }
