@@ -15,7 +15,7 @@ type call struct {
 	end  time.Duration
 }
 
-// outcome returns how the call ended; one that did not is Info.
+// outcome returns the call's outcome, which is Info if it never completed.
 func (c call) outcome() harness.Kind { return c.done.Kind }
 
 func (c call) latency() time.Duration { return c.end - c.inv.Time }
@@ -29,19 +29,19 @@ func (c call) overlaps(start, stop time.Duration) bool {
 type window struct {
 	harness.FaultRecord
 	Start, Stop time.Duration // since the run began
-	Injected    bool          // it was injected; otherwise Start and Stop are the plan's
+	Injected    bool          // if false, Start and Stop are the planned times
 }
 
-// An analysis is a result and its history, joined up for drawing.
+// An analysis indexes a result and its history for drawing.
 type analysis struct {
 	res     harness.Result
 	ops     []harness.Op
-	calls   []call // of clients, by invocation
+	calls   []call // client operations, in invocation order
 	finals  []call // replica reads of the final phase
 	at      map[int]*call
 	windows []window
 	load    [2]time.Duration // start and end of the load
-	end     time.Duration    // last line of the history
+	end     time.Duration    // time of the history's last line
 	// The store has siblings or contexts. Otherwise a report mentions neither.
 	versioned bool
 }
@@ -61,7 +61,7 @@ func analyse(res harness.Result, ops []harness.Op) *analysis {
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.ReplicaRead:
 			a.finals = append(a.finals, c)
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.GetLocal:
-			a.index([]call{c}) // only anomalies show it
+			a.index([]call{c}) // shown only as part of anomalies
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)
 		}
@@ -105,8 +105,8 @@ func (a *analysis) bounds() {
 	}
 }
 
-// began is where the axes of time begin: with the run, at 0. A history from elsewhere may count
-// from 1970, and nearly all of an axis from 0 would be empty. Then it is the first operation.
+// began returns the origin of time axes, which is normally 0. An imported history may use Unix
+// time, which would leave such an axis almost empty. Its origin is then the first operation.
 func (a *analysis) began() time.Duration {
 	first := a.load[0]
 	for _, w := range a.windows {
@@ -120,8 +120,8 @@ func (a *analysis) began() time.Duration {
 	return 0
 }
 
-// busy is when the load and the faults were over. What follows, settling and reading
-// copies, has nothing that a plot could show.
+// busy returns when the load and the faults ended. Plots omit the settling and final reads after
+// that.
 func (a *analysis) busy() time.Duration {
 	t := a.load[1]
 	for _, w := range a.windows {
@@ -135,8 +135,8 @@ func (a *analysis) busy() time.Duration {
 	return t
 }
 
-// window returns when a fault was active. One that was never healed lasted to the
-// end of the load, as far as anybody knows.
+// window returns when a fault was active. One that was never healed is assumed to last until its
+// planned end, or else the end of the load.
 func (a *analysis) window(f harness.FaultRecord) window {
 	w := window{
 		FaultRecord: f, Start: f.Evidence.Began(), Stop: f.Evidence.Healed,

@@ -87,7 +87,7 @@ func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
 	}
 }
 
-func TestWords(t *testing.T) {
+func TestFormatting(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
 		{percent(1), "100%"},
 		{percent(0.99999), ">99.9%"},
@@ -138,7 +138,7 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// A run that never got to its faults must not look like one without any.
+// Faults that were planned but never injected must still be listed.
 func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 	res := harness.Result{Verdict: harness.Unknown, Plan: harness.Plan{Schedule: []harness.Fault{{
 		ID: "f1", Kind: "pause", Name: "one", Start: time.Second, Stop: 2 * time.Second,
@@ -173,8 +173,8 @@ func TestAxesEndAtRoundNumbers(t *testing.T) {
 	}
 }
 
-// Of a long chain only the ends are drawn; they must not look concurrent.
-func TestGraphShowsWhatItSkips(t *testing.T) {
+// If the graph omits the middle of a long chain, its ends must not look concurrent.
+func TestGraphConnectsWritesAcrossOmittedOnes(t *testing.T) {
 	var h []harness.Op
 	last := ""
 	for i := range 30 {
@@ -196,13 +196,13 @@ func TestGraphShowsWhatItSkips(t *testing.T) {
 		t.Fatalf("got all %d writes, want a few", len(g.nodes))
 	}
 	first, end := g.nodes[0], g.nodes[len(g.nodes)-1]
-	if end.depth <= first.depth || len(g.nodes[1].far) != 1 || g.nodes[1].far[0] != first {
+	if end.depth <= first.depth || len(g.nodes[1].indirect) != 1 || g.nodes[1].indirect[0] != first {
 		t.Errorf("got %d writes, the last at depth %d after %v: want a chain from the first",
-			len(g.nodes), end.depth, g.nodes[1].far)
+			len(g.nodes), end.depth, g.nodes[1].indirect)
 	}
 }
 
-func TestLanesSayWhatTheyLeaveOut(t *testing.T) {
+func TestLanesCountOmittedOperations(t *testing.T) {
 	var h []harness.Op
 	var proof []int
 	for i := range laneCallsMax + 3 {
@@ -226,14 +226,14 @@ func TestLanesSayWhatTheyLeaveOut(t *testing.T) {
 	}
 }
 
-// A line behind a write would seem to come from it: of a lost one, that it is what the copies ended
-// with.
-func TestLinesOfTheGraphPassBehindNoOtherWrite(t *testing.T) {
+// An edge that passes behind a write would seem to start there, and could make a lost write look
+// like the final value.
+func TestGraphEdgesAvoidOtherWrites(t *testing.T) {
 	from, other, lost := &node{}, &node{depth: 1}, &node{depth: 1, row: 1}
 	for _, c := range []struct {
 		name  string
 		nodes []*node
-		want  string // how far down the line runs while it passes the second column
+		want  string // the edge's y position where it passes the second column
 	}{
 		{"a free row", []*node{from, lost}, "L332.0,45.0 "},
 		{"a row with another write", []*node{from, other, lost}, "L332.0,72.0 "},
@@ -246,9 +246,9 @@ func TestLinesOfTheGraphPassBehindNoOtherWrite(t *testing.T) {
 	}
 }
 
-// A load of 10.5 s has ten steps: an eleventh for its last half second would look as if the store
-// had stopped.
-func TestWhatIsLeftOfTheLoadIsNoSecondOfItsOwn(t *testing.T) {
+// A load of 10.5 s has ten buckets. An eleventh for the last half second would look like a drop in
+// throughput.
+func TestPartialLastSecondJoinsLastBucket(t *testing.T) {
 	a := &analysis{load: [2]time.Duration{0, seconds(10.5)}}
 	for i := range 105 {
 		a.calls = append(a.calls, call{
@@ -262,7 +262,7 @@ func TestWhatIsLeftOfTheLoadIsNoSecondOfItsOwn(t *testing.T) {
 	}
 }
 
-// A history from elsewhere may have any times. None of them sizes a plot.
+// An imported history may have arbitrary timestamps, which must not affect the size of a plot.
 func TestPlotsAreBoundedWhateverTheTimes(t *testing.T) {
 	const since1970 = 1_797_749_440 * time.Second
 	for _, c := range []struct {

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestJUnitFailsWhereTheRunDoes(t *testing.T) {
+func TestJUnitResultsMatchVerdicts(t *testing.T) {
 	lost := harness.Finding{
 		Checker: "lost-write", Verdict: harness.Invalid, Summary: "1 write was lost",
 		Anomalies: []harness.Anomaly{{Kind: "lost-write", Key: "k", Story: []string{"w1 & w2 <met>"}}},
@@ -84,7 +84,7 @@ func texts(all junit.Testsuites) string {
 	return b.String()
 }
 
-func TestSummaryIsMarkdownThatNoTextBreaks(t *testing.T) {
+func TestSummaryEscapesMarkdown(t *testing.T) {
 	f := newFixture()
 	res := f.result()
 	res.Reasons[0] = "key [a](b) *lost* <b>\n```"

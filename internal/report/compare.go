@@ -16,7 +16,7 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// A Figure is one thing by which runs are compared, as text.
+// A Figure is one setting or result of a run, as text, for comparing runs.
 type Figure struct {
 	Group string // settings, result, anomalies, operations or latency
 	Name  string
@@ -104,7 +104,7 @@ func anomaliesOf(res harness.Result) map[string]int {
 		for _, an := range f.Anomalies {
 			listed[an.Kind]++
 		}
-		maps.Copy(listed, f.Counts) // of those, a finding lists only a few
+		maps.Copy(listed, f.Counts) // Counts is complete; Anomalies lists only a few
 		for kind, n := range listed {
 			all[kind] += n
 		}
@@ -128,7 +128,7 @@ func outcomesOf(res harness.Result, where string) (t tally) {
 // figureMax is the longest value that is shown, in characters.
 const figureMax = 160
 
-// share says how many operations were acknowledged; nothing if there were none.
+// share formats how many operations were acknowledged, or returns "" if there were none.
 func (t tally) share() string {
 	if t.Total() == 0 {
 		return ""

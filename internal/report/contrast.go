@@ -16,14 +16,14 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// A Side is one of two ways to run a store, with all its runs.
+// A Side is one of two store configurations that are compared, with all its runs.
 type Side struct {
 	Name string
 	Runs []harness.Result
 }
 
-// Contrast prints what came of two ways to run a store: how often each verdict and each kind of
-// anomaly appeared, what was acknowledged, and latencies.
+// Contrast prints a comparison of two store configurations: how often each verdict and each kind
+// of anomaly occurred, how many operations were acknowledged, and latencies.
 func Contrast(w io.Writer, a, b Side) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, of func(Side) string) {
@@ -70,7 +70,7 @@ func Contrast(w io.Writer, a, b Side) error {
 	return nil
 }
 
-// version is that of the store, if it is known.
+// version returns the store's version, if it is known.
 func (s Side) version() string {
 	if len(s.Runs) == 0 {
 		return ""
@@ -90,8 +90,8 @@ func (s Side) verdicts() string {
 	return strings.Join(words, ", ")
 }
 
-// appears says in how many runs there was a kind of anomaly, and in which share of all such runs
-// there is, with 95 % confidence.
+// appears formats how many runs had a kind of anomaly, with the 95 % confidence interval of that
+// rate.
 func (s Side) appears(kind string) string {
 	n := 0
 	for _, res := range s.Runs {
@@ -104,7 +104,7 @@ func (s Side) appears(kind string) string {
 		100*lo, 100*hi)
 }
 
-// middle is the median of the runs' latencies, with the lowest and the highest.
+// middle formats the median of the runs' latencies, with the minimum and maximum.
 func (s Side) middle(of func(harness.Latency) time.Duration) string {
 	var all []time.Duration
 	for _, res := range s.Runs {

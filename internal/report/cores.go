@@ -12,10 +12,10 @@ import (
 	"cartwheel/harness"
 )
 
-// coreFile is the history in which an anomaly shows by itself, beside the page.
+// coreFile returns the file name of a core: a minimal history that still shows an anomaly.
 func coreFile(number int) string { return fmt.Sprintf("core-%d.jsonl", number) }
 
-// cores numbers the cores of a result, across its findings, from 1.
+// cores numbers the anomalies that have a core, across all findings, starting at 1.
 func cores(res harness.Result) map[*harness.Anomaly]int {
 	out := make(map[*harness.Anomaly]int)
 	for _, f := range res.Findings {
@@ -28,11 +28,11 @@ func cores(res harness.Result) map[*harness.Anomaly]int {
 	return out
 }
 
-// A coreView is the few operations that are enough to show an anomaly.
+// A coreView shows the minimal set of operations that exhibits an anomaly.
 type coreView struct {
 	File string
 	Rows []opRow
-	Of   int // operations of the whole history
+	Of   int // number of operations in the whole history
 }
 
 func (a *analysis) core(an harness.Anomaly, number int) *coreView {
@@ -49,7 +49,7 @@ func (a *analysis) core(an harness.Anomaly, number int) *coreView {
 	return v
 }
 
-// writeCores replaces the histories of an earlier report by those of this one.
+// writeCores writes the core files, replacing those of an earlier report.
 func writeCores(dir string, res harness.Result, h []harness.Op) error {
 	old, err := filepath.Glob(filepath.Join(dir, "core-*.jsonl"))
 	errs := []error{err}
@@ -63,7 +63,7 @@ func writeCores(dir string, res harness.Result, h []harness.Op) error {
 	return errors.Join(errs...)
 }
 
-// linesOf is a history in the form of its file.
+// linesOf encodes the operations that keep selects as JSON lines.
 func linesOf(h []harness.Op, keep func(harness.Op) bool) ([]byte, error) {
 	var b bytes.Buffer
 	lines := json.NewEncoder(&b)

@@ -13,16 +13,16 @@ import (
 // A CoverageRow counts how often a kind of fault was injected under a workload.
 type CoverageRow struct {
 	Kind     string `json:"kind"`
-	Name     string `json:"name"` // whom or how; "*" where a whole kind was skipped
+	Name     string `json:"name"` // the fault's variant; "*" if the whole kind was skipped
 	Workload string `json:"workload"`
 	World    string `json:"world"`
 	Store    string `json:"store,omitempty"` // empty for the reference store
-	// faults that were verified to be injected, active and healed
+	// Installed counts the faults that were verified to be injected, active and healed.
 	Installed int `json:"installed"`
-	// that were not verified, or were planned and never began
+	// Indeterminate counts the faults that were not verified, or were planned and never began.
 	Indeterminate int    `json:"indeterminate"`
-	Skipped       int    `json:"skipped"`       // runs that had to leave it out
-	Why           string `json:"why,omitempty"` // the last run had to leave it out
+	Skipped       int    `json:"skipped"`       // runs that had to skip it
+	Why           string `json:"why,omitempty"` // the reason of the last run that skipped it
 }
 
 // Coverage counts the faults of runs by kind, name, workload, cluster and store.

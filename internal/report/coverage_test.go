@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestCoverageCountsWhatWasProvenAndWhatWasNot(t *testing.T) {
+func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 	proven := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{When: "before"}}}
 	fault := func(id, kind, name string) harness.Fault {
 		return harness.Fault{ID: id, Kind: kind, Name: name}

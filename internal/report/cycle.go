@@ -16,15 +16,15 @@ const (
 	cycleMargin = 34.0
 
 	cycleMax      = 40 // transactions; a longer cycle is only explained in words
-	cycleStepsMax = 8  // a longer transaction shows only the steps of its two edges
-	cycleTextMax  = 48 // characters of a step
+	cycleStepsMax = 8  // a longer transaction shows only the steps that its two edges touch
+	cycleTextMax  = 48 // characters per step
 )
 
 // A txnBox is a transaction in the drawing of a cycle.
 type txnBox struct {
 	x, w    float64
 	rows    []string // the name, and then steps
-	in, out int      // the rows of its edges
+	in, out int      // the rows of its incoming and outgoing edge
 }
 
 func newTxnBox(d harness.Dependency, in int, x float64) txnBox {
@@ -51,8 +51,8 @@ func newTxnBox(d harness.Dependency, in int, x float64) txnBox {
 
 func cycleRowY(row int) float64 { return 14 + cycleRow*(float64(row)+0.5) }
 
-// drawCycle draws transactions side by side. An arrow leads from a step of each to the step of the
-// next that depends on it, and the last one returns below them.
+// drawCycle draws transactions side by side. An arrow leads from a step of each to the dependent
+// step of the next. The last arrow runs back underneath them.
 func drawCycle(cycle []harness.Dependency) template.HTML {
 	if len(cycle) < 2 || len(cycle) > cycleMax {
 		return ""

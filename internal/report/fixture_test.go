@@ -14,8 +14,8 @@ import (
 
 var fixtureNodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
-// A fixture is a run that never took place: carts on five nodes, a partition, a pause
-// inside it, a one-way cut, and one added element that nobody has at the end.
+// A fixture is a synthetic run: carts on five nodes, a partition with an overlapping pause, a
+// one-way partition, and one lost element.
 type fixture struct {
 	rnd    *rand.Rand
 	lines  []harness.Op
@@ -29,7 +29,7 @@ func newFixture() *fixture {
 	f.addLoad()
 	f.addStory()
 	f.addFinals()
-	// Lines were made call by call; a history is in order of time.
+	// The lines were generated per operation, but a history is sorted by time.
 	slices.SortStableFunc(f.lines, func(a, b harness.Op) int { return cmp.Compare(a.Time, b.Time) })
 	moved := make(map[int]int)
 	for i := range f.lines {
@@ -97,7 +97,7 @@ func (f *fixture) addFaults() {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// hit returns the kinds of fault that a node suffers at a time.
+// hit reports whether a node is partitioned or paused at the given time.
 func (f *fixture) hit(n harness.NodeID, at time.Duration) (cut, paused bool) {
 	for _, r := range f.faults {
 		if at < r.Evidence.Injected || at > r.Evidence.Healed || !slices.Contains(r.Fault.Nodes,
@@ -120,7 +120,7 @@ func (f *fixture) call(inv, done harness.Op, took time.Duration) int {
 	return inv.Index
 }
 
-// addLoad lets ten threads work for thirty seconds.
+// addLoad adds 30 s of operations by ten threads.
 func (f *fixture) addLoad() {
 	for thread := range 10 {
 		process, element := thread, 0
@@ -175,8 +175,8 @@ func cartValue(id string, items ...string) string {
 	return string(b)
 }
 
-// addStory is the life of one cart: two writers had both seen {milk}, and what one of
-// them added is gone.
+// addStory adds the anomaly: two clients read the cart {milk} and add concurrently, and one
+// addition is lost.
 func (f *fixture) addStory() {
 	const key = "cart:17"
 	milk, eggs, flour := cartValue("v1", "milk"), cartValue("v2", "milk", "eggs"),

@@ -11,9 +11,9 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// Limits and measures of a causal graph.
+// Limits and dimensions of a causal graph.
 const (
-	graphNodesMax = 12 // of a bigger key only the surroundings of the proof are drawn
+	graphNodesMax = 12 // with more writes, only those near the evidence are drawn
 	nodeWidth     = 140.0
 	nodeHeight    = 38.0
 	columnWidth   = 184.0
@@ -22,35 +22,35 @@ const (
 
 // A node is one write of the key.
 type node struct {
-	c          *call
-	past       []*node // the writes whose values its context had shown
-	next       []*node
-	far        []*node // shown writes that it comes after by way of others, which are not shown
-	depth, row int
-	final      bool // some copy ended with it
-	proof      bool
+	c            *call
+	predecessors []*node // direct predecessors: the writes that its context covers
+	next         []*node
+	indirect     []*node // drawn predecessors that are reached only through omitted writes
+	depth, row   int
+	final        bool // it is in some replica's final state
+	proof        bool
 }
 
-// A copyState is what some copies of the key ended with.
+// A copyState is a final state of the key, with the nodes that have it.
 type copyState struct {
 	nodes []harness.NodeID
 	sibs  []harness.Sibling
 }
 
-// graph is the causal picture of one key: writes as boxes, an arrow from each write
-// to the writes that had seen it, the final siblings framed, and a lost write dashed
-// where it should have ended up.
+// graph draws the causal graph of one key. Writes are boxes, with arrows to the writes that
+// superseded them. Final siblings have a thick frame, and a lost write is dashed.
 type graph struct {
 	a      *analysis
 	an     harness.Anomaly
 	lost   *node
-	nodes  []*node // shown, by invocation
+	nodes  []*node // the writes that are drawn, in invocation order
 	total  int
 	copies []copyState
 	d      drawing
 }
 
-// graph draws the causes of an anomaly's key, or nothing if no write is to be seen.
+// graph returns the causal graph of an anomaly's key and its caption, or nothing if the key has no
+// writes.
 func (a *analysis) graph(an harness.Anomaly) (template.HTML, string) {
 	g := &graph{a: a, an: an}
 	all := g.build()
@@ -70,8 +70,8 @@ func (a *analysis) graph(an harness.Anomaly) (template.HTML, string) {
 	return g.d.finish(width, height, "graph", "causal graph of key "+an.Key), caption
 }
 
-// build makes a node for each write that may have taken effect and joins it to the
-// writes that its context covers: those whose values came with that token.
+// build creates a node for each write that may have taken effect. Its predecessors are the writes
+// whose values were returned together with its context.
 func (g *graph) build() []*node {
 	var all []*node
 	byValue := make(map[string]*node)
@@ -100,12 +100,12 @@ func (g *graph) build() []*node {
 	for _, n := range all {
 		for _, s := range tokens[string(n.c.inv.Context)] {
 			if p := byValue[s.Value]; p != nil && p != n && p.c.inv.Index < n.c.inv.Index {
-				n.past = append(n.past, p)
+				n.predecessors = append(n.predecessors, p)
 				p.next = append(p.next, n)
 			}
 		}
 	}
-	g.finish(byValue)
+	g.collectFinalStates(byValue)
 	for _, i := range g.an.Ops {
 		if c := g.a.at[i]; c != nil && byValue[c.inv.Value] != nil {
 			byValue[c.inv.Value].proof = true
@@ -114,8 +114,8 @@ func (g *graph) build() []*node {
 	return all
 }
 
-// finish collects what the copies of the key ended with: the last read of each.
-func (g *graph) finish(byValue map[string]*node) {
+// collectFinalStates groups the replicas by the result of their last final read of the key.
+func (g *graph) collectFinalStates(byValue map[string]*node) {
 	last := make(map[harness.NodeID]call)
 	for _, c := range g.a.finals {
 		if c.inv.Key == g.an.Key && c.outcome() == harness.OK {
@@ -152,10 +152,11 @@ func sortedNodes[V any](m map[harness.NodeID]V) []harness.NodeID {
 	return out
 }
 
-// pick keeps the proof, the final writes, and what is nearest to them.
+// pick selects the writes to draw: the anomaly's evidence, the final values, and their nearest
+// neighbors.
 func (g *graph) pick(all []*node) {
 	kept := make(map[*node]bool)
-	var near []*node // kept, in order of importance
+	var near []*node // the selected writes, most important first
 	keep := func(n *node) {
 		if n != nil && !kept[n] && len(kept) < graphNodesMax {
 			kept[n] = true
@@ -164,7 +165,7 @@ func (g *graph) pick(all []*node) {
 	}
 	keep(g.lost)
 	if g.lost != nil {
-		for _, n := range slices.Concat(g.lost.past, g.lost.next) {
+		for _, n := range slices.Concat(g.lost.predecessors, g.lost.next) {
 			keep(n)
 		}
 	}
@@ -179,7 +180,7 @@ func (g *graph) pick(all []*node) {
 		}
 	}
 	for _, n := range slices.Clone(near) {
-		for _, o := range n.past {
+		for _, o := range n.predecessors {
 			keep(o)
 		}
 	}
@@ -195,15 +196,15 @@ func (g *graph) pick(all []*node) {
 	}
 }
 
-// layout puts each write one column after the last of its shown past.
+// layout places each write one column to the right of its last drawn predecessor.
 func (g *graph) layout() {
 	shown := make(map[*node]bool, len(g.nodes))
 	rows := make(map[int]int)
-	for _, n := range g.nodes { // by invocation, so a past comes before
+	for _, n := range g.nodes { // in invocation order, so predecessors come first
 		shown[n] = true
-		n.far = beyond(n, shown)
-		n.past = slices.DeleteFunc(n.past, func(p *node) bool { return !shown[p] })
-		for _, p := range slices.Concat(n.past, n.far) {
+		n.indirect = indirectPredecessors(n, shown)
+		n.predecessors = slices.DeleteFunc(n.predecessors, func(p *node) bool { return !shown[p] })
+		for _, p := range slices.Concat(n.predecessors, n.indirect) {
 			n.depth = max(n.depth, p.depth+1)
 		}
 		n.row = rows[n.depth]
@@ -211,27 +212,27 @@ func (g *graph) layout() {
 	}
 }
 
-// beyond finds the shown writes that a write comes after only by way of writes that are
-// not shown. Without them it would look concurrent to what it superseded.
-func beyond(n *node, shown map[*node]bool) []*node {
-	var far []*node
+// indirectPredecessors returns the drawn predecessors that n reaches only through omitted writes.
+// Without edges from them, n would look concurrent with writes that it superseded.
+func indirectPredecessors(n *node, shown map[*node]bool) []*node {
+	var indirect []*node
 	seen := make(map[*node]bool)
 	var walk func(*node)
 	walk = func(o *node) {
-		for _, p := range o.past {
+		for _, p := range o.predecessors {
 			switch {
 			case seen[p]:
 			case !shown[p]:
 				seen[p] = true
 				walk(p)
-			case o != n && !slices.Contains(n.past, p):
+			case o != n && !slices.Contains(n.predecessors, p):
 				seen[p] = true
-				far = append(far, p)
+				indirect = append(indirect, p)
 			}
 		}
 	}
 	walk(n)
-	return far
+	return indirect
 }
 
 func (n *node) xy() (x, y float64) {
@@ -246,10 +247,10 @@ func (g *graph) draw() (width, height float64) {
 	right := 8 + columnWidth*float64(depth+1)
 	for _, n := range g.nodes {
 		x, y := n.xy()
-		for _, p := range n.past {
+		for _, p := range n.predecessors {
 			g.edge(p, x, y+nodeHeight/2, `class="edge" marker-end="url(#arrow)"`)
 		}
-		for _, p := range n.far {
+		for _, p := range n.indirect {
 			g.edge(p, x, y+nodeHeight/2, `class="edge far" marker-end="url(#arrow)"`)
 		}
 	}
@@ -260,9 +261,9 @@ func (g *graph) draw() (width, height float64) {
 	return right + 226, max(26+rowHeight*float64(rows), bottom) + 8
 }
 
-// edge draws a way from a write to a place in a column behind it. It passes behind no other write,
-// from which it would seem to come: it keeps to its own row, or to the space below that, and turns
-// where the last column before its end is over.
+// edge draws a line from a write to a point in a later column. It must not pass behind another
+// write, or it would seem to start there. So it follows its own row, or the gap below it, and
+// turns just before the target's column.
 func (g *graph) edge(from *node, x, y float64, attrs string) {
 	const gap = columnWidth - nodeWidth
 	left, top := from.xy()
@@ -282,17 +283,17 @@ func (g *graph) edge(from *node, x, y float64, attrs string) {
 		lane, bend(x-gap, lane, x, y)), attrs)
 }
 
-// bend is a piece of a path that begins and ends level.
+// bend returns an S-shaped path segment that is horizontal at both ends.
 func bend(x1, y1, x2, y2 float64) string {
 	mid := (x1 + x2) / 2
 	return fmt.Sprintf("C%.1f,%.1f %.1f,%.1f %.1f,%.1f", mid, y1, mid, y2, x2, y2)
 }
 
-// drawCopies draws the column of what is left, and of what should be there and is not.
+// drawCopies draws the last column: the final states of the replicas, and the lost write.
 func (g *graph) drawCopies(x float64) (bottom float64) {
 	y := 26.0
-	heading := "writes, each after those its writer had seen"
-	if x < 280 { // one column of writes: the long heading would run into the next
+	heading := "writes, in causal order"
+	if x < 280 { // with one column, the long heading would overlap the next
 		heading = "writes"
 	}
 	g.d.text(8, 14, `class="small soft"`, heading)
@@ -331,7 +332,7 @@ func (g *graph) drawCopies(x float64) (bottom float64) {
 	return y
 }
 
-// versionText is a version of a key as a line of the copies' column.
+// versionText formats a sibling for the column of final states.
 func versionText(tombstone bool, value string) string {
 	if tombstone {
 		return "deleted"
@@ -339,7 +340,7 @@ func versionText(tombstone bool, value string) string {
 	return valueText(value)
 }
 
-// nodeTitle names a write by what it means and by its value, which copies are known by.
+// nodeTitle labels a write with its action and its value. The final states list only values.
 func nodeTitle(op harness.Op) string {
 	if op.Action == "" || op.Value == "" {
 		return opLabel(op)

@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness/hunt"
 )
 
-// HuntFile is the page that WriteHunt makes. It is no index.html, so that a hunt that is merged in
-// the folder of all results does not replace their list.
+// HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt into
+// the results folder does not overwrite the list of runs.
 const HuntFile = "hunt.html"
 
 // WriteHunt makes the page of a hunt in its folder.
@@ -72,7 +72,7 @@ func (p huntPage) Class() string {
 	return string(p.Verdict)
 }
 
-// ClassOf shows a crash and the like as bad as an anomaly.
+// ClassOf returns a group's CSS class. Crashes and similar failures look like invalid runs.
 func (huntPage) ClassOf(g hunt.Group) string {
 	if g.End == "found" || g.End == "unknown" {
 		return g.End
@@ -96,7 +96,7 @@ func (p huntPage) Headline() string {
 		story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
 }
 
-// Tried says how much a hunt on real nodes has tried, and what it has not.
+// Tried summarizes which workloads and faults a hunt on real nodes has and has not covered.
 func (p huntPage) Tried() string {
 	var tried, untried []string
 	for _, row := range p.Rows() {
@@ -127,10 +127,10 @@ func (p huntPage) Confidence() string {
 		rarePercent(lo), rarePercent(hi))
 }
 
-// rarePercent keeps two digits even of one in a million.
+// rarePercent formats a percentage with at least two significant digits, however small it is.
 func rarePercent(share float64) string {
 	switch {
-	case share < 1e-12: // an error of rounding
+	case share < 1e-12: // rounding error
 		return "0%"
 	case share < 0.01:
 		return strconv.FormatFloat(100*share, 'f', -1-int(math.Floor(math.Log10(share))), 64) + "%"

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/hunt"
 )
 
-func TestAHuntShowsRareFailuresAndKeepsTextAsText(t *testing.T) {
+func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 	const text = "<script>"
 	seed := hunt.Example{Seed: 4711, Repeat: text}
 	sample := hunt.Sample{Example: seed, Smallest: hunt.Smallest{Shape: text, Size: text}}

@@ -15,18 +15,18 @@ import (
 
 // Limits of a Lamport diagram.
 const (
-	messagesMax = 240 // drawn, of the proof and of what moved its versions
-	othersMax   = 60  // drawn besides, of operations that prove nothing
-	noiseMax    = 160 // of pings and digests, which a checkbox shows
+	messagesMax = 240 // messages of the evidence, and those that carry the key's versions
+	othersMax   = 60  // additional messages of other operations
+	noiseMax    = 160 // pings and digests, hidden until a checkbox is ticked
 	lamportTail = 30 * time.Millisecond
 )
 
-// A lamport is the picture of what the nodes said to each other around the first anomaly:
-// time runs down, each client and node has a lane, each message is an arrow.
+// A lamport is a Lamport diagram of the messages around the first anomaly. Time runs down, each
+// client and node has a lane, and each message is an arrow.
 type lamport struct {
 	a       *analysis
 	focus   trace.Focus
-	proof   map[int]bool // invocations that prove the anomaly
+	proof   map[int]bool // invocations that are the anomaly's evidence
 	linked  map[int]bool // invocations that have a row on the page
 	values  map[string]string
 	ops     []call
@@ -34,8 +34,8 @@ type lamport struct {
 	events  []trace.Line
 	bands   []window
 	missing int              // messages about the key that are not drawn
-	calls   map[string]*call // of client's messages, by the name of their call
-	proving map[string]bool  // calls that were made for an operation of the proof
+	calls   map[string]*call // the operation of each client RPC, by call ID
+	proving map[string]bool  // IDs of the RPCs made for an operation of the evidence
 
 	clients []int // threads
 	nodes   []harness.NodeID
@@ -45,20 +45,20 @@ type lamport struct {
 	d       drawing
 }
 
-// An arrow is a message of the picture.
+// An arrow is a message in the diagram.
 type arrow struct {
 	trace.Line
-	op    *call // of a client's message: what it is part of
+	op    *call // for a client's message: its operation
 	label string
 	noise bool
 }
 
-// A lamportView is what the template shows of it.
+// A lamportView is the template's data for the diagram.
 type lamportView struct {
 	Title, Why string
 	Head, Body template.HTML
 	Legend     []kindEntry
-	Left       string // what is not drawn, in words
+	Left       string // a note on what was omitted
 	Anomaly    bool
 }
 
@@ -83,8 +83,8 @@ var families = []struct{ what, class, label string }{
 	{trace.Look, "noise", ""},
 }
 
-// lamport draws the messages around the first anomaly, or around a hint of a run
-// without one. It is nil if there is no trace or nothing to be seen in it.
+// lamport draws the messages around the first anomaly or, in a run without one, around a hinted
+// write. It returns nil if there is no trace or nothing to draw.
 func (a *analysis) lamport(lines []trace.Line, linked map[int]bool) *lamportView {
 	focus, ok := trace.FocusOf(a.res, a.ops, lines)
 	if !ok {
@@ -102,7 +102,7 @@ func (a *analysis) lamport(lines []trace.Line, linked map[int]bool) *lamportView
 		Legend: l.legend(), Left: l.left(lines),
 	}
 	if !v.Anomaly {
-		v.Title = "What the nodes say to each other"
+		v.Title = "Messages between nodes"
 	}
 	v.Head, v.Body = l.drawHead(), l.draw()
 	return v
@@ -116,7 +116,7 @@ func newLamport(a *analysis, focus trace.Focus, linked map[int]bool) *lamport {
 	}
 }
 
-// collect picks what is drawn.
+// collect selects the operations, messages, events and faults to draw.
 func (l *lamport) collect(lines []trace.Line) {
 	for _, f := range l.a.res.Findings {
 		for _, an := range f.Anomalies {
@@ -144,11 +144,11 @@ func (l *lamport) collect(lines []trace.Line) {
 		to = max(to, min(l.ops[i].end, l.focus.Stop+time.Second))
 	}
 	var noise, near []arrow
-	after := map[string]bool{} // calls that begin when all is over
+	after := map[string]bool{} // RPCs that start after the diagram's end
 	for _, m := range lines {
 		switch {
 		case m.Event == trace.Left, m.Time > to:
-		case m.Event != trace.Message: // earlier ones, too: a node may be dead from before
+		case m.Event != trace.Message: // keep earlier events too: a node may already be dead
 			l.events = append(l.events, m)
 		case m.Ended < from:
 		case after[m.Call], m.Kind == trace.Request && m.Time > l.focus.Stop:
@@ -169,7 +169,7 @@ func (l *lamport) collect(lines []trace.Line) {
 	}
 }
 
-// arrow finds the operation of a client's message and names what it carries.
+// arrow builds the arrow for a message, with its label and, for a client's message, its operation.
 func (l *lamport) arrow(m trace.Line) arrow {
 	r := arrow{Line: m, label: l.label(m)}
 	if m.What != trace.Client {
@@ -178,7 +178,7 @@ func (l *lamport) arrow(m trace.Line) arrow {
 	if m.Kind == trace.Request && l.calls[m.Call] == nil {
 		for i := range l.ops {
 			c := &l.ops[i]
-			// Of several that fit the latest: a client sends at once.
+			// If several match, take the latest: a client sends its request at once.
 			if c.inv.Node == m.To && strings.EqualFold(c.inv.F, m.Method) && c.inv.Time <= m.Time &&
 				m.Time <= c.end {
 				l.calls[m.Call] = c
@@ -189,8 +189,8 @@ func (l *lamport) arrow(m trace.Line) arrow {
 	return r
 }
 
-// choose draws what belongs to the proof, then what moves the key's versions, then the
-// other writes, then the other reads, as far as there is room.
+// choose selects as many messages as fit, by priority: those of the evidence, those that repair or
+// hand off the key, other writes, and other reads.
 func (l *lamport) choose(near []arrow) {
 	rank := func(r arrow) int {
 		switch {
@@ -204,7 +204,7 @@ func (l *lamport) choose(near []arrow) {
 		}
 		return 3
 	}
-	ranks := make(map[string]int, len(near)) // by the name of the message
+	ranks := make(map[string]int, len(near)) // by call ID and kind of message
 	name := func(r arrow) string { return r.Call + r.Kind }
 	for _, r := range near {
 		ranks[name(r)] = rank(r)
@@ -215,7 +215,7 @@ func (l *lamport) choose(near []arrow) {
 	for _, r := range near {
 		n[ranks[name(r)]]++
 	}
-	// Half of the other writes would look as if the others had not been: all or none.
+	// Draw all of the other writes or reads, or none. A subset would be misleading.
 	for i, fits := 0, 0; i < len(room); i++ {
 		if fits += n[i]; i >= 2 && fits > max(room[i], n[0]+n[1]+othersMax) {
 			room[i] = 0
@@ -234,9 +234,9 @@ func (l *lamport) choose(near []arrow) {
 	l.arrows = near
 }
 
-// ofProof reports whether a message was sent for an operation of the proof: it is that
-// client's, or its coordinator's while it served it, or an answer to one of these. Requests
-// are asked about before their answers.
+// ofProof reports whether a message belongs to an operation of the evidence: it is the client's
+// request, a request that the coordinator made for it, or a response to either. It must be called
+// for a request before its response.
 func (l *lamport) ofProof(r arrow) bool {
 	if r.op != nil {
 		return l.proof[r.op.inv.Index]
@@ -259,7 +259,7 @@ func (l *lamport) ofProof(r arrow) bool {
 	return false
 }
 
-// keepOps leaves out operations of which no message is drawn, unless they prove something.
+// keepOps removes the operations that have no drawn message, unless they are evidence.
 func (l *lamport) keepOps() {
 	drawn := map[int]bool{}
 	for _, r := range l.arrows {
@@ -281,7 +281,7 @@ func (l *lamport) label(m trace.Line) string {
 	if m.Kind != trace.Request {
 		switch {
 		case m.Kind == trace.Cancel:
-			return "never mind"
+			return "cancel"
 		case m.Error != "":
 			code, _, _ := strings.Cut(m.Error, ":")
 			return strings.ToLower(code)
@@ -308,7 +308,7 @@ func (l *lamport) label(m trace.Line) string {
 	return what
 }
 
-// names shows versions by their values' names, a long list by its first.
+// names formats versions by their values, and abbreviates a long list.
 func (l *lamport) names(vs []harness.Sibling) string {
 	const shown = 3
 	known := slices.Clone(vs)
@@ -323,7 +323,7 @@ func (l *lamport) names(vs []harness.Sibling) string {
 	return plaintext.Clip(seen(known), 22)
 }
 
-// left says what is not drawn, and what is not in the file, in whole sentences.
+// left returns a note on the messages that are not drawn, and on a truncated trace file.
 func (l *lamport) left(lines []trace.Line) string {
 	var b strings.Builder
 	if l.missing > 0 {

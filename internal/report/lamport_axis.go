@@ -12,26 +12,26 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// Measures of a Lamport diagram.
+// Dimensions of a Lamport diagram.
 const (
 	lamportGutter  = 92.0
-	lamportClient  = 120.0 // between lanes of clients: operations are named beside them
+	lamportClient  = 120.0 // distance between client lanes, with room for labels
 	lamportNode    = 126.0
-	lamportWide    = 1030.0                // what fits the page
+	lamportWide    = 1030.0                // width that fits the page
 	lamportLabel   = 13.0                  // height of a label
-	lamportPause   = 40 * time.Millisecond // a gap that gets a label
+	lamportPause   = 40 * time.Millisecond // shortest gap in time that gets a label
 	lamportHeadTop = 34.0
-	faultRunes     = 70 // of whom a fault hit
+	faultRunes     = 70 // characters for a fault's targets
 	opTextRunes    = 15 // characters that fit beside an operation
 )
 
-// A stop is an instant with a place of its own on the axis.
+// A stop is an instant with its position on the time axis.
 type stop struct {
 	at time.Duration
 	y  float64
 }
 
-// lanesOf finds who takes part.
+// lanesOf determines which clients and nodes get a lane, and the diagram's width.
 func (l *lamport) lanesOf() {
 	for _, c := range l.ops {
 		if t := l.thread(c.inv.Process); !slices.Contains(l.clients, t) {
@@ -57,7 +57,7 @@ func (l *lamport) lanesOf() {
 	slices.SortFunc(l.nodes, func(x, y harness.NodeID) int {
 		return cmp.Compare(slices.Index(l.a.res.Plan.Nodes, x), slices.Index(l.a.res.Plan.Nodes, y))
 	})
-	// What nobody in the picture says is not in the picture.
+	// Drop messages whose sender or receiver has no lane.
 	l.arrows = slices.DeleteFunc(l.arrows, func(r arrow) bool {
 		return l.laneX(r, r.From) == 0 || l.laneX(r, r.To) == 0
 	})
@@ -69,8 +69,8 @@ func (l *lamport) lanesOf() {
 	}
 }
 
-// thread is the lane of a process: a client that goes on after an indeterminate
-// operation does so under a new number, as its thread's next process.
+// thread returns the thread of a process, which is its lane. After an indeterminate operation a
+// thread continues under a new process number.
 func (l *lamport) thread(process int) int {
 	if n := l.a.res.Plan.Concurrency; n > 0 {
 		return process % n
@@ -78,24 +78,24 @@ func (l *lamport) thread(process int) int {
 	return process
 }
 
-// clientX is the place of a client's lane.
+// clientX returns the x position of a client's lane.
 func (l *lamport) clientX(thread int) float64 {
 	return lamportGutter + lamportClient*(float64(slices.Index(l.clients, thread))+0.85)
 }
 
-// nodeX is the place of a node's lane. Nodes share what the clients leave.
+// nodeX returns the x position of a node's lane. Nodes share the width that the clients leave.
 func (l *lamport) nodeX(i int) float64 {
 	left := l.nodesX()
 	step := (l.width - left - 10) / float64(max(len(l.nodes), 1))
 	return left + step*(float64(i)+0.5)
 }
 
-// nodesX is where the clients' part of the picture ends.
+// nodesX returns the x position where the nodes' area begins.
 func (l *lamport) nodesX() float64 {
 	return lamportGutter + lamportClient*(float64(len(l.clients))+0.15)
 }
 
-// laneX is the place of who sends or receives a message, or 0.
+// laneX returns the x position of a message's sender or receiver, or 0 if it has no lane.
 func (l *lamport) laneX(r arrow, who harness.NodeID) float64 {
 	if i := slices.Index(l.nodes, who); i >= 0 {
 		return l.nodeX(i)
@@ -108,18 +108,18 @@ func (l *lamport) laneX(r arrow, who harness.NodeID) float64 {
 	return 0
 }
 
-// isClient reports whether a trace's name is a client's.
+// isClient reports whether a name in a trace denotes a client.
 func isClient(who harness.NodeID) bool {
 	number, ok := strings.CutPrefix(string(who), "c")
 	_, err := strconv.Atoi(number)
 	return ok && err == nil
 }
 
-// axis gives every instant a place: the order is that of time, the distance a compressed
-// one, and no less than the labels need.
+// axis assigns a y position to every instant. It keeps their order and compresses distances, but
+// leaves enough room for labels.
 func (l *lamport) axis() {
-	need := map[time.Duration][]string{} // lanes in which a label stands
-	// lanes in which a line begins, below what is written there
+	need := map[time.Duration][]string{} // the lanes that have a label at each instant
+	// leave has the lanes in which an arrow starts, which must be below their last label.
 	leave := map[time.Duration][]string{}
 	add := func(t time.Duration, lane string) { need[t] = append(need[t], lane) }
 	for _, r := range l.arrows {
@@ -181,8 +181,8 @@ func (l *lamport) axis() {
 	l.bottom = y + 26
 }
 
-// labelHeight is how much room a text needs on its side of a lane. Beside an operation
-// stands its name below its begin and its result above its end.
+// labelHeight returns the vertical space that a label needs in a lane. Client lanes need more,
+// because an operation's name is below its start and its result above its end.
 func labelHeight(lane string) float64 {
 	if strings.HasPrefix(lane, "client") {
 		return 1.6 * lamportLabel
@@ -201,16 +201,16 @@ func (l *lamport) opening() int {
 	return n
 }
 
-// gapHeight is how much of the picture a stretch of time gets.
+// gapHeight returns the height of a time interval, on a logarithmic scale.
 func gapHeight(d time.Duration) float64 {
 	h := 3 + 4.5*math.Log10(1+float64(d)/float64(100*time.Microsecond))
 	if d >= lamportPause {
-		h += 18 // for the words
+		h += 18 // room for the gap's label
 	}
 	return h
 }
 
-// sideOf names the side of a lane that looks to another.
+// sideOf identifies the side of a lane that faces another lane.
 func (l *lamport) sideOf(lane, other harness.NodeID, r arrow) string {
 	if l.laneX(r, other) < l.laneX(r, lane) {
 		return string(lane) + "<"
@@ -218,7 +218,7 @@ func (l *lamport) sideOf(lane, other harness.NodeID, r arrow) string {
 	return string(lane) + ">"
 }
 
-// last is the end of the picture.
+// last returns the time at which the diagram ends.
 func (l *lamport) last() time.Duration {
 	last := l.focus.Stop
 	for _, r := range l.arrows {
@@ -229,7 +229,7 @@ func (l *lamport) last() time.Duration {
 	return last
 }
 
-// y is the place of an instant; between stops it is interpolated.
+// y returns the position of an instant, interpolated between stops.
 func (l *lamport) y(t time.Duration) float64 {
 	i, exact := slices.BinarySearchFunc(l.stops, t, func(s stop, t time.Duration) int {
 		return cmp.Compare(s.at, t)
@@ -246,7 +246,7 @@ func (l *lamport) y(t time.Duration) float64 {
 	return a.y + (b.y-a.y)*float64(t-a.at)/float64(b.at-a.at)
 }
 
-// happened are the events of one node, in order.
+// happened returns the events of one node, in order.
 func (l *lamport) happened(n harness.NodeID) []trace.Line {
 	var out []trace.Line
 	for _, e := range l.events {

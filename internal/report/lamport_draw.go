@@ -11,7 +11,7 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// drawHead draws the names of the lanes, which stay in sight while the picture scrolls.
+// drawHead draws the names of the lanes, which stay visible while the diagram scrolls.
 func (l *lamport) drawHead() template.HTML {
 	var d drawing
 	for _, t := range l.clients {
@@ -34,7 +34,7 @@ func (l *lamport) draw() template.HTML {
 	for _, r := range l.arrows {
 		l.drawArrow(r)
 	}
-	for _, c := range l.ops { // above the arrows, or they could not be read
+	for _, c := range l.ops { // drawn after the arrows, so that they stay legible
 		l.drawOpText(c)
 	}
 	for i, n := range l.nodes {
@@ -92,7 +92,7 @@ func (l *lamport) drawTime() {
 	}
 }
 
-// drawFaults shades what was cut off or stood still, and writes when faults begin and end.
+// drawFaults shades the nodes that faults affect, and labels the start and end of each fault.
 func (l *lamport) drawFaults() {
 	left := l.nodesX()
 	opening := 0
@@ -146,7 +146,7 @@ func (l *lamport) drawOp(c call) {
 	l.d.close(l.href(c) != "")
 }
 
-// opBottom is where an operation ends; one that outlives the picture runs out of it.
+// opBottom returns the y position of an operation's end, or the bottom edge if it ends later.
 func (l *lamport) opBottom(c call) float64 {
 	if c.end > l.last() {
 		return l.bottom
@@ -168,7 +168,7 @@ func (l *lamport) href(c call) string {
 	return fmt.Sprintf("#op-%d", c.inv.Index)
 }
 
-// drawOpText says beside an operation's bar what was asked and what came of it.
+// drawOpText writes an operation's request and result beside its bar.
 func (l *lamport) drawOpText(c call) {
 	x, room := l.clientX(l.thread(c.inv.Process))-11, opTextRunes
 	l.d.open("optext"+l.opClass(c), callTip(c), l.href(c))
@@ -196,7 +196,7 @@ func (l *lamport) drawArrow(r arrow) {
 	}
 	l.d.open(strings.Join(classes, " "), l.arrowTip(r), "")
 	defer l.d.close(false)
-	// Arrows end beside a lane, and beside the bar of an operation.
+	// Leave a gap between an arrow and the lane or the operation's bar.
 	side := 1.0
 	if x2 < x1 {
 		side = -1
@@ -221,7 +221,7 @@ func (l *lamport) drawArrow(r arrow) {
 	if r.label != "" && !isClient(r.To) {
 		l.d.text(x2-side*9, y2+10, fmt.Sprintf(`class="small halo%s"`, anchor(-side)), r.label)
 	}
-	if r.Tries > 1 { // the first attempts were lost soon after they left
+	if r.Tries > 1 { // mark the lost transmissions near the sender
 		xm, ym := x1+(x2-x1)*0.12, y1+(y2-y1)*0.12
 		l.d.path(cross(xm, ym), `class="cross"`)
 		l.d.text(xm+side*9, ym+4, fmt.Sprintf(`class="small halo tries%s"`, anchor(side)),
@@ -229,10 +229,10 @@ func (l *lamport) drawArrow(r arrow) {
 	}
 }
 
-// cross is the path of one.
+// cross returns the SVG path of an X mark.
 func cross(x, y float64) string { return fmt.Sprintf("M%.1f,%.1f l8,8 m0,-8 l-8,8", x-4, y-4) }
 
-// anchor makes a text grow to the right of its place, or to the left.
+// anchor returns the CSS class that right-aligns a text if side is negative.
 func anchor(side float64) string {
 	if side < 0 {
 		return " end"
@@ -240,7 +240,7 @@ func anchor(side float64) string {
 	return ""
 }
 
-// arrowTip returns all that is known of a message.
+// arrowTip returns a message's tooltip.
 func (l *lamport) arrowTip(r arrow) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s → %s: %s %s", r.From, r.To, r.Method, r.Kind)
@@ -270,11 +270,11 @@ func (l *lamport) arrowTip(r arrow) string {
 func fateWords(fate string) string {
 	switch fate {
 	case trace.Ignored:
-		return "came too late"
+		return "arrived too late"
 	case trace.Refused:
 		return "refused"
 	case trace.Lost:
-		return "lost for good"
+		return "lost"
 	case trace.Orphaned:
 		return "lost with its sender"
 	}

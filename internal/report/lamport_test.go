@@ -16,8 +16,8 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// A staleRead is a run of three nodes: client 0 writes v1 at n1, whose message to n3 is
-// lost, and client 1 reads nothing at n3. What follows mends it.
+// A staleRead is a run of three nodes. Client 0 writes v1 at n1, whose message to n3 is lost, and
+// client 1 then reads nothing at n3.
 type staleRead struct {
 	res   harness.Result
 	h     []harness.Op
@@ -47,7 +47,7 @@ func newStaleRead() *staleRead {
 	op(0, harness.OK, harness.Put, "n1", 20*milli, "v1")
 	op(3, harness.Invoke, harness.Get, "n3", 30*milli, "")
 	op(3, harness.OK, harness.Get, "n3", 40*milli, "")
-	v1 := []harness.Sibling{{Write: "w-v1"}} // its value is too long for a trace
+	v1 := []harness.Sibling{{Write: "w-v1"}} // a trace omits long values
 	s.message("a", trace.Client, trace.Request, "Put", "c0", "n1", 10, 12, v1)
 	s.message("b", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n2", 13, 15, v1)
 	s.message("b", trace.Replicate, trace.Reply, "ReplicaMerge", "n2", "n1", 16, 18, nil)
@@ -154,7 +154,7 @@ func TestTheMessagesBehindAnAnomalyAreDrawn(t *testing.T) {
 		t.Errorf("got %d arrows, want 9: each message once", n)
 	}
 	if !strings.Contains(html, `<a href="#trace">Messages</a>`) {
-		t.Error("the page's head does not lead to the picture")
+		t.Error("the navigation has no link to the diagram")
 	}
 	for _, link := range regexp.MustCompile(`href="#([^"]+)"`).FindAllStringSubmatch(html, -1) {
 		if n := strings.Count(html, fmt.Sprintf(`id="%s"`, link[1])); n != 1 {
@@ -196,7 +196,7 @@ func TestTimeRunsDown(t *testing.T) {
 		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at,
 			l.y(25*milli), l.y(29*milli))
 	}
-	names := map[string][]float64{} // where labels stand, by lane and side
+	names := map[string][]float64{} // y positions of labels, by lane and side
 	for _, r := range l.arrows {
 		if r.Arrived() && !r.noise && r.label != "" {
 			lane := l.sideOf(r.To, r.From, r)
@@ -224,8 +224,9 @@ func lamportOf(t *testing.T, s *staleRead) *lamport {
 	return l
 }
 
-// Of a busy key the proof and what moved its versions are drawn, the rest is counted.
-func TestOtherOperationsGiveWayToTheProof(t *testing.T) {
+// For a busy key, only the evidence and the messages that carry its versions are drawn. The rest
+// are counted.
+func TestEvidenceHasPriorityInLamportDiagram(t *testing.T) {
 	s := newStaleRead()
 	for i := range 300 {
 		call := fmt.Sprint("x", i)
@@ -248,11 +249,11 @@ func TestARunWithoutTraceHasNoPictureOfMessages(t *testing.T) {
 	s := newStaleRead()
 	_, html := write(t, s.res, s.h)
 	if strings.Contains(html, "trace.jsonl") || strings.Contains(html, `id="trace"`) {
-		t.Error("the page shows a trace that there is not")
+		t.Error("the page mentions a trace although there is none")
 	}
 }
 
-func TestATraceIsDataNeverMarkup(t *testing.T) {
+func TestTraceTextIsEscaped(t *testing.T) {
 	const evil = `"><script>alert(1)</script>&`
 	s := newStaleRead()
 	for i := range s.lines {

@@ -13,27 +13,26 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// Limits and measures of a lane picture.
+// Limits and dimensions of a lane diagram.
 const (
-	laneCallsMax = 14 // a proof is small; of a larger one the first calls are drawn
+	laneCallsMax = 14 // of larger evidence, only the first operations are drawn
 	laneGutter   = 92.0
 	laneHeight   = 40.0
 	laneGapMin   = 50.0
 	laneGapMax   = 150.0
-	laneWidth    = 980.0 // that fits the page
+	laneWidth    = 980.0 // width that fits the page
 	laneFinal    = 190.0 // width of the column for the final reads
 
 	laneFinalRunes = 24 // characters that fit there
 )
 
-// lanes is the picture of one proof in time: clients above, nodes below, faults as
-// bands, acknowledgements as dots on the nodes that gave them, and the way of a
-// context as a coloured line. The distance between two instants is compressed, their
-// order is not.
+// lanes is a timeline of one anomaly's evidence. Clients are above and nodes below. Faults are
+// bands, acknowledgements are dots on the nodes, and a colored line follows each context. Time is
+// compressed, but its order is kept.
 type lanes struct {
 	a       *analysis
 	anomaly harness.Anomaly
-	lost    *call // the write that the anomaly is about, if it is about one
+	lost    *call // the lost write, if the anomaly is about one
 	calls   []call
 	left    int // further calls, which are not drawn
 	finals  []call
@@ -42,7 +41,7 @@ type lanes struct {
 	bands   []window
 	rows    []int
 	depth   int
-	stops   []time.Duration // instants with a place on the axis, ascending
+	stops   []time.Duration // the instants that have a position on the axis, ascending
 	x       map[time.Duration]float64
 	width   float64
 	top     float64
@@ -69,7 +68,7 @@ func (a *analysis) lanes(an harness.Anomaly) template.HTML {
 	height := l.nodeY(len(l.nodes)) + 34
 	if l.left > 0 {
 		l.d.text(laneGutter, height, `class="small soft"`,
-			fmt.Sprintf("%d more calls of the proof are not drawn; they are listed with it",
+			fmt.Sprintf("%d more calls are not drawn; see the list of evidence",
 				l.left))
 		height += 12
 	}
@@ -77,7 +76,7 @@ func (a *analysis) lanes(an harness.Anomaly) template.HTML {
 	return l.d.finish(l.width, height, "lanes", label)
 }
 
-// lostWrite returns the write that an anomaly about a vanished write names first.
+// lostWrite returns the first write in the evidence of an anomaly about a loss, or nil.
 func (a *analysis) lostWrite(an harness.Anomaly) *call {
 	if !strings.Contains(an.Kind, "lost") {
 		return nil
@@ -90,8 +89,8 @@ func (a *analysis) lostWrite(an harness.Anomaly) *call {
 	return nil
 }
 
-// collect picks what is drawn: the calls of the proof, the nodes that they touch and
-// the faults active meanwhile.
+// collect selects what is drawn: the operations of the evidence, the nodes that they touch, and
+// the faults that overlap them.
 func (l *lanes) collect() {
 	seen := make(map[int]bool)
 	nodes := make(map[harness.NodeID]bool)
@@ -127,7 +126,7 @@ func (l *lanes) collect() {
 		}
 	}
 	for _, w := range l.a.windows {
-		// A partition matters to everybody, a paused node only where it is drawn.
+		// Always draw partitions, and other faults only if one of their nodes has a lane.
 		near := w.Fault.Does(harness.BlocksLinks) || slices.ContainsFunc(w.Fault.Nodes,
 			func(n harness.NodeID) bool {
 				return nodes[n]
@@ -151,7 +150,7 @@ func replies(c call) []harness.Reply {
 	return c.done.Meta.Replies
 }
 
-// acks are the replies of those who stored a write.
+// acks returns the replies of the replicas that stored a write.
 func acks(c call) []harness.Reply {
 	if !c.inv.IsWrite() {
 		return nil
@@ -161,7 +160,7 @@ func acks(c call) []harness.Reply {
 	})
 }
 
-// axis gives each instant of the picture its place.
+// axis assigns an x position to each instant.
 func (l *lanes) axis() {
 	first, last := l.calls[0].inv.Time, time.Duration(0)
 	for _, c := range l.calls {
@@ -188,7 +187,7 @@ func (l *lanes) axis() {
 	if len(l.finals) > 0 {
 		rest += laneFinal
 	}
-	// Rather squeeze the gaps than let the reader scroll, as long as labels can be read.
+	// Shrink the gaps to avoid scrolling, as long as the labels stay legible.
 	scale := max(min(1, (laneWidth-rest)/max(sum, 1)), 0.6)
 	x := laneGutter + 26
 	for i, t := range l.stops {
@@ -198,7 +197,7 @@ func (l *lanes) axis() {
 	l.width = max(rest+sum*scale, 640)
 }
 
-// place clamps an instant of a band to the picture.
+// place returns the x position of a fault's start or end, clamped to the diagram.
 func (l *lanes) place(t time.Duration) float64 {
 	if x, ok := l.x[t]; ok {
 		return x
@@ -258,7 +257,7 @@ func (l *lanes) drawLanes() {
 	l.d.line(8, y, l.width-10, y, `class="divide"`)
 }
 
-// drawTokens draws the way of each context from the read that returned it to the write that sent
+// drawTokens draws a line for each context, from the read that returned it to the write that sent
 // it.
 func (l *lanes) drawTokens() {
 	for _, to := range l.calls {
@@ -279,8 +278,8 @@ func (l *lanes) drawTokens() {
 	}
 }
 
-// source finds the call whose token a write sent: the last one before it, and rather
-// its own client's, since several reads may have returned equal tokens.
+// source finds the latest earlier call that returned a write's context. Several calls may have
+// returned the same context, so it prefers those of the write's own client.
 func (l *lanes) source(to call) *call {
 	var best *call
 	for i := range l.calls {
@@ -316,8 +315,8 @@ func (l *lanes) drawCall(c call) {
 	l.d.close(true)
 }
 
-// drawReplies draws who answered: a dot for a copy of the node's own, a ring for one
-// that it keeps for another node.
+// drawReplies draws the acknowledgements of a write: a dot for an owner, and a ring for a fallback
+// node.
 func (l *lanes) drawReplies(c call, x, y float64, lost bool) {
 	stoodInFor := map[int][]string{}
 	for _, r := range acks(c) {
@@ -342,7 +341,7 @@ func (l *lanes) drawReplies(c call, x, y float64, lost bool) {
 		class += " lost"
 	}
 	for i := range l.nodes {
-		if owners := stoodInFor[i]; len(owners) > 0 { // one node can stand in for several
+		if owners := stoodInFor[i]; len(owners) > 0 { // one node can be the fallback for several
 			l.d.open(class, "", "")
 			l.d.text(x+8, l.nodeY(i)-4, `class="small"`, "for "+strings.Join(owners, ", "))
 			l.d.close(false)
@@ -350,7 +349,7 @@ func (l *lanes) drawReplies(c call, x, y float64, lost bool) {
 	}
 }
 
-// room is how many characters fit between the start of a call and the next in its lane.
+// room returns how many characters fit between the start of a call and the next one in its lane.
 func (l *lanes) room(c call) int {
 	end := l.width - 10
 	if len(l.finals) > 0 {
@@ -372,7 +371,7 @@ func (l *lanes) drawFinals() {
 	l.d.line(x-14, l.top, x-14, l.nodeY(len(l.nodes)-1)+16, `class="divide"`)
 	l.d.text(x, l.nodeY(0)-26, `class="small"`, "final reads")
 	drawn := make(map[harness.NodeID]bool)
-	for _, c := range slices.Backward(l.finals) { // the last round counts
+	for _, c := range slices.Backward(l.finals) { // show only the last round
 		i := slices.Index(l.nodes, c.inv.Node)
 		if i < 0 || drawn[c.inv.Node] {
 			continue

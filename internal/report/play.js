@@ -1,12 +1,12 @@
-// Plays a run: nodes on a ring, cut links, and requests as they came. It needs no server. While the
-// run is under way it asks the server for what is new.
+// Animates a run: nodes on a ring, blocked links, and requests. It needs no server, except that it
+// polls for updates while the run is in progress.
 (function () {
   "use strict";
   const section = document.getElementById("play");
   const find = (selector) => section.querySelector(selector);
   const [stage, marks, now, slider, button, speed] =
     ["svg", ".marks", ".now", "input", "button", "select"].map(find);
-  const travel = 350; // milliseconds that a request is seen to travel, at any speed
+  const travel = 350; // duration of a request's animation in milliseconds, at any speed
   const signs = ["●", "✕", "?"], outcomes = ["ok", "fail", "info"];
   let run, time = 0, playing = false, last = 0;
 
@@ -18,7 +18,7 @@
     return e;
   }
 
-  // Where a node is, or a point further out on its ray.
+  // Returns the point at a node's angle on the ring, at the given radius.
   function place(node, radius, aside) {
     const angle = (node / run.nodes.length) * 2 * Math.PI - Math.PI / 2 + (aside || 0);
     return { x: 300 + radius * Math.cos(angle), y: 215 + radius * Math.sin(angle) };
@@ -55,7 +55,7 @@
         const p = place(a, 130), q = place(b, 130);
         const there = cut.has(a + ">" + b), back = cut.has(b + ">" + a);
         make(stage, "line", { x1: p.x, y1: p.y, x2: q.x, y2: q.y, class: there || back ? "link cut" : "link" });
-        // the cross is where messages end: before the node that does not get them
+        // Draw the cross near the node that does not receive the messages.
         for (const [is, far] of [[there, 0.68], [back, 0.32]]) {
           if (is) make(stage, "text", { x: p.x + far * (q.x - p.x), y: p.y + far * (q.y - p.y) + 5, class: "cross mid" }, "✕");
         }
@@ -101,10 +101,11 @@
   async function follow() {
     try {
       const answer = await fetch("?playback", { cache: "no-store" });
-      if (answer.headers.get("Content-Type") !== "application/json") return location.reload(); // it is over
+      // the run has ended
+      if (answer.headers.get("Content-Type") !== "application/json") return location.reload();
       load(await answer.json());
       if (time < run.end - 5000) time = run.end - 2000;
-    } catch (e) { /* the server is gone, or is busy: ask again */ }
+    } catch (e) { /* the server is down or busy: retry */ }
     setTimeout(follow, 1000);
   }
 

@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	playedMax       = 20_000 // requests in a playback; of more, one in so many is left
+	playedMax       = 20_000 // maximum requests in a playback; longer histories are sampled
 	anomalyMarksMax = 5      // anomalies of each checker that are marked
-	ringNodesMax    = 40     // more have no room on the ring
+	ringNodesMax    = 40     // more nodes do not fit on the ring
 )
 
-// A playback is what a page needs to animate a run, as JSON: the state of the cluster and the
-// requests of clients. Nodes are numbers in Nodes, and times are milliseconds.
+// A playback is the JSON data for animating a run: the state of the cluster and the clients'
+// requests. Nodes are indices into Nodes, and times are in milliseconds.
 type playback struct {
 	Live      bool             `json:"live"` // the run is under way
 	SoFar     string           `json:"so_far,omitempty"`
 	Nodes     []harness.NodeID `json:"nodes"`
 	End       int64            `json:"end"`
-	Every     int              `json:"every"` // one in so many requests is here
+	Every     int              `json:"every"` // sampling interval: every n-th request is included
 	Faults    []playbackFault  `json:"faults"`
 	Calls     [][4]int64       `json:"calls"` // start, end, node; 0 ok, 1 failed, 2 unknown
 	Anomalies []playbackMark   `json:"anomalies"`
@@ -33,7 +33,7 @@ type playbackFault struct {
 	Text  string   `json:"text"`
 	Kind  string   `json:"kind"`
 	Nodes []int    `json:"nodes"`
-	Cut   [][2]int `json:"cut"` // no message arrives from the first at the second
+	Cut   [][2]int `json:"cut"` // blocked links, as sender and receiver
 }
 
 type playbackMark struct {
@@ -41,7 +41,7 @@ type playbackMark struct {
 	Text string `json:"text"`
 }
 
-// outcomesPlayed are the outcomes of requests, by their numbers in a playback.
+// outcomesPlayed lists the outcomes by their index in a playback.
 var outcomesPlayed = []harness.Kind{harness.OK, harness.Fail, harness.Info}
 
 // playback returns nil for a history that has nothing to animate.
@@ -55,7 +55,7 @@ func (a *analysis) playback() *playback {
 	}
 	number := func(n harness.NodeID) int {
 		i := slices.Index(p.Nodes, n)
-		if i < 0 && n != "" && n != harness.Clients { // it joined later
+		if i < 0 && n != "" && n != harness.Clients { // the node joined during the run
 			i, p.Nodes = len(p.Nodes), append(p.Nodes, n)
 		}
 		return i
@@ -78,22 +78,22 @@ func (a *analysis) playback() *playback {
 		if !w.Injected && !p.Live {
 			continue
 		}
-		struck := playbackFault{
+		injected := playbackFault{
 			From: at(w.Start), To: at(w.Stop), Text: Fault(f.Fault), Kind: f.Fault.Kind,
 			Nodes: []int{}, Cut: [][2]int{},
 		}
 		for _, n := range f.Fault.Nodes {
 			if i := number(n); i >= 0 {
-				struck.Nodes = append(struck.Nodes, i)
+				injected.Nodes = append(injected.Nodes, i)
 			}
 		}
 		for _, l := range f.Fault.Links {
 			from, to := number(l.From), number(l.To)
 			if from >= 0 && to >= 0 && f.Fault.Does(harness.BlocksLinks) {
-				struck.Cut = append(struck.Cut, [2]int{from, to})
+				injected.Cut = append(injected.Cut, [2]int{from, to})
 			}
 		}
-		p.Faults = append(p.Faults, struck)
+		p.Faults = append(p.Faults, injected)
 	}
 	for _, f := range a.res.Findings {
 		for _, an := range f.Anomalies[:min(anomalyMarksMax, len(f.Anomalies))] {

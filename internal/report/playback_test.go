@@ -27,7 +27,7 @@ func played(t *testing.T, html string) (p playback) {
 	return p
 }
 
-func TestAPageHasTheRunToPlay(t *testing.T) {
+func TestPageContainsPlaybackData(t *testing.T) {
 	f := newFixture()
 	_, html := write(t, f.result(), f.lines)
 	p := played(t, html)
@@ -44,7 +44,7 @@ func TestAPageHasTheRunToPlay(t *testing.T) {
 }
 
 // While a run is under way, its folder has no page, and a line may be half written.
-func TestARunIsFollowedWhileItHappens(t *testing.T) {
+func TestRunInProgressHasLiveView(t *testing.T) {
 	f := newFixture()
 	root := t.TempDir()
 	dir := filepath.Join(root, "run")

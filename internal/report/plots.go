@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness"
 )
 
-// plotWidth and plotHeight are the drawing's own size; the page scales it.
+// plotWidth and plotHeight are the intrinsic size of a plot; the page scales it.
 const (
 	plotWidth  = vg.Length(920)
 	plotHeight = vg.Length(330)
@@ -33,14 +33,15 @@ type figure struct {
 // A legendEntry is a mark in the colour of its role, and what it means.
 type legendEntry struct{ Mark, Role, Label string }
 
-// A sketch is a plot that still lacks its place: all plots of a page share their margins.
+// A sketch is a plot that is not rendered yet, because all plots of a page must get the same
+// margins.
 type sketch struct {
 	title, caption string
 	plot           *plot.Plot
 	legend         []legendEntry
 }
 
-// figures draws the plots. Of a history without client calls there are none.
+// figures draws the plots. It returns none for a history without client operations.
 func (a *analysis) figures() ([]figure, error) {
 	if len(a.calls) == 0 {
 		return nil, nil
@@ -60,7 +61,7 @@ func (a *analysis) figures() ([]figure, error) {
 	for i, s := range sketches {
 		canvas := vgsvg.New(plotWidth, plotHeight)
 		own := s.plot.DataCanvas(frame(canvas, 0)).Min.X
-		// so that the same second is at the same place in all over time
+		// Use one margin, so that the time axes of all plots line up.
 		s.plot.Draw(frame(canvas, margin-own))
 		var buf bytes.Buffer
 		if _, err := canvas.WriteTo(&buf); err != nil {
@@ -132,8 +133,8 @@ func (a *analysis) ratePlot() sketch {
 	return s
 }
 
-// rates are completions a second in each bucket of the load, by outcome, and the highest of them,
-// at least 1.
+// rates returns the completions per second in each bucket, by outcome, and the highest rate (at
+// least 1).
 func (a *analysis) rates(b buckets) (rates map[harness.Kind][]float64, most float64) {
 	rates, most = map[harness.Kind][]float64{}, 1
 	for _, kind := range outcomes() {
@@ -153,13 +154,13 @@ func (a *analysis) rates(b buckets) (rates map[harness.Kind][]float64, most floa
 	return rates, most
 }
 
-// bucketsMax bounds the buckets of a plot, whatever times a history has. More than there are
-// pixels could not be told apart.
+// bucketsMax limits the buckets of a plot, whatever the timestamps are. More would be narrower
+// than a pixel.
 const bucketsMax = 3600
 
-// buckets divide the load into stretches of whole seconds, one second each if there is room. What
-// is left over belongs to the last: a load ends when its last answer comes, and a bucket of a few
-// milliseconds would look as if all had stopped.
+// buckets divide the load into intervals of whole seconds, one second each if possible. The last
+// bucket includes the remainder, because a bucket of a few milliseconds would look like a drop in
+// throughput.
 type buckets struct {
 	from, width float64 // seconds
 	count       int     // at least 1
@@ -172,7 +173,7 @@ func (a *analysis) buckets() buckets {
 	return buckets{from, width, max(1, int(span/width))}
 }
 
-// of is the bucket of an instant.
+// of returns the index of the bucket that contains t.
 func (b buckets) of(t time.Duration) int {
 	return int(min(max((t.Seconds()-b.from)/b.width, 0), float64(b.count-1)))
 }
@@ -180,7 +181,7 @@ func (b buckets) of(t time.Duration) int {
 // start is when a bucket begins, in seconds.
 func (b buckets) start(i int) float64 { return b.from + float64(i)*b.width }
 
-// each names the buckets in a caption.
+// each describes the bucket width for a caption.
 func (b buckets) each() string {
 	if b.width == 1 {
 		return "each second"

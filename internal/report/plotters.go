@@ -27,17 +27,17 @@ type bands struct {
 }
 
 func (a *analysis) bands() bands {
-	var struck []window
+	var injected []window
 	for _, w := range a.windows {
 		if w.Injected {
-			struck = append(struck, w)
+			injected = append(injected, w)
 		}
 	}
-	rows, depth := stack(struck)
-	return bands{struck, rows, depth}
+	rows, depth := stack(injected)
+	return bands{injected, rows, depth}
 }
 
-// headroomMax bounds the share of a plot that names of faults get, however many overlap.
+// headroomMax caps the space for fault names, however many faults overlap.
 const headroomMax = 2
 
 // headroom is the share of a plot's height to leave free for the names of faults.
@@ -45,7 +45,7 @@ func (a *analysis) headroom() float64 {
 	return min(max(0.06, float64(bandLabel)*(float64(a.bands().depth)+0.5)/260), headroomMax)
 }
 
-// stack gives overlapping windows different rows, the first free one each.
+// stack assigns each window the first free row, so that overlapping windows get different rows.
 func stack(ws []window) (rows []int, depth int) {
 	var free []float64 // when each row is free again
 	for _, w := range ws {
@@ -99,14 +99,13 @@ func (grid) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// marksMax bounds the marks of one outcome, and so the size of the page. Twelve thousand
-// fill the plot; more could not be told apart.
+// marksMax limits the marks of one outcome, and so the size of the page. That many already fill
+// the plot.
 const marksMax = 12_000
 
-// cloud draws the points of one outcome as a single path, which keeps the page small:
-// a dot for ok, a triangle for info, a cross for fail, so that they differ without
-// colour too. Points of the same cell of a grid are drawn once; the grid is as coarse
-// as it must be.
+// cloud draws the points of one outcome as a single path, which keeps the page small. Each outcome
+// has its own shape, so that color is not needed. Points in the same grid cell are drawn once, and
+// the grid is coarsened until at most marksMax remain.
 type cloud struct {
 	kind   harness.Kind
 	ink    role
@@ -133,7 +132,7 @@ func (cl *cloud) Plot(c draw.Canvas, p *plot.Plot) {
 	cl.paint(c, path)
 }
 
-// snap moves points to the grid of the given width and keeps one of each place.
+// snap moves points to a grid with the given cell size, and removes duplicates.
 func snap(points [][2]float64, cell float64) [][2]float64 {
 	seen := make(map[[2]float64]bool, len(points))
 	var out [][2]float64
@@ -186,7 +185,7 @@ func mark(path vg.Path, kind harness.Kind, at vg.Point) vg.Path {
 type steps struct {
 	buckets
 	values []float64
-	end    float64 // of the last step; default as long as the others
+	end    float64 // where the last step ends; default: as wide as the others
 	ink    role
 	width  vg.Length
 }
@@ -239,7 +238,7 @@ func round(lo, hi, step float64) []plot.Tick {
 	return ticks
 }
 
-// roundStep is the smallest of 1, 2, 5, 10, 20, ... that is not below want, times unit.
+// roundStep returns the smallest of unit times 1, 2, 5, 10, 20, ... that is at least want.
 func roundStep(want, unit float64) float64 {
 	step := unit
 	for factors := []float64{2, 2.5, 2}; step < want; factors = append(factors[1:], factors[0]) {
@@ -248,7 +247,7 @@ func roundStep(want, unit float64) float64 {
 	return step
 }
 
-// niceAbove is the end of an axis that must show v.
+// niceAbove rounds v up to a round number for the end of an axis.
 func niceAbove(v float64) float64 {
 	step := roundStep(v/4, 1)
 	return math.Ceil(v/step) * step

@@ -33,7 +33,7 @@ func write(t *testing.T, res harness.Result, h []harness.Op) (dir, html string) 
 	return dir, string(data)
 }
 
-func TestPageTellsTheWholeStory(t *testing.T) {
+func TestPageContainsAllSections(t *testing.T) {
 	f := newFixture()
 	res := f.result()
 	dir, html := write(t, res, f.lines)
@@ -93,7 +93,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// The page must open offline, and what it draws must be whole XML.
+// The page must work offline, and its drawings must be well-formed XML.
 func TestPageIsSelfContained(t *testing.T) {
 	f := newFixture()
 	_, html := write(t, f.result(), f.lines)
@@ -111,7 +111,7 @@ func TestPageIsSelfContained(t *testing.T) {
 			}
 		}
 		if got := regexp.MustCompile(`#[0-9A-F]{6}\b`).FindString(svg); got != "" {
-			t.Errorf("a plot has the fixed colour %s, which will not do in the dark", got)
+			t.Errorf("a plot has the fixed colour %s, which does not adapt to dark mode", got)
 		}
 	}
 }
@@ -144,12 +144,12 @@ func TestHostileTextIsShownAsText(t *testing.T) {
 	if i := strings.Index(html, "<script>alert"); i >= 0 {
 		t.Errorf("markup got through: %q", html[max(0, i-200):i+40])
 	}
-	if n := strings.Count(html, "<script"); n != 2 { // the playback's data, and the program
+	if n := strings.Count(html, "<script"); n != 2 { // the playback's data and its script
 		t.Errorf("%d scripts, want 2", n)
 	}
 }
 
-func TestPoorResultsStillHaveAPage(t *testing.T) {
+func TestIncompleteResultsStillHaveAPage(t *testing.T) {
 	f := newFixture()
 	dangling := f.result()
 	dangling.Findings[1].Anomalies[0].Ops = []int{-1, 999_999}
@@ -184,8 +184,8 @@ func TestPoorResultsStillHaveAPage(t *testing.T) {
 	}
 }
 
-// Summaries end with the story of the first anomaly. A page has it once, where it is explained.
-func TestAStoryIsToldOnce(t *testing.T) {
+// A summary may end with the first anomaly's explanation. The page must show that only once.
+func TestExplanationAppearsOnce(t *testing.T) {
 	const story = "The milk was acknowledged and is gone."
 	_, html := write(t, harness.Result{
 		Verdict: harness.Invalid, Reasons: []string{"lost-writes: 1 lost-write in 2 writes: " +
@@ -245,7 +245,7 @@ func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
 	}
 }
 
-func TestAStoreWithoutSiblingsHasNoWordOfThem(t *testing.T) {
+func TestPageOmitsSiblingsForStoreWithoutThem(t *testing.T) {
 	f := newFixture()
 	res := f.result()
 	res.Plan.Terms.Promise, res.Events = "eventual", nil
@@ -280,7 +280,7 @@ func TestLongHistoryKeepsThePageSmall(t *testing.T) {
 	}
 }
 
-func TestTextTellsTheSameStory(t *testing.T) {
+func TestTextContainsAllSections(t *testing.T) {
 	f := newFixture()
 	res := f.result()
 	res.Dir = "results/x"
@@ -311,8 +311,8 @@ func TestTextTellsTheSameStory(t *testing.T) {
 	}
 }
 
-// A store that was broken on purpose must not look like one that is broken.
-func TestAPlantedBugIsNamed(t *testing.T) {
+// A report must say if a bug was seeded, so that nobody takes it for a real one.
+func TestSeededBugIsNamed(t *testing.T) {
 	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{
 		Suite: "cart", World: "sim",
 		Mutant: "M48",
@@ -331,8 +331,8 @@ func TestAPlantedBugIsNamed(t *testing.T) {
 	}
 }
 
-// What a run was there to find is no bad news, wherever it is told.
-func TestWhatHadToBeFoundIsNotCalledInvalid(t *testing.T) {
+// No output may call the expected failure of a control run invalid.
+func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 	res := newFixture().result()
 	res.Plan.Control = true
 	dir := t.TempDir()
@@ -362,7 +362,7 @@ func TestWhatHadToBeFoundIsNotCalledInvalid(t *testing.T) {
 	}
 }
 
-func TestPlanTellsWhatIsToCome(t *testing.T) {
+func TestPlanListsSettingsAndFaults(t *testing.T) {
 	var buf bytes.Buffer
 	if err := Plan(&buf, newFixture().result().Plan); err != nil {
 		t.Fatal(err)

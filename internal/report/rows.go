@@ -17,18 +17,18 @@ type faultRow struct {
 	Before          probeSum
 	During          probeSum
 	After           probeSum
-	Failing         []string // probes that did not show what they should
+	Failing         []string // probes with an unexpected result
 	MoreFailing     int
 	Proven          bool
 }
 
-// A probeSum sums up the probes of one moment.
+// A probeSum summarizes the probes before, during or after a fault.
 type probeSum struct {
 	Good, All int
 	What      []string
 }
 
-// Lines are the probes themselves if they are few, else how many were as they should.
+// Lines lists the probes if there are few, or else counts those with the expected result.
 func (s probeSum) Lines() []string {
 	switch {
 	case s.All == 0:
@@ -87,7 +87,7 @@ func (a *analysis) faultRows() []faultRow {
 	return out
 }
 
-// observed says what a probe saw, and whether that was as it should be.
+// observed formats a probe's result, and whether it was the expected one.
 func observed(p harness.Probe) string {
 	saw := map[bool]string{true: "yes", false: "no"}[p.Got]
 	if p.Want == p.Got {
@@ -100,7 +100,7 @@ func observed(p harness.Probe) string {
 type matrix struct {
 	Nodes []harness.NodeID
 	Rows  []matrixRow
-	Keys  int // that were read
+	Keys  int // number of keys that were read
 	More  int // differing keys that are not shown
 }
 
@@ -186,7 +186,7 @@ type opRow struct {
 	Proof       bool
 }
 
-// opRows lists the operations that prove anomalies and, as far as there is room, the
+// opRows lists the operations that are evidence of anomalies and, as far as there is room, the
 // others on the same keys.
 func (a *analysis) opRows() (rows []opRow, cut bool) {
 	proof, keys := make(map[int]bool), make(map[string]bool)

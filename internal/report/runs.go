@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	runsMax  = 1000 // the newest are listed
-	depthMax = 3    // folders between the results and a run: a hunt for bugs has one a trial
+	runsMax  = 1000 // only the newest runs are listed
+	depthMax = 3    // maximum folder depth of a run; a hunt nests a folder per trial
 )
 
 // A listing is the page of all runs.
@@ -29,10 +29,10 @@ type listing struct {
 	Root     string
 	Sections []section
 	Counts   []share // by class
-	Only     string  // the class that is asked for; empty: all
+	Only     string  // the class to filter by; empty for all
 	Left     int     // older runs that are not listed
 	Names    [][2]string
-	Figures  []map[int]string // by run: the values of its figures, by their places in Names
+	Figures  []map[int]string // each run's figure values, by index in Names
 }
 
 // A section has the runs with the same expected verdict.
@@ -56,22 +56,23 @@ type share struct {
 // Word is the display name of the class.
 func (s share) Word() string { return classWord(s.Class) }
 
-// A listed run is a line of it. It keeps little of the result: there may be thousands.
+// A listed is one row in the list of runs. It keeps little of the result, because there may be
+// thousands.
 type listed struct {
 	Link     string // its folder
 	Class    string // see [class]
-	Word     string // of the verdict
+	Word     string // display name of the verdict
 	Headline string
 	Plan     harness.Plan // without its schedule
 	Started  time.Time
-	Ops      int // that completed
-	Place    int // among the listed
+	Ops      int // completed operations
+	Place    int // index in the list
 	page     bool
 	figures  []Figure
 }
 
-// Stored finds the results of all runs in a folder of results, newest first. What is damaged
-// is unknown.
+// Stored returns the results of all runs in a results folder, newest first. A run whose verdict
+// file is damaged is unknown.
 func Stored(results string) ([]harness.Result, error) {
 	var all []harness.Result
 	err := eachRun(os.DirFS(results), func(_ string, res harness.Result) {
@@ -83,15 +84,14 @@ func Stored(results string) ([]harness.Result, error) {
 	return all, err
 }
 
-// eachRun yields the runs of a folder, each with the folder of its own. One that is under way or
-// was killed is among them as unknown, as its folder says from the start, and so is one whose
-// verdict is damaged.
+// eachRun calls yield for each run under results, with its folder. Runs that are in progress, were
+// killed or have a damaged verdict file are included as unknown.
 func eachRun(results fs.FS, yield func(dir string, res harness.Result)) error {
 	err := fs.WalkDir(results, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil && name == ".":
 			return err
-		case err != nil: // it went away meanwhile
+		case err != nil: // it was removed during the walk
 			return nil
 		case d.IsDir() && strings.Count(name, "/") >= depthMax:
 			return fs.SkipDir
@@ -138,7 +138,7 @@ func runsIn(results fs.FS) ([]listed, error) {
 	return runs, err
 }
 
-// list makes the page's data of the runs that are asked for.
+// list builds the page's data. If only is set, it includes only the runs of that class.
 func list(root string, runs []listed, only string) listing {
 	l := listing{Root: root, Only: only}
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
@@ -238,15 +238,15 @@ func (r listed) When() string {
 // indexTitle marks an index of runs. A page without it is not ours, and is never replaced.
 const indexTitle = "<title>cartwheel: runs</title>"
 
-// WriteIndex writes the list of all runs into their folder, as [IndexFile]. The page needs no
-// server. Programs that write it at the same time wait for each other, so that the last one lists
-// all. If the folder has such a file that is no list of runs, it stays as it is.
+// WriteIndex writes the list of all runs into the results folder, as [IndexFile]. The page needs
+// no server. Concurrent writers take a lock, so that the last one lists all runs. An existing file
+// that is not a list of runs is left alone.
 func WriteIndex(results string) (err error) {
 	dir, err := os.Open(results)
 	if err != nil {
 		return fmt.Errorf("list runs: %w", err)
 	}
-	defer func() { err = errors.Join(err, dir.Close()) }() // which unlocks it
+	defer func() { err = errors.Join(err, dir.Close()) }() // closing also unlocks it
 	// Some file systems have no locks; there the list may lack a run until the next one ends.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	file := filepath.Join(results, IndexFile)
@@ -257,7 +257,7 @@ func WriteIndex(results string) (err error) {
 	if err != nil {
 		return err
 	}
-	for i := range runs { // without a server nobody looks for the page in a folder
+	for i := range runs { // without a server, a link to a folder does not open its index
 		if runs[i].page {
 			runs[i].Link += IndexFile
 		}

@@ -55,7 +55,7 @@
     if (same.length) make(section, "p", "The same in both: " + same.join("; ")).className = "soft";
   }
 
-  // The last two that were chosen count. The address names them, so that it can be passed on.
+  // Keep the last two selected runs. Store them in the URL, so that it can be shared.
   function choose(box) {
     chosen = chosen.filter((other) => other !== box);
     if (box.checked) chosen.push(box);
@@ -82,7 +82,7 @@
   let wanted = [];
   try {
     wanted = location.hash.slice(1).split(",").map(decodeURIComponent);
-  } catch { /* somebody else's address */ }
+  } catch { /* the URL fragment is not ours */ }
   for (const box of boxes) {
     box.hidden = false;
     box.checked = wanted.includes(linkOf(box));

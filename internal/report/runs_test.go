@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 )
 
-// ofRun is a run with figures of every group.
+// ofRun returns a result with figures of every group.
 func ofRun(suite string, seed uint64, control bool) harness.Result {
 	res := harness.Result{
 		Plan: harness.Plan{
@@ -57,7 +57,7 @@ func TestTwoRunsAreComparedSideBySide(t *testing.T) {
 		}
 	}
 	if strings.Contains(got, "seed") {
-		t.Errorf("a setting that is the same is told:\n%s", b.String())
+		t.Errorf("a setting that is equal in both runs is listed:\n%s", b.String())
 	}
 }
 
@@ -93,7 +93,7 @@ func TestTheListOfRunsNeedsNoServer(t *testing.T) {
 	}
 }
 
-func TestAPageOfSomebodyElseStays(t *testing.T) {
+func TestForeignIndexFileIsNotOverwritten(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, IndexFile)
 	if err := os.WriteFile(file, []byte("my page"), 0o644); err != nil {

@@ -19,12 +19,12 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// staleTime lets a browser ask each time whether a file has changed.
+// staleTime is the Cache-Control value that makes a browser revalidate on every request.
 const staleTime = "no-cache"
 
-// Handler shows a folder of results: an index of its runs at the root, and their files
-// below. It reads the folder at each request, follows no link that leads out of it, and is safe
-// for concurrent use.
+// Handler serves a results folder: an index of its runs at the root, and their files below. It
+// rereads the folder on each request, follows no symbolic link out of it, and is safe for
+// concurrent use.
 func Handler(results string) (http.Handler, error) {
 	root, err := os.OpenRoot(results)
 	if err != nil {
@@ -62,7 +62,7 @@ func Handler(results string) (http.Handler, error) {
 			}
 		}
 		if strings.HasSuffix(r.URL.Path, ".jsonl") || strings.HasSuffix(r.URL.Path, ".log") {
-			// to be looked at, not downloaded
+			// Make the browser display the file and not download it.
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		}
 		files.ServeHTTP(w, r)
@@ -70,8 +70,7 @@ func Handler(results string) (http.Handler, error) {
 	return mux, nil
 }
 
-// underWay reads what the history of a run holds so far, if the folder is that of a run that has no
-// page yet.
+// underWay reads the result and the history so far of a run that has no report yet.
 func underWay(results fs.FS, dir string) (res harness.Result, ops []harness.Op, ok bool) {
 	if _, err := fs.Stat(results, path.Join(dir, IndexFile)); dir == "" || err == nil {
 		return res, nil, false
@@ -89,8 +88,8 @@ func underWay(results fs.FS, dir string) (res harness.Result, ops []harness.Op, 
 	return res, ops, err == nil
 }
 
-// follow answers with the page of a run that is under way, or only with its playback as JSON, for
-// which that page asks every second.
+// follow serves the page of a run in progress or, if playback is set, only the JSON that the page
+// polls every second.
 func follow(w http.ResponseWriter, res harness.Result, ops []harness.Op, playback bool) error {
 	if playback {
 		w.Header().Set("Content-Type", "application/json")
@@ -104,7 +103,7 @@ func follow(w http.ResponseWriter, res harness.Result, ops []harness.Op, playbac
 	if err := p.render(&page); err != nil {
 		return err
 	}
-	if p.Playback == nil { // the nodes are starting, and no script asks for news yet
+	if p.Playback == nil { // the nodes are starting, so the page has no polling script yet
 		w.Header().Set("Refresh", "2")
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

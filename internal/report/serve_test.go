@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 )
 
-// store keeps a run's folder.
+// store writes a run's folder.
 func store(t *testing.T, dir string, res harness.Result) {
 	t.Helper()
 	data, err := json.Marshal(res)
@@ -83,11 +83,11 @@ func TestTheIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	}
 	if strings.Index(page, `href="hunt/M14/b/"`) > strings.Index(page, `href="a/"`) ||
 		strings.Contains(page, `href="latest/"`) {
-		t.Error("the index is not of each run once, the newest first")
+		t.Error("the index does not list each run once, newest first")
 	}
 	if _, only, _ := get("/?verdict=invalid"); strings.Contains(only, `href="a/"`) ||
 		!strings.Contains(only, `href="hunt/M14/b/"`) {
-		t.Error("runs of other verdicts than the wanted are listed, or that is not")
+		t.Error("the verdict filter lists the wrong runs")
 	}
 	for url, want := range map[string]string{
 		"/a/": "the report of", "/latest/": "the report of",

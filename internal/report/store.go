@@ -8,11 +8,11 @@ import (
 	"cartwheel/harness"
 )
 
-// storeFile is the page of the store, beside that of a run.
+// storeFile is the page about the store, in a run's folder.
 const storeFile = "store.html"
 
-// WriteStore makes the page about a store in a run's folder. s is a target.Store, whose package
-// links every driver.
+// WriteStore writes the page about a store into a run's folder. s is a target.Store; it is passed
+// as any, because importing that package would link every driver.
 func WriteStore(dir string, s any, name string, terms harness.Terms) error {
 	t, err := parse(storeFile)
 	if err != nil {

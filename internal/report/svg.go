@@ -10,13 +10,14 @@ import (
 // glyph is the mean width of a character of the small text in a drawing.
 const glyph = 6.6
 
-// A drawing is an SVG picture in the making. Its looks come from the page's style
-// sheet through class names. Every text is escaped here.
+// A drawing builds an SVG picture. It is styled by class names from the page's style sheet, and
+// escapes all text.
 type drawing struct{ b strings.Builder }
 
 func (d *drawing) raw(format string, args ...any) { fmt.Fprintf(&d.b, format+"\n", args...) }
 
-// attrs are written as given: class and the like, never text of a history.
+// rect draws a rectangle. Here and below, attrs is not escaped, so it must not contain text from a
+// history.
 func (d *drawing) rect(x, y, w, h, r float64, attrs string) {
 	d.raw(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="%.1f" %s/>`, x, y, max(w, 0), h,
 		r, attrs)

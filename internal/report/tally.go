@@ -67,7 +67,7 @@ func (a *analysis) latencyRows() []latencyRow {
 			}
 		}
 		us := min(max(c.latency().Microseconds(), 1), time.Hour.Microseconds())
-		_ = rows[s].histogram.RecordValue(us) // within bounds by the line above
+		_ = rows[s].histogram.RecordValue(us) // us was clamped to the valid range
 	}
 	out := make([]latencyRow, 0, len(rows))
 	for _, r := range rows {
@@ -85,16 +85,16 @@ func (a *analysis) latencyRows() []latencyRow {
 	return out
 }
 
-// An availabilityRow says how many calls were acknowledged in a stretch of time.
+// An availabilityRow counts the outcomes of operations in one period.
 type availabilityRow struct {
 	Name, Title string
 	Window      string
 	All         tally
-	Named       tally  // asked a node that the fault names
-	Elsewhere   tally  // asked any other node
+	Named       tally  // requests to a node that the fault names
+	Elsewhere   tally  // requests to any other node
 	Split       bool   // the fault names nodes
 	Recovery    string // from the heal to the next acknowledged call at a named node
-	Sum         bool   // a line over the whole load
+	Sum         bool   // a summary row, not that of one fault
 }
 
 // availability counts outcomes outside all faults, inside any, and by fault.
@@ -158,7 +158,7 @@ func (a *analysis) recovery(w window) string {
 type siblingRow struct {
 	Siblings, Reads int
 	Percent         string
-	Share           int // of the longest bar, in percent
+	Share           int // length relative to the longest bar, in percent
 }
 
 // siblingRows counts acknowledged reads by how many live siblings they showed.

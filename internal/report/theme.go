@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A role is what a colour stands for. Plots are drawn with one opaque colour a role, and
-// each is then replaced by the style sheet's variable of that name, so that one
-// drawing serves light and dark.
+// A role is the meaning of a color. Plots are drawn with one opaque placeholder color per role.
+// Each is then replaced by the CSS variable of that name, so that one drawing works in light and
+// dark mode.
 type role struct {
 	name string
 	ink  color.RGBA
@@ -72,8 +72,8 @@ func concernsAll(f harness.Fault) bool { return f.Does(harness.BlocksLinks) || l
 
 var fontFamily = regexp.MustCompile(`font-family:[^;"]*`)
 
-// themed makes a plot's SVG part of the page: colours by role, the page's font, no
-// fixed size and no XML prologue.
+// themed adapts a plot's SVG for embedding: CSS variables for colors, the page's font, no fixed
+// size and no XML prologue.
 func themed(svg, label string) string {
 	if i := strings.Index(svg, "<svg"); i >= 0 {
 		svg = svg[i:]
@@ -87,7 +87,7 @@ func themed(svg, label string) string {
 	return fmt.Sprintf(`%s class="plot" role="img" aria-label="%s">%s`, head, label, body)
 }
 
-// drawn is how the SVG backend writes a colour; it truncates where one would round.
+// drawn formats a color as the SVG backend does, which truncates instead of rounding.
 func drawn(c color.RGBA) string {
 	part := func(v uint32) int { return int(float64(v) * (255.0 / 65535.0)) }
 	r, g, b, _ := c.RGBA()

@@ -11,10 +11,9 @@ import (
 // visibilitySteps is how many points the curve has at most: 1 ms, 2 ms, 4 ms and so on.
 const visibilitySteps = 20
 
-// visibilityPlot draws how many of the gets that were called so long after the newest
-// acknowledgement of their key saw that write: what Bailis and others call t-visibility
-// (PBS, VLDB 2012), and beside it what they predict from latencies alone. The points are
-// figures of the checker that measures recency.
+// visibilityPlot plots the probability that a get sees a key's newest acknowledged write, against
+// the time since its acknowledgement. Bailis et al. call this t-visibility (PBS, VLDB 2012). It
+// also plots their prediction from latencies alone. The data are figures of the recency checker.
 func (a *analysis) visibilityPlot() (sketch, bool) {
 	var shares, predicted [visibilitySteps]float64
 	first, last, reads := visibilitySteps, -1, 0.0
@@ -55,13 +54,13 @@ func (a *analysis) visibilityPlot() (sketch, bool) {
 		steps{buckets: b, values: shares[first : last+1], ink: roleMean, width: 1.8})
 	out := sketch{
 		title: "Visibility of acknowledged writes", plot: p,
-		caption: "Of the gets called so long after a key's newest acknowledgement, how many saw that write.",
+		caption: "The share of gets that saw a key's newest acknowledged write, by the time since its acknowledgement.",
 		legend: []legendEntry{{"━", roleMean.name, fmt.Sprintf("measured on %s gets",
 			thousands(int(reads)))}},
 	}
 	if n, r, w := a.figureNamed("predicted_n"), a.figureNamed("predicted_r"),
 		a.figureNamed("predicted_w"); !math.IsNaN(n) {
-		out.caption += " The prediction knows how long replicas take to answer, and of no faults."
+		out.caption += " The prediction uses only replica latencies, and ignores faults."
 		out.legend = append(out.legend, legendEntry{
 			"━", roleSoft.name,
 			fmt.Sprintf("predicted from latencies alone, N=%.0f R=%.0f W=%.0f", n, r, w),
@@ -78,7 +77,7 @@ func longest(ms int) string {
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(ms)/1000), ".0") + " s"
 }
 
-// figureNamed is a figure of any finding; not a number if there is none.
+// figureNamed returns the named figure from any finding, or NaN.
 func (a *analysis) figureNamed(name string) float64 {
 	for _, f := range a.res.Findings {
 		if v, ok := f.Figures[name]; ok {

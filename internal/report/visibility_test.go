@@ -8,8 +8,7 @@ import (
 	"cartwheel/harness"
 )
 
-// TestVisibilityIsDrawnWhereItWasMeasured: the axis begins and ends with the points there
-// are, and a step without gets is a gap.
+// The axis spans only the measured points, and a step without gets is a gap.
 func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 	a := analyse(harness.Result{Findings: []harness.Finding{{
 		Checker: "recency",
@@ -36,8 +35,8 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 	}
 }
 
-// TestAPredictionStandsBesideTheMeasurement, with the quorums that it was made for.
-func TestAPredictionStandsBesideTheMeasurement(t *testing.T) {
+// The legend of a prediction must name the quorums that it assumes.
+func TestVisibilityPlotIncludesPrediction(t *testing.T) {
 	s, _ := analyse(harness.Result{Findings: []harness.Finding{{
 		Checker: "recency",
 		Figures: map[string]float64{

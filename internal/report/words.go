@@ -29,7 +29,7 @@ func classWord(class string) string {
 	return class
 }
 
-// percent shows a share so that 100% means all of it and 0% none.
+// percent formats a fraction. It never rounds to 100% or 0%.
 func percent(share float64) string {
 	switch {
 	case share >= 1:
@@ -44,7 +44,7 @@ func percent(share float64) string {
 	return fmt.Sprintf("%.1f%%", 100*share)
 }
 
-// short shows a duration in three significant digits, which is all that a reader compares.
+// short formats a duration with three significant digits.
 func short(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:
@@ -245,7 +245,7 @@ func links(ls []harness.Link) string {
 	return strings.Join(out, "; ")
 }
 
-// opLabel names an operation in few characters: what it means if the workload says so.
+// opLabel returns a short label for an operation, using the workload's action if it has one.
 func opLabel(op harness.Op) string {
 	switch {
 	case op.Action != "" && op.Element != "":
@@ -267,7 +267,7 @@ func valueLabel(value string) string {
 	return story.Value(value)
 }
 
-// valueText shows a value in full: a cart of our workloads as its id and its items.
+// valueText formats a whole value. It shows a cart as its ID and its items.
 func valueText(value string) string {
 	var v struct {
 		ID    string   `json:"id"`
@@ -282,7 +282,7 @@ func valueText(value string) string {
 	return v.ID + " {" + strings.Join(v.Items, " ") + "}"
 }
 
-// seen shows what a completion returned, by the names of the values.
+// seen formats the siblings that an operation returned.
 func seen(sibs []harness.Sibling) string {
 	if len(sibs) == 0 {
 		return "nothing"

@@ -15,10 +15,10 @@ import (
 // A Suite is a list of test cases.
 type Suite struct {
 	junit.Testsuite
-	Class string // of the cases that are added
+	Class string // class name of the test cases that are added
 }
 
-// New returns a suite that took so long.
+// New returns an empty suite with the given duration.
 func New(name string, took time.Duration) *Suite {
 	return &Suite{junit.Testsuite{Name: name, Time: fmt.Sprintf("%.3f", took.Seconds())}, name}
 }
@@ -30,7 +30,8 @@ func ForRun(name string, res harness.Result) *Suite {
 		took = max(took, p.End)
 	}
 	s := New(name, took)
-	if res.Plan.Repeat != "" { // not in the name, by which CI systems know a test in all runs
+	// a property, since CI systems need test names to be stable across runs
+	if res.Plan.Repeat != "" {
 		s.AddProperty("repeat", plaintext.Line(res.Plan.Repeat))
 	}
 	if !res.Started.IsZero() {

@@ -68,13 +68,13 @@ func WithoutExample(text string, f harness.Finding) string {
 	return strings.Replace(text, ": "+f.Anomalies[0].Story[0], "", 1)
 }
 
-// Violation states what a finding found and how much of it. It is the [Summary], except that plain
-// data loss is put as a share of what was acknowledged.
+// Violation describes what a finding found and how much. It is the [Summary], except that plain
+// data loss is stated as a fraction of the acknowledged writes.
 func Violation(f harness.Finding) string {
 	acked := int(f.Figures["acknowledged"])
 	for _, loss := range [][2]string{{"lost-write", "writes"}, {"lost-element", "adds"}} {
 		n := f.Counts[loss[0]]
-		// Other summaries have more kinds, or a sentence of their own.
+		// Leave summaries alone that list several kinds, or have their own wording.
 		if acked < max(n, 2) || !strings.HasPrefix(f.Summary, fmt.Sprintf("%d %s in ", n, loss[0])) {
 			continue
 		}
