@@ -2,8 +2,8 @@
 # Makes the file system of an image from Debian's packages, for machines that
 # reach a Debian mirror but no image registry.
 #   base.sh ARCHITECTURE OUT.tar [PACKAGE...]
-# Without packages it is that of the host image.
-# ARCHITECTURE is what the engine says of its machine: amd64, arm64, ...
+# Without packages it builds the host image.
+# ARCHITECTURE is the engine's architecture: amd64, arm64, ...
 set -eu
 case $1 in # Debian has its own names
 386) arch=i386 ;;
@@ -34,14 +34,14 @@ if ! command -v mmdebstrap >/dev/null; then
 	fi
 fi
 
-# Nobody reads manuals in there, and nothing is installed later. They are removed afterwards: with
-# dpkg's path-exclude, mmdebstrap sends every package through a slow filter.
+# Remove documentation and locales after the installation. Using dpkg's path-exclude instead would
+# make mmdebstrap send every package through a slow filter.
 # shellcheck disable=SC2016
 hook='cd "$1" && rm -rf usr/share/doc/* usr/share/info/* usr/share/locale/* usr/share/man/*'
 variant=essential stage=customize
 if [ $# = 0 ]; then
-	# The host's tools are only unpacked, which takes less than half of the time. Of what their
-	# packages' scripts would do, they need users and the usual names of some programs.
+	# The host's tools are only unpacked, which more than halves the build time. The hook does
+	# what they need from the skipped install scripts: it adds users and links to some programs.
 	set -- attr base-files base-passwd bash coreutils dash diffutils e2fsprogs findutils grep gzip \
 		hostname iproute2 iptables libc-bin mawk mount perl-base sed strace tar tcpdump util-linux
 	variant=extract stage=extract

@@ -1,6 +1,6 @@
-# The host of a pod: owns its network, carries the tools that cut it, the one that fails system
-# calls, the one that records packets, and those for disks on loop devices. Without this base image
-# at hand, base.sh makes an equal one from Debian's packages.
+# A pod's host container. It owns the network namespace, and has the tools for partitions, system
+# call faults, packet capture and loop devices. If the base image is not available, base.sh builds
+# an equivalent image from Debian packages.
 FROM debian:bookworm-slim
 RUN apt-get update \
  && apt-get install -y --no-install-recommends attr bash e2fsprogs iproute2 iptables strace tcpdump \
