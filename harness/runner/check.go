@@ -131,7 +131,7 @@ func JudgeDir(ctx context.Context, path string, find func(harness.Plan) (harness
 	}
 	res := judge(ctx, stored.Plan, w, h, history.Validate, budget, whole)
 	res.Started, res.Dir = stored.Started, dir
-	if stored.Trouble != "" { // the history does not show it
+	if stored.Trouble != "" { // the history does not record this
 		res = troubled(res, stored.Trouble)
 	}
 	res.Reasons = append(res.Reasons, notes...)
@@ -159,7 +159,7 @@ func Stored(dir string) (harness.Result, error) {
 func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
 	formed func([]harness.Op) error, budget time.Duration, whole bool,
 ) harness.Result {
-	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have other words
+	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
 	res := harness.Result{
 		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(h),
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
@@ -197,7 +197,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	return res
 }
 
-// briefed gives the plan to the checkers that need it.
+// briefed passes the plan to the checkers that implement [harness.Briefed].
 func briefed(checkers []harness.Checker, p harness.Plan) []harness.Checker {
 	out := slices.Clone(checkers)
 	for i, c := range out {
@@ -232,8 +232,8 @@ const (
 	coreBudget = 3 * time.Second
 )
 
-// cores finds a small set of operations for the first anomalies of each kind. It skips checkers
-// that need the plan: they also depend on faults, which a small set does not contain.
+// cores minimizes the counterexamples of the first anomalies of each kind. It skips checkers that
+// need the plan, because they also depend on faults, which a minimized history lacks.
 func cores(ctx context.Context, c harness.Checker, h []harness.Op, f *harness.Finding) {
 	if _, ok := c.(harness.Briefed); ok {
 		return
@@ -267,7 +267,7 @@ func finding(ctx context.Context, c harness.Checker, h []harness.Op,
 		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Summary: summary}
 	}
 	result := make(chan harness.Finding, 1)
-	// Not waited for: a checker that ignores its time limit must not delay the verdict.
+	// Nothing waits for wg: a checker that ignores its time limit must not delay the verdict.
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		var f harness.Finding

@@ -88,8 +88,8 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	}
 }
 
-// rolePollInterval is the polling interval while no node has a fault's role.
-const rolePollInterval = 100 * time.Millisecond
+// roleEvery is the polling interval while no node has a fault's role.
+const roleEvery = 100 * time.Millisecond
 
 // leaderLimit is how long a target may take to name its leader. It may have to start a program.
 const leaderLimit = 30 * time.Second
@@ -125,7 +125,7 @@ func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
 			f.Nodes, f.Role = nodes, &role
 			return nil
 		}
-		if now := r.now(); now+rolePollInterval >= end || !r.until(ctx, now+rolePollInterval, over) {
+		if now := r.now(); now+roleEvery >= end || !r.until(ctx, now+roleEvery, over) {
 			return errors.Join(fmt.Errorf("find the nodes for the fault: %w was %s in time", errNoNode,
 				role.Name), err)
 		}

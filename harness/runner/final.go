@@ -50,11 +50,11 @@ func (r *run) final(ctx context.Context) error {
 	return err
 }
 
-// auditOps is how many operations' time an audit may take. It asks a node many questions.
+// auditOps is the timeout of an audit, in multiples of the operation timeout. An audit makes many
+// requests.
 const auditOps = 10
 
-// audit asks every node whether it finds anything wrong with itself. It returns only errors of the
-// journal.
+// audit asks every node to check its own invariants. It returns only journal errors.
 func (r *run) audit(ctx context.Context, auditor harness.Auditor) error {
 	for _, n := range r.nodes {
 		op := harness.Op{

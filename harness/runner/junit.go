@@ -13,8 +13,8 @@ import (
 )
 
 // JUnit writes a result as JUnit XML for CI systems. Each checker is a test case, and so is the
-// run as a whole. Invalid is a failure and unknown an error, so neither counts as a pass. What a
-// control run had to find is no failure.
+// run as a whole. Invalid is a failure and unknown an error, so neither counts as a pass. The
+// expected failure of a control run passes.
 func JUnit(w io.Writer, res harness.Result) error {
 	s := junit.ForRun(res.Plan.Suite, res)
 	s.Class, s.Timestamp = "cartwheel."+res.Plan.Suite, res.Started.UTC().Format("2006-01-02T15:04:05")
@@ -22,7 +22,8 @@ func JUnit(w io.Writer, res harness.Result) error {
 		if v == harness.Invalid && res.Found() {
 			v, message = harness.Valid, res.Word()+": "+message
 		}
-		s.Add(name, string(harness.Worst(v)), message, strings.Join(details, "\n")) // none is unknown
+		// Worst maps "" to unknown
+		s.Add(name, string(harness.Worst(v)), message, strings.Join(details, "\n"))
 	}
 	for _, f := range res.Findings {
 		var lines []string

@@ -31,9 +31,9 @@ func (r *run) startMonitor(ctx context.Context) error {
 	return err
 }
 
-// recordIncidents saves the logs, and adds the crashes to the history, in a phase or in none. Only
-// the first call does so. The history's clock stops, so that checkers do not take the time for that
-// as time which the store was given.
+// recordIncidents saves the logs and adds the crashes to the history, under the given phase (which
+// may be empty). Only the first call has an effect. The history's clock is stopped meanwhile, so
+// that checkers do not count this time as time that the store had to recover.
 func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
 	m := r.unrecorded.Swap(nil)
 	if m == nil {
@@ -70,8 +70,8 @@ func (r *run) historyTime() time.Duration {
 	return r.now()
 }
 
-// withCrashes adds the checker for crashes if the nodes were observed. It comes before the one for
-// liveness, because a crash is the better headline for a node that has not recovered.
+// withCrashes adds the crash checker if the nodes were monitored. It comes before the liveness
+// checker, because a crash is the better headline for a node that has not recovered.
 func withCrashes(checkers []harness.Checker, h []harness.Op) []harness.Checker {
 	if !crash.Watched(h) {
 		return checkers
@@ -83,14 +83,15 @@ func withCrashes(checkers []harness.Checker, h []harness.Op) []harness.Checker {
 	return slices.Insert(slices.Clone(checkers), at, crash.Checker())
 }
 
-// keepsData reports whether the cluster has to outlast the check, after which its data may be
-// saved.
+// keepsData reports whether the cluster must keep running until the verdict is known, so that its
+// data can be saved.
 func (r *run) keepsData() bool {
 	m := r.monitor.Load()
 	return r.concludes && r.rec.Dir != "" && m != nil && m.Data != nil && r.o.Monitor.KeepData > 0
 }
 
-// saveData saves the data directories if the run has failed. Missing ones change no verdict.
+// saveData saves the data directories if the run has failed. A failure to save them does not
+// change the verdict.
 func (r *run) saveData(ctx context.Context, res harness.Result) {
 	if res.Verdict == harness.Valid || res.Thin || res.Found() || ctx.Err() != nil {
 		return

@@ -20,17 +20,18 @@ var ErrRefused = errors.New("run refused")
 // Options configure a run. Cluster, Target, and a Workload with Generator and Invoke are required.
 type Options struct {
 	Suite       string // name of the run; default: the workload's name
-	Seed        uint64 // for everything random
+	Seed        uint64 // seeds all randomness
 	Workload    harness.Workload
 	Nemesis     harness.Nemesis // nil: no faults
 	Schedule    []harness.Fault // faults to replay; nil: Nemesis plans them
 	Target      harness.Target
 	Cluster     harness.Cluster // not started; Play starts and stops it
 	Concurrency int             // client threads; default twice the nodes
-	// the node that each thread uses; default: thread i uses node i modulo the number of nodes
+	// Homes is the node that each thread uses. Default: thread i uses node i modulo the number of
+	// nodes.
 	Homes []harness.NodeID
 	Time  time.Duration // length of the load; default 30s
-	// operations a second of all threads together; 0: the workload's default
+	// Rate is the total number of operations per second. 0 means the workload's default.
 	Rate float64
 	// Recorded in the plan, without an effect on the run: the bug that is seeded in the store,
 	// whether a violation is expected, and the command that repeats the run.
@@ -41,41 +42,42 @@ type Options struct {
 	RepeatIn func(dir string) string
 
 	OpTimeout time.Duration // deadline of an operation; default 3s
-	// for a client to return after its deadline, before it is abandoned; default 1s
+	// Grace is how long a client may overrun its deadline before it is abandoned. Default: 1s.
 	Grace time.Duration
-	// for all nodes to serve, once their processes run; default 2m
+	// StartLimit is the timeout for all nodes to serve, once their processes run. Default: 2m.
 	StartLimit time.Duration
-	ReadyLimit time.Duration // for one call of the target's Ready or Prepare; default 2s
-	// for the injection or the healing of a fault; healing may also take the rest of the load;
-	// default 45s, or 20ms an operation up to 10m if that is longer
+	ReadyLimit time.Duration // timeout of a call of Ready or Prepare; default 2s
+	// FaultLimit is the timeout for injecting or healing a fault. Healing may also take the rest
+	// of the load. Default: 45s, or 20ms per operation (up to 10m) if that is longer.
 	FaultLimit time.Duration
-	// for the cluster to become quiescent; default 60s, or 12s a node, or 20ms an operation up to
-	// 10m, whichever is longest
+	// SettleLimit is the timeout for the cluster to become quiescent. Default: the longest of 60s,
+	// 12s per node, and 20ms per operation (up to 10m).
 	SettleLimit time.Duration
-	FinalLimit  time.Duration // for reading all replicas; with the same default
-	// for replicas that differ at the end to become equal; default 10s, with [Observed] 30s
+	FinalLimit  time.Duration // timeout for reading all replicas; default as for SettleLimit
+	// EqualLimit is how long replicas that differ in the final reads may take to become equal.
+	// Default: 10s, or 30s with [Observed].
 	EqualLimit time.Duration
-	// for the store to become quiescent and converge, from the end of the load; if set, it replaces
-	// SettleLimit. Default with [Observed]: 30s
+	// ConvergeLimit is the time from the end of the load for the store to become quiescent and
+	// converge. If set, it replaces SettleLimit. Default with [Observed]: 30s.
 	ConvergeLimit time.Duration
-	// how the run learns that the store has recovered; default: [Observed] if ConvergeLimit is set,
-	// otherwise [Reported]
+	// Recovery is how the run learns that the store has recovered. Default: [Observed] if
+	// ConvergeLimit is set, otherwise [Reported].
 	Recovery Recovery
-	// for stopping the cluster, and for clients that do not return; default 30s
+	// StopLimit is the timeout for stopping the cluster, and for stuck clients. Default: 30s.
 	StopLimit   time.Duration
-	CheckBudget time.Duration // for each checker; default 60s
-	// StallAfter ends a run with [ErrStalled] if it records nothing, or lasts, this much longer
-	// than its other limits allow. Default: never, which is right where time is virtual.
+	CheckBudget time.Duration // time limit of each checker; default 60s
+	// StallAfter aborts a run with [ErrStalled] if its silence or its total duration exceeds what
+	// the other limits allow by this much. Default: never, which suits virtual time.
 	StallAfter time.Duration
-	// Overtime is how much longer than Time the load may last. On a busy machine faults begin
-	// late, and must still meet operations. Default: 0, which is right where time is virtual.
+	// Overtime is how much longer than Time the load may last. On a busy machine faults start
+	// late, and must still overlap operations. Default: 0, which suits virtual time.
 	Overtime time.Duration
 	// PreviewEvery is the minimum interval between preliminary checks of the history during the
 	// load, for [Progress]. It needs Dir. Default: no such checks, which suits virtual time.
 	PreviewEvery time.Duration
 
-	// when the run started, for the record and the name of the folder; default: now. Set it where
-	// time is virtual
+	// Started is the start time in the result and in the folder's name. Default: now. Set it if
+	// time is virtual.
 	Started time.Time
 	Dir     string    // where to make the run's folder; empty: nothing is written
 	Keep    bool      // leave the cluster running at the end
@@ -123,17 +125,18 @@ type Progress struct {
 	OK           int           // completions so far
 	Fail         int
 	Info         int
-	Active       []harness.Fault // active faults, in the order of their IDs
+	Active       []harness.Fault // active faults, sorted by ID
 	Note         string          // what has just happened; may be empty
 	SoFar        string          // see [harness.Result]
 }
 
-// The end of a run takes longer in a large cluster, where a node compares with one other at a time,
-// and after a heavy load, which leaves more to repair and to read. So does a change of members.
+// These scale the default timeouts of the final phases and of membership changes. They take longer
+// in a large cluster, where a node syncs with one peer at a time, and after a heavy load, which
+// leaves more to repair and read.
 const (
 	endForNode = 12 * time.Second
 	endForOp   = 20 * time.Millisecond
-	endMost    = 10 * time.Minute // for the load
+	endMost    = 10 * time.Minute // cap on the part that depends on the load
 )
 
 func (o Options) withDefaults() Options {
@@ -155,7 +158,7 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Recovery == Observed {
 		o.ConvergeLimit = cmp.Or(o.ConvergeLimit, 30*time.Second)
-		// A deposed leader first has to copy the new one.
+		// A deposed leader may first have to resync from the new one.
 		o.SettleLimit, o.EqualLimit = o.ConvergeLimit, cmp.Or(o.EqualLimit, 30*time.Second)
 	} else {
 		o.Recovery, o.SettleLimit = Reported, cmp.Or(o.ConvergeLimit, o.SettleLimit)
@@ -206,17 +209,17 @@ func (o Options) validate() error {
 		"a schedule of %d faults, but no nemesis to inject them", len(o.Schedule))
 	ids := make(map[string]bool)
 	for _, f := range o.Schedule {
-		need(f.ID != "" && !ids[f.ID], "the schedule has no id for a fault, or has %q twice", f.ID)
+		need(f.ID != "" && !ids[f.ID], "the schedule has an empty or duplicate fault id: %q", f.ID)
 		ids[f.ID] = true
 	}
 	if o.Cluster != nil {
 		nodes := o.Cluster.Nodes()
 		need(len(nodes) > 0, "the cluster has no nodes")
 		for _, n := range o.Homes {
-			need(slices.Contains(nodes, n), "a thread is to talk to %q, which is no node", n)
+			need(slices.Contains(nodes, n), "a thread is assigned to the unknown node %q", n)
 		}
 	}
-	need(o.Homes == nil || len(o.Homes) == o.Concurrency, "%d threads, but nodes for %d",
+	need(o.Homes == nil || len(o.Homes) == o.Concurrency, "%d threads, but home nodes for %d",
 		o.Concurrency, len(o.Homes))
 	return errors.Join(errs...)
 }

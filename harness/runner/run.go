@@ -29,7 +29,7 @@ const (
 	EndOp = "end"
 )
 
-// What the nemesis does to a fault: actions of its lines.
+// Actions in the history lines of the nemesis.
 const (
 	Inject = "inject"
 	Heal   = "heal"
@@ -138,7 +138,7 @@ type run struct {
 	o      Options
 	rec    *Recording
 	nodes  []harness.NodeID
-	epoch  atomic.Pointer[time.Time] // when the load began; before that, when the run began
+	epoch  atomic.Pointer[time.Time] // start of the load, or of the run until the load starts
 	board  board
 	atRest bool // the store has reported that it is quiescent
 
@@ -217,7 +217,7 @@ func (r *run) open() error {
 	return err
 }
 
-// unfinished is what the folder says of the run until it is checked.
+// unfinished returns the provisional result that is stored until the run is checked.
 func (r *run) unfinished() harness.Result {
 	return harness.Result{
 		Plan: r.rec.Plan, Started: r.rec.Started, Verdict: harness.Unknown,
@@ -261,15 +261,15 @@ func (r *run) play(ctx context.Context) (err error) {
 func (r *run) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.o.StartLimit)
 	defer cancel()
-	err := r.insist(ctx, r.o.Target.Ready)
+	err := r.retryOnNodes(ctx, r.o.Target.Ready)
 	if p, able := r.o.Target.(harness.Preparer); able && err == nil {
-		return r.insist(ctx, p.Prepare)
+		return r.retryOnNodes(ctx, p.Prepare)
 	}
 	return err
 }
 
-// insist repeats a step on each node until it succeeds there.
-func (r *run) insist(ctx context.Context,
+// retryOnNodes retries a step on each node until it succeeds there.
+func (r *run) retryOnNodes(ctx context.Context,
 	step func(context.Context, harness.Cluster, harness.NodeID) error,
 ) error {
 	for _, n := range r.nodes {
@@ -281,7 +281,7 @@ func (r *run) insist(ctx context.Context,
 				break
 			}
 			if last == nil || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
-				last = err // an attempt that was cut short explains nothing
+				last = err // keep the previous error if this one is only the timeout
 			}
 			if !sleep(ctx, 50*time.Millisecond) {
 				return fmt.Errorf("wait for %s to serve: %w", n, last)

@@ -51,8 +51,8 @@ func createDir(root string, at time.Time, p harness.Plan) (string, error) {
 	return dir, nil
 }
 
-// PointLatest points the link "latest", beside a run's folder, to this folder. It replaces the
-// link in one step. On file systems without links it does nothing.
+// PointLatest points the symbolic link "latest", in the parent of a run's folder, at this folder.
+// It replaces the link atomically. On file systems without links it does nothing.
 func PointLatest(dir string) {
 	root, name := filepath.Split(dir)
 	tmp := filepath.Join(root, "."+name)
@@ -77,7 +77,7 @@ func fileName(s string) string {
 	}, []byte(s)))
 }
 
-// saveJSON writes a file in one step: readers see either the old or the new contents.
+// saveJSON writes a JSON file atomically.
 func saveJSON(path string, v any) error {
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
@@ -151,7 +151,7 @@ func (r *run) saveCaptures(ctx context.Context) {
 	}
 }
 
-// saveFrom writes something of a node into a file.
+// saveFrom saves what write produces for a node, such as its log, to a file.
 func saveFrom(ctx context.Context, write func(context.Context, harness.NodeID, io.Writer) error,
 	n harness.NodeID, path string,
 ) (err error) {

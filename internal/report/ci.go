@@ -59,7 +59,7 @@ func findingText(res harness.Result, f harness.Finding) string {
 	var b bytes.Buffer
 	t := &textWriter{w: bufio.NewWriter(&b)}
 	t.finding(res, f)
-	_ = t.w.Flush() // a buffer takes everything
+	_ = t.w.Flush() // writing to a buffer cannot fail
 	return b.String()
 }
 
@@ -113,7 +113,7 @@ func summarize(w io.Writer, title, verdict string, reasons []string, details str
 	return nil
 }
 
-// title names a run among others.
+// title returns a run's name in a list of runs.
 func title(res harness.Result) string {
 	name := cmp.Or(res.Plan.Suite, "history")
 	if res.Plan.World != "" {

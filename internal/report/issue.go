@@ -20,7 +20,7 @@ import (
 // Limits that keep an issue short.
 const (
 	issueAnomalies = 3   // kinds that are shown
-	issueOps       = 20  // operations of each, and as many of those that the checker names
+	issueOps       = 20  // operations per anomaly, counted separately for evidence and others
 	issueFaults    = 40  // faults that are listed
 	issueCell      = 300 // characters of an operation, and of its result
 )
@@ -150,7 +150,7 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 			_, _ = fmt.Fprintln(cells, i.row(inv, done))
 		}
 	}
-	if _ = cells.Flush(); len(shown) == 0 { // a builder takes everything
+	if _ = cells.Flush(); len(shown) == 0 { // writing to a builder cannot fail
 		return
 	}
 	if omitted > 0 {

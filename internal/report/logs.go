@@ -79,8 +79,8 @@ func marks(res harness.Result, h []harness.Op) []logs.Mark {
 	return all
 }
 
-// lastOf returns the line of a history at which an anomaly has happened. That is its last operation
-// during the load, if it has one: a final read only reveals what went wrong earlier.
+// lastOf returns the history line that dates an anomaly. That is its last operation during the
+// load, if it has one, because a final read only reveals what went wrong earlier.
 func lastOf(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
 	for _, index := range slices.Sorted(slices.Values(an.Ops)) {
 		i, found := slices.BinarySearchFunc(h, index, func(op harness.Op, index int) int {
@@ -114,7 +114,7 @@ func lineLink(log, line string) string {
 	return logs.File + "#" + url.Values{"log": {log}, "line": {line}}.Encode()
 }
 
-// cutQuotes separates the sentences of a crash's story from the lines of its log.
+// cutQuotes separates the sentences of a crash's explanation from the quoted log lines.
 func cutQuotes(an harness.Anomaly) (story, quoted []string) {
 	for _, line := range an.Story {
 		if text, is := strings.CutPrefix(line, crash.Quote); is && an.Site != "" {

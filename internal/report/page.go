@@ -22,16 +22,16 @@ const (
 	keyMatrixMax  = 24      // keys in the matrix of final states
 	embeddedMax   = 4 << 20 // bytes of a checker's picture to embed; a bigger one is linked
 	problemsShown = 6       // failing probes shown for each fault
-	probesNamed   = 4       // probes of one moment that are named; more are counted
+	probesNamed   = 4       // probes listed per phase of a fault; more are only counted
 )
 
 // A page is the data of the template page.html.
 type page struct {
 	Res       harness.Result
-	Verdict   string // in words
-	Class     string // of the page and its verdict, see [class]
+	Verdict   string // display name of the verdict
+	Class     string // CSS class of the page and its verdict, see [class]
 	Headline  string
-	Reasons   []string // after the headline
+	Reasons   []string // the reasons after the headline
 	Warnings  []warningView
 	Logs      bool   // the folder has a page of the logs
 	Data      []pair // archives of the nodes' data, with their sizes
@@ -54,9 +54,9 @@ type page struct {
 	Stats     tally
 	Schedule  string
 	Phases    []phaseRow
-	Store     string   // its settings
-	About     bool     // the folder has a page of the store
-	Beside    []string // files in the folder
+	Store     string   // the store's settings
+	About     bool     // the folder has a page about the store
+	Beside    []string // other files in the run's folder
 }
 
 // A tile is one figure under the headline.
@@ -64,9 +64,9 @@ type tile struct{ Value, Label, Class string }
 
 type findingView struct {
 	harness.Finding
-	Name    string // of the checker, for display
+	Name    string // display name of the checker
 	Class   string
-	Word    string // of the verdict
+	Word    string // display name of the verdict
 	ID      string
 	Figures []pair
 	Groups  []groupView
@@ -79,7 +79,7 @@ type groupView struct {
 	More        int // anomalies that are only counted
 }
 
-// Calm reports whether there is nothing in the finding that a reader must see.
+// Calm reports whether the finding is valid and has no anomalies, so that it can be folded.
 func (v findingView) Calm() bool { return v.Verdict == harness.Valid && len(v.Anomalies) == 0 }
 
 type pair struct{ Name, Value string }
@@ -88,11 +88,11 @@ type anomalyView struct {
 	harness.Anomaly
 	Number  int
 	Active  string        // see activeFaults
-	Proof   []int         // its operations, by their invocations
-	Drawing template.HTML // of its cycle
+	Proof   []int         // invocation indices of its operations
+	Drawing template.HTML // diagram of its dependency cycle
 	Lanes   template.HTML
 	Graph   template.HTML
-	Caption string // of the graph
+	Caption string // caption of the graph
 	Core    *coreView
 	Log     []string // the lines of its story that quote a log
 	Moment  string   // the link to it in the logs
@@ -101,8 +101,9 @@ type anomalyView struct {
 // A picture is an HTML page that a checker drew.
 type picture struct {
 	Checker, Name, File string
-	Frame               template.HTMLAttr // srcdoc of the embedding, or empty
-	data                []byte
+	// the iframe's srcdoc attribute; empty if it is only linked
+	Frame template.HTMLAttr
+	data  []byte
 }
 
 type phaseRow struct{ Name, Window, Length string }
@@ -157,7 +158,7 @@ func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, err
 			short(ph.End - ph.Start),
 		})
 	}
-	if p.live() { // nobody has counted yet
+	if p.live() { // a running test has no statistics yet
 		for _, c := range a.calls {
 			p.Stats.add(c.outcome())
 		}
@@ -180,7 +181,7 @@ func headline(res harness.Result) (string, []string) {
 	return "Nothing can be said about this run.", nil
 }
 
-// brief removes the example from a reason. Those of runs that earlier releases stored have one.
+// brief removes the example from a reason. Runs stored by earlier releases have such examples.
 func brief(reason string, findings []harness.Finding) string {
 	for _, f := range findings {
 		reason = label.WithoutExample(reason, f)
@@ -274,7 +275,7 @@ func (a *analysis) findings() []findingView {
 	return out
 }
 
-// proof names each operation of an anomaly once.
+// proof returns the invocation indices of an anomaly's operations, without duplicates.
 func (a *analysis) proof(an harness.Anomaly) []int {
 	var out []int
 	for _, i := range an.Ops {
@@ -292,8 +293,8 @@ func figureText(v float64) string {
 	return fmt.Sprintf("%.4g", v)
 }
 
-// pictures collects what the checkers drew. The first is porcupine.html, where people
-// look for it; should there be more, they are named after their checkers.
+// pictures collects the checkers' visualizations. The first is named porcupine.html, where users
+// expect it, and any others picture-N.html.
 func pictures(res harness.Result) []picture {
 	var out []picture
 	for _, f := range res.Findings {

@@ -15,16 +15,16 @@ import (
 // IndexFile is the page that Write makes in a run's folder.
 const IndexFile = "index.html"
 
-// historyFile is the history that the page is about, beside it.
+// historyFile is the run's history, in the same folder as the page.
 const historyFile = "history.jsonl"
 
 //go:embed hunt.html page.html runs.html store.html style.css play.js runs.js
 var files embed.FS
 
-// Write makes index.html in a run's folder, and beside it each picture that a checker drew and each
-// history of the few operations that show an anomaly by themselves. Files of an earlier report are
-// replaced. The history may be empty. Where the folder has a trace, the page shows what of it
-// explains the first anomaly.
+// Write writes index.html into a run's folder, along with the checkers' visualizations and the
+// minimal history of each anomaly that has one. It replaces the files of an earlier report. The
+// history may be empty. If the folder has a trace, the page shows the messages around the first
+// anomaly.
 func Write(dir string, res harness.Result, h []harness.Op) error {
 	lines, err := trace.Load(dir)
 	if err != nil {
@@ -68,8 +68,8 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 	return errors.Join(errs...)
 }
 
-// WriteFor makes the page of an imported history in a folder of its own, which may
-// be new, and beside it the history as it was understood.
+// WriteFor writes the report of an imported history into dir, which it creates if needed. It also
+// saves the history in our format.
 func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("save report: %w", err)
@@ -95,7 +95,7 @@ func (p *page) render(buf *bytes.Buffer) error {
 	return nil
 }
 
-// replace writes a file in one step: a reader sees the old or the new.
+// replace writes a file atomically.
 func replace(path string, data []byte) error {
 	tmp := path + ".new"
 	if err := os.WriteFile(tmp, data, 0o644); err != nil {

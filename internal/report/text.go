@@ -76,8 +76,8 @@ func Plan(w io.Writer, p harness.Plan) error {
 	return nil
 }
 
-// unplanned returns the kinds and scripts of a nemesis of several that have no fault in its
-// schedule. A fault is dropped if others would keep it from being verified.
+// unplanned returns the kinds and scripts of a composed nemesis that have no fault in its
+// schedule. A fault is dropped if others would prevent its verification.
 func unplanned(p harness.Plan) (kinds []string) {
 	for name := range strings.SplitSeq(p.Nemesis, ",") {
 		kind, _, _ := strings.Cut(name, "=")
@@ -101,7 +101,8 @@ func (t *textWriter) line(format string, args ...any) {
 	_, _ = fmt.Fprintln(t.w, plaintext.Line(fmt.Sprintf(format, args...)))
 }
 
-// continued begins the further lines of a reason, which may quote the output of other programs.
+// continued is the prefix of a reason's continuation lines, which may quote the output of other
+// programs.
 const continued = "  | "
 
 // reasons returns the reasons for a verdict, escaped. A checker's summary is one line even if it

@@ -23,7 +23,7 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-// Monitor is for the runner. It returns how to observe the nodes for crashes.
+// Monitor returns the sources from which the runner detects crashes of the nodes.
 func (c *Cluster) Monitor() monitor.Sources {
 	return monitor.Sources{
 		Stamped: c.stampedLogs, Ahead: c.ahead, File: c.readFile, Events: c.events(time.Now()),
@@ -35,7 +35,7 @@ func (c *customized) Monitor() monitor.Sources {
 	return c.cluster.withWrappers(c.cluster.Monitor())
 }
 
-// Monitor is for the runner. It returns how to observe the nodes for crashes.
+// Monitor returns the sources from which the runner detects crashes of the nodes.
 func (a *Attached) Monitor() monitor.Sources {
 	s := a.guests.withWrappers(a.guests.Monitor())
 	s.Stamped, s.Data = a.guests.stampedLogs, nil
@@ -58,7 +58,8 @@ func (c *Cluster) ahead(ctx context.Context) time.Duration {
 	return there.Sub(before) - after.Sub(before)/2
 }
 
-// events returns a function that reports what has happened to the stores' containers from now on.
+// events returns a function that reports the engine's events for the stores' containers from now
+// on.
 func (c *Cluster) events(now time.Time) func(context.Context, func(monitor.Event)) error {
 	types := map[events.Action]crash.Type{
 		events.ActionDie: crash.Exit, events.ActionStart: crash.Start, events.ActionOOM: crash.OOM,
@@ -72,7 +73,8 @@ func (c *Cluster) events(now time.Time) func(context.Context, func(monitor.Event
 		for action := range types {
 			wanted.Add("event", string(action))
 		}
-		since := strconv.FormatInt(now.Add(-time.Minute).Unix(), 10) // its clock may be behind
+		// the engine's clock may be behind
+		since := strconv.FormatInt(now.Add(-time.Minute).Unix(), 10)
 		messages, errs := r.cli.Events(ctx, events.ListOptions{Filters: wanted, Since: since})
 		for {
 			select {
@@ -131,8 +133,8 @@ func copyStamped(ctx context.Context, cli *client.Client, id string, what contai
 // partSize is where the engine splits a line (defaultBufSize in moby's daemon/logger/copier.go).
 const partSize = 16 << 10
 
-// wholeLines takes one message of the engine with each write. It joins the parts of a long line,
-// which have a time each, and ends a line that a process has left unfinished.
+// wholeLines is a writer that expects one engine log message per write. It joins the parts of a
+// long line, each of which has a timestamp, and terminates a line that a process left unfinished.
 type wholeLines struct {
 	to   io.Writer
 	open bool
@@ -156,7 +158,7 @@ func (l *wholeLines) Write(p []byte) (int, error) {
 func (c *Cluster) copyFrom(ctx context.Context, n harness.NodeID, path string,
 	read func(io.Reader) error,
 ) error {
-	// The engine mounts the container's volumes for this, which a power loss must not meet.
+	// The engine mounts the container's volumes for this, which must not overlap a power loss.
 	return c.on(ctx, "read "+path+" of", n, func(r *running, p *pod) error {
 		archive, _, err := r.cli.CopyFromContainer(ctx, p.store(), path)
 		if errdefs.IsNotFound(err) {
@@ -185,7 +187,8 @@ func (c *Cluster) readFile(ctx context.Context, n harness.NodeID, path string, w
 	})
 }
 
-// data freezes the store meanwhile, so that its files fit together.
+// data archives a node's data directory. It freezes the store meanwhile, so that the files are
+// consistent.
 func (c *Cluster) data(ctx context.Context, n harness.NodeID, w io.Writer) (err error) {
 	if c.Pause(ctx, n) == nil { // it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), n)) }()

@@ -19,7 +19,8 @@ func (c *Cluster) withWrappers(s monitor.Sources) monitor.Sources {
 	watches := map[harness.NodeID]*wrapperWatch{}
 	for _, n := range c.nodes {
 		if r, p, err := c.pod(n); err == nil {
-			watches[n] = &wrapperWatch{shell: newShell(r.cli, p.host)} // faults never wait for it
+			// a separate shell, so that faults never wait for it
+			watches[n] = &wrapperWatch{shell: newShell(r.cli, p.host)}
 		}
 	}
 	s.Process = func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
@@ -40,15 +41,15 @@ func (c *Cluster) withWrappers(s monitor.Sources) monitor.Sources {
 }
 
 // A wrapperWatch counts the restarts of a store within its container. A store has restarted if a
-// new socket listens at its port, and a process has given way to one with the same command. Either
+// new socket listens on its port, and a process was replaced by one with the same command. Either
 // alone is not enough: stores reopen sockets, and replace workers.
 type wrapperWatch struct {
 	shell    inject.Shell
 	restarts int
 
-	sockets  []string          // inodes of those that listened last
-	started  string            // when the container had started then
-	commands map[string]string // of its processes then, by their ids
+	sockets  []string          // inodes of the listening sockets that were last seen
+	started  string            // the container's start time at that check
+	commands map[string]string // the commands of its processes at that check, by PID
 }
 
 // listenersScript prints the inodes of the sockets that listen at a port. The kernel lists such
@@ -66,7 +67,8 @@ func (w *wrapperWatch) look(ctx context.Context, r *running, p *pod) error {
 	sockets := strings.Fields(out)
 	known := func(inode string) bool { return slices.Contains(w.sockets, inode) }
 	if err == nil && len(sockets) == 0 {
-		// This is no news. A restart may have begun at any time since a socket was last seen.
+		// Do not count this as a successful check: a restart may have begun at any time since a
+		// socket was last seen.
 		err = errors.New("nothing listens at its port")
 	}
 	if err != nil || slices.ContainsFunc(sockets, known) {

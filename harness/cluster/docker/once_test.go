@@ -16,7 +16,7 @@ func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
 	const s = time.Second
 	for name, c := range map[string]struct {
 		takes   time.Duration // duration of each attempt of the second command
-		status  int           // its exit status when it fails
+		status  int           // exit status of its failed attempts
 		until   time.Duration // when it stops failing
 		listens time.Duration // when the nodes open their port
 		runs    []int         // expected number of attempts of each command

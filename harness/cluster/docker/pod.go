@@ -152,7 +152,7 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 	return nil, "", errors.New("no nodes")
 }
 
-// closeShells is for pods that were never passed to [inject.Links].
+// closeShells closes the shells of pods that were never handed over to [inject.Links].
 func closeShells(pods map[harness.NodeID]*pod) {
 	for _, p := range pods {
 		p.Shell.Close()

@@ -34,7 +34,8 @@ var crashColumns = []struct {
 	{"survives", "java.lang.NullPointerException\n\tat a.B.c(B.java:1)\n", "", "warning"},
 }
 
-// troubledNodes have a log and an event on n2, at the end of the run.
+// troubledNodes is a cluster whose n2 has the given log, and reports the given event at the end of
+// the run.
 type troubledNodes struct {
 	harness.Cluster
 	log   string

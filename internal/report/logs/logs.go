@@ -46,7 +46,7 @@ type Mark struct {
 	Text  string
 }
 
-// An index tells the page which part has a time or a line.
+// An index lets the page find the part that contains a time or a line.
 type index struct {
 	Logs  []string `json:"logs"`
 	Parts []part   `json:"parts"`
@@ -54,10 +54,10 @@ type index struct {
 
 type part struct {
 	End   int64 `json:"end"`   // the time of its last row
-	Lines []int `json:"lines"` // of each log, how many there are up to its end
+	Lines []int `json:"lines"` // each log's line count up to the end of this part
 }
 
-// Write makes the page from the logs with times in a run's folder. It reports whether there are
+// Write builds the page from the timestamped logs in a run's folder. It reports whether there are
 // any.
 func Write(dir string, p Page) (written bool, err error) {
 	sources, err := open(filepath.Join(dir, logsDir))
@@ -108,7 +108,8 @@ func merge(dir string, sources []*source, marks []Mark) (x index, err error) {
 	var rows bytes.Buffer
 	enc, now := json.NewEncoder(&rows), part{Lines: make([]int, len(sources))}
 	add := func(at int64, of any, line int, text string) {
-		_ = enc.Encode([]any{at, of, line, plaintext.Lines(text)}) // a buffer takes everything
+		// writing to a buffer cannot fail
+		_ = enc.Encode([]any{at, of, line, plaintext.Lines(text)})
 		rows.WriteByte(',')
 		now.End = at
 	}

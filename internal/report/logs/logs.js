@@ -7,7 +7,7 @@ const step = 300, rowsMax = 3000, cachedMax = 4;
 const cache = new Map(), waiting = new Map();
 let shown = []; // {place, row}, in order
 let anchor = [0, 0]; // the place that filters keep in view
-let turn = 0; // a search gives up when a newer one has begun
+let turn = 0; // a search stops when a newer one has started
 
 function part(n, rows) { waiting.get(n)(rows); }
 
@@ -103,7 +103,7 @@ async function extend(direction) {
   draw(edge, top);
 }
 
-// follow goes to the moment in the address: #at=MILLISECONDS, or #log=NAME&line=NUMBER.
+// follow scrolls to the position in the URL: #at=MILLISECONDS, or #log=NAME&line=NUMBER.
 async function follow() {
   const asked = new URLSearchParams(location.hash.slice(1));
   const log = index.logs.indexOf(asked.get("log")), line = Number(asked.get("line"));

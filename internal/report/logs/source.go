@@ -25,13 +25,13 @@ type source struct {
 	log   *bufio.Reader
 	times *bufio.Scanner
 
-	at    int64 // of the present line, in milliseconds
+	at    int64 // time of the current line, in milliseconds
 	text  string
 	ended bool
 }
 
-// open returns the logs of a folder that have times, each at its first line. The caller closes
-// them, also after an error.
+// open opens the timestamped logs in a folder, and reads the first line of each. The caller closes
+// them, even after an error.
 func open(dir string) (all []*source, err error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
