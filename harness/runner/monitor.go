@@ -14,7 +14,7 @@ import (
 )
 
 // monitorLimit is how long it may take to fetch all logs, and to fetch all data.
-const monitorLimit = time.Minute
+const monitorLimit = 3 * time.Minute
 
 // startMonitor begins to observe the nodes, if the options ask for it.
 func (r *run) startMonitor(ctx context.Context) error {
@@ -60,6 +60,14 @@ func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
 		op.Phase = phase
 		r.append(op)
 	}
+}
+
+// monitorTime returns how long the monitor may keep a run from recording anything.
+func (r *run) monitorTime() time.Duration {
+	if r.stoppedAt.Load() == 0 {
+		return 0
+	}
+	return monitorLimit
 }
 
 // historyTime is the clock of the history.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
 )
 
 // Files in a run's folder. results/README.md explains them.
@@ -125,7 +126,11 @@ func (r *run) saveLogs(ctx context.Context) {
 		if _, err := os.Stat(path); err == nil {
 			continue
 		}
-		if err := saveFrom(ctx, fetcher.Logs, n, path); err != nil {
+		err := saveFrom(ctx, fetcher.Logs, n, path)
+		if err == nil && harness.Simulated(r.rec.Plan.World) {
+			err = monitor.WriteSimulatedTimes(path, *r.epoch.Load())
+		}
+		if err != nil {
 			r.o.Logger.Warn("log was not kept", "node", n, "err", err)
 		}
 	}

@@ -116,7 +116,11 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 	an := g.examples[0]
 	fmt.Fprintf(b, "\n## %s\n\n", i.text(g.title()))
 	if len(an.Story) > 0 {
-		i.block(b, "text", strings.Join(an.Story, "\n"))
+		story := strings.Join(an.Story, "\n")
+		if an.Site != "" { // it quotes the store's log
+			story = i.MaskError(story)
+		}
+		i.block(b, "text", story)
 		b.WriteString("\n")
 	}
 	if active := activeFaults(i.Result, an); active != "" {

@@ -373,7 +373,7 @@ func (p *plan) storeConfig(self peer, host string, command []string) recipe {
 			// The logs must be readable through the API, whatever the default log driver is.
 			LogConfig: container.LogConfig{
 				Type:   "json-file",
-				Config: map[string]string{"max-size": "64m", "max-file": "2"},
+				Config: map[string]string{"max-size": "256m", "max-file": "2"},
 			},
 		},
 	}

@@ -113,6 +113,32 @@ func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time,
 	return scanned, errors.Join(err, closeLog(), closeTimes())
 }
 
+// WriteSimulatedTimes writes the times for the saved log of a simulated node. Its lines begin with
+// the simulation's time, which no fault skews. Others get the time of the next one.
+func WriteSimulatedTimes(path string, epoch time.Time) error {
+	log, err := os.ReadFile(path) // a simulation keeps it short
+	if err != nil {
+		return err
+	}
+	var times []byte
+	at, untimed := epoch, 0
+	flush := func() {
+		for ; untimed > 0; untimed-- {
+			times = append(strconv.AppendInt(times, at.Sub(epoch).Milliseconds(), 10), '\n')
+		}
+	}
+	for line := range bytes.Lines(log) {
+		untimed++
+		word, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte("time=")), []byte(" "))
+		if t, err := time.Parse(time.RFC3339Nano, string(word)); err == nil {
+			at = t
+			flush()
+		}
+	}
+	flush()
+	return os.WriteFile(path+TimesExt, times, 0o644)
+}
+
 // create returns a writer to a new file, and what closes it. Without a folder, or if the file
 // cannot be made, the writer discards everything.
 func create(dir, name string) (w *bufio.Writer, done func() error) {

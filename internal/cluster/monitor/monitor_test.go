@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -95,6 +96,16 @@ func TestPollingFindsWhatIsNew(t *testing.T) {
 		}
 		expectFile(t, filepath.Join(dir, "n1.log"), "Aborted\none\ntwo\nthree\nBus error\nlast\n")
 	})
+}
+
+func TestSimulatedLogsHaveTheirOwnTimes(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "n1.log")
+	const log = "sim: a\ntime=2000-01-01T00:00:01.000Z b\ntime=2000-01-01T00:00:02.250Z c\nsim: d\n"
+	if err := errors.Join(os.WriteFile(path, []byte(log), 0o644),
+		WriteSimulatedTimes(path, time.Date(2000, 1, 1, 0, 0, 2, 0, time.UTC))); err != nil {
+		t.Fatal(err)
+	}
+	expectFile(t, path+TimesExt, "-1000\n-1000\n250\n250\n")
 }
 
 func TestUnstampedTakesWritesOfAnySize(t *testing.T) {
