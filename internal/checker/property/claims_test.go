@@ -53,7 +53,9 @@ var weaknesses = []weakness{sound, elects, stops, hangs, someKeys, crawls, forge
 // faultStarts are the times at which n1 is stopped, each for faultLength.
 var faultStarts = []time.Duration{4 * s, 20 * s}
 
-const faultLength = 9 * s
+// faultLength leaves no time, after the 2 s that the store has to notice a fault, for a request to
+// both begin and time out.
+const faultLength = 5 * s
 
 type weakClient struct {
 	directClient

@@ -8,7 +8,8 @@
 //
 // A store of five nodes claims "majority", and notices faults within 2 s. n1 is paused from 10 s to
 // 18 s, so the steady period lasts from 12 s to 18 s. The other four nodes reach a majority and
-// must serve. Requests to n1, and those that began before 12 s or ended after 18 s, are left out.
+// must serve. Requests to n1, and most of those that began before 12 s or ended after 18 s, are
+// left out.
 //
 //   - If n2 fails its writes until 13 s and then serves again, the store has recovered.
 //   - If n2 still fails them at 16 s and until the period ends, that is a violation.

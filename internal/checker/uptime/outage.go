@@ -30,7 +30,7 @@ const (
 // An outage is a period at whose end some nodes still failed requests that they had to serve.
 type outage struct {
 	period
-	class  string // "read" or "write"
+	class  string // "read", "write", or "request" for both
 	nodes  []harness.NodeID
 	failed []request
 	asked  int
@@ -49,27 +49,28 @@ func streamOf(r request) stream {
 	return stream{r.inv.Node, "read"}
 }
 
-// outageIn returns the worse of the outages of reads and of writes in a period.
-func (c *check) outageIn(s period, owed []request) (worst outage, found bool) {
+// outageIn returns the outage of a period, if it has one.
+func (c *check) outageIn(s period, owed []request) (o outage, found bool) {
 	streams := make(map[stream][]request)
 	for _, r := range owed {
 		streams[streamOf(r)] = append(streams[streamOf(r)], r)
 	}
-	for _, class := range []string{"write", "read"} {
-		o := outage{period: s, class: class}
-		for _, n := range c.plan.Nodes {
+	o.period = s
+	for _, n := range c.plan.Nodes {
+		for _, class := range []string{"write", "read"} {
 			own := streams[stream{n, class}]
-			if failed := failures(own); len(failed) > 0 && c.stillFails(own, class) &&
-				c.wasUp(stream{n, class}, s) {
-				o.nodes, o.failed = append(o.nodes, n), append(o.failed, failed...)
-				o.asked += len(own)
+			failed := failures(own)
+			if len(failed) == 0 || !c.stillFails(own, class) || !c.wasUp(stream{n, class}, s) {
+				continue
 			}
-		}
-		if len(o.failed) >= failuresMin && len(o.failed) > len(worst.failed) {
-			worst, found = o, true
+			if o.class != "" && o.class != class {
+				class = "request"
+			}
+			o.class, o.nodes = class, slices.Compact(append(o.nodes, n))
+			o.failed, o.asked = append(o.failed, failed...), o.asked+len(own)
 		}
 	}
-	return worst, found
+	return o, len(o.failed) >= failuresMin
 }
 
 func failures(requests []request) []request {

@@ -134,11 +134,33 @@ func allServed(requests []request, nodes []harness.NodeID, from, to time.Duratio
 // owed returns the period's requests to nodes that reach at least need nodes.
 func (s period) owed(requests []request, need int) []request {
 	must := make(map[harness.NodeID]bool)
-	return slices.DeleteFunc(between(requests, s.from, s.to), func(r request) bool {
+	all := append(s.hung(requests), between(requests, s.from, s.to)...)
+	return slices.DeleteFunc(all, func(r request) bool {
 		n := r.inv.Node
 		if _, known := must[n]; !known {
 			must[n] = s.reach.MustServe(n, need, false)
 		}
 		return !must[n]
+	})
+}
+
+// hung returns requests that began before the period and failed in it. These count only for a node
+// that served nothing in the period, and at its end had left a later request unanswered for
+// [hangMin]. A period may be too short for a request to begin and time out within it.
+func (s period) hung(requests []request) (failed []request) {
+	served, stalled := make(map[harness.NodeID]bool), make(map[harness.NodeID]bool)
+	for _, r := range requests {
+		switch n := r.inv.Node; {
+		case r.inv.Time > s.to || r.done.Time < s.from:
+		case r.done.Time > s.to:
+			stalled[n] = stalled[n] || s.from <= r.inv.Time && r.inv.Time <= s.to-hangMin
+		case r.served:
+			served[n] = served[n] || r.inv.Time >= s.from
+		case r.inv.Time < s.from:
+			failed = append(failed, r)
+		}
+	}
+	return slices.DeleteFunc(failed, func(r request) bool {
+		return served[r.inv.Node] || !stalled[r.inv.Node]
 	})
 }
