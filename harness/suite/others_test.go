@@ -202,7 +202,7 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 		t.Errorf("got %d faults", len(faults))
 	}
 	for settings, says := range map[string]string{
-		"settle=soon": `settle: "soon": a time`,
+		"settle=soon": `settle: "soon": want a duration`,
 		"type=":       `setting type: ""`,
 	} {
 		k.Settings = settings

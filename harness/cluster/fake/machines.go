@@ -27,7 +27,7 @@ func (c *Cluster) Remove(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if slices.Contains(c.nodes, n) {
-		return fmt.Errorf("fake: remove %s: the cluster began with it", n)
+		return fmt.Errorf("fake: remove %s: it is one of the initial nodes", n)
 	}
 	c.spares = slices.DeleteFunc(c.spares, func(s harness.NodeID) bool { return s == n })
 	delete(c.dead, n)

@@ -40,7 +40,7 @@ func (c *cluster) createClients(ctx context.Context, name string) error {
 		return err
 	}
 	if !docker.Ownerless(other.Annotations) {
-		return fmt.Errorf("the run %s is attached already: wait for its end, "+
+		return fmt.Errorf("the run %s is attached already: wait until it ends, "+
 			"or end it and run 'cartwheel clean --k8s'", run.Name)
 	}
 	if err := o.Client.Remove(ctx, run); err != nil {

@@ -23,7 +23,7 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	case c.net == nil:
 		err = ErrStopped
 	case c.has(n):
-		err = errors.New("there is one of that name")
+		err = errors.New("a node with that name exists")
 	}
 	if err != nil {
 		c.mu.Unlock()
@@ -45,7 +45,7 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	if slices.Contains(c.ids, n) {
-		return fmt.Errorf("remove %s: the cluster began with it", n)
+		return fmt.Errorf("remove %s: it is one of the initial nodes", n)
 	}
 	if !slices.Contains(c.Spares(), n) {
 		return ctx.Err()
@@ -79,7 +79,7 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	defer c.lock()()
 	return c.on(ctx, "wipe", n, func(_ *wire.Net, v *machine) error {
 		if v.alive() != nil {
-			return errors.New("it lives: kill it first")
+			return errors.New("it is running: kill it first")
 		}
 		v.wiped++
 		v.disk = c.emptyDisk(fmt.Sprintf("%s, wiped %d times", n, v.wiped))
@@ -104,7 +104,7 @@ func (c *Cluster) Rewind(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "rewind", n, func(_ *wire.Net, v *machine) error {
 		switch {
 		case v.alive() != nil:
-			return errors.New("it lives: kill it first")
+			return errors.New("it is running: kill it first")
 		case v.image == nil:
 			return errors.New("no image of its disk was kept")
 		}

@@ -87,7 +87,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 		o.Addresses[d.Node] = cmp.Or(given[d.Node], net.JoinHostPort(name, strconv.Itoa(o.Port)))
 	}
 	if o.Port < 1 || o.Port > 65535 {
-		return nil, fmt.Errorf("port %d: say by --port or a target file where the store serves "+
+		return nil, fmt.Errorf("port %d: use --port or a target file to say where the store serves "+
 			"clients, 1 to 65535", o.Port)
 	}
 	c := &Cluster{opts: o}
