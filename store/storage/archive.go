@@ -65,7 +65,7 @@ func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a
 	fs := r.opts.FS
 	a.File = archiveFile(r.opts.Dir, name, p)
 	if _, err := fs.Stat(a.File); err == nil {
-		return a, fmt.Errorf("archive %q of partition %d already exists: %w", name, p,
+		return a, fmt.Errorf("archive %q of partition %d is there already: %w", name, p,
 			store.ErrInvalid)
 	}
 	dir, partial := fs.PathDir(a.File), a.File+".partial"
@@ -257,7 +257,7 @@ func readPart(in *bufio.Reader, most uint64) ([]byte, error) {
 // disk.
 func wrapReadError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("archive is truncated: %w", store.ErrCorrupt)
+		return fmt.Errorf("archive is cut short: %w", store.ErrCorrupt)
 	}
 	return fmt.Errorf("archive: %w", err)
 }

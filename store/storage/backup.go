@@ -52,7 +52,7 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 	fs := r.opts.FS
 	b.Dir = path.Join(r.opts.Dir, backupsDir, name)
 	if _, err := fs.Stat(b.Dir); err == nil {
-		return b, fmt.Errorf("backup %q already exists: %w", name, store.ErrInvalid)
+		return b, fmt.Errorf("backup %q is there already: %w", name, store.ErrInvalid)
 	}
 	if err := fs.MkdirAll(b.Dir, 0o755); err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, err)

@@ -194,9 +194,9 @@ func (r *Replica) Damage() string {
 		parts = append(parts, "damaged until the next start: "+strings.Join(tables, ", "))
 	}
 	if lost := len(r.Lost()); lost == ring.PartitionsMax {
-		parts = append(parts, "copying all partitions from other owners")
+		parts = append(parts, "other owners restore all partitions")
 	} else if lost > 0 {
-		parts = append(parts, fmt.Sprintf("copying %d partitions from other owners", lost))
+		parts = append(parts, fmt.Sprintf("other owners restore %d partitions", lost))
 	}
 	return strings.Join(parts, "; ")
 }

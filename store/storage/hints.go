@@ -199,10 +199,10 @@ func (l *ledger) reserve(target store.NodeID, hints, sizeBytes int, o Options) e
 	switch {
 	case grows == 0:
 	case l.bytes+grows > o.HintSizeBytesMax:
-		return fmt.Errorf("hints use %d of %d bytes, no room for %d more: %w", l.bytes,
+		return fmt.Errorf("hints fill %d bytes of %d, none of %d more is taken: %w", l.bytes,
 			o.HintSizeBytesMax, grows, store.ErrOverloaded)
 	case held+grows > o.HintTargetSizeBytesMax:
-		return fmt.Errorf("hints for %s use %d of %d bytes, no room for %d more: %w", target,
+		return fmt.Errorf("hints for %s fill %d bytes of %d, none of %d more is taken: %w", target,
 			held, o.HintTargetSizeBytesMax, grows, store.ErrOverloaded)
 	}
 	l.change(target, hints, sizeBytes)

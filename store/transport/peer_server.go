@@ -127,7 +127,7 @@ func (p peerServer) ReplicaMerge(ctx context.Context,
 				defer end()
 				if !h.Stays(p.s.Self) {
 					return nil, fmt.Errorf(
-						"keep a hint of %q for %s on %s, which is leaving or has left: %w", key,
+						"keep a hint of %q for %s on %s, which is to leave or has left: %w", key,
 						hintFor, p.s.Self, store.ErrNotMember)
 				}
 			}
