@@ -40,7 +40,7 @@ func TestRunsAreRead(t *testing.T) {
 			// so, which also shows that it has read the run.
 			out, code := cartwheel(t, "replay", filepath.Join(dir, name))
 			if !strings.Contains(out, "EQUAL") &&
-				(code != 255 || !strings.Contains(out, "another one made the folder")) {
+				(code != 255 || !strings.Contains(out, "came from a build with other source")) {
 				t.Errorf("replay %s ends with %d and compares nothing:\n%s", name, code, out)
 			}
 		}
