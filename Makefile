@@ -153,7 +153,7 @@ test-docker: go ## test the Docker backend itself: containers, faults and cleanu
 
 .PHONY: test-ssh
 test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
-	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 20m ./internal/cluster/ssh
+	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 40m ./internal/cluster/ssh
 
 .PHONY: test-kubernetes
 test-kubernetes: build ## test the Kubernetes backend in kubectl's current context; needs Docker

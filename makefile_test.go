@@ -1,3 +1,7 @@
+// These tests only start other programs, so "make test-race" need not repeat them.
+
+//go:build !race
+
 package cartwheel
 
 import (
