@@ -311,7 +311,7 @@ var layers = map[string][]string{
 	"internal/workload": {"harness", "internal/checker/..."},
 
 	"internal/engine": {
-		"internal/checker/crash", "internal/cluster/monitor",
+		"internal/checker/crash", "internal/checker/uptime", "internal/cluster/monitor",
 		"harness", "harness/bridge", "harness/runner", "nemesis/...", "internal/report",
 		"internal/text/...",
 	},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/uptime"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )
@@ -101,7 +102,8 @@ func Includes(list, kind string) bool {
 // noticed it. A short time to notice matters only to a claim of availability.
 func timing(gaps string, terms harness.Terms) schedule.Timing {
 	t, notice := schedule.Timing{Gaps: gaps}, terms.Pace.Notice
-	if notice >= shortestFault || notice > 0 && terms.Availability != "" {
+	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
+	if notice >= shortestFault || notice > 0 && claim.Claims() {
 		t.FaultMin, t.FaultMax = notice+3*time.Second, notice+6*time.Second
 	}
 	return t

@@ -43,7 +43,7 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		return counted
 	}
 	run := newCheck(c.plan, claim, h, requests)
-	if !claim.claims() {
+	if !claim.Claims() {
 		counted.Warnings = run.warnings()
 		return counted
 	}

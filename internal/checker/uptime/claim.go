@@ -63,13 +63,14 @@ func Parse(text string) (c Claim, err error) {
 	switch {
 	case c.live && (c.majority || c.limited):
 		return bad("live does not go with majority or away=K")
-	case c.percentile > 0 && !c.claims():
+	case c.percentile > 0 && !c.Claims():
 		return bad("say which nodes must serve, as in majority," + words[0])
 	}
 	return c, nil
 }
 
-func (c Claim) claims() bool { return c.live || c.majority || c.limited }
+// Claims reports whether any node must serve.
+func (c Claim) Claims() bool { return c.live || c.majority || c.limited }
 
 // need returns how many nodes, itself included, a node must reach before it has to serve.
 func (c Claim) need(nodes int) int {
