@@ -108,7 +108,7 @@ func (n none) format(op harness.Op) (f, value string, err error) {
 	case op.IsOfElement():
 		return op.F, n.scalar(op.Element), nil
 	}
-	return "", "", fmt.Errorf("Jepsen's format has no function for a %s", op.F)
+	return "", "", fmt.Errorf("the Jepsen format has no function for a %s", op.F)
 }
 
 // seen converts the result of a read: nil, a scalar, or a vector of items.
