@@ -135,7 +135,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 		Pace: harness.Pace{Settle: r.Settle}, Crashes: r.Crashes,
 	}, engine.Env{
 		Store: thirdparty.Store{
-			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open, nil),
+			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open),
 			Own: own,
 		},
 		Running: r.Cluster, Results: cmp.Or(r.Results, "results"),

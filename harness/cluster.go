@@ -31,6 +31,10 @@ var ErrEnded = errors.New("the store ended")
 // ErrSetup reports that a store's setup command has failed and will not be retried.
 var ErrSetup = errors.New("a once command failed")
 
+// ErrLogin reports that a node refused a client's credentials, or that the two disagree about TLS.
+// A run does not wait for such a node to start serving.
+var ErrLogin = errors.New("login refused")
+
 // A Link is one direction of the network between two nodes. A blocked link drops the packets that
 // From sends to To.
 type Link struct {

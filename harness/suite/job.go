@@ -118,7 +118,7 @@ func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error)
 	return thirdparty.Store{
 		Name: s.Name, Nodes: s.Nodes, Least: s.Least, Model: s.Promise, Protocol: s.Protocol,
 		Settings: s.Settings, AnySetting: j.Client != "", Secrets: secrets, Pace: s.Pace,
-		Claims: s.Claims, Crashes: s.Crashes,
+		Claims: s.Claims, Crashes: s.Crashes, Dir: j.Dir,
 		Custom: func(r target.Run) harness.Target { return j.runnable(s, r.Shell).Target(r) },
 	}, nil
 }

@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/reference"
 	"cartwheel/internal/workload/custom"
 )
@@ -26,7 +28,11 @@ func (j job) byFile() bool {
 // located returns where the store is, with the folder that a replay needs to find its files.
 func (j job) located() harness.Where {
 	w := j.Where
-	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != ""
+	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != "" ||
+		slices.ContainsFunc(j.Settings, func(setting string) bool {
+			name, path, _ := strings.Cut(setting, "=")
+			return login.IsFile(name) && !filepath.IsAbs(path)
+		})
 	if engine.Scripts(j.Nemesis, "") != nil {
 		w.Dir = cmp.Or(j.Dir, here())
 	}

@@ -10,27 +10,28 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/target/alternator"
 	"cartwheel/harness/target/cql"
+	"cartwheel/internal/target/login"
 )
 
 // CQL returns the protocol of Cassandra and ScyllaDB. Clients connect with dial, or over TCP if it
 // is nil.
 func CQL(dial func(ctx context.Context, network, address string) (net.Conn, error)) Protocol {
-	return Clients(harness.Abilities{Can: harness.Functions()},
-		func(_ context.Context, h Hello) (harness.Client, error) {
+	return securable(harness.Abilities{Can: harness.Functions()},
+		func(h Hello, l login.Login) (harness.Client, error) {
 			return cql.New(cql.Options{
-				Address: h.Address, Workload: h.Workload, Dial: dial,
+				Address: h.Address, Workload: h.Workload, Dial: dial, Login: l,
 				Level: h.Settings["level"], Rewrite: h.Settings["updates"] == "rewrite",
 			})
-		})
+		}, login.User, login.Password)
 }
 
 // Alternator returns DynamoDB's API, as ScyllaDB serves it. The transport may be nil.
 func Alternator(transport http.RoundTripper) Protocol {
-	return Clients(harness.Abilities{Can: harness.Functions()},
-		func(_ context.Context, h Hello) (harness.Client, error) {
+	return securable(harness.Abilities{Can: harness.Functions()},
+		func(h Hello, l login.Login) (harness.Client, error) {
 			return alternator.New(alternator.Options{
-				Address: h.Address, Workload: h.Workload, Transport: transport,
-				Eventual: h.Settings["reads"] == "eventual",
+				Address: h.Address, Workload: h.Workload, Transport: transport, Login: l,
+				Eventual: h.Settings["reads"] == "eventual", Region: h.Settings["region"],
 			}), nil
-		})
+		}, login.User, login.Password, login.Token, "region")
 }

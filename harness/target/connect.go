@@ -67,5 +67,5 @@ func Clients(
 	able harness.Abilities,
 	open func(ctx context.Context, h Hello) (harness.Client, error),
 ) Protocol {
-	return thirdparty.Driver(able, open, nil)
+	return thirdparty.Driver(able, open)
 }

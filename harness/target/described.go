@@ -63,6 +63,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		s.Protocol = Program(f.Client, dir)
 	} else {
 		s.Protocol = protocols()[f.Protocol]
+		locateFiles(s.Settings, dir)
 	}
 	from, err := f.source(version)
 	if err != nil {

@@ -3,8 +3,6 @@
 package target
 
 import (
-	"context"
-
 	"cartwheel/harness"
 	"cartwheel/harness/target/etcd"
 	"cartwheel/harness/target/k2v"
@@ -14,52 +12,78 @@ import (
 	"cartwheel/harness/target/swift"
 	"cartwheel/harness/target/tarantool"
 	"cartwheel/harness/target/weaviate"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/sqlclient"
-	"cartwheel/internal/target/thirdparty"
 )
 
 // protocols returns the built-in protocols, by the names that files use.
 func protocols() map[string]Protocol {
+	const user, password, token = login.User, login.Password, login.Token
 	all := harness.Abilities{Can: harness.Functions()}
 	return map[string]Protocol{
-		"alternator": Alternator(nil),
-		"cql":        CQL(nil),
-		"mysql":      sqlProtocol(sqlclient.MySQL()),
-		"postgres":   sqlProtocol(sqlclient.Postgres()),
-		"etcd": thirdparty.Driver(etcd.Abilities(), func(_ context.Context, h Hello) (
-			harness.Client, error,
-		) {
-			return etcd.New(h.Address, h.Workload, h.Settings["reads"] == "serializable"), nil
-		}, etcd.Leads),
-		"riak": thirdparty.Driver(riak.Abilities(), func(_ context.Context, h Hello) (harness.Client, error) {
-			return riak.New(riak.Options{
-				Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
-			}), nil
-		}, nil),
-		"k2v": thirdparty.Driver(k2v.Abilities(), func(_ context.Context, h Hello) (harness.Client, error) {
-			return k2v.New(k2v.Options{Address: h.Address, Region: h.Settings["region"]}), nil
-		}, nil),
-		"nats": thirdparty.Driver(nats.Abilities(), func(_ context.Context, h Hello) (harness.Client, error) {
-			return nats.New(h.Address, h.Settings["reads"] == "direct"), nil
-		}, nats.Leads),
-		"redis": thirdparty.Driver(all, func(_ context.Context, h Hello) (harness.Client, error) {
-			return redis.New(h.Address, h.Workload), nil
-		}, redis.Leads),
-		"redis-cluster": thirdparty.Driver(all, func(_ context.Context, h Hello) (harness.Client, error) {
-			return redis.NewMember(h.Node, h.Nodes, h.Workload), nil
-		}, redis.Leads),
-		"swift": Clients(swift.Abilities(), func(_ context.Context, h Hello) (harness.Client, error) {
-			return swift.New(h.Address, h.Settings["reads"] == "newest"), nil
-		}),
-		"tarantool": thirdparty.Driver(tarantool.Abilities(), func(_ context.Context, h Hello) (harness.Client,
-			error,
-		) {
-			return tarantool.New(h.Address, h.Workload), nil
-		}, nil),
-		"weaviate": thirdparty.Driver(weaviate.Abilities(), func(_ context.Context, h Hello) (harness.Client,
-			error,
-		) {
-			return weaviate.NewNamed(h.Address, h.Settings["level"], h.Node), nil
-		}, nil),
+		"alternator":    Alternator(nil),
+		"cql":           CQL(nil),
+		"mysql":         sqlProtocol(sqlclient.MySQL()),
+		"postgres":      sqlProtocol(sqlclient.Postgres()),
+		"etcd":          led{securable(etcd.Abilities(), openEtcd, user, password, token)},
+		"k2v":           securable(k2v.Abilities(), openK2V, user, password),
+		"nats":          led{securable(nats.Abilities(), openNATS, user, password, token)},
+		"redis":         led{securable(all, openRedis, user, password)},
+		"redis-cluster": led{securable(all, openRedisCluster, user, password)},
+		"riak":          securable(riak.Abilities(), openRiak, user, password),
+		"swift":         securable(swift.Abilities(), openSwift, user, password, token, "account"),
+		"tarantool":     securable(tarantool.Abilities(), openTarantool, user, password),
+		"weaviate":      securable(weaviate.Abilities(), openWeaviate, token),
 	}
+}
+
+func openEtcd(h Hello, l login.Login) (harness.Client, error) {
+	return etcd.Open(etcd.Options{
+		Address: h.Address, Workload: h.Workload, Login: l,
+		Serializable: h.Settings["reads"] == "serializable",
+	}), nil
+}
+
+func openK2V(h Hello, l login.Login) (harness.Client, error) {
+	return k2v.New(k2v.Options{Address: h.Address, Region: h.Settings["region"], Login: l}), nil
+}
+
+func openNATS(h Hello, l login.Login) (harness.Client, error) {
+	return nats.Open(nats.Options{
+		Address: h.Address, Direct: h.Settings["reads"] == "direct", Login: l,
+	}), nil
+}
+
+func openRedis(h Hello, l login.Login) (harness.Client, error) {
+	return redis.Open(h.Address, h.Workload, l), nil
+}
+
+func openRedisCluster(h Hello, l login.Login) (harness.Client, error) {
+	return redis.OpenMember(h.Node, h.Nodes, h.Workload, l), nil
+}
+
+func openRiak(h Hello, l login.Login) (harness.Client, error) {
+	return riak.New(riak.Options{
+		Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
+		Login: l,
+	}), nil
+}
+
+func openSwift(h Hello, l login.Login) (harness.Client, error) {
+	return swift.Open(swift.Options{
+		Address: h.Address, Account: h.Settings["account"], Newest: h.Settings["reads"] == "newest",
+		Login: l,
+	}), nil
+}
+
+func openTarantool(h Hello, l login.Login) (harness.Client, error) {
+	return tarantool.Open(tarantool.Options{
+		Address: h.Address, Workload: h.Workload, Login: l,
+	}), nil
+}
+
+func openWeaviate(h Hello, l login.Login) (harness.Client, error) {
+	return weaviate.Open(weaviate.Options{
+		Address: h.Address, Level: h.Settings["level"], Name: h.Node, Login: l,
+	}), nil
 }

@@ -3,9 +3,11 @@ package target
 import (
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/yamlfile"
 )
@@ -82,4 +84,20 @@ func resolved(text string) string {
 	set := secret.Set{}
 	_ = set.Load(os.LookupEnv, text) // [Store.Secrets] reports those that are not set
 	return set.Reveal(text)
+}
+
+// locateFiles makes the default paths of certificates and keys relative to a target file's folder.
+func locateFiles(settings []Setting, dir string) {
+	locate := func(path *string) {
+		if *path != "" && !filepath.IsAbs(*path) && !strings.HasPrefix(*path, "${") {
+			*path = filepath.Join(dir, *path)
+		}
+	}
+	for i := range settings {
+		if s := &settings[i]; login.IsFile(s.Name) {
+			s.Values = slices.Clone(s.Values)
+			locate(&s.Values[0])
+			locate(&s.Attached)
+		}
+	}
 }

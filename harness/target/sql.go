@@ -3,17 +3,15 @@
 package target
 
 import (
-	"context"
-
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/sqlclient"
-	"cartwheel/internal/target/thirdparty"
 )
 
 // sqlProtocol returns the protocol of an SQL database.
 func sqlProtocol(d sqlclient.Dialect) Protocol {
-	open := func(_ context.Context, h Hello) (harness.Client, error) {
-		return sqlclient.New(d, h.Address, h.Workload, h.Settings)
+	open := func(h Hello, l login.Login) (harness.Client, error) {
+		return sqlclient.New(d, h.Address, h.Workload, h.Settings, l)
 	}
-	return thirdparty.Driver(sqlclient.Abilities(), open, nil)
+	return securable(sqlclient.Abilities(), open, login.User, login.Password)
 }

@@ -20,6 +20,8 @@ const (
 
 	// how long a table or bucket may be missing, in case somebody is creating it right now
 	missingSchemaGrace = 10 * time.Second
+	// how long nodes that the run started may refuse logins: their users may not exist yet
+	newUserGrace = 10 * time.Second
 )
 
 // A readinessWaiter waits for nodes to start serving. It reports why they do not, and gives up
@@ -29,10 +31,12 @@ type readinessWaiter struct {
 	giveUp func()
 	// one-time setup commands for externally managed nodes
 	prepare []string
+	started bool // the run has started the nodes
 
 	missing time.Time // since when nodes have reported a missing schema
 	next    time.Time // when to print the next message
 	broken  time.Time // since when clients have only violated the protocol
+	refused time.Time // since when nodes have refused the login
 	gaveUp  bool
 }
 
@@ -54,7 +58,14 @@ func (w *readinessWaiter) waiting(e *NotReady) {
 	case w.missing.IsZero():
 		w.missing = now
 	}
+	switch {
+	case !errors.Is(e, harness.ErrLogin):
+		w.refused = time.Time{}
+	case w.refused.IsZero():
+		w.refused = now
+	}
 	if errors.Is(e, harness.ErrEnded) || errors.Is(e, harness.ErrSetup) ||
+		!w.refused.IsZero() && (!w.started || now.Sub(w.refused) > newUserGrace) ||
 		!w.broken.IsZero() && now.Sub(w.broken) > brokenClientGrace ||
 		!w.missing.IsZero() && now.Sub(w.missing) > missingSchemaGrace {
 		w.gaveUp = true
@@ -69,6 +80,10 @@ func (w *readinessWaiter) waiting(e *NotReady) {
 func (w *readinessWaiter) advice(startup time.Duration) (text string) {
 	if !w.gaveUp {
 		text = fmt.Sprintf("\nIf the store needs more than %v to start, raise --startup.", startup)
+	}
+	if !w.refused.IsZero() {
+		text += "\nCheck the settings user, password, token and those of TLS: see \"Secured clusters\" " +
+			"in docs/STORES.md."
 	}
 	if len(w.prepare) > 0 && (!w.gaveUp || !w.missing.IsZero()) {
 		text += "\nNodes that are already running must be prepared. Run this once, on one of them:\n  " +

@@ -183,6 +183,7 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 	running, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, prepare: prepare}
+	waiter.started = r.Env.Running == nil
 	session.Waiting = waiter.waiting
 	o.Cluster, o.Target = c, r.Env.Store.Connect(session)
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery

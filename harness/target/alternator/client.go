@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/httpjson"
+	"cartwheel/internal/target/login"
 )
 
 // Options configure a client. Address is required.
@@ -18,10 +19,15 @@ type Options struct {
 	Workload  string            // "counter": adds go to a number; otherwise to a set
 	Eventual  bool              // read from one replica instead of a quorum
 	Transport http.RoundTripper // default: one dedicated connection
+	// Login has the access key as user and password. Without one, requests are not signed.
+	Login  login.Login
+	Region string // in signatures; default us-east-1
 }
 
 // New returns a client of a node. It connects with the first request.
-func New(o Options) harness.Client { return &client{o, httpjson.New(o.Address, o.Transport)} }
+func New(o Options) harness.Client {
+	return &client{o, httpjson.New(o.Address, o.Login.HTTP(o.Transport, login.Scheme{Add: o.sign}))}
+}
 
 type client struct {
 	o    Options
@@ -142,6 +148,9 @@ func (c *client) call(ctx context.Context, action string, r request, answer any)
 	if json.Unmarshal(refused.Body, &problem) == nil &&
 		strings.HasSuffix(problem.Type, "#ConditionalCheckFailedException") {
 		return harness.ErrOtherValue
+	}
+	if refusals.MatchString(problem.Type) {
+		err = login.Refused(err)
 	}
 	return harness.NotDone(err)
 }

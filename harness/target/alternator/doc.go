@@ -1,8 +1,8 @@
 // Package alternator is a client of one node of ScyllaDB, over DynamoDB's API.
 //
 // A key is an item of the table cartwheel. Its attribute v is a string, a set of strings, a number
-// or a list, which the node changes by an update expression. Requests are not signed, so the node
-// must not enforce authorization; by default it does not.
+// or a list, which the node changes by an update expression. Requests are signed if the login has
+// an access key.
 //
 // A write definitely had no effect if there was no connection, or if the node refused it with
 // status 400. Timeouts and missing replicas have status 500 (alternator/error.hh of ScyllaDB).

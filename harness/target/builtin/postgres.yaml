@@ -34,7 +34,7 @@ settings:
   user: [postgres, ...]
   password: ["", ...]
   database: [postgres, ...]
-  sslmode: [disable, prefer, require, verify-full]
+  sslmode: [disable, prefer, require, verify-ca, verify-full]
 attached:
   sslmode: prefer
 meanings:
@@ -43,7 +43,7 @@ meanings:
   user: the role that clients log in as; it must be allowed to create the table "cartwheel"
   password: the password of that role
   database: the database that holds the table
-  sslmode: whether clients use TLS, as in libpq; PGSSLROOTCERT names the certificate to trust
+  sslmode: whether clients use TLS, as in libpq; the settings tls and ca-file replace it
 weaker:
   isolation=read-committed: read-committed
   isolation=repeatable-read: snapshot-isolation

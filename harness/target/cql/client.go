@@ -12,6 +12,7 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 // Options configure a client. Address is required.
@@ -26,7 +27,8 @@ type Options struct {
 	// does not support conditions.
 	Rewrite bool
 	// Dial opens a connection; default: over TCP.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	Login login.Login
 }
 
 // A column holds the values of a workload.

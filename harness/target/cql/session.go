@@ -21,11 +21,11 @@ type session struct {
 
 // connect opens a session. It returns soon after ctx ends.
 func connect(ctx context.Context, o Options) (*session, error) {
-	s := &session{dial: func() (net.Conn, error) { return o.Dial(ctx, "tcp", o.Address) }}
+	s := &session{dial: func() (net.Conn, error) { return o.dial(ctx) }}
 	// The address is a placeholder that the dialer ignores. With a host name, the driver would do
 	// a DNS lookup without a deadline.
 	config := gocql.NewCluster("127.0.0.1")
-	config.Dialer = s
+	config.Dialer, config.Authenticator = s, o.authenticator()
 	config.ProtoVersion = 4 // the newest that both stores speak
 	config.NumConns = 1
 	config.DefaultTimestamp = false
@@ -47,7 +47,7 @@ func connect(ctx context.Context, o Options) (*session, error) {
 	s.driver = driver
 	if err != nil {
 		s.close()
-		return nil, fmt.Errorf("connect to %s: %w", o.Address, err)
+		return nil, fmt.Errorf("connect to %s: %w", o.Address, explained(err))
 	}
 	s.seal()
 	return s, nil

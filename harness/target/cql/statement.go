@@ -83,7 +83,7 @@ func (c *client) attempt(ctx context.Context, do func(*gocql.Session) error) (er
 	}
 	switch answer.Code() {
 	case gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeInvalid:
-		return harness.NotDone(err)
+		return harness.NotDone(explained(err))
 	}
 	return err
 }

@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/workload/txn"
 )
 
@@ -26,10 +26,22 @@ func Abilities() harness.Abilities {
 // New returns a client of the member at an address. With serializable set, reads come from the
 // member's own copy, which may be old. The workload says whether Add changes a "counter" or a set.
 func New(address, workload string, serializable bool) harness.Client {
+	return Open(Options{Address: address, Workload: workload, Serializable: serializable})
+}
+
+// Options configure a client, see [New]. Address is required.
+type Options struct {
+	Address, Workload string
+	Serializable      bool
+	Login             login.Login
+}
+
+// Open is [New] with a login.
+func Open(o Options) harness.Client {
 	return &client{
-		http: &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1}},
-		url:  "http://" + address + "/v3/", counts: workload == "counter",
-		serializable: serializable,
+		http: &http.Client{Transport: transport(o.Login.Transport(), o.Address, o.Login)},
+		url:  "http://" + o.Address + "/v3/", counts: o.Workload == "counter",
+		serializable: o.Serializable,
 	}
 }
 
@@ -70,7 +82,6 @@ type (
 	answer struct {
 		Pairs     []pair `json:"kvs"`
 		Succeeded bool   `json:"succeeded"`
-		Message   string `json:"message"`
 
 		Leader string `json:"leader"` // only in the status of a member
 		Header struct {
@@ -234,11 +245,11 @@ func (c *client) call(ctx context.Context, what string, request any) (a answer, 
 	if err = errors.Join(err, response.Body.Close()); err != nil {
 		return a, err
 	}
+	if response.StatusCode != http.StatusOK {
+		return a, failure(response, text)
+	}
 	if err := json.Unmarshal(text, &a); err != nil {
 		return a, fmt.Errorf("status %s: %w", response.Status, err)
-	}
-	if response.StatusCode != http.StatusOK {
-		return answer{}, fmt.Errorf("status %s: %s", response.Status, strings.TrimSpace(a.Message))
 	}
 	return a, nil
 }
@@ -247,6 +258,10 @@ func (c *client) call(ctx context.Context, what string, request any) (a answer, 
 func Leads(ctx context.Context, address string) (leads bool, err error) {
 	c := New(address, "", false).(*client)
 	defer func() { err = errors.Join(err, c.Close()) }()
+	return c.Leads(ctx)
+}
+
+func (c *client) Leads(ctx context.Context) (bool, error) {
 	a, err := c.call(ctx, "maintenance/status", struct{}{})
 	return err == nil && a.Leader != "" && a.Leader == a.Header.Member, err
 }

@@ -18,9 +18,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
-// The bucket that must exist in Garage, and the access key that must be able to read and write it.
+// The bucket that must exist in Garage, and the default access key, which must be able to read and
+// write it.
 const (
 	Bucket = "cartwheel"
 	Key    = "GKca27eee1ca27eee1ca27eee1"
@@ -34,6 +36,8 @@ type Options struct {
 	Address   string            // host:port
 	Region    string            // s3_region in the configuration of Garage
 	Transport http.RoundTripper // default: one dedicated connection
+	// Login has the access key as user and password; default: [Key] and [Secret].
+	Login login.Login
 }
 
 // Abilities returns the functions that clients support. It declares duplicates, because the K2V
@@ -46,12 +50,15 @@ func Abilities() harness.Abilities {
 
 // New returns a client of a node. It connects with the first request.
 func New(o Options) harness.Client {
-	if o.Transport == nil {
-		o.Transport = &http.Transport{MaxConnsPerHost: 1, DisableCompression: true}
+	key := aws.Credentials{AccessKeyID: Key, SecretAccessKey: Secret}
+	if o.Login.User != "" {
+		key = aws.Credentials{AccessKeyID: o.Login.User, SecretAccessKey: o.Login.Password}
 	}
+	signed := func(*http.Request, string) error { return nil } // see [client.request]
+	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{Add: signed})
 	return &client{
 		http: &http.Client{Transport: o.Transport}, bucket: "http://" + o.Address + "/" + Bucket,
-		region: o.Region, signer: v4.NewSigner(),
+		region: o.Region, signer: v4.NewSigner(), key: key,
 	}
 }
 
@@ -60,6 +67,7 @@ type client struct {
 	bucket string // the bucket's URL
 	region string
 	signer *v4.Signer
+	key    aws.Credentials
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading,
@@ -141,8 +149,7 @@ func (c *client) request(ctx context.Context, method, key, value string, token [
 	if len(token) > 0 {
 		r.Header.Set(tokenHeader, string(token))
 	}
-	return r, c.signer.SignHTTP(ctx, aws.Credentials{AccessKeyID: Key, SecretAccessKey: Secret}, r,
-		digest, "k2v", c.region, time.Now())
+	return r, c.signer.SignHTTP(ctx, c.key, r, digest, "k2v", c.region, time.Now())
 }
 
 // call sends a request, and returns an error unless it succeeded. For a get, a missing key counts

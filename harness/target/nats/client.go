@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 // The stream and the subject prefix that NATS derives from the bucket name "cartwheel". Each run
@@ -29,13 +29,22 @@ func Abilities() harness.Abilities {
 // New returns a client of the server at an address. It connects with the first request. With direct
 // set, reads may come from a follower.
 func New(address string, direct bool) harness.Client {
-	return &client{address: address, direct: direct}
+	return Open(Options{Address: address, Direct: direct})
 }
 
+// Options configure a client, see [New]. Address is required.
+type Options struct {
+	Address string
+	Direct  bool
+	Login   login.Login
+}
+
+// Open is [New] with a login.
+func Open(o Options) harness.Client { return &client{o: o} }
+
 type client struct {
-	address string
-	direct  bool
-	conn    *nats.Conn // nil until the first request
+	o    Options
+	conn *nats.Conn // nil until the first request
 }
 
 // An entry is the value and revision of a key. The revision of a missing key is 0.
@@ -63,7 +72,7 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 	error,
 ) {
 	read := c.leaderGet
-	if c.direct {
+	if c.o.Direct {
 		read = c.directGet
 	}
 	e, err := read(ctx, key)
@@ -192,11 +201,7 @@ func (c *client) answer(ctx context.Context, m *nats.Msg) (a answer, err error) 
 // request sends a message and waits for the reply, over a new connection if the last one broke.
 func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 	if c.conn == nil || c.conn.IsClosed() {
-		limit := nats.DefaultTimeout
-		if end, ok := ctx.Deadline(); ok {
-			limit = max(time.Millisecond, time.Until(end))
-		}
-		conn, err := nats.Connect("nats://"+c.address, nats.NoReconnect(), nats.Timeout(limit))
+		conn, err := c.o.connect(ctx)
 		if err != nil {
 			return nil, harness.NotDone(fmt.Errorf("connect: %w", err))
 		}
@@ -205,14 +210,22 @@ func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 	reply, err := c.conn.RequestMsgWithContext(ctx, m)
 	if errors.Is(err, nats.ErrNoResponders) {
 		err = harness.NotDone(err)
+	} else if err != nil && errors.Is(c.conn.LastError(), nats.ErrPermissionViolation) {
+		// It is not definite: the server may have executed the request and withheld the reply.
+		err = login.Refused(c.conn.LastError())
+		c.conn.Close()
 	}
 	return reply, err
 }
 
 // Leads reports whether the server at an address leads the bucket's stream.
 func Leads(ctx context.Context, address string) (leads bool, err error) {
-	c := &client{address: address}
+	c := &client{o: Options{Address: address}}
 	defer func() { err = errors.Join(err, c.Close()) }()
+	return c.Leads(ctx)
+}
+
+func (c *client) Leads(ctx context.Context) (bool, error) {
 	a, err := c.call(ctx, "$JS.API.STREAM.INFO."+stream, struct{}{})
 	if err = errors.Join(err, a.failed()); err != nil {
 		return false, err

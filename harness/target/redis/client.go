@@ -5,21 +5,53 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 
 	"github.com/gomodule/redigo/redis"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 // New returns a client of the server at an address. The workload decides the type of all keys:
 // "set", "counter" and "list-append" have their own, all others use strings.
-func New(address, workload string) harness.Client {
+func New(address, workload string) harness.Client { return Open(address, workload, login.Login{}) }
+
+// Open is [New] with a login. Without a user, the password is that of requirepass.
+func Open(address, workload string, l login.Login) harness.Client {
 	return &client{workload: workload, pool: &redis.Pool{
-		MaxIdle: 1,
-		DialContext: func(ctx context.Context) (redis.Conn, error) {
-			return redis.DialContext(ctx, "tcp", address)
-		},
+		MaxIdle:     1,
+		DialContext: func(ctx context.Context) (redis.Conn, error) { return dial(ctx, address, l) },
 	}}
+}
+
+// dial connects and logs in. The driver's own AUTH would not end with ctx.
+func dial(ctx context.Context, address string, l login.Login) (redis.Conn, error) {
+	conn, err := redis.DialContext(ctx, "tcp", address, redis.DialContextFunc(l.Dial))
+	if err != nil || l.User+l.Password == "" {
+		return conn, err
+	}
+	credentials := []any{l.User, l.Password}
+	if l.User == "" {
+		credentials = credentials[1:]
+	}
+	if _, err := redis.DoContext(conn, ctx, "AUTH", credentials...); err != nil {
+		_ = conn.Close() // it would repeat the error
+		return nil, explained(err)
+	}
+	return conn, nil
+}
+
+// refusals matches the errors about credentials and permissions, and that of protected mode.
+var refusals = regexp.MustCompile(
+	`^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR (AUTH|Client sent AUTH|invalid password))`)
+
+// explained marks the errors that refuse a login.
+func explained(err error) error {
+	if e, ok := errors.AsType[redis.Error](err); ok && refusals.MatchString(string(e)) {
+		return login.Refused(err)
+	}
+	return err
 }
 
 type client struct {
@@ -36,7 +68,7 @@ func (c *client) call(ctx context.Context, command string, args ...any) (any, er
 	defer func() { _ = conn.Close() }() // it would repeat the command's error
 	reply, err := redis.DoContext(conn, ctx, command, args...)
 	if errors.As(err, new(redis.Error)) {
-		return nil, harness.NotDone(err)
+		return nil, harness.NotDone(explained(err))
 	}
 	return reply, err
 }
@@ -126,6 +158,10 @@ func (c *client) Close() error { return c.pool.Close() }
 func Leads(ctx context.Context, address string) (leads bool, err error) {
 	c := New(address, "").(*client)
 	defer func() { err = errors.Join(err, c.Close()) }()
+	return c.Leads(ctx)
+}
+
+func (c *client) Leads(ctx context.Context) (bool, error) {
 	reply, err := redis.Values(c.call(ctx, "ROLE"))
 	if err != nil {
 		return false, err

@@ -4,21 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strings"
-
-	"github.com/gomodule/redigo/redis"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 // NewMember returns a client of one node of a Redis Cluster. If that node does not own a key, the
-// client follows its MOVED redirection once. nodes maps the host names that nodes announce to
-// their addresses.
+// client follows its MOVED redirection once. nodes has the addresses of all nodes; they need not be
+// those that the nodes announce.
 func NewMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string) harness.Client {
+	return OpenMember(n, nodes, workload, login.Login{})
+}
+
+// OpenMember is [NewMember] with a login.
+func OpenMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string, l login.Login,
+) harness.Client {
 	return &member{
-		node: n, nodes: nodes, workload: workload,
-		open: map[harness.NodeID]harness.Client{n: New(nodes[n], workload)},
+		node: n, nodes: nodes, workload: workload, login: l,
+		open: make(map[harness.NodeID]*client), ids: make(map[string]harness.NodeID),
 	}
 }
 
@@ -26,13 +29,26 @@ type member struct {
 	node     harness.NodeID
 	nodes    map[harness.NodeID]string
 	workload string
-	open     map[harness.NodeID]harness.Client
+	login    login.Login
+	open     map[harness.NodeID]*client
+	ids      map[string]harness.NodeID // by the IDs that Redis gives its nodes
 }
+
+func (m *member) client(n harness.NodeID) *client {
+	if m.open[n] == nil {
+		m.open[n] = Open(m.nodes[n], m.workload, m.login.For(n)).(*client)
+	}
+	return m.open[n]
+}
+
+func (m *member) Leads(ctx context.Context) (bool, error) { return m.client(m.node).Leads(ctx) }
 
 func (m *member) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading,
 	error,
 ) {
-	return m.follow(func(c harness.Client) (harness.Reading, error) { return c.Get(ctx, key, o) })
+	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
+		return c.Get(ctx, key, o)
+	})
 }
 
 func (m *member) Put(
@@ -41,7 +57,7 @@ func (m *member) Put(
 	token []byte,
 	o harness.WriteOptions,
 ) (harness.Reading, error) {
-	return m.follow(func(c harness.Client) (harness.Reading, error) {
+	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.Put(ctx, key, value, token, o)
 	})
 }
@@ -52,48 +68,30 @@ func (m *member) Delete(
 	token []byte,
 	o harness.WriteOptions,
 ) (harness.Reading, error) {
-	return m.follow(func(c harness.Client) (harness.Reading, error) {
+	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.Delete(ctx, key, token, o)
 	})
 }
 
 func (m *member) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
-	return m.follow(func(c harness.Client) (harness.Reading, error) {
+	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.(harness.Doer).Do(ctx, op)
 	})
 }
 
 // follow calls the client's node, and follows at most one redirection.
-func (m *member) follow(call func(harness.Client) (harness.Reading, error)) (harness.Reading,
-	error,
-) {
-	got, err := call(m.open[m.node])
-	owner, moved := movedTo(err)
+func (m *member) follow(ctx context.Context, call func(harness.Client) (harness.Reading, error),
+) (harness.Reading, error) {
+	got, err := call(m.client(m.node))
+	slot, host, moved := movedTo(err)
 	if !moved {
 		return got, err
 	}
-	if m.open[owner] == nil {
-		address, known := m.nodes[owner]
-		if !known {
-			return got, fmt.Errorf("no address of node %q is known: %w", owner, err)
-		}
-		m.open[owner] = New(address, m.workload)
+	owner, unknown := m.owner(ctx, slot, host)
+	if unknown != nil {
+		return got, fmt.Errorf("%w, and finding that node failed: %w", err, unknown)
 	}
-	return call(m.open[owner])
-}
-
-// movedTo returns the node that an error names as the owner of the key: "MOVED SLOT HOST:PORT".
-func movedTo(err error) (harness.NodeID, bool) {
-	var refused redis.Error
-	if !errors.As(err, &refused) {
-		return "", false
-	}
-	words := strings.Fields(refused.Error())
-	if len(words) != 3 || words[0] != "MOVED" {
-		return "", false
-	}
-	host, _, err := net.SplitHostPort(words[2])
-	return harness.NodeID(host), err == nil
+	return call(m.client(owner))
 }
 
 func (m *member) Close() error {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 // DefaultType is Riak's default bucket type. Unless reconfigured, it keeps only the last write.
@@ -29,6 +30,7 @@ type Options struct {
 	// pw).
 	Strict    bool
 	Transport http.RoundTripper // default: one dedicated connection
+	Login     login.Login
 }
 
 // Abilities returns the functions that clients support, and declares that puts may be duplicated.
@@ -46,9 +48,7 @@ func Abilities() harness.Abilities {
 
 // New returns a client of a node. It connects with the first request.
 func New(o Options) harness.Client {
-	if o.Transport == nil {
-		o.Transport = &http.Transport{MaxConnsPerHost: 1, DisableCompression: true}
-	}
+	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{})
 	path := "/buckets/" + bucket + "/keys/"
 	if kind := cmp.Or(o.Type, DefaultType); kind != DefaultType {
 		path = "/types/" + escaped(kind) + path
@@ -194,6 +194,9 @@ func (c *client) call(ctx context.Context, method, key string, q request) (a ans
 		return a, nil
 	}
 	err = fmt.Errorf("status %d: %s", a.status, a.reason())
+	if a.status == http.StatusUpgradeRequired { // security is on, and the port is not for HTTPS
+		err = login.Refused(err)
+	}
 	if a.status >= 400 && a.status < 500 {
 		err = harness.NotDone(err)
 	}

@@ -1,6 +1,7 @@
 package swift
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/httpjson"
+	"cartwheel/internal/target/login"
 )
-
-const container = "/AUTH_cartwheel/cartwheel"
 
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {
@@ -23,30 +23,47 @@ func Abilities() harness.Abilities {
 // New returns a client of the proxy server at host:port. With newest set, a get asks all replicas.
 // It connects with the first request.
 func New(address string, newest bool) harness.Client {
-	c := &client{node: httpjson.New(address, nil)}
-	if newest {
+	return Open(Options{Address: address, Newest: newest})
+}
+
+// Options configure a client, see [New]. Address is required.
+type Options struct {
+	Address string
+	Account string // default AUTH_cartwheel
+	Newest  bool
+	Login   login.Login
+}
+
+// Open is [New] with a login.
+func Open(o Options) harness.Client {
+	c := &client{
+		node:      httpjson.New(o.Address, o.Login.HTTP(nil, o.scheme())),
+		container: "/" + url.PathEscape(cmp.Or(o.Account, "AUTH_cartwheel")) + "/cartwheel",
+	}
+	if o.Newest {
 		c.reads = http.Header{"X-Newest": {"true"}}
 	}
 	return c
 }
 
 type client struct {
-	node    *httpjson.Node
-	reads   http.Header
-	checked bool // the container is known to exist
+	node      *httpjson.Node
+	container string // its path
+	reads     http.Header
+	checked   bool // the container is known to exist
 }
 
 // call sends a request for an object, after checking once that the container exists. Without the
 // container, every object would appear to be missing.
 func (c *client) call(ctx context.Context, root, key string, r httpjson.Request, answer any) error {
 	if !c.checked {
-		head := httpjson.Request{Method: http.MethodHead, Path: "/v1" + container}
+		head := httpjson.Request{Method: http.MethodHead, Path: "/v1" + c.container}
 		if err := c.node.Call(ctx, head, nil); err != nil {
-			return harness.NotDone(fmt.Errorf("look for the container %s: %w", container, err))
+			return harness.NotDone(fmt.Errorf("look for the container %s: %w", c.container, err))
 		}
 		c.checked = true
 	}
-	r.Path = root + container + "/" + url.PathEscape(key)
+	r.Path = root + c.container + "/" + url.PathEscape(key)
 	return c.node.Call(ctx, r, answer)
 }
 

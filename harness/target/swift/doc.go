@@ -1,7 +1,7 @@
-// Package swift is a client of one proxy server of OpenStack Swift. It does not authenticate.
+// Package swift is a client of one proxy server of OpenStack Swift.
 //
-// A key is an object in the container "cartwheel" of the account "AUTH_cartwheel". Its content is
-// the value as a JSON string.
+// A key is an object in the container "cartwheel" of an account. Its content is the value as a JSON
+// string.
 //
 // Swift does not roll back a write that misses its quorum, so a write definitely failed only if it
 // was never sent. Every 2xx status is an acknowledgement, including the 202 with which the proxy

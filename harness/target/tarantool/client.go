@@ -10,6 +10,7 @@ import (
 	"github.com/tarantool/go-tarantool/v3"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 // The spaces that the target file creates. The first field of each is the key.
@@ -27,8 +28,19 @@ func Abilities() harness.Abilities {
 // New returns a client of the node at an address. It connects with the first request. The workload
 // decides the space of all keys: "set" and "counter" have their own.
 func New(address, workload string) harness.Client {
-	c := &client{address: address, space: values}
-	switch workload {
+	return Open(Options{Address: address, Workload: workload})
+}
+
+// Options configure a client, see [New]. Address is required.
+type Options struct {
+	Address, Workload string
+	Login             login.Login // default: the user guest
+}
+
+// Open is [New] with a login.
+func Open(o Options) harness.Client {
+	c := &client{o: o, space: values}
+	switch o.Workload {
 	case "counter":
 		c.space = counts
 	case "set":
@@ -38,9 +50,9 @@ func New(address, workload string) harness.Client {
 }
 
 type client struct {
-	address string
-	space   string
-	conn    *tarantool.Connection // nil until the first request
+	o     Options
+	space string
+	conn  *tarantool.Connection // nil until the first request
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
@@ -115,16 +127,15 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 // broke.
 func (c *client) do(ctx context.Context, r tarantool.Request) (rows [][]any, err error) {
 	if c.conn == nil || c.conn.ClosedNow() {
-		at := tarantool.NetDialer{Address: c.address, User: "guest"}
-		conn, err := tarantool.Connect(ctx, at, tarantool.Opts{})
+		conn, err := tarantool.Connect(ctx, c.o.dialer(), tarantool.Opts{})
 		if err != nil {
-			return nil, harness.NotDone(fmt.Errorf("connect: %w", err))
+			return nil, harness.NotDone(fmt.Errorf("connect: %w", explained(err)))
 		}
 		c.conn = conn
 	}
 	err = c.conn.Do(r).GetTyped(&rows)
 	if refused := (tarantool.ServerError{}); errors.As(err, &refused) {
-		err = harness.NotDone(err)
+		err = harness.NotDone(explained(err))
 	}
 	return rows, err
 }

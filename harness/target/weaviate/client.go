@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/httpjson"
+	"cartwheel/internal/target/login"
 )
 
 const class = "Cartwheel"
@@ -32,10 +33,22 @@ func New(address, level string) harness.Client {
 
 // NewNamed is like [New], and also takes the node's CLUSTER_HOSTNAME, which local reads need.
 func NewNamed(address, level string, name harness.NodeID) harness.Client {
+	return Open(Options{Address: address, Level: level, Name: name})
+}
+
+// Options configure a client, see [NewNamed]. Address is required.
+type Options struct {
+	Address, Level string
+	Name           harness.NodeID
+	Login          login.Login // its token is an API key
+}
+
+// Open is [NewNamed] with a login.
+func Open(o Options) harness.Client {
 	return &client{
-		node:  httpjson.New(address, nil),
-		name:  name,
-		query: "?consistency_level=" + url.QueryEscape(strings.ToUpper(cmp.Or(level, "quorum"))),
+		node:  httpjson.New(o.Address, o.Login.HTTP(nil, login.Scheme{})),
+		name:  o.Name,
+		query: "?consistency_level=" + url.QueryEscape(strings.ToUpper(cmp.Or(o.Level, "quorum"))),
 	}
 }
 

@@ -11,12 +11,14 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/workload/txn"
 )
 
 // A Dialect holds the connector, statements and error codes of one kind of database.
 type Dialect struct {
-	connector func(address string, settings map[string]string) (driver.Connector, error)
+	connector func(address string, settings map[string]string, l login.Login) (driver.Connector,
+		error)
 	// The parameters of the statements: create has none; get and delete have the key; put, append
 	// and increment have the key and the value; cas has the new value, the key and the old value.
 	create, get, delete, put, append, increment, cas string
@@ -26,6 +28,8 @@ type Dialect struct {
 	// still be open.
 	refused func(error) bool
 	noTable func(error) bool
+	// denied reports whether an error refuses a login, or a statement for lack of privileges.
+	denied func(error) bool
 	// multiPrimary is set if a node may accept writes before it has those of other nodes.
 	multiPrimary bool
 }
@@ -41,15 +45,16 @@ var levels = map[string]sql.IsolationLevel{
 }
 
 // New returns a client of the server at an address. It connects with the first operation. The
-// settings are "isolation", "user", "password", "database" and, for PostgreSQL, "sslmode". All are
-// optional.
-func New(d Dialect, address, workload string, settings map[string]string) (harness.Client, error) {
+// settings are "isolation", "database" and, for PostgreSQL, "sslmode". All are optional.
+func New(d Dialect, address, workload string, settings map[string]string, l login.Login) (
+	harness.Client, error,
+) {
 	level, known := levels[cmp.Or(settings["isolation"], "serializable")]
 	if !known {
 		return nil, fmt.Errorf("setting isolation: %q is none of serializable, repeatable-read, "+
 			"read-committed, read-uncommitted", settings["isolation"])
 	}
-	connector, err := d.connector(address, settings)
+	connector, err := d.connector(address, settings, l)
 	if err != nil {
 		return nil, err
 	}
@@ -67,12 +72,14 @@ type client struct {
 // retries a statement.
 func (c *client) withConn(ctx context.Context, f func(*sql.Conn) error) error {
 	conn, err := c.db.Conn(ctx)
-	if err != nil {
-		return harness.NotDone(err)
+	if err == nil {
+		defer func() { _ = conn.Close() }() // it fails only if the connection is already closed
+		err = f(conn)
 	}
-	defer func() { _ = conn.Close() }() // it fails only if the connection is already closed
-	err = f(conn)
-	if c.dialect.rolledBack(err) || c.dialect.refused(err) || c.dialect.noTable(err) {
+	if c.dialect.denied(err) {
+		return harness.NotDone(login.Refused(err))
+	}
+	if d := c.dialect; conn == nil || d.rolledBack(err) || d.refused(err) || d.noTable(err) {
 		return harness.NotDone(err)
 	}
 	return err

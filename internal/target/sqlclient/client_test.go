@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/workload/txn"
 )
 
@@ -84,8 +85,8 @@ func TestWritesAreIndeterminateUnlessTheyCertainlyFailed(t *testing.T) {
 		{MySQL(), transaction, "COMMIT", lockTimeout, harness.Fail, true},
 	} {
 		conn, d := &failingConn{word: c.at, err: c.err}, c.dialect
-		d.connector = func(string, map[string]string) (driver.Connector, error) { return conn, nil }
-		client, err := New(d, "", "register", nil)
+		d.connector = func(string, map[string]string, login.Login) (driver.Connector, error) { return conn, nil }
+		client, err := New(d, "", "register", nil, login.Login{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/go-sql-driver/mysql"
+
+	"cartwheel/internal/target/login"
 )
 
 // MySQL returns the dialect of MySQL and MariaDB. Its error numbers are in MariaDB's "Error Code
@@ -29,16 +31,22 @@ func MySQL() Dialect {
 		// which rejects a statement before it runs ("Galera Cluster: Known Limitations"); a lock
 		// wait timeout, which rolls back only the statement ("InnoDB Error Handling" in MySQL's
 		// manual); a read-only server.
-		refused:      mysqlError(1020, 1047, 1205, 1290),
-		noTable:      mysqlError(1146),
+		refused: mysqlError(1020, 1047, 1205, 1290),
+		noTable: mysqlError(1146),
+		// No access to the database, for the user, from the host or to the table; no password; an
+		// expired one; a locked account in MySQL and in MariaDB; a connection without TLS.
+		denied:       mysqlError(1044, 1045, 1130, 1142, 1698, 1820, 1862, 3118, 4151, 3159),
 		multiPrimary: true,
 	}
 }
 
-func mysqlConnector(address string, settings map[string]string) (driver.Connector, error) {
+func mysqlConnector(address string, settings map[string]string, l login.Login) (driver.Connector,
+	error,
+) {
 	config := mysql.NewConfig()
 	config.Net, config.Addr = "tcp", address
-	config.User, config.Passwd = cmp.Or(settings["user"], "root"), settings["password"]
+	config.User, config.Passwd = cmp.Or(l.User, "root"), l.Password
+	config.TLS = l.Config(address)
 	config.DBName = cmp.Or(settings["database"], "cartwheel")
 	config.InterpolateParams, config.ClientFoundRows = true, true
 	config.Logger = &mysql.NopLogger{} // errors are in the history

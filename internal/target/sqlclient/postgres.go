@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
+
+	"cartwheel/internal/target/login"
 )
 
 // Postgres returns the dialect of PostgreSQL. Its error codes are in appendix A of the manual.
@@ -27,13 +29,16 @@ func Postgres() Dialect {
 		rolledBack: postgresError("40001", "40P01"), // a conflict, a deadlock
 		refused:    postgresError("25006", "0A000"), // a standby: a write, or serializable isolation
 		noTable:    postgresError("42P01"),
+		denied:     postgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
 	}
 }
 
-func postgresConnector(address string, settings map[string]string) (driver.Connector, error) {
+func postgresConnector(address string, settings map[string]string, l login.Login) (
+	driver.Connector, error,
+) {
 	at := url.URL{
 		Scheme: "postgres", Host: address, Path: "/" + cmp.Or(settings["database"], "postgres"),
-		User: url.UserPassword(cmp.Or(settings["user"], "postgres"), settings["password"]),
+		User: url.UserPassword(cmp.Or(l.User, "postgres"), l.Password),
 	}
 	if mode := settings["sslmode"]; mode != "" {
 		at.RawQuery = url.Values{"sslmode": {mode}}.Encode()
@@ -41,6 +46,9 @@ func postgresConnector(address string, settings map[string]string) (driver.Conne
 	config, err := pgx.ParseConfig(at.String())
 	if err != nil {
 		return nil, err
+	}
+	if secure := l.Config(address); secure != nil || l.Plain { // these replace sslmode
+		config.TLSConfig, config.Fallbacks = secure, nil
 	}
 	return stdlib.GetConnector(*config), nil
 }

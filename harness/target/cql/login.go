@@ -1,0 +1,40 @@
+package cql
+
+import (
+	"context"
+	"net"
+	"regexp"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"cartwheel/internal/target/login"
+)
+
+// dial connects to the node, with TLS if the login says so.
+func (o Options) dial(ctx context.Context) (net.Conn, error) {
+	conn, err := o.Dial(ctx, "tcp", o.Address)
+	if err != nil {
+		return nil, err
+	}
+	return o.Login.Secure(ctx, conn, o.Address)
+}
+
+func (o Options) authenticator() gocql.Authenticator {
+	if o.Login.User == "" {
+		return nil
+	}
+	return gocql.PasswordAuthenticator{Username: o.Login.User, Password: o.Login.Password}
+}
+
+// refusals matches the errors of a refused login. The driver keeps only their text. Their code
+// would not do either: a node also sends it if too few replicas of the roles are available.
+var refusals = regexp.MustCompile(`authentication required|and/or password are incorrect|` +
+	`is not permitted to log in|has no \w+ permission`)
+
+// explained marks the errors that refuse a login.
+func explained(err error) error {
+	if err != nil && refusals.MatchString(err.Error()) {
+		return login.Refused(err)
+	}
+	return err
+}

@@ -1,0 +1,73 @@
+//go:build !nodrivers
+
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/internal/target/login"
+	"cartwheel/internal/target/thirdparty"
+)
+
+// An opener connects a built-in client with the login for its node.
+type opener func(h Hello, l login.Login) (harness.Client, error)
+
+// A secured protocol is a built-in one. It takes the settings of TLS, and some further ones.
+type secured struct {
+	able     harness.Abilities
+	settings []string
+	open     opener
+	logins   sync.Map // by settings, so that clients share sessions and files are read once
+}
+
+func securable(able harness.Abilities, open opener, settings ...string) *secured {
+	return &secured{able: able, open: open, settings: append(settings, login.TLSSettings()...)}
+}
+
+var _ thirdparty.Securable = (*secured)(nil)
+
+func (s *secured) LoginSettings() []string { return s.settings }
+
+// Able also reports invalid settings, so that they end a run before it starts.
+func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
+	_, err := s.login(h)
+	return s.able, err
+}
+
+func (s *secured) Open(_ context.Context, h Hello) (harness.Client, error) {
+	l, err := s.login(h)
+	if err != nil {
+		return nil, err
+	}
+	return s.open(h, l.For(h.Node))
+}
+
+func (s *secured) login(h Hello) (login.Login, error) {
+	key := fmt.Sprintf("%q", h.Settings)
+	if l, known := s.logins.Load(key); known {
+		return l.(login.Login), nil
+	}
+	l, err := login.Parse(h.Settings)
+	if err == nil {
+		s.logins.Store(key, l)
+	}
+	return l, err
+}
+
+// led is a protocol whose clients can tell whether their node is the leader.
+type led struct{ *secured }
+
+func (l led) Leads(ctx context.Context, h Hello) (leads bool, err error) {
+	c, err := l.Open(ctx, h)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	return c.(interface {
+		Leads(context.Context) (bool, error)
+	}).Leads(ctx)
+}

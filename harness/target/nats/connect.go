@@ -1,0 +1,34 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"cartwheel/internal/target/login"
+)
+
+// connect opens a connection that does not reconnect, and logs in.
+func (o Options) connect(ctx context.Context) (*nats.Conn, error) {
+	limit := nats.DefaultTimeout
+	if end, ok := ctx.Deadline(); ok {
+		limit = max(time.Millisecond, time.Until(end))
+	}
+	options := []nats.Option{
+		nats.NoReconnect(), nats.Timeout(limit),
+		nats.UserInfo(o.Login.User, o.Login.Password), nats.Token(o.Login.Token),
+		// The default prints errors, which are in the history.
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
+	}
+	if config := o.Login.Config(o.Address); config != nil {
+		options = append(options, nats.Secure(config))
+	}
+	conn, err := nats.Connect("nats://"+o.Address, options...)
+	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired) ||
+		errors.Is(err, nats.ErrAuthRevoked) {
+		err = login.Refused(err)
+	}
+	return conn, err
+}

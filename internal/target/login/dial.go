@@ -1,0 +1,40 @@
+package login
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+
+	"cartwheel/harness"
+)
+
+// Config returns the TLS configuration for a node at host:port, or nil if TLS is not used.
+func (l Login) Config(address string) *tls.Config {
+	c := l.tls.Clone()
+	if c != nil && c.ServerName == "" {
+		c.ServerName, _, _ = net.SplitHostPort(address) // dialing reports an invalid address
+	}
+	return c
+}
+
+// Dial connects to a node whose protocol runs entirely within TLS, if that is used.
+func (l Login) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return l.Secure(ctx, conn, address)
+}
+
+// Secure does the TLS handshake on a connection, if TLS is used. It closes conn after an error.
+func (l Login) Secure(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
+	if l.tls == nil {
+		return conn, nil
+	}
+	secured := tls.Client(conn, l.Config(address))
+	if err := secured.HandshakeContext(ctx); err != nil {
+		_ = conn.Close() // the handshake's error says more
+		return nil, harness.NotDone(err)
+	}
+	return secured, nil
+}

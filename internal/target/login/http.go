@@ -1,0 +1,117 @@
+package login
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"cartwheel/harness"
+)
+
+// reasonMax limits how many bytes of a refusal are quoted.
+const reasonMax = 300
+
+// Transport returns one dedicated connection for HTTP. It uses TLS as the login says, although URLs
+// begin with http://.
+func (l Login) Transport() *http.Transport {
+	return &http.Transport{MaxConnsPerHost: 1, DisableCompression: true, DialContext: l.Dial}
+}
+
+// A Scheme says how a store takes credentials over HTTP.
+type Scheme struct {
+	// Add puts the credentials into a request. token is the login's own, or that of a session.
+	// Default: a bearer token or basic authentication.
+	Add func(r *http.Request, token string) error
+	// Open logs in with user and password, and returns the token of a session; optional.
+	Open func(ctx context.Context, c *http.Client) (token string, err error)
+}
+
+// HTTP returns a transport that adds the credentials to the requests of base, by default
+// [Login.Transport]. The statuses 401 and 403 become definite errors. Only after a 401 for a
+// session, which may have expired, it logs in and sends the request again.
+func (l Login) HTTP(base http.RoundTripper, s Scheme) http.RoundTripper {
+	if base == nil {
+		base = l.Transport()
+	}
+	if s.Add == nil {
+		s.Add = l.standard
+	}
+	if l.User == "" || l.Token != "" {
+		s.Open = nil
+	}
+	return &transport{l, base, s}
+}
+
+func (l Login) standard(r *http.Request, token string) error {
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	} else if l.User+l.Password != "" {
+		r.SetBasicAuth(l.User, l.Password)
+	}
+	return nil
+}
+
+type transport struct {
+	login  Login
+	base   http.RoundTripper
+	scheme Scheme
+}
+
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t.scheme.Open == nil {
+		return checked(t.send(r, t.login.Token))
+	}
+	// Clients share sessions: a login is slow, and may need a quorum that a read does not need.
+	if token, ok := t.login.sessions.Load(r.URL.Host); ok {
+		response, err := t.send(r, token.(string))
+		if err != nil || response.StatusCode != http.StatusUnauthorized {
+			return checked(response, err)
+		}
+		_ = Refusal(response) // frees the connection
+	}
+	token, err := t.scheme.Open(r.Context(), &http.Client{Transport: t.base})
+	if err != nil {
+		return nil, harness.NotDone(fmt.Errorf("log in: %w", err))
+	}
+	t.login.sessions.Store(r.URL.Host, token)
+	return checked(t.send(r, token))
+}
+
+// send sends a copy of a request, with credentials.
+func (t *transport) send(r *http.Request, token string) (_ *http.Response, err error) {
+	r = r.Clone(r.Context())
+	if r.GetBody != nil && r.Body != http.NoBody {
+		r.Body, err = r.GetBody()
+	}
+	if err := errors.Join(err, t.scheme.Add(r, token)); err != nil {
+		return nil, harness.NotDone(err)
+	}
+	return t.base.RoundTrip(r)
+}
+
+// CloseIdleConnections lets an [http.Client] close the connection.
+func (t *transport) CloseIdleConnections() {
+	(&http.Client{Transport: t.base}).CloseIdleConnections()
+}
+
+func checked(r *http.Response, err error) (*http.Response, error) {
+	if err == nil &&
+		(r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden) {
+		return nil, Refusal(r)
+	}
+	return r, err
+}
+
+// Refusal closes a response that refuses a login, and returns it as a definite error.
+func Refusal(r *http.Response) error {
+	reason, _ := io.ReadAll(io.LimitReader(r.Body, reasonMax)) // the status is enough
+	_ = r.Body.Close()
+	if len(reason) == reasonMax { // a part of a secret would not be masked
+		reason = reason[:max(0, bytes.LastIndexAny(reason, " \n\""))]
+	}
+	err := fmt.Errorf("status %d: %s", r.StatusCode, bytes.TrimSpace(reason))
+	return harness.NotDone(Refused(err))
+}

@@ -1,0 +1,156 @@
+package login
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+
+	"cartwheel/harness"
+)
+
+// The names of the settings.
+const (
+	User       = "user"
+	Password   = "password"
+	Token      = "token"
+	TLS        = "tls"
+	CAFile     = "ca-file"
+	CertFile   = "cert-file"
+	KeyFile    = "key-file"
+	ServerName = "server-name"
+)
+
+// TLSSettings lists the settings that every client takes.
+func TLSSettings() []string { return []string{TLS, CAFile, CertFile, KeyFile, ServerName} }
+
+// IsFile reports whether the value of a setting is a path.
+func IsFile(name string) bool { return name == CAFile || name == CertFile || name == KeyFile }
+
+// A Login says how a client connects to a node, and as whom.
+type Login struct {
+	User, Password, Token string
+	// Plain is set if the settings turn TLS off, rather than leave it to the client's default.
+	Plain bool
+
+	tls        *tls.Config // nil: no TLS
+	serverName string      // with its placeholders
+	sessions   *sync.Map   // session tokens by address, shared by all copies
+}
+
+// Parse reads the settings of a login, and the files that they name. It ignores other settings.
+func Parse(settings map[string]string) (l Login, err error) {
+	l = Login{
+		User: settings[User], Password: settings[Password], Token: settings[Token],
+		serverName: settings[ServerName], sessions: new(sync.Map),
+	}
+	implied := settings[CAFile]+settings[CertFile]+settings[KeyFile]+settings[ServerName] != ""
+	mode := settings[TLS]
+	switch mode {
+	case "off", "false":
+		l.Plain = true
+		return l, nil
+	case "":
+		if !implied {
+			return l, nil
+		}
+	case "on", "true", "verify-ca", "unverified":
+	default:
+		return l, fmt.Errorf("setting %s: %q is none of on, verify-ca, unverified, off", TLS, mode)
+	}
+	l.tls = &tls.Config{ServerName: l.serverName}
+	if l.tls.RootCAs, err = authorities(settings[CAFile]); err != nil {
+		return l, fmt.Errorf("setting %s: %w", CAFile, err)
+	}
+	if settings[CertFile]+settings[KeyFile] != "" {
+		pair, err := keyPair(settings[CertFile], settings[KeyFile])
+		if err != nil {
+			return l, fmt.Errorf("settings %s and %s: %w", CertFile, KeyFile, err)
+		}
+		// Go would withhold a certificate of an authority that the node does not list. The node
+		// would then report a missing certificate instead of a wrong one.
+		l.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return &pair, nil
+		}
+	}
+	l.tls.InsecureSkipVerify = mode == "verify-ca" || mode == "unverified"
+	if mode == "verify-ca" {
+		l.tls.VerifyConnection = signedBy(l.tls.RootCAs)
+	}
+	return l, nil
+}
+
+// For returns the login for one node. It replaces NODE and NUMBER in the server name by the node's
+// name and by the digits at its end.
+func (l Login) For(n harness.NodeID) Login {
+	if l.tls != nil {
+		name := string(n)
+		number := name[len(strings.TrimRight(name, "0123456789")):]
+		l.tls = l.tls.Clone()
+		l.tls.ServerName = strings.NewReplacer("NODE", name, "NUMBER", number).Replace(l.serverName)
+	}
+	return l
+}
+
+// signedBy returns a check of a node's certificate that accepts any name.
+func signedBy(roots *x509.CertPool) func(tls.ConnectionState) error {
+	return func(s tls.ConnectionState) error {
+		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+		for _, c := range s.PeerCertificates[1:] { // a client always gets at least one
+			o.Intermediates.AddCert(c)
+		}
+		if _, err := s.PeerCertificates[0].Verify(o); err != nil {
+			return &tls.CertificateVerificationError{Err: err}
+		}
+		return nil
+	}
+}
+
+// authorities returns the certificates in a file. Without a file it returns nil, which stands for
+// those of the system.
+func authorities(file string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := readPEM(file)
+	pool := x509.NewCertPool()
+	if err == nil && !pool.AppendCertsFromPEM(text) {
+		err = fmt.Errorf("%s has no certificate", file)
+	}
+	return pool, err
+}
+
+// keyPair reads a client certificate. Its key may be in the same file.
+func keyPair(certFile, keyFile string) (pair tls.Certificate, err error) {
+	if certFile == "" {
+		return pair, errors.New("the key needs its certificate")
+	}
+	cert, err := readPEM(certFile)
+	if err != nil {
+		return pair, err
+	}
+	keyFile = cmp.Or(keyFile, certFile)
+	key, err := readPEM(keyFile)
+	switch {
+	case err != nil:
+		return pair, err
+	case !bytes.Contains(key, []byte("PRIVATE KEY-----")):
+		return pair, fmt.Errorf("%s has no private key", keyFile)
+	case bytes.Contains(key, []byte("BEGIN ENCRYPTED")), bytes.Contains(key, []byte("4,ENCRYPTED")):
+		return pair, fmt.Errorf("%s is encrypted: decrypt it with \"openssl pkey\"", keyFile)
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+func readPEM(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if err == nil && !bytes.Contains(text, []byte("-----BEGIN ")) {
+		err = fmt.Errorf("%s is not in PEM format: convert it with openssl", file)
+	}
+	return bytes.TrimPrefix(text, []byte("\ufeff")), err
+}
