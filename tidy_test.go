@@ -122,7 +122,7 @@ var layers = map[string][]string{
 		"internal/checker/crash", "internal/cluster/monitor",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
-		"harness/generator", "internal/text/...", "internal/checker/uptime",
+		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
 	},
 	"harness/checker":          {"harness", "harness/checker/..."},
 	"harness/checker/story":    {"harness"},
@@ -320,6 +320,7 @@ var layers = map[string][]string{
 		"internal/checker/crash",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
+		"internal/text/plaintext",
 	},
 	"internal/workload/custom": {
 		"harness", "harness/bridge", "harness/checker/...", "harness/generator", "harness/runner",

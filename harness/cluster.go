@@ -25,6 +25,9 @@ type Cluster interface {
 	Stop(ctx context.Context) error
 }
 
+// ErrValueSize reports that a store accepts small values, but none of the run's size.
+var ErrValueSize = errors.New("the store refuses values of this size")
+
 // ErrEnded reports that a node should be serving, but its process has exited permanently.
 var ErrEnded = errors.New("the store ended")
 

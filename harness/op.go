@@ -31,6 +31,8 @@ const (
 	ReplicaRead = "replica-read" // reads one node's own copy, at the end of a run
 	// asks one node to check its invariants at the end of a run
 	Audit = "audit"
+	// reads a key of an earlier run on the same nodes, which wrote Value; Element is its seed
+	EarlierRead = "earlier-read"
 )
 
 // Functions that only some stores support. The reference store implements Add and Remove in its

@@ -52,7 +52,24 @@ type Terms struct {
 	Availability string `json:"availability,omitempty"`
 	// data that a replica has returned survives a crash of that node
 	DurableReplicas bool `json:"durable_replicas,omitempty"`
+
+	Traffic Traffic `json:"traffic,omitzero"`
 }
+
+// Traffic adjusts the operations of a workload. A zero field means the workload's default.
+type Traffic struct {
+	Writes int `json:"writes,omitempty"` // percentage of the operations that write
+	Keys   int `json:"keys,omitempty"`   // keys that are in use at the same time
+	// Bytes of each value in the store. The history has only the values' short identities.
+	ValueBytes int `json:"value_bytes,omitempty"`
+}
+
+// The fields of [Traffic], by the names of their flags.
+const (
+	AdjustWrites    = "writes"
+	AdjustKeys      = "keys"
+	AdjustValueSize = "value-size"
+)
 
 // ThirdParty reports whether the plan tests a third-party store. Only such plans have a
 // consistency model in their Terms.

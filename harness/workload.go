@@ -43,6 +43,11 @@ type Workload struct {
 	// the replicas disagree.
 	Unsettled func(ctx context.Context, h []Op) (keys []string)
 	Terms     Terms // for third-party stores
+	// Adjustable names the fields of Terms.Traffic that the workload follows, such as [AdjustKeys].
+	Adjustable []string
+	// WriteOnce is set if every key is a register that is written at most once. No late write can
+	// then change a key that has converged.
+	WriteOnce bool
 	// Control marks a workload that asks for more than the store guarantees. It tests the
 	// checkers, which must find it invalid.
 	Control bool

@@ -42,6 +42,9 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Trouble != nil {
 		res = troubled(res, rec.Trouble.Error())
 	}
+	if o.Series != nil && o.Workload.WriteOnce && (res.Verdict == harness.Valid || res.Thin) {
+		o.Series.remember(rec)
+	}
 	var stopped error
 	if rec.release != nil {
 		if stopped = rec.release(ctx, res); stopped != nil {
@@ -165,7 +168,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
 	}
 	if whole && len(w.Checkers) > 0 {
-		w.Checkers = withCrashes(w.Checkers, h)
+		w.Checkers = withEarlier(withCrashes(w.Checkers, h), h)
 	}
 	var doubts []string
 	if err := formed(h); err != nil {

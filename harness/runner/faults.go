@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +28,11 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	// order.
 	own := time.Duration(i)
 	delay, restart := r.restarts.before(f), r.restarts.of(f)
+	if restart != nil && i > 0 && r.enough(f.Start+delay) {
+		restart.delay, restart.skipped = delay, true
+		close(restart.done)
+		return
+	}
 	if restart != nil {
 		defer func() {
 			restart.delay = max(delay, r.now()-f.Stop)
@@ -86,6 +93,31 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	if restart != nil {
 		r.awaitClients(ctx, over)
 	}
+}
+
+// enough reports whether a fault that would begin at a time is to be skipped, see
+// [Options.FaultsUntil] and [Options.OpsUntil].
+func (r *run) enough(start time.Duration) bool {
+	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full()
+}
+
+// full reports whether the load has had its operations. Each has two lines.
+func (r *run) full() bool { return r.o.OpsUntil > 0 && r.journal.Len() >= 2*r.o.OpsUntil }
+
+// dropSkipped removes the skipped faults from the plan.
+func (r *run) dropSkipped() error {
+	if _, cut := r.restarts.cutEnd(); !cut {
+		return nil
+	}
+	r.rec.Plan.Schedule = slices.DeleteFunc(slices.Clone(r.rec.Plan.Schedule),
+		func(f harness.Fault) bool {
+			g := r.restarts.of(f)
+			return g != nil && g.skipped
+		})
+	if r.rec.Dir == "" {
+		return nil
+	}
+	return saveJSON(filepath.Join(r.rec.Dir, scheduleFile), r.rec.Plan.Schedule)
 }
 
 // roleEvery is the polling interval while no node has a fault's role.

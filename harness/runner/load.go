@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -47,6 +48,8 @@ func (r *run) load(ctx context.Context) error {
 	close(over)
 	faults.Wait()
 	s.join()
+	r.keyCount.Store(int64(len(r.keys)))
+	err = errors.Join(err, r.dropSkipped())
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := guarded(c.Close); err != nil {
 			r.problem("%v", err)
@@ -85,6 +88,30 @@ type thread struct {
 	op      *harness.Op   // the operation in flight, or nil
 	giveUp  time.Duration // when op is abandoned
 	stale   bool          // the membership has changed since its worker started
+
+	failures  int           // consecutive operations that did not succeed
+	restUntil time.Duration // it begins no operation before this time
+}
+
+// Requests to a dead node fail at once, so its clients would use up the rate, and the processors. A
+// thread therefore rests after consecutive failures, twice as long each time, until all threads
+// together would send only slowRate operations a second.
+const (
+	restFirst = 2 * time.Millisecond
+	slowRate  = 100 // also the rate after [Options.OpsUntil]
+)
+
+// rest decides how long a thread rests after an operation.
+func (s *scheduler) rest(th *thread, op harness.Op) {
+	if th.failures++; op.Kind == harness.OK {
+		th.failures = 0
+	}
+	switch most := time.Duration(len(s.threads)) * time.Second / slowRate; {
+	case s.full():
+		th.restUntil = op.Time + most
+	case th.failures > 1 && s.o.Recovery == Observed:
+		th.restUntil = op.Time + min(restFirst<<min(th.failures-2, 16), most)
+	}
 }
 
 // serve starts operations until the time is up, the generator is done, ctx ends or something
@@ -122,6 +149,9 @@ func (s *scheduler) end() time.Duration {
 	now := s.now()
 	delay, final := s.restarts.delay()
 	planned := s.o.Time + delay
+	if end, cut := s.restarts.cutEnd(); cut {
+		planned = min(planned, end)
+	}
 	switch {
 	case !final:
 		return max(planned, now+pendingEvery)
@@ -142,7 +172,7 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 	s.followMembers()
 	c := s.context(now)
 	if len(c.Free) == 0 {
-		s.wait(ctx, min(s.nextGiveUp(), s.end()))
+		s.wait(ctx, min(s.nextGiveUp(), s.nextRested(now), s.end()))
 		return false
 	}
 	var d harness.Draw
@@ -162,7 +192,7 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 		if d.At > now {
 			until = min(until, d.At)
 		}
-		s.wait(ctx, min(until, s.nextGiveUp()))
+		s.wait(ctx, min(until, s.nextGiveUp(), s.nextRested(now)))
 	case d.At > now:
 		s.wait(ctx, min(d.At, s.end(), s.nextGiveUp()))
 	default:
@@ -176,7 +206,7 @@ func (s *scheduler) context(now time.Duration) harness.GenContext {
 	c := harness.GenContext{Time: now, All: make([]int, len(s.threads)), Rand: s.rand}
 	for t, th := range s.threads {
 		c.All[t] = th.process
-		if th.op == nil {
+		if th.op == nil && now >= th.restUntil {
 			c.Free = append(c.Free, th.process)
 		}
 	}
@@ -271,6 +301,7 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 		s.err = err
 	}
 	th.op = nil
+	s.rest(th, op)
 	if op.Kind == harness.Info {
 		th.process += len(s.threads)
 	}
@@ -303,6 +334,17 @@ func (s *scheduler) nextGiveUp() time.Duration {
 	for _, th := range s.threads {
 		if th.op != nil {
 			next = min(next, th.giveUp)
+		}
+	}
+	return next
+}
+
+// nextRested returns when the next thread ends its rest, or a distant time if none rests.
+func (s *scheduler) nextRested(now time.Duration) time.Duration {
+	next := now + time.Hour
+	for _, th := range s.threads {
+		if th.restUntil > now {
+			next = min(next, th.restUntil)
 		}
 	}
 	return next

@@ -25,7 +25,11 @@ func (r *run) startMonitor(ctx context.Context) error {
 	if mask == nil {
 		mask = func(text string) string { return text }
 	}
-	m, err := monitor.Start(ctx, r.o.Cluster, r.o.Monitor.Rules, *r.epoch.Load(), mask)
+	since := monitor.Since{Time: *r.epoch.Load()}
+	if s := r.o.Series; s != nil && !s.observed.IsZero() { // a crash between two runs counts, too
+		since = monitor.Since{Time: s.observed, Continued: true}
+	}
+	m, err := monitor.Start(ctx, r.o.Cluster, r.o.Monitor.Rules, since, mask)
 	r.monitor.Store(m)
 	r.unrecorded.Store(m)
 	return err
@@ -40,6 +44,9 @@ func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
 		return
 	}
 	r.stoppedAt.Store(int64(r.now()))
+	if s := r.o.Series; s.Cluster() != nil {
+		s.observed = time.Now()
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), monitorLimit)
 	defer cancel()
 	var spares []harness.NodeID
@@ -122,7 +129,7 @@ func (r *run) saveData(ctx context.Context, res harness.Result) {
 // stopCluster stops the cluster, unless it is to be kept. It has its own time limit, because ctx
 // may have ended.
 func (r *run) stopCluster(ctx context.Context, running bool) error {
-	if r.o.Keep && running {
+	if running && (r.o.Keep || r.o.Series.Cluster() != nil) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.StopLimit)

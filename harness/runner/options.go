@@ -72,6 +72,12 @@ type Options struct {
 	// Overtime is how much longer than Time the load may last. On a busy machine faults start
 	// late, and must still overlap operations. Default: 0, which suits virtual time.
 	Overtime time.Duration
+	// FaultsUntil is the time in the load after which no further fault begins. A schedule stretches
+	// while the store recovers, so this bounds the run. Default: no limit.
+	FaultsUntil time.Duration
+	// OpsUntil is the number of operations after which no further fault begins, and clients slow
+	// down. It bounds the history of a saturating load. Default: no limit.
+	OpsUntil int
 	// PreviewEvery is the minimum interval between preliminary checks of the history during the
 	// load, for [Progress]. It needs Dir. Default: no such checks, which suits virtual time.
 	PreviewEvery time.Duration
@@ -82,6 +88,11 @@ type Options struct {
 	Dir     string    // where to make the run's folder; empty: nothing is written
 	Keep    bool      // leave the cluster running at the end
 	Journal io.Writer // gets a copy of the history while it is written; optional
+
+	// Series makes the run one of several on the same nodes; optional.
+	Series *Series
+	// Connect returns a target for the keys of an earlier run of the Series; optional.
+	Connect func(earlier harness.Plan) harness.Target
 
 	// Monitor has the run look for crashes of real nodes; optional.
 	Monitor *monitor.Options

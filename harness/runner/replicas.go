@@ -34,6 +34,8 @@ type finalReads struct {
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
 
+	ahead map[keyOnNode]answer // see [finalReads.readAhead]
+
 	invocation harness.Op       // held back until a damaged node's read succeeds
 	excused    []harness.NodeID // damaged nodes that have refused a read
 }
@@ -43,7 +45,8 @@ func (r *run) finalLimit() time.Duration {
 	if r.o.Recovery == Reported {
 		return r.o.FinalLimit
 	}
-	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit
+	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit +
+		time.Duration(r.keyCount.Load())*endForOp
 }
 
 // replicas reads every key on every replica, and rereads keys until they have converged or the
@@ -86,11 +89,11 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 
 // mayRegress reports whether converged keys may still change. An eventually consistent store may
 // deliver writes late after a fault, and without [harness.Quiescer] we cannot tell when it has
-// finished.
+// finished. In a [Series], later runs read keys that were written once.
 func (f *finalReads) mayRegress() bool {
 	_, asked := f.o.Target.(harness.Quiescer)
 	return !asked && f.o.Recovery == Observed && f.o.Workload.Unsettled != nil &&
-		len(f.rec.Plan.Schedule) > 0
+		len(f.rec.Plan.Schedule) > 0 && (!f.o.Workload.WriteOnce || f.o.Series == nil)
 }
 
 // converge reads all keys, and then those that have not converged, until none is left or the
@@ -133,12 +136,15 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 // readRound reads keys on all their replicas, and returns those that have not converged.
 func (f *finalReads) readRound(ctx context.Context, keys []string) (left []string, err error) {
 	f.round, f.failed = f.round[:0], make(map[harness.NodeID][]string)
-	f.failedLocal = make(map[harness.NodeID][]string)
+	f.failedLocal, f.ahead = make(map[harness.NodeID][]string), nil
 	for i, key := range keys {
 		if ctx.Err() != nil {
 			f.problem("%d keys were not read on their replicas within %v", len(keys)-i,
 				f.finalLimit())
 			return keys[i:], nil
+		}
+		if i%aheadKeys == 0 && len(keys) >= aheadKeys {
+			f.readAhead(ctx, keys[i:min(i+aheadKeys, len(keys))])
 		}
 		same, err := f.readKey(ctx, key)
 		if err != nil {
@@ -244,14 +250,12 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 		op.Kind, op.Error = done.Kind, done.Error
 		op.Siblings, op.Result = done.Siblings, done.Result
 	} else {
-		err := guarded(func() error {
-			attempt, cancel := context.WithTimeout(ctx, f.o.OpTimeout)
-			defer cancel()
-			got, err := f.reader.ReadReplica(attempt, f.o.Cluster, n, key)
-			op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
-			return err
-		})
-		op = harness.Complete(op, err)
+		got, ok := f.ahead[keyOnNode{key, n}]
+		if !ok {
+			got = f.ask(ctx, f.reader, n, key)
+		}
+		op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
+		op = harness.Complete(op, got.err)
 	}
 	if op.Kind == harness.OK {
 		delete(f.failed, n)

@@ -30,6 +30,7 @@ type restart struct {
 	planned time.Duration
 	done    chan struct{} // closed when the store serves again, or the wait is abandoned
 	delay   time.Duration // how much later than planned that was; valid once done is closed
+	skipped bool          // the fault did not begin, see [run.enough]; valid likewise
 }
 
 // expect selects the faults whose recovery the run waits for. With all set, for [Observed]
@@ -112,6 +113,22 @@ func (s *restarts) delay() (delay time.Duration, final bool) {
 		}
 	}
 	return delay, final
+}
+
+// cutTail is how long the load goes on after the last recovery, if faults were skipped.
+const cutTail = time.Second
+
+// cutEnd returns when the load may end, once all faults are over and some were skipped.
+func (s *restarts) cutEnd() (end time.Duration, cut bool) {
+	if _, final := s.delay(); !final {
+		return 0, false
+	}
+	for _, g := range s.all {
+		if cut = cut || g.skipped; !g.skipped {
+			end = max(end, g.planned+g.delay+cutTail)
+		}
+	}
+	return end, cut
 }
 
 const (

@@ -160,7 +160,8 @@ type run struct {
 	journal *history.Writer // all lines of the history
 	memory  *bytes.Buffer   // the journal's contents, if there is no folder
 
-	keys map[string]bool // keys that clients used
+	keys     map[string]bool // keys that clients used
+	keyCount atomic.Int64    // their number, once the load has ended
 
 	mu       sync.Mutex
 	problems []string // what went wrong with the run itself; makes the verdict unknown
@@ -229,7 +230,7 @@ func (r *run) unfinished() harness.Result {
 func (r *run) play(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 	r.board.enter(Starting, r.o.StartLimit, "starting "+r.rec.Plan.World)
-	started := r.o.Cluster.Start(ctx)
+	started := r.start(ctx)
 	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()
 	if started != nil {
 		return fmt.Errorf("start cluster: %w", started)
@@ -251,6 +252,7 @@ func (r *run) play(ctx context.Context) (err error) {
 	if ctx.Err() != nil {
 		return fmt.Errorf("load was interrupted: %w", context.Cause(ctx))
 	}
+	r.noteImpaired()
 	if err := r.settle(ctx); err != nil {
 		return err
 	}
@@ -279,6 +281,9 @@ func (r *run) retryOnNodes(ctx context.Context,
 			cancel()
 			if err == nil {
 				break
+			}
+			if errors.Is(err, harness.ErrValueSize) {
+				return err
 			}
 			if last == nil || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
 				last = err // keep the previous error if this one is only the timeout

@@ -127,7 +127,8 @@ func (r *run) most() time.Duration {
 		(o.Time + o.FaultLimit + o.StartLimit + o.ConvergeLimit)
 	audits := time.Duration(len(r.nodes)) * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
-		o.SettleLimit + r.finalLimit() + o.EqualLimit + audits + 3*o.StopLimit
+		o.SettleLimit + r.finalLimit() + o.EqualLimit + r.earlierLimit() +
+		audits + 3*o.StopLimit
 }
 
 // saveStacks saves the stacks of all goroutines of the harness.

@@ -100,13 +100,24 @@ func Includes(list, kind string) bool {
 
 // timing returns the durations of a run's faults. Each goes on for some seconds after the store has
 // noticed it. A short time to notice matters only to a claim of availability.
-func timing(gaps string, terms harness.Terms) schedule.Timing {
-	t, notice := schedule.Timing{Gaps: gaps}, terms.Pace.Notice
+// Times that the test gives come first.
+func (t Test) timing(terms harness.Terms) schedule.Timing {
+	timing, notice := schedule.Timing{Gaps: t.Gaps}, terms.Pace.Notice
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
 	if notice >= shortestFault || notice > 0 && claim.Claims() {
-		t.FaultMin, t.FaultMax = notice+3*time.Second, notice+6*time.Second
+		timing.FaultMin, timing.FaultMax = notice+3*time.Second, notice+6*time.Second
 	}
-	return t
+	if t.FaultTime > 0 {
+		mean := max(t.FaultTime, meanMin)
+		timing.FaultMin, timing.FaultMax = mean*2/3, mean*4/3
+	}
+	if t.GapTime > 0 {
+		mean := max(t.GapTime, meanMin)
+		timing.GapMin, timing.GapMax = mean*2/3, mean*4/3
+		timing.Head = min(max(mean, time.Second), 2*time.Second)
+		timing.Tail = timing.Head
+	}
+	return timing
 }
 
 const (
@@ -115,6 +126,8 @@ const (
 	shortestFault = 3 * time.Second
 	// faultMore is how much longer a run must be than the store's failure detection time.
 	faultMore = 15 * time.Second
+	// meanMin is the shortest --fault-time and --gap-time. It limits the length of a schedule.
+	meanMin = 10 * time.Millisecond
 )
 
 // loadTime extends the load if it is too short for a fault that the store detects. A default time
@@ -123,7 +136,7 @@ const (
 func loadTime(t Test, chosen bool, store string, notice time.Duration) (time.Duration, error) {
 	least := notice + faultMore
 	switch {
-	case notice < shortestFault || t.Time >= least || t.Nemesis == NoNemesis:
+	case notice < shortestFault || t.Time >= least || t.Nemesis == NoNemesis || t.FaultTime > 0:
 		return t.Time, nil
 	case !chosen:
 		return 2 * least, nil

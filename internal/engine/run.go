@@ -71,6 +71,9 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		}
 	}
 	w, badWorkload := env.Store.Workload(ctx, t, addresses)
+	if badWorkload == nil {
+		badWorkload = t.adjusts(w)
+	}
 	faults, pace := env.Faults, w.Terms.Pace
 	if chosenTime == 0 && w.Rest <= restMax {
 		t.Time = max(t.Time, 2*w.Rest)
@@ -84,7 +87,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		t.Nemesis = t.withUpgrade()
 		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
 	}
-	nemesis, badNemesis := Nemesis(t.Nemesis, t.Dir, timing(t.Gaps, w.Terms))
+	nemesis, badNemesis := Nemesis(t.Nemesis, t.Dir, t.timing(w.Terms))
 	observed, badRules := t.monitorOptions(info)
 	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults, badRules); err != nil {
 		return nil, err
@@ -186,8 +189,16 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 	waiter.started = r.Env.Running == nil
 	session.Waiting = waiter.waiting
 	o.Cluster, o.Target = c, r.Env.Store.Connect(session)
+	o.Connect = func(earlier harness.Plan) harness.Target {
+		s := r.Session
+		s.Workload, s.Clients = earlier.Workload, 1
+		s.Terms.Prefix, s.Terms.Traffic = earlier.Terms.Prefix, earlier.Terms.Traffic
+		return r.Env.Store.Connect(s)
+	}
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
-	o.Monitor = r.monitor
+	if o.Monitor = r.monitor; o.Series != nil {
+		o.PreviewEvery = 0 // the run is short, and nobody watches it
+	}
 	res, err := runner.Run(running, o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {

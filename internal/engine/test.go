@@ -42,10 +42,17 @@ type Test struct {
 	Workload    string  `json:"workload,omitempty"`    // default: the store's
 	Concurrency int     `json:"concurrency,omitempty"` // clients; default: twice the nodes
 	Rate        float64 `json:"rate,omitempty"`        // operations a second, in total
+	// see [harness.Traffic]; the size is text such as "4KB"
+	Writes    int    `json:"writes,omitempty"`
+	Keys      int    `json:"keys,omitempty"`
+	ValueSize string `json:"value_size,omitempty"`
 
 	Nemesis  string `json:"nemesis,omitempty"`  // see [Nemesis]; default "partition"
 	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]
 	Schedule string `json:"schedule,omitempty"` // file of faults to replay
+	// the mean length of a fault, and of the time from the store's recovery to the next fault
+	FaultTime time.Duration `json:"fault_time,omitempty"`
+	GapTime   time.Duration `json:"gap_time,omitempty"`
 
 	Seed uint64 `json:"seed"`
 	// of the load; default 30s, or more for a store that notices faults late
@@ -105,6 +112,8 @@ func (t Test) validate(s Info, running int) error {
 	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s", t.Gaps,
 		strings.Join(schedule.Gaps(), ", "))
 	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
+	p.Need(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)
+	p.Need(t.GapTime >= 0, "--gap-time %v: must be positive", t.GapTime)
 	p.Need(t.Nodes >= max(1, s.Least),
 		"%d nodes: the store keeps %d replicas of each key, so there must be at least as many",
 		t.Nodes, max(1, s.Least))

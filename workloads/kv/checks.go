@@ -20,7 +20,7 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 	if err := workload.Needs(t, append([]string{harness.Get}, functions...)); err != nil {
 		return c, err
 	}
-	c.Generator = operations(m, t.Promise)
+	c.Generator, c.Adjustable = operations(m, t), adjustable(m)
 	final, kept := property.FinalState{Type: data, Tombstones: t.Pace.Tombstones},
 		property.NoLostWrites
 	if t.Promise == harness.LastWriteWins {
@@ -103,7 +103,7 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 	}
 	parts := workload.Parts{Checks: verifying, Workload: harness.Workload{
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
-		Unsettled: unsettled,
+		Unsettled: unsettled, Adjustable: w.Adjustable,
 	}}
 	compareCopies(&parts, t, property.Register) // every put writes a unique value
 	return parts, nil

@@ -15,12 +15,28 @@ import (
 var registerWorkload = workload.Definition{
 	Name: "register", Things: "registers",
 	Doc: "every key is one value, which several clients write and read",
+	For: func(t harness.Terms) (workload.Parts, error) { return registers(t, register) },
+}
+
+var uniqueWorkload = workload.Definition{
+	Name: Unique, Things: "keys that are written once",
+	Doc: "every write has a new key, so that each lost write shows",
 	For: func(t harness.Terms) (workload.Parts, error) {
-		if t.Promise == harness.SiblingsKept {
-			return withSiblings(t, harness.Workload{Generator: operations(register, t.Promise)})
-		}
-		return withoutSiblings(t, register, property.Register, harness.Put)
+		p, err := registers(t, unique)
+		p.WriteOnce = true
+		return p, err
 	},
+}
+
+// registers returns a workload of puts and gets.
+func registers(t harness.Terms, m model) (workload.Parts, error) {
+	if t.Promise != harness.SiblingsKept {
+		return withoutSiblings(t, m, property.Register, harness.Put)
+	}
+	// Without --keys: only the clients of a group pass contexts, and blind puts pile up siblings.
+	return withSiblings(t, harness.Workload{
+		Generator: operations(m, t), Adjustable: adjustable(unique),
+	})
 }
 
 var casRegisterWorkload = workload.Definition{

@@ -40,6 +40,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 		return p, err
 	}
 	p.Generator, p.Events = deletions(t), property.DeleteEvents()
+	p.Adjustable = []string{harness.AdjustValueSize}
 	if t.Pace.Tombstones > 0 {
 		p.Rest = t.Pace.Tombstones + restSpread
 	}

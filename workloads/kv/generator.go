@@ -22,8 +22,10 @@ const (
 	defaultRate      = 150 // operations a second, all clients together
 	// keysRate is the default rate if each write needs its own key. It is low, because every key
 	// is read at the end.
-	keysRate  = 40
-	amountMax = 5 // largest number that is added to a counter at once
+	keysRate    = 40
+	uniqueRate  = 200  // the default of the unique workload
+	uniqueReads = 1000 // reads of unique keys choose among so many of the latest
+	amountMax   = 5    // largest number that is added to a counter at once
 )
 
 // A model says what a key is used for.
@@ -36,23 +38,21 @@ const (
 	keySet            // a set with a key for each element, written once
 	count             // a counter with an operation to add a number
 	list
+	unique // every write has a new key
 )
 
 var prefixes = map[model]string{
 	register: "r", casRegister: "r", set: "s", keySet: "s", count: "c",
-	list: "l",
+	list: "l", unique: "u",
 }
 
 // operations returns a generator that divides the threads into groups of up to five. Each group
 // uses one key at a time.
-func operations(m model, p harness.Promise) func(harness.Setup) harness.Generator {
+func operations(m model, t harness.Terms) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		rate := defaultRate
-		if m == keySet {
-			rate = keysRate
-		}
+		rate := cmp.Or(map[model]int{keySet: keysRate, unique: uniqueRate}[m], defaultRate)
 		most := opsMax
-		switch {
+		switch p := t.Promise; {
 		case m != register:
 		case p == harness.SessionOrder:
 			most = opsSession
@@ -60,19 +60,31 @@ func operations(m model, p harness.Promise) func(harness.Setup) harness.Generato
 			most = opsFew
 		}
 		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, genState{
-			model: m,
-			most:  most,
+			model: m, most: most, traffic: t.Traffic,
 		})
 	}
 }
 
+// adjustable returns the parts of [harness.Traffic] that the operations of a model follow.
+func adjustable(m model) []string {
+	switch m {
+	case register, casRegister:
+		return []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
+	case unique, keySet:
+		return []string{harness.AdjustWrites, harness.AdjustValueSize}
+	}
+	return []string{harness.AdjustWrites, harness.AdjustKeys}
+}
+
 // A genState is the state of all groups. It is immutable: shared data is copied before it changes.
 type genState struct {
-	model  model
-	most   int // maximum operations per key
-	groups []group
-	keys   int // keys so far; the number of the next one
-	values int // values written or added so far
+	model   model
+	most    int // maximum operations per key
+	traffic harness.Traffic
+	groups  []group
+	ops     int // operations so far
+	keys    int // keys so far; the number of the next one
+	values  int // values written or added so far
 }
 
 // A group is the clients that share a key.
@@ -101,21 +113,51 @@ func (g genState) ready(c harness.GenContext) genState {
 	return g
 }
 
+// choose returns the group whose key a thread uses next, and counts the operation.
+//
+// With more keys than groups, it draws a key from all of them instead. They are replaced together,
+// when each has had a few operations on average.
+func (g genState) choose(c harness.GenContext, thread int) (genState, *group) {
+	g.ops++
+	if n := g.traffic.Keys; n > len(g.groups) {
+		first := g.ops / (n * opsFew) * n
+		return g, &group{key: fmt.Sprintf("%s-%d", prefixes[g.model], first+c.Rand.IntN(n))}
+	}
+	own := &g.groups[thread%len(g.groups)]
+	if own.ops >= g.most || own.indeterminate >= indeterminateMax {
+		g, *own = g.fresh()
+	}
+	own.ops++
+	return g, own
+}
+
+// reads draws whether the next operation is a read.
+func (g genState) reads(c harness.GenContext) bool {
+	if g.traffic.Writes == 0 {
+		return c.Rand.IntN(2) == 0
+	}
+	return c.Rand.IntN(100) >= g.traffic.Writes
+}
+
 func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	g = g.ready(c)
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
-	at := thread % len(g.groups)
-	if own := g.groups[at]; own.ops >= g.most || own.indeterminate >= indeterminateMax {
-		var next group
-		g, next = g.fresh()
-		g.groups[at] = next
-	}
-	own := &g.groups[at]
-	own.ops++
+	var own *group
+	g, own = g.choose(c, thread)
 	op := harness.Op{Process: process, Key: own.key}
-	reads := c.Rand.IntN(2) == 0
+	reads := g.reads(c)
 	switch g.model {
+	case unique:
+		op.F = harness.Get
+		n := g.values
+		if reads && n > 0 {
+			n -= c.Rand.IntN(min(n, uniqueReads))
+		} else {
+			g.values, n = n+1, n+1
+			op.F, op.Value = harness.Put, fmt.Sprintf("v%d", n)
+		}
+		op.Key = prefixes[unique] + strconv.Itoa(n)
 	case register, casRegister:
 		if reads {
 			op.F = harness.Get
@@ -155,6 +197,9 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 // Update remembers recent values and tokens, and counts writes of unknown outcome.
 func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
+		return g
+	}
+	if g.model == unique {
 		return g
 	}
 	g = g.ready(c)

@@ -221,7 +221,7 @@ func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 		{"set", harness.EventuallyOne, "get put", false, ""},
 		{
 			"counter", harness.EventuallyOne, "get put", false,
-			"counter needs clients that do add; it can have register, set",
+			"counter needs clients that do add; it can have register, unique, set",
 		},
 		{
 			"set", harness.EventuallyOne, "get", false,

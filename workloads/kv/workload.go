@@ -13,6 +13,7 @@ import (
 var all = []workload.Definition{
 	registerWorkload,
 	casRegisterWorkload,
+	uniqueWorkload,
 	deleteWorkload,
 	setWorkload,
 	counterWorkload,
@@ -21,6 +22,17 @@ var all = []workload.Definition{
 	transaction.ListAppend,
 	transaction.Register,
 	transaction.Bank,
+}
+
+// Unique is the workload in which every write has a new key.
+const Unique = "unique"
+
+// ForClients returns the name by which clients know a workload. To them, unique keys are registers.
+func ForClients(name string) string {
+	if name == Unique {
+		return registerWorkload.Name
+	}
+	return name
 }
 
 // Names lists the names of all workloads.

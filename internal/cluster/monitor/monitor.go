@@ -33,30 +33,38 @@ const (
 // A Monitor observes a cluster from Start until Finish.
 type Monitor struct {
 	Sources
-	rules   crash.Rules
-	mask    func(string) string
-	began   time.Time
-	ahead   time.Duration
-	nodes   []harness.NodeID
-	spool   string // a temporary folder
-	stop    func()
-	polling sync.WaitGroup
-	polled  map[harness.NodeID][]*polledLog
-	watches map[harness.NodeID]*processWatch
+	rules     crash.Rules
+	mask      func(string) string
+	began     time.Time
+	continued bool // see [Since]
+	ahead     time.Duration
+	nodes     []harness.NodeID
+	spool     string // a temporary folder
+	stop      func()
+	polling   sync.WaitGroup
+	polled    map[harness.NodeID][]*polledLog
+	watches   map[harness.NodeID]*processWatch
 
 	mu     sync.Mutex // guards what follows, never a wait
 	events []Event
 	broken error // why Events has ended early
 }
 
-// Start begins to observe a cluster that has been started. Only what is logged after began counts.
+// Since says from when on logs and exits count.
+type Since struct {
+	time.Time
+	Continued bool // an earlier monitor has read what the nodes' log files hold
+}
+
+// Start begins to observe a cluster that has been started. Only what is logged since then counts.
 // mask removes secrets from a text. It returns nil if the cluster has nothing to observe.
-func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, began time.Time,
+func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, since Since,
 	mask func(string) string,
 ) (*Monitor, error) {
 	m := &Monitor{
-		Sources: SourcesOf(c), rules: rules, mask: mask, began: began, nodes: c.Nodes(),
-		polled: map[harness.NodeID][]*polledLog{}, watches: map[harness.NodeID]*processWatch{},
+		Sources: SourcesOf(c), rules: rules, mask: mask, began: since.Time, nodes: c.Nodes(),
+		continued: since.Continued,
+		polled:    map[harness.NodeID][]*polledLog{}, watches: map[harness.NodeID]*processWatch{},
 	}
 	if m.Stamped == nil && m.Log == nil && m.Process == nil && len(rules.Logs) == 0 {
 		return nil, nil
@@ -90,7 +98,8 @@ func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, began time
 func (m *Monitor) pollsOf(n harness.NodeID) (polls []func(context.Context)) {
 	add := func(name, what string, fetch Fetch) {
 		l := &polledLog{
-			name: name, what: what, node: n, fetch: fetch, since: m.began, fresh: m.Data != nil,
+			name: name, what: what, node: n, fetch: fetch, since: m.began,
+			fresh: m.Data != nil && !m.continued,
 			spool: fmt.Sprintf("%s/%d-%d", m.spool, slices.Index(m.nodes, n), len(m.polled[n])),
 		}
 		m.polled[n], polls = append(m.polled[n], l), append(polls, l.poll)

@@ -33,7 +33,7 @@ var mask = strings.NewReplacer("hunter2", "***").Replace
 func observe(t *testing.T, s Sources) (dir, incidents string) {
 	dir, began := t.TempDir(), time.Now()
 	c := observed{fixed.New(map[harness.NodeID]string{"n1": ""}), s}
-	m, err := Start(t.Context(), c, crash.Rules{}, began, mask)
+	m, err := Start(t.Context(), c, crash.Rules{}, Since{Time: began}, mask)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,6 +46,15 @@ var Table = []Option{
 		Usage: "distribution of the times between faults: " + strings.Join(schedule.Gaps(), ", "),
 	},
 	{
+		Name: "fault-time", Field: "FaultTime", Group: Load, In: Compare | Hunt, Typed: true,
+		Usage: "mean length of a fault; 100ms restarts a killed node at once (default: a few " +
+			"seconds more than --notice)",
+	},
+	{
+		Name: "gap-time", Field: "GapTime", Group: Load, In: Compare | Hunt, Typed: true,
+		Usage: "mean time from the store's recovery to the next fault of a kind (default 3s)",
+	},
+	{
 		Name: "cluster", Field: "Cluster", Group: Store, In: Compare, Default: "docker",
 		Usage: "where the nodes run: docker, sim, sim-grpc, sim-ties, k8s; only the reference " +
 			"store can be simulated",
@@ -152,6 +161,21 @@ var Table = []Option{
 	{
 		Name: "rate", Field: "Rate", Group: Load, In: All,
 		Usage: "operations per second, of all clients together (default: the workload's)",
+	},
+	{
+		Name: harness.AdjustWrites, Field: "Writes", Group: Load, In: Compare | Hunt, Typed: true,
+		Usage: "percentage of a third-party store's operations that write (default 50)",
+	},
+	{
+		Name: harness.AdjustKeys, Field: "Keys", Group: Load, In: Compare | Hunt, Typed: true,
+		Usage: "keys of a third-party store that are in use at a time (default and minimum: one " +
+			"for five clients)",
+	},
+	{
+		Name: harness.AdjustValueSize, Field: "ValueSize", Group: Load, In: Compare | Hunt,
+		Typed: true,
+		Usage: "size of the values in a third-party store, such as 64KB; reads verify their " +
+			"content (default: a few bytes)",
 	},
 	{
 		Name: "set", Field: "Settings", Group: Store, In: Sim | Hunt, Typed: true, List: true,

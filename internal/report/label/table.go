@@ -20,6 +20,7 @@ var checkers = map[string]string{
 	"linearizable":     "linearizability (Porcupine)",
 	"list-append":      "list consistency",
 	"liveness":         "liveness",
+	"earlier":          "durability of earlier runs",
 	"local-copies":     "convergence (local copies)",
 	"lost-writes":      "durability",
 	"mvr":              "multi-value register semantics",

@@ -1,0 +1,124 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+const (
+	earlierKeys = 100 // that a [Series] remembers of one run
+	earlierRuns = 16  // of which it remembers keys: the first, and the latest
+)
+
+// An earlierRun has keys that were written once, and that every node showed at its end.
+type earlierRun struct {
+	plan harness.Plan
+	puts []harness.Op
+}
+
+// remember keeps a sample of a valid run's acknowledged writes.
+func (s *Series) remember(rec *Recording) {
+	var acked []int
+	for i, op := range rec.History {
+		if op.Process >= 0 && op.F == harness.Put && op.Kind == harness.OK {
+			acked = append(acked, i)
+		}
+	}
+	e, n := earlierRun{plan: rec.Plan}, min(len(acked), earlierKeys)
+	for i := range n {
+		op := rec.History[acked[i*len(acked)/n]]
+		e.puts = append(e.puts, harness.Op{Key: op.Key, Value: op.Value})
+	}
+	if s.earlier = append(s.earlier, e); len(s.earlier) > earlierRuns {
+		s.earlier = slices.Delete(s.earlier, 1, 2)
+	}
+}
+
+// earlierLimit is how long the reads of earlier runs' keys may take.
+func (r *run) earlierLimit() time.Duration { return r.o.FinalLimit + 2*r.o.ConvergeLimit }
+
+// readEarlier reads the keys of the series' first run again, and those of another one. Compaction
+// and snapshots have had time to touch them. It returns only journal errors.
+func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) error {
+	s := r.o.Series
+	if s == nil || len(s.earlier) == 0 || r.o.Connect == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.earlierLimit())
+	defer cancel()
+	nodes, err := current.Replicas(ctx, r.o.Cluster, "") // it knows of membership changes
+	if err != nil {
+		r.problem("the nodes that hold the keys of earlier runs are not known: %v", err)
+		return nil
+	}
+	runs := s.earlier[:1:1]
+	if others := s.earlier[1:]; len(others) > 0 {
+		runs = append(runs, others[Stream(r.o.Seed, "earlier").IntN(len(others))])
+	}
+	deadline := r.now() + r.o.ConvergeLimit
+	for _, e := range runs {
+		if err := r.readRun(ctx, e, nodes, deadline); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readRun reads the keys of an earlier run, and again those that no node shows, until a deadline.
+func (r *run) readRun(ctx context.Context, e earlierRun, nodes []harness.NodeID,
+	deadline time.Duration,
+) error {
+	target := r.o.Connect(e.plan)
+	if c, ok := target.(io.Closer); ok {
+		defer func() { _ = guarded(c.Close) }() // it has only read
+	}
+	reader, ok := target.(harness.ReplicaReader)
+	for left := e.puts; ok; {
+		failures, missing := map[harness.NodeID]int{}, []harness.Op(nil)
+		for _, put := range left {
+			shown := false
+			for _, n := range nodes {
+				if failures[n] >= failuresMax {
+					continue
+				}
+				op := harness.Op{
+					Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.EarlierRead,
+					Phase: harness.Final, Node: n, Key: e.plan.Terms.Prefix + put.Key,
+					Value: put.Value, Element: fmt.Sprint(e.plan.Seed),
+				}
+				if _, err := r.journal.Append(op); err != nil {
+					return err
+				}
+				a := r.ask(ctx, reader, n, put.Key)
+				if op.Kind, op.Siblings = harness.OK, a.Siblings; a.err != nil {
+					op.Kind, op.Error = harness.Fail, a.err.Error()
+					failures[n]++
+				}
+				if _, err := r.journal.Append(op); err != nil {
+					return err
+				}
+				shown = shown || property.ShowsEarlier(op)
+			}
+			if !shown {
+				missing = append(missing, put)
+			}
+		}
+		left = missing
+		ok = len(left) > 0 && r.now() < deadline && sleep(ctx, r.o.ConvergeLimit/6)
+	}
+	return nil
+}
+
+// withEarlier adds the checker of earlier runs' keys, if the history has reads of them.
+func withEarlier(checkers []harness.Checker, h []harness.Op) []harness.Checker {
+	if !slices.ContainsFunc(h, func(op harness.Op) bool { return op.F == harness.EarlierRead }) {
+		return checkers
+	}
+	return append(slices.Clip(checkers), property.Earlier())
+}

@@ -1,0 +1,70 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A Series is consecutive runs on the same nodes, each on its own keys. Later runs read some keys
+// of earlier ones again. Start a new series after a run that found an anomaly or left damage. It is
+// not safe for concurrent use.
+type Series struct {
+	// Keep leaves the cluster running from one run to the next, until Stop. Otherwise each run
+	// starts and stops its cluster, as for nodes that somebody else runs.
+	Keep bool
+
+	cluster  harness.Cluster
+	observed time.Time // up to when the nodes' logs and processes have been checked
+	earlier  []earlierRun
+	impaired bool
+}
+
+// Cluster returns the running cluster that the next run must use, or nil if there is none.
+func (s *Series) Cluster() harness.Cluster {
+	if s == nil {
+		return nil
+	}
+	return s.cluster
+}
+
+// Impaired reports whether a run has gone on without a node, as it may for a damaged one. The next
+// run needs new nodes.
+func (s *Series) Impaired() bool { return s.impaired }
+
+// noteImpaired tells the series about the nodes that the run has done without.
+func (r *run) noteImpaired() {
+	for _, n := range r.nodes {
+		if _, overdue := r.restarts.overdue.Load(n); r.o.Series != nil && (overdue || r.damaged(n)) {
+			r.o.Series.impaired = true
+		}
+	}
+}
+
+// Stop stops the cluster, if one is running, and forgets the earlier runs. An error is
+// [ErrNotCleanedUp].
+func (s *Series) Stop(ctx context.Context) error {
+	c := s.cluster
+	if *s = (Series{Keep: s.Keep}); c == nil {
+		return nil
+	}
+	if err := c.Stop(context.WithoutCancel(ctx)); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotCleanedUp, err)
+	}
+	return nil
+}
+
+// start starts the run's cluster, unless an earlier run has left it running.
+func (r *run) start(ctx context.Context) error {
+	s := r.o.Series
+	if s.Cluster() != nil {
+		return nil
+	}
+	err := r.o.Cluster.Start(ctx)
+	if err == nil && s != nil && s.Keep {
+		s.cluster = r.o.Cluster
+	}
+	return err
+}

@@ -1,0 +1,106 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/story"
+)
+
+// Earlier checks the lines of [harness.EarlierRead]. Each key was written once, and every node has
+// shown it. So a key is lost if no node shows it any more, and no node may show another value. In
+// a linearizable store every node that answers must show it.
+func Earlier() harness.Checker { return earlier{} }
+
+type earlier struct{ everyRead bool }
+
+func (earlier) Name() string { return "earlier" }
+
+// Brief tells the checker the consistency model.
+func (earlier) Brief(p harness.Plan) harness.Checker {
+	model := p.Terms.Promise
+	return earlier{model == harness.Linearizable || model == harness.StrictSerializable}
+}
+
+// ShowsEarlier reports whether a completed [harness.EarlierRead] has found the key's value.
+func ShowsEarlier(read harness.Op) bool {
+	return read.Kind == harness.OK && slices.ContainsFunc(index.Live(read.Siblings),
+		func(s harness.Sibling) bool { return s.Value == read.Value })
+}
+
+func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
+	reads := make(map[string][]harness.Op)
+	for _, op := range h {
+		if op.F == harness.EarlierRead && op.Process < 0 && op.Kind != harness.Invoke {
+			reads[op.Key] = append(reads[op.Key], op)
+		}
+	}
+	found := finding.Collect(finding.Terms{}, replica.LostWrite, causality.Phantom,
+		replica.StaleReplica)
+	var unread []harness.Op
+	for _, key := range slices.Sorted(maps.Keys(reads)) {
+		answers := slices.DeleteFunc(slices.Clone(reads[key]), func(op harness.Op) bool {
+			return op.Kind != harness.OK
+		})
+		if len(answers) == 0 {
+			unread = append(unread, reads[key][0])
+		} else if kind, wrong := e.classify(answers); kind != "" {
+			found.Add(kind, 0, func() harness.Anomaly { return explainEarlier(wrong) })
+		}
+	}
+	var doubts []string
+	if len(unread) > 0 {
+		doubts = append(doubts, fmt.Sprintf("%s of earlier runs could not be read (%q)",
+			story.Count(len(unread), "key", "keys"), unread[0].Error))
+	}
+	all := story.Count(len(reads), "key", "keys") + " of earlier runs"
+	return conclude(found, all, doubts, map[string]float64{"keys": float64(len(reads))},
+		clause{replica.LostWrite, "of " + all + " were lost on all nodes"},
+		clause{causality.Phantom, "of " + all + " showed something that was never written"},
+		clause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
+}
+
+// classify returns the kind of anomaly in the answers about a key, if any, and those that show it.
+func (e earlier) classify(answers []harness.Op) (kind string, wrong []harness.Op) {
+	for _, op := range answers {
+		other := func(s harness.Sibling) bool { return s.Value != op.Value }
+		if slices.ContainsFunc(index.Live(op.Siblings), other) {
+			return causality.Phantom, []harness.Op{op}
+		}
+		known := func(w harness.Op) bool { return w.Node == op.Node }
+		if !ShowsEarlier(op) && !slices.ContainsFunc(wrong, known) {
+			wrong = append(wrong, op)
+		}
+	}
+	switch {
+	case !slices.ContainsFunc(answers, ShowsEarlier):
+		return replica.LostWrite, wrong
+	case e.everyRead && len(wrong) > 0:
+		return replica.StaleReplica, wrong
+	}
+	return "", nil
+}
+
+func explainEarlier(wrong []harness.Op) harness.Anomaly {
+	first := wrong[0]
+	a := harness.Anomaly{Key: first.Key, Element: first.Value, Story: []string{fmt.Sprintf(
+		"The earlier run with seed %s wrote %s to key %s, and every node showed it at its end.",
+		first.Element, story.Value(first.Value), first.Key)}}
+	for _, op := range wrong {
+		shown := "nothing"
+		if live := index.Live(op.Siblings); len(live) > 0 {
+			shown = story.Siblings(live)
+		}
+		a.Ops = append(a.Ops, op.Index)
+		a.Story = append(a.Story, fmt.Sprintf("%s now shows %s (op %d at %s).", op.Node, shown,
+			op.Index, story.Time(op.Time)))
+	}
+	return a
+}
