@@ -298,7 +298,7 @@ var layers = map[string][]string{
 	"internal/search": {
 		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
 		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
-		"harness/report", "harness/runner",
+		"harness/report", "harness/runner", "harness/shrink/trial", "internal/engine", "nemesis", "workloads/kv",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",

@@ -181,6 +181,7 @@ func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 			plan = d.avoidFragileNodes(plan, nodes)
 		}
 	}
+	plan = damageBeforePromotion(plan)
 	plan = keepLinksOpen(plan, nodes)
 	return schedule.Merge(plan)
 }

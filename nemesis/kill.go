@@ -73,6 +73,10 @@ var kills = Kind{
 		optIn("Kubernetes deletes a pod", one.fault(podDeleted, terminated)),
 		optIn("Kubernetes evicts a pod from its cordoned machine",
 			one.fault(podDrained, terminated)),
+		optIn("one, and again while it starts", one.fault(recovery, nil)),
+		sequence(behind, "one falls far behind; another is killed as it returns"),
+		sequence(Promote, "the only node with all writes among those that restart must lead"),
+		sequence(absent, "one stays down while the others, which hold its hints, are killed in turn"),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Kill{Names: names, Timing: t}
@@ -104,6 +108,7 @@ func (k *Kill) Check(c harness.Cluster) error {
 // Plan schedules kills one at a time. A rolling kill becomes one fault for each node.
 func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var plan []harness.Fault
+	var busy time.Duration // until when a sequence lasts
 	names := k.Names
 	if k.upgrading {
 		if plan, names = planUpgrade(r, nodes, span), k.besideUpgrade(nodes); len(names) == 0 {
@@ -112,6 +117,12 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	}
 	for _, f := range kills.plus(listed(names, nodes)).draw(r, nodes, span, k.Timing, names) {
 		switch {
+		case f.Start < busy:
+			continue
+		case IsSequence(KillKind, f.Name):
+			f.Stop = max(f.Stop, min(f.Start+sequenceMin, span-sequenceGap))
+			plan, busy = append(plan, planSequence(r, f)...), f.Stop+sequenceGap
+			continue
 		case f.Name == "rolling" || f.Name == upgradeName:
 			r.Shuffle(len(f.Nodes), func(i, j int) {
 				f.Nodes[i], f.Nodes[j] = f.Nodes[j], f.Nodes[i]
@@ -256,6 +267,9 @@ func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	}
 	var errs []error
 	for _, n := range f.Nodes {
+		if f.Name == recovery && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
+			killWhileStarting(ctx, pr, cl, n, f)
+		}
 		if err := startAgain(ctx, reg, cl, n, f.ID); err != nil {
 			pr.problem("%s was not started: %v", n, err)
 			errs = append(errs, fmt.Errorf("start %s: %w", n, err))

@@ -51,6 +51,11 @@ func Kinds() []Kind { return slices.Clone(kinds) }
 func SimulatedKinds() []Kind {
 	simulated := slices.DeleteFunc(Kinds(), func(k Kind) bool { return k.Name == PowerKind })
 	for i, k := range simulated {
+		if k.Name == KillKind {
+			simulated[i].Faults = slices.DeleteFunc(slices.Clone(k.Faults), func(m schedule.Maker) bool {
+				return m.Name == recovery || IsSequence(KillKind, m.Name)
+			})
+		}
 		if k.Name == DiskKind {
 			simulated[i].Faults = slices.DeleteFunc(slices.Clone(k.Faults), replacesDisk)
 		}

@@ -11,7 +11,7 @@ import (
 
 // final reads every key on every replica, audits the nodes and writes the end of the history.
 func (r *run) final(ctx context.Context) error {
-	r.board.enter(harness.Final, cmp.Or(r.o.ConvergeLimit, r.o.FinalLimit),
+	r.board.enter(harness.Final, cmp.Or(r.o.ConvergeLimit, r.o.FinalLimit)+r.forKeys(),
 		fmt.Sprintf("reading %d keys on their replicas", len(r.keys)))
 	end := harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: EndOp,

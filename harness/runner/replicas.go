@@ -45,8 +45,15 @@ func (r *run) finalLimit() time.Duration {
 	if r.o.Recovery == Reported {
 		return r.o.FinalLimit
 	}
-	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit +
-		time.Duration(r.keyCount.Load())*endForOp
+	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit + r.forKeys()
+}
+
+// forKeys is the further time for the final reads of a third-party store's keys, if there are many.
+func (r *run) forKeys() time.Duration {
+	if n := r.keyCount.Load(); r.o.Recovery == Observed && n >= aheadKeys {
+		return time.Duration(n) * endForOp
+	}
+	return 0
 }
 
 // replicas reads every key on every replica, and rereads keys until they have converged or the

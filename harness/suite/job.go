@@ -182,5 +182,5 @@ func nodesAt(list string) (harness.Cluster, error) {
 // runName returns a name that is unique among live runs on this machine: a timestamp and the
 // process ID.
 func runName() string {
-	return fmt.Sprintf("%s-%d", time.Now().UTC().Format("20060102T150405.000"), os.Getpid())
+	return fmt.Sprintf("%s-%d", time.Now().UTC().Format("20060102T150405.000000"), os.Getpid())
 }

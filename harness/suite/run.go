@@ -63,6 +63,8 @@ type prepared struct {
 	job   job
 	store target.Store
 	hooks Hooks
+
+	rounds *Rounds // nil for a run on its own
 }
 
 // prepare validates a job and resolves its names. In the resulting test, secrets are replaced by
@@ -112,7 +114,7 @@ func (j job) prepare(ctx context.Context, h Hooks) (p prepared, err error) {
 		return p, err
 	}
 	started(run)
-	p = prepared{run, j, store, h}
+	p = prepared{Run: run, job: j, store: store, hooks: h}
 	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
 		terms.Settings, run.Env.Pages = p.storedSettings(terms.Settings), p.writeStorePage
 	}

@@ -17,6 +17,7 @@ func (p prepared) on(ctx context.Context, c harness.Cluster, prepare []string) (
 	error,
 ) {
 	p.Session.Shell = p.job.shell(c)
+	p.rounds.adopt(p, c)
 	return p.On(ctx, c, prepare)
 }
 

@@ -23,6 +23,8 @@ const (
 	// gapLive is the minimum length of a fault, or of a pause between faults, because real nodes
 	// take time to react.
 	gapLive = time.Second
+	// gapRapid replaces it for a run that had shorter faults.
+	gapRapid = 50 * time.Millisecond
 )
 
 // A live trial runs shrinking cases on real nodes. It repeats a stored run with the faults and the
@@ -32,6 +34,7 @@ type live struct {
 	s             Shrinking
 	job           job
 	checker, kind string
+	gap           time.Duration  // gapLive or gapRapid
 	attemptsMax   int            // maximum runs per case
 	runs          int            // so far
 	shown         harness.Result // the last run that showed the anomaly
@@ -56,6 +59,9 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
 		out.Checker, out.Kind, out.From)
 	l := &live{s: s, job: k, checker: out.Checker, kind: out.Kind, attemptsMax: runsMax}
+	if l.gap = gapLive; k.FaultTime > 0 && k.FaultTime < gapLive {
+		l.gap = gapRapid
+	}
 	defer l.link()()
 	out.Outcome, err = l.search(ctx, c)
 	out.Outcome.Tries, out.Result, out.Chances = l.runs, l.shown, l.attemptsMax
@@ -65,7 +71,7 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 // search repeats the run as it is, then looks for a smaller one.
 func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error) {
 	if l.s.Budget > 0 {
-		c = c.Rounded(gapLive)
+		c = c.Rounded(l.gap)
 	}
 	out := shrink.Outcome{Case: c}
 	switch shows, err := l.judge(ctx, c); {
@@ -89,7 +95,7 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 		return l.judge(ctx, c)
 	}
 	out, err := shrink.Shrink(limited, c, shrink.Options{
-		Judge: judge, NodesMin: len(c.Nodes), GapMin: gapLive, Progress: l.s.Progress,
+		Judge: judge, NodesMin: len(c.Nodes), GapMin: l.gap, Progress: l.s.Progress,
 	})
 	if err != nil {
 		l.s.note("%v: the search ends here", err)

@@ -7,10 +7,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )
@@ -22,6 +25,23 @@ type Offer struct {
 	Workloads []string
 	Faults    []FaultChoice
 	Skipped   []string // the kinds of faults that are impossible here, each with the reason
+
+	// Traits says how the workloads can be varied, by name.
+	Traits map[string]Traits
+	// Own is set if runs start the nodes of a third-party store themselves. Only those nodes get a
+	// heavy load and rapid faults without being asked.
+	Own bool
+	// Programs is set if each client is a process.
+	Programs bool
+	Nodes    int           // size of the cluster
+	Notice   time.Duration // see [harness.Pace]
+	target.Variation
+}
+
+// Traits are the fields of a [harness.Workload] that a search needs.
+type Traits struct {
+	Adjustable []string
+	Rest       time.Duration
 }
 
 // A FaultChoice is a kind of fault with the named faults that are possible.
@@ -37,7 +57,8 @@ type FaultChoice struct {
 func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer, err error) {
 	j := k.job()
 	j.results = ""
-	if o.Workloads, err = j.fitting(ctx, workloads); err != nil {
+	o.Traits = make(map[string]Traits)
+	if o.Workloads, err = j.fitting(ctx, workloads, o.Traits); err != nil {
 		return o, err
 	}
 	hidden, err := j.hidden(workloads)
@@ -62,6 +83,11 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 		return o, err
 	}
 	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
+	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
+	o.Programs = thirdparty.IsProgram(p.store.Protocol)
+	if o.Own = !j.external() && !j.namesReference(); o.Own {
+		o.Variation = p.store.Variation
+	}
 	return o, nil
 }
 
@@ -77,7 +103,9 @@ func (j job) hidden(workloads []string) (job, error) {
 }
 
 // fitting returns the requested workloads, with "all" expanded to those that the target supports.
-func (j job) fitting(ctx context.Context, asked []string) (fit []string, err error) {
+// It adds their traits to a map.
+func (j job) fitting(ctx context.Context, asked []string, traits map[string]Traits,
+) (fit []string, err error) {
 	remote := j.onKubernetes()
 	if remote { // which workloads fit depends only on the clients
 		nodes := map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""}
@@ -85,7 +113,10 @@ func (j job) fitting(ctx context.Context, asked []string) (fit []string, err err
 	}
 	check := func(workload string) error {
 		j.Workload, j.Nemesis = workload, engine.NoNemesis
-		_, err := j.prepare(ctx, Hooks{})
+		p, err := j.prepare(ctx, Hooks{})
+		if err == nil {
+			traits[workload] = Traits{p.Options.Workload.Adjustable, p.Options.Workload.Rest}
+		}
 		return err
 	}
 	all := j.kind().Info().Workloads()

@@ -50,6 +50,7 @@ func (f *file) store(dir, version string) (Store, error) {
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
 		s.Weaker = append(s.Weaker, Weaker{setting, modelNamed(f.Weaker[setting])})
 	}
+	s.Variation = f.variation(func(string, error) {}) // the file is valid
 	if s.Nodes == 0 {
 		s.Nodes = defaultNodes
 	}

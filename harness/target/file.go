@@ -56,6 +56,9 @@ type file struct {
 	Attached map[string]string   `yaml:"attached"`
 	Weaker   map[string]string   `yaml:"weaker"`
 
+	Vary       map[string][]string `yaml:"vary"`
+	ValueLimit string              `yaml:"value-limit"`
+
 	Prepare   []string      `yaml:"prepare"`
 	Tried     string        `yaml:"tried"`
 	Untried   bool          `yaml:"untried"`

@@ -22,8 +22,9 @@ type Store struct {
 	Port    int // where nodes serve clients
 	// Copies is the number of replicas of each key. It is set only for stores whose requests and
 	// nodes support harness.ReadOptions, WriteOptions and StoreOptions.
-	Copies   int
-	Settings []Setting
+	Copies    int
+	Settings  []Setting
+	Variation Variation // what a hunt may vary
 	// Pace returns the store's time limits for these settings. Nil means the zero Pace.
 	Pace func(settings map[string]string) (Pace, error)
 	// Claims returns the store's further guarantees for these settings. Nil means none.

@@ -70,6 +70,7 @@ func (f *file) problems() (all problems) {
 	f.container(&all)
 	f.checkDamage(&all)
 	f.Crashes.Check(func(field string, err error) { all.need(false, "crashes."+field, "%v", err) })
+	f.variation(func(field string, err error) { all.need(false, field, "%v", err) })
 	f.module(&all)
 	f.templates(&all)
 	f.findings(&all)

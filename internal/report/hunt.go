@@ -90,10 +90,20 @@ func (p huntPage) Headline() string {
 		}
 		return fmt.Sprintf("%s, %s in %v: %d valid, %s, %s", p.Plan.Target,
 			story.Count(p.Tally.Seeds, "run", "runs"), p.Took.Round(time.Second), p.Tally.Valid,
-			unknown, failures)
+			unknown, failures) + story.With("; faults not tried: ", strings.Join(p.untried(), ", "))
 	}
 	return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s", p.Tally.Seeds,
 		story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
+}
+
+// untried lists the kinds of faults of which none was verified, though the cluster supports them.
+func (p huntPage) untried() (kinds []string) {
+	for _, row := range p.Rows() {
+		if kind, is := strings.CutPrefix(row.Name, hunt.FaultRow("")); is && row.Runs == 0 {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
 }
 
 // Tried summarizes which workloads and faults a hunt on real nodes has and has not covered.

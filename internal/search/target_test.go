@@ -2,7 +2,6 @@ package search
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"cartwheel/harness"
@@ -34,30 +33,5 @@ func TestASurveyOffersWhatTheTargetSupports(t *testing.T) {
 	k.Nemesis = "pause,kill"
 	if _, err := suite.Survey(t.Context(), k, []string{"set"}, suite.Hooks{}); err == nil {
 		t.Error("a fault that was named and is impossible was not refused")
-	}
-}
-
-func TestSeedsTryEveryWorkloadAndKindSoon(t *testing.T) {
-	o := suite.Offer{
-		Workloads: []string{"a", "b", "c"},
-		Faults: []suite.FaultChoice{
-			{Kind: "x", Names: []string{"1", "2"}},
-			{Kind: "y", Names: []string{"1"}, Only: true},
-			{Kind: "z"},
-		},
-	}
-	early, pairs, all := map[string]bool{}, map[string]bool{}, map[string]bool{}
-	for seed := range uint64(200) {
-		workload, nemeses := Draw(o, seed)
-		if seed < 3 {
-			early[workload], early[nemeses[0][:1]] = true, true
-		}
-		pairs[workload+nemeses[0][:1]], all[strings.Join(nemeses, ",")] = true, true
-		if slices.Contains(nemeses, "y") {
-			t.Errorf("seed %d: %q goes beyond the names that were given", seed, nemeses)
-		}
-	}
-	if len(early) != 6 || len(pairs) != 9 || !all["x"] || !all["x=2"] || !all["z,y=1"] {
-		t.Errorf("at first %v, then %v and %v", early, pairs, all)
 	}
 }

@@ -177,6 +177,8 @@ func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 		{"set", harness.EventuallyOne, everything, v, v, x, x},
 		{"set", harness.LastWriteWins, everything, v, v, v, x},
 		{"set", harness.EventuallyOne, plain, v, v, x, v}, // each key is written once
+		{"unique", harness.Linearizable, plain, v, v, x, v},
+		{"unique", harness.EventuallyOne, plain, v, v, x, v},
 		{"counter", harness.Linearizable, everything, v, x, x, x},
 		{"counter", harness.EventuallyOne, everything, v, v, x, x},
 		{"list-append", harness.Linearizable, everything, v, x, x, x},

@@ -50,7 +50,8 @@ same command resumes it.
 
 With --target or --attach it searches any store on real nodes, for the time of --budget. Each seed
 is a run of "cartwheel test" with one of the workloads and some of the faults that the store
-supports. --workload and --nemesis limit the choice.
+supports. On nodes that the hunt starts, it also draws the load and the pace of the faults, and many
+runs share a cluster. A flag that you give, such as --workload or --rate, limits the choice.
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
@@ -98,6 +99,8 @@ leaves these files in a new folder of the results:
 	searchFlags(c, s, option.Sim|option.Hunt)
 	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
 		`"cartwheel targets", or a file that describes a store`
+	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
+		"clusters at a time (default: as many as the machine has room for)"
 	f.DurationVar(&h.budget, "budget", 30*time.Minute,
 		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}

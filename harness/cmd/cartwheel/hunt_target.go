@@ -23,7 +23,7 @@ const targetSeeds = 100_000
 // common with one in simulation.
 var searchFlagsOfHunts = []string{
 	"workload", "seeds", "first", "part", "parts", "shrink", "folder", "results", "allow-unknown",
-	"keep-going", "junit", "summary", "figures",
+	"keep-going", "workers", "junit", "summary", "figures",
 }
 
 // onRealNodes reports whether the flags ask for a hunt on real nodes. It returns an error if flags

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"runtime"
 	"sync"
+	"time"
 )
 
 // A Pool runs tests and passes their results to done, one at a time and in any order. It starts no
@@ -29,15 +30,29 @@ func Series[T, R any](n int, run func(ctx context.Context, test T, report func(R
 	if n <= 0 {
 		n = runtime.GOMAXPROCS(0)
 	}
+	return Elastic(func(running int) bool { return running < n }, run)
+}
+
+// roomEvery is how often a full pool asks whether it has room again.
+const roomEvery = time.Second
+
+// Elastic is [Series] with a number of workers that may change. A test starts if none is running,
+// or if there is room for it beside those that are.
+func Elastic[T, R any](room func(running int) bool,
+	run func(ctx context.Context, test T, report func(R)) error,
+) Pool[T, R] {
 	return func(ctx context.Context, tests iter.Seq[T], done func(R) bool) error {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		var workers sync.WaitGroup
 		results, ended := make(chan R), make(chan error)
 		running, more := 0, true
-		waitUntil := func(atMost int) {
-			for running > atMost {
+		again := time.NewTicker(roomEvery)
+		defer again.Stop()
+		waitUntil := func(enough func(running int) bool) {
+			for running > 0 && !enough(running) {
 				select {
+				case <-again.C:
 				case r := <-results:
 					more = done(r) && more
 				case err := <-ended:
@@ -53,9 +68,9 @@ func Series[T, R any](n int, run func(ctx context.Context, test T, report func(R
 			}
 			running++
 			workers.Go(func() { ended <- run(ctx, test, func(r R) { results <- r }) })
-			waitUntil(n - 1)
+			waitUntil(room)
 		}
-		waitUntil(0)
+		waitUntil(func(int) bool { return false })
 		workers.Wait()
 		return context.Cause(ctx)
 	}

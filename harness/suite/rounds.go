@@ -1,0 +1,80 @@
+package suite
+
+import (
+	"context"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/engine"
+	"cartwheel/nemesis/schedule"
+)
+
+// Rounds runs tests of one store one after another, as a [runner.Series]. Containers that it starts
+// for a third-party store keep running until Stop, so all rounds until then must have the same
+// nodes and settings. Valid rounds get no report. It is not safe for concurrent use.
+type Rounds struct {
+	// Nemeses are those that any round may have. A new cluster is prepared for all of them.
+	Nemeses []string
+
+	series  runner.Series
+	version string // of the store in the running cluster
+}
+
+// A Round limits one run of [Rounds], see [runner.Options].
+type Round struct {
+	FaultsUntil time.Duration
+	OpsUntil    int
+}
+
+// Run is like the function [Run].
+func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harness.Result, error) {
+	j := k.job()
+	if j.onKubernetes() || j.namesReference() {
+		return j.run(ctx, h)
+	}
+	p, err := j.prepare(ctx, h)
+	if err != nil {
+		return engine.Failed(err)
+	}
+	o, report := &p.Options, p.Options.Report
+	r.series.Keep, p.rounds = !j.external(), r
+	o.Series, o.FaultsUntil, o.OpsUntil = &r.series, limits.FaultsUntil, limits.OpsUntil
+	o.Report = func(dir string, res harness.Result, h []harness.Op) error {
+		if res.Verdict == harness.Valid {
+			return nil
+		}
+		return report(dir, res, h)
+	}
+	if c := r.series.Cluster(); c != nil {
+		o.Workload.Terms.Version = r.version
+		return p.on(ctx, c, nil)
+	}
+	return p.execute(ctx)
+}
+
+// adopt prepares a cluster that has not been started for the faults of later rounds. A power loss,
+// for example, needs a disk of its own.
+func (r *Rounds) adopt(p prepared, c harness.Cluster) {
+	if r == nil || !r.series.Keep || r.series.Cluster() != nil {
+		return
+	}
+	r.version = p.Options.Workload.Terms.Version
+	for _, name := range r.Nemeses {
+		n, err := engine.Nemesis(name, p.Test.Dir, schedule.Timing{})
+		if err != nil {
+			continue
+		}
+		if a, ok := n.(harness.Acquainted); ok {
+			a.Meet(p.Env.Store.Connect(p.Session))
+		}
+		_ = n.Check(c) // the round that has this nemesis gets the error
+	}
+}
+
+// Reusable reports whether another round can follow on the same nodes. That also takes a round
+// that was valid, and had no fault with lasting effects.
+func (r *Rounds) Reusable() bool { return !r.series.Impaired() }
+
+// Stop removes the cluster. The next round starts a new one.
+func (r *Rounds) Stop(ctx context.Context) error { return r.series.Stop(ctx) }

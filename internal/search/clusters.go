@@ -1,0 +1,115 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+)
+
+const (
+	// A cluster is replaced after so many rounds or bytes of values, before its logs get long or
+	// its disks fill.
+	clusterRounds = 50
+	clusterBytes  = 400 << 20
+	// stuckAfter is how much longer than its load a round may take until it no longer counts as
+	// using the machine. It then mostly waits for a node, and another cluster starts beside it.
+	stuckAfter = 90 * time.Second
+)
+
+// A cluster is the nodes of consecutive rounds.
+type cluster struct {
+	suite.Rounds
+	shape string   // its size and settings
+	seeds []uint64 // of its rounds so far
+	bytes int
+	stuck time.Time // when the running round counts as stuck
+}
+
+// clusters are those of a hunt.
+type clusters struct {
+	offer   suite.Offer
+	workers int // fixed number of clusters; 0: as many as the machine has room for
+
+	mu         sync.Mutex // guards the fields below
+	capacity   capacity
+	idle, busy []*cluster
+}
+
+// limit returns how many clusters may be in use. The caller holds the lock.
+func (all *clusters) limit() int {
+	if all.workers > 0 {
+		return all.workers
+	}
+	return all.capacity.clusters()
+}
+
+// room reports whether another round may start beside those that are running.
+func (all *clusters) room(running int) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if !all.offer.Own {
+		return false
+	}
+	stuck := slices.ContainsFunc(all.busy, func(c *cluster) bool { return time.Now().After(c.stuck) })
+	if stuck && all.workers == 0 {
+		running--
+	}
+	return running < all.limit()
+}
+
+// take returns the oldest cluster that suits a round, or one that has not been started. It stops
+// the idle clusters that are no longer needed.
+func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
+	c := &cluster{shape: fmt.Sprint(r.Nodes, " ", r.Settings)}
+	for _, f := range all.offer.Faults {
+		if c.Nemeses = append(c.Nemeses, f.Kind); len(f.Names) > 0 {
+			c.Nemeses = append(c.Nemeses, f.Kind+"="+f.Names[0])
+		}
+	}
+	all.mu.Lock()
+	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
+	if i := slices.IndexFunc(all.idle, func(o *cluster) bool { return o.shape == c.shape }); i >= 0 {
+		c = all.idle[i]
+		all.idle = slices.Delete(all.idle, i, i+1)
+	}
+	c.stuck = time.Now().Add(max(r.Time, r.FaultsUntil) + stuckAfter)
+	all.busy = append(all.busy, c)
+	keep := min(len(all.idle), max(0, all.limit()-len(all.busy)))
+	surplus := slices.Clone(all.idle[keep:])
+	all.idle = all.idle[:keep]
+	all.mu.Unlock()
+	return c, stopAll(ctx, surplus)
+}
+
+// release keeps a cluster for the next round if nothing of this one can affect that, and otherwise
+// stops it.
+func (all *clusters) release(ctx context.Context, c *cluster, r round, res harness.Result) (err error) {
+	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes
+	keep := (res.Verdict == harness.Valid || res.Thin) && c.Reusable() &&
+		len(c.seeds) < clusterRounds && c.bytes < clusterBytes &&
+		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
+			return f.Fault.Does(lasting)
+		})
+	if !keep {
+		err = c.Stop(ctx)
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.busy = slices.DeleteFunc(all.busy, func(o *cluster) bool { return o == c }); keep {
+		all.idle = append(all.idle, c)
+	}
+	return err
+}
+
+func stopAll(ctx context.Context, all []*cluster) (err error) {
+	for _, c := range all {
+		err = errors.Join(err, c.Stop(ctx))
+	}
+	return err
+}

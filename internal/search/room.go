@@ -1,0 +1,67 @@
+package search
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"time"
+)
+
+const (
+	roomEvery   = 15 * time.Second // between changes of the number of clusters
+	clustersMax = 6
+	// Another cluster starts if this share of the processors was idle, and this much memory is
+	// available. One is given up if the processors were hardly ever idle.
+	idleRoom, idleShort = 0.3, 0.03
+	memoryRoom          = 3 << 30
+)
+
+// A usage is the state of this machine. It is zero on systems other than Linux.
+type usage struct {
+	idle, total uint64 // time of all processors since the machine started
+	available   uint64 // bytes of memory
+}
+
+// measureUsage reads proc_stat(5) and proc_meminfo(5).
+func measureUsage() (u usage) {
+	stat, _ := os.ReadFile("/proc/stat")
+	var user, nice, system, wait, irq, soft, steal uint64
+	_, _ = fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"), &user, &nice, &system, &u.idle, &wait,
+		&irq, &soft, &steal)
+	u.total = user + nice + system + u.idle + wait + irq + soft + steal
+	memory, _ := os.ReadFile("/proc/meminfo")
+	_, available, _ := strings.Cut(string(memory), "MemAvailable:")
+	_, _ = fmt.Sscan(available, &u.available)
+	u.available <<= 10
+	return u
+}
+
+// A capacity decides how many clusters run at a time. It begins with one.
+type capacity struct {
+	more     int // than one
+	last     usage
+	measured time.Time
+}
+
+// clusters returns the present number. It measures the machine when that is due.
+func (c *capacity) clusters() int {
+	if time.Since(c.measured) >= roomEvery {
+		c.measured = time.Now()
+		c.adjust(measureUsage(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
+	}
+	return 1 + c.more
+}
+
+func (c *capacity) adjust(now usage, most int) {
+	before := c.last
+	if c.last = now; before.total == 0 || now.total <= before.total {
+		return
+	}
+	switch idle := float64(now.idle-before.idle) / float64(now.total-before.total); {
+	case idle < idleShort || now.available < memoryRoom/2:
+		c.more = max(0, c.more-1)
+	case idle >= idleRoom && now.available >= memoryRoom:
+		c.more = min(most-1, c.more+1)
+	}
+}

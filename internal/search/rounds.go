@@ -1,0 +1,163 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/search/campaign"
+)
+
+const (
+	// abortsMax is the number of consecutive aborted runs after which the hunt stops.
+	abortsMax = 3
+	// heavyMax is the most rounds with a heavy load at a time; their histories take memory.
+	heavyMax   = 2
+	heavyCores = 4 // that each of them needs
+)
+
+// play runs the rounds, and then stops their clusters. It is a [hunt.Workers].
+func (h *TargetHunt) play(ctx context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool,
+) error {
+	h.clusters = clusters{offer: h.offer, workers: h.Workers}
+	h.heavy = make(chan struct{}, min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores)))
+	h.counted, h.took = time.Now(), h.part.Took
+	// The part counts rounds in order, so a stuck one would keep it from seeing the time pass.
+	inBudget := func(yield func(uint64) bool) {
+		for seed := range all {
+			if h.spent() || !yield(seed) {
+				return
+			}
+		}
+	}
+	err := campaign.Elastic(h.clusters.room, h.run)(ctx, inBudget, done)
+	return errors.Join(err, stopAll(ctx, h.clusters.idle))
+}
+
+func (h *TargetHunt) spent() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.Budget > 0 && h.took >= h.Budget
+}
+
+// count returns the time since a round last ended. Rounds overlap, and the budget is real time.
+func (h *TargetHunt) count() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	share := time.Since(h.counted)
+	h.counted, h.took = h.counted.Add(share), h.took+share
+	return share
+}
+
+func (h *TargetHunt) draw(seed uint64) round {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	first, _ := h.part.Plan.Share(h.Part)
+	r := draw(h.offer, h.Knobs, seed-first, seed)
+	r.Results = filepath.Join(h.Folder, runsFolder)
+	return r
+}
+
+func refused(err error) bool {
+	return errors.Is(err, suite.ErrKnobs) || errors.Is(err, runner.ErrRefused)
+}
+
+// attempt runs a round on a cluster. It also returns the seeds of the cluster's earlier rounds.
+func (h *TargetHunt) attempt(ctx context.Context, r *round) (res harness.Result, earlier []uint64,
+	err error,
+) {
+	if r.heavy {
+		select {
+		case h.heavy <- struct{}{}:
+			defer func() { <-h.heavy }()
+		case <-ctx.Done():
+			return res, nil, context.Cause(ctx)
+		}
+	}
+	c, err := h.clusters.take(ctx, *r)
+	if earlier = slices.Clone(c.seeds); err == nil {
+		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
+	}
+	first, _, _ := strings.Cut(r.Nemesis, ",")
+	if first, _, _ = strings.Cut(first, "+"); refused(err) && first != r.Nemesis {
+		r.Nemesis = first // retry without the faults that cannot be combined
+		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
+	}
+	return res, earlier, errors.Join(err, h.clusters.release(ctx, c, *r, res))
+}
+
+// lowerValueLimit notes that the store has refused a round's values. It reports whether drawing
+// the round again gives smaller ones.
+func (h *TargetHunt) lowerValueLimit(r round) bool {
+	h.mu.Lock()
+	h.offer.ValueLimit = max(1, min(cmp.Or(h.offer.ValueLimit, valueLimit), r.valueBytes/2))
+	h.mu.Unlock()
+	return h.draw(r.Seed).valueBytes < r.valueBytes
+}
+
+// run runs one seed. An aborted run counts as unknown: on real nodes it does not prove a bug.
+func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outcome)) error {
+	r, began := h.draw(seed), time.Now()
+	res, earlier, err := h.attempt(ctx, &r)
+	for errors.Is(err, harness.ErrValueSize) && h.lowerValueLimit(r) {
+		h.Say("  the store refuses values of %d bytes, so the hunt keeps to smaller ones", r.valueBytes)
+		if err := discard(res.Dir); err != nil {
+			return err
+		}
+		r = h.draw(seed)
+		res, earlier, err = h.attempt(ctx, &r)
+	}
+	if ctx.Err() != nil || res.Dir == "" && !refused(err) {
+		return errors.Join(context.Cause(ctx), err, discard(res.Dir))
+	}
+	f := hunt.RunFinding(res)
+	if res.Verdict == harness.Valid {
+		err = errors.Join(err, discard(res.Dir))
+	} else if f.Run = h.relative(res.Dir); len(earlier) > 0 {
+		f.Reasons = append(slices.Clone(f.Reasons), fmt.Sprintf("its nodes had run %s before: %v",
+			story.Count(len(earlier), "seed", "seeds"), earlier))
+	}
+	data, _ := json.Marshal(f) // strings and numbers always marshal
+	out := seeds.Outcome{Seed: seed, Took: h.count(), Report: seeds.Report{Data: data}}
+	if out.End = seeds.Passed; res.Verdict == harness.Invalid {
+		out.End = seeds.Failed
+	}
+	word := res.Word()
+	if res.Thin {
+		word += " (no anomaly, but a fault had no effect or a required event did not occur)"
+	}
+	h.Say("  seed %d, %s: %s in %v, %s", seed, r.describe(cmp.Or(res.Plan.Suite, "no run")), word,
+		time.Since(began).Round(time.Second), story.Count(f.Faults, "fault", "faults"))
+	done(out)
+	return h.mustStop(err)
+}
+
+// mustStop returns an error if the hunt cannot go on after a run with this error.
+func (h *TargetHunt) mustStop(err error) error {
+	if errors.Is(err, runner.ErrNotCleanedUp) { // the user must repair the nodes first
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.aborts++; err == nil {
+		h.aborts = 0
+	} else if h.aborts >= abortsMax {
+		return fmt.Errorf("%d runs in a row were aborted; the same command resumes the hunt. "+
+			"The last error: %w", abortsMax, err)
+	}
+	return nil
+}
