@@ -32,6 +32,8 @@ type Fault struct {
 	Spare  NodeID     `json:"spare,omitempty"`  // membership: the machine that is added
 	// kill: the nodes restart on the new version, see [Upgrader]
 	Upgrade bool `json:"upgrade,omitempty"`
+	// power: the seed that chooses the unsynced data that survives, see [PowerTearer]; 0: none does
+	Tear uint32 `json:"tear,omitempty"`
 }
 
 // OfClients reports whether the fault blocks only links of [Clients], so that the nodes still reach

@@ -13,12 +13,24 @@ type PowerCutter interface {
 	CutPower(ctx context.Context, n NodeID) (PowerCut, error)
 }
 
+// A PowerTearer is a [PowerCutter] that can tear writes.
+type PowerTearer interface {
+	// TearPower is CutPower, but the disk keeps a part of what was not synced, which the seed
+	// chooses. The result is a state that a real file system may leave.
+	TearPower(ctx context.Context, n NodeID, seed uint32) (PowerCut, error)
+}
+
 // A PowerCut is what a node's disk looked like before and after it lost power.
 type PowerCut struct {
 	FilesBefore, FilesAfter int64
 	BytesBefore, BytesAfter int64
 	// Canaries that the cluster wrote to the disk. The synced one must survive, the other must not.
 	SyncedKept, UnsyncedKept bool
+	// If writes were torn: the size of the sectors and pages that were not synced, and of those of
+	// them that were kept.
+	UnsyncedBytes, TornBytes int64
+	// ManualRepair is set if no write was torn because the store documents that it needs one then.
+	ManualRepair bool
 }
 
 // EndsProcesses reports whether the fault ends the processes of its nodes, and is healed by

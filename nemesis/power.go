@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -15,8 +16,9 @@ import (
 // PowerKind is the kind of a [Power]'s faults.
 const PowerKind = "power"
 
-// A Power cuts the power of nodes: their processes end, and their disks lose what has not been
-// synced. It heals by restarting them. The zero value injects one, minority, majority and all.
+// A Power cuts the power of nodes: their processes end, and their disks lose all or a part of
+// what has not been synced. It heals by restarting them. The zero value injects one, minority,
+// majority and all.
 type Power struct {
 	// the faults to inject; default all of the above; also roles, see [harness.Role], and lists of
 	// nodes ("n1-n3")
@@ -67,12 +69,17 @@ func (p *Power) Check(c harness.Cluster) error {
 	return nil
 }
 
-// Plan schedules power losses one at a time.
+// Plan schedules power losses one at a time. Three of four tear writes. The others lose the most,
+// which best shows a missing sync.
 func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	plan := powerLosses.plus(listed(p.Names, nodes)).draw(r, nodes, span, p.Timing, p.Names)
 	for i, f := range plan {
 		if f.Name == "all" {
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
+		}
+		// A draw from r would change the other faults of stored seeds.
+		if own := rand.New(rand.NewPCG(uint64(f.Start), uint64(f.Stop))); own.IntN(4) > 0 {
+			plan[i].Tear = 1 + own.Uint32N(1e6)
 		}
 	}
 	return plan
@@ -106,7 +113,7 @@ func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	cuts, errs := make([]harness.PowerCut, len(f.Nodes)), make([]error, len(f.Nodes))
 	var cutting sync.WaitGroup
 	for i, n := range f.Nodes {
-		cutting.Go(func() { cuts[i], errs[i] = c.(harness.PowerCutter).CutPower(ctx, n) })
+		cutting.Go(func() { cuts[i], errs[i] = cutPower(ctx, c, n, f.Tear) })
 	}
 	cutting.Wait()
 	var files int64
@@ -129,6 +136,15 @@ func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return *e.Evidence, errors.Join(errs...)
 }
 
+// cutPower cuts the power of one node. Each node tears its writes differently.
+func cutPower(ctx context.Context, c harness.Cluster, n harness.NodeID, tear uint32,
+) (harness.PowerCut, error) {
+	if t, ok := c.(harness.PowerTearer); ok && tear != 0 {
+		return t.TearPower(ctx, n, max(1, crc32.Update(tear, crc32.IEEETable, []byte(n))))
+	}
+	return c.(harness.PowerCutter).CutPower(ctx, n)
+}
+
 // canaries records what a node's disk has lost.
 func (e proof) canaries(n harness.NodeID, cut harness.PowerCut) {
 	e.probe(during, fmt.Sprintf("%s kept the unsynced canary", n), false, cut.UnsyncedKept)
@@ -141,6 +157,14 @@ func (e proof) canaries(n harness.NodeID, cut harness.PowerCut) {
 	}
 	e.probe(during, fmt.Sprintf("%s had %d bytes in %d files, and kept %d bytes in %d", n,
 		cut.BytesBefore, cut.FilesBefore, cut.BytesAfter, cut.FilesAfter), true, true)
+	if cut.UnsyncedBytes > 0 {
+		e.probe(during, fmt.Sprintf("%s kept %d of %d bytes in unsynced sectors", n, cut.TornBytes,
+			cut.UnsyncedBytes), true, true)
+	}
+	if cut.ManualRepair {
+		e.probe(during, fmt.Sprintf("%s tore no write: its store would need a manual repair", n),
+			true, true)
+	}
 }
 
 // Heal restarts the nodes, as [Kill.Heal] does.

@@ -3,9 +3,11 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
@@ -58,6 +60,42 @@ func TestEveryWayAPowerLossCanFailIsNoticed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// tearing is a cluster that records the seeds with which its nodes tear writes.
+type tearing struct {
+	powered
+	seeds chan uint32
+}
+
+func (c tearing) TearPower(ctx context.Context, n harness.NodeID, seed uint32,
+) (harness.PowerCut, error) {
+	c.seeds <- seed
+	return c.CutPower(ctx, n)
+}
+
+func TestMostPowerLossesTearWritesDifferentlyOnEachNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, now := stage(t)
+		plan := (&Power{Names: []string{"all"}}).Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(),
+			time.Hour)
+		cluster := tearing{powered{Cluster: c}, make(chan uint32, len(plan)*len(c.Nodes()))}
+		torn := 0
+		for _, f := range plan {
+			if _, err := new(Power).Inject(t.Context(), cluster, f, now); err != nil {
+				t.Fatal(err)
+			}
+			torn += int(min(f.Tear, 1))
+		}
+		close(cluster.seeds)
+		seeds := map[uint32]bool{}
+		for seed := range cluster.seeds {
+			seeds[seed] = true
+		}
+		if torn <= len(plan)/2 || torn == len(plan) || len(seeds) != torn*len(c.Nodes()) {
+			t.Errorf("%d of %d faults tore writes, with %d seeds", torn, len(plan), len(seeds))
+		}
+	})
 }
 
 // unnamed is a cluster that allows power loss only if it is named explicitly.

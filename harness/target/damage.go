@@ -2,6 +2,7 @@ package target
 
 import (
 	"fmt"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ type damage struct {
 	Files    []string `yaml:"files"`
 	Nodes    int      `yaml:"nodes"`
 	Survives []string `yaml:"survives"`
+
+	ManualRepair string `yaml:"manual-repair"`
 }
 
 // checkDamage validates the field damage.
@@ -29,6 +32,10 @@ func (f *file) checkDamage(all *problems) {
 	}
 	all.need(f.Damage.Nodes >= 0 && f.Damage.Nodes < nodesMax/2, "damage.nodes",
 		"%d: want a minority of the nodes, 1 or more", f.Damage.Nodes)
+	page, err := url.Parse(f.Damage.ManualRepair)
+	all.need(f.Damage.ManualRepair == "" || err == nil && page.Host != "", "damage.manual-repair",
+		"%q: want the URL of the page on which the store documents the repair",
+		f.Damage.ManualRepair)
 	for i, name := range f.Damage.Survives {
 		all.need(name == harness.DiskOld || name == harness.DiskEmpty,
 			fmt.Sprintf("damage.survives[%d]", i), "%q: want %s or %s", name, harness.DiskOld,

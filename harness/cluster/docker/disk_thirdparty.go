@@ -25,6 +25,9 @@ type Damage struct {
 	// Survives lists which of [harness.DiskOld] and [harness.DiskEmpty] the store promises to
 	// survive.
 	Survives []string
+	// ManualRepair is the address of the page on which the store documents that it needs a manual
+	// repair after a torn write. Power losses then tear none.
+	ManualRepair string
 }
 
 type diskFaulter interface {

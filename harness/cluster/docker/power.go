@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -45,6 +46,8 @@ type loopDisks struct {
 var (
 	_ harness.PowerCutter = (*Cluster)(nil)
 	_ harness.PowerCutter = (*customized)(nil)
+	_ harness.PowerTearer = (*Cluster)(nil)
+	_ harness.PowerTearer = (*customized)(nil)
 )
 
 // PreparePower puts the nodes' data on loop devices. The first call cuts the power of a container
@@ -101,7 +104,7 @@ func tryPower(ctx context.Context, cli *client.Client, hostImage string) error {
 	return scratch(ctx, cli, hostImage, "power", func(p *plan) error {
 		idle, err := p.startIdleOnLoop(ctx, "n1")
 		if err == nil {
-			_, err = p.cutPower(ctx, "n1", idle)
+			_, err = p.cutPower(ctx, "n1", idle, 1)
 		}
 		return err
 	})
@@ -219,15 +222,49 @@ func (c *Cluster) flushSetup(ctx context.Context, n harness.NodeID) error {
 }
 
 // CutPower ends the node's store, and drops what it has not synced to its data directory.
-func (c *Cluster) CutPower(ctx context.Context, n harness.NodeID) (cut harness.PowerCut,
-	err error,
-) {
+func (c *Cluster) CutPower(ctx context.Context, n harness.NodeID) (harness.PowerCut, error) {
+	return c.cutPower(ctx, n, 0)
+}
+
+// TearPower implements [harness.PowerTearer]. It tears nothing if [Damage.ManualRepair] is set.
+func (c *Cluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32,
+) (cut harness.PowerCut, err error) {
+	if c.opts.Damage.ManualRepair != "" {
+		cut, err = c.cutPower(ctx, n, 0)
+		cut.ManualRepair = true
+		return cut, err
+	}
+	restore := c.slowSyncs(ctx, n)
+	cut, err = c.cutPower(ctx, n, seed)
+	return cut, errors.Join(err, restore())
+}
+
+// slowSyncs slows a node's disk down, and waits for the store to run into that. A freeze lets a
+// running sync finish, so a store that syncs each write would never have one to tear. The power
+// loss is valid without the delay, so it is left out if the store cannot be traced now.
+func (c *Cluster) slowSyncs(ctx context.Context, n harness.NodeID) (restore func() error) {
+	const delay = 200 * time.Millisecond
+	free := false
+	if err := c.on(ctx, "inspect the disk of", n, func(_ *running, p *pod) error {
+		free = p.fault == harness.DiskFault{} && !p.files.undoable
+		return nil
+	}); err != nil || !free {
+		return func() error { return nil }
+	}
+	if c.Disturb(ctx, n, harness.DiskFault{Slow: delay}) == nil {
+		_ = pause(ctx, delay) // the power loss reports the end of ctx
+	}
+	return func() error { return c.Undisturb(ctx, n) }
+}
+
+func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32,
+) (cut harness.PowerCut, err error) {
 	err = c.on(ctx, "cut the power of", n, func(r *running, p *pod) (err error) {
 		if !r.plan.onLoop {
 			return errors.New("its disk is not on a loop device: call PreparePower before Start")
 		}
 		c.loop.flushed.Store(n, true)
-		cut, err = r.plan.cutPower(ctx, n, p)
+		cut, err = r.plan.cutPower(ctx, n, p, tear)
 		return err
 	})
 	if err == nil {
@@ -237,14 +274,13 @@ func (c *Cluster) CutPower(ctx context.Context, n harness.NodeID) (cut harness.P
 }
 
 // cutPower freezes the store first, or it would see I/O errors. It shuts the file system down
-// before the kill, or the unmount would write everything out.
-func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod) (cut harness.PowerCut,
-	err error,
-) {
+// before the kill, or the unmount would write everything out. For tear, see [inject.CutArgs].
+func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
+) (cut harness.PowerCut, err error) {
 	if _, err := pod.freezeAll(ctx, p.cli); err != nil {
 		return cut, err
 	}
-	before, err := p.keeper(ctx, n, "cut")
+	before, err := p.keeper(ctx, n, inject.CutArgs(tear)...)
 	_, killed := pod.end(ctx, p.cli, killLimit, func(paused bool) error {
 		err := p.cli.ContainerKill(ctx, pod.store(), "SIGKILL")
 		if err != nil && paused { // engines differ in whether they kill what is paused
@@ -259,8 +295,8 @@ func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod) (cut ha
 	if err != nil {
 		return cut, err
 	}
-	_, err = fmt.Sscan(before+" "+after, &cut.FilesBefore, &cut.BytesBefore, &cut.FilesAfter,
-		&cut.BytesAfter, &cut.UnsyncedKept, &cut.SyncedKept)
+	_, err = fmt.Sscan(before+" "+after, &cut.FilesBefore, &cut.BytesBefore, &cut.UnsyncedBytes,
+		&cut.TornBytes, &cut.FilesAfter, &cut.BytesAfter, &cut.UnsyncedKept, &cut.SyncedKept)
 	return cut, wrap(err, "read the state of the disk from %q and %q", before, after)
 }
 
@@ -284,4 +320,10 @@ func (c *customized) PreparePower() error { return c.cluster.PreparePower() }
 // CutPower implements [harness.PowerCutter].
 func (c *customized) CutPower(ctx context.Context, n harness.NodeID) (harness.PowerCut, error) {
 	return c.cluster.CutPower(ctx, n)
+}
+
+// TearPower implements [harness.PowerTearer].
+func (c *customized) TearPower(ctx context.Context, n harness.NodeID, seed uint32,
+) (harness.PowerCut, error) {
+	return c.cluster.TearPower(ctx, n, seed)
 }

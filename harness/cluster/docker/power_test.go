@@ -1,7 +1,11 @@
 package docker
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,7 +102,7 @@ func TestPowerLossDropsWhatWasNotSynced(t *testing.T) {
 			printf new | dd of=overwritten conv=notrunc status=none
 			printf new >created
 			mv old-name new-name`)
-		cut, err := p.plan.cutPower(ctx, p.node, p.pod)
+		cut, err := p.plan.cutPower(ctx, p.node, p.pod, 0)
 		want := harness.PowerCut{
 			FilesBefore: 5, BytesBefore: 18, FilesAfter: 4, BytesAfter: 12, SyncedKept: true,
 		}
@@ -107,6 +111,47 @@ func TestPowerLossDropsWhatWasNotSynced(t *testing.T) {
 		}
 		got := p.inStore(t, `cd /data; for f in $(ls -A); do printf '%s=%s ' $f $(<$f); done`)
 		if want := "appended=old old-name=old overwritten=old synced=old"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// Each line of a file fills a sector, and has its file's number, its own number and its age.
+func TestATornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
+	onLoop(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
+		p, ctx := pods[0], t.Context()
+		p.inStore(t, `cd /data
+			lines() { printf "%-511s\n" $(seq -f "$1:%g:$2" $3 $4); }
+			for f in {0..29}; do lines $f old 0 11 >$f; done
+			sync -- * .
+			for f in {0..29}; do
+				lines $f new 4 7 | dd of=$f bs=512 seek=4 conv=notrunc status=none
+				for at in 12 20 28; do lines $f new $at $((at + 7)) >>$f; done
+			done`)
+		cut, err := p.plan.cutPower(ctx, p.node, p.pod, 1)
+		if err := errors.Join(err, p.plan.run(ctx, p.store())); err != nil || !cut.SyncedKept ||
+			cut.UnsyncedKept || cut.TornBytes == 0 || cut.TornBytes >= cut.UnsyncedBytes {
+			t.Fatalf("got %+v, %v", cut, err)
+		}
+		files := p.inStore(t, `cd /data
+			for f in {0..29}; do tr '\0\n' '- ' <$f | fold -w 512 | cut -c-12 | xargs; done`)
+		seen := map[string]bool{}
+		for f, file := range strings.Split(files, "\n") {
+			sectors := strings.Fields(file)
+			if len(sectors) < 12 {
+				t.Errorf("file %d has lost synced sectors: %s", f, file)
+			}
+			for i, sector := range sectors {
+				part := map[int]string{0: "synced", 1: "overwritten", 2: "synced", 3: "tail"}[i/4]
+				age := strings.TrimPrefix(sector, fmt.Sprintf("%d:%d:", f, i))
+				seen[cmp.Or(part, "appended")+" "+strings.Replace(age, "------------", "0", 1)] = true
+			}
+		}
+		delete(seen, "appended 0") // the kernel may write several pages as one
+		want := []string{
+			"appended new", "overwritten new", "overwritten old", "synced old", "tail 0", "tail new",
+		}
+		if got := slices.Sorted(maps.Keys(seen)); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

@@ -22,6 +22,8 @@ files:
     sentinel failover-timeout m 3000
 port: 6379
 data: /data
+damage: # an append-only file that ends in zeros needs redis-check-aof --fix
+  manual-repair: https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/
 pauses: main # Sentinel keeps running, as it would on a separate machine
 ready:
   - sh

@@ -3,7 +3,9 @@
 #   power.sh attach        makes the disk, and prints its device
 #   power.sh clear         deletes all files
 #   power.sh flush         writes everything to the disk
-#   power.sh cut           drops what has not been synced; prints the files and bytes before that
+#   power.sh cut           drops what has not been synced; prints the files and bytes before that,
+#                          and two zeros
+#   power.sh cut SEED PERL first lets tear.pl keep a part of it, and prints its figures, not zeros
 #   power.sh recover       waits until the disk is unmounted, replays its journal, and prints the
 #                          files, the bytes, and whether the unsynced and the synced canary are there
 #   power.sh shutdown DIR  only shuts the file system down, with the safety checks of cut
@@ -51,6 +53,20 @@ usage() {
 	find $mnt -type f -printf '%s\n' | awk '{ bytes += $1 } END { printf "%d %.0f", NR, bytes }'
 }
 
+# mark writes a new synced canary. That also commits the journal, but writes no unsynced data.
+mark() {
+	cat /proc/sys/kernel/random/uuid >/tmp/token
+	setfattr -n $attribute -v "$(</tmp/token)" $mnt
+	sync $mnt
+}
+
+# tear SEED PERL keeps a part of the unsynced data. The kernel has long written older files. Mostly
+# the journal is committed too, as ext4 does every 5 s by default: names and sizes then survive.
+tear() {
+	find $mnt -type f -cmin -2 -print0 | sort -z | perl -e "$2" "$1" $image "$(uname -m)"
+	(($1 % 8 == 0)) || mark
+}
+
 attach() {
 	local try each
 	mkdir -p $mnt
@@ -69,8 +85,7 @@ attach() {
 	device=$(findmnt --noheadings --output SOURCE $mnt)
 	sleep infinity <"$device" &>/dev/null & # keeps the device attached while the container runs
 	rmdir $mnt/lost+found                   # Docker copies an image's files only into an empty volume
-	cat /proc/sys/kernel/random/uuid >/tmp/token
-	setfattr -n $attribute -v "$(</tmp/token)" $mnt
+	mark
 	umount $mnt
 	echo "$device" | tee /tmp/device
 }
@@ -93,7 +108,8 @@ flush)
 	;;
 cut)
 	enter
-	usage
+	echo "$(usage)"
+	if (($# > 1)); then tear "$2" "$3"; else echo 0 0; fi
 	cat /tmp/token >$mnt/$canary
 	shutdown $mnt
 	;;
