@@ -14,6 +14,7 @@ type Result struct {
 	Findings []Finding     `json:"findings"`
 	Faults   []FaultRecord `json:"faults"`
 	Events   []EventRecord `json:"events"`
+	Logged   []LoggedEvent `json:"logged,omitempty"`
 	Missing  []string      `json:"missing,omitempty"` // required events that did not happen
 	// the verdict is unknown only because required events are missing, or faults had nothing to
 	// affect

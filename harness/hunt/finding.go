@@ -35,6 +35,8 @@ type Finding struct {
 	Tried      []string `json:"tried,omitempty"` // names of the coverage rows, see Row
 	Operations int      `json:"operations,omitempty"`
 	Faults     int      `json:"faults,omitempty"`
+
+	Logged []harness.LoggedEvent `json:"logged,omitempty"`
 }
 
 // countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so

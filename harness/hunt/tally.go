@@ -33,6 +33,8 @@ type Tally struct {
 	Tried      map[string]Row `json:"tried,omitempty"`
 	Operations int            `json:"operations,omitempty"`
 	Faults     int            `json:"faults,omitempty"`
+
+	Logged []harness.LoggedEvent `json:"logged,omitempty"` // of all runs together
 }
 
 // Rules say how a verdict is derived from a tally.

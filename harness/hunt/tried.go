@@ -26,6 +26,7 @@ func FaultRow(name string) string { return "fault " + name }
 func RunFinding(res harness.Result) Finding {
 	f := FindingOf(res, 0)
 	f.Repeat, f.Operations = res.Plan.Repeat, res.Stats.OK
+	f.Logged = res.Logged
 	if res.Plan.Workload != "" {
 		f.Tried = []string{WorkloadRow(res.Plan.Workload)}
 	}
@@ -42,7 +43,7 @@ func RunFinding(res harness.Result) Finding {
 
 // addTried adds a run to the rows of its workload and faults.
 func (t *Tally) addTried(f Finding) {
-	row, run := Row{Runs: 1}, Tally{Operations: f.Operations, Faults: f.Faults}
+	row, run := Row{Runs: 1}, Tally{Operations: f.Operations, Faults: f.Faults, Logged: f.Logged}
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
 	} else if !f.countsAsValid() {
@@ -58,6 +59,7 @@ func (t *Tally) addTried(f Finding) {
 func (t *Tally) mergeTried(u Tally) {
 	t.Operations += u.Operations
 	t.Faults += u.Faults
+	t.Logged = addLogged(t.Logged, u.Logged)
 	for name, more := range u.Tried {
 		if t.Tried == nil {
 			t.Tried = make(map[string]Row)

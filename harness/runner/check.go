@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/counterexample"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/crash"
 )
 
 // Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx
@@ -166,6 +167,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	res := harness.Result{
 		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(h),
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
+		Logged: crash.Events(h),
 	}
 	if whole && len(w.Checkers) > 0 {
 		w.Checkers = withEarlier(withCrashes(w.Checkers, h), h)

@@ -47,6 +47,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
 		Claims: f.claims,
 	}
+	s.Crashes.Events = f.Events
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
 		s.Weaker = append(s.Weaker, Weaker{setting, modelNamed(f.Weaker[setting])})
 	}

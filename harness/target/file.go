@@ -51,6 +51,8 @@ type file struct {
 	Damage  damage      `yaml:"damage"`
 	Crashes crash.Rules `yaml:"crashes"`
 
+	Events map[string]string `yaml:"events"`
+
 	Settings map[string][]string `yaml:"settings"`
 	Meanings map[string]string   `yaml:"meanings"`
 	Attached map[string]string   `yaml:"attached"`

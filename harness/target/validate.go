@@ -11,6 +11,7 @@ import (
 	"golang.org/x/mod/module"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/text/yamlfile"
 )
 
@@ -71,6 +72,9 @@ func (f *file) problems() (all problems) {
 	f.checkDamage(&all)
 	f.Crashes.Check(func(field string, err error) { all.need(false, "crashes."+field, "%v", err) })
 	f.variation(func(field string, err error) { all.need(false, field, "%v", err) })
+	crash.CheckEvents(f.Events, func(name string, err error) {
+		all.need(false, "events."+name, "%v", err)
+	})
 	f.module(&all)
 	f.templates(&all)
 	f.findings(&all)

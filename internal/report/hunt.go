@@ -55,6 +55,9 @@ func HuntText(r hunt.Result) string {
 	if r.Plan.Target != "" {
 		fmt.Fprintf(&b, "%s\n", p.Tried())
 	}
+	if text := loggedText(r.Tally.Logged); text != "" {
+		fmt.Fprintln(&b, text)
+	}
 	return b.String() + p.Confidence()
 }
 

@@ -143,7 +143,9 @@ func parse(name string) (*layout, error) {
 		"word":      classWord,
 		"checker":   label.Checker,
 		"kind":      label.Kind,
-	}).ParseFS(files, name)
+
+		"loggedRows": loggedRows,
+	}).ParseFS(files, name, "logged.html")
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)
 	}

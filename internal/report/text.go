@@ -28,6 +28,9 @@ func Text(w io.Writer, res harness.Result) error {
 		t.finding(res, f)
 	}
 	t.events(res.Events)
+	if text := loggedText(res.Logged); text != "" {
+		t.line("%s", text)
+	}
 	if res.Plan.Repeat != "" {
 		t.line("repeat: %s", res.Plan.Repeat)
 	}

@@ -15,6 +15,8 @@ command:
   - --advertise-client-urls=http://{{.Address}}:2379
   - --initial-cluster={{list "NODE=http://ADDRESS:2380"}}
   - --initial-cluster-state={{if .Joining}}existing{{else}}new{{end}}
+  - --snapshot-count=500 # by default 100,000, which no run reaches
+  - --auto-compaction-retention=10s
 port: 2379
 data: /data
 protocol: etcd
@@ -41,6 +43,11 @@ membership:
     - sh
     - -c
     - etcdctl member remove "$(etcdctl member list | grep -F //{{.Address}}:2380 | cut -d, -f1)"
+events:
+  election: became leader at term
+  snapshot: saved snapshot
+  snapshot received: restored snapshot \[index # only by a member that is 5,000 entries behind
+  compaction: finished scheduled compaction
 settings:
   reads: [linearizable, serializable]
 meanings:

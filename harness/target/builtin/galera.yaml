@@ -53,6 +53,11 @@ crashes:
     - Will never receive state
     - failed to open gcomm backend connection
     - (SST|IST) .*failed|State transfer .*failed
+events:
+  primary component: "New COMPONENT: primary = yes"
+  lost quorum: "New COMPONENT: primary = no"
+  incremental transfer: IST received
+  snapshot received: SST received
 settings:
   isolation: [repeatable-read, serializable, read-committed]
   snapshot: ["off", "on"]

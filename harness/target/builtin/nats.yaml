@@ -47,6 +47,10 @@ damage:
   files: ["*/streams/*.blk"] # the blocks of messages
 protocol: nats
 notice: 10s # elections begin after 4 to 9 s, and a leader steps down after 10 s (server/raft.go)
+events:
+  election: JetStream cluster new (metadata|stream) leader
+  lost quorum: has NO quorum, stalled
+  stream reset: Resetting stream cluster state
 settings:
   reads: [leader, direct]
   sync: [default, always]

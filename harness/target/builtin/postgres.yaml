@@ -20,6 +20,7 @@ command:
     rm -f /data/postgres/postmaster.pid # a kill leaves it behind
     $as postgres -D /data/postgres -h '*' -k '' -c shared_buffers=32MB \
       -c max_connections=300 -c deadlock_timeout=50ms -c log_min_messages=log \
+      -c checkpoint_timeout=30s -c min_wal_size=32MB -c max_wal_size=64MB \
       -c log_min_error_statement=log -c fsync={{.Settings.fsync}} &
     trap "kill -INT $!; wait" TERM # on SIGTERM the server would wait until all clients have left
     wait $!
@@ -28,6 +29,9 @@ port: 5432
 data: /data
 protocol: postgres
 startup: 2m # also for the recovery after a kill
+events:
+  checkpoint: "checkpoint complete: wrote"
+  recovery: redo starts at
 settings:
   fsync: ["on", "off"]
   isolation: [serializable, repeatable-read, read-committed]

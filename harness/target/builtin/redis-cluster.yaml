@@ -9,7 +9,7 @@ nodes: 6
 command: >-
   redis-server --port 6379 --bind 0.0.0.0 --protected-mode no --dir /data
   --appendonly yes --appendfsync always --save "" --repl-diskless-sync-delay 0
-  --cluster-enabled yes --cluster-node-timeout 2000
+  --auto-aof-rewrite-min-size 32kb --cluster-enabled yes --cluster-node-timeout 2000
   --cluster-announce-hostname {{.Node}} --cluster-preferred-endpoint-type hostname
 once: # the first half of the nodes become primaries
   - - sh
@@ -20,8 +20,15 @@ once: # the first half of the nodes become primaries
       redis-cli --cluster create {{list "ADDRESS:6379" " "}} --cluster-replicas 1 --cluster-yes
 port: 6379
 data: /data
+damage: # an append-only file that ends in zeros needs redis-check-aof --fix
+  manual-repair: https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/
 protocol: redis-cluster
 notice: "{{.Settings.notice}}"
+events:
+  failover: Failover election won
+  full resynchronization: Synchronization with replica .* succeeded
+  partial resynchronization: Partial resynchronization request from .* accepted
+  compaction: Background AOF rewrite finished successfully
 settings:
   notice: [3s, ...]
 attached:

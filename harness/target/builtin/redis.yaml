@@ -11,6 +11,7 @@ command:
     redis-sentinel /etc/sentinel.conf &
     exec redis-server --port 6379 --bind 0.0.0.0 --protected-mode no --dir /data \
       --appendonly yes --appendfsync {{.Settings.appendfsync}} --save "" \
+      --auto-aof-rewrite-min-size 32kb \
       --repl-diskless-sync-delay 0 {{if ne .Number 1}}--replicaof {{.First}} 6379{{end}}
 files:
   /etc/sentinel.conf: |
@@ -33,6 +34,11 @@ ready:
     redis-cli info replication | grep -qE 'master_link_status:up|connected_slaves:{{.Others}}'
 protocol: redis
 notice: "{{.Settings.notice}}"
+events:
+  failover: \+switch-master
+  full resynchronization: Synchronization with replica .* succeeded
+  partial resynchronization: Partial resynchronization request from .* accepted
+  compaction: Background AOF rewrite finished successfully
 settings:
   appendfsync: [always, everysec, "no"]
   notice: [2s, ...]

@@ -131,6 +131,9 @@ protocol: swift
 timeout: 5s
 notice: 2s # node_timeout
 tombstones: "{{.Settings.reclaim_age}}s"
+events:
+  handoff: Handoff requested
+  quarantine: Quarantined object
 settings:
   reclaim_age: ["604800", "2", ...]
   reads: [any, newest]

@@ -175,6 +175,8 @@ protocol: k2v
 # device takes over. Faults need not wait for that.
 notice: 0s
 settle: 1m
+events:
+  connection: Established secure connection to
 settings:
   files: [write, key]
 meanings:

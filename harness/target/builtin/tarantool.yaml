@@ -10,6 +10,7 @@ files:
     box.cfg{
       listen = '0.0.0.0:3301', work_dir = '/data', memtx_memory = 64 * 1024 * 1024,
       replication = { {{list "'guest@ADDRESS:3301'"}} },
+      checkpoint_interval = 10, checkpoint_count = 1e4, -- keeps all logs for replicas
       replication_timeout = 1, replication_connect_timeout = 10,
       replication_connect_quorum = 1 + math.floor({{.Others}} / 2),
     }
@@ -27,6 +28,9 @@ port: 3301
 data: /data
 protocol: tarantool
 notice: 4s # a replica disconnects after 4 times replication_timeout (Tarantool's manual)
+events:
+  snapshot: saving snapshot
+  subscription: subscribed replica
 published:
   - id: divergence
     what: writes of one key through several nodes leave the nodes different for good

@@ -3,4 +3,6 @@
 // At the end of a run, [Rules.Scanner] finds crash reports in the nodes' logs. They go into the
 // history as [Incident] lines, together with the exits of processes. [Checker] sees only those
 // lines and the faults, so a stored run can be checked again without its logs.
+//
+// The same scan counts the events that a target file names, such as elections: see [Events].
 package crash

@@ -21,6 +21,8 @@ type Watch struct {
 	Lines     int      `json:"lines"`               // of its logs that were searched
 	Processes bool     `json:"processes,omitempty"` // exits could be seen
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
+
+	Events map[string][]Burst `json:"events,omitempty"` // all of [Rules.Events]
 }
 
 // A Type is what happened in an incident.

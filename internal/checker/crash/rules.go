@@ -3,6 +3,7 @@ package crash
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -19,14 +20,19 @@ type Rules struct {
 	Exits []string `json:"exits,omitempty" yaml:"exits"`
 	// Logs are files on the nodes that are searched in addition to their output.
 	Logs []string `json:"logs,omitempty" yaml:"logs"`
+	// Events has patterns for events of the store that are only counted, by name.
+	Events map[string]string `json:"events,omitempty"`
 }
 
 // Plus returns both sets of rules together.
 func (r Rules) Plus(more Rules) Rules {
+	events := map[string]string{}
+	maps.Copy(events, r.Events)
+	maps.Copy(events, more.Events)
 	return Rules{
 		slices.Concat(r.Patterns, more.Patterns), slices.Concat(r.Ignore, more.Ignore),
 		slices.Concat(r.Exits, more.Exits),
-		slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Logs, more.Logs)))),
+		slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Logs, more.Logs)))), events,
 	}
 }
 
@@ -34,13 +40,8 @@ func (r Rules) Plus(more Rules) Rules {
 func (r Rules) Check(report func(field string, err error)) {
 	for i, patterns := range [][]string{r.Patterns, r.Ignore, r.Exits} {
 		for at, pattern := range patterns {
-			re, err := regexp.Compile(pattern)
-			if err == nil && re.MatchString("") && re.MatchString("any other line") {
-				err = errors.New("it matches every line")
-			}
-			if err != nil {
-				report(fmt.Sprintf("%s[%d]", []string{"patterns", "ignore", "exits"}[i], at),
-					fmt.Errorf("pattern %q: %w", pattern, err))
+			if err := checkPattern(pattern); err != nil {
+				report(fmt.Sprintf("%s[%d]", []string{"patterns", "ignore", "exits"}[i], at), err)
 			}
 		}
 	}
@@ -50,6 +51,17 @@ func (r Rules) Check(report func(field string, err error)) {
 				"log file %q: write a file's whole path on the node, without wildcards", file))
 		}
 	}
+}
+
+func checkPattern(pattern string) error {
+	re, err := regexp.Compile(pattern)
+	if err == nil && re.MatchString("") && re.MatchString("any other line") {
+		err = errors.New("it matches every line")
+	}
+	if err != nil {
+		return fmt.Errorf("pattern %q: %w", pattern, err)
+	}
+	return nil
 }
 
 // patterns are compiled expressions. Invalid ones are left out, see [Rules.Check].

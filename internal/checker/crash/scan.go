@@ -28,6 +28,7 @@ type Scanner struct {
 	patterns, ignore, exits patterns
 	ends                    []Incident // of the node's processes, in the order of time
 	seesRestarts            bool
+	events                  map[string]patterns
 
 	open     *report
 	recent   []string // the last lines
@@ -35,6 +36,7 @@ type Scanner struct {
 	ended    int // of ends, those that have their last lines
 	found    []Incident
 	stacks   map[Type]map[string]*tally
+	bursts   map[string][]Burst // by event
 }
 
 type report struct {
@@ -50,9 +52,14 @@ type tally struct{ count, last int } // last is an index in found
 // their last lines to those that have none. Unless seesRestarts is set, a process may have
 // ended without such an exit.
 func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner {
+	events := map[string]patterns{}
+	for name, pattern := range r.Events {
+		events[name] = compile([]string{pattern})
+	}
 	return &Scanner{
 		log: log, patterns: compile(r.Patterns), ignore: compile(r.Ignore), exits: compile(r.Exits),
 		ends: ends, seesRestarts: seesRestarts, stacks: map[Type]map[string]*tally{},
+		events: events, bursts: map[string][]Burst{},
 	}
 }
 
@@ -82,6 +89,7 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	here := Incident{At: at, Lag: lag, Log: s.log, Line: number}
 	line := undecorated(text)
 	s.passExits(at - lag)
+	s.countEvents(here, line)
 	if strings.TrimSpace(line) != "" {
 		s.recent = append(s.recent[max(0, len(s.recent)+1-lastLinesKept):], line)
 		s.lastLine = number

@@ -191,6 +191,7 @@ func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoc
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
 		lines, err := m.process(dir, name, stamps, epoch, s, fetch)
 		w.Lines, others = w.Lines+lines, append(others, s.Finish()...)
+		w.AddEvents(s)
 		return err
 	}
 	if m.Stamped != nil {

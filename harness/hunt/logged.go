@@ -1,0 +1,26 @@
+package hunt
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// addLogged returns the sum of two lists of events, sorted by name. It changes neither, and drops
+// their places in logs, since a hunt does not keep all runs.
+func addLogged(a, b []harness.LoggedEvent) []harness.LoggedEvent {
+	sum := map[string]harness.LoggedEvent{}
+	for _, more := range slices.Concat(a, b) {
+		e := sum[more.Name]
+		e.Name, e.Count = more.Name, e.Count+more.Count
+		for kind, n := range more.Under {
+			increment(&e.Under, kind, n)
+		}
+		sum[e.Name] = e
+	}
+	return slices.SortedFunc(maps.Values(sum), func(a, b harness.LoggedEvent) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
+}

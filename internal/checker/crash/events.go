@@ -1,0 +1,108 @@
+package crash
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A Burst is some lines of one log that show the same event of the store, close together in time.
+type Burst struct {
+	At    time.Duration `json:"at"` // of the first line; see [Incident]
+	Count int           `json:"count"`
+	Log   string        `json:"log"`
+	Line  int           `json:"line"`
+}
+
+const (
+	// burstSpan is how long the first burst of an event may last. Each later one may last that much
+	// longer, so that a log which repeats a line for an hour has some hundred bursts.
+	burstSpan = 20 * time.Millisecond
+	// catchUp is how long after its heal a fault is taken to cause events, such as a state transfer.
+	catchUp = 5 * time.Second
+)
+
+// CheckEvents calls report for each invalid entry of [Rules.Events].
+func CheckEvents(events map[string]string, report func(name string, err error)) {
+	for _, name := range slices.Sorted(maps.Keys(events)) {
+		if err := checkPattern(events[name]); err != nil {
+			report(name, err)
+		}
+	}
+}
+
+// countEvents adds a line to the events that it shows.
+func (s *Scanner) countEvents(here Incident, line string) {
+	for name, pattern := range s.events {
+		if !pattern.match(line) {
+			continue
+		}
+		all := s.bursts[name]
+		if n := len(all); n > 0 && here.At-all[n-1].At < time.Duration(n)*burstSpan {
+			all[n-1].Count++
+		} else {
+			s.bursts[name] = append(all, Burst{here.At, 1, here.Log, here.Line})
+		}
+	}
+}
+
+// AddEvents adds the events that a scanner has looked for.
+func (w *Watch) AddEvents(s *Scanner) {
+	for name := range s.events {
+		if w.Events == nil {
+			w.Events = map[string][]Burst{}
+		}
+		w.Events[name] = append(w.Events[name], s.bursts[name]...)
+	}
+}
+
+// Events returns the events that the logs of a history's nodes were searched for, by name.
+func Events(h []harness.Op) (events []harness.LoggedEvent) {
+	bursts := map[string][]Burst{}
+	for _, op := range h {
+		var w Watch
+		if is(op, WatchOp) && json.Unmarshal(op.Result, &w) == nil { // the checker reports errors
+			for name, more := range w.Events {
+				bursts[name] = append(bursts[name], more...)
+			}
+		}
+	}
+	if len(bursts) == 0 {
+		return nil
+	}
+	faults := faultsOf(h)
+	for _, name := range slices.Sorted(maps.Keys(bursts)) {
+		e, first := harness.LoggedEvent{Name: name, Under: map[string]int{}}, forever
+		for _, b := range bursts[name] {
+			if e.Count += b.Count; b.At < first {
+				first, e.Log, e.Line = b.At, b.Log, b.Line
+			}
+			for _, cause := range causes(faults, b.At) {
+				e.Under[cause] += b.Count
+			}
+		}
+		events = append(events, e)
+	}
+	return events
+}
+
+// causes returns the kinds of the faults that are active at a time, or else have just been healed.
+func causes(faults []fault, at time.Duration) (kinds []string) {
+	if at < 0 {
+		return []string{harness.AtStartup}
+	}
+	for _, grace := range []time.Duration{0, catchUp} {
+		for _, f := range faults {
+			if f.begun <= at && at <= f.healed+grace && !slices.Contains(kinds, f.Kind) {
+				kinds = append(kinds, f.Kind)
+			}
+		}
+		if len(kinds) > 0 {
+			return kinds
+		}
+	}
+	return []string{harness.UnderNoFault}
+}
