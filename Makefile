@@ -149,7 +149,8 @@ coverage: go ## show which faults and workloads the runs in RESULTS have combine
 
 .PHONY: test-docker
 test-docker: go ## test the Docker backend itself: containers, faults and cleanup
-	CARTWHEEL_DOCKER=1 go test -v -count=1 -timeout 20m ./harness/cluster/docker
+	CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -timeout 20m \
+		./harness/cluster/docker
 
 .PHONY: test-ssh
 test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
@@ -214,6 +215,10 @@ bench-release: build ## compare CPU time and memory with RELEASE (default: the l
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one
 	@harness/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
 
+.PHONY: bench-search
+bench-search: build ## hunt blindly for known bugs (all, or STORES), each for TIME (default 10m)
+	@harness/lab/bench/search.sh
+
 .PHONY: bench-store
 bench-store: build ## measure throughput, latency and CPU time of three local nodes
 	@CARTWHEEL_BENCH_STORE=$(daemon) CARTWHEEL_BENCH_TIME=$(or $(TIME),5s) \
@@ -257,13 +262,8 @@ bench-check: go ## measure the checkers on large histories, and compare with Por
 # Development
 
 .PHONY: lint
-lint: export GOGC := $(or $(GOGC),400)
 lint: go generated ## run vet, staticcheck, gofumpt and errcheck; check layers and generated code
-	go vet ./...
-	go tool staticcheck ./...
-	$(scripts)/formatted.sh
-	go tool errcheck -exclude .errcheck -ignoretests ./...
-	go test -count=1 .
+	$(scripts)/lint.sh
 
 .PHONY: proto
 proto: go ## regenerate store/storepb from its .proto files

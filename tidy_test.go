@@ -231,6 +231,7 @@ var layers = map[string][]string{
 	"harness/lab/ancestor":        {"store", "store/version"},
 	"harness/lab/strategy":        {"store", "store/ring"},
 	"harness/lab/bench":           {"store", "store/client", "store/rpc"},
+	"harness/lab/bench/client":    {"store", "store/client"},
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
@@ -407,6 +408,7 @@ var bans = []ban{
 	}, "ask runtime.GOMAXPROCS(0), which also knows the limit of a container"},
 	{"os.Exit", []string{
 		"store/cmd", "harness/cmd", "harness/packaging/archive", "workloads/spec/tell",
+		"harness/lab/bench/client",
 	}, "return an error; main exits"},
 	{"os.Getenv", []string{
 		"store/cmd", "harness/cmd",

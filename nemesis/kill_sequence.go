@@ -63,7 +63,8 @@ func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 	case behind:
 		return []harness.Fault{step(0, 60, nodes[0]), step(59, 100, nodes[1])}
 	case absent:
-		return append([]harness.Fault{step(0, 100, nodes[0])}, inTurn(step(40, 95, nodes[1:]...))...)
+		others := inTurn(step(40, 95, nodes[1:]...))
+		return append([]harness.Fault{step(0, 100, nodes[0])}, others...)
 	}
 	half := len(nodes) / 2
 	leader := step(35, 60, nodes[half])

@@ -52,7 +52,8 @@ func SimulatedKinds() []Kind {
 	simulated := slices.DeleteFunc(Kinds(), func(k Kind) bool { return k.Name == PowerKind })
 	for i, k := range simulated {
 		if k.Name == KillKind {
-			simulated[i].Faults = slices.DeleteFunc(slices.Clone(k.Faults), func(m schedule.Maker) bool {
+			faults := slices.Clone(k.Faults)
+			simulated[i].Faults = slices.DeleteFunc(faults, func(m schedule.Maker) bool {
 				return m.Name == recovery || IsSequence(KillKind, m.Name)
 			})
 		}

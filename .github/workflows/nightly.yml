@@ -67,6 +67,24 @@ jobs:
         with:
           name: findings-${{ strategy.job-index }}
           path: results/
+  search: # how long blind hunts need for known bugs; only a false alarm fails the job
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        stores: [etcd, nats, "galera,syncthing,weaviate", cartwheel]
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+      - run: make -s bench-search STORES=${{ matrix.stores }} SEED=${{ github.run_number }}0000 >>"$GITHUB_STEP_SUMMARY"
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: search-${{ strategy.job-index }}
+          path: results/
   harness:
     runs-on: ubuntu-latest
     timeout-minutes: 120

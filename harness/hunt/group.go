@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
@@ -48,6 +49,8 @@ type Group struct {
 	First   Example  `json:"first"`
 	Says    string   `json:"says"`              // the Remark for the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
+	// On real nodes: the time that its part had used when the first seed was counted.
+	After time.Duration `json:"after,omitempty"`
 }
 
 // An Example is a seed and the command that repeats it.
@@ -142,6 +145,9 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	f := decodeFinding(o)
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
 	g := join(&p.Groups, Group{Kind: kindOf(o), Count: 1, First: seed, Says: clip(says, remarkMax)})
+	if g.Count == 1 && p.Plan.Target != "" {
+		g.After = p.Took
+	}
 	if g.Checker != "" && len(g.Samples) < p.Plan.Shrink {
 		g.Samples = append(g.Samples, Sample{Example: seed})
 	}

@@ -27,6 +27,8 @@ type Plan struct {
 	Target string `json:"target,omitempty"` // the store, with its version
 	// real time for each part, after which no seed starts; 0: no limit
 	Budget time.Duration `json:"budget,omitempty"`
+	// no seed starts after the first failure
+	FailFast bool `json:"fail_fast,omitempty"`
 	// Names of the workloads and faults available, see Row.
 	Offered []string `json:"offered,omitempty"`
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
@@ -69,6 +71,9 @@ func (p Plan) Args() []string {
 	}
 	if p.Budget > 0 {
 		args = append(args, fmt.Sprint("--budget=", p.Budget))
+	}
+	if p.FailFast {
+		args = append(args, "--fail-fast")
 	}
 	return append(args, p.Flags...)
 }

@@ -84,9 +84,12 @@ func (r Result) Rows() (rows []Row) {
 	return rows
 }
 
-// spent reports whether the part's time budget is used up for running seeds. If there are failures
-// to shrink, a third of the budget is reserved for shrinking.
+// spent reports whether the part may run no further seeds. If there are failures to shrink, a third
+// of the budget is reserved for shrinking.
 func (p Part) spent() bool {
+	if p.Plan.FailFast && p.Tally.Failures > 0 {
+		return true
+	}
 	limit := p.Plan.Budget
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return len(g.Samples) > 0 }) {
 		limit -= limit / 3

@@ -37,7 +37,8 @@ func (s *Series) Impaired() bool { return s.impaired }
 // noteImpaired tells the series about the nodes that the run has done without.
 func (r *run) noteImpaired() {
 	for _, n := range r.nodes {
-		if _, overdue := r.restarts.overdue.Load(n); r.o.Series != nil && (overdue || r.damaged(n)) {
+		_, overdue := r.restarts.overdue.Load(n)
+		if r.o.Series != nil && (overdue || r.damaged(n)) {
 			r.o.Series.impaired = true
 		}
 	}

@@ -128,6 +128,10 @@ func TestErrorsNameTheLineAndField(t *testing.T) {
 		{"name: a\nport: 70000\nclient: x\n", "line 2: port: 70000"},
 		{"name: a\nclient: x\n", "port: 0"},
 		{"name: a\nport: 1\n", "client: no client for the store"},
+		{least + "value-limit: big\n", `line 4: value-limit: "big": want a size`},
+		{least + "vary: {nodes: [0]}\n", `line 4: vary.nodes: "0": want 1 to`},
+		{least + "vary: {mode: [a]}\n", `line 4: vary.mode: it is neither "nodes" nor one of`},
+		{least + "settings: {mode: [a]}\nvary: {mode: [b]}\n", `"b" is not a value of this setting`},
 		{least + "protocol: etcd\n", "line 4: protocol: set either client or protocol"},
 		{
 			"name: a\nport: 1\nprotocol: ftp\n",

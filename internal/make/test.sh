@@ -60,6 +60,7 @@ race)
 	packages=$(all_except $no_race)
 	status=0
 	go test ${2:-} -timeout 15m $packages || status=$?
+	use_image_flags
 	go test -timeout 15m $long || status=$?
 	exit $status
 	;;

@@ -131,7 +131,11 @@ func (p huntPage) Often(g hunt.Group) string {
 }
 
 func (p huntPage) Since(g hunt.Group) string {
-	return fmt.Sprintf("%s, first seed %d: %s", p.Often(g), g.First.Seed, g.First.Repeat)
+	after := ""
+	if g.After > 0 {
+		after = " after " + g.After.Round(time.Second).String()
+	}
+	return fmt.Sprintf("%s, first seed %d%s: %s", p.Often(g), g.First.Seed, after, g.First.Repeat)
 }
 
 func (p huntPage) Confidence() string {

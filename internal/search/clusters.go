@@ -56,8 +56,8 @@ func (all *clusters) room(running int) bool {
 	if !all.offer.Own {
 		return false
 	}
-	stuck := slices.ContainsFunc(all.busy, func(c *cluster) bool { return time.Now().After(c.stuck) })
-	if stuck && all.workers == 0 {
+	stuck := func(c *cluster) bool { return time.Now().After(c.stuck) }
+	if slices.ContainsFunc(all.busy, stuck) && all.workers == 0 {
 		running--
 	}
 	return running < all.limit()
@@ -74,7 +74,8 @@ func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
 	}
 	all.mu.Lock()
 	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
-	if i := slices.IndexFunc(all.idle, func(o *cluster) bool { return o.shape == c.shape }); i >= 0 {
+	suits := func(o *cluster) bool { return o.shape == c.shape }
+	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
 		c = all.idle[i]
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
@@ -89,7 +90,8 @@ func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
 
 // release keeps a cluster for the next round if nothing of this one can affect that, and otherwise
 // stops it.
-func (all *clusters) release(ctx context.Context, c *cluster, r round, res harness.Result) (err error) {
+func (all *clusters) release(ctx context.Context, c *cluster, r round, res harness.Result,
+) (err error) {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes
 	keep := (res.Verdict == harness.Valid || res.Thin) && c.Reusable() &&
 		len(c.seeds) < clusterRounds && c.bytes < clusterBytes &&

@@ -200,7 +200,8 @@ func (r *round) drawPace(t theme, cycle uint64) {
 // drawLoad chooses the rate, the clients, the mix, the keys and the size of values. Each stays at
 // its default in some rounds, as in swarm testing.
 func (r *round) drawLoad(t theme) {
-	can := func(flag string) bool { return slices.Contains(r.offer.Traits[r.Workload].Adjustable, flag) }
+	adjustable := r.offer.Traits[r.Workload].Adjustable
+	can := func(flag string) bool { return slices.Contains(adjustable, flag) }
 	if r.OpsUntil = roundOps; can(harness.AdjustValueSize) && r.oneIn(3) {
 		limit := float64(cmp.Or(r.offer.ValueLimit, valueLimit))
 		r.set(harness.AdjustValueSize, fmt.Sprint(int(min(limit, r.between(16, 2*limit))), "B"))

@@ -51,13 +51,15 @@ func (h *TargetHunt) play(ctx context.Context, all iter.Seq[uint64], done func(s
 func (h *TargetHunt) spent() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.Budget > 0 && h.took >= h.Budget
+	return h.Budget > 0 && h.took >= h.Budget || h.FailFast && h.failed
 }
 
-// count returns the time since a round last ended. Rounds overlap, and the budget is real time.
-func (h *TargetHunt) count() time.Duration {
+// count notes the end of a round, and returns the time since one last ended. Rounds overlap, and
+// the budget is real time.
+func (h *TargetHunt) count(v harness.Verdict) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.failed = h.failed || v == harness.Invalid
 	share := time.Since(h.counted)
 	h.counted, h.took = h.counted.Add(share), h.took+share
 	return share
@@ -132,7 +134,7 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 			story.Count(len(earlier), "seed", "seeds"), earlier))
 	}
 	data, _ := json.Marshal(f) // strings and numbers always marshal
-	out := seeds.Outcome{Seed: seed, Took: h.count(), Report: seeds.Report{Data: data}}
+	out := seeds.Outcome{Seed: seed, Took: h.count(res.Verdict), Report: seeds.Report{Data: data}}
 	if out.End = seeds.Passed; res.Verdict == harness.Invalid {
 		out.End = seeds.Failed
 	}

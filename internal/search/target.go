@@ -26,7 +26,8 @@ const runsFolder = "runs"
 // Workers and Say.
 type TargetHunt struct {
 	Hunt
-	Budget time.Duration // see hunt.Plan
+	Budget   time.Duration // see hunt.Plan
+	FailFast bool
 
 	offer    suite.Offer
 	part     *hunt.Part
@@ -35,6 +36,7 @@ type TargetHunt struct {
 
 	mu      sync.Mutex // guards the fields below, and offer.ValueLimit
 	aborts  int
+	failed  bool          // a round was invalid
 	counted time.Time     // when the last round ended
 	took    time.Duration // of the part, until then
 }
@@ -43,7 +45,7 @@ type TargetHunt struct {
 func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	p = hunt.Part{Number: h.Part, Plan: hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
-		Least: leastSeedsPerEvent,
+		Least: leastSeedsPerEvent, FailFast: h.FailFast,
 	}}
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)

@@ -26,8 +26,9 @@ import (
 // huntOptions say what a hunt searches, and where it runs.
 type huntOptions struct {
 	search.Hunt
-	budget time.Duration // on real nodes
-	split  bool          // this process runs one part, and another one merges
+	budget   time.Duration // on real nodes
+	failFast bool          // likewise
+	split    bool          // this process runs one part, and another one merges
 
 	on       string // "k8s", or empty for this machine
 	kube     kube.Options
@@ -104,6 +105,7 @@ leaves these files in a new folder of the results:
 	f.DurationVar(&h.budget, "budget", 30*time.Minute,
 		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
+	f.BoolVar(&h.failFast, "fail-fast", false, "on real nodes: stop searching at the first failure")
 	a.ci.flags(f)
 	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {

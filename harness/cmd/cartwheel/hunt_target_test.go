@@ -56,6 +56,8 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	}
 	expect(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
 
+	expect(t, append(hunt, "--fail-fast"), exitInvalid, "1 seed (100%), first seed 0 after ")
+
 	// A finished hunt is not reused for a new one, and the last run may exceed the budget.
 	for range 2 {
 		expect(t, append(hunt, "--budget", "1ms"), exitInvalid, "seed 0, queue", "1 run in")

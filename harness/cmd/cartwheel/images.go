@@ -1,15 +1,18 @@
 package main
 
 import (
+	"context"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/search/program"
 )
 
 func (a *app) imagesCommand() *cobra.Command {
 	var tag string
+	var bug program.Bug
 	c := &cobra.Command{
 		Use:   "images",
 		Short: "Build the images for docker/compose.yaml, to run a cluster by hand",
@@ -25,7 +28,7 @@ func (a *app) imagesCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			store, err := docker.StoreImage(c.Context(), docker.Build{})
+			store, err := storeImage(c.Context(), bug)
 			if err != nil {
 				return err
 			}
@@ -40,5 +43,20 @@ func (a *app) imagesCommand() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&tag, "tag", "dev", "tag of the images")
+	c.Flags().StringVar(&bug.Mutant, "mutant", "", "seed this bug of the catalogue in the store")
 	return c
+}
+
+func storeImage(ctx context.Context, bug program.Bug) (ref string, err error) {
+	if !bug.Wanted() {
+		return docker.StoreImage(ctx, docker.Build{})
+	}
+	err = program.WithCheckout(ctx, func(c *program.Checkout) error {
+		overlay, err := c.Overlay(bug)
+		if err == nil {
+			ref, err = docker.StoreImage(ctx, docker.Build{Root: c.Root, Overlay: overlay})
+		}
+		return err
+	})
+	return ref, err
 }

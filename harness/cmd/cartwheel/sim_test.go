@@ -86,6 +86,7 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 		"availability", "durable-replicas", "allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
 		"quiescent", "ready", "crash-exit", "crash-ignore", "crash-pattern", "keep-data", "log-file",
+		"fault-time", "gap-time", "writes", "keys", "value-size",
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		for _, command := range []string{"sim", "hunt"} {

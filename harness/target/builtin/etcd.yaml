@@ -20,6 +20,9 @@ command:
 port: 2379
 data: /data
 protocol: etcd
+value-limit: 1MB # a request may have 1.5 MiB (--max-request-bytes)
+vary:
+  nodes: [3, 5]
 notice: 2s # an election begins after one to two times --election-timeout, 1 s by default
 hooks:
   compact:

@@ -46,6 +46,9 @@ data: /data
 damage:
   files: ["*/streams/*.blk"] # the blocks of messages
 protocol: nats
+value-limit: 1MB # max_payload is 1 MiB, with headers
+vary:
+  nodes: [3, 5]
 notice: 10s # elections begin after 4 to 9 s, and a leader steps down after 10 s (server/raft.go)
 events:
   election: JetStream cluster new (metadata|stream) leader

@@ -28,6 +28,7 @@ nodes: 1
 port: 5432
 data: /data
 protocol: postgres
+value-limit: 1MB # far below its limit, but large enough to be stored out of line
 startup: 2m # also for the recovery after a kill
 events:
   checkpoint: "checkpoint complete: wrote"

@@ -117,6 +117,9 @@ func runWeak(t *testing.T, model harness.Promise, claim string, weak weakness) (
 	if terms.DurableReplicas = claim == "durable"; claim != "-" && claim != "durable" {
 		terms.Availability = claim
 	}
+	if weak == someKeys {
+		terms.Traffic.Keys = 9 // so that some keys in use are always served
+	}
 	w, err := kv.New(store.workload, terms)
 	if err != nil {
 		t.Fatal(err)

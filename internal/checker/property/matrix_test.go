@@ -43,6 +43,11 @@ register     session        .    X     X     X     X    .     X    X     X    X 
 register     eventual       .    X     X     .     X    .     X    X     X    X     ?    -     -
 register     lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
 register     siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
+unique       linearizable   .    .     X     X     X    .     X    X     .    X     ?    -     -
+unique       session        .    .     X     X     X    .     X    X     .    X     ?    -     -
+unique       eventual       .    .     X     .     X    .     X    X     .    X     ?    -     -
+unique       lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
+unique       siblings       .    .     X     .     X    X     X    X     .    X     ?    -     -
 cas-register linearizable   .    X     X     X     X    .     X    X     X    X     ?    -     -
 delete       linearizable   .    X     X     X     X    .     X    X     X    X     ?    X     X
 delete       session        .    X     X     X     X    .     X    X     X    X     ?    X     X
