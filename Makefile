@@ -262,6 +262,7 @@ bench-check: go ## measure the checkers on large histories, and compare with Por
 # Development
 
 .PHONY: lint
+lint: export GOGC := $(or $(GOGC),400)
 lint: go generated ## run vet, staticcheck, gofumpt and errcheck; check layers and generated code
 	$(scripts)/lint.sh
 
