@@ -2,7 +2,6 @@ package docker
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +20,7 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 	do(t, err)
 	defer func() { _ = cli.Close() }()
 	do(t, scratch(ctx, cli, image, "sites", func(p *plan) (err error) {
-		p.network, p.within, err = createNetwork(ctx, cli, p.opts.Run, p.labels, netip.Prefix{})
+		p.network, p.within, err = createNetwork(ctx, cli, p.opts.Run, p.labels)
 		do(t, err)
 		var sites []Site
 		for i, n := range []harness.NodeID{"a", "b", "c"} {

@@ -1,3 +1,0 @@
-FROM scratch
-COPY store /store
-ENTRYPOINT ["/store"]
