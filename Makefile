@@ -149,8 +149,7 @@ coverage: go ## show which faults and workloads the runs in RESULTS have combine
 
 .PHONY: test-docker
 test-docker: go ## test the Docker backend itself: containers, faults and cleanup
-	CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -timeout 20m \
-		./harness/cluster/docker
+	CARTWHEEL_DOCKER=1 go test -v -count=1 -timeout 20m ./harness/cluster/docker
 
 .PHONY: test-ssh
 test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
