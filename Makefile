@@ -141,6 +141,10 @@ test-chaos: go ## test the reference store under all kinds of faults at once
 test-stores: go ## test third-party stores (all, or STORES=etcd,nats) against known results
 	@$(scripts)/suites.sh stores 1
 
+.PHONY: test-compose
+test-compose: build ## test a small store from its compose file and its source, under power loss
+	@$(scripts)/test-compose.sh
+
 .PHONY: coverage
 coverage: go ## show which faults and workloads the runs in RESULTS have combined
 	$(coverage)

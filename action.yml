@@ -8,6 +8,11 @@ inputs:
   budget:
     description: search for this long, such as 1h, with all workloads and faults ("cartwheel hunt")
     default: ""
+  start:
+    description: >-
+      who starts the nodes: "compose", or "cartwheel", which adds power loss and disk faults and
+      uses the compose file unless the arguments have --target or --compose
+    default: compose
   compose-file:
     description: where the nodes are described
     default: compose.yaml
@@ -34,6 +39,7 @@ runs:
           "golang:$version" make install PREFIX=/out
         echo "$RUNNER_TEMP/cartwheel/bin" >>"$GITHUB_PATH"
     - name: start the nodes
+      if: inputs.start != 'cartwheel'
       shell: bash
       env:
         COMPOSE_FILE: ${{ inputs.compose-file }}
@@ -63,23 +69,31 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
         BUDGET: ${{ inputs.budget }}
         SERVICE: ${{ inputs.service }}
+        START: ${{ inputs.start }}
+        FILE: ${{ inputs.compose-file }}
       run: |
         # xargs splits as a shell does, and expands nothing
         arguments=()
         while IFS= read -r argument; do
           arguments+=("$argument")
         done < <(xargs printf '%s\n' <<<"$ARGUMENTS")
+        nodes=(--attach "cartwheel-test${SERVICE:+/$SERVICE}")
+        if [ "$START" = cartwheel ]; then
+          nodes=(--compose "$FILE")
+          if [[ " ${arguments[*]}" =~ \ --(target|compose)[\ =] ]]; then nodes=(); fi
+          if [ -n "$SERVICE" ]; then nodes+=(--service "$SERVICE"); fi
+        fi
         if [ -z "$BUDGET" ]; then
-          cartwheel test --attach "cartwheel-test${SERVICE:+/$SERVICE}" --results results \
+          cartwheel test "${nodes[@]}" --results results \
             --junit results/junit.xml --summary "$GITHUB_STEP_SUMMARY" "${arguments[@]}"
         else
           # each run of the workflow tries new seeds
           arguments=(--first "${GITHUB_RUN_NUMBER}00000" --budget "$BUDGET" "${arguments[@]}")
-          cartwheel hunt --attach "cartwheel-test${SERVICE:+/$SERVICE}" --folder results \
+          cartwheel hunt "${nodes[@]}" --folder results \
             --junit results/junit.xml --summary "$GITHUB_STEP_SUMMARY" "${arguments[@]}"
         fi
     - name: stop the nodes
-      if: always()
+      if: always() && inputs.start != 'cartwheel'
       shell: bash
       env:
         COMPOSE_FILE: ${{ inputs.compose-file }}

@@ -171,6 +171,8 @@ var layers = map[string][]string{
 	},
 	"internal/fault/inject":     {"harness", "harness/cluster/docker/shaper", "internal/fault/vdso"},
 	"internal/cluster/ssh":      {"harness", "internal/cluster/monitor", "internal/fault/inject"},
+	"internal/cluster/compose":  {"harness", "harness/cluster/docker", "internal/text/secret"},
+	"internal/scaffold":         {},
 	"internal/fault/vdso":       {"harness"},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
@@ -189,7 +191,7 @@ var layers = map[string][]string{
 		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
 	},
 	"harness/target": {
-		"internal/checker/crash",
+		"internal/checker/crash", "internal/cluster/compose",
 		"harness", "harness/bridge", "harness/cluster/...",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
 		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret", "internal/target/login",
@@ -501,7 +503,7 @@ func TestSuitesOfTheReferenceStoreLinkNoDrivers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	drivers := regexp.MustCompile(`gocql|redigo|nats-io|tarantool|aws|pgx|mysql`)
+	drivers := regexp.MustCompile(`gocql|redigo|nats-io|tarantool|aws|pgx|mysql|compose-go`)
 	if p := drivers.Find(out); p != nil {
 		t.Errorf("the tag nodrivers leaves a dependency on %s", p)
 	}

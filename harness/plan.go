@@ -105,6 +105,12 @@ type Where struct {
 	Quiescent string `json:"quiescent,omitempty"`
 	// the directory in attached containers whose files disk faults may destroy
 	AllowDamage string `json:"allow_damage,omitempty"`
+	// compose files of which the run starts a copy; their nodes, the services to leave out, and
+	// the nodes' data directory
+	Compose  []string `json:"compose,omitempty"`
+	Services []string `json:"services,omitempty"`
+	Without  []string `json:"without,omitempty"`
+	Data     string   `json:"data,omitempty"`
 }
 
 // Abilities describe what the clients of a store support.

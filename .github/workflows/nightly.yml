@@ -48,6 +48,20 @@ jobs:
         with:
           name: stores-${{ strategy.job-index }}
           path: results/
+  compose:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+      - run: make test-compose
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: compose
+          path: results/
   findings: # docs/FINDINGS.md: each must still reproduce, and its control must pass
     runs-on: ubuntu-latest
     timeout-minutes: 120

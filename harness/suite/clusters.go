@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/target"
 	"cartwheel/internal/cluster/ssh"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/text/secret"
 )
 
 // tiesRound is the unit to which sim-ties rounds arrival times, so that packets often arrive
@@ -115,7 +116,7 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	if image == "" {
 		var err error
 		if image, err = p.storeImage(ctx); err != nil {
-			return engine.Failed(err)
+			return engine.Failed(secret.Error(err, p.Env.Secrets.Mask))
 		}
 	}
 	if version := p.store.Pods.Version; version != nil {
@@ -140,6 +141,11 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	pods := p.store.Pods.Options(p.Session)
 	pods.Run, pods.Nodes, pods.Image, pods.HostImage = runName(), k.Nodes, image, host
 	pods.Capture, pods.Logger = k.Capture, h.Logger
+	if pods.Project != nil {
+		for _, note := range pods.Project.Notes {
+			p.Notef("%s", note)
+		}
+	}
 	if err := p.startOld(ctx, &pods); err != nil {
 		return engine.Failed(err)
 	}

@@ -60,7 +60,7 @@ func (j job) arguments() []string {
 	if t.Concurrency == usual.Concurrency(t) {
 		t.Concurrency = 0
 	}
-	if j.external() || t.Nodes == usual.Nodes {
+	if j.external() || len(j.Compose) > 0 || t.Nodes == usual.Nodes {
 		t.Nodes = 0
 	}
 	words := []string{"test"}

@@ -46,7 +46,7 @@ func (j job) external() bool {
 // namesReference reports whether the job's flags choose the reference store.
 func (j job) namesReference() bool {
 	return j.Store == nil && j.Client == "" &&
-		(j.Target == target.OwnName || j.Target == "" && !j.external())
+		(j.Target == target.OwnName || j.Target == "" && !j.external() && len(j.Compose) == 0)
 }
 
 // hasDefaultTarget reports whether the job needs no --target: it starts the reference store.
@@ -79,6 +79,8 @@ func (j job) describe() (s target.Store, err error) {
 		s = target.Store{Name: "the store", Least: 1}
 		if len(j.Attach) == 1 {
 			s.Name = j.Attach[0]
+		} else if len(j.Compose) > 0 {
+			s.Name = "" // that of the project
 		}
 	default:
 		name := cmp.Or(j.Target, target.OwnName)
@@ -91,6 +93,9 @@ func (j job) describe() (s target.Store, err error) {
 	}
 	if len(j.Attach) > 0 || j.SSH != "" {
 		s = s.Attached()
+	}
+	if s, err = j.composed(s); err != nil {
+		return s, err
 	}
 	if j.Client != "" {
 		words, err := bridge.Split(j.Client)

@@ -28,7 +28,7 @@ func (j job) byFile() bool {
 // located returns where the store is, with the folder that a replay needs to find its files.
 func (j job) located() harness.Where {
 	w := j.Where
-	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != "" ||
+	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != "" || len(j.Compose) > 0 ||
 		slices.ContainsFunc(j.Settings, func(setting string) bool {
 			name, path, _ := strings.Cut(setting, "=")
 			return login.IsFile(name) && !filepath.IsAbs(path)
@@ -153,6 +153,10 @@ func (j job) findable() error {
 			path = filepath.Join(j.Dir, path)
 		}
 		path, _ = target.Split(path)
+		_, err := os.Stat(path)
+		errs = append(errs, err)
+	}
+	for _, path := range j.composeFiles() {
 		_, err := os.Stat(path)
 		errs = append(errs, err)
 	}

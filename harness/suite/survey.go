@@ -31,6 +31,8 @@ type Offer struct {
 	// Own is set if runs start the nodes of a third-party store themselves. Only those nodes get a
 	// heavy load and rapid faults without being asked.
 	Own bool
+	// Exclusive is set if only one cluster can run at a time.
+	Exclusive bool
 	// Programs is set if each client is a process.
 	Programs bool
 	Nodes    int           // size of the cluster
@@ -86,7 +88,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
 	if o.Own = !j.external() && !j.namesReference(); o.Own {
-		o.Variation = p.store.Variation
+		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 	}
 	return o, nil
 }

@@ -135,8 +135,7 @@ func parseDuration(text string) (time.Duration, error) {
 
 // composeFields says what to write in place of fields of a compose file.
 var composeFields = map[string]string{
-	"services":    "a target file describes one service; to test a compose project, use --attach",
-	"build":       "build the image first, and name it in the field image",
+	"services":    "a target file describes one service; to test a compose project, use --compose",
 	"env_file":    "list the variables in the field environment",
 	"ports":       "name the client port in the field port",
 	"expose":      "name the client port in the field port",

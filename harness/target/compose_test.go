@@ -75,7 +75,7 @@ func TestComposeSpellingsWithoutACounterpartAreRefused(t *testing.T) {
 		"environment:\n- A=${SHOP_UNSET:?why}": "line 6: environment.A: the variable SHOP_UNSET is",
 		"environment: {A: [b]}":                "line 5: environment: want text",
 		"ports: ['7700:7700']":                 `line 5: unknown field "ports": name the client port`,
-		"services: {a: {image: b}}":            "use --attach",
+		"services: {a: {image: b}}":            "use --compose",
 		"settle: 30":                           `line 5: settle: "30"`,
 	} {
 		_, err := parse("f.yaml", "/", "", []byte(minimal+text))

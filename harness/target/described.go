@@ -68,11 +68,15 @@ func (f *file) store(dir, version string) (Store, error) {
 		locateFiles(s.Settings, dir)
 	}
 	from, err := f.source(version)
+	from.locate(f, dir)
 	if err != nil {
 		return Store{}, err
 	}
 	if f.startable() {
 		s.Pods = &Pods{Image: from.build, Options: f.options, Version: from.version}
+	}
+	if f.Compose != nil {
+		return s.composed(f.compose(dir), f)
 	}
 	return s, nil
 }

@@ -21,6 +21,9 @@ type file struct {
 	DurableReplicas string `yaml:"durable-replicas"`
 
 	Image       string            `yaml:"image"`
+	Compose     *project          `yaml:"compose"`
+	Build       *dockerfile       `yaml:"build"`
+	Binary      string            `yaml:"binary"`
 	Packages    []string          `yaml:"packages"`
 	Module      string            `yaml:"module"`
 	Tags        []string          `yaml:"tags"`
@@ -131,6 +134,7 @@ func parse(name, dir, version string, data []byte) (Store, error) {
 		f.Prepare[i] = secret.HideScript(f.Prepare[i])
 	}
 	s, err := f.store(dir, version)
+	secrets.values = append(secrets.values, s.secrets.values...) // those of a compose file
 	s.secrets = secrets
 	return s, err
 }

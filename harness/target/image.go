@@ -21,11 +21,25 @@ type source struct {
 	packages []string
 	module   docker.Module // is built only if it has a version
 	wanted   string        // the requested version; empty: the file's own
+
+	dockerfile *docker.Dockerfile
+	local      string // a binary or Go package on this machine
 }
 
-// startable reports whether the file names an image, packages or a module, so runs can start
-// nodes.
-func (f *file) startable() bool { return f.Image != "" || len(f.Packages) > 0 || f.Module != "" }
+// locate adds the sources on this machine, whose paths begin at dir.
+func (s *source) locate(f *file, dir string) {
+	if f.Build != nil {
+		s.dockerfile = f.Build.in(dir)
+	}
+	if f.local() != "" {
+		s.local, s.module.Package, s.module.Version = from(dir, f.local()), "", ""
+	}
+}
+
+// startable reports whether the file says what its image is made from, so runs can start nodes.
+func (f *file) startable() bool {
+	return f.Image+f.Module+f.Binary != "" || len(f.Packages) > 0 || f.Build != nil
+}
 
 // source returns the source of a version of the store. An empty version means the file's own.
 func (f *file) source(version string) (source, error) {
@@ -34,6 +48,8 @@ func (f *file) source(version string) (source, error) {
 	s.module.Program, s.module.Tags = cmp.Or(f.Program, f.Name), strings.Join(f.Tags, ",")
 	switch {
 	case version == "":
+	case f.Compose != nil || f.Build != nil || f.local() != "":
+		return s, fmt.Errorf("%s is built from files on this machine, so it has no versions", f.Name)
 	case !f.startable():
 		return s, fmt.Errorf("runs do not start %s, so they cannot choose its version", f.Name)
 	case f.Image != "":
@@ -64,9 +80,23 @@ func within(version, wanted string) bool {
 	return ok && (rest == "" || strings.ContainsAny(rest[:1], ".+~-"))
 }
 
-// build returns the image, and pulls or builds it if necessary. If Debian has the requested
-// version, the Go module is not compiled.
-func (s source) build(ctx context.Context, b docker.Build) (image string, err error) {
+// build returns the image, and pulls or builds it if necessary.
+func (s source) build(ctx context.Context, b docker.Build) (string, error) {
+	image, err := s.base(ctx, b)
+	if err != nil || s.local == "" {
+		return image, err
+	}
+	return docker.LocalImage(ctx, docker.Local{
+		Path: s.local, Program: s.module.Program, Tags: s.module.Tags, Base: image,
+	})
+}
+
+// base returns the image without a local program. If Debian has the requested version, the Go
+// module is not compiled.
+func (s source) base(ctx context.Context, b docker.Build) (image string, err error) {
+	if s.dockerfile != nil {
+		return docker.DockerfileImage(ctx, *s.dockerfile)
+	}
 	if s.image != "" {
 		return s.image, docker.Pull(ctx, s.image)
 	}

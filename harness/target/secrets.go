@@ -37,7 +37,7 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 		case field == "attached" && secret.IsChoice(name, textsOf(root.Find("settings."+name))):
 			return
 		case n.Kind == yamlfile.Scalar && n.Text == AnyValue:
-		case slices.Contains([]string{"environment", "files", "settings", "attached"}, field):
+		case slices.Contains([]string{"environment", "build", "files", "settings", "attached"}, field):
 			found.Setting(name, n.Text)
 		case n.Kind == yamlfile.Scalar:
 			found.Script(name, n.Text)

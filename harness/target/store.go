@@ -110,6 +110,19 @@ type Pods struct {
 	Options func(r Run) docker.Options
 	// Version returns the version of the store in its image; nil if it has none.
 	Version func(ctx context.Context, image string) (string, error)
+	// Composed is set if a compose file describes the nodes. Image must then precede Options.
+	Composed bool
+	// Exclusive is set if only one cluster can run at a time.
+	Exclusive bool
+}
+
+// Compose names compose files, and what cannot be inferred from them. See docs/COMPOSE.md.
+type Compose struct {
+	Files    []string // or directories that have them
+	Services []string // the nodes
+	Without  []string // services to leave out
+	Port     int      // for clients, in the container
+	Data     string   // the data directory in the container
 }
 
 // Simulate returns a function that makes a simulated cluster, and the target that connects to it.

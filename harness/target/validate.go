@@ -76,6 +76,7 @@ func (f *file) problems() (all problems) {
 		all.need(false, "events."+name, "%v", err)
 	})
 	f.module(&all)
+	f.checkLocal(&all)
 	f.templates(&all)
 	f.findings(&all)
 	for _, t := range f.times(new(Pace)) {
@@ -101,8 +102,8 @@ func (f *file) container(all *problems) {
 	all.need(f.Least >= 0 && f.Least <= max(0, usual), "least",
 		"%d: want 1 to the number of nodes, %d",
 		f.Least, usual)
-	all.need(f.Port >= 1 && f.Port <= 65535, "port", "%d: want the clients' TCP port, 1 to 65535",
-		f.Port)
+	all.need(f.Port >= 1 && f.Port <= 65535 || f.Port == 0 && f.Compose != nil, "port",
+		"%d: want the clients' TCP port, 1 to 65535", f.Port)
 	all.need(f.Data == "" || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
 		"%q: want the absolute path of a directory in the container", f.Data)
 	all.need(f.Pauses == "" || f.Pauses == "all" || f.Pauses == "main", "pauses",
@@ -115,6 +116,12 @@ func (f *file) container(all *problems) {
 
 // module checks the program that is built from a Go module.
 func (f *file) module(all *problems) {
+	all.need(f.Program == "" || nameOK.MatchString(f.Program), "program",
+		"%q: want a file name without a directory", f.Program)
+	if f.local() != "" {
+		all.need(len(f.Command) > 0, "command", "it is needed to start the program")
+		return
+	}
 	if f.Module == "" {
 		all.need(f.Program == "", "program", "it needs the field module")
 		all.need(len(f.Tags) == 0, "tags", "they need the field module")
@@ -125,10 +132,8 @@ func (f *file) module(all *problems) {
 	all.need(err == nil, "module", "%v", err)
 	all.need(version != "" || !pinned && len(f.Packages) > 0, "module",
 		"the version is missing: write %s@v1.2.3", path)
-	all.need(f.Image == "", "module", "set either image or module")
+	all.need(f.Image == "" && f.Build == nil, "module", "set either image or module")
 	all.need(len(f.Command) > 0, "module", "a command is needed to start its program")
-	all.need(f.Program == "" || nameOK.MatchString(f.Program), "program",
-		"%q: want a file name without a directory", f.Program)
 }
 
 // templates checks all texts that may contain templates.

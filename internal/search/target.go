@@ -58,6 +58,13 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("%w: --workers %d: it is for a third-party store that the hunt starts",
 			program.ErrUsage, h.Workers)
 	}
+	if h.offer.Exclusive {
+		if h.Workers > 1 {
+			return p, fmt.Errorf("%w: --workers %d: the fixed addresses in the compose file allow only "+
+				"one cluster at a time", program.ErrUsage, h.Workers)
+		}
+		h.Workers = 1
+	}
 	h.describe(&p.Plan)
 	if _, p.Build, err = buildOf(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)

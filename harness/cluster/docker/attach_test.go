@@ -38,7 +38,7 @@ func newLandlord(t *testing.T) landlord {
 		t.Fatal(err)
 	}
 	l := landlord{t, "landlord-" + runName(t), &plan{cli: cli, labels: map[string]string{}}}
-	l.plan.network, l.plan.within, err = createNetwork(t.Context(), cli, l.name, nil)
+	l.plan.network, l.plan.within, err = createNetwork(t.Context(), cli, l.name, nil, netip.Prefix{})
 	if err != nil {
 		t.Fatal(err)
 	}

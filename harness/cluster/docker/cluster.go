@@ -216,13 +216,24 @@ func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID
 	if _, err := p.cli.ImageInspect(ctx, c.opts.Image); err != nil {
 		return nil, "", fmt.Errorf("image %s: %w", c.opts.Image, err)
 	}
-	if p.network, p.within, err = createNetwork(ctx, p.cli, c.opts.Run, p.labels); err != nil {
+	p.network, p.within, err = createNetwork(ctx, p.cli, c.opts.Run, p.labels,
+		c.opts.Project.subnet())
+	if err != nil {
 		return nil, "", err
 	}
 	for i, n := range c.nodes {
-		p.peers = append(p.peers, peer{node: n, address: hostAddress(p.within, i)})
+		self := peer{node: n, address: hostAddress(p.within, i)}
+		if s := c.opts.Project.node(n); s != nil {
+			self.address = c.opts.Project.address(p.within, s)
+		}
+		p.peers = append(p.peers, self)
 	}
-	return p.startAll(ctx)
+	if pods, backend, err = p.startAll(ctx); err == nil && c.opts.Project != nil {
+		if err = p.startProject(ctx, pods); err != nil {
+			closeShells(pods)
+		}
+	}
+	return pods, backend, err
 }
 
 // Stop removes everything that Start created. It ignores the cancellation of ctx, and has its own

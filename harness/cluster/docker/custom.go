@@ -3,6 +3,7 @@ package docker
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
 	}
 	command := custom.Ready(n, r.reached())
 	if len(command) == 0 {
-		return nil
+		return wrap(r.plan.healthy(ctx, r.plan.opts.Project.node(n), p.store()), "%s is not ready", n)
 	}
 	output, status, err := c.Exec(ctx, n, command)
 	if err == nil && status != 0 {
@@ -128,10 +129,10 @@ func (c *customized) runOnce(ctx context.Context, step int) (string, int, error)
 // listening reports whether all nodes have opened the port for clients. The kernel's tables have
 // ports in hexadecimal, and the state 0A for a socket that listens.
 func (c *customized) listening(ctx context.Context) bool {
-	socket := fmt.Sprintf(":%04X [0-9A-F:]+ 0A ", c.cluster.opts.Port)
 	return each(c.cluster.nodes, func(n harness.NodeID) error {
 		_, p, err := c.cluster.pod(n)
 		if err == nil {
+			socket := fmt.Sprintf(":%04X [0-9A-F:]+ 0A ", p.port())
 			_, err = p.Shell.Run(ctx, "", "grep", "-qsE", socket, "/proc/net/tcp", "/proc/net/tcp6")
 		}
 		return err
@@ -177,12 +178,14 @@ func (p *plan) customize(self peer, r recipe) recipe {
 		return r
 	}
 	members := p.reached()
-	r.config.User = custom.User
+	r.config.User = ""
+	r.host.ReadonlyRootfs, r.host.CapDrop, r.host.SecurityOpt = false, nil, nil
+	r = p.asService(self, r)
+	r.config.User = cmp.Or(custom.User, r.config.User)
 	r.config.Env = append(r.config.Env, custom.Env(self.node, members)...)
 	if custom.Entrypoint != nil {
 		r.config.Entrypoint = custom.Entrypoint(self.node, members)
 	}
-	r.host.ReadonlyRootfs, r.host.CapDrop, r.host.SecurityOpt = false, nil, nil
 	return r
 }
 

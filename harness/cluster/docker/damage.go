@@ -79,7 +79,7 @@ func (r *running) repairFile(ctx context.Context, p *pod) error {
 func (r *running) changeFiles(ctx context.Context, p *pod, command func(dir string) []string,
 ) error {
 	n := p.files.node
-	data, below, err := dataMount(ctx, r.cli, p.store(), r.plan.opts.Data)
+	data, below, err := dataMount(ctx, r.cli, p.store(), r.plan.opts.of(n).Data)
 	if err := errors.Join(err, r.plan.diskKept(ctx, n)); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (r *running) changeFiles(ctx context.Context, p *pod, command func(dir stri
 	defer discard(ctx, r.cli, id)
 	said, err := execute(ctx, r.cli, id, "", command(path.Join(data.Target, below))...)
 	if failed := (*inject.ExitError)(nil); errors.As(err, &failed) {
-		return fmt.Errorf("%s: %s", r.plan.opts.Data, strings.TrimSpace(failed.Stderr))
+		return fmt.Errorf("%s: %s", r.plan.opts.of(n).Data, strings.TrimSpace(failed.Stderr))
 	}
 	if said = strings.TrimSpace(said); said != "" {
 		p.files.log = append(p.files.log, said)
@@ -152,13 +152,22 @@ func (r *running) refill(ctx context.Context, n harness.NodeID, p *pod) error {
 	id, err := r.plan.create(ctx, peer{node: n}, "refill", recipe{
 		config: &container.Config{Image: store.Image, Cmd: []string{"never started"}},
 		host: &container.HostConfig{
-			NetworkMode: "none", Mounts: []mount.Mount{r.plan.volume(n, "data", r.plan.opts.Data)},
+			NetworkMode: "none", Mounts: []mount.Mount{r.plan.volume(n, "data", r.plan.opts.of(n).Data)},
 		},
 	})
 	if err != nil {
 		return err
 	}
+	var copies []Copy
+	if s := r.plan.opts.Project.node(n); s != nil {
+		for _, c := range s.Copies {
+			if strings.HasPrefix(c.Target+"/", s.Data+"/") {
+				copies = append(copies, c)
+			}
+		}
+	}
 	return errors.Join(
+		r.plan.copyInto(ctx, p.store(), copies),
 		r.cli.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true}),
 		r.plan.copyFiles(ctx, peer{node: n}, p.store()))
 }

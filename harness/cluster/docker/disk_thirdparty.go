@@ -51,7 +51,9 @@ type thirdPartyDisks struct {
 // target file, or empty.
 func startedDisks(c *Cluster, data string) thirdPartyDisks {
 	d := thirdPartyDisks{diskFaulter: c, of: c}
-	if data == "" {
+	if p := c.opts.Project; p != nil {
+		d.unnamed, d.protected = p.NoData, p.NoData
+	} else if data == "" {
 		d.unnamed = errors.New(`the target file does not say where the store writes: add "data"`)
 	}
 	return d

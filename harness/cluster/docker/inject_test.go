@@ -2,6 +2,7 @@ package docker
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +21,7 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 	do(t, err)
 	defer func() { _ = cli.Close() }()
 	do(t, scratch(ctx, cli, image, "sites", func(p *plan) (err error) {
-		p.network, p.within, err = createNetwork(ctx, cli, p.opts.Run, p.labels)
+		p.network, p.within, err = createNetwork(ctx, cli, p.opts.Run, p.labels, netip.Prefix{})
 		do(t, err)
 		var sites []Site
 		for i, n := range []harness.NodeID{"a", "b", "c"} {

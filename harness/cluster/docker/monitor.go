@@ -193,7 +193,7 @@ func (c *Cluster) data(ctx context.Context, n harness.NodeID, w io.Writer) (err 
 	if c.Pause(ctx, n) == nil { // it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), n)) }()
 	}
-	return c.copyFrom(ctx, n, c.opts.Data, func(archive io.Reader) error {
+	return c.copyFrom(ctx, n, c.opts.of(n).Data, func(archive io.Reader) error {
 		_, err := io.Copy(w, archive)
 		return err
 	})

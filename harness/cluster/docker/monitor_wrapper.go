@@ -63,7 +63,7 @@ const listenersScript = `for table in /proc/net/tcp /proc/net/tcp6; do
 done`
 
 func (w *wrapperWatch) look(ctx context.Context, r *running, p *pod) error {
-	out, err := w.shell.Script(ctx, listenersScript, fmt.Sprintf("%04X", r.plan.opts.Port))
+	out, err := w.shell.Script(ctx, listenersScript, fmt.Sprintf("%04X", p.port()))
 	sockets := strings.Fields(out)
 	known := func(inode string) bool { return slices.Contains(w.sockets, inode) }
 	if err == nil && len(sockets) == 0 {

@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/network"
@@ -52,9 +53,9 @@ next:
 
 // createNetwork creates the run's network and returns its ID and subnet. Another run may take a
 // subnet after we list them, and the engine's error for that varies by version. So after any error
-// it lists the subnets again and tries the next.
+// it lists the subnets again and tries the next. If a fixed subnet is given, it takes only that.
 func createNetwork(ctx context.Context, cli *client.Client, run string,
-	labels map[string]string,
+	labels map[string]string, fixed netip.Prefix,
 ) (string, netip.Prefix, error) {
 	var refusals []error
 	for attempt := range subnetsTried {
@@ -63,6 +64,13 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 			return "", netip.Prefix{}, fmt.Errorf("network: %w", err)
 		}
 		free := candidates(run, used)
+		if fixed.IsValid() {
+			if slices.ContainsFunc(used, fixed.Overlaps) {
+				return "", fixed, fmt.Errorf("network: the fixed addresses need %s, which is in use: "+
+					"stop the project or the run that has it, or remove ipv4_address from the file", fixed)
+			}
+			free = slices.Repeat([]netip.Prefix{fixed}, subnetsTried)
+		}
 		if len(free) <= attempt {
 			refusals = append(refusals,
 				errors.New("no subnet of 10.213.0.0/16 is free: remove networks, for example by 'cartwheel clean'"))

@@ -40,6 +40,8 @@ type Options struct {
 
 	// Custom configures a third-party image. Default: the image is like the reference store's.
 	Custom *Custom
+	// Project gives each node a container of its own, and adds other services. It needs Custom.
+	Project *Project
 
 	// ClockFile is the path of a file in the container from which the store reads its clock skew:
 	// "offset=1m0s drift=0.5 strobe=2s since=<Unix nanoseconds>", or empty for none. Only

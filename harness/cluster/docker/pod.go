@@ -55,6 +55,9 @@ type pod struct {
 
 func (p *pod) store() string { return p.storeID.Load().(string) }
 
+// port returns the port on which the store serves clients.
+func (p *pod) port() int { return p.Location.Load().Clients.Port }
+
 // A plan is what all pods of a run have in common.
 type plan struct {
 	cli       *client.Client
@@ -92,7 +95,7 @@ func (p *plan) location(address netip.Addr) *inject.Location {
 // planned returns the location of a peer, whose pod may not exist yet.
 func (p *plan) planned(n harness.NodeID) *inject.Location {
 	i := slices.IndexFunc(p.peers, func(m peer) bool { return m.node == n })
-	return p.location(p.peers[i].address)
+	return p.of(n).location(p.peers[i].address)
 }
 
 // reached returns the addresses at which peers reach each other.
@@ -105,14 +108,14 @@ func (p *plan) reached() map[harness.NodeID]string {
 }
 
 func (p *plan) reach(m peer) string {
-	return net.JoinHostPort(m.address.String(), strconv.Itoa(p.opts.Port))
+	return net.JoinHostPort(m.address.String(), strconv.Itoa(p.opts.of(m.node).Port))
 }
 
 // startAll starts all pods concurrently, and returns them with their iptables backend.
 func (p *plan) startAll(ctx context.Context) (map[harness.NodeID]*pod, string, error) {
 	members := p.reached()
 	return p.each(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
-		return p.start(ctx, self, p.command(self.node, maps.Clone(members)))
+		return p.of(self.node).start(ctx, self, p.command(self.node, maps.Clone(members)))
 	})
 }
 
@@ -123,7 +126,9 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 	var mu sync.Mutex
 	pods, backends := map[harness.NodeID]*pod{}, map[string]bool{}
 	eg, ctx := errgroup.WithContext(ctx)
-	eg.SetLimit(16)
+	if eg.SetLimit(16); p.opts.Project != nil {
+		eg.SetLimit(1) // containers that share a new volume cannot be created at the same time
+	}
 	for _, self := range p.peers {
 		eg.Go(func() error {
 			pod, backend, err := start(ctx, self)
@@ -200,7 +205,7 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 	if err := eg.Wait(); err != nil {
 		return nil, "", err
 	}
-	if p.unstarted {
+	if p.unstarted || p.opts.Project != nil {
 		return made, backend, nil
 	}
 	if err := p.run(ctx, made.store()); err != nil {
@@ -245,7 +250,7 @@ func (p *plan) awaitListening(ctx context.Context, made *pod) error {
 		defer asked()
 		// Ignore the result: the container's state is checked below.
 		_, _ = made.Shell.Run(brief, "", "bash", "-c", listenScript, "listen",
-			strconv.Itoa(p.opts.Port))
+			strconv.Itoa(made.port()))
 	})
 	select {
 	case <-ended:
@@ -337,6 +342,9 @@ func (p *plan) hostConfig(self peer) recipe {
 	r.config.Hostname = string(self.node)
 	r.config.ExposedPorts, r.host.PortBindings = p.exposed()
 	r.host.ExtraHosts = p.captureHosts()
+	if s := p.opts.Project.node(self.node); s != nil {
+		return p.named(s, r)
+	}
 	r.net = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
 		p.network: {
 			IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: self.address.String()},
@@ -444,7 +452,7 @@ func (p *plan) locate(ctx context.Context, made *pod) error {
 	}
 	now := *made.Location.Load()
 	var cerr, aerr error
-	now.Endpoint, cerr = at(p.opts.Port)
+	now.Endpoint, cerr = at(made.port())
 	now.Admin, aerr = at(p.opts.AdminPort)
 	made.Location.Store(&now)
 	return errors.Join(cerr, aerr)

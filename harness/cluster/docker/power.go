@@ -63,6 +63,9 @@ func (c *Cluster) PreparePower() error {
 }
 
 func (c *Cluster) tryPower(ctx context.Context) error {
+	if p := c.opts.Project; p != nil && p.NoData != nil {
+		return p.NoData
+	}
 	cli, err := connect(ctx)
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 type helpGroup struct{ title, names string }
 
 var commandGroups = []helpGroup{
-	{"Test a store", "test hunt findings targets client doctor clean"},
+	{"Test a store", "init test hunt findings targets client doctor clean"},
 	{"Examine results", "serve check replay shrink compare coverage export"},
 	{"Develop the reference store (most need a checkout)", "sim mutants anomaly paper images"},
 	{"Other", "version help"},

@@ -49,7 +49,7 @@ func (a *app) huntCommand() *cobra.Command {
 It continues after a failure, groups the failures, and writes one page. If it is interrupted, the
 same command resumes it.
 
-With --target or --attach it searches any store on real nodes, for the time of --budget. Each seed
+With --target, --compose or --attach it searches any store on real nodes, for --budget. Each seed
 is a run of "cartwheel test" with one of the workloads and some of the faults that the store
 supports. On nodes that the hunt starts, it also draws the load and the pace of the faults, and many
 runs share a cluster. A flag that you give, such as --workload or --rate, limits the choice.

@@ -29,7 +29,7 @@ var searchFlagsOfHunts = []string{
 // onRealNodes reports whether the flags ask for a hunt on real nodes. It returns an error if flags
 // for real nodes and for simulation are mixed.
 func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
-	real = slices.ContainsFunc([]string{"target", "attach", "nodes-at", "ssh"}, f.Changed)
+	real = slices.ContainsFunc([]string{"target", "compose", "attach", "nodes-at", "ssh"}, f.Changed)
 	f.Visit(func(g *pflag.Flag) {
 		o, _ := option.Named(g.Name)
 		takes := o.In&option.Hunt != 0 || g.Name == "budget" || g.Name == "fail-fast"

@@ -148,7 +148,8 @@ lines "figure NAME VALUE UNIT".`,
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	})
-	root.AddCommand(a.testCommand(), a.targetsCommand(), a.clientCommand(), a.checkCommand(),
+	root.AddCommand(a.initCommand(),
+		a.testCommand(), a.targetsCommand(), a.clientCommand(), a.checkCommand(),
 		a.searchCommand(), a.exportCommand(), a.mutantsCommand(), a.anomalyCommand(),
 		a.paperCommand(), a.shrinkCommand(), a.simCommand(),
 		a.huntCommand(), a.replayCommand(), a.serveCommand(),

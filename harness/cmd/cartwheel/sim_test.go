@@ -84,6 +84,7 @@ func TestSearchUsageErrors(t *testing.T) {
 func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 	ofNodes := []string{
 		"availability", "durable-replicas", "allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
+		"compose", "service", "without", "data",
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
 		"quiescent", "ready", "crash-exit", "crash-ignore", "crash-pattern", "keep-data", "log-file",
 		"fault-time", "gap-time", "writes", "keys", "value-size",

@@ -46,6 +46,7 @@ Press Ctrl-C once to end the load early: the command still heals the faults, sto
 writes the report. Press it twice to quit at once; "cartwheel clean" then removes what is left.`,
 		Example: `  cartwheel test --target etcd --workload register --nemesis partition,kill
   cartwheel test --target ./my-store.yaml --workload set            # a store described in a file
+  cartwheel test --compose compose.yaml --client ./client.py --nemesis partition,power
   cartwheel test --attach my-compose-project --client ./client.py --nemesis partition,pause
   cartwheel test --attach k8s:shop/statefulset/etcd --target etcd --nemesis partition,kill
   cartwheel test --nodes-at n1=10.0.0.1:6379,n2=10.0.0.2:6379 --target redis --nemesis none

@@ -65,6 +65,24 @@ var Table = []Option{
 			"store; a version may follow, as in etcd:3.5 (default cartwheel)",
 	},
 	{
+		Name: "compose", Field: "Compose", Group: Store, In: Hunt, Typed: true,
+		Usage: "start a private copy of the cluster in this compose file, or in the directory " +
+			"that has one; may be repeated; see docs/COMPOSE.md",
+	},
+	{
+		Name: "service", Field: "Services", Group: Store, In: Hunt, Typed: true,
+		Usage: "with --compose: a service that is a node; may be repeated (default: those of " +
+			"the most used image)",
+	},
+	{
+		Name: "without", Field: "Without", Group: Store, In: Hunt, Typed: true,
+		Usage: "with --compose: a service to leave out; may be repeated",
+	},
+	{
+		Name: "data", Field: "Data", Group: Store, In: Hunt, Typed: true,
+		Usage: "with --compose: the data directory in the nodes' containers (default: their volume)",
+	},
+	{
 		Name: "attach", Field: "Attach", Group: Store, In: Hunt, Typed: true, List: true,
 		Usage: "test containers that are running already: a compose project, PROJECT/SERVICE, a " +
 			"container's name, or a label KEY=VALUE; may be repeated. Or pods: " +
@@ -85,8 +103,8 @@ var Table = []Option{
 	},
 	{
 		Name: "port", Field: "Port", Group: Store, In: Hunt, Typed: true,
-		Usage: "with --attach or --ssh: port for clients on the nodes (default: the target's, " +
-			"or the only exposed one)",
+		Usage: "with --compose, --attach or --ssh: port for clients on the nodes (default: the " +
+			"target's, or the only exposed one)",
 	},
 	{
 		Name: "allow-damage", Field: "AllowDamage", Group: Load, In: Hunt, Typed: true,

@@ -1,0 +1,100 @@
+package docker
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+)
+
+// A Local is a program on this machine.
+type Local struct {
+	Path    string // of an executable for Linux, or of the directory of a Go main package
+	Program string // its name in /usr/local/bin
+	Tags    string // build tags, separated by commas
+	Base    string // the image to which it is added; default: an empty one
+}
+
+// LocalImage builds an image with a local program once in a process, and returns a name that
+// depends on its content.
+func LocalImage(ctx context.Context, l Local) (string, error) {
+	ref, err := oncePerProcess(ctx, l, func(string) (string, error) {
+		cli, err := connect(ctx)
+		if err != nil {
+			return "", err
+		}
+		defer func() { _ = cli.Close() }()
+		engine, err := cli.ServerVersion(ctx)
+		if err != nil {
+			return "", fmt.Errorf("engine version: %w", err)
+		}
+		binary, err := l.read(ctx, engine.Arch)
+		if err == nil {
+			err = l.check(binary, engine.Arch)
+		}
+		if err != nil {
+			return "", err
+		}
+		if l.Base != "" { // use the image's ID, since its tag may move
+			base, err := cli.ImageInspect(ctx, l.Base)
+			if err != nil {
+				return "", err
+			}
+			l.Base = base.ID
+		}
+		recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n",
+			cmp.Or(l.Base, "scratch"), l.Program)
+		ref := "cartwheel-local:" + digest(recipe, binary)
+		return ref, once(ctx, cli, ref, func() error {
+			return buildImage(ctx, cli, ref, "local", []file{
+				{name: "Dockerfile", mode: 0o644, data: recipe},
+				{name: "program", mode: 0o755, data: binary},
+			})
+		})
+	})
+	return ref, wrap(err, "image of %s", l.Path)
+}
+
+// read returns the executable. It compiles a Go package without cgo.
+func (l Local) read(ctx context.Context, arch string) (binary []byte, err error) {
+	if info, err := os.Stat(l.Path); err != nil || !info.IsDir() {
+		return os.ReadFile(l.Path)
+	}
+	dir, err := os.MkdirTemp("", "cartwheel-local-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	out := filepath.Join(dir, "program")
+	cmd := exec.CommandContext(ctx, "go", "build", "-tags="+l.Tags, "-o", out, ".")
+	cmd.Dir = l.Path
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
+	if said, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(said))
+	}
+	return os.ReadFile(out)
+}
+
+// check refuses what a container would fail to run with a misleading message.
+func (l Local) check(binary []byte, arch string) error {
+	if bytes.HasPrefix(binary, []byte("#!")) && l.Base != "" {
+		return nil
+	}
+	machine, known := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]
+	f, err := elf.NewFile(bytes.NewReader(binary))
+	switch {
+	case err != nil || known && f.Machine != machine:
+		return fmt.Errorf("it is not an executable or a main package for linux/%s", arch)
+	case l.Base == "" && slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool {
+		return p.Type == elf.PT_INTERP
+	}):
+		return errors.New("it is linked dynamically: add an image or packages with its libraries")
+	}
+	return nil
+}

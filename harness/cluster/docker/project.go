@@ -1,0 +1,171 @@
+package docker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/network"
+	"github.com/docker/go-connections/nat"
+
+	"cartwheel/harness"
+)
+
+// A Project describes containers that differ from each other, as those of a compose file do. A
+// cluster runs its nodes as pods, and its other services as plain containers on the same network.
+type Project struct {
+	Services []Service
+	Subnet   netip.Prefix // needed for fixed addresses; default: a free one
+	NoData   error        // why the nodes' data directories are not known
+	Notes    []string     // what a user should know about this copy
+}
+
+// A Service is one container of a [Project].
+type Service struct {
+	Name    string
+	Node    harness.NodeID // empty if it is not a node
+	Setup   bool           // it must exit with 0 before the cluster has started
+	Restart bool           // it is started again if it fails while the cluster starts
+	Port    int            // of a node, for clients
+	Data    string         // a node's data directory; optional
+
+	Config  container.Config // its health check is run on demand, and not by the engine
+	Host    container.HostConfig
+	Volumes []Volume
+	Copies  []Copy
+
+	Network container.HostConfig // ExtraHosts, DNS and Sysctls of its network namespace
+	Aliases []string             // its host names, beginning with its own
+	Address netip.Addr           // default: a free one
+	Needs   map[string]Condition // by name; there must be no cycle
+}
+
+// A Volume is a mount of a volume that belongs to the run.
+type Volume struct {
+	Node   harness.NodeID // set for that node's data volume
+	Name   string         // of any other volume
+	Target string
+	NoCopy bool // it does not get the image's files
+}
+
+// node returns the service of a node, or nil without a project.
+func (p *Project) node(n harness.NodeID) *Service {
+	for i := 0; p != nil && i < len(p.Services); i++ {
+		if p.Services[i].Node == n {
+			return &p.Services[i]
+		}
+	}
+	return nil
+}
+
+func (p *Project) subnet() netip.Prefix {
+	if p == nil {
+		return netip.Prefix{}
+	}
+	return p.Subnet
+}
+
+// address returns the fixed address of a service, or else one that no other service has.
+func (p *Project) address(within netip.Prefix, of *Service) netip.Addr {
+	next := within.Addr().Next() // the gateway
+	for _, s := range p.Services {
+		next = next.Next()
+		for slices.ContainsFunc(p.Services, func(o Service) bool { return o.Address == next }) {
+			next = next.Next()
+		}
+		if s.Name == of.Name {
+			break
+		}
+	}
+	return cmp.Or(of.Address, next)
+}
+
+// of returns the options with the image, the port and the data directory of one node.
+func (o Options) of(n harness.NodeID) Options {
+	if s := o.Project.node(n); s != nil {
+		o.Image, o.Port, o.Data = s.Config.Image, s.Port, cmp.Or(s.Data, o.Data)
+	}
+	return o
+}
+
+// of returns a copy of the plan with the options of one node.
+func (p *plan) of(n harness.NodeID) *plan {
+	own := *p
+	own.opts = p.opts.of(n)
+	return &own
+}
+
+// serviceConfig describes the container of a service, without its network.
+func (p *plan) serviceConfig(s *Service) recipe {
+	config, host := s.Config, s.Host
+	config.Env = slices.Clone(config.Env)
+	config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
+	host.LogConfig = container.LogConfig{Type: "json-file"}
+	host.Mounts = slices.Clone(host.Mounts)
+	for _, v := range s.Volumes {
+		var m mount.Mount
+		if m = p.volume("shared", v.Name, v.Target); v.Node != "" {
+			m = p.volume(v.Node, "data", v.Target)
+		}
+		m.VolumeOptions.NoCopy = v.NoCopy
+		host.Mounts = append(host.Mounts, m)
+	}
+	return recipe{config: &config, host: &host}
+}
+
+// asService replaces the recipe of a store's container by that of its service, if it has one.
+func (p *plan) asService(self peer, r recipe) recipe {
+	s := p.opts.Project.node(self.node)
+	if s == nil {
+		return r
+	}
+	own := p.serviceConfig(s)
+	own.host.NetworkMode, own.host.LogConfig = r.host.NetworkMode, r.host.LogConfig
+	if own.host.Ulimits == nil {
+		own.host.Ulimits = r.host.Ulimits
+	}
+	return own
+}
+
+// named puts a container on the network, with the names and the address of a service.
+func (p *plan) named(s *Service, r recipe) recipe {
+	r.config.Hostname, r.host.NetworkMode = s.Aliases[0], container.NetworkMode(p.network)
+	r.host.ExtraHosts = slices.Concat(s.Network.ExtraHosts, r.host.ExtraHosts)
+	r.host.DNS, r.host.DNSSearch = s.Network.DNS, s.Network.DNSSearch
+	r.host.DNSOptions, r.host.Sysctls = s.Network.DNSOptions, s.Network.Sysctls
+	address := p.opts.Project.address(p.within, s).String()
+	r.net = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
+		p.network: {
+			IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: address}, Aliases: s.Aliases,
+		},
+	}}
+	return r
+}
+
+// ImageConfig returns the defaults of an image, and pulls it unless it is present.
+func ImageConfig(ctx context.Context, ref string) (c container.Config, err error) {
+	if err := Pull(ctx, ref); err != nil {
+		return c, err
+	}
+	cli, err := connect(ctx)
+	if err != nil {
+		return c, err
+	}
+	defer func() { _ = cli.Close() }()
+	found, err := cli.ImageInspect(ctx, ref)
+	if err != nil {
+		return c, fmt.Errorf("image %s: %w", ref, err)
+	}
+	if has := found.Config; has != nil {
+		c.Volumes, c.Healthcheck = has.Volumes, has.Healthcheck
+		c.ExposedPorts = nat.PortSet{}
+		for port := range has.ExposedPorts {
+			c.ExposedPorts[nat.Port(port)] = struct{}{}
+		}
+	}
+	return c, nil
+}

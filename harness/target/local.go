@@ -1,0 +1,93 @@
+package target
+
+import (
+	"go/build"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"cartwheel/harness/cluster/docker"
+)
+
+// A dockerfile is the field build: a directory, a Dockerfile, or these fields of a compose file.
+type dockerfile struct {
+	Context string            `yaml:"context"`
+	File    string            `yaml:"dockerfile"`
+	Target  string            `yaml:"target"`
+	Args    map[string]string `yaml:"args"`
+}
+
+// UnmarshalText reads the string form.
+func (d *dockerfile) UnmarshalText(path []byte) error {
+	d.Context = string(path)
+	return nil
+}
+
+// in returns the build with paths that begin at dir.
+func (d dockerfile) in(dir string) *docker.Dockerfile {
+	b := &docker.Dockerfile{Context: from(dir, d.Context)}
+	if info, err := os.Stat(b.Context); err == nil && !info.IsDir() {
+		b.Context, b.File = filepath.Dir(b.Context), b.Context
+	} else if d.File != "" {
+		b.File = from(b.Context, d.File)
+	}
+	if d.Target != "" {
+		b.Flags = []string{"--target=" + d.Target}
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Args)) {
+		b.Flags = append(b.Flags, "--build-arg="+name+"="+resolved(d.Args[name]))
+	}
+	return b
+}
+
+// A project is the field compose: a file, or these fields.
+type project struct {
+	Files    []string `yaml:"files"`
+	Services []string `yaml:"services"`
+	Without  []string `yaml:"without"`
+}
+
+// UnmarshalText reads the string form.
+func (p *project) UnmarshalText(path []byte) error {
+	p.Files = []string{string(path)}
+	return nil
+}
+
+// compose returns the file's compose project, with paths that begin at dir.
+func (f *file) compose(dir string) Compose {
+	p := f.Compose
+	c := Compose{Services: p.Services, Without: p.Without, Port: f.Port, Data: f.Data}
+	for _, name := range p.Files {
+		c.Files = append(c.Files, from(dir, name))
+	}
+	return c
+}
+
+func from(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(dir, path)
+}
+
+// local returns the path of the file's binary or Go package on this machine, or "".
+func (f *file) local() string {
+	if build.IsLocalImport(f.Module) || filepath.IsAbs(f.Module) {
+		return f.Module
+	}
+	return f.Binary
+}
+
+// checkLocal checks the fields that name files on this machine.
+func (f *file) checkLocal(all *problems) {
+	all.need(f.Build == nil || f.Image == "" && len(f.Packages) == 0, "build",
+		"set only one of build, image and packages")
+	all.need(f.Binary == "" || f.Module == "", "binary", "set either binary or module")
+	if f.Compose != nil {
+		all.need(len(f.Compose.Files) > 0, "compose", "name the compose file in its field files")
+		all.need(!f.startable() && f.Nodes == 0 && f.Vary[varyNodes] == nil &&
+			len(f.Membership.Members) == 0, "compose", "the compose file describes the nodes: leave "+
+			"out image, packages, build, binary, module, nodes and membership")
+	}
+}

@@ -1,0 +1,165 @@
+package compose
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/compose-spec/compose-go/v2/cli"
+	"github.com/compose-spec/compose-go/v2/loader"
+	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/sirupsen/logrus"
+
+	"cartwheel/internal/text/secret"
+)
+
+// Options name the files, and what cannot be inferred from them.
+type Options struct {
+	Files    []string // merged in order; a directory stands for the files that Compose finds there
+	Services []string // the nodes
+	Without  []string // services to leave out
+	Port     int      // for clients, in the container
+	Data     string   // the data directory in the container
+}
+
+// A File is a loaded compose project.
+type File struct {
+	Name    string
+	Nodes   int
+	Fixed   bool     // it has fixed addresses, so only one copy can run at a time
+	Secrets []string // to mask in all output
+
+	opts    Options
+	project *types.Project
+	nodes   []string // names of services
+	notes   []string
+}
+
+// Load reads and checks a project. It needs no engine.
+func Load(ctx context.Context, o Options) (*File, error) {
+	f, secrets := &File{opts: o}, secret.Set{}
+	err := f.read(ctx, secrets)
+	if err == nil {
+		f.findSecrets(secrets)
+		err = errors.Join(f.refusals(), f.chooseNodes())
+	}
+	if err != nil {
+		err = fmt.Errorf("%s: %w", strings.Join(o.Files, ", "), err)
+		return nil, secret.Error(err, secrets.Mask)
+	}
+	subnet, err := f.subnet()
+	f.Name, f.Fixed = f.project.Name, subnet.IsValid()
+	f.Secrets = slices.Collect(maps.Values(secrets))
+	return f, err
+}
+
+// loading guards the global state of compose-go, which includes its logger.
+var loading sync.Mutex
+
+var unsetVariable = regexp.MustCompile(`The \\?"(\w+)\\?" variable is not set`)
+
+func (f *File) read(ctx context.Context, secrets secret.Set) error {
+	loading.Lock()
+	defer loading.Unlock()
+	var warnings bytes.Buffer
+	defer logrus.SetOutput(logrus.StandardLogger().Out)
+	logrus.SetOutput(&warnings)
+	files, err := expand(f.opts.Files)
+	if err != nil {
+		return err
+	}
+	options, err := cli.NewProjectOptions(files, cli.WithOsEnv, cli.WithEnvFiles(), cli.WithDotEnv,
+		cli.WithDefaultProfiles(), cli.WithLoadOptions(func(o *loader.Options) {
+			if o.Interpolate == nil { // the files are only being read
+				return
+			}
+			lookup := o.Interpolate.LookupValue
+			o.Interpolate.LookupValue = func(name string) (string, bool) {
+				value, ok := lookup(name)
+				if name != "PWD" {
+					secrets.Setting(name, value)
+				}
+				return value, ok
+			}
+		}))
+	if err != nil {
+		return err
+	}
+	if f.project, err = options.LoadProject(ctx); err != nil {
+		return err
+	}
+	for _, m := range unsetVariable.FindAllStringSubmatch(warnings.String(), -1) {
+		f.notes = append(f.notes, "the variable "+m[1]+" is not set, so it is empty")
+	}
+	f.notes = slices.Compact(slices.Sorted(slices.Values(f.notes)))
+	all := f.project.AllServices()
+	for _, name := range slices.Concat(f.opts.Services, f.opts.Without) {
+		if _, ok := all[name]; !ok {
+			return fmt.Errorf("there is no service %q, only %s", name,
+				strings.Join(slices.Sorted(maps.Keys(all)), ", "))
+		}
+	}
+	if f.project, err = f.project.WithServicesEnabled(f.opts.Services...); err != nil {
+		return err
+	}
+	f.project = f.project.WithServicesDisabled(f.opts.Without...)
+	return nil
+}
+
+// expand replaces each directory by its compose file and that file's override.
+func expand(names []string) (files []string, err error) {
+	for _, name := range names {
+		if info, err := os.Stat(name); err != nil {
+			return nil, err
+		} else if !info.IsDir() {
+			files = append(files, name)
+			continue
+		}
+		for i, usual := range [][]string{cli.DefaultFileNames, cli.DefaultOverrideFileNames} {
+			at := slices.IndexFunc(usual, func(base string) bool {
+				_, err := os.Stat(filepath.Join(name, base))
+				return err == nil
+			})
+			if at >= 0 {
+				files = append(files, filepath.Join(name, usual[at]))
+			} else if i == 0 {
+				return nil, fmt.Errorf("the directory has none of %s", strings.Join(usual, ", "))
+			}
+		}
+	}
+	return files, nil
+}
+
+func (f *File) findSecrets(set secret.Set) {
+	for _, s := range f.project.Services {
+		variables := []types.MappingWithEquals{s.Environment}
+		if s.Build != nil {
+			variables = append(variables, s.Build.Args)
+		}
+		for _, some := range variables {
+			for name, value := range some.ToMapping() {
+				set.Setting(name, value)
+			}
+		}
+		set.Command("command", slices.Concat(s.Entrypoint, s.Command))
+		if s.HealthCheck != nil {
+			set.Script("healthcheck", strings.Join(s.HealthCheck.Test, " "))
+		}
+	}
+	for _, s := range f.project.Secrets {
+		content, _ := os.ReadFile(s.File) // the copy reports a missing file
+		value := cmp.Or(string(content), s.Content, f.project.Environment[s.Environment])
+		if value = strings.TrimSpace(value); value != "" {
+			set.Include(value)
+		}
+	}
+}

@@ -1,0 +1,3 @@
+FROM scratch
+COPY store /store
+ENTRYPOINT ["/store"]

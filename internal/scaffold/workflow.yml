@@ -1,0 +1,19 @@
+# Searches the store for an hour each night, with all workloads and faults that it supports.
+name: cartwheel
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  hunt:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+      - uses: OWNER/cartwheel@main # change this to the location of cartwheel's repository
+        with:
+          start: cartwheel
+          arguments: --target cartwheel.yaml
+          budget: 1h
