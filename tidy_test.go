@@ -167,13 +167,17 @@ var layers = map[string][]string{
 	"harness/cluster/docker": {
 		"internal/checker/crash", "internal/cluster/monitor",
 		"docker", "harness", "harness/cluster/clustertest",
-		"harness/cluster/docker/pcap", "internal/fault/inject",
+		"harness/cluster/docker/pcap", "internal/fault/inject", "internal/fault/tracer",
 	},
-	"internal/fault/inject":     {"harness", "harness/cluster/docker/shaper", "internal/fault/vdso"},
+	"internal/fault/inject":     {
+		"harness", "harness/cluster/docker/shaper", "internal/fault/tracer", "internal/fault/vdso",
+	},
 	"internal/cluster/ssh":      {"harness", "internal/cluster/monitor", "internal/fault/inject"},
 	"internal/cluster/compose":  {"harness", "harness/cluster/docker", "internal/text/secret"},
 	"internal/scaffold":         {},
-	"internal/fault/vdso":       {"harness"},
+	"internal/fault/vdso":       {"harness", "internal/fault/procfs"},
+	"internal/fault/tracer":       {"harness", "internal/fault/procfs"},
+	"internal/fault/procfs":       {},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
 	"harness/bridge/rules":      {"harness", "harness/bridge", "internal/workload/txn"},
@@ -289,7 +293,9 @@ var layers = map[string][]string{
 
 	"harness/cluster/docker/pcap":   {},
 	"harness/cluster/docker/shaper": {"harness"},
-	"harness/cmd/shaper":            {"harness/cluster/docker/shaper", "internal/fault/vdso", "store/build"},
+	"harness/cmd/shaper":            {
+		"harness/cluster/docker/shaper", "internal/fault/tracer", "internal/fault/vdso", "store/build",
+	},
 
 	"internal/engine/option":   {"harness", "internal/engine", "nemesis/schedule"},
 	"internal/engine/runflags": {"harness/suite", "internal/engine/..."},

@@ -43,7 +43,7 @@ if [ $# = 0 ]; then
 	# The host's tools are only unpacked, which more than halves the build time. The hook does
 	# what they need from the skipped install scripts: it adds users and links to some programs.
 	set -- attr base-files base-passwd bash coreutils dash diffutils e2fsprogs findutils grep gzip \
-		hostname iproute2 iptables libc-bin mawk mount perl-base sed strace tar tcpdump util-linux
+		hostname iproute2 iptables libc-bin mawk mount perl-base sed tar tcpdump util-linux
 	variant=extract stage=extract
 	# shellcheck disable=SC2016
 	hook=$hook' && ln -s mawk usr/bin/awk &&

@@ -3,6 +3,6 @@
 # an equivalent image from Debian packages.
 FROM debian:bookworm-slim
 RUN apt-get update \
- && apt-get install -y --no-install-recommends attr bash e2fsprogs iproute2 iptables strace tcpdump \
+ && apt-get install -y --no-install-recommends attr bash e2fsprogs iproute2 iptables tcpdump \
  && rm -rf /var/lib/apt/lists/*
 CMD ["sleep", "infinity"]

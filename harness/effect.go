@@ -37,6 +37,8 @@ var declared = map[string]Effect{
 	"clock":      SkewsClocks,
 	"kill":       KillsNodes | MayRestart,
 	"power":      KillsNodes | MayRestart | DropsUnsynced | NeedsRealNodes,
+	"crash":      KillsNodes | MayRestart | NeedsRealNodes,
+	"stall":      NeedsRealNodes,
 	"disk":       DisturbsDisk | MayRestart,
 	"membership": ChangesMembers | MayRestart,
 	"operator":   RunsTask,
@@ -45,6 +47,9 @@ var declared = map[string]Effect{
 
 	"kill=delete": NeedsRealNodes,
 	"kill=drain":  NeedsRealNodes,
+
+	"crash=power":     DropsUnsynced,
+	"crash=power-all": DropsUnsynced,
 
 	"disk=" + DiskReadErrors:  failsIO,
 	"disk=" + DiskWriteErrors: failsIO,

@@ -11,7 +11,7 @@ import (
 // can be edited and replayed.
 type Fault struct {
 	ID string `json:"id"` // "f1", "f2", ... in the order of Start
-	// "partition", "pause", "kill", "packet", "clock", "disk", "membership", "power"
+	// "partition", "pause", "kill", "packet", "clock", "disk", "membership", "power", "crash", "stall"
 	Kind string `json:"kind"`
 	Name string `json:"name"` // the variant: "halves", "one-way", "one"
 	// when it is planned to begin, since the beginning of the load
@@ -34,6 +34,8 @@ type Fault struct {
 	Upgrade bool `json:"upgrade,omitempty"`
 	// power: the seed that chooses the unsynced data that survives, see [PowerTearer]; 0: none does
 	Tear uint32 `json:"tear,omitempty"`
+	// crash, stall: where a thread is held. After a run it is the point that was reached.
+	Point *Point `json:"point,omitempty"`
 }
 
 // OfClients reports whether the fault blocks only links of [Clients], so that the nodes still reach
@@ -56,6 +58,9 @@ type Evidence struct {
 	Problems []string `json:"problems,omitempty"`
 	// one of the Problems is that the fault happened to have nothing to affect
 	Missed bool `json:"missed,omitempty"`
+	// for a fault with a Point: the one at which a thread was held, and see [Sighting.Passed]
+	Reached *Point   `json:"reached,omitempty"`
+	Passed  []string `json:"passed,omitempty"`
 }
 
 // Proven reports whether the fault was verified: it was injected, stayed active until it was

@@ -34,5 +34,5 @@ type PowerCut struct {
 }
 
 // EndsProcesses reports whether the fault ends the processes of its nodes, and is healed by
-// starting them again: it is a kill or a power loss.
+// starting them again: it is a kill, a crash or a power loss.
 func (f Fault) EndsProcesses() bool { return f.Does(KillsNodes) }

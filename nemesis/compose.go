@@ -182,6 +182,7 @@ func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 		}
 	}
 	plan = damageBeforePromotion(plan)
+	plan = stallFreeNodes(plan, nodes)
 	plan = keepLinksOpen(plan, nodes)
 	return schedule.Merge(plan)
 }

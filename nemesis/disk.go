@@ -87,7 +87,7 @@ var disks = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Disk{Names: names, Timing: t}
 	},
-	Containers: "strace, and changes to the volume's files",
+	Containers: "ptrace, and changes to the volume's files",
 	Simulated:  "a simulated disk",
 	Proof:      "the number of calls that were hit",
 	Able:       has[harness.DiskFaulter],

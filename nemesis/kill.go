@@ -175,22 +175,36 @@ func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	for _, n := range f.Nodes {
 		k.expect(ctx, e, cl, before, n, !reg.isDead(n))
 	}
+	err := k.endAll(ctx, e, c, f)
+	if f.Upgrade && err == nil {
+		err = upgrade(ctx, e, c, f)
+	}
+	return *e.Evidence, err
+}
+
+// killOf returns the nemesis that verifies and restarts the nodes that another kind has ended.
+func killOf(reg *registry) *Kill {
+	k := new(Kill)
+	k.share(reg)
+	return k
+}
+
+// endAll ends the fault's nodes, and verifies that. The caller holds the registry's lock.
+func (k *Kill) endAll(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	var errs []error
+	cl := c.(harness.Killer)
 	for _, n := range f.Nodes {
 		if err := k.end(ctx, c, cl, n, f); err != nil {
 			e.problem("%s was not killed: %v", n, err)
 			errs = append(errs, err)
 		}
-		reg.markDead(n, f.ID) // even after an error it may be dead and need a restart
+		k.registry().markDead(n, f.ID) // even after an error it may be dead and need a restart
 	}
 	if len(errs) < len(f.Nodes) {
-		e.Injected = now()
+		e.Injected = e.now()
 		k.verifyActive(ctx, e, cl, c.Nodes(), f)
 	}
-	if f.Upgrade && len(errs) == 0 {
-		errs = append(errs, upgrade(ctx, e, c, f))
-	}
-	return *e.Evidence, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // end sends one node its signal.

@@ -40,7 +40,7 @@ type Kind struct {
 // this order.
 var kinds = []Kind{
 	partitions, pauses, kills, packets, clocks, disks, memberships, operators,
-	powerLosses,
+	powerLosses, crashes, stalls,
 }
 
 // Kinds lists all kinds of fault.
@@ -49,7 +49,9 @@ func Kinds() []Kind { return slices.Clone(kinds) }
 // SimulatedKinds lists the kinds of fault that the simulation supports. Searches select from them
 // by position, so faults that need containers are omitted.
 func SimulatedKinds() []Kind {
-	simulated := slices.DeleteFunc(Kinds(), func(k Kind) bool { return k.Name == PowerKind })
+	simulated := slices.DeleteFunc(Kinds(), func(k Kind) bool {
+		return harness.Fault{Kind: k.Name}.Does(harness.NeedsRealNodes)
+	})
 	for i, k := range simulated {
 		if k.Name == KillKind {
 			faults := slices.Clone(k.Faults)

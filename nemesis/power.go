@@ -69,8 +69,8 @@ func (p *Power) Check(c harness.Cluster) error {
 	return nil
 }
 
-// Plan schedules power losses one at a time. Three of four tear writes. The others lose the most,
-// which best shows a missing sync.
+// Plan schedules power losses one at a time. The first keeps nothing that was not synced, which
+// best shows a missing sync. Three of four later ones tear writes.
 func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	plan := powerLosses.plus(listed(p.Names, nodes)).draw(r, nodes, span, p.Timing, p.Names)
 	for i, f := range plan {
@@ -78,18 +78,11 @@ func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
 		}
 		// A draw from r would change the other faults of stored seeds.
-		if own := rand.New(rand.NewPCG(uint64(f.Start), uint64(f.Stop))); own.IntN(4) > 0 {
+		if own := rand.New(rand.NewPCG(uint64(f.Start), uint64(f.Stop))); own.IntN(4) > 0 && i > 0 {
 			plan[i].Tear = 1 + own.Uint32N(1e6)
 		}
 	}
 	return plan
-}
-
-// kill returns the nemesis that verifies and restarts the dead nodes.
-func (p *Power) kill() *Kill {
-	k := new(Kill)
-	k.share(p.registry())
-	return k
 }
 
 // Inject cuts the power of the fault's nodes at the same time. It verifies that they are dead, as
@@ -98,7 +91,7 @@ func (p *Power) kill() *Kill {
 func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg, k := proof{&harness.Evidence{}, now}, p.registry(), p.kill()
+	e, reg, k := proof{&harness.Evidence{}, now}, p.registry(), killOf(p.registry())
 	if !powerLosses.Able(c) || len(f.Nodes) == 0 {
 		e.problem("the cluster cannot cut the power, or the fault names no node")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
@@ -110,6 +103,13 @@ func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	for _, n := range f.Nodes {
 		k.expect(ctx, e, c.(harness.Killer), before, n, !reg.isDead(n))
 	}
+	err := reg.cutPower(ctx, e, c, f)
+	return *e.Evidence, err
+}
+
+// cutPower cuts the power of the fault's nodes, and verifies that. The caller holds the lock.
+func (reg *registry) cutPower(ctx context.Context, e proof, c harness.Cluster, f harness.Fault,
+) error {
 	cuts, errs := make([]harness.PowerCut, len(f.Nodes)), make([]error, len(f.Nodes))
 	var cutting sync.WaitGroup
 	for i, n := range f.Nodes {
@@ -123,17 +123,17 @@ func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 			e.problem("%s did not lose power: %v", n, errs[i])
 			continue
 		}
-		e.Injected, files = now(), files+cuts[i].FilesBefore
+		e.Injected, files = e.now(), files+cuts[i].FilesBefore
 		e.canaries(n, cuts[i])
 	}
 	if e.Injected > 0 {
-		k.verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
+		killOf(reg).verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
 		if files == 0 {
 			e.missed("the data directory has no files, so nothing could be lost: " +
 				"set \"data\" in the target file to where the store writes")
 		}
 	}
-	return *e.Evidence, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // cutPower cuts the power of one node. Each node tears its writes differently.
@@ -171,5 +171,5 @@ func (e proof) canaries(n harness.NodeID, cut harness.PowerCut) {
 func (p *Power) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
 	now func() time.Duration,
 ) error {
-	return p.kill().Heal(ctx, c, f, e, now)
+	return killOf(p.registry()).Heal(ctx, c, f, e, now)
 }

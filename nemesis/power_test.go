@@ -81,6 +81,9 @@ func TestMostPowerLossesTearWritesDifferentlyOnEachNode(t *testing.T) {
 			time.Hour)
 		cluster := tearing{powered{Cluster: c}, make(chan uint32, len(plan)*len(c.Nodes()))}
 		torn := 0
+		if plan[0].Tear != 0 {
+			t.Error("the first power loss may keep all unsynced data, so a missing sync could pass")
+		}
 		for _, f := range plan {
 			if _, err := new(Power).Inject(t.Context(), cluster, f, now); err != nil {
 				t.Fatal(err)

@@ -37,6 +37,7 @@ type Finding struct {
 	Faults     int      `json:"faults,omitempty"`
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"`
+	Points Points                `json:"points,omitzero"`
 }
 
 // countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so

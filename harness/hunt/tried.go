@@ -32,6 +32,7 @@ func RunFinding(res harness.Result) Finding {
 	}
 	for _, r := range res.Faults {
 		if r.Evidence.Proven() {
+			f.Points.note(r.Evidence)
 			f.Faults++
 			f.Tried = append(f.Tried, FaultRow(r.Fault.Kind),
 				FaultRow(r.Fault.Kind+"="+r.Fault.Name))
@@ -43,7 +44,8 @@ func RunFinding(res harness.Result) Finding {
 
 // addTried adds a run to the rows of its workload and faults.
 func (t *Tally) addTried(f Finding) {
-	row, run := Row{Runs: 1}, Tally{Operations: f.Operations, Faults: f.Faults, Logged: f.Logged}
+	row := Row{Runs: 1}
+	run := Tally{Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points}
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
 	} else if !f.countsAsValid() {
@@ -60,6 +62,7 @@ func (t *Tally) mergeTried(u Tally) {
 	t.Operations += u.Operations
 	t.Faults += u.Faults
 	t.Logged = addLogged(t.Logged, u.Logged)
+	t.Points.merge(u.Points)
 	for name, more := range u.Tried {
 		if t.Tried == nil {
 			t.Tried = make(map[string]Row)

@@ -190,7 +190,8 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = append(doubts, unverified(p, res.Faults)...)
 	doubts = append(doubts, untouched(res)...)
 	mixed, unmixed := mixedVersions(p, res.Faults, h)
-	doubts = append(doubts, unmixed...)
+	unaimed := unreached(res.Faults)
+	doubts = slices.Concat(doubts, unmixed, unaimed)
 	var eventDoubts []string
 	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
 	doubts = append(doubts, eventDoubts...)
@@ -198,7 +199,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	res.Verdict, res.Reasons = decide(res, doubts)
 	res.Reasons = append(res.Reasons, mixed...)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 &&
-		len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)
+		len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)
 	return res
 }
 

@@ -72,7 +72,7 @@ func faultsOf(h []harness.Op) []harness.FaultRecord {
 			records = append(records, harness.FaultRecord{Fault: *op.Fault})
 		}
 		if op.Evidence != nil {
-			records[i].Evidence = *op.Evidence
+			records[i].Evidence, records[i].Fault.Point = *op.Evidence, op.Fault.Point
 		}
 	}
 	if len(records) == 0 {
@@ -185,6 +185,18 @@ func unverified(p harness.Plan, records []harness.FaultRecord) []string {
 		}
 	}
 	return doubts
+}
+
+// unreached returns a doubt if faults were aimed at points, and no node has come to one. A single
+// miss leaves none: its node was ended at a random instant.
+func unreached(records []harness.FaultRecord) []string {
+	crashed := func(r harness.FaultRecord) bool { return r.Fault.Point != nil && r.Evidence.Proven() }
+	reached := func(r harness.FaultRecord) bool { return r.Evidence.Reached != nil }
+	if !slices.ContainsFunc(records, crashed) || slices.ContainsFunc(records, reached) {
+		return nil
+	}
+	return []string{"no node came to a crash point: if the store writes files, set \"data\" in " +
+		"the target file to their directory"}
 }
 
 // missed counts the faults whose only problem is that they had nothing to affect.

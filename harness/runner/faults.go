@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -65,6 +64,10 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 			return err
 		})
 	})
+	if evidence.Reached != nil {
+		f.Point = evidence.Reached
+		r.reached.Store(f.ID, f.Point)
+	}
 	r.board.injected(f)
 	r.noteDamage(f, evidence)
 	stop := f.Stop + delay
@@ -104,16 +107,25 @@ func (r *run) enough(start time.Duration) bool {
 // full reports whether the load has had its operations. Each has two lines.
 func (r *run) full() bool { return r.o.OpsUntil > 0 && r.journal.Len() >= 2*r.o.OpsUntil }
 
-// dropSkipped removes the skipped faults from the plan.
-func (r *run) dropSkipped() error {
-	if _, cut := r.restarts.cutEnd(); !cut {
+// amendSchedule makes the plan say what has happened, for replays: it removes the skipped faults,
+// and names the points that were reached.
+func (r *run) amendSchedule() error {
+	var faults []harness.Fault
+	changed := false
+	for _, f := range r.rec.Plan.Schedule {
+		if point, ok := r.reached.Load(f.ID); ok {
+			f.Point, changed = point.(*harness.Point), true
+		}
+		if g := r.restarts.of(f); g != nil && g.skipped {
+			changed = true
+		} else {
+			faults = append(faults, f)
+		}
+	}
+	if !changed {
 		return nil
 	}
-	r.rec.Plan.Schedule = slices.DeleteFunc(slices.Clone(r.rec.Plan.Schedule),
-		func(f harness.Fault) bool {
-			g := r.restarts.of(f)
-			return g != nil && g.skipped
-		})
+	r.rec.Plan.Schedule = faults
 	if r.rec.Dir == "" {
 		return nil
 	}
@@ -195,6 +207,10 @@ func (r *run) act(f harness.Fault, action string, evidence *harness.Evidence, do
 		evidence.Problems[i] = r.o.Mask(evidence.Problems[i])
 	}
 	seen := *evidence
+	if seen.Reached != nil {
+		aimed := f
+		aimed.Point, op.Fault = seen.Reached, &aimed
+	}
 	op.Kind, op.Evidence = harness.OK, &seen
 	if len(evidence.Problems) > 0 {
 		op.Kind, op.Error = harness.Info, strings.Join(evidence.Problems, "; ")

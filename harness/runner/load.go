@@ -49,7 +49,7 @@ func (r *run) load(ctx context.Context) error {
 	faults.Wait()
 	s.join()
 	r.keyCount.Store(int64(len(r.keys)))
-	err = errors.Join(err, r.dropSkipped())
+	err = errors.Join(err, r.amendSchedule())
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := guarded(c.Close); err != nil {
 			r.problem("%v", err)

@@ -61,8 +61,16 @@ var supportRows = []supportRow{
 		notes: notes{inTheirContainers: withData},
 	},
 	{
+		kind: nemesis.CrashKind, title: "[`crash`](#crash-points)",
+		notes: notes{whenAttached: "by name, without power loss"},
+	},
+	{
+		kind: nemesis.StallKind, title: "[`stall`](#thread-stalls)",
+		notes: notes{whenAttached: "by name"},
+	},
+	{
 		kind: nemesis.DiskKind, title: "[`disk`, slow or failing](#slow-and-failing-disks)",
-		notes: notes{inOurContainers: "strace", whenAttached: "`slow`; others " + onRequest},
+		notes: notes{inOurContainers: "ptrace", whenAttached: "`slow`; others " + onRequest},
 	},
 	{
 		kind: nemesis.DiskKind, title: "[`disk`, damaged files](#damaged-files)",

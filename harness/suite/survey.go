@@ -178,6 +178,13 @@ func (s *surveyor) Check(c harness.Cluster) error {
 			s.offer.Faults = append(s.offer.Faults, FaultChoice{kind, names, names != nil})
 			continue
 		}
+		if by, ok := c.(interface{ OnlyByName(kind string) error }); ok &&
+			s.Test.Nemesis == AllNemeses && (kind == nemesis.CrashKind || kind == nemesis.StallKind) {
+			if why := by.OnlyByName(kind); why != nil {
+				s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, why))
+				continue
+			}
+		}
 		why := s.check(kinds[i].New(nil, schedule.Timing{}), c)
 		choice := FaultChoice{kind, s.possible(kinds[i], c), why != nil}
 		if why != nil && len(choice.Names) == 0 {

@@ -122,6 +122,7 @@ func (p huntPage) Tried() string {
 	return fmt.Sprintf("tried %s under %s", count(p.Tally.Operations, "successful operation",
 		"successful operations"), count(p.Tally.Faults, "verified fault", "verified faults")) +
 		story.With(": ", strings.Join(tried, ", ")) +
+		story.With("; ", p.Tally.Points.String()) +
 		story.With("; not tried: ", strings.Join(untried, ", "))
 }
 

@@ -124,6 +124,9 @@ const targetMax = 160
 // faultTarget describes the targets of a fault, as they were resolved.
 func faultTarget(f harness.Fault) string {
 	whom := faultNodes(f)
+	if f.Point != nil {
+		whom += " " + plaintext.Clip(f.Point.String(), targetMax)
+	}
 	if f.Role == nil {
 		return whom
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -69,7 +70,7 @@ func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
 	c := &cluster{shape: fmt.Sprint(r.Nodes, " ", r.Settings)}
 	for _, f := range all.offer.Faults {
 		if c.Nemeses = append(c.Nemeses, f.Kind); len(f.Names) > 0 {
-			c.Nemeses = append(c.Nemeses, f.Kind+"="+f.Names[0])
+			c.Nemeses = append(c.Nemeses, f.Kind+"="+strings.Join(f.Names, "+"))
 		}
 	}
 	all.mu.Lock()

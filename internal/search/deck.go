@@ -29,15 +29,15 @@ func does(c suite.FaultChoice, effects harness.Effect) bool {
 }
 
 // weight returns how often a theme occurs in one pass over the deck. Partitions and crashes find
-// most of the known bugs, and a round has time for many crashes.
+// most of the known bugs, and a crash at a point finds them more often than one at a random time.
 func (t theme) weight() int {
 	switch {
 	case t.sequence || does(t.FaultChoice, lasting):
 		return 1
-	case does(t.FaultChoice, harness.KillsNodes):
-		return 4
-	case does(t.FaultChoice, harness.BlocksLinks):
+	case t.Kind == nemesis.CrashKind || does(t.FaultChoice, harness.BlocksLinks):
 		return 3
+	case does(t.FaultChoice, harness.KillsNodes):
+		return 2
 	}
 	return 1
 }
@@ -46,13 +46,15 @@ func (t theme) weight() int {
 func (t theme) rank() int {
 	switch {
 	case does(t.FaultChoice, lasting):
-		return 3
+		return 4
 	case does(t.FaultChoice, harness.BlocksLinks):
 		return 0
-	case does(t.FaultChoice, harness.KillsNodes):
+	case t.Kind == nemesis.CrashKind:
 		return 1
+	case does(t.FaultChoice, harness.KillsNodes):
+		return 2
 	}
-	return 2
+	return 3
 }
 
 // themeAt returns the theme of a hunt's n-th round, and the number of its cycle.
@@ -64,6 +66,12 @@ func themeAt(o suite.Offer, n uint64) (t theme, cycle uint64) {
 	var kinds, deck, last []theme
 	for _, c := range o.Faults {
 		kinds = append(kinds, theme{FaultChoice: c})
+		// A store has thousands of functions and few calls, so functions get rounds of their own.
+		if c.Kind == nemesis.CrashKind && len(c.Names) > 1 &&
+			slices.Contains(c.Names, nemesis.AtFunction) {
+			only := suite.FaultChoice{Kind: c.Kind, Names: []string{nemesis.AtFunction}, Only: true}
+			kinds = append(kinds, theme{FaultChoice: only})
+		}
 	}
 	slices.SortStableFunc(kinds, func(a, b theme) int { return a.rank() - b.rank() })
 	if n < uint64(len(kinds)) {

@@ -214,7 +214,7 @@ func nameOf(f harness.Fault, i int) string {
 	return "fault " + f.ID
 }
 
-// validateParameters checks a fault's signal, shape, skew and disk fault.
+// validateParameters checks a fault's signal, shape, skew, disk fault and point.
 func validateParameters(f harness.Fault, bad func(string, ...any)) {
 	if !slices.Contains([]string{"", "KILL", "TERM"}, f.Signal) {
 		bad("signal %q: KILL or TERM", f.Signal)
@@ -228,6 +228,9 @@ func validateParameters(f harness.Fault, bad func(string, ...any)) {
 	}
 	if f.Disk != nil {
 		errs = append(errs, f.Disk.Valid())
+	}
+	if f.Point != nil {
+		errs = append(errs, f.Point.Valid())
 	}
 	if err := errors.Join(errs...); err != nil {
 		bad("%w", err)

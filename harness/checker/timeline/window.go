@@ -107,6 +107,9 @@ func (w Window) String() string {
 	if len(w.Fault.Nodes) > 0 {
 		fmt.Fprintf(&b, " of %s", story.Nodes(w.Fault.Nodes))
 	}
+	if w.Fault.Point != nil {
+		fmt.Fprintf(&b, ", %s", w.Fault.Point)
+	}
 	if len(w.Fault.Links) > 0 {
 		fmt.Fprintf(&b, ", cutting %s", story.Links(w.Fault.Links))
 	}

@@ -57,6 +57,7 @@ type powers interface {
 	harness.Killer
 	harness.Shaper
 	harness.ClockSkewer
+	harness.ThreadHolder
 	harness.LogFetcher
 	harness.Capturer
 	harness.Refuser

@@ -35,6 +35,9 @@ func (g *guests) Refuses(kind string) error {
 	if err := g.refused[kind]; err != nil {
 		return err
 	}
+	if err := g.refused["kill"]; err != nil && kind == "crash" {
+		return err
+	}
 	return g.Cluster.Refuses(kind)
 }
 

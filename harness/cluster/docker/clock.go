@@ -57,8 +57,11 @@ func (k *clocks) close() {
 // Refuses returns the reason why the engine's machine cannot inject a kind of fault, or nil. The
 // first call for clock faults tries a skew on a temporary container.
 func (c *Cluster) Refuses(kind string) error {
-	if kind == "clock" {
+	switch kind {
+	case "clock":
 		return c.detectClocks()
+	case "crash", "stall":
+		return c.refusesTracing()
 	}
 	return nil
 }
@@ -156,11 +159,8 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 		if err != nil {
 			return err
 		}
-		if p.tracer == "" {
-			return clock.Skew(ctx, s)
-		}
 		// A thread has only one tracer at a time.
-		return errors.Join(r.untrace(ctx, p), clock.Skew(ctx, s), r.trace(ctx, n, p))
+		return errors.Join(c.Release(ctx, n), r.untrace(ctx, n, p), clock.Skew(ctx, s), r.trace(ctx, n, p))
 	})
 }
 
@@ -209,21 +209,7 @@ func (p *plan) clockOpener(n harness.NodeID, node *pod, image string, attached b
 		if last != "" {
 			discard(ctx, p.cli, last)
 		}
-		r := recipe{
-			config: &container.Config{
-				Image: image, User: "0:0", Cmd: append(command, state.ID),
-				AttachStdin: true, OpenStdin: true, StdinOnce: true,
-			},
-			host: &container.HostConfig{
-				NetworkMode:    "none",
-				PidMode:        container.PidMode("container:" + state.ID),
-				ReadonlyRootfs: true,
-				// DAC_OVERRIDE gives access to the memory of other users' processes.
-				CapDrop: []string{"ALL"}, CapAdd: []string{"SYS_PTRACE", "DAC_OVERRIDE"},
-				SecurityOpt: []string{"no-new-privileges"},
-				LogConfig:   container.LogConfig{Type: "none"},
-			},
-		}
+		r := processSidecar(image, container.PidMode("container:"+state.ID), append(command, state.ID))
 		if attached {
 			r.config.Labels = map[string]string{labelAttached: state.ID}
 		}

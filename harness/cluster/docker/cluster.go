@@ -53,6 +53,7 @@ type running struct {
 	lease   *lease
 	plan    *plan
 	backend string // "nft" or "legacy"
+	tracers tracers
 
 	mu    sync.Mutex // guards the fields below; never held while blocking
 	pods  map[harness.NodeID]*pod
@@ -76,6 +77,7 @@ var (
 	_ harness.Shaper      = (*Cluster)(nil)
 	_ harness.ClockSkewer = (*Cluster)(nil)
 	_ harness.DiskFaulter = (*Cluster)(nil)
+	_ harness.ThreadHolder = (*Cluster)(nil)
 	_ harness.LogFetcher  = (*Cluster)(nil)
 	_ harness.Capturer    = (*Cluster)(nil)
 	_ harness.Resizer     = (*Cluster)(nil)
@@ -205,6 +207,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 		return nil, fmt.Errorf("image %s: %w", plan.hostImage, err)
 	}
 	r = &running{cli: cli, lease: held, plan: plan}
+	r.tracers.image = func() string { return c.kernel().shaper }
 	r.pods, r.backend, err = c.pods(ctx, plan)
 	return r, err
 }
@@ -249,6 +252,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	if err != nil {
 		return nil
 	}
+	r.tracers.close()
 	c.clocks.close()
 	if err := removeRun(ctx, r.cli, c.opts.Run); err != nil {
 		// The cluster still counts as running, so that Stop can be tried again.

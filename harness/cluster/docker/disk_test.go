@@ -98,3 +98,35 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 		t.Errorf("a healed disk has hit %d calls, %v", hit, err)
 	}
 }
+
+func TestANodeIsHeldAtItsFirstCallAfterAStart(t *testing.T) {
+	needEngine(t)
+	o := quietOptions(t, runName(t))
+	o.Nodes = 2
+	c, ctx := start(t, o), t.Context()
+	if err := c.Refuses("crash"); err != nil {
+		t.Skip("SKIPPED:", err)
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(c.Kill(ctx, "n1"))
+	must(c.Aim(ctx, "n1", harness.Point{Call: harness.AnyPoint, Starting: true}))
+	must(c.Restart(ctx, "n1"))
+	eventually(t, "n1 is held where it counts its starts", func() (bool, string) {
+		s, err := c.Aimed(ctx, "n1")
+		return s.Held && s.Reached.File == "lives", fmt.Sprint(s.Reached, err)
+	})
+	serves := func(n harness.NodeID) func() (bool, string) {
+		return func() (bool, string) {
+			_, _, err := lastSync(c, n)
+			return err == nil, fmt.Sprint(err)
+		}
+	}
+	eventually(t, "the other node serves", serves("n2"))
+	must(c.Release(ctx, "n1"))
+	eventually(t, "n1 serves once it is released", serves("n1"))
+}

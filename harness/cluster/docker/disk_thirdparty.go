@@ -42,6 +42,7 @@ type thirdPartyDisks struct {
 	diskFaulter
 	of *Cluster
 
+	attached bool
 	unnamed   error // why "all" omits faults of the data directory; nil if it includes them
 	protected error // why only delays are allowed
 	untraced  error // why the store's processes must not be traced
@@ -63,7 +64,7 @@ func startedDisks(c *Cluster, data string) thirdPartyDisks {
 // destroy data, unless [Attachment.AllowDamage] is set.
 func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachment,
 ) (thirdPartyDisks, error) {
-	d := thirdPartyDisks{diskFaulter: g.Cluster, of: g.Cluster}
+	d := thirdPartyDisks{diskFaulter: g.Cluster, of: g.Cluster, attached: true}
 	g.opts.Data, g.opts.Damage = a.AllowDamage, a.Damage
 	if a.AllowDamage == "" {
 		d.protected = errors.New("it can destroy the data of attached containers: " +
@@ -82,6 +83,7 @@ func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachm
 		if mode := c.HostConfig.PidMode; mode != "" {
 			d.untraced = fmt.Errorf("%s shares its processes with others (--pid %s), "+
 				"which the fault would hit too: start it without", node.name, mode)
+			g.refused["crash"], g.refused["stall"] = d.untraced, d.untraced
 		}
 		if a.AllowDamage == "" {
 			continue
@@ -102,6 +104,10 @@ func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachm
 
 // OnlyByName says why a kind of fault is injected only if it is named, or returns nil.
 func (d thirdPartyDisks) OnlyByName(kind string) error {
+	if (kind == "crash" || kind == "stall") && d.attached {
+		return errors.New("it changes the code of running processes, so attached containers get " +
+			"it only by name")
+	}
 	if kind == "disk" || kind == "power" && d.protected == nil {
 		return d.unnamed
 	}
@@ -131,7 +137,7 @@ func (d thirdPartyDisks) RefusesDisk(name string) error {
 	case d.untraced != nil:
 		return d.untraced
 	case !d.of.kernel().traces:
-		return errors.New("the engine does not allow ptrace: see 'cartwheel doctor'")
+		return d.of.refusesTracing()
 	}
 	return nil
 }

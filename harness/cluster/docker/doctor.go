@@ -180,10 +180,13 @@ func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root strin
 	shapes := strings.Join(k.Shapes(), ", ")
 	if k.traces {
 		r.add("disk faults", Fine, strings.Join(inject.DiskFaults(k.traces), ", "), "")
+		r.add("crash points", Fine, "processes can be traced", "")
 	} else {
 		r.add("disk faults", Lacking, fmt.Sprintf("only %s, since ptrace is not allowed: %v",
 			strings.Join(inject.DiskFaults(k.traces), ", "), k.untraced),
-			"use an engine that grants SYS_PTRACE, or the simulated cluster")
+			traceRemedy)
+		r.add("crash points", Lacking, "ptrace is not allowed, so there is no crash and no stall",
+			traceRemedy)
 	}
 	if k.Loss && k.Queue {
 		r.add("packet shaping", Fine, shapes, "")

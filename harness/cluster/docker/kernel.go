@@ -17,7 +17,7 @@ const detectTimeout = 3 * time.Minute
 // A kernel says which faults the engine's machine supports.
 type kernel struct {
 	inject.Kernel
-	traces   bool   // ptrace is allowed, so strace can inject errors into system calls
+	traces   bool   // ptrace is allowed, so system calls can fail and threads be held
 	untraced error  // why ptrace is not allowed
 	shaper   string // the shaper's image, if it was built
 }
@@ -32,6 +32,9 @@ func (c *Cluster) detectKernel() kernel {
 	ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
 	defer cancel()
 	k, err := c.tryKernel(ctx)
+	if err != nil {
+		k.untraced = err
+	}
 	if err = errors.Join(err, k.QueueErr); err != nil {
 		c.opts.Logger.Warn("some packet or disk faults are not supported",
 			"err", err)
@@ -65,14 +68,17 @@ func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *s
 		if err != nil {
 			return err
 		}
-		k.Kernel, err = inject.DetectKernel(ctx, executor(cli, id), func() (err error) {
-			if k.shaper, err = shaperImage(ctx, cli, root, log); err != nil {
-				return err
+		var unbuilt error
+		k.shaper, unbuilt = shaperImage(ctx, cli, root, log)
+		k.Kernel, err = inject.DetectKernel(ctx, executor(cli, id), func() error {
+			if unbuilt != nil {
+				return unbuilt
 			}
 			return p.probeQueue(ctx, k.shaper, id)
 		})
-		if err == nil {
-			k.traces, k.untraced = tryTracer(ctx, p, id)
+		if k.untraced = unbuilt; err == nil && unbuilt == nil {
+			k.untraced = tryTracer(ctx, p, k.shaper, id)
+			k.traces = k.untraced == nil
 		}
 		return err
 	})

@@ -64,6 +64,8 @@ type Options struct {
 	// 127.0.0.1. A harness that itself runs in a container needs one that it can reach.
 	Bind   string
 	Logger *slog.Logger // default discards
+
+	dataUnknown bool // a third-party store may write anywhere
 }
 
 // Limits of a cluster.
@@ -81,7 +83,7 @@ func (o Options) withDefaults() Options {
 		o.User = storeUser
 	}
 	if o.Data == "" {
-		o.Data = "/data"
+		o.Data, o.dataUnknown = "/data", o.Custom != nil
 	}
 	if o.Bind == "" {
 		o.Bind = "127.0.0.1"

@@ -45,10 +45,9 @@ type pod struct {
 
 	// The state of disk faults, guarded by busy.
 	fault harness.DiskFault // the active fault, which persists across restarts
-	// the strace container; empty without a fault, or if the store is dead
-	tracer string
-	// hit counts the calls that this fault's earlier tracers affected, or the files that it
-	// damaged.
+	traced bool // the tracer has that fault
+	// hit counts the calls that this fault has affected, apart from the tracer's present count, or
+	// the files that it damaged.
 	hit   uint64
 	files fileDamage
 }

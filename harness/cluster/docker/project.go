@@ -88,6 +88,7 @@ func (p *Project) address(within netip.Prefix, of *Service) netip.Addr {
 func (o Options) of(n harness.NodeID) Options {
 	if s := o.Project.node(n); s != nil {
 		o.Image, o.Port, o.Data = s.Config.Image, s.Port, cmp.Or(s.Data, o.Data)
+		o.dataUnknown = o.dataUnknown && s.Data == ""
 	}
 	return o
 }

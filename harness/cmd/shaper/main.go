@@ -1,11 +1,12 @@
-// Shaper delays, drops or damages packets of a node, and skews its clock. The harness runs it
-// beside the node; it is not meant to be used by hand.
+// Shaper delays, drops or damages packets of a node, skews its clock, and traces its processes. The
+// harness runs it beside the node; it is not meant to be used by hand.
 //
 //	shaper serve     disturbs packets until it gets SIGTERM
 //	shaper probe     exits with 0 if it could serve here
 //	shaper control   sends requests from standard input to the server, prints its replies
 //	shaper clock [CONTAINER]   skews clocks as standard input requests, until that ends
 //	shaper witness   prints the offset of its own clock, for "clock"
+//	shaper trace     injects disk faults and holds threads as standard input requests
 package main
 
 import (
@@ -21,6 +22,7 @@ import (
 	"syscall"
 
 	"cartwheel/harness/cluster/docker/shaper"
+	"cartwheel/internal/fault/tracer"
 	"cartwheel/internal/fault/vdso"
 	"cartwheel/store/build"
 )
@@ -48,13 +50,16 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // must outlive the harness's connection
 		return vdso.Serve(ctx, strings.Join(args[1:], ""), []string{"/proc/self/exe", "witness"},
 			in, out)
+	case len(args) == 1 && args[0] == "trace":
+		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // it must live to remove its breakpoints
+		return tracer.Serve(ctx, in, out)
 	case len(args) == 1 && args[0] == "witness":
 		return vdso.Witness(in, out)
 	case len(args) == 1 && args[0] == "--version":
 		_, err := fmt.Fprintln(out, "shaper", build.Version())
 		return err
 	}
-	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness")
+	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace")
 }
 
 // control sends requests to the server until standard input ends. Each request and each reply is a

@@ -3,10 +3,8 @@ package inject
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -168,18 +166,7 @@ func (k *Clock) send(ctx context.Context) (reply vdso.Reply, err error) {
 		q.Age = time.Since(k.since)
 	}
 	k.mu.Unlock()
-	request, err := json.Marshal(q)
-	if err != nil {
-		return reply, err
-	}
-	err = k.agent.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
-		line, err := output.ReadString('\n')
-		if err == nil && json.Unmarshal([]byte(line), &reply) != nil {
-			return errors.New(strings.TrimSpace(line)) // not JSON, so the shaper's fatal error
-		}
-		return err
-	})
-	if err != nil {
+	if err := k.agent.exchangeJSON(ctx, q, &reply); err != nil {
 		return reply, err
 	}
 	return reply, dead

@@ -3,16 +3,18 @@ package inject
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"strconv"
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/fault/tracer"
 )
 
 //go:embed damage.sh
 var damageScript string
 
-// DiskFaults lists the supported disk faults. Only damage to files works without strace.
+// DiskFaults lists the supported disk faults. Only damage to files works without ptrace.
 func DiskFaults(canTrace bool) []string {
 	files := []string{harness.DiskRotten, harness.DiskRotting, harness.DiskTruncated}
 	if !canTrace {
@@ -38,7 +40,10 @@ func RepairCommand(dir string) []string { return bash(damageScript, "damage.sh",
 
 // DiskFaults lists what [Shell.Damage] and [Shell.Trace] can do.
 func (sh Shell) DiskFaults(ctx context.Context) []string {
-	_, err := sh.Script(ctx, "strace -o /dev/null true")
+	pid, err := sh.Script(ctx, "sleep 5 &>/dev/null & echo $!")
+	if err == nil {
+		err = errors.Join(sh.Trace(ctx, "", pid, harness.DiskFault{Full: true}), sh.Untrace(ctx))
+	}
 	return DiskFaults(err == nil)
 }
 
@@ -54,37 +59,32 @@ func (sh Shell) Mend(ctx context.Context, dir string) error {
 	return err
 }
 
-const (
-	// traceScript returns when strace has attached, or the process has exited.
-	traceScript = `"${@:2}" &>>/tmp/trace &
-echo $! >/tmp/tracer
-until grep -qs "Process $1 ` + TraceAttached + `" /tmp/trace || [ ! -e "/proc/$1/exe" ]; do
-	kill -0 $! || { cat /tmp/trace >&2; exit 1; }
-	sleep 0.02
-done`
-	untraceScript = `[ -e /tmp/tracer ] || exit 0
-while grep -qsx strace "/proc/$(</tmp/tracer)/comm"; do kill -9 "$(</tmp/tracer)"; sleep 0.02; done
-rm /tmp/tracer /tmp/trace`
-)
-
 // Trace delays or fails the system calls of a node's process until that ends, or until Untrace.
-func (sh Shell) Trace(ctx context.Context, n harness.NodeID, pid string,
+// The shell must find the shaper at /shaper.
+func (sh Shell) Trace(ctx context.Context, _ harness.NodeID, pid string,
 	f harness.DiskFault,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, TraceTimeout)
-	defer cancel()
-	_, err := sh.Script(ctx, traceScript, append([]string{pid}, TraceCommand(n, pid, f)...)...)
+	root, err := strconv.Atoi(pid)
+	if err == nil {
+		sh.bash.traces.Store(true)
+		_, err = sh.bash.tracer.Ask(ctx, tracer.Request{Op: tracer.Disturb, Root: root, Disk: f})
+	}
 	return err
 }
 
 // Traced counts the system calls that were delayed or failed since the last Untrace.
 func (sh Shell) Traced(ctx context.Context) (uint64, error) {
-	log, err := sh.Script(ctx, "[ ! -e /tmp/trace ] || cat /tmp/trace")
-	return CountHits(log), err
+	if !sh.bash.traces.Load() {
+		return 0, nil
+	}
+	reply, err := sh.bash.tracer.Ask(ctx, tracer.Request{Op: tracer.Look})
+	return reply.Hits, err
 }
 
 // Untrace detaches from the traced process, if there is one.
-func (sh Shell) Untrace(ctx context.Context) error {
-	_, err := sh.Script(ctx, untraceScript)
+func (sh Shell) Untrace(ctx context.Context) (err error) {
+	if sh.bash.traces.Swap(false) {
+		_, err = sh.bash.tracer.Ask(ctx, tracer.Request{Op: tracer.Heal})
+	}
 	return err
 }

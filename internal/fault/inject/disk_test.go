@@ -2,83 +2,15 @@ package inject
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"cartwheel/harness"
 )
 
-func TestTraceCommand(t *testing.T) {
-	for _, tt := range []struct {
-		fault harness.DiskFault
-		want  string
-	}{
-		{harness.DiskFault{Full: true}, "inject=" + writeCalls + ":error=ENOSPC:when=1+1"},
-		{
-			harness.DiskFault{ReadOnly: true, Slow: time.Millisecond},
-			"inject=" + writeCalls + ":error=EROFS:when=1+1:delay_enter=1000us",
-		},
-		{harness.DiskFault{WriteErrors: 0.34}, "inject=" + writeCalls + ":error=EIO:when=2+3"},
-		{harness.DiskFault{ReadErrors: 0.26}, "inject=pread64:error=EIO:when=1+4"},
-		{harness.DiskFault{ReadErrors: 1e-9}, "inject=pread64:error=EIO:when=9746+65535"},
-		{harness.DiskFault{ReadErrors: 1, WriteErrors: 1}, "inject=pread64:error=EIO:when=1+1"},
-		{harness.DiskFault{Slow: time.Second}, "inject=" + writeCalls + ":delay_enter=1000000us"},
-	} {
-		if args := TraceCommand("n1", "1", tt.fault); args[len(args)-1] != tt.want {
-			t.Errorf("%+v: got %q, want %q", tt.fault, args[len(args)-1], tt.want)
-		}
-	}
-}
-
-// strace counts each thread's calls separately. A thread's first call must fail as often as its
-// later ones.
-func TestFirstCallsFailAtTheRequestedRate(t *testing.T) {
-	const step, faults = 5, 2000
-	var failed [step + 1]int // indexed by the call's position in its thread
-	for i := range faults {
-		args := TraceCommand(harness.NodeID(fmt.Sprint("n", i)), "1",
-			harness.DiskFault{ReadErrors: 1.0 / step})
-		rule := args[len(args)-1]
-		var first, every int
-		if _, err := fmt.Sscanf(rule, "inject=pread64:error=EIO:when=%d+%d", &first, &every); err != nil ||
-			every != step || first < 1 || first > step {
-			t.Fatalf("got %q, %v, want one call in %d to fail", rule, err, step)
-		}
-		failed[first]++
-	}
-	for call, n := range failed[1:] {
-		if share := float64(n) / faults; share < 0.17 || share > 0.23 {
-			t.Errorf("call %d of a thread fails in %.2f of all faults, want 0.20", call+1, share)
-		}
-	}
-}
-
-func TestCountHits(t *testing.T) {
-	const log = `strace: Process 1 attached with 5 threads
-[pid    12] fdatasync(15)               = -1 EIO (Input/output error) (INJECTED)
-[pid    12] fdatasync(15 <unfinished ...>
-[pid     9] <... fdatasync resumed>)    = 0 (DELAYED)
-[pid     9] fsync(4)                    = -1 ENOSPC (No space left on device) (INJECTED) (DELAYED)
-[pid     9] fdatasync(15)               = 0
-[pid    12] pread64(9</data/data/000007.sst>, 0xc000, 53, 812) = -1 EIO (Input/output error) (INJECTED)
-[pid    12] pread64(4</sys/fs/cgroup/cpu.max>, 0xc000, 128, 0) = -1 EIO (Input/output error) (INJECTED)
-[pid    12] pread64(4, 0xc000, 128, 0) = -1 EIO (Input/output error) (INJECTED)
-[pid    12] pread64(4</sys/fs/cgroup/cpu.max> <unfinished ...>
-[pid     9] pread64(9</data/data/000007.sst> <unfinished ...>
-[pid    12] <... pread64 resumed>, 0xc000, 128, 0) = -1 EIO (Input/output error) (INJECTED)
-[pid     9] <... pread64 resumed>, 0xc000, 53, 812) = -1 EIO (Input/output error) (INJECTED)
-`
-	if got := CountHits(log); got != 5 {
-		t.Errorf("got %d, want 5: three calls are not on disk files", got)
-	}
-}
-
-// dataDir is a directory that damage.sh works on.
 type dataDir struct {
 	*testing.T
 	path, keep string
@@ -183,4 +115,22 @@ func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
 	step(RepairCommand(d.path), false, "old (none)")
 	step(empty, false, "(none) (none)")
 	step(empty, true, "(none) (none)")
+}
+
+func TestPointsThatWereTriedMostAreSkippedMost(t *testing.T) {
+	var tries Tries
+	rare := harness.Point{Call: harness.CallRename, File: "snapshot"}
+	frequent := harness.Point{Call: harness.CallWrite, File: "log"}
+	for _, p := range []harness.Point{rare, frequent, frequent, frequent} {
+		tries.Note(p)
+	}
+	skipped := map[string]int{}
+	for seed := range uint32(100) {
+		for _, name := range tries.Skip(seed) {
+			skipped[name]++
+		}
+	}
+	if r, f := skipped[rare.String()], skipped[frequent.String()]; r == 0 || r >= f || f == 100 {
+		t.Errorf("of 100 aims, %d skip the rare point and %d the frequent one", r, f)
+	}
 }

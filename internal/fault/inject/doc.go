@@ -2,7 +2,7 @@
 // faults and clock skew. It does not know where nodes run.
 //
 // A backend supplies an [Opener], which starts a process beside one node: in its network namespace,
-// with NET_ADMIN and NET_RAW, and with the tools of the host image (bash, iptables, strace). A
+// with NET_ADMIN and NET_RAW, and with the tools of the host image (bash, iptables). A
 // [Shell] keeps one bash open through it, because starting a process costs more than most commands.
 //
 // [Links] holds the active network faults of a cluster. It renders them as iptables rules in chains
@@ -14,7 +14,8 @@
 // A [Network] is all that a backend needs if each node has one address and the shaper can run
 // through the node's shell, as on Kubernetes. Docker and SSH use Links directly.
 //
-// A [Clock] keeps the skew of one node alive through the shaper, see package vdso.
+// A [Clock] keeps the skew of one node alive through the shaper, see package vdso. A [Tracer]
+// injects disk faults and holds threads through it, see package tracer.
 //
 // All types are safe for concurrent use.
 package inject

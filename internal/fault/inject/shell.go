@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // A RunFunc runs a command on a node or in its sidecar, and returns the standard output. A
@@ -35,16 +36,25 @@ type session struct {
 	*dialogue
 	token string  // random marker for the end of a command's output
 	retry RunFunc // may be nil
+
+	tracer *Tracer
+	traces atomic.Bool // from Trace to Untrace
 }
 
 // NewShell returns a shell. If its bash is lost, the current command fails, unless there is a retry
 // function to run it again. Commands must then be idempotent.
 func NewShell(open Opener, retry RunFunc) Shell {
-	return Shell{&session{newDialogue(open, "bash", "-s"), "end-" + rand.Text(), retry}}
+	return Shell{&session{
+		dialogue: newDialogue(open, "bash", "-s"), token: "end-" + rand.Text(), retry: retry,
+		tracer: NewTracer(open, "/shaper"),
+	}}
 }
 
-// Close ends the bash.
-func (sh Shell) Close() { sh.bash.close() }
+// Close ends the bash, and the faults of [Shell.Trace].
+func (sh Shell) Close() {
+	sh.bash.close()
+	sh.bash.tracer.Close()
+}
 
 // Run runs a command with the given input and returns its standard output.
 func (sh Shell) Run(ctx context.Context, stdin string, command ...string) (out string, err error) {

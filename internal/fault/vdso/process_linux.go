@@ -7,14 +7,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"cartwheel/internal/fault/procfs"
 )
 
 // A process gives access to the memory of a running program. It becomes invalid after an exec.
@@ -29,8 +27,8 @@ var errNoVDSO = errors.New("it has no 64-bit vDSO")
 // open reads a process's vDSO, which has the given size.
 func open(pid, size int) (*process, error) {
 	p, err := openThread(pid, size)
-	if gone(err) { // the first thread may exit before the others
-		if threads := numbered(procFile(pid, "task")); len(threads) > 1 {
+	if procfs.Gone(err) { // the first thread may exit before the others
+		if threads := procfs.Numbered(procfs.File(pid, "task")); len(threads) > 1 {
 			return openThread(threads[len(threads)-1], size)
 		}
 	}
@@ -38,7 +36,7 @@ func open(pid, size int) (*process, error) {
 }
 
 func openThread(tid, size int) (*process, error) {
-	mem, err := os.OpenFile(procFile(tid, "mem"), os.O_RDWR, 0)
+	mem, err := os.OpenFile(procfs.File(tid, "mem"), os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -55,19 +53,11 @@ func openThread(tid, size int) (*process, error) {
 
 func vdsoAddress(tid int) (uint64, error) {
 	const atSysinfoEhdr = 33 // see getauxval(3)
-	auxv, err := os.ReadFile(procFile(tid, "auxv"))
-	if err != nil {
-		return 0, err
+	address, err := procfs.Auxiliary(tid, atSysinfoEhdr)
+	if err == nil && address == 0 {
+		err = errNoVDSO
 	}
-	if len(auxv) <= 16 {
-		return 0, unix.ESRCH // it has exited, or is still loading its program
-	}
-	for ; len(auxv) >= 16; auxv = auxv[16:] {
-		if binary.LittleEndian.Uint64(auxv) == atSysinfoEhdr {
-			return binary.LittleEndian.Uint64(auxv[8:]), nil
-		}
-	}
-	return 0, errNoVDSO
+	return address, err
 }
 
 func (p *process) close() { _ = p.mem.Close() }
@@ -108,56 +98,4 @@ func (p *process) executes(threads []thread, from, to int) bool {
 		}
 		return inside(t.pc)
 	})
-}
-
-// gone reports whether an error means that a process has exited or runs another program.
-func gone(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) || errors.Is(err, io.EOF)
-}
-
-func procFile(pid int, name string) string { return "/proc/" + strconv.Itoa(pid) + "/" + name }
-
-// numbered lists the processes or threads in a directory of /proc, in ascending order.
-func numbered(dir string) (ids []int) {
-	entries, _ := os.ReadDir(dir) // the process may have exited
-	for _, e := range entries {
-		if id, err := strconv.Atoi(e.Name()); err == nil {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	return ids
-}
-
-// status returns a field of /proc/PID/status, or "" if the process is gone.
-func status(pid int, field string) string {
-	text, _ := os.ReadFile(procFile(pid, "status"))
-	_, rest, _ := strings.Cut("\n"+string(text), "\n"+field+":\t")
-	value, _, _ := strings.Cut(rest, "\n")
-	return value
-}
-
-// inContainer lists the processes in a container's cgroup. The PID namespace is not enough,
-// because sidecars such as ours share it.
-func inContainer(id string) []int {
-	return slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
-		cgroups, _ := os.ReadFile(procFile(pid, "cgroup"))
-		return !bytes.Contains(cgroups, []byte(id))
-	})
-}
-
-// descendants lists the roots and all their descendants, except the calling process.
-func descendants(roots []int) (all []int) {
-	children := map[int][]int{}
-	for _, pid := range numbered("/proc") {
-		if parent, err := strconv.Atoi(status(pid, "PPid")); err == nil {
-			children[parent] = append(children[parent], pid)
-		}
-	}
-	for next := slices.Clone(roots); len(next) > 0; next = next[1:] {
-		if pid := next[0]; pid != os.Getpid() && !slices.Contains(all, pid) {
-			all, next = append(all, pid), append(next, children[pid]...)
-		}
-	}
-	return all
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/fault/procfs"
 )
 
 const (
@@ -123,9 +124,9 @@ func (s *server) adopt(q Request) {
 		s.since = time.Now().Add(-q.Age)
 		s.want = s.image.patched(q.Skew, s.since)
 		if clear(s.erased); q.Skew != (harness.Skew{}) {
-			own := descendants(q.Roots)
+			own := procfs.Descendants(q.Roots)
 			s.stubs = s.want[s.image.tail:]
-			s.unrelated = slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
+			s.unrelated = slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
 				return slices.Contains(own, pid)
 			})
 		}
@@ -152,13 +153,13 @@ func (s *server) answer(q Request) Reply {
 // members lists the node's processes.
 func (s *server) members() []int {
 	if s.container != "" {
-		return inContainer(s.container)
+		return procfs.InContainer(s.container)
 	}
 	if s.skewed() || s.stubs == nil {
-		return descendants(s.request.Roots)
+		return procfs.Descendants(s.request.Roots)
 	}
 	// A daemonized child is no longer a descendant of the roots, but may have inherited the patch.
-	daemons := slices.DeleteFunc(numbered("/proc"), func(pid int) bool {
+	daemons := slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
 		if slices.Contains(s.unrelated, pid) {
 			return true
 		}
@@ -169,7 +170,7 @@ func (s *server) members() []int {
 		defer p.close()
 		return !bytes.HasSuffix(p.vdso, s.stubs)
 	})
-	return descendants(slices.Concat(s.request.Roots, daemons))
+	return procfs.Descendants(slices.Concat(s.request.Roots, daemons))
 }
 
 // watch patches new processes, and ends the waits that are due by the given time. It reports
@@ -208,8 +209,8 @@ func (s *server) sweep(pids []int) (changed bool, err error) {
 	var errs []error
 	for _, pid := range slices.Concat(pids, []int{s.witness.cmd.Process.Pid}) {
 		did, err := s.update(pid)
-		if changed = changed || did; err != nil && !gone(err) {
-			errs = append(errs, fmt.Errorf("process %d (%s): %w", pid, status(pid, "Name"), err))
+		if changed = changed || did; err != nil && !procfs.Gone(err) {
+			errs = append(errs, fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err))
 		}
 	}
 	return changed, errors.Join(errs...)
@@ -225,7 +226,7 @@ func (s *server) update(pid int) (changed bool, err error) {
 		return false, err
 	}
 	defer p.close()
-	threads, tail := func() []int { return numbered(procFile(pid, "task")) }, s.image.tail
+	threads, tail := func() []int { return procfs.Numbered(procfs.File(pid, "task")) }, s.image.tail
 	switch {
 	case bytes.Equal(p.vdso, s.want):
 		return false, nil

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"cartwheel/internal/fault/procfs"
 )
 
 // A thread is the state of a stopped or blocked thread, as /proc/TID/syscall shows it.
@@ -25,7 +25,7 @@ type thread struct {
 var errRunning = errors.New("a thread does not stop")
 
 func readThread(tid int) (t thread, err error) {
-	text, err := os.ReadFile(procFile(tid, "syscall"))
+	text, err := os.ReadFile(procfs.File(tid, "syscall"))
 	if err != nil {
 		return t, err
 	}
@@ -54,7 +54,7 @@ const stopLimit = 3 * time.Second
 // detached either, so the tracer runs on a temporary thread whose exit detaches all tracees and
 // delivers their pending signals.
 func whileStopped(list func() []int, do func([]thread) error) error {
-	return onOwnThread(func() error {
+	return procfs.OnOwnThread(func() error {
 		var threads []thread
 		seen, deadline := map[int]bool{}, time.Now().Add(stopLimit)
 		for {
@@ -66,7 +66,7 @@ func whileStopped(list func() []int, do func([]thread) error) error {
 				seen[tid] = true
 				if err := seize(tid); err == nil {
 					seized = append(seized, tid)
-				} else if !gone(err) {
+				} else if !procfs.Gone(err) {
 					return err
 				}
 			}
@@ -81,7 +81,7 @@ func whileStopped(list func() []int, do func([]thread) error) error {
 				}
 				if err == nil {
 					threads = append(threads, t)
-				} else if !gone(err) {
+				} else if !procfs.Gone(err) {
 					return err
 				}
 			}
@@ -94,31 +94,11 @@ func seize(tid int) error {
 	if err == nil {
 		return unix.PtraceInterrupt(tid)
 	}
-	if state := status(tid, "State"); state == "" || state[0] == 'Z' || state[0] == 'X' {
+	if state := procfs.Status(tid, "State"); state == "" || state[0] == 'Z' || state[0] == 'X' {
 		return unix.ESRCH
 	}
-	if tracer := status(tid, "TracerPid"); tracer != "0" && tracer != "" {
+	if tracer := procfs.Status(tid, "TracerPid"); tracer != "0" && tracer != "" {
 		return fmt.Errorf("it is already traced by process %s", tracer)
 	}
 	return fmt.Errorf("ptrace: %w", err)
-}
-
-// onOwnThread calls do on a temporary OS thread, and returns after that thread has exited.
-func onOwnThread(do func() error) (err error) {
-	var running sync.WaitGroup
-	tid := 0
-	running.Go(func() {
-		runtime.LockOSThread()
-		if unix.Gettid() == os.Getpid() { // the main thread never exits
-			defer runtime.UnlockOSThread()
-			err = onOwnThread(do)
-			return
-		}
-		tid, err = unix.Gettid(), do()
-	})
-	running.Wait()
-	for tid != 0 && unix.Tgkill(os.Getpid(), tid, 0) == nil {
-		time.Sleep(100 * time.Microsecond)
-	}
-	return err
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"cartwheel/harness"
+	"cartwheel/internal/fault/procfs"
 )
 
 // TestMain also runs the test binary as the child processes that the tests skew.
@@ -87,7 +88,7 @@ func newBench(t *testing.T) bench {
 		t.Skip("SKIPPED:", err)
 	}
 	b := bench{t, newServer(im, "", child(t, "witness"))}
-	if err := onOwnThread(func() error { return seize(b.witness.cmd.Process.Pid) }); err != nil {
+	if err := procfs.OnOwnThread(func() error { return seize(b.witness.cmd.Process.Pid) }); err != nil {
 		t.Skip("SKIPPED: a process may not trace its child here:", err)
 	}
 	return b
@@ -97,7 +98,7 @@ func newBench(t *testing.T) bench {
 func (b bench) set(pid int, s harness.Skew, age time.Duration) time.Duration {
 	b.Helper()
 	b.adopt(Request{Skew: s, ID: b.request.ID + 1, Age: age, Roots: []int{pid}})
-	b.unrelated = numbered("/proc")
+	b.unrelated = procfs.Numbered("/proc")
 	reply := b.answer(b.request)
 	if reply.Error != "" {
 		b.Fatal(reply.Error)
@@ -184,9 +185,9 @@ func TestAStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 	pid := node.cmd.Process.Pid
 	_ = node.cmd.Process.Signal(unix.SIGSTOP)
 	stopped := func() {
-		for limit := time.Now().Add(time.Minute); !strings.HasPrefix(status(pid, "State"), "T"); {
+		for limit := time.Now().Add(time.Minute); !strings.HasPrefix(procfs.Status(pid, "State"), "T"); {
 			if time.Sleep(time.Millisecond); time.Now().After(limit) {
-				t.Fatalf("its state is %s", status(pid, "State"))
+				t.Fatalf("its state is %s", procfs.Status(pid, "State"))
 			}
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"cartwheel/internal/fault/procfs"
 )
 
 // A wait is a system call that blocks until a time on the wall clock, as pthread_cond_timedwait and
@@ -51,7 +53,7 @@ func waitOf(tid int) wait {
 
 // timeAt reads a struct timespec from a thread's memory. It returns the zero value if it cannot.
 func timeAt(tid int, address uint64) time.Time {
-	mem, err := os.Open(procFile(tid, "mem"))
+	mem, err := os.Open(procfs.File(tid, "mem"))
 	if err != nil {
 		return time.Time{}
 	}
@@ -76,7 +78,7 @@ type dueWait struct {
 // note records the waits of processes whose clock is ahead, unless they are due before earliest.
 func (o overlong) note(pids []int, ahead time.Duration, earliest time.Time) {
 	for _, pid := range pids {
-		for _, tid := range numbered(procFile(pid, "task")) {
+		for _, tid := range procfs.Numbered(procfs.File(pid, "task")) {
 			w := waitOf(tid)
 			due := w.deadline.Add(-ahead)
 			sooner := o[tid].wait != w || due.Before(o[tid].due)

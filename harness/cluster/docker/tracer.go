@@ -1,0 +1,167 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/docker/docker/api/types/container"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/fault/tracer"
+)
+
+const traceRemedy = "use an amd64 or arm64 engine on Linux 5.3 or later that grants SYS_PTRACE " +
+	"and --pid host; or choose other faults"
+
+// tracers are the sidecars that trace the nodes of a cluster. Each starts when it is first used.
+type tracers struct {
+	image func() string
+	tries inject.Tries
+
+	mu    sync.Mutex // guards the fields below
+	of    map[harness.NodeID]*inject.Tracer
+	aimed map[harness.NodeID]*harness.Sighting // the last sighting of each node with an aim
+}
+
+// ask sends a request about a node's present container to its tracer.
+func (all *tracers) ask(ctx context.Context, p *plan, n harness.NodeID, node *pod, q tracer.Request,
+) (tracer.Reply, error) {
+	all.mu.Lock()
+	if all.of == nil {
+		all.of, all.aimed = map[harness.NodeID]*inject.Tracer{}, map[harness.NodeID]*harness.Sighting{}
+	}
+	if all.of[n] == nil {
+		all.of[n] = inject.NewTracer(p.tracerOpener(n, all.image))
+	}
+	t := all.of[n]
+	all.mu.Unlock()
+	if q.Container = node.store(); !p.opts.of(n).dataUnknown {
+		q.Dir = p.opts.of(n).Data
+	}
+	return t.Ask(ctx, q)
+}
+
+// close makes all sidecars end their faults and exit.
+func (all *tracers) close() {
+	all.mu.Lock()
+	of := all.of
+	all.of = nil
+	all.mu.Unlock()
+	for _, t := range of {
+		t.Close()
+	}
+}
+
+// tracerOpener returns a function that starts a node's tracer, replacing the previous one. It is in
+// the PID namespace of the engine's machine, because the node's own ends with each kill, and a
+// start must be traced from its first instruction. It finds the node by the id of its container.
+func (p *plan) tracerOpener(n harness.NodeID, image func() string) inject.Opener {
+	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+		discard(ctx, p.cli, p.name(peer{node: n}, "tracer"))
+		id, err := p.create(ctx, peer{node: n}, "tracer", processSidecar(image(), "host", command))
+		if err != nil {
+			return nil, err
+		}
+		return startAttached(ctx, p.cli, id)
+	}
+}
+
+// processSidecar describes a shaper that may change the processes of a PID namespace.
+func processSidecar(image string, pids container.PidMode, command []string) recipe {
+	r := recipe{
+		config: &container.Config{
+			Image: image, User: "0:0", Cmd: command,
+			AttachStdin: true, OpenStdin: true, StdinOnce: true,
+		},
+		host: &container.HostConfig{
+			NetworkMode: "none", PidMode: pids, ReadonlyRootfs: true,
+			// DAC_OVERRIDE gives access to the memory of other users' processes.
+			CapDrop: []string{"ALL"}, CapAdd: []string{"SYS_PTRACE", "DAC_OVERRIDE"},
+			// The default profiles of AppArmor and SELinux allow only processes with the same label.
+			SecurityOpt: []string{"no-new-privileges", "apparmor=unconfined", "label=disable"},
+			LogConfig:   container.LogConfig{Type: "none"},
+		},
+	}
+	if pids.IsHost() {
+		r.host.UsernsMode = "host" // an engine with user namespaces refuses it otherwise
+	}
+	return r
+}
+
+// tryTracer returns nil if the engine allows the tracing of a running container.
+func tryTracer(ctx context.Context, p *plan, image, of string) error {
+	all := tracers{image: func() string { return image }}
+	defer all.close()
+	tried := new(pod)
+	tried.storeID.Store(of)
+	_, err := all.ask(ctx, p, "n1", tried, tracer.Request{
+		Op: tracer.Disturb, Disk: harness.DiskFault{Full: true},
+	})
+	return err
+}
+
+// refusesTracing says why threads cannot be held here, or returns nil.
+func (c *Cluster) refusesTracing() error {
+	if k := c.kernel(); !k.traces {
+		return fmt.Errorf("this engine cannot trace processes: %v; %s", k.untraced, traceRemedy)
+	}
+	return nil
+}
+
+// Aim implements [harness.ThreadHolder]. It prefers the points that this cluster has tried least.
+// A node whose clock is skewed is traced by that fault as it starts, so its aim has no effect.
+func (c *Cluster) Aim(ctx context.Context, n harness.NodeID, at harness.Point) error {
+	r, p, err := c.pod(n)
+	if err == nil {
+		err = at.Valid()
+	}
+	if err == nil && !(at.Starting && c.clocks.skewed(n)) {
+		_, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{
+			Op: tracer.Aim, Point: at, Skip: r.tracers.tries.Skip(at.Seed),
+		})
+		r.tracers.note(n, new(harness.Sighting))
+	}
+	return wrap(err, "aim at %s", n)
+}
+
+// note replaces the last sighting of a node, and returns the previous one. nil means no aim.
+func (all *tracers) note(n harness.NodeID, s *harness.Sighting) (last *harness.Sighting) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if last = all.aimed[n]; all.aimed != nil {
+		all.aimed[n] = s
+	}
+	return last
+}
+
+// Aimed implements [harness.ThreadHolder].
+func (c *Cluster) Aimed(ctx context.Context, n harness.NodeID) (harness.Sighting, error) {
+	r, p, err := c.pod(n)
+	var reply tracer.Reply
+	if err == nil {
+		if reply, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: tracer.Look}); err == nil {
+			r.tracers.note(n, &reply.Sighting)
+		}
+	}
+	return reply.Sighting, wrap(err, "inspect the threads of %s", n)
+}
+
+// Release implements [harness.ThreadHolder].
+func (c *Cluster) Release(ctx context.Context, n harness.NodeID) error {
+	r, p, err := c.pod(n)
+	if err != nil {
+		return wrap(err, "release %s", n)
+	}
+	last := r.tracers.note(n, nil)
+	if last == nil {
+		return nil
+	}
+	if last.Reached != nil {
+		r.tracers.tries.Note(*last.Reached)
+	}
+	_, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: tracer.Release})
+	return wrap(err, "release %s", n)
+}

@@ -1,0 +1,63 @@
+package hunt
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+)
+
+// Points counts the faults that have held a thread, by the name of the [harness.Point].
+type Points struct {
+	// Calls also has the points that a store has come to and that no fault has tried, with 0.
+	Calls     map[string]int `json:"calls,omitempty"`
+	Functions map[string]int `json:"functions,omitempty"`
+}
+
+func (p *Points) note(e harness.Evidence) {
+	for _, name := range e.Passed {
+		increment(&p.Calls, name, 0)
+	}
+	switch at := e.Reached; {
+	case at == nil || at.Function == harness.AnyPoint:
+	case at.Function != "":
+		increment(&p.Functions, at.Function, 1)
+	default:
+		increment(&p.Calls, at.String(), 1)
+	}
+}
+
+func (p *Points) merge(more Points) {
+	for name, n := range more.Calls {
+		increment(&p.Calls, name, n)
+	}
+	for name, n := range more.Functions {
+		increment(&p.Functions, name, n)
+	}
+}
+
+// Untried lists the points at system calls that a store has come to without a fault there.
+func (p Points) Untried() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.Calls)), func(name string) bool {
+		return p.Calls[name] > 0
+	})
+}
+
+// String summarizes the points: "31 of 34 crash points tried, and 12 functions". It is empty if
+// there are none.
+func (p Points) String() string {
+	functions := story.Count(len(p.Functions), "function", "functions")
+	switch {
+	case len(p.Calls) == 0 && len(p.Functions) == 0:
+		return ""
+	case len(p.Calls) == 0:
+		return "threads held in " + functions
+	}
+	s := fmt.Sprintf("%d of %d crash points tried", len(p.Calls)-len(p.Untried()), len(p.Calls))
+	if len(p.Functions) > 0 {
+		s += ", and " + functions
+	}
+	return s
+}

@@ -1,0 +1,100 @@
+package inject
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/tracer"
+)
+
+// traceLimit is the timeout of one request, including the shaper's start.
+const traceLimit = time.Minute
+
+// A Tracer injects faults into the processes of one node through the shaper, see package tracer.
+// The shaper starts with the first request, and ends all faults when its connection closes.
+type Tracer struct{ agent *dialogue }
+
+// NewTracer returns a tracer. open starts the shaper with the given command.
+func NewTracer(open Opener, command ...string) *Tracer {
+	return &Tracer{newDialogue(open, append(command, "trace")...)}
+}
+
+// Close disconnects from the shaper.
+func (t *Tracer) Close() { t.agent.close() }
+
+// Ask sends a request. It ignores the end of ctx, which would close the connection.
+func (t *Tracer) Ask(ctx context.Context, q tracer.Request) (reply tracer.Reply, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), traceLimit)
+	defer cancel()
+	if err = t.agent.exchangeJSON(ctx, q, &reply); err == nil && reply.Error != "" {
+		err = errors.New(reply.Error)
+	}
+	return reply, err
+}
+
+// exchangeJSON sends a request to the shaper and reads its reply, each as a line of JSON.
+func (d *dialogue) exchangeJSON(ctx context.Context, q, reply any) error {
+	request, err := json.Marshal(q)
+	if err != nil {
+		return err
+	}
+	return d.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
+		line, err := output.ReadString('\n')
+		if err == nil && json.Unmarshal([]byte(line), reply) != nil {
+			return errors.New(strings.TrimSpace(line)) // not JSON, so the shaper's fatal error
+		}
+		return err
+	})
+}
+
+// Tries counts how often threads of a cluster were held at each point, so that all points get their
+// turn. The zero value is ready to use.
+type Tries struct {
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+// Note adds the point at which a thread was held.
+func (t *Tries) Note(p harness.Point) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts == nil {
+		t.counts = map[string]int{}
+	}
+	if p.Call != "" {
+		t.counts[p.String()]++
+	}
+}
+
+// Skip returns the points that an aim should pass over at first: those that were tried more often
+// than a number that the seed chooses. That is mostly low, so a rare point is taken whenever it
+// occurs, and a frequent one leaves it time to occur.
+func (t *Tries) Skip(seed uint32) (names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	levels := []int{0}
+	for _, n := range t.counts {
+		levels = append(levels, n)
+	}
+	slices.Sort(levels)
+	r := rand.New(rand.NewPCG(uint64(seed), 1))
+	level := levels[min(r.IntN(len(levels)), r.IntN(len(levels)))]
+	if r.IntN(2) == 0 {
+		level = 0
+	}
+	for name, n := range t.counts {
+		if n > level {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

@@ -1,0 +1,39 @@
+package tracer
+
+import (
+	"debug/elf"
+
+	"golang.org/x/sys/unix"
+
+	"cartwheel/harness"
+)
+
+const (
+	machine   = elf.EM_X86_64
+	auditArch = unix.AUDIT_ARCH_X86_64
+	// trapAdvance is how far the program counter is past a breakpoint that has been executed.
+	trapAdvance = 1
+)
+
+var trap = []byte{0xcc} // INT3
+
+// oldCalls are the calls that newer architectures lack.
+var oldCalls = map[uint64]callKind{
+	unix.SYS_OPEN:   {callOpen, byPath, false},
+	unix.SYS_CREAT:  {harness.CallCreate, byPath, false},
+	unix.SYS_MKDIR:  {harness.CallCreate, byPath, false},
+	unix.SYS_RENAME: {harness.CallRename, byPath, false},
+	unix.SYS_UNLINK: {harness.CallUnlink, byPath, false},
+	unix.SYS_RMDIR:  {harness.CallUnlink, byPath, false},
+}
+
+// failCall makes the call that a thread is entering fail. The kernel skips the call -1, and leaves
+// the register for its result as it is.
+func failCall(tid int, errno unix.Errno) error {
+	var regs unix.PtraceRegs
+	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
+		return err
+	}
+	regs.Orig_rax, regs.Rax = ^uint64(0), -uint64(errno)
+	return unix.PtraceSetRegs(tid, &regs)
+}

@@ -1,0 +1,159 @@
+//go:build amd64 || arm64
+
+package tracer
+
+import (
+	"bytes"
+	"os"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"cartwheel/internal/fault/procfs"
+)
+
+// breakpoints are those in the processes that run one program.
+type breakpoints struct {
+	symbols   *symbols
+	processes map[int]memory
+	active    []function
+	ever      map[uint64]planted // all that have been active, by their address in the file
+}
+
+type planted struct {
+	name     string
+	original []byte
+}
+
+// A memory is that of a process. It becomes invalid when the process runs another program.
+type memory struct {
+	*os.File
+	bias uint64 // what its addresses are higher than those in the program's file
+}
+
+// openMemory opens the memory of a process, if that runs the program and can be written to.
+func openMemory(of *symbols, pid int) (m memory, ok bool) {
+	const atEntry = 9 // see getauxval(3)
+	program, err := os.Stat(procfs.File(pid, "exe"))
+	if err != nil || !os.SameFile(program, of.file) {
+		return m, false
+	}
+	entry, err := procfs.Auxiliary(pid, atEntry)
+	if err != nil || entry == 0 {
+		return m, false
+	}
+	if m.File, err = os.OpenFile(procfs.File(pid, "mem"), os.O_RDWR, 0); err != nil {
+		return m, false
+	}
+	m.bias = entry - of.entry
+	if code := m.read(of.entry); code == nil || !m.write(of.entry, code) {
+		_ = m.Close()
+		return m, false
+	}
+	return m, true
+}
+
+func (m memory) read(address uint64) []byte {
+	code := make([]byte, len(trap))
+	if _, err := m.ReadAt(code, int64(address+m.bias)); err != nil {
+		return nil
+	}
+	return code
+}
+
+// write uses Pwrite, because WriteAt would retry the empty write that means the process is gone.
+func (m memory) write(address uint64, code []byte) bool {
+	n, err := unix.Pwrite(int(m.Fd()), code, int64(address+m.bias))
+	return err == nil && n == len(code)
+}
+
+// openBreakpoints prepares the processes that run a program. It returns nil if that is impossible.
+func openBreakpoints(of *symbols, pids []int) *breakpoints {
+	if of == nil || len(of.functions) == 0 {
+		return nil
+	}
+	b := &breakpoints{symbols: of, processes: map[int]memory{}, ever: map[uint64]planted{}}
+	for _, pid := range pids {
+		if m, ok := openMemory(of, pid); ok {
+			b.processes[pid] = m
+		}
+	}
+	if len(b.processes) == 0 {
+		return nil
+	}
+	return b
+}
+
+func (b *breakpoints) close() {
+	for _, m := range b.processes {
+		_ = m.Close()
+	}
+}
+
+// set moves the breakpoints to the given functions. An instruction is replaced by one write, so the
+// threads need not be stopped.
+func (b *breakpoints) set(functions []function) {
+	for _, m := range b.processes {
+		for _, f := range b.active {
+			m.write(f.address, b.ever[f.address].original)
+		}
+	}
+	b.active = nil
+	for _, f := range functions {
+		for _, m := range b.processes {
+			if _, known := b.ever[f.address]; known {
+				break
+			}
+			if code := m.read(f.address); code != nil && !bytes.Equal(code, trap) {
+				b.ever[f.address] = planted{f.name, code}
+			}
+		}
+		if _, known := b.ever[f.address]; !known {
+			continue
+		}
+		b.active = append(b.active, f)
+		for _, m := range b.processes {
+			m.write(f.address, trap)
+		}
+	}
+}
+
+// clearChild removes the breakpoints that a new process has inherited.
+func (b *breakpoints) clearChild(tid int) {
+	if _, old := b.processes[tid]; old || len(b.ever) == 0 || processOf(tid) != tid {
+		return
+	}
+	if m, ok := openMemory(b.symbols, tid); ok {
+		for address, p := range b.ever {
+			m.write(address, p.original)
+		}
+		_ = m.Close()
+	}
+}
+
+// rewind sets a thread back to the breakpoint that it has executed, and names its function.
+func (b *breakpoints) rewind(tid int) (name string, ok bool) {
+	var regs unix.PtraceRegs
+	m, ok := b.processes[processOf(tid)]
+	if !ok || unix.PtraceGetRegs(tid, &regs) != nil {
+		return "", false
+	}
+	pc := regs.PC() - trapAdvance
+	p, ok := b.ever[pc-m.bias]
+	if !ok {
+		return "", false
+	}
+	regs.SetPC(pc)
+	return p.name, unix.PtraceSetRegs(tid, &regs) == nil
+}
+
+func processOf(tid int) int {
+	pid, _ := strconv.Atoi(procfs.Status(tid, "Tgid"))
+	return pid
+}
+
+// trapPending reports whether a thread has a SIGTRAP that it has not yet stopped for.
+func trapPending(tid int) bool {
+	pending, _ := strconv.ParseUint(procfs.Status(tid, "SigPnd"), 16, 64)
+	return pending&(1<<(unix.SIGTRAP-1)) != 0
+}

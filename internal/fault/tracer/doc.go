@@ -1,0 +1,13 @@
+// Package tracer injects faults into running, unmodified processes with ptrace(2). It delays or
+// fails their calls on data files, and holds one thread at such a call or at a function.
+//
+// [Serve] traces only the descendants of one process, and only while a request asks for a fault. A
+// traced thread stops twice for each system call. For a function, it puts breakpoints into the
+// process's private copy of its code, and removes them before it holds a thread.
+//
+// All tracing is done by one thread of the server. When that exits, the kernel detaches and resumes
+// every traced thread, even if the server was killed. Breakpoints are removed when the server's
+// input ends, and after [AimLimit] in any case.
+//
+// Serve needs Linux 5.3, CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users.
+package tracer

@@ -1,0 +1,299 @@
+//go:build amd64 || arm64
+
+package tracer
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/procfs"
+)
+
+const roleVariable = "CARTWHEEL_TRACER_TEST"
+
+// TestMain lets the test binary be the server, or the store that it traces.
+func TestMain(m *testing.M) {
+	switch dir := os.Getenv(roleVariable); dir {
+	case "":
+		m.Run()
+	case "server":
+		_ = Serve(context.Background(), os.Stdin, os.Stdout)
+	default:
+		runStore(dir)
+	}
+}
+
+// runStore answers each line with the result of saving a file, or of another command.
+func runStore(dir string) {
+	_ = unix.Prctl(unix.PR_SET_PTRACER, unix.PR_SET_PTRACER_ANY, 0, 0, 0) // for Yama
+	fmt.Println("ready")
+	var busy sync.WaitGroup
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		switch lines.Text() {
+		case "save":
+			busy.Go(func() { fmt.Println(save(dir)) })
+		case "load":
+			_, err := os.ReadFile(filepath.Join(dir, "state"))
+			fmt.Println(err)
+		case "spin":
+			for range 4 {
+				busy.Go(func() {
+					for {
+						classOf("wal")
+					}
+				})
+			}
+			fmt.Println("spinning")
+		default:
+			fmt.Println("alive")
+		}
+	}
+}
+
+//go:noinline
+func save(dir string) error {
+	f, err := os.Create(filepath.Join(dir, "state-17.tmp"))
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString("x")
+	if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), filepath.Join(dir, "state"))
+}
+
+type child struct {
+	*exec.Cmd
+	in  io.WriteCloser
+	out *bufio.Scanner
+}
+
+func startChild(t *testing.T, role string) child {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	cmd := exec.CommandContext(ctx, os.Args[0])
+	cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"="+role), os.Stderr
+	in, _ := cmd.StdinPipe()
+	out, _ := cmd.StdoutPipe()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cancel()
+		_ = cmd.Wait()
+	})
+	return child{cmd, in, bufio.NewScanner(out)}
+}
+
+func (c child) send(line string) { fmt.Fprintln(c.in, line) }
+
+func (c child) receive() string {
+	c.out.Scan()
+	return c.out.Text()
+}
+
+func (c child) call(line string) string {
+	c.send(line)
+	return c.receive()
+}
+
+type traced struct {
+	*testing.T
+	store, server child
+	dir           string
+}
+
+func startTraced(t *testing.T) traced {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := traced{t, startChild(t, dir), startChild(t, "server"), dir}
+	s.store.receive()
+	return s
+}
+
+func (s traced) ask(q Request) (r Reply) {
+	s.Helper()
+	q.Root, q.Dir = s.store.Process.Pid, s.dir
+	line, _ := json.Marshal(q)
+	if err := json.Unmarshal([]byte(s.server.call(string(line))), &r); err != nil {
+		s.Fatal(err)
+	}
+	if strings.Contains(r.Error, unix.EPERM.Error()) {
+		s.Skip("SKIPPED: processes may not be traced here")
+	} else if r.Error != "" {
+		s.Fatal(r.Error)
+	}
+	return r
+}
+
+// reached polls until a thread is held. The children's time limit ends the wait.
+func (s traced) reached() Reply {
+	s.Helper()
+	for {
+		if r := s.ask(Request{Op: Look}); r.Held {
+			return r
+		}
+	}
+}
+
+func (s traced) expect(got, want string) {
+	s.Helper()
+	if !strings.Contains(got, want) {
+		s.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+func (s traced) expectDetached() {
+	s.Helper()
+	for _, tid := range procfs.Numbered(procfs.File(s.store.Process.Pid, "task")) {
+		if by := procfs.Status(tid, "TracerPid"); by != "0" && by != "" {
+			s.Fatalf("thread %d is traced by %s", tid, by)
+		}
+	}
+}
+
+func TestDiskFaultsHitPlainCallsOnDataFilesOnly(t *testing.T) {
+	s := startTraced(t)
+	s.expect(s.store.call("save"), "<nil>")
+	for _, c := range []struct {
+		fault         harness.DiskFault
+		command, want string
+	}{
+		{harness.DiskFault{Full: true}, "save", "state-17.tmp: no space left"},
+		{harness.DiskFault{ReadOnly: true}, "save", "read-only file system"},
+		{harness.DiskFault{WriteErrors: 1}, "save", "write " + s.dir},
+		{harness.DiskFault{ReadErrors: 1}, "load", "state: input/output error"},
+		{harness.DiskFault{Slow: 50 * time.Millisecond}, "save", "<nil>"},
+	} {
+		s.ask(Request{Op: Disturb, Disk: c.fault})
+		began := time.Now()
+		s.expect(s.store.call(c.command), c.want) // through pipes, which must go on working
+		if took := time.Since(began); took < 2*c.fault.Slow {
+			t.Errorf("a write and a sync took %v", took)
+		}
+		if s.ask(Request{Op: Heal}).Hits == 0 {
+			t.Errorf("%+v has hit nothing", c.fault)
+		}
+		s.expectDetached()
+		s.expect(s.store.call(c.command), "<nil>")
+	}
+}
+
+func TestAThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
+	s := startTraced(t)
+	var tried []string
+	for _, want := range []string{
+		"before creating", "after creating", "before writing", "after writing",
+		"before syncing", "after syncing", "before renaming", "after renaming",
+	} {
+		_ = os.Remove(filepath.Join(s.dir, "state"))
+		p := harness.Point{
+			After: strings.HasPrefix(want, "after"), File: "state-*.tmp",
+			Call: []string{"create", "write", "sync", "rename"}[len(tried)/2],
+		}
+		s.ask(Request{Op: Aim, Point: p})
+		s.store.send("save")
+		r := s.reached()
+		s.expect(r.Reached.String(), want+" state-*.tmp")
+		if tried = append(tried, r.Reached.String()); !slices.Equal(r.Passed, tried) {
+			t.Errorf("passed %q, want %q", r.Passed, tried)
+		}
+		if _, err := os.Stat(filepath.Join(s.dir, "state")); (err == nil) != (len(tried) == 8) {
+			t.Errorf("%s: the new name: %v", want, err)
+		}
+		s.expect(s.store.call("ping"), "alive")
+		s.ask(Request{Op: Release})
+		s.expect(s.store.receive(), "<nil>")
+	}
+}
+
+func TestAnyPointPassesOverThoseToSkip(t *testing.T) {
+	s := startTraced(t)
+	s.ask(Request{
+		Op: Aim, Point: harness.Point{Call: harness.AnyPoint},
+		Skip: []string{"before creating state-*.tmp"},
+	})
+	s.store.send("save")
+	s.expect(s.reached().Reached.String(), "after creating")
+}
+
+const thisPackage = "cartwheel/internal/fault/tracer."
+
+func TestAThreadIsHeldAtAFunctionAndGoesOnUnharmed(t *testing.T) {
+	s := startTraced(t)
+	s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+	s.store.send("save")
+	s.reached()
+	if files, _ := os.ReadDir(s.dir); len(files) > 0 {
+		t.Errorf("the function has run: %v", files)
+	}
+	s.expect(s.store.call("ping"), "alive")
+	s.ask(Request{Op: Release})
+	s.expect(s.store.receive(), "<nil>")
+	s.expectDetached()
+}
+
+// Several threads reach a breakpoint at about the time when it is removed.
+func TestReleasingBreakpointsNeverKillsTheStore(t *testing.T) {
+	s := startTraced(t)
+	s.store.call("spin")
+	for i := range 20 {
+		s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "classOf"}})
+		if i%2 == 0 {
+			s.reached()
+		}
+		s.ask(Request{Op: Release})
+	}
+	s.expect(s.store.call("ping"), "alive")
+}
+
+func TestADyingHarnessLeavesNoBreakpointAndNoStoppedThread(t *testing.T) {
+	for _, held := range []bool{false, true} {
+		s := startTraced(t)
+		s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+		if held {
+			s.store.send("save")
+			s.reached()
+		}
+		_ = s.server.in.Close()
+		_ = s.server.Wait()
+		if s.expectDetached(); held {
+			s.expect(s.store.receive(), "<nil>")
+		}
+		s.expect(s.store.call("save"), "<nil>")
+	}
+}
+
+func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
+	names := []string{
+		"main.run", "runtime.mallocgc", "net/http.Get", "google.golang.org/grpc.Dial",
+		"github.com/a/db/wal.Save", "github.com/a/raft.Step", "github.com/ab/log.Print",
+	}
+	for module, want := range map[string]int{"github.com/a/db/v2": 3, "": 4} {
+		var all []function
+		for _, name := range names {
+			all = append(all, function{name: name})
+		}
+		if got := ownFunctions(all, module); len(got) != want {
+			t.Errorf("module %q: got %v", module, got)
+		}
+	}
+}

@@ -1,0 +1,210 @@
+//go:build amd64 || arm64
+
+package tracer
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/procfs"
+)
+
+// A thread is one that is traced.
+type thread struct {
+	id      int
+	met     bool           // it has stopped before
+	call    *harness.Point // the call on a data file that it is making, if an aim watches those
+	delayed time.Time      // until when a slow disk keeps it stopped
+	unclear bool           // it may have reached a breakpoint that was removed since
+}
+
+// root returns the node's first process, or 0 if the node is dead.
+func (q Request) root() int {
+	if q.Container == "" {
+		return q.Root
+	}
+	return initAmong(procfs.Numbered("/proc"), q.Container)
+}
+
+// initAmong returns the process that is in a container's cgroup and has the PID 1 there, or 0. The
+// commands of "docker exec" are in the cgroup too, but are not its descendants.
+func initAmong(pids []int, container string) int {
+	for _, pid := range pids {
+		cgroups, _ := os.ReadFile(procfs.File(pid, "cgroup"))
+		if strings.Contains(string(cgroups), container) &&
+			strings.HasSuffix(procfs.Status(pid, "NSpid"), "\t1") {
+			return pid
+		}
+	}
+	return 0
+}
+
+// seizeLimit is how long attach waits for another tracer, such as the one that skews clocks.
+const seizeLimit = 2 * time.Second
+
+// attach traces all threads of a process and of its descendants, and all that they start. Each is
+// interrupted, so that it goes on in the way that the present faults need.
+func (s *server) attach(root int) error {
+	if root == 0 {
+		return errors.New("the node has no process")
+	}
+	for _, t := range s.threads {
+		_ = unix.PtraceInterrupt(t.id) // it may have exited
+	}
+	for deadline, found := time.Now().Add(seizeLimit), true; found; {
+		found = false
+		for _, pid := range procfs.Descendants([]int{root}) {
+			for _, tid := range procfs.Numbered(procfs.File(pid, "task")) {
+				if s.threads[tid] != nil {
+					continue
+				}
+				switch err := seize(tid); {
+				case err == nil:
+					s.threads[tid], found = &thread{id: tid}, true
+				case errors.Is(err, errTaken) && time.Now().Before(deadline):
+					time.Sleep(time.Millisecond)
+					found = true
+				case !procfs.Gone(err):
+					return fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+var errTaken = errors.New("a debugger traces it")
+
+func seize(tid int) error {
+	const options = unix.PTRACE_O_TRACESYSGOOD | unix.PTRACE_O_TRACECLONE |
+		unix.PTRACE_O_TRACEFORK | unix.PTRACE_O_TRACEVFORK | unix.PTRACE_O_TRACEEXEC
+	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(tid), 0, options, 0, 0)
+	if errno == 0 {
+		return unix.PtraceInterrupt(tid)
+	}
+	switch state, by := procfs.Status(tid, "State"), procfs.Status(tid, "TracerPid"); {
+	case state == "" || by == "" || state[0] == 'Z' || state[0] == 'X':
+		return unix.ESRCH
+	case by == strconv.Itoa(unix.Gettid()): // a traced thread has just started it
+		return nil
+	case by != "0":
+		return errTaken
+	}
+	return fmt.Errorf("ptrace: %w", errno)
+}
+
+// batch is how many stops are handled before timers and requests get their turn.
+const batch = 200
+
+// reap handles the threads that have stopped or exited, and reports whether more may be waiting.
+func (s *server) reap() bool {
+	for range batch {
+		var status unix.WaitStatus
+		tid, err := unix.Wait4(-1, &status, unix.WALL|unix.WNOHANG|unix.WNOTHREAD, nil)
+		switch {
+		case err != nil || tid == 0:
+			return false
+		case status.Exited() || status.Signaled():
+			s.forget(tid)
+		default:
+			s.stopped(s.thread(tid), unix.Signal(status>>8&0xff), int(status>>16))
+		}
+	}
+	return true
+}
+
+// thread returns the thread with an id. The kernel may report a new one before its creation.
+func (s *server) thread(tid int) *thread {
+	if s.threads[tid] == nil {
+		s.threads[tid] = &thread{id: tid, unclear: true}
+	}
+	return s.threads[tid]
+}
+
+func (s *server) forget(tid int) {
+	if a := s.aim; a != nil && a.holds == s.threads[tid] {
+		a.holds, a.Held = nil, false
+	}
+	if delete(s.threads, tid); len(s.threads) == 0 {
+		s.disk = harness.DiskFault{} // the next process must be able to start
+	}
+}
+
+// stopped handles one stop of a thread. ptrace(2) describes their kinds under "Stopped states".
+func (s *server) stopped(t *thread, sig unix.Signal, event int) {
+	if b := s.breakpoints(); b != nil {
+		if !t.met {
+			b.clearChild(t.id)
+		}
+		t.unclear = t.unclear && trapPending(t.id)
+	}
+	t.met = true
+	switch {
+	case sig == unix.SIGTRAP|0x80:
+		s.atCall(t)
+	case event == unix.PTRACE_EVENT_STOP && sig != unix.SIGTRAP: // it stays stopped, as by SIGSTOP
+		_, _, _ = unix.Syscall(unix.SYS_PTRACE, unix.PTRACE_LISTEN, uintptr(t.id), 0)
+	case event == unix.PTRACE_EVENT_STOP:
+		s.resume(t, 0)
+	case event != 0:
+		s.created(t, event)
+		s.resume(t, 0)
+	case sig != unix.SIGTRAP || !s.atBreakpoint(t):
+		s.resume(t, sig)
+	}
+}
+
+// created notes that a thread has started another one, or a new program.
+func (s *server) created(t *thread, event int) {
+	other, err := unix.PtraceGetEventMsg(t.id)
+	switch {
+	case err != nil:
+	case event != unix.PTRACE_EVENT_EXEC:
+		if procfs.Status(int(other), "State") != "" { // its exit may have been handled already
+			s.thread(int(other))
+		}
+	case int(other) != t.id: // it has taken over the id of the first thread
+		s.forget(int(other))
+	}
+	if a := s.aim; a != nil && event == unix.PTRACE_EVENT_EXEC {
+		a.premature = false
+	}
+}
+
+// resume lets a thread go on with a signal, or with none. It will stop at system calls only if a
+// fault needs that.
+func (s *server) resume(t *thread, sig unix.Signal) {
+	if s.disk != (harness.DiskFault{}) || s.aim.watchesCalls() {
+		_ = unix.PtraceSyscall(t.id, int(sig)) // fails only if the thread has been killed
+	} else {
+		_ = unix.PtraceCont(t.id, int(sig))
+	}
+}
+
+// A syscallInfo is struct ptrace_syscall_info. At the exit of a call, number is its result.
+type syscallInfo struct {
+	op     uint8
+	_      [3]uint8
+	arch   uint32
+	_, _   uint64
+	number uint64
+	args   [6]uint64
+}
+
+// syscallOf returns the call at which a thread has stopped. It is zero for a 32-bit call.
+func syscallOf(tid int) (info syscallInfo) {
+	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GET_SYSCALL_INFO, uintptr(tid),
+		unsafe.Sizeof(info), uintptr(unsafe.Pointer(&info)), 0, 0)
+	if errno != 0 || info.arch != auditArch {
+		return syscallInfo{}
+	}
+	return info
+}

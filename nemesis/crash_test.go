@@ -1,0 +1,142 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+)
+
+// holding is a fake cluster whose nodes come to scripted files.
+type holding struct {
+	*fake.Cluster
+	files   map[harness.NodeID][]string // that each node writes, the first one first
+	failure error
+	escapes bool // a held thread goes on by itself
+
+	mu   sync.Mutex
+	aims map[harness.NodeID]harness.Point
+}
+
+func (c *holding) Aim(_ context.Context, n harness.NodeID, p harness.Point) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.aims[n] = p
+	return c.failure
+}
+
+func (c *holding) Aimed(_ context.Context, n harness.NodeID) (s harness.Sighting, _ error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p, files := c.aims[n], c.files[n]
+	if p.Call == harness.AnyPoint && len(files) > 0 {
+		p.Call, p.File = harness.CallWrite, files[0]
+	}
+	if slices.Contains(files, p.File) {
+		s.Reached, s.Held = &p, !c.escapes
+	}
+	return s, nil
+}
+
+func (c *holding) Release(_ context.Context, n harness.NodeID) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.aims, n)
+	return nil
+}
+
+// play injects and heals a fault at any call, and checks that it leaves nothing behind.
+func (c *holding) play(t *testing.T, n harness.Nemesis, f harness.Fault) (e harness.Evidence) {
+	synctest.Test(t, func(t *testing.T) {
+		var now func() time.Duration
+		c.Cluster, now = stage(t)
+		c.aims, f.ID, f.Kind = map[harness.NodeID]harness.Point{}, "f1", n.Name()
+		f.Point = &harness.Point{Call: harness.AnyPoint, Starting: f.Name == "start"}
+		e, _ = n.Inject(t.Context(), c, f, now)
+		if alive, _ := c.Alive(t.Context(), "n1"); alive == f.EndsProcesses() {
+			t.Errorf("n1 is alive: %v", alive)
+		}
+		if err := n.Heal(t.Context(), c, f, &e, now); err != nil {
+			t.Fatal(err)
+		}
+		if alive, _ := c.Alive(t.Context(), "n1"); !alive || len(c.aims) > 0 {
+			t.Errorf("afterwards n1 is alive: %v, and aims are left: %v", alive, c.aims)
+		}
+	})
+	return e
+}
+
+func probesOf(e harness.Evidence) (all string) {
+	for _, p := range e.Probes {
+		all += p.What + "\n"
+	}
+	return all
+}
+
+func TestACrashSaysWhereItsNodesWere(t *testing.T) {
+	one, writes := []harness.NodeID{"n1"}, map[harness.NodeID][]string{"n1": {"wal"}}
+	e := (&holding{files: writes}).play(t, new(Crash), harness.Fault{Name: "start", Nodes: one})
+	if !e.Proven() || !strings.Contains(probesOf(e), "n1 was held before writing wal at start-up") {
+		t.Errorf("got %s%s", probesOf(e), problems(e))
+	}
+	e = new(holding).play(t, new(Crash), harness.Fault{Nodes: one})
+	if !e.Proven() || e.Reached != nil || !strings.Contains(probesOf(e), "did not come to") {
+		t.Errorf("an idle node: got %s%s", probesOf(e), problems(e))
+	}
+	e = (&holding{failure: errors.New("refused")}).play(t, new(Crash), harness.Fault{Nodes: one})
+	if e.Proven() || !strings.Contains(problems(e), "refused") {
+		t.Errorf("without a tracer: got %s", problems(e))
+	}
+}
+
+func TestAllNodesCrashAtTheSamePoint(t *testing.T) {
+	c := &holding{files: map[harness.NodeID][]string{"n1": {"wal", "db"}, "n2": {"db", "wal"}}}
+	e := c.play(t, new(Crash), harness.Fault{Nodes: []harness.NodeID{"n1", "n2"}})
+	if strings.Count(probesOf(e), "was held "+e.Reached.String()) != 2 {
+		t.Errorf("got %s", probesOf(e))
+	}
+}
+
+func TestAStallIsVerifiedOnlyIfAThreadWasHeldToTheEnd(t *testing.T) {
+	writes := map[harness.NodeID][]string{"n1": {"wal"}}
+	for want, c := range map[string]*holding{
+		"":                 {files: writes},
+		"no thread came":   {},
+		"has ended early":  {files: writes, escapes: true},
+		"was held: denied": {files: writes, failure: errors.New("denied")},
+	} {
+		e := c.play(t, new(Stall), harness.Fault{Nodes: []harness.NodeID{"n1"}})
+		if e.Proven() != (want == "") || !strings.Contains(problems(e), want) {
+			t.Errorf("got %q, want %q", problems(e), want)
+		}
+	}
+}
+
+func TestStallsAvoidTheNodesOfOtherFaults(t *testing.T) {
+	plan := Compose(new(Stall), new(Clock), new(Kill)).Plan(rand.New(rand.NewPCG(1, 1)),
+		fake.New(5).Nodes(), 10*time.Minute)
+	stalls := 0
+	for _, f := range plan {
+		if f.Kind != StallKind {
+			continue
+		}
+		stalls++
+		for _, o := range plan {
+			if o.ID != f.ID && o.Start < f.Stop && f.Start < o.Stop &&
+				slices.Contains(o.Nodes, f.Nodes[0]) {
+				t.Errorf("%+v overlaps %+v", f, o)
+			}
+		}
+	}
+	if stalls == 0 {
+		t.Error("no stall is left")
+	}
+}

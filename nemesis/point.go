@@ -1,0 +1,107 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	sightEvery = 15 * time.Millisecond
+	// A node has reachLimit to come to a point, from its first call on a data file if it is
+	// starting. It may take startLimit to make that call.
+	reachLimit, startLimit = 2500 * time.Millisecond, 15 * time.Second
+	// followLimit is how long the other nodes have to come to the point of the first.
+	followLimit = 400 * time.Millisecond
+)
+
+// aiming holds threads for one fault, and records that.
+type aiming struct {
+	holder  harness.ThreadHolder
+	restart harness.Killer // set if the nodes are restarted to reach the point
+	proof
+}
+
+// holdAll holds a thread of each node. The first node to reach a point chooses it for the others.
+func (a aiming) holdAll(ctx context.Context, nodes []harness.NodeID, p harness.Point) {
+	sightings, errs := make([]harness.Sighting, len(nodes)), make([]error, len(nodes))
+	choosing, chosen := context.WithCancel(ctx)
+	defer chosen()
+	var first sync.Once
+	var holding sync.WaitGroup
+	for i, n := range nodes {
+		holding.Go(func() {
+			s, err := a.hold(choosing, n, p)
+			if s.Reached != nil {
+				first.Do(func() { a.Reached = s.Reached })
+				chosen()
+			}
+			if err == nil && choosing.Err() != nil && ctx.Err() == nil && a.restart == nil &&
+				(s.Reached == nil || s.Reached.String() != a.Reached.String()) {
+				brief, cancel := context.WithTimeout(ctx, followLimit)
+				defer cancel()
+				passed := s.Passed
+				s, err = a.hold(brief, n, *a.Reached)
+				s.Passed = append(s.Passed, passed...)
+			}
+			sightings[i], errs[i] = s, err
+		})
+	}
+	holding.Wait()
+	for i, n := range nodes {
+		s := sightings[i]
+		a.Passed = slices.Compact(slices.Sorted(slices.Values(append(a.Passed, s.Passed...))))
+		switch {
+		case errs[i] != nil:
+			a.problem("no thread of %s was held: %v", n, errs[i])
+		case s.Reached == nil:
+			a.probe(during, fmt.Sprintf("%s did not come to the point", n), true, true)
+		case s.Previous != "" && !s.Reached.After:
+			a.probe(during, fmt.Sprintf("%s was held %s and %s", n, s.Previous, s.Reached), true, true)
+		default:
+			a.probe(during, fmt.Sprintf("%s was held %s", n, s.Reached), true, true)
+		}
+	}
+}
+
+// hold aims at a point on a node, and waits until a thread is held there, or for a limited time.
+// The end of ctx only ends the wait.
+func (a aiming) hold(ctx context.Context, n harness.NodeID, p harness.Point,
+) (s harness.Sighting, err error) {
+	calls, limit := context.WithoutCancel(ctx), reachLimit
+	if a.restart != nil {
+		err, limit = a.restart.Kill(ctx, n), startLimit
+	}
+	if err == nil {
+		err = a.holder.Aim(calls, n, p)
+	}
+	if err != nil {
+		return s, err
+	}
+	var starting sync.WaitGroup
+	defer starting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if a.restart != nil {
+		starting.Go(func() {
+			// It is cut short. The next start reports a node that cannot run.
+			if errors.Is(a.restart.Restart(ctx, n), harness.ErrEnded) {
+				cancel()
+			}
+		})
+	}
+	for deadline := a.now() + limit; ; {
+		more := wait(ctx, sightEvery) && a.now() < deadline
+		if s, err = a.holder.Aimed(calls, n); err != nil || s.Reached != nil || !more {
+			return s, err
+		}
+		if len(s.Passed) > 0 {
+			deadline = min(deadline, a.now()+reachLimit)
+		}
+	}
+}
