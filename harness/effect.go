@@ -20,6 +20,7 @@ const (
 	RefusesClients                    // a node serves other nodes, but no clients
 	NeedsRealNodes                    // no simulation can repeat the fault
 	RunsUserCode                      // the user's code may do anything to any node
+	KillsAgain                        // healing kills a node once more while it starts
 
 	failsIO        // reads or writes of a disk return errors
 	losesDisk      // a member's disk is gone once the fault is injected
@@ -45,8 +46,9 @@ var declared = map[string]Effect{
 	"script":     NeedsRealNodes | RunsUserCode,
 	"custom":     NeedsRealNodes | RunsUserCode,
 
-	"kill=delete": NeedsRealNodes,
-	"kill=drain":  NeedsRealNodes,
+	"kill=recovery": KillsAgain,
+	"kill=delete":   NeedsRealNodes,
+	"kill=drain":    NeedsRealNodes,
 
 	"crash=power":     DropsUnsynced,
 	"crash=power-all": DropsUnsynced,

@@ -108,3 +108,27 @@ The first report is at logs/n1.log:7:
 		t.Errorf("got %+v", f)
 	}
 }
+
+func TestOnlyTheSecondKillOfARecoveryIsExpected(t *testing.T) {
+	killed := func(seconds float64) Incident {
+		in := at(seconds, Exit)
+		in.Status = killedStatus
+		return in
+	}
+	for _, c := range []struct {
+		name  string
+		exits []Incident
+		want  harness.Verdict
+	}{
+		{"recovery", []Incident{killed(22)}, harness.Valid},
+		{"one", []Incident{killed(22)}, harness.Invalid},
+		{"recovery", []Incident{at(22, Exit)}, harness.Invalid},
+		{"recovery", []Incident{killed(22), killed(24)}, harness.Invalid},
+	} {
+		f := harness.Fault{Kind: "kill", Name: c.name, Nodes: []harness.NodeID{"n1"}}
+		h := historyOf(f, append([]Incident{killed(10.5), at(21, Start)}, c.exits...)...)
+		if got := Checker().Check(t.Context(), h); got.Verdict != c.want {
+			t.Errorf("kill=%s, %v: got %s: %s", c.name, c.exits, got.Verdict, got.Summary)
+		}
+	}
+}

@@ -18,6 +18,7 @@ const (
 	// probedWithin is how long Kubernetes may take to end a process that has not answered its
 	// probes: the default grace period.
 	probedWithin = 30 * time.Second
+	killedStatus = "status 137" // of a container after SIGKILL
 )
 
 // A fault is one of the history, with its times.
@@ -106,8 +107,18 @@ func (t timeline) stops(f fault, in Incident) bool {
 	}
 	// The news of the kill itself may come late, but only once.
 	earlier := func(e Incident) bool { return e.At >= f.begun && e.At < in.At }
-	return in.Type == Exit && in.within(f.begun, f.healed) && !t.has(in, Exit, earlier) &&
-		!t.has(in, Start, earlier)
+	if in.Type != Exit || !in.within(f.begun, f.healed) {
+		return false
+	}
+	if f.Does(harness.KillsAgain) && (in.Status == "" || in.Status == killedStatus) {
+		second := func(e Incident) bool {
+			return earlier(e) && t.has(e, Exit, func(o Incident) bool {
+				return earlier(o) && o.At < e.At
+			})
+		}
+		return !t.has(in, Exit, second)
+	}
+	return !t.has(in, Exit, earlier) && !t.has(in, Start, earlier)
 }
 
 // doubt returns why an exit without a crash report may not be the store's fault.
