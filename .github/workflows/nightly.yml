@@ -48,6 +48,29 @@ jobs:
         with:
           name: stores-${{ strategy.job-index }}
           path: results/
+  official: # recipes on images from a registry; the experimental ones may need changes
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    continue-on-error: true
+    strategy:
+      fail-fast: false
+      matrix:
+        store: [alternator, cassandra, garage, riak, scylladb]
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+      - run: make build
+      - if: matrix.store != 'garage'
+        run: bin/cartwheel test --target ${{ matrix.store }} --nemesis partition,kill
+      - if: matrix.store == 'garage'
+        run: sh docs/examples/garage.sh && bin/cartwheel test --target garage --attach store=garage
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: official-${{ matrix.store }}
+          path: results/
   compose:
     runs-on: ubuntu-latest
     timeout-minutes: 30

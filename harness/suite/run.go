@@ -88,6 +88,10 @@ func (j job) prepare(ctx context.Context, h Hooks) (p prepared, err error) {
 	if err := errors.Join(err, cerr); err != nil {
 		return p, err
 	}
+	if store.Untried && h.Note != nil {
+		h.Note(store.Name + " is experimental: it has never run against a real server, so a " +
+			"failure may be in its recipe or its client")
+	}
 	env := engine.Env{
 		Faults: j.faults, Secrets: secrets, Results: j.results, Keep: j.keep,
 		Planned: h.Planned, Progress: h.Progress, Journal: h.Journal, Logger: h.Logger,

@@ -37,7 +37,7 @@ func TestGoldenBuiltinStores(t *testing.T) {
 			t.Fatal(err)
 		}
 		row := fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
-		if strings.HasPrefix(s.Tried, "only the client") {
+		if s.Untried {
 			experimental += row
 		} else {
 			tried += row

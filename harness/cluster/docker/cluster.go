@@ -70,17 +70,17 @@ func (r *running) pod(n harness.NodeID) *pod {
 }
 
 var (
-	_ harness.Cluster     = (*Cluster)(nil)
-	_ harness.Partitioner = (*Cluster)(nil)
-	_ harness.Pauser      = (*Cluster)(nil)
-	_ harness.Killer      = (*Cluster)(nil)
-	_ harness.Shaper      = (*Cluster)(nil)
-	_ harness.ClockSkewer = (*Cluster)(nil)
-	_ harness.DiskFaulter = (*Cluster)(nil)
+	_ harness.Cluster      = (*Cluster)(nil)
+	_ harness.Partitioner  = (*Cluster)(nil)
+	_ harness.Pauser       = (*Cluster)(nil)
+	_ harness.Killer       = (*Cluster)(nil)
+	_ harness.Shaper       = (*Cluster)(nil)
+	_ harness.ClockSkewer  = (*Cluster)(nil)
+	_ harness.DiskFaulter  = (*Cluster)(nil)
 	_ harness.ThreadHolder = (*Cluster)(nil)
-	_ harness.LogFetcher  = (*Cluster)(nil)
-	_ harness.Capturer    = (*Cluster)(nil)
-	_ harness.Resizer     = (*Cluster)(nil)
+	_ harness.LogFetcher   = (*Cluster)(nil)
+	_ harness.Capturer     = (*Cluster)(nil)
+	_ harness.Resizer      = (*Cluster)(nil)
 )
 
 // New returns a cluster that is not started. Its error lists all invalid options.
@@ -197,6 +197,9 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 		machine: machine(), lease: held.path,
 		since: time.Now(),
 	}.labels(c.opts.Run)}
+	if version, err := cli.ServerVersion(ctx); err == nil {
+		plan.ulimits = openFiles(version.Version)
+	}
 	plan.onLoop = c.loop.wanted.Load()
 	if plan.hostImage = c.opts.HostImage; plan.hostImage == "" {
 		if plan.hostImage, err = hostImage(ctx, cli, c.opts.Logger); err != nil {

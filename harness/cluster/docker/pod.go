@@ -44,8 +44,8 @@ type pod struct {
 	wiped   int         // how often the store's volume was recreated; guarded by busy
 
 	// The state of disk faults, guarded by busy.
-	fault harness.DiskFault // the active fault, which persists across restarts
-	traced bool // the tracer has that fault
+	fault  harness.DiskFault // the active fault, which persists across restarts
+	traced bool              // the tracer has that fault
 	// hit counts the calls that this fault has affected, apart from the tracer's present count, or
 	// the files that it damaged.
 	hit   uint64
@@ -65,11 +65,12 @@ type plan struct {
 	labels    map[string]string
 	hostImage string
 	network   string
-	within    netip.Prefix // the network's subnet
-	peers     []peer       // the initial nodes
-	device    string       // the device to capture on; default eth0
-	unstarted bool         // start leaves the store's container stopped
-	onLoop    bool         // data volumes are on loop devices, see power.go
+	within    netip.Prefix        // the network's subnet
+	peers     []peer              // the initial nodes
+	device    string              // the device to capture on; default eth0
+	ulimits   []*container.Ulimit // of stores, see [openFiles]
+	unstarted bool                // start leaves the store's container stopped
+	onLoop    bool                // data volumes are on loop devices, see power.go
 }
 
 // A peer is a node and its address on the plan's network.
@@ -373,6 +374,7 @@ func (p *plan) storeConfig(self peer, host string, command []string) recipe {
 		config: config,
 		host: &container.HostConfig{
 			NetworkMode:    container.NetworkMode("container:" + host),
+			Resources:      container.Resources{Ulimits: p.ulimits},
 			ReadonlyRootfs: true,
 			CapDrop:        []string{"ALL"},
 			SecurityOpt:    []string{"no-new-privileges"},

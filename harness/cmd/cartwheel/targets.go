@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,7 +42,14 @@ func listStores(b *strings.Builder) error {
 	if err != nil {
 		return err
 	}
-	for _, s := range all {
+	experimental := slices.DeleteFunc(slices.Clone(all), func(s target.Store) bool {
+		return !s.Untried
+	})
+	all = slices.DeleteFunc(slices.Clone(all), func(s target.Store) bool { return s.Untried })
+	for i, s := range append(all, experimental...) {
+		if i == len(all) {
+			b.WriteString("Experimental: these have never run against their servers.\n\n")
+		}
 		fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
 		fmt.Fprintf(b, "  model     %s\n", describeModel(s.Promise))
 		if text := tried(s); text != "" {

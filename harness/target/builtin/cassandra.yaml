@@ -23,6 +23,11 @@ command:
     {{- else}}
     touch /tmp/begun
     {{- end}}
+    {{- if eq .Settings.commitlog "batch"}}
+    # The image has no variable for this, and batch mode refuses a period.
+    sed -i -e 's/^commitlog_sync:.*/commitlog_sync: batch/' -e '/^commitlog_sync_period/d' \
+      "$CASSANDRA_CONF/cassandra.yaml"
+    {{- end}}
     exec docker-entrypoint.sh cassandra -f
 environment:
   CASSANDRA_CLUSTER_NAME: cartwheel
@@ -42,6 +47,7 @@ prepare:
 ready: [bash, -c, ": </dev/tcp/127.0.0.1/9042"]
 once:
   - [sh, -c, *tables]
+  - [cqlsh, -e, "ALTER TABLE cartwheel.cells WITH gc_grace_seconds = {{.Settings.gc_grace}}"]
 least: 3
 port: 9042
 data: /var/lib/cassandra
@@ -50,6 +56,7 @@ startup: 10m # nodes join one after the other, in 40 to 90 s each
 timeout: 6s # a read waits 5 s for replicas (read_request_timeout)
 notice: 25s # 18.4 mean heartbeat intervals of a little over 1 s (FailureDetector.java, phi 8)
 settle: "{{.Settings.settle}}"
+tombstones: "{{.Settings.gc_grace}}s"
 # Hooks and membership have not been run yet. They follow the pages "Repair" and "Adding, replacing,
 # moving and removing nodes" of the manual (apache/cassandra, doc/modules/cassandra/pages/managing).
 hooks:
@@ -78,10 +85,14 @@ membership: # a new node joins by itself
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]
+  commitlog: [batch, periodic]
+  gc_grace: ["864000", "5", ...]
   settle: [2m, ...]
 meanings:
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
+  commitlog: in "periodic" mode, Cassandra's default, a write is acknowledged up to 10 s before it is synced
+  gc_grace: for how many seconds tombstones and hints are kept (gc_grace_seconds)
   settle: the deadline for replicas to converge after the last fault; hints are flushed and sent every 10 s
 weaker:
   level=all: eventual
@@ -93,11 +104,19 @@ published:
   - what: clients that read a cell and wrote it back lost acknowledged writes, even at QUORUM
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/294-call-me-maybe-cassandra
-    test: --set level=quorum,updates=rewrite --promises eventual --workload set
-  - what: a column of the type set kept all of them
+    test: --set level=quorum,updates=rewrite --promises eventual --workload set --nemesis none --time 15s --settle 20s
+  - what: a write whose timestamp is older than the cell's is acknowledged and dropped
     by: Kyle Kingsbury, 2013
-    source: https://aphyr.com/posts/294-call-me-maybe-cassandra
-    test: --set level=quorum --promises eventual --workload set
+    source: https://aphyr.com/posts/299-the-trouble-with-timestamps
+    test: --set level=quorum --promises eventual --workload register --nemesis clock=bump --rate 40 --time 40s --settle 20s
+  - what: a node that returns after gc_grace_seconds brings back deleted data
+    by: Cassandra's documentation
+    source: https://cassandra.apache.org/doc/4.0/cassandra/operating/compaction/index.html
+    test: --set level=quorum,gc_grace=5 --promises eventual --workload delete --nemesis kill=one --settle 40s
+  - what: in periodic mode, a power loss of all nodes loses acknowledged writes
+    by: Cassandra's documentation
+    source: https://cassandra.apache.org/doc/4.0/cassandra/architecture/storage_engine.html
+    test: --set level=quorum,commitlog=periodic --promises eventual --workload set --nemesis power=all --time 40s --settle 30s
   - what: before 3.0.24, 3.11.10 and 4.0, a serial read could miss a write that appeared later
     by: Cassandra's developers
     source: https://issues.apache.org/jira/browse/CASSANDRA-12126

@@ -31,6 +31,7 @@ files:
     # The default. With 16 partitions, five nodes have two copies of some keys on one node.
     ring_size = 64
     transfer_limit = 16
+    bitcask.sync.strategy = {{.Settings.sync}}
     erlang.distribution.net_ticktime = 10
     vnode_management_timer = 1s
   # riak.conf has no keys for these. The first two are 60 s by default (riak_core.app.src), and
@@ -107,6 +108,7 @@ membership:
 settings:
   type: [siblings, default, ...]
   quorum: [sloppy, strict]
+  sync: [o_sync, none]
   notice: [13s, ...]
   settle: [10m, ...]
 attached:
@@ -114,6 +116,7 @@ attached:
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
   quorum: with "strict" only a key's primary replicas count, and no fallback nodes (pr, pw)
+  sync: with "none", Riak's default, a power loss loses acknowledged writes (bitcask.schema)
   notice: the failure detection time; 1.25 times net_ticktime, which runs set to 10 s in place of 60 s
   settle: the deadline for replicas to converge after the last fault; handoff takes about 4 minutes with Riak's default timers
 weaker:
