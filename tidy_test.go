@@ -169,15 +169,15 @@ var layers = map[string][]string{
 		"docker", "harness", "harness/cluster/clustertest",
 		"harness/cluster/docker/pcap", "internal/fault/inject", "internal/fault/tracer",
 	},
-	"internal/fault/inject":     {
+	"internal/fault/inject": {
 		"harness", "harness/cluster/docker/shaper", "internal/fault/tracer", "internal/fault/vdso",
 	},
 	"internal/cluster/ssh":      {"harness", "internal/cluster/monitor", "internal/fault/inject"},
 	"internal/cluster/compose":  {"harness", "harness/cluster/docker", "internal/text/secret"},
 	"internal/scaffold":         {},
 	"internal/fault/vdso":       {"harness", "internal/fault/procfs"},
-	"internal/fault/tracer":       {"harness", "internal/fault/procfs"},
-	"internal/fault/procfs":       {},
+	"internal/fault/tracer":     {"harness", "internal/fault/procfs"},
+	"internal/fault/procfs":     {},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
 	"harness/bridge/rules":      {"harness", "harness/bridge", "internal/workload/txn"},
@@ -293,7 +293,7 @@ var layers = map[string][]string{
 
 	"harness/cluster/docker/pcap":   {},
 	"harness/cluster/docker/shaper": {"harness"},
-	"harness/cmd/shaper":            {
+	"harness/cmd/shaper": {
 		"harness/cluster/docker/shaper", "internal/fault/tracer", "internal/fault/vdso", "store/build",
 	},
 

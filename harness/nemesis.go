@@ -11,7 +11,8 @@ import (
 // can be edited and replayed.
 type Fault struct {
 	ID string `json:"id"` // "f1", "f2", ... in the order of Start
-	// "partition", "pause", "kill", "packet", "clock", "disk", "membership", "power", "crash", "stall"
+	// "partition", "pause", "kill", "packet", "clock", "disk", "membership", "power",
+	// "crash", "stall"
 	Kind string `json:"kind"`
 	Name string `json:"name"` // the variant: "halves", "one-way", "one"
 	// when it is planned to begin, since the beginning of the load

@@ -57,12 +57,13 @@ var crashes = Kind{
 	why:   "that needs nodes in Docker",
 }
 
-// A thread is held long enough for the others to answer a client or to run a periodic task.
+// A long hold lets other threads run their periodic tasks. A short one lets them answer clients
+// before such a task has saved what the held thread has not.
 const holdMin, holdMax = 100 * time.Millisecond, 300 * time.Millisecond
 
 func atCall(r *rand.Rand, f *harness.Fault) {
 	f.Point = &harness.Point{Call: harness.AnyPoint, Seed: r.Uint32()}
-	if r.IntN(4) > 0 {
+	if r.IntN(3) == 0 {
 		f.Point.Hold = duration(r, holdMin, holdMax)
 	}
 }

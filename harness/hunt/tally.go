@@ -35,7 +35,7 @@ type Tally struct {
 	Faults     int            `json:"faults,omitempty"`
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"` // of all runs together
-	Points Points `json:"points,omitzero"`
+	Points Points                `json:"points,omitzero"`
 }
 
 // Rules say how a verdict is derived from a tally.

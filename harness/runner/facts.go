@@ -190,7 +190,9 @@ func unverified(p harness.Plan, records []harness.FaultRecord) []string {
 // unreached returns a doubt if faults were aimed at points, and no node has come to one. A single
 // miss leaves none: its node was ended at a random instant.
 func unreached(records []harness.FaultRecord) []string {
-	crashed := func(r harness.FaultRecord) bool { return r.Fault.Point != nil && r.Evidence.Proven() }
+	crashed := func(r harness.FaultRecord) bool {
+		return r.Fault.Point != nil && r.Evidence.Proven()
+	}
 	reached := func(r harness.FaultRecord) bool { return r.Evidence.Reached != nil }
 	if !slices.ContainsFunc(records, crashed) || slices.ContainsFunc(records, reached) {
 		return nil

@@ -146,7 +146,7 @@ type run struct {
 
 	pending   atomic.Int32 // faults that have begun, but have not been active for long enough
 	restarts  restarts
-	reached sync.Map // by fault id: the *harness.Point at which it has held a thread
+	reached   sync.Map // by fault id: the *harness.Point at which it has held a thread
 	permanent permanentError
 	copies    crashCopies
 	overload  overload

@@ -178,12 +178,9 @@ func (s *surveyor) Check(c harness.Cluster) error {
 			s.offer.Faults = append(s.offer.Faults, FaultChoice{kind, names, names != nil})
 			continue
 		}
-		if by, ok := c.(interface{ OnlyByName(kind string) error }); ok &&
-			s.Test.Nemesis == AllNemeses && (kind == nemesis.CrashKind || kind == nemesis.StallKind) {
-			if why := by.OnlyByName(kind); why != nil {
-				s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, why))
-				continue
-			}
+		if why := s.onlyByName(kind, c); why != nil {
+			s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, why))
+			continue
 		}
 		why := s.check(kinds[i].New(nil, schedule.Timing{}), c)
 		choice := FaultChoice{kind, s.possible(kinds[i], c), why != nil}
@@ -196,6 +193,16 @@ func (s *surveyor) Check(c harness.Cluster) error {
 		s.offer.Faults = append(s.offer.Faults, choice)
 	}
 	return errSurveyed
+}
+
+// onlyByName says why a kind that holds threads is left out unless the user names it.
+func (s *surveyor) onlyByName(kind string, c harness.Cluster) error {
+	by, ok := c.(interface{ OnlyByName(kind string) error })
+	if holds := kind == nemesis.CrashKind || kind == nemesis.StallKind; !ok || !holds ||
+		s.Test.Nemesis != AllNemeses {
+		return nil
+	}
+	return by.OnlyByName(kind)
 }
 
 // possible returns the faults of a kind that the cluster and the store support. On nodes that the

@@ -12,7 +12,6 @@ import (
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/nemesis"
 )
 
 // Each kind of fault appears in some seeds of a search, but not in all.
@@ -42,8 +41,8 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 	}
 	for _, kind := range Nemeses()[1:] {
 		n := seen[kind]
-		if kind == nemesis.PowerKind && n == 0 {
-			continue // in the simulation every kill is a power loss
+		if (harness.Fault{Kind: kind}).Does(harness.NeedsRealNodes) && n == 0 {
+			continue
 		}
 		if n < seeds/4 || n > seeds*3/4 {
 			t.Errorf("%s is injected in %d of %d seeds", kind, n, seeds)

@@ -14,10 +14,11 @@ import (
 const lasting = harness.DisturbsDisk | harness.SkewsClocks | harness.ChangesMembers |
 	harness.RunsUserCode
 
-// A theme is the main fault of a round: a kind, or one sequence of kills.
+// A theme is the main fault of a round: a kind, one sequence of kills, or crashes at functions.
 type theme struct {
 	suite.FaultChoice
-	sequence bool
+	sequence  bool
+	functions bool // only crashes at functions
 }
 
 func does(c suite.FaultChoice, effects harness.Effect) bool {
@@ -34,6 +35,8 @@ func (t theme) weight() int {
 	switch {
 	case t.sequence || does(t.FaultChoice, lasting):
 		return 1
+	case t.functions:
+		return 6
 	case t.Kind == nemesis.CrashKind || does(t.FaultChoice, harness.BlocksLinks):
 		return 3
 	case does(t.FaultChoice, harness.KillsNodes):
@@ -70,7 +73,7 @@ func themeAt(o suite.Offer, n uint64) (t theme, cycle uint64) {
 		if c.Kind == nemesis.CrashKind && len(c.Names) > 1 &&
 			slices.Contains(c.Names, nemesis.AtFunction) {
 			only := suite.FaultChoice{Kind: c.Kind, Names: []string{nemesis.AtFunction}, Only: true}
-			kinds = append(kinds, theme{FaultChoice: only})
+			kinds = append(kinds, theme{FaultChoice: only, functions: true})
 		}
 	}
 	slices.SortStableFunc(kinds, func(a, b theme) int { return a.rank() - b.rank() })
@@ -86,7 +89,7 @@ func themeAt(o suite.Offer, n uint64) (t theme, cycle uint64) {
 		for _, name := range t.Names {
 			if nemesis.IsSequence(t.Kind, name) {
 				only := suite.FaultChoice{Kind: t.Kind, Names: []string{name}, Only: true}
-				deck = append(deck, theme{only, true})
+				deck = append(deck, theme{FaultChoice: only, sequence: true})
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func (r *round) drawFaults(t theme, cycle uint64) {
 		return !nemesis.DamagesFiles(t.Kind, name)
 	})
 	switch {
-	case cycle == 0 || t.sequence:
+	case cycle == 0 || t.sequence || t.functions:
 	case promotes && len(damage) > 0 && r.oneIn(2): // a follower would be repaired by its leader
 		chosen = []string{
 			t.Kind + "=" + damage[r.rand.IntN(len(damage))], nemesis.KillKind + "=" + nemesis.Promote,
@@ -136,7 +136,7 @@ func (r *round) drawWorkload(t theme, n, cycle uint64) {
 	case does(t.FaultChoice, harness.KillsNodes|harness.DisturbsDisk):
 		best = kv.Unique
 	}
-	if slices.Contains(all, best) && (cycle == 0 || !r.oneIn(4)) {
+	if slices.Contains(all, best) && (cycle == 0 || t.functions || !r.oneIn(4)) {
 		r.Workload = best
 		return
 	}
@@ -182,7 +182,7 @@ func (r *round) drawPace(t theme, cycle uint64) {
 		length = 0 // the default is long enough for tombstones to expire
 	case t.sequence || !alone || does(t.FaultChoice, lasting):
 		gap = 2 * time.Second
-	case does(t.FaultChoice, harness.KillsNodes) && (cycle == 0 || !r.oneIn(6)):
+	case does(t.FaultChoice, harness.KillsNodes) && (cycle == 0 || t.functions || !r.oneIn(6)):
 		if r.set("fault-time", millis(30, 300)) {
 			gap, length, r.FaultsUntil = millis(150, 600), rapidTime, rapidUntil
 		}
@@ -212,6 +212,8 @@ func (r *round) drawLoad(t theme) {
 	if can(harness.AdjustWrites) {
 		crashes := r.Workload == kv.Unique && does(t.FaultChoice, harness.KillsNodes)
 		switch level := r.rand.IntN(6); {
+		case t.Kind == nemesis.CrashKind: // a held thread needs only a few writes in flight
+			rate = math.Round(r.between(100, 400))
 		case level == 0 || level < 3 && crashes:
 			rate = saturatingRate
 		case level < 4:

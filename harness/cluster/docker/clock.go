@@ -160,7 +160,8 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 			return err
 		}
 		// A thread has only one tracer at a time.
-		return errors.Join(c.Release(ctx, n), r.untrace(ctx, n, p), clock.Skew(ctx, s), r.trace(ctx, n, p))
+		return errors.Join(c.Release(ctx, n), r.untrace(ctx, n, p), clock.Skew(ctx, s),
+			r.trace(ctx, n, p))
 	})
 }
 

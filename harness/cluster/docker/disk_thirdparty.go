@@ -42,7 +42,7 @@ type thirdPartyDisks struct {
 	diskFaulter
 	of *Cluster
 
-	attached bool
+	attached  bool
 	unnamed   error // why "all" omits faults of the data directory; nil if it includes them
 	protected error // why only delays are allowed
 	untraced  error // why the store's processes must not be traced

@@ -31,7 +31,8 @@ func (all *tracers) ask(ctx context.Context, p *plan, n harness.NodeID, node *po
 ) (tracer.Reply, error) {
 	all.mu.Lock()
 	if all.of == nil {
-		all.of, all.aimed = map[harness.NodeID]*inject.Tracer{}, map[harness.NodeID]*harness.Sighting{}
+		all.of = map[harness.NodeID]*inject.Tracer{}
+		all.aimed = map[harness.NodeID]*harness.Sighting{}
 	}
 	if all.of[n] == nil {
 		all.of[n] = inject.NewTracer(p.tracerOpener(n, all.image))
@@ -80,7 +81,7 @@ func processSidecar(image string, pids container.PidMode, command []string) reci
 			NetworkMode: "none", PidMode: pids, ReadonlyRootfs: true,
 			// DAC_OVERRIDE gives access to the memory of other users' processes.
 			CapDrop: []string{"ALL"}, CapAdd: []string{"SYS_PTRACE", "DAC_OVERRIDE"},
-			// The default profiles of AppArmor and SELinux allow only processes with the same label.
+			// By default AppArmor and SELinux allow only processes with the same label.
 			SecurityOpt: []string{"no-new-privileges", "apparmor=unconfined", "label=disable"},
 			LogConfig:   container.LogConfig{Type: "none"},
 		},
@@ -142,9 +143,10 @@ func (c *Cluster) Aimed(ctx context.Context, n harness.NodeID) (harness.Sighting
 	r, p, err := c.pod(n)
 	var reply tracer.Reply
 	if err == nil {
-		if reply, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: tracer.Look}); err == nil {
-			r.tracers.note(n, &reply.Sighting)
-		}
+		reply, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: tracer.Look})
+	}
+	if err == nil {
+		r.tracers.note(n, &reply.Sighting)
 	}
 	return reply.Sighting, wrap(err, "inspect the threads of %s", n)
 }

@@ -17,7 +17,7 @@ import (
 const (
 	// A node that is to start is looked for this often. Its runtime takes longer than that from
 	// creating the first process to running the store's program in it.
-	startEvery = 2 * time.Millisecond
+	startEvery = 4 * time.Millisecond
 	// Breakpoints are put on drawnMax random functions, and moved every drawEvery. More of them
 	// would nearly always be reached in one of the few busiest functions.
 	drawEvery, drawnMax = 40 * time.Millisecond, 40
@@ -45,7 +45,7 @@ type aim struct {
 }
 
 func (a *aim) watchesCalls() bool {
-	return a != nil && a.Reached == nil && (a.Point.Call != "" || a.countdown > 0)
+	return a != nil && a.Reached == nil && !a.premature && (a.Point.Call != "" || a.countdown > 0)
 }
 
 func (s *server) breakpoints() *breakpoints {
@@ -119,7 +119,7 @@ func (s *server) awaitStart() {
 // enter notes that a thread begins a system call, and reports whether it is held there.
 func (s *server) enter(t *thread, c fileCall, onFile bool) bool {
 	switch a := s.aim; {
-	case !a.watchesCalls() || a.premature:
+	case !a.watchesCalls():
 		return false
 	case a.countdown == 1:
 		return a.hold(t, a.Point)

@@ -35,7 +35,9 @@ const functionsMin = 200
 // processes, which passes over scripts that start a store. It reuses last if that is the program.
 func symbolsOf(pids []int, last *symbols) *symbols {
 	const userTime, systemTime = 14, 15
-	used := func(pid int) uint64 { return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime) }
+	used := func(pid int) uint64 {
+		return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime)
+	}
 	busiest := slices.MaxFunc(pids, func(a, b int) int {
 		return cmp.Or(cmp.Compare(used(a), used(b)), cmp.Compare(a, b))
 	})
