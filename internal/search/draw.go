@@ -204,6 +204,9 @@ func (r *round) drawLoad(t theme) {
 	can := func(flag string) bool { return slices.Contains(adjustable, flag) }
 	if r.OpsUntil = roundOps; can(harness.AdjustValueSize) && r.oneIn(3) {
 		limit := float64(cmp.Or(r.offer.ValueLimit, valueLimit))
+		if t.Kind == nemesis.CrashKind { // large values would leave time for few crashes
+			limit = min(limit, 8<<10)
+		}
 		r.set(harness.AdjustValueSize, fmt.Sprint(int(min(limit, r.between(16, 2*limit))), "B"))
 	}
 	size, _ := engine.ParseSize(r.flags.Get(harness.AdjustValueSize))
@@ -213,7 +216,7 @@ func (r *round) drawLoad(t theme) {
 		crashes := r.Workload == kv.Unique && does(t.FaultChoice, harness.KillsNodes)
 		switch level := r.rand.IntN(6); {
 		case t.Kind == nemesis.CrashKind: // a held thread needs only a few writes in flight
-			rate = math.Round(r.between(100, 400))
+			rate = math.Round(r.between(60, 250))
 		case level == 0 || level < 3 && crashes:
 			rate = saturatingRate
 		case level < 4:

@@ -13,7 +13,7 @@ const (
 	clustersMax = 6
 	// Another cluster starts if this share of the processors was idle, and this much memory is
 	// available. One is given up if the processors were hardly ever idle.
-	idleRoom, idleShort = 0.3, 0.03
+	idleRoom, idleShort = 0.15, 0.03
 	memoryRoom          = 3 << 30
 )
 
