@@ -42,7 +42,7 @@ type Store struct {
 	Crashes crash.Rules
 	// Tried says which real servers and versions the target has been tested with.
 	Tried string
-	// Untried is set if the clients have not been tested against a real server.
+	// Untried is set if the target has never run against a real server.
 	Untried   bool
 	Weaker    []Weaker
 	Published []Publication

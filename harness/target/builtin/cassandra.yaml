@@ -3,6 +3,7 @@ about: Apache Cassandra, a wide-column store after the Dynamo paper, over CQL
 promises: linearizable
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
+untried: true
 tried: only the client, with 4.0-beta4 built from source; not the recipe, nor the official image cassandra:5.0
 image: cassandra:5.0
 command:
