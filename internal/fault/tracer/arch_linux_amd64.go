@@ -27,13 +27,12 @@ var oldCalls = map[uint64]callKind{
 	unix.SYS_RMDIR:  {harness.CallUnlink, byPath, false},
 }
 
-// failCall makes the call that a thread is entering fail. The kernel skips the call -1, and leaves
-// the register for its result as it is.
+// skipCall makes the kernel skip the call that a thread is entering.
+func skipCall(tid int) error {
+	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Orig_rax = ^uint64(0) })
+}
+
+// failCall sets the error of the call that a thread is leaving.
 func failCall(tid int, errno unix.Errno) error {
-	var regs unix.PtraceRegs
-	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
-		return err
-	}
-	regs.Orig_rax, regs.Rax = ^uint64(0), -uint64(errno)
-	return unix.PtraceSetRegs(tid, &regs)
+	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Rax = -uint64(errno) })
 }

@@ -18,19 +18,18 @@ var trap = []byte{0x00, 0x00, 0x20, 0xd4} // BRK #0
 
 var oldCalls map[uint64]callKind
 
-// failCall makes the call that a thread is entering fail. The kernel skips the call -1, and leaves
-// the register for its result as it is: see el0_svc_common in arch/arm64/kernel/syscall.c.
-func failCall(tid int, errno unix.Errno) error {
-	var regs unix.PtraceRegs
-	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
-		return err
-	}
+// skipCall makes the kernel skip the call that a thread is entering.
+func skipCall(tid int) error {
 	none := int32(-1)
 	number := unix.Iovec{Base: (*byte)(unsafe.Pointer(&none)), Len: 4}
-	if _, _, failed := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SETREGSET, uintptr(tid),
-		unix.NT_ARM_SYSTEM_CALL, uintptr(unsafe.Pointer(&number)), 0, 0); failed != 0 {
-		return failed
+	if _, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SETREGSET, uintptr(tid),
+		unix.NT_ARM_SYSTEM_CALL, uintptr(unsafe.Pointer(&number)), 0, 0); errno != 0 {
+		return errno
 	}
-	regs.Regs[0] = -uint64(errno)
-	return unix.PtraceSetRegs(tid, &regs)
+	return nil
+}
+
+// failCall sets the error of the call that a thread is leaving.
+func failCall(tid int, errno unix.Errno) error {
+	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Regs[0] = -uint64(errno) })
 }

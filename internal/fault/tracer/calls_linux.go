@@ -143,7 +143,10 @@ func (s *server) atCall(t *thread) {
 			return
 		}
 	case unix.PTRACE_SYSCALL_INFO_EXIT:
-		if made != nil && int64(info.number) >= 0 && s.leave(t, *made) {
+		if t.fails != 0 {
+			_ = failCall(t.id, t.fails) // fails only if the thread has been killed
+			t.fails = 0
+		} else if made != nil && int64(info.number) >= 0 && s.leave(t, *made) {
 			return
 		}
 	}
@@ -169,8 +172,8 @@ func (s *server) disturb(t *thread, c fileCall) bool {
 	case !writes || f.Slow <= 0:
 		return false
 	}
-	if errno == 0 || failCall(t.id, errno) == nil {
-		s.hits++
+	if errno == 0 || skipCall(t.id) == nil {
+		s.hits, t.fails = s.hits+1, errno
 	}
 	if writes && s.disk.Slow > 0 {
 		t.delayed = time.Now().Add(s.disk.Slow)

@@ -23,7 +23,10 @@ type thread struct {
 	met     bool           // it has stopped before
 	call    *harness.Point // the call on a data file that it is making, if an aim watches those
 	delayed time.Time      // until when a slow disk keeps it stopped
-	unclear bool           // it may have reached a breakpoint that was removed since
+	// The error of its skipped call. It is set when the call returns, because a container's seccomp
+	// filter refuses a skipped call with an error of its own.
+	fails   unix.Errno
+	unclear bool // it may have reached a breakpoint that was removed since
 }
 
 // root returns the node's first process, or 0 if the node is dead.
@@ -182,7 +185,7 @@ func (s *server) created(t *thread, event int) {
 // resume lets a thread go on with a signal, or with none. It will stop at system calls only if a
 // fault needs that.
 func (s *server) resume(t *thread, sig unix.Signal) {
-	if s.disk != (harness.DiskFault{}) || s.aim.watchesCalls() {
+	if s.disk != (harness.DiskFault{}) || s.aim.watchesCalls() || t.fails != 0 {
 		_ = unix.PtraceSyscall(t.id, int(sig)) // fails only if the thread has been killed
 	} else {
 		_ = unix.PtraceCont(t.id, int(sig))
@@ -207,4 +210,13 @@ func syscallOf(tid int) (info syscallInfo) {
 		return syscallInfo{}
 	}
 	return info
+}
+
+func changeRegisters(tid int, change func(*unix.PtraceRegs)) error {
+	var regs unix.PtraceRegs
+	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
+		return err
+	}
+	change(&regs)
+	return unix.PtraceSetRegs(tid, &regs)
 }
