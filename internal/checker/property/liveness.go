@@ -235,6 +235,9 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 		op := failure[n]
 		switch {
 		case len(unread[n]) == 0:
+		case blame && !served[n] && common == "" && uptime.Starved(h, healed):
+			doubts = append(doubts, fmt.Sprintf("%s did not serve again, but the machine was "+
+				"overloaded (%q)", n, op.Error))
 		case blame && !served[n]:
 			dead = append(dead, n)
 			found.Add(kind, 0, func() harness.Anomaly {

@@ -34,3 +34,13 @@ func (all overloads) during(from, to time.Duration, severely bool) bool {
 		return o.From <= to && from <= o.To && (o.Severe || !severely)
 	})
 }
+
+// Starved reports whether the machine was severely overloaded from a time until the end of the
+// load, and that for long enough to keep a store from catching up with its clients' retries.
+func Starved(h []harness.Op, from time.Duration) bool {
+	const least, slack = 10 * time.Second, 2 * time.Second
+	i := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
+	return i >= 0 && slices.ContainsFunc(overloadsOf(h[i:]), func(o Overload) bool {
+		return o.Severe && o.To-o.From >= least && o.From <= from && o.To >= h[i].Time-slack
+	})
+}
