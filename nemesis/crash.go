@@ -126,9 +126,7 @@ func (x *Crash) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	}
 	defer reg.release()
 	k, cl := killOf(reg), c.(harness.Killer)
-	for _, n := range f.Nodes {
-		k.expect(ctx, e, cl, before, n, !reg.isDead(n))
-	}
+	k.verifyBefore(ctx, e, cl, f)
 	a := aiming{holder: c.(harness.ThreadHolder), proof: e}
 	running := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
 		return !reg.serves(n) || f.Point.Starting && reg.mayExit(n)

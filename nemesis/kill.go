@@ -172,9 +172,7 @@ func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	for _, n := range f.Nodes {
-		k.expect(ctx, e, cl, before, n, !reg.isDead(n))
-	}
+	k.verifyBefore(ctx, e, cl, f)
 	err := k.endAll(ctx, e, c, f)
 	if f.Upgrade && err == nil {
 		err = upgrade(ctx, e, c, f)
@@ -315,6 +313,13 @@ func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.
 	})
 	unmark(reg.dead, n, fault)
 	return err
+}
+
+// verifyBefore verifies that the fault's nodes are alive, unless another fault keeps them dead.
+func (k *Kill) verifyBefore(ctx context.Context, e proof, cl harness.Killer, f harness.Fault) {
+	for _, n := range f.Nodes {
+		k.expect(ctx, e, cl, before, n, !k.registry().isDead(n))
+	}
 }
 
 // verifyActive verifies that the fault's nodes are dead, and that one other node is alive unless

@@ -91,7 +91,7 @@ func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg, k := proof{&harness.Evidence{}, now}, p.registry(), killOf(p.registry())
+	e, reg := proof{&harness.Evidence{}, now}, p.registry()
 	if !powerLosses.Able(c) || len(f.Nodes) == 0 {
 		e.problem("the cluster cannot cut the power, or the fault names no node")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
@@ -100,9 +100,7 @@ func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	for _, n := range f.Nodes {
-		k.expect(ctx, e, c.(harness.Killer), before, n, !reg.isDead(n))
-	}
+	killOf(reg).verifyBefore(ctx, e, c.(harness.Killer), f)
 	err := reg.cutPower(ctx, e, c, f)
 	return *e.Evidence, err
 }

@@ -45,10 +45,10 @@ func Status(pid int, field string) string {
 	return value
 }
 
-// InContainer lists the processes in a container's cgroup. The PID namespace is not enough,
-// because sidecars such as ours share it.
-func InContainer(id string) []int {
-	return slices.DeleteFunc(Numbered("/proc"), func(pid int) bool {
+// InContainer keeps those of pids that are in a container's cgroup. The PID namespace is not
+// enough, because sidecars such as ours share it.
+func InContainer(pids []int, id string) []int {
+	return slices.DeleteFunc(pids, func(pid int) bool {
 		cgroups, _ := os.ReadFile(File(pid, "cgroup"))
 		return !bytes.Contains(cgroups, []byte(id))
 	})

@@ -10,13 +10,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/procfs"
+	"cartwheel/internal/fault/requests"
 )
 
 // Serve answers each [Request] on in with a [Reply] on out. It ends all faults and returns when in
@@ -25,25 +25,11 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &server{
-		requests: make(chan Request), stops: make(chan os.Signal, 1),
+		requests: requests.Read[Request](ctx, in, cancel), stops: make(chan os.Signal, 1),
 		replies: json.NewEncoder(out), rand: rand.New(rand.NewPCG(1, 2)),
 	}
 	signal.Notify(s.stops, unix.SIGCHLD)
 	defer signal.Stop(s.stops)
-	var reader sync.WaitGroup // never waited for: a read of in cannot be interrupted
-	reader.Go(func() {
-		defer cancel()
-		for d := json.NewDecoder(in); ctx.Err() == nil; {
-			var q Request
-			if d.Decode(&q) != nil {
-				return
-			}
-			select {
-			case s.requests <- q:
-			case <-ctx.Done():
-			}
-		}
-	})
 	for {
 		select {
 		case q := <-s.requests:
@@ -65,7 +51,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 }
 
 type server struct {
-	requests chan Request
+	requests <-chan Request
 	stops    chan os.Signal // a traced thread has stopped
 	replies  *json.Encoder
 

@@ -5,7 +5,6 @@ package tracer
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -40,10 +39,8 @@ func (q Request) root() int {
 // initAmong returns the process that is in a container's cgroup and has the PID 1 there, or 0. The
 // commands of "docker exec" are in the cgroup too, but are not its descendants.
 func initAmong(pids []int, container string) int {
-	for _, pid := range pids {
-		cgroups, _ := os.ReadFile(procfs.File(pid, "cgroup"))
-		if strings.Contains(string(cgroups), container) &&
-			strings.HasSuffix(procfs.Status(pid, "NSpid"), "\t1") {
+	for _, pid := range procfs.InContainer(pids, container) {
+		if strings.HasSuffix(procfs.Status(pid, "NSpid"), "\t1") {
 			return pid
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/procfs"
+	"cartwheel/internal/fault/requests"
 )
 
 const (
@@ -52,28 +52,14 @@ func Serve(ctx context.Context, container string, witness []string, in io.Reader
 	s := newServer(im, container, w)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	requests := make(chan Request)
-	var reader sync.WaitGroup // never waited for: a read of in cannot be interrupted
-	reader.Go(func() {
-		defer cancel()
-		for d := json.NewDecoder(in); ctx.Err() == nil; {
-			var q Request
-			if d.Decode(&q) != nil {
-				return
-			}
-			select {
-			case requests <- q:
-			case <-ctx.Done():
-			}
-		}
-	})
+	asked := requests.Read[Request](ctx, in, cancel)
 	for heard := time.Now(); !s.skewed() || time.Since(heard) < Silence; {
 		var ticks <-chan time.Time
 		if s.skewed() || len(s.waits) > 0 || time.Since(s.corrected) < lateWaitWindow {
 			ticks = time.After(tick)
 		}
 		select {
-		case q := <-requests:
+		case q := <-asked:
 			if err := json.NewEncoder(out).Encode(s.answer(q)); err != nil {
 				cancel()
 			}
@@ -153,7 +139,7 @@ func (s *server) answer(q Request) Reply {
 // members lists the node's processes.
 func (s *server) members() []int {
 	if s.container != "" {
-		return procfs.InContainer(s.container)
+		return procfs.InContainer(procfs.Numbered("/proc"), s.container)
 	}
 	if s.skewed() || s.stubs == nil {
 		return procfs.Descendants(s.request.Roots)
