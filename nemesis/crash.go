@@ -99,13 +99,18 @@ func (x *Crash) Check(c harness.Cluster) error {
 	return nil
 }
 
-// Plan schedules crashes one at a time.
+// Plan schedules crashes one at a time. As with [Power], the first power loss tears no writes.
 func (x *Crash) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	plan := crashes.draw(r, nodes, span, x.Timing, x.Names)
 	for i, f := range plan {
 		if len(f.Nodes) == len(nodes) {
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
 		}
+	}
+	if first := slices.IndexFunc(plan, func(f harness.Fault) bool {
+		return f.Does(harness.DropsUnsynced)
+	}); first >= 0 {
+		plan[first].Tear = 0
 	}
 	return plan
 }

@@ -140,3 +140,20 @@ func TestStallsAvoidTheNodesOfOtherFaults(t *testing.T) {
 		t.Error("no stall is left")
 	}
 }
+
+func TestFirstPowerLossAtACallTearsNothing(t *testing.T) {
+	x, later := &Crash{Names: []string{AtCall, "power", "power-all"}}, 0
+	for seed := range uint64(20) {
+		plan := x.Plan(rand.New(rand.NewPCG(seed, 0)), []harness.NodeID{"n1", "n2", "n3"}, time.Hour)
+		plan = slices.DeleteFunc(plan, func(f harness.Fault) bool { return f.Name == AtCall })
+		if plan[0].Tear != 0 {
+			t.Errorf("seed %d: the first power loss tears writes", seed)
+		}
+		if plan[1].Tear != 0 {
+			later++
+		}
+	}
+	if later == 0 {
+		t.Error("no second power loss tears writes")
+	}
+}
