@@ -113,6 +113,8 @@ files:
 
         def do_PUT(self):
             value = self.rfile.read(int(self.headers["Content-Length"] or 0)).decode()
+            if not own["serves"]: # Syncthing may be past its first scan, and not yet take requests
+                return self.answer(503)
             value = None if self.command == "DELETE" else value # a tombstone is a file, too
             put(self.key(), value, [id for id in self.headers.get(TOKEN, "").split(",") if id])
             self.answer(204)
@@ -137,7 +139,7 @@ files:
         (HOME / "config.xml").write_text(f"""<configuration version="35">
           <folder id="kv" path="{FOLDER}" type="sendreceive" ignorePerms="true"
             rescanIntervalS="0" fsWatcherEnabled="false">
-            {shares}<maxConflicts>-1</maxConflicts>
+            {shares}<maxConflicts>-1</maxConflicts><pullerPauseS>1</pullerPauseS>
           </folder>
           {devices}
           <gui enabled="true" tls="false">
@@ -174,7 +176,9 @@ protocol: k2v
 # Syncthing drops a silent connection after 5 minutes (ReceiveTimeout in lib/protocol), but no other
 # device takes over. Faults need not wait for that.
 notice: 0s
-settle: 1m
+# After a failed pull it pauses for pullerPauseS, 60 by default, and doubles that up to 64 times as
+# long (lib/model/folder.go).
+settle: 2m
 events:
   connection: Established secure connection to
 settings:
