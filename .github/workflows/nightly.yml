@@ -64,6 +64,8 @@ jobs:
       - run: make build
       - if: matrix.store != 'garage'
         run: bin/cartwheel test --target ${{ matrix.store }} --nemesis partition,kill
+      - if: matrix.store == 'cassandra'
+        run: bin/cartwheel findings cassandra --count 1 >>"$GITHUB_STEP_SUMMARY"
       - if: matrix.store == 'garage'
         run: sh docs/examples/garage.sh && bin/cartwheel test --target garage --attach store=garage
       - uses: actions/upload-artifact@v7

@@ -52,7 +52,9 @@ UN  10.0.0.11  547 KiB  256     ?     b64cb32a-b32a-46b4-9eeb-e123fa8fc287  rack
 DN  10.0.0.1   617 KiB  256     ?     ` + id + `  rack1
 UJ  10.0.0.3   670 KiB  256     ?     4dcdadd2-41f9-4f34-9892-1f20868b27c7  rack1"`
 	at := map[harness.NodeID]string{"n1": "10.0.0.1:9042"}
-	for _, name := range []string{"cassandra", "scylladb"} {
+	for name, first := range map[string]string{
+		"cassandra": "repair --full --force cartwheel\n", "scylladb": "",
+	} {
 		m := builtinStore(t, name).Admin.Membership
 		if out, err := runWith(t, "nodetool", nodetool, m.Members("n1", at, nil)...); err != nil ||
 			strings.Count(out, "10.0.0.") != 2 {
@@ -61,7 +63,8 @@ UJ  10.0.0.3   670 KiB  256     ?     4dcdadd2-41f9-4f34-9892-1f20868b27c7  rack
 		if out, err := runWith(t, "nodetool", nodetool, m.Settled("n1", at, nil)...); err == nil {
 			t.Errorf("%s: settled while a node joins: %q", name, out)
 		}
-		if out, _ := runWith(t, "nodetool", nodetool, m.Remove("n1", at, nil)...); out != "removenode "+id+"\n" {
+		out, _ := runWith(t, "nodetool", nodetool, m.Remove("n1", at, nil)...)
+		if out != first+"removenode "+id+"\n" {
 			t.Errorf("%s: remove: %q", name, out)
 		}
 	}

@@ -3,8 +3,7 @@ about: Apache Cassandra, a wide-column store after the Dynamo paper, over CQL
 promises: linearizable
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
-untried: true
-tried: only the client, with 4.0-beta4 built from source; not the recipe, nor the official image cassandra:5.0
+tried: 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
 image: cassandra:5.0
 command:
   - bash
@@ -58,8 +57,8 @@ timeout: 6s # a read waits 5 s for replicas (read_request_timeout)
 notice: 25s # 18.4 mean heartbeat intervals of a little over 1 s (FailureDetector.java, phi 8)
 settle: "{{.Settings.settle}}"
 tombstones: "{{.Settings.gc_grace}}s"
-# Hooks and membership have not been run yet. They follow the pages "Repair" and "Adding, replacing,
-# moving and removing nodes" of the manual (apache/cassandra, doc/modules/cassandra/pages/managing).
+# Hooks and membership follow the pages "Repair" and "Adding, replacing, moving and removing nodes"
+# of the manual (apache/cassandra, doc/modules/cassandra/pages/managing).
 hooks:
   flush:
     run: nodetool flush cartwheel
@@ -81,6 +80,8 @@ membership: # a new node joins by itself
     - sh
     - -c
     - |
+      # Removal copies from any one replica, which may be stale. --force skips the dead node.
+      nodetool repair --full --force cartwheel || exit
       line=$(nodetool status | grep -F ' {{.Address}} ')
       nodetool removenode "$(echo "$line" | grep -oE '[0-9a-f]{8}-[0-9a-f-]{27}')"
 settings:
@@ -102,22 +103,34 @@ weaker:
   level=quorum: eventual
   level=quorum,updates=rewrite: lww
 published:
-  - what: clients that read a cell and wrote it back lost acknowledged writes, even at QUORUM
+  - id: rewrite
+    what: clients that read a cell and wrote it back lost acknowledged writes, even at QUORUM
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/294-call-me-maybe-cassandra
+    version: 4.0-beta4
     test: --set level=quorum,updates=rewrite --promises eventual --workload set --nemesis none --time 15s --settle 20s
+    anomaly: lost-element
+    passes: --set updates=native
   - what: a write whose timestamp is older than the cell's is acknowledged and dropped
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/299-the-trouble-with-timestamps
     test: --set level=quorum --promises eventual --workload register --nemesis clock=bump --rate 40 --time 40s --settle 20s
-  - what: a node that returns after gc_grace_seconds brings back deleted data
+  - id: gc-grace
+    what: a node that returns after gc_grace_seconds brings back deleted data
     by: Cassandra's documentation
     source: https://cassandra.apache.org/doc/4.0/cassandra/operating/compaction/index.html
+    version: 4.0-beta4
     test: --set level=quorum,gc_grace=5 --promises eventual --workload delete --nemesis kill=one --settle 40s
-  - what: in periodic mode, a power loss of all nodes loses acknowledged writes
+    anomaly: resurrected
+    passes: --set gc_grace=864000
+  - id: commitlog
+    what: in periodic mode, a power loss of all nodes loses acknowledged writes
     by: Cassandra's documentation
     source: https://cassandra.apache.org/doc/4.0/cassandra/architecture/storage_engine.html
+    version: 4.0-beta4
     test: --set level=quorum,commitlog=periodic --promises eventual --workload set --nemesis power=all --time 40s --settle 30s
+    anomaly: lost-element
+    passes: --set commitlog=batch
   - what: before 3.0.24, 3.11.10 and 4.0, a serial read could miss a write that appeared later
     by: Cassandra's developers
     source: https://issues.apache.org/jira/browse/CASSANDRA-12126
