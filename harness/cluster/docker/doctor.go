@@ -71,9 +71,10 @@ func Examine(ctx context.Context, root string) Report {
 	r.storeImage(ctx, cli, root)
 	there, ref := r.hostImage(ctx, cli)
 	if there {
-		r.kernel(ctx, cli, ref, root)
-		r.power(ctx, cli, ref)
-		r.clock(ctx, cli, ref, root)
+		if r.kernel(ctx, cli, ref, root) {
+			r.power(ctx, cli, ref)
+			r.clock(ctx, cli, ref, root)
+		}
 	} else {
 		r.add("packet filter", Lacking, "not tried: there is no host image yet",
 			"the first run builds the image and checks this")
@@ -168,14 +169,25 @@ func (r *Report) hostImage(ctx context.Context, cli *client.Client) (bool, strin
 	return false, ""
 }
 
-// kernel probes the packet filter, traffic shaping and ptrace in a container.
-func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root string) {
-	k, err := tryKernel(ctx, cli, ref, root, nil)
-	if err != nil {
+// kernel probes the packet filter, traffic shaping and ptrace in a container. It reports whether
+// that container started.
+func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root string) bool {
+	switch k, err := tryKernel(ctx, cli, ref, root, nil); {
+	case err == nil:
+		r.faults(k)
+	case k.started:
 		r.add("packet filter", Broken, err.Error(),
 			"use an engine whose kernel has nf_tables or ip_tables with the comment match")
-		return
+	default:
+		r.add("containers", Broken, err.Error(),
+			"make 'docker run --init' work with this engine; for Podman, see docs/INSTALL.md")
+		return false
 	}
+	return true
+}
+
+// faults reports which faults a kernel supports.
+func (r *Report) faults(k kernel) {
 	r.add("packet filter", Fine, "iptables works, backend "+k.Backend, "")
 	shapes := strings.Join(k.Shapes(), ", ")
 	if k.traces {

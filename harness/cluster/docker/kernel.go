@@ -17,6 +17,7 @@ const detectTimeout = 3 * time.Minute
 // A kernel says which faults the engine's machine supports.
 type kernel struct {
 	inject.Kernel
+	started  bool   // a container could be started to try it
 	traces   bool   // ptrace is allowed, so system calls can fail and threads be held
 	untraced error  // why ptrace is not allowed
 	shaper   string // the shaper's image, if it was built
@@ -68,6 +69,7 @@ func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *s
 		if err != nil {
 			return err
 		}
+		k.started = true
 		var unbuilt error
 		k.shaper, unbuilt = shaperImage(ctx, cli, root, log)
 		k.Kernel, err = inject.DetectKernel(ctx, executor(cli, id), func() error {
