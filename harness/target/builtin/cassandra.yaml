@@ -111,10 +111,14 @@ published:
     test: --set level=quorum,updates=rewrite --promises eventual --workload set --nemesis none --time 15s --settle 20s
     anomaly: lost-element
     passes: --set updates=native
-  - what: a write whose timestamp is older than the cell's is acknowledged and dropped
+  - id: clock
+    what: a write whose timestamp is older than the cell's is acknowledged and dropped
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/299-the-trouble-with-timestamps
+    version: 4.0-beta4
     test: --set level=quorum --promises eventual --workload register --nemesis clock=bump --rate 40 --time 40s --settle 20s
+    anomaly: lost-write
+    passes: --nemesis none
   - id: gc-grace
     what: a node that returns after gc_grace_seconds brings back deleted data
     by: Cassandra's documentation
