@@ -69,3 +69,21 @@ published:
     test: --set reads=serializable --nemesis partition=isolate
     anomaly: not-linearizable
     passes: --set reads=linearizable
+  - id: skipped-entry
+    what: a member that is killed while it applies an entry skips that entry after its restart
+    by: etcd's developers, 2022
+    source: https://github.com/etcd-io/etcd/issues/13766
+    version: 3.5.2
+    test: --workload unique --nemesis crash=function --fault-time 100ms --gap-time 300ms --time 18s --rate 150 --writes 90
+    anomaly: not-linearizable
+    defect: true
+    fixed: 3.5.21
+  - id: early-answer
+    what: a cluster of one member acknowledges a write before it is in the log
+    by: etcd's developers, 2022
+    source: https://github.com/etcd-io/etcd/issues/14370
+    version: 3.5.2
+    test: --nodes 1 --workload unique --nemesis crash=call --fault-time 100ms --gap-time 300ms --time 10s --rate 150 --writes 90
+    anomaly: not-linearizable
+    defect: true
+    fixed: 3.5.21
