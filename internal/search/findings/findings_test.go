@@ -46,7 +46,7 @@ func TestSelect(t *testing.T) {
 		want  string
 	}{
 		{[]string{"redis"}, "redis/failover redis/appendfsync"},
-		{[]string{"nats/cas", "etcd", "nats/cas"}, "nats/cas etcd/serializable"},
+		{[]string{"nats/cas", "redis-cluster", "nats/cas"}, "nats/cas redis-cluster/failover"},
 		{[]string{file}, "shop/loss shop/order"},
 		{[]string{file + "/order"}, "shop/order"},
 		{[]string{"redis/none"}, `redis has no finding "none", only failover, appendfsync`},
