@@ -63,6 +63,13 @@ published:
     test: --workload register --nemesis none --rate 600 --concurrency 5 --time 60s --settle 15s
     anomaly: divergent
     defect: true
+  - id: power
+    what: the log is written but not synced before a put is acknowledged, so a power loss of all nodes loses puts
+    by: Weaviate's source code, version 1.35.2
+    source: https://github.com/weaviate/weaviate/blob/v1.35.2/adapters/repos/db/lsmkv/commitlogger.go
+    test: --workload unique --nemesis power=all --rate 20 --time 8s --settle 15s
+    anomaly: lost-write
+    passes: --nemesis kill=all
   - what: read repair brought back objects that were deleted while a node was away
     by: Weaviate's developers, 2024
     source: https://github.com/weaviate/weaviate/issues/4945
