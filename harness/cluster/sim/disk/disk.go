@@ -60,6 +60,8 @@ type Disk struct {
 	hit   uint64 // number of operations that the fault has affected
 	rot   *damage
 	harm  Harm // the worst permanent harm so far
+
+	crashes int
 }
 
 // New makes an empty disk.
@@ -125,16 +127,28 @@ func (d *Disk) Mount() *Mount {
 	return d.mount
 }
 
-// Crash simulates a power loss. All unsynced data is lost, and all calls of the current process
-// fail, including those in progress.
+// Crash simulates a power loss. All calls of the current process fail, including those in progress.
+// The first one loses all unsynced data, which best shows a missing sync. Three of four later ones
+// keep a part of the engine's log that was not synced, unless a fault has damaged the disk.
 func (d *Disk) Crash() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 0})
-	if d.mount != nil {
-		close(d.mount.dead)
-		d.mount = nil
+	m, after := d.mount, d.fs
+	if m == nil {
+		d.mu.Unlock()
+		return
 	}
+	d.mount, m.harm = nil, Off // the monitor must not take the torn write for a sync
+	d.crashes++
+	engine, tears := m.engine, d.crashes > 1 && d.harm == Well
+	d.mu.Unlock() // the engine's monitor asks for the mount's harm
+
+	name := fate.Hash(d.opts.Seed, fate.String(d.opts.Name), uint64(time.Now().UnixNano()))
+	if tears && engine != nil && fate.Chance(0.75, fate.Hash(name, 't')) {
+		// An engine that has failed writes nothing, and the disk then has only the synced data.
+		_ = tearLog(engine, m.fs, after, name)
+	}
+	close(m.dead)
 }
 
 // Image returns a snapshot of the data that would survive a power loss now.
@@ -157,7 +171,10 @@ type Mount struct {
 	disk *Disk
 	fs   *vfs.MemFS
 	dead chan struct{} // closed when the disk crashes
-	harm Harm          // guarded by the disk's mutex
+
+	// Guarded by the disk's mutex.
+	harm   Harm
+	engine storage.KV // while it is open
 }
 
 // FS returns the file system for the engine.
@@ -181,7 +198,12 @@ func (f files) Remove(name string) error {
 }
 
 // Wrap adds the disk's latency and faults to an engine.
-func (m *Mount) Wrap(kv storage.KV) storage.KV { return &wrapped{kv: kv, mount: m} }
+func (m *Mount) Wrap(kv storage.KV) storage.KV {
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	m.engine = kv
+	return &wrapped{kv: kv, mount: m}
+}
 
 // Kinds of operation, as inputs to an operation's hash.
 const (
@@ -310,7 +332,12 @@ func refusal(f harness.DiskFault) error {
 	return nil
 }
 
-func (w *wrapped) Close() error { return w.kv.Close() }
+func (w *wrapped) Close() error {
+	w.mount.disk.mu.Lock()
+	w.mount.engine = nil
+	w.mount.disk.mu.Unlock()
+	return w.kv.Close()
+}
 
 // flip returns the value that a read yields. Under a bit-flip fault, the read's hash decides
 // whether one bit is flipped. The data on disk does not change.
