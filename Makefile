@@ -24,6 +24,9 @@ changes = $(if $(shell git status --porcelain 2>/dev/null), with changes)
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
+# SHORT=1 leaves the slowest tests out of test-docker, test-end-to-end, test-race and mutants.
+docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off -timeout 30m \
+	$(if $(SHORT),-short)
 
 .PHONY: help
 help: ## list the main targets
@@ -142,8 +145,8 @@ test-stores: go ## test third-party stores (all, or STORES=etcd,nats) against kn
 	@$(scripts)/suites.sh stores 1
 
 .PHONY: test-compose
-test-compose: build ## test a small store from its compose file and its source, under power loss
-	@$(scripts)/test-compose.sh
+test-compose: go ## test a small store from its compose file and its source, under power loss
+	@$(docker_test) ./internal/endtoend -run 'Compose|FromSource'
 
 .PHONY: coverage
 coverage: go ## show which faults and workloads the runs in RESULTS have combined
@@ -153,7 +156,11 @@ coverage: go ## show which faults and workloads the runs in RESULTS have combine
 
 .PHONY: test-docker
 test-docker: go ## test the Docker backend itself: containers, faults and cleanup
-	CARTWHEEL_DOCKER=1 go test -v -count=1 -timeout 20m ./harness/cluster/docker
+	@$(docker_test) ./harness/cluster/docker
+
+.PHONY: test-end-to-end
+test-end-to-end: go ## test the installed command on small stores; needs Docker on Linux
+	@$(docker_test) -parallel 3 ./internal/endtoend
 
 .PHONY: test-ssh
 test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux

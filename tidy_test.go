@@ -273,6 +273,7 @@ var layers = map[string][]string{
 
 	"harness/compat":            {},
 	"harness/guide":             {},
+	"internal/endtoend":         {},
 	"harness/packaging/archive": {},
 	"harness/packaging":         {},
 
