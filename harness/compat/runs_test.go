@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"cartwheel/internal/engine"
+	"cartwheel/nemesis/schedule"
 )
 
 // The runs that testdata/record/runs.sh has stored can still be checked, replayed, exported and
@@ -65,6 +66,27 @@ func TestRunsAreRead(t *testing.T) {
 	})
 }
 
+// The release has run etcd under crash points and stalls, and found it valid.
+func TestRunWithCrashPointsIsRead(t *testing.T) {
+	eachRelease(t, "points.tar.gz", func(t *testing.T, path string) {
+		dir := unpack(t, path)
+		checkTestFile(t, dir)
+		file := filepath.Join(dir, "schedule.json")
+		faults, err := schedule.Decode([]byte(strings.Join(lines(t, file), "\n")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		loaded, err := schedule.Encode(faults)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkFieldsAreKept(t, file, loaded)
+		if out, code := run(t, programs(t), nil, "cartwheel", "check", dir); code != 0 {
+			t.Errorf("check exits with %d, want 0:\n%s", code, out)
+		}
+	})
+}
+
 // exitCodes reads codes.txt, which has the release's exit code for each folder beside it.
 func exitCodes(t *testing.T, dir string) map[string]int {
 	t.Helper()
@@ -92,14 +114,20 @@ func checkTestFile(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stored, err := os.ReadFile(filepath.Join(dir, "test.json"))
+	checkFieldsAreKept(t, filepath.Join(dir, "test.json"), loaded)
+}
+
+// checkFieldsAreKept checks that loaded has every field of a JSON file, with the same value.
+func checkFieldsAreKept(t *testing.T, file string, loaded []byte) {
+	t.Helper()
+	stored, err := os.ReadFile(file)
 	var was, is any
 	if err := errors.Join(err, json.Unmarshal(stored, &was), json.Unmarshal(loaded, &is)); err != nil {
 		t.Fatal(err)
 	}
 	for _, field := range jsonFields(was, "") {
 		if !slices.Contains(jsonFields(is, ""), field) {
-			t.Errorf("test.json of %s has %s, but was loaded as %s", filepath.Base(dir), field, loaded)
+			t.Errorf("%s has %s, but was loaded as %s", file, field, loaded)
 		}
 	}
 }

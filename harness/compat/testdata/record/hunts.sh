@@ -5,7 +5,7 @@
 #
 # HUNTS/codes.txt has the exit code of "hunt merge" for each.
 set -eu
-programs=$(cd "$1" && pwd)
+PATH=$(cd "$1" && pwd):$PATH # stored commands then have no directory
 mkdir -p "$2"
 cd "$2"
 
@@ -14,10 +14,10 @@ hunt() {
 	name=$1 parts=$2
 	shift 2
 	for part in $parts; do
-		"$programs/cartwheel" hunt --seeds 2 --parts 2 --part "$part" --folder "$name" --workers 1 "$@"
+		cartwheel hunt --seeds 2 --parts 2 --part "$part" --folder "$name" --workers 1 "$@"
 	done
 	code=0
-	"$programs/cartwheel" hunt merge "$name" || code=$?
+	cartwheel hunt merge "$name" || code=$?
 	find "$name" -mindepth 1 -maxdepth 1 ! -name 'part-*.json' -exec rm -r {} +
 	echo "$name $code" >>codes.txt
 }

@@ -4,7 +4,8 @@
 #	harness/compat/testdata/record/record.sh COMMIT [disks]
 #
 # With "disks" it also records disks on which hunts begin. That changes what their seeds draw.
-# It builds the release from its commit, so it needs the git history, and takes some minutes. The tests need neither.
+# It builds the release from its commit, so it needs the git history, Docker and some minutes.
+# The tests need none of these.
 set -eu
 commit=$(git rev-parse --short=7 "$1")
 here=$(cd "$(dirname "$0")" && pwd)
@@ -18,6 +19,7 @@ git worktree add --quiet --detach "$work/source" "$commit"
 mkdir -p "$release" "$work/programs" "$work/data"
 (cd "$work/source" && CGO_ENABLED=0 go build -trimpath -buildvcs=false -o "$work/programs/" ./store/cmd/... ./harness/cmd/...)
 cp "$work/source/Makefile" "$work/programs"
+PATH=$work/programs:$PATH
 
 # Hard links, which backups have, become files; the same data give the same archive.
 pack() {
@@ -33,17 +35,26 @@ if [ "${2-}" = disks ]; then
 fi
 if [ -e "$work/source/docs/CLIENTS.md" ]; then # the first release has no target files and clients
 	cp -r "$here/target" "$work/target"
-	(cd "$work/target" && "$work/programs/cartwheel" $(cat arguments.txt) --target ./store.yaml)
+	(cd "$work/target" && cartwheel $(cat arguments.txt) --target ./store.yaml)
 	pack "$here/target" "$release/target.tar.gz"
 fi
 if [ -e "$work/source/docs/OWN-WORKLOADS.md" ]; then # earlier releases have none of these
 	cp -r "$here/programs" "$work/own"
-	(cd "$work/own" && "$work/programs/cartwheel" $(cat arguments.txt) &&
+	(cd "$work/own" && cartwheel $(cat arguments.txt) &&
 		mv "$(readlink -f results/latest)" run && rm -rf results calls notes run/*.html)
 	pack "$work/own" "$release/programs.tar.gz"
 	"$here/hunts.sh" "$work/programs" "$work/hunts"
 	pack "$work/hunts" "$release/hunts.tar.gz"
 	tests="$tests|HTTP"
+fi
+if [ -e "$work/source/docs/COMPOSE.md" ]; then # earlier releases have no init and no crash points
+	"$here/projects.sh" "$work/programs" "$work/projects"
+	pack "$work/projects" "$release/projects.tar.gz"
+	(cd "$work/source" && cartwheel test --target etcd --seed 7 --time 8s \
+		--rate 20 --nemesis crash=call+function+start,stall --fault-time 300ms --gap-time 700ms \
+		--results "$work/points")
+	rm -r "$work"/points/latest/*.html "$work/points/latest/logs-merged"
+	pack "$work/points/latest" "$release/points.tar.gz"
 fi
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"

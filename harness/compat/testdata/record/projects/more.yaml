@@ -1,0 +1,2 @@
+services:
+  proxy: {image: "proxy:1", network_mode: host}
