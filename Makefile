@@ -9,8 +9,9 @@ CLUSTER ?=
 SEED    ?=
 TIME    ?=
 STORES  ?=
+SHORT   ?=
 RESULTS ?= $(CURDIR)/results
-export CLUSTER SEED TIME STORES RESULTS
+export CLUSTER SEED TIME STORES SHORT RESULTS
 
 scripts := internal/make
 # The flags of commands that write results.
@@ -142,7 +143,7 @@ test-chaos: go ## test the reference store under all kinds of faults at once
 
 .PHONY: test-stores
 test-stores: go ## test third-party stores (all, or STORES=etcd,nats) against known results
-	@$(scripts)/suites.sh stores 1
+	@$(scripts)/suites.sh stores $(if $(filter quick,$(STORES)),2,1)
 
 .PHONY: test-compose
 test-compose: go ## test a small store from its compose file and its source, under power loss
@@ -161,6 +162,10 @@ test-docker: go ## test the Docker backend itself: containers, faults and cleanu
 .PHONY: test-end-to-end
 test-end-to-end: go ## test the installed command on small stores; needs Docker on Linux
 	@$(docker_test) -parallel 3 ./internal/endtoend
+
+.PHONY: test-vm
+test-vm: build ## test each kind of fault (or TESTS) on Debian 13 with cgroup v2, in QEMU
+	@$(scripts)/vm.sh $(TESTS)
 
 .PHONY: test-ssh
 test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
@@ -219,7 +224,7 @@ bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench-release
 bench-release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),7997d1e) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),9b0ed6c) $(ROUNDS)
 
 .PHONY: bench-hunt
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one

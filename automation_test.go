@@ -1,10 +1,14 @@
 package cartwheel
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,6 +52,51 @@ func TestWorkflowsUseSupportedActionsAndInstallProtoc(t *testing.T) {
 					t.Errorf("%s, job %s: %q needs protoc, which nothing has installed", file, name,
 						step.Run)
 				}
+			}
+		}
+	}
+}
+
+// Half of a job's time is left for builds, downloads and slower runners.
+func TestNightlyFindingsFitTheirJobs(t *testing.T) {
+	var nightly struct {
+		Jobs map[string]struct {
+			Minutes  int `yaml:"timeout-minutes"`
+			Strategy struct{ Matrix struct{ Stores []string } }
+			Steps    []struct{ Run string }
+		}
+	}
+	var recorded map[string]map[string]struct{ Seconds []int }
+	for file, into := range map[string]any{
+		".github/workflows/nightly.yml":          &nightly,
+		"harness/target/builtin/reproduced.json": &recorded,
+	} {
+		text, err := os.ReadFile(file)
+		if err := errors.Join(err, yaml.Unmarshal(text, into)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	seconds := map[string]int{} // of one run of each finding and control, by store
+	for name, runs := range recorded {
+		for _, r := range runs {
+			seconds[path.Dir(name)] += slices.Max(r.Seconds)
+		}
+	}
+	for name, parts := range map[string][]string{
+		"findings": nightly.Jobs["findings"].Strategy.Matrix.Stores, "official": {"cassandra"},
+	} {
+		job, count := nightly.Jobs[name], 0
+		_, flag, _ := strings.Cut(fmt.Sprint(job.Steps), "--count ")
+		if _, err := fmt.Sscan(flag, &count); err != nil || len(parts) == 0 {
+			t.Fatalf("job %s runs no findings: %v", name, err)
+		}
+		for _, part := range parts {
+			total := 0
+			for store := range strings.FieldsSeq(part) {
+				total += count * seconds[store]
+			}
+			if total == 0 || total/60 > job.Minutes/2 {
+				t.Errorf("%s takes %d of the job's %d minutes", part, total/60, job.Minutes)
 			}
 		}
 	}

@@ -8,7 +8,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 180 # the steps of .ci/run have limits of their own
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
         with:

@@ -1,5 +1,6 @@
 # The long matrix: every kind of fault with new seeds each night, in containers and simulated.
 # A seed is printed first, so a red run is repeated by "make SUITE SEED=n TIME=2m".
+# One night can use up the 2,000 minutes a month that a free private repository has on GitHub.
 name: nightly
 on:
   schedule:
@@ -50,7 +51,7 @@ jobs:
           path: results/
   official: # recipes on images from a registry; the experimental ones may need changes
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 150
     continue-on-error: true
     strategy:
       fail-fast: false
@@ -73,27 +74,30 @@ jobs:
         with:
           name: official-${{ matrix.store }}
           path: results/
-  compose:
+  full: # with the tests that are too slow for every commit
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
       - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      - run: make test-compose
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends protobuf-compiler
+      - run: .ci/run full
       - uses: actions/upload-artifact@v7
         if: always()
         with:
-          name: compose
+          name: full
           path: results/
   findings: # docs/FINDINGS.md: each must still reproduce, and its control must pass
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        stores: [nats, weaviate, etcd galera postgres, redis redis-cluster tarantool, swift syncthing]
+        stores: [nats, weaviate, etcd, galera postgres, redis redis-cluster tarantool, swift syncthing]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
@@ -130,7 +134,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [mutants CLUSTER=docker, test-docker, test-ssh, test-guides, test-install CARTWHEEL_DOCKER=1, test-replay, test-ties, bench-harness, bench-sim SEEDS=2000, fuzz-check, fuzz TIME=1m, bench-check]
+        job: [mutants CLUSTER=docker, test-ssh, test-guides, test-install CARTWHEEL_DOCKER=1, test-replay, test-ties, bench-harness, bench-sim SEEDS=2000, fuzz-check, fuzz TIME=1m, bench-check]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7

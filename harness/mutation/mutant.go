@@ -23,7 +23,7 @@ type Mutant struct {
 	Nemesis   string `json:"nemesis"`  // the faults that trigger it
 	// optional faults under which the same workload must not trigger the bug
 	Unseen string `json:"unseen,omitempty"`
-	Gate   bool   `json:"gate,omitempty"`   // every CI run tests it
+	Gate   bool   `json:"gate,omitempty"`   // CI tests it
 	Docker bool   `json:"docker,omitempty"` // tested in containers, too
 	Edits  []Edit `json:"edits"`
 }

@@ -3,7 +3,20 @@
 # Tests the seeded bugs in simulation, and then in containers unless CLUSTER is sim.
 . internal/make/common.sh
 
-bin/cartwheel mutants --gate --cluster sim "$@"
+# sample prints one bug of --gate for each checker. Each commit gets the next ones.
+sample() {
+	awk -v turn="$(git rev-list --count HEAD)" '
+		$1 == "id:" { id = $2 }
+		$1 == "checker:" { checker = $2 }
+		$0 == "gate: yes" { bugs[checker, count[checker]++] = id }
+		END { for (checker in count) print bugs[checker, turn % count[checker]] }
+	' harness/mutation/catalogue/*
+}
+
+bugs=--gate
+[ -z "${SHORT:-}" ] || bugs=$(sample)
+# shellcheck disable=SC2086 # one argument for each bug
+bin/cartwheel mutants $bugs --cluster sim "$@"
 [ "${CLUSTER:-}" != sim ] || exit 0
 if [ "${CLUSTER:-}" != docker ] && ! bin/cartwheel doctor >/dev/null 2>&1; then
 	echo "no Docker Engine answers: the mutants were tested in simulation only"

@@ -4,8 +4,8 @@
 . internal/make/common.sh
 
 # Packages whose tests do whole runs and commands, or compile the Kubernetes client.
-long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest ./harness/cmd/cartwheel
-	./harness/cluster/k8s/..."
+commands="./harness/cmd/cartwheel ./harness/cluster/k8s/..."
+long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest $commands"
 # Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
 # no goroutine, and whole simulated runs, whose parts are tested with it (store/node,
 # harness/cluster/sim, harness/runner, and "make test-ties").
@@ -13,7 +13,7 @@ no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./st
 	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
 	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... ./internal/checker/property $long"
 # Packages that "make test" leaves to "make test-race".
-slow="$long ./harness/compat ./harness/bridge/rules ./store/cmd/..."
+slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
 simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
 	./harness/lab/... ./harness/mutation/... ./internal/checker/property ./harness/runner
@@ -23,6 +23,16 @@ all_except() {
 	local excluded
 	excluded=$(go list "$@") || return
 	go list ./... | grep -vxF "$excluded"
+}
+
+# concurrent prints those of the given packages whose code starts goroutines.
+concurrent() {
+	local package
+	for package; do
+		if grep -qE --exclude='*_test.go' '^[[:space:]]+go |\.Go\(' ".${package#cartwheel}"/*.go; then
+			echo "$package"
+		fi
+	done
 }
 
 # short runs the short tests of packages. After ten silent seconds it says how many are done.
@@ -57,11 +67,17 @@ unit)
 sim) short $simulated ;;
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
-	packages=$(all_except $no_race)
+	if [ -n "${SHORT:-}" ]; then
+		plain="$slow ./harness/mutation"
+		packages=$(all_except $no_race $plain)
+		packages="-short $(concurrent $packages)"
+	else
+		plain=$long packages=$(all_except $no_race)
+	fi
 	status=0
-	go test ${2:-} -timeout 15m $packages || status=$?
 	use_image_flags
-	go test -timeout 15m $long || status=$?
+	CGO_ENABLED=${2:+1} go test ${2:-} -vet=off -timeout 15m $packages || status=$?
+	go test -vet=off -timeout 15m $plain || status=$?
 	exit $status
 	;;
 golden)

@@ -60,6 +60,9 @@ func ownedBy(t *testing.T, pid int) (left inventory) {
 // running cluster alone.
 func TestCleanRemovesCommandsKilledAtRandomTimes(t *testing.T) {
 	needEngine(t)
+	if testing.Short() {
+		t.Skip("SKIPPED: starts and kills many runs")
+	}
 	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	cartwheel, suite := commandsOf(t)
 	beside := newBystander(t)

@@ -175,6 +175,9 @@ func (b bystander) unharmed(t *testing.T) {
 // leave, and must not affect another running cluster.
 func TestCleanRemovesRunsKilledAtRandomTimes(t *testing.T) {
 	needEngine(t)
+	if testing.Short() {
+		t.Skip("SKIPPED: starts and kills many runs")
+	}
 	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	beside := newBystander(t)
 	seed := rand.Uint64()

@@ -41,7 +41,7 @@ and faults in simulation. Only code that this search reaches is mutated.
 
 Exit codes: 0 every bug was found and the control is valid, 1 a bug was not found or the control is
 invalid, 2 the control has no verdict.`,
-		Example: `  cartwheel mutants --gate                      # the bugs that every CI run tests
+		Example: `  cartwheel mutants --gate                      # the bugs that CI tests
   cartwheel mutants M48 M14 --budget 20x60s
   cartwheel mutants --cluster docker
   cartwheel mutants --control 1000 --document docs/dev/DETECTION.md
@@ -87,7 +87,7 @@ invalid, 2 the control has no verdict.`,
 		"with --random: CPU time for the search of each bug")
 	f.BoolVar(&random.UnitTests, "unit-tests", false,
 		"with --random: also show which of the bugs the store's unit tests find")
-	f.BoolVar(&gate, "gate", false, "only the bugs that every CI run tests")
+	f.BoolVar(&gate, "gate", false, "only the bugs that CI tests")
 	f.StringVar(&results, "results", "results", "folder for results")
 	f.StringVar(&resume, "resume", "", "resume the interrupted campaign in this folder")
 	f.StringVar(&document, "document", "",
