@@ -227,7 +227,7 @@ var layers = map[string][]string{
 	"harness/target/swift":        {"harness", "harness/target/httpjson", "internal/target/login"},
 	"harness/target/tarantool":    {"harness", "internal/target/login"},
 	"harness/target/k2v":          {"harness", "internal/target/login"},
-	"harness/target/httpjson":     {"harness"},
+	"harness/target/httpjson":     {"harness", "internal/target/login"},
 	"harness/target/weaviate":     {"harness", "harness/target/httpjson", "internal/target/login"},
 	"harness/target/alternator":   {"harness", "harness/target/httpjson", "internal/target/login"},
 	"harness/target/cql":          {"harness", "internal/target/login"},

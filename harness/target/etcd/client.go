@@ -39,7 +39,7 @@ type Options struct {
 // Open is [New] with a login.
 func Open(o Options) harness.Client {
 	return &client{
-		http: &http.Client{Transport: transport(o.Login.Transport(), o.Address, o.Login)},
+		http: login.Client(transport(o.Login.Transport(), o.Address, o.Login)),
 		url:  "http://" + o.Address + "/v3/", counts: o.Workload == "counter",
 		serializable: o.Serializable,
 	}

@@ -12,6 +12,7 @@ import (
 	"net/http/httptrace"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 const (
@@ -31,12 +32,7 @@ func New(address string, transport http.RoundTripper) *Node {
 	if transport == nil {
 		transport = &http.Transport{MaxConnsPerHost: 1, DisableCompression: true}
 	}
-	return &Node{address, &http.Client{
-		Transport: transport,
-		CheckRedirect: func(*http.Request, []*http.Request) error {
-			return http.ErrUseLastResponse
-		},
-	}}
+	return &Node{address, login.Client(transport)}
 }
 
 // Close closes the connection.

@@ -57,7 +57,7 @@ func New(o Options) harness.Client {
 	signed := func(*http.Request, string) error { return nil } // see [client.request]
 	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{Add: signed})
 	return &client{
-		http: &http.Client{Transport: o.Transport}, bucket: "http://" + o.Address + "/" + Bucket,
+		http: login.Client(o.Transport), bucket: "http://" + o.Address + "/" + Bucket,
 		region: o.Region, signer: v4.NewSigner(), key: key,
 	}
 }

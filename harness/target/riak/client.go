@@ -54,7 +54,7 @@ func New(o Options) harness.Client {
 		path = "/types/" + escaped(kind) + path
 	}
 	return &client{
-		http: &http.Client{Transport: o.Transport}, keys: "http://" + o.Address + path,
+		http: login.Client(o.Transport), keys: "http://" + o.Address + path,
 		strict: o.Strict,
 	}
 }

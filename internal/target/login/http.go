@@ -20,6 +20,14 @@ func (l Login) Transport() *http.Transport {
 	return &http.Transport{MaxConnsPerHost: 1, DisableCompression: true, DialContext: l.Dial}
 }
 
+// Client returns a client that follows no redirect. A redirect would take credentials to another
+// host, and the history would name a node that did not serve the request.
+func Client(t http.RoundTripper) *http.Client {
+	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse
+	}}
+}
+
 // A Scheme says how a store takes credentials over HTTP.
 type Scheme struct {
 	// Add puts the credentials into a request. token is the login's own, or that of a session.
@@ -31,7 +39,7 @@ type Scheme struct {
 
 // HTTP returns a transport that adds the credentials to the requests of base, by default
 // [Login.Transport]. The statuses 401 and 403 become definite errors. Only after a 401 for a
-// session, which may have expired, it logs in and sends the request again.
+// session, which may have expired, it logs in and sends the request again. Use it with [Client].
 func (l Login) HTTP(base http.RoundTripper, s Scheme) http.RoundTripper {
 	if base == nil {
 		base = l.Transport()
@@ -72,7 +80,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		_ = Refusal(response) // frees the connection
 	}
-	token, err := t.scheme.Open(r.Context(), &http.Client{Transport: t.base})
+	token, err := t.scheme.Open(r.Context(), Client(t.base))
 	if err != nil {
 		return nil, harness.NotDone(fmt.Errorf("log in: %w", err))
 	}
