@@ -18,6 +18,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/fault/tracer"
 )
 
 // In a run with power loss, a node's data volume is ext4 on a loop device. One more container of
@@ -237,27 +238,28 @@ func (c *Cluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32,
 		cut.ManualRepair = true
 		return cut, err
 	}
-	restore := c.slowSyncs(ctx, n)
+	release := c.holdSyncs(ctx, n)
 	cut, err = c.cutPower(ctx, n, seed)
-	return cut, errors.Join(err, restore())
+	return cut, errors.Join(err, release())
 }
 
-// slowSyncs slows a node's disk down, and waits for the store to run into that. A freeze lets a
-// running sync finish, so a store that syncs each write would never have one to tear. The power
-// loss is valid without the delay, so it is left out if the store cannot be traced now.
-func (c *Cluster) slowSyncs(ctx context.Context, n harness.NodeID) (restore func() error) {
-	const delay = 200 * time.Millisecond
-	free := false
-	if err := c.on(ctx, "inspect the disk of", n, func(_ *running, p *pod) error {
-		free = p.fault == harness.DiskFault{} && !p.files.undoable
-		return nil
-	}); err != nil || !free {
+// holdSyncs keeps a node's threads before their syncs, and gives the store time to reach one. A
+// freeze lets a running sync finish, so a store that syncs each write would never have one to tear.
+// A delay would not do: with cgroup v2, a frozen thread that the tracer resumes still makes its
+// call. The power loss is valid without this, so it is left out if the store cannot be traced now.
+func (c *Cluster) holdSyncs(ctx context.Context, n harness.NodeID) (release func() error) {
+	ask := func(op string) error {
+		r, p, err := c.pod(n)
+		if err == nil {
+			_, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: op})
+		}
+		return err
+	}
+	if c.refusesTracing() != nil || ask(tracer.HoldSyncs) != nil {
 		return func() error { return nil }
 	}
-	if c.Disturb(ctx, n, harness.DiskFault{Slow: delay}) == nil {
-		_ = pause(ctx, delay) // the power loss reports the end of ctx
-	}
-	return func() error { return c.Undisturb(ctx, n) }
+	_ = pause(ctx, 200*time.Millisecond) // the power loss reports the end of ctx
+	return func() error { return wrap(ask(tracer.ReleaseSyncs), "release the syncs of %s", n) }
 }
 
 func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32,

@@ -24,8 +24,6 @@ const (
 	// Without symbols, the thread is held that makes one of the next callsMax system calls.
 	callsMax  = 300
 	passedMax = 200 // points that are reported
-	// clearLimit is how long threads may take to stop after their breakpoints were removed.
-	clearLimit = 3 * time.Second
 )
 
 // An aim is the wait for a thread to reach a point.
@@ -204,21 +202,8 @@ func (s *server) release() {
 		for _, t := range s.threads {
 			t.unclear = t.delayed.IsZero() && unix.PtraceInterrupt(t.id) == nil
 		}
-		for end := time.Now().Add(clearLimit); s.anyUnclear() && time.Now().Before(end); {
-			if !s.reap() {
-				time.Sleep(200 * time.Microsecond)
-			}
-		}
+		s.reapWhile(func(t *thread) bool { return t.unclear })
 		a.breakpoints.close()
 	}
 	s.aim = nil
-}
-
-func (s *server) anyUnclear() bool {
-	for _, t := range s.threads {
-		if t.unclear {
-			return true
-		}
-	}
-	return false
 }

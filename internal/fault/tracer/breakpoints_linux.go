@@ -151,9 +151,3 @@ func processOf(tid int) int {
 	pid, _ := strconv.Atoi(procfs.Status(tid, "Tgid"))
 	return pid
 }
-
-// trapPending reports whether a thread has a SIGTRAP that it has not yet stopped for.
-func trapPending(tid int) bool {
-	pending, _ := strconv.ParseUint(procfs.Status(tid, "SigPnd"), 16, 64)
-	return pending&(1<<(unix.SIGTRAP-1)) != 0
-}

@@ -142,10 +142,16 @@ func (s *server) atCall(t *thread) {
 		if ok && s.disturb(t, c) || s.enter(t, c, ok) {
 			return
 		}
+		if s.holding && c.data && c.class == harness.CallSync {
+			t.delayed = time.Now()
+			return
+		}
 	case unix.PTRACE_SYSCALL_INFO_EXIT:
 		if t.fails != 0 {
 			_ = failCall(t.id, t.fails) // fails only if the thread has been killed
 			t.fails = 0
+		} else if -info.number == uint64(unix.EINTR) && procfs.RestartCall(t.id) {
+			_ = unix.PtraceInterrupt(t.id) // the same
 		} else if made != nil && int64(info.number) >= 0 && s.leave(t, *made) {
 			return
 		}

@@ -13,6 +13,11 @@ const (
 	Aim     = "aim"     // hold the first thread that reaches Point
 	Release = "release" // end that
 	Look    = "look"    // change nothing
+
+	// HoldSyncs keeps threads before their syncs of data files, and before the calls that Disk
+	// delays, until ReleaseSyncs or until the processes have ended.
+	HoldSyncs    = "hold-syncs"
+	ReleaseSyncs = "release-syncs"
 )
 
 // A Request is a line of JSON for [Serve].

@@ -59,6 +59,7 @@ type server struct {
 	threads map[int]*thread // by id
 	dir     string
 	disk    harness.DiskFault
+	holding bool // see HoldSyncs
 	hits    uint64
 	aim     *aim     // nil if there is none
 	symbols *symbols // of the last program, which are slow to read
@@ -67,10 +68,11 @@ type server struct {
 // trace serves requests, beginning with q, until no fault is left. It returns the last reply.
 func (s *server) trace(ctx context.Context, q Request) (Reply, error) {
 	s.threads = map[int]*thread{}
+	defer s.prepareDetach()
 	defer s.release()
 	for {
 		reply := s.answer(q)
-		if s.aim == nil && s.disk == (harness.DiskFault{}) {
+		if s.aim == nil && !s.disturbs() {
 			return reply, nil
 		}
 		if err := s.replies.Encode(reply); err != nil {
@@ -82,6 +84,8 @@ func (s *server) trace(ctx context.Context, q Request) (Reply, error) {
 		}
 	}
 }
+
+func (s *server) disturbs() bool { return s.holding || s.disk != harness.DiskFault{} }
 
 // await handles the traced threads until the next request.
 func (s *server) await(ctx context.Context) (Request, bool) {
@@ -111,7 +115,7 @@ func (s *server) tick(now time.Time) time.Duration {
 	for _, t := range s.threads {
 		if wait := t.delayed.Sub(now); wait > 0 {
 			next = min(next, wait)
-		} else if !t.delayed.IsZero() {
+		} else if !t.delayed.IsZero() && !s.holding {
 			t.delayed = time.Time{}
 			s.resume(t, 0)
 		}
@@ -129,6 +133,11 @@ func (s *server) answer(q Request) (r Reply) {
 		}
 	case Heal:
 		r.Hits, s.hits, s.disk = s.hits, 0, harness.DiskFault{}
+	case HoldSyncs:
+		s.dir, err = q.Dir, s.attach(q.root())
+		s.holding = err == nil
+	case ReleaseSyncs:
+		s.holding = false
 	case Aim:
 		s.release()
 		if err = s.takeAim(q); err != nil {

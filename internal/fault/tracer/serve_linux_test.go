@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -50,6 +51,12 @@ func runStore(dir string) {
 		case "load":
 			_, err := os.ReadFile(filepath.Join(dir, "state"))
 			fmt.Println(err)
+		case "poll":
+			busy.Go(func() { pollWithoutHandlers(-1) })
+		case "poll often":
+			busy.Go(func() { pollWithoutHandlers(1) })
+		case "segfault":
+			busy.Go(segfault)
 		case "spin":
 			for range 4 {
 				busy.Go(func() {
@@ -84,14 +91,17 @@ type child struct {
 	out *bufio.Scanner
 }
 
-func startChild(t *testing.T, role string) child {
+func startChild(t *testing.T, role string, attr *syscall.SysProcAttr) child {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	cmd := exec.CommandContext(ctx, os.Args[0])
+	cmd := exec.CommandContext(ctx, "/proc/self/exe")
 	cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"="+role), os.Stderr
+	cmd.SysProcAttr, cmd.Dir = attr, t.TempDir() // for a core dump
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
-	if err := cmd.Start(); err != nil {
+	if err := cmd.Start(); err != nil && attr != nil {
+		t.Skip("SKIPPED: no user namespaces here:", err)
+	} else if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -119,12 +129,14 @@ type traced struct {
 	dir           string
 }
 
-func startTraced(t *testing.T) traced {
+func startTraced(t *testing.T) traced { return startTracedWith(t, nil) }
+
+func startTracedWith(t *testing.T, attr *syscall.SysProcAttr) traced {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := traced{t, startChild(t, dir), startChild(t, "server"), dir}
+	s := traced{t, startChild(t, dir, attr), startChild(t, "server", nil), dir}
 	s.store.receive()
 	return s
 }
@@ -136,7 +148,7 @@ func (s traced) ask(q Request) (r Reply) {
 	if err := json.Unmarshal([]byte(s.server.call(string(line))), &r); err != nil {
 		s.Fatal(err)
 	}
-	if strings.Contains(r.Error, unix.EPERM.Error()) {
+	if strings.Contains(r.Error, unix.EPERM.Error()) && os.Getenv("CI") == "" {
 		s.Skip("SKIPPED: processes may not be traced here")
 	} else if r.Error != "" {
 		s.Fatal(r.Error)
@@ -295,5 +307,32 @@ func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
 		if got := ownFunctions(all, module); len(got) != want {
 			t.Errorf("module %q: got %v", module, got)
 		}
+	}
+}
+
+// awaitCall polls until a thread of the store is in a system call.
+func (s traced) awaitCall(number int) {
+	s.Helper()
+	for !slices.ContainsFunc(procfs.Numbered(procfs.File(s.store.Process.Pid, "task")),
+		func(tid int) bool {
+			call, _ := os.ReadFile(procfs.File(tid, "syscall"))
+			return strings.HasPrefix(string(call), fmt.Sprint(number, " "))
+		}) {
+		s.ask(Request{Op: Look}) // fails after the children's time limit
+	}
+}
+
+func TestHeldCallsWaitForTheirReleaseAndNotForATime(t *testing.T) {
+	for call, slow := range map[int]time.Duration{unix.SYS_FSYNC: 0, unix.SYS_WRITE: 1} {
+		s := startTraced(t)
+		s.ask(Request{Op: HoldSyncs})
+		s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Slow: slow}})
+		s.store.send("save")
+		for range 20 {
+			s.awaitCall(call)
+			s.expect(s.store.call("ping"), "alive")
+		}
+		s.ask(Request{Op: ReleaseSyncs})
+		s.expect(s.store.receive(), "<nil>")
 	}
 }

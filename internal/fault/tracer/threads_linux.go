@@ -5,6 +5,8 @@ package tracer
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,6 +28,7 @@ type thread struct {
 	// filter refuses a skipped call with an error of its own.
 	fails   unix.Errno
 	unclear bool // it may have reached a breakpoint that was removed since
+	leaving bool // it has to be interrupted once more before it is detached
 }
 
 // root returns the node's first process, or 0 if the node is dead.
@@ -134,7 +137,7 @@ func (s *server) forget(tid int) {
 		a.holds, a.Held = nil, false
 	}
 	if delete(s.threads, tid); len(s.threads) == 0 {
-		s.disk = harness.DiskFault{} // the next process must be able to start
+		s.disk, s.holding = harness.DiskFault{}, false // the next process must be able to start
 	}
 }
 
@@ -144,21 +147,83 @@ func (s *server) stopped(t *thread, sig unix.Signal, event int) {
 		if !t.met {
 			b.clearChild(t.id)
 		}
-		t.unclear = t.unclear && trapPending(t.id)
+		t.unclear = t.unclear && hasSignal(t.id, "SigPnd", unix.SIGTRAP)
 	}
 	t.met = true
+	// Any other stop cancels an interrupt.
+	t.leaving = t.leaving && event != unix.PTRACE_EVENT_STOP && unix.PtraceInterrupt(t.id) == nil
 	switch {
 	case sig == unix.SIGTRAP|0x80:
 		s.atCall(t)
 	case event == unix.PTRACE_EVENT_STOP && sig != unix.SIGTRAP: // it stays stopped, as by SIGSTOP
 		_, _, _ = unix.Syscall(unix.SYS_PTRACE, unix.PTRACE_LISTEN, uintptr(t.id), 0)
 	case event == unix.PTRACE_EVENT_STOP:
+		procfs.RestartCall(t.id)
 		s.resume(t, 0)
 	case event != 0:
 		s.created(t, event)
 		s.resume(t, 0)
-	case sig != unix.SIGTRAP || !s.atBreakpoint(t):
+	case sig == unix.SIGTRAP && s.atBreakpoint(t):
+	case crashes(t.id, sig):
+		// The first process of a container survives this while it is traced (force_sig_info_to_task
+		// in kernel/signal.c). Without a tracer, it repeats the instruction and dies.
+		_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_DETACH, uintptr(t.id), 0, uintptr(sig),
+			0, 0)
+		s.forget(t.id)
+	default:
+		procfs.RestartCall(t.id) // a traced thread is woken even by a signal that it ignores
 		s.resume(t, sig)
+	}
+}
+
+// crashes reports whether a thread has stopped for a signal that its own instruction has caused, and
+// that has no handler.
+func crashes(tid int, sig unix.Signal) bool {
+	switch sig {
+	case unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix.SIGFPE, unix.SIGTRAP:
+		var info unix.Siginfo
+		_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETSIGINFO, uintptr(tid), 0,
+			uintptr(unsafe.Pointer(&info)), 0, 0)
+		return errno == 0 && info.Code > 0 && !hasSignal(tid, "SigCgt", sig)
+	}
+	return false
+}
+
+// hasSignal reports whether a signal is in one of the sets in a thread's status.
+func hasSignal(tid int, set string, sig unix.Signal) bool {
+	bits, _ := strconv.ParseUint(procfs.Status(tid, set), 16, 64)
+	return bits&(1<<(sig-1)) != 0
+}
+
+// prepareDetach ends all disk faults, and lets the threads run without stops at their calls. A call
+// could fail with EINTR if its thread were detached at its entry, or before an interrupt has been
+// handled. Threads that are frozen or wait for the disk are not waited for.
+func (s *server) prepareDetach() {
+	s.disk, s.holding = harness.DiskFault{}, false
+	for _, t := range s.threads {
+		if t.leaving = unix.PtraceInterrupt(t.id) == nil; !t.delayed.IsZero() {
+			s.resume(t, 0)
+		}
+	}
+	s.reapWhile(func(t *thread) bool {
+		if !t.leaving {
+			return false
+		}
+		state := procfs.Status(t.id, "State")
+		return strings.HasPrefix(state, "R") || strings.HasPrefix(state, "t")
+	})
+}
+
+// stopLimit is how long threads may take to stop after an interrupt.
+const stopLimit = 3 * time.Second
+
+// reapWhile handles stops for as long as any thread is awaited, up to stopLimit.
+func (s *server) reapWhile(awaited func(*thread) bool) {
+	for end := time.Now().Add(stopLimit); time.Now().Before(end) &&
+		slices.ContainsFunc(slices.Collect(maps.Values(s.threads)), awaited); {
+		if !s.reap() {
+			time.Sleep(200 * time.Microsecond)
+		}
 	}
 }
 
@@ -182,7 +247,7 @@ func (s *server) created(t *thread, event int) {
 // resume lets a thread go on with a signal, or with none. It will stop at system calls only if a
 // fault needs that.
 func (s *server) resume(t *thread, sig unix.Signal) {
-	if s.disk != (harness.DiskFault{}) || s.aim.watchesCalls() || t.fails != 0 {
+	if s.disturbs() || s.aim.watchesCalls() || t.fails != 0 {
 		_ = unix.PtraceSyscall(t.id, int(sig)) // fails only if the thread has been killed
 	} else {
 		_ = unix.PtraceCont(t.id, int(sig))

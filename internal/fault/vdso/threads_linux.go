@@ -80,6 +80,7 @@ func whileStopped(list func() []int, do func([]thread) error) error {
 					t, err = readThread(tid)
 				}
 				if err == nil {
+					procfs.RestartCall(tid)
 					threads = append(threads, t)
 				} else if !procfs.Gone(err) {
 					return err

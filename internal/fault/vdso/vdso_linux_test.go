@@ -89,6 +89,9 @@ func newBench(t *testing.T) bench {
 	}
 	b := bench{t, newServer(im, "", child(t, "witness"))}
 	if err := procfs.OnOwnThread(func() error { return seize(b.witness.cmd.Process.Pid) }); err != nil {
+		if os.Getenv("CI") != "" {
+			t.Fatal(err)
+		}
 		t.Skip("SKIPPED: a process may not trace its child here:", err)
 	}
 	return b

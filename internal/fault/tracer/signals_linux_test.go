@@ -1,0 +1,78 @@
+//go:build amd64 || arm64
+
+package tracer
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/procfs"
+)
+
+// removeHandler takes a signal away from Go's runtime.
+func removeHandler(sig unix.Signal) {
+	var action [4]uint64
+	_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&action)),
+		0, 8, 0, 0)
+}
+
+// pollWithoutHandlers prints the error of an epoll_wait that no event ends.
+func pollWithoutHandlers(timeout int) {
+	runtime.LockOSThread()
+	removeHandler(unix.SIGURG)
+	poll, err := unix.EpollCreate1(0)
+	for fmt.Println(unix.Gettid()); err == nil; {
+		_, err = unix.EpollWait(poll, make([]unix.EpollEvent, 1), timeout)
+	}
+	fmt.Println(err)
+}
+
+func segfault() {
+	removeHandler(unix.SIGSEGV)
+	fmt.Println(*map[int]*int{}[0])
+}
+
+func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
+	if runtime.GOARCH != "amd64" {
+		t.Skip("SKIPPED: calls are restarted only on amd64")
+	}
+	s := startTraced(t)
+	var tid int
+	s.store.call("poll often")
+	if _, err := fmt.Sscan(s.store.call("poll"), &tid); err != nil {
+		t.Fatal(err)
+	}
+	slow := Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}}
+	for i := range 30 {
+		if s.ask(slow); i%2 == 0 {
+			s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+			_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGURG) // ignored by default
+			s.ask(Request{Op: Release})
+		}
+		s.ask(Request{Op: Heal})
+		s.expect(s.store.call("ping"), "alive")
+	}
+	for s.ask(slow); !strings.HasPrefix(procfs.Status(tid, "State"), "S"); {
+		s.ask(Request{Op: Look})
+	}
+	_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGWINCH)
+	s.expect(s.store.receive(), unix.EINTR.Error())
+}
+
+func TestATracedFirstProcessDiesOfASegmentationFault(t *testing.T) {
+	s := startTracedWith(t, &syscall.SysProcAttr{
+		Cloneflags:  unix.CLONE_NEWPID | unix.CLONE_NEWUSER,
+		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
+	})
+	s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.store.send("segfault")
+	s.expect(fmt.Sprint(s.store.Wait()), "segmentation fault")
+}
