@@ -192,7 +192,8 @@ func (r *Report) faults(k kernel) {
 	shapes := strings.Join(k.Shapes(), ", ")
 	if k.traces {
 		r.add("disk faults", Fine, strings.Join(inject.DiskFaults(k.traces), ", "), "")
-		r.add("crash points", Fine, "processes can be traced", "")
+		r.add("crash points", Fine, "processes can be traced; a run that does so starts a sidecar "+
+			"with the power of root on the engine's machine", "")
 	} else {
 		r.add("disk faults", Lacking, fmt.Sprintf("only %s, since ptrace is not allowed: %v",
 			strings.Join(inject.DiskFaults(k.traces), ", "), k.untraced),

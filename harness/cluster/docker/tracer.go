@@ -35,7 +35,9 @@ func (all *tracers) ask(ctx context.Context, p *plan, n harness.NodeID, node *po
 		all.aimed = map[harness.NodeID]*harness.Sighting{}
 	}
 	if all.of[n] == nil {
-		all.of[n] = inject.NewTracer(p.tracerOpener(n, all.image))
+		// The node's own PID namespace ends with each kill, and a start must be traced from its
+		// first instruction. The tracer finds the node by the id of its container.
+		all.of[n] = inject.NewTracer(p.tracerOpener(n, all.image, "host"))
 	}
 	t := all.of[n]
 	all.mu.Unlock()
@@ -56,13 +58,12 @@ func (all *tracers) close() {
 	}
 }
 
-// tracerOpener returns a function that starts a node's tracer, replacing the previous one. It is in
-// the PID namespace of the engine's machine, because the node's own ends with each kill, and a
-// start must be traced from its first instruction. It finds the node by the id of its container.
-func (p *plan) tracerOpener(n harness.NodeID, image func() string) inject.Opener {
+// tracerOpener returns a function that starts a node's tracer, replacing the previous one.
+func (p *plan) tracerOpener(n harness.NodeID, image func() string, pids container.PidMode,
+) inject.Opener {
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 		discard(ctx, p.cli, p.name(peer{node: n}, "tracer"))
-		id, err := p.create(ctx, peer{node: n}, "tracer", processSidecar(image(), "host", command))
+		id, err := p.create(ctx, peer{node: n}, "tracer", processSidecar(image(), pids, command))
 		if err != nil {
 			return nil, err
 		}
@@ -92,17 +93,28 @@ func processSidecar(image string, pids container.PidMode, command []string) reci
 	return r
 }
 
-// tryTracer returns nil if the engine allows the tracing of a running container.
+// tryTracer returns nil if the engine allows the tracing of a running container. A tracer has the
+// power of root on the machine, so its two rights are tried apart: one container may trace but sees
+// only that container, and one sees all processes but has no rights.
 func tryTracer(ctx context.Context, p *plan, image, of string) error {
-	all := tracers{image: func() string { return image }}
-	defer all.close()
-	tried := new(pod)
-	tried.storeID.Store(of)
-	_, err := all.ask(ctx, p, "n1", tried, tracer.Request{
-		Op: tracer.Disturb, Disk: harness.DiskFault{Full: true},
-	})
-	return err
+	t := inject.NewTracer(p.tracerOpener("n1", func() string { return image }, pidsOf(of)))
+	defer t.Close()
+	if _, err := t.Ask(ctx, tracer.Request{
+		Op: tracer.Disturb, Root: 1, Disk: harness.DiskFault{Full: true},
+	}); err != nil {
+		return err
+	}
+	r := p.toolbox("none")
+	r.config.User, r.host.CapAdd, r.host.Init = "65534:65534", nil, nil
+	r.host.PidMode, r.host.UsernsMode = "host", "host"
+	id, err := p.startAside(ctx, "n1", "finder", r)
+	if err == nil {
+		_, err = execute(ctx, p.cli, id, "", "sh", "-c", `grep -qs "$0" /proc/[0-9]*/cgroup`, of)
+	}
+	return wrap(err, "find a container's processes by their cgroup")
 }
+
+func pidsOf(id string) container.PidMode { return container.PidMode("container:" + id) }
 
 // refusesTracing says why threads cannot be held here, or returns nil.
 func (c *Cluster) refusesTracing() error {
