@@ -367,7 +367,13 @@ func TestFailedProbeSendIsNotABlockedLink(t *testing.T) {
 	}
 }
 
-func TestNodesCanBeFrozenBySignal(t *testing.T) {
+func TestNodesCanBeFrozenBySignal(t *testing.T) { freezeBySignal(t, harness.DiskFault{}) }
+
+func TestTracedNodesCanBeFrozenBySignal(t *testing.T) {
+	freezeBySignal(t, harness.DiskFault{Slow: time.Millisecond})
+}
+
+func freezeBySignal(t *testing.T, disk harness.DiskFault) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 1
@@ -376,10 +382,12 @@ func TestNodesCanBeFrozenBySignal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.stopped.Store(true) // as Pause does if the engine cannot pause
-	if err := settle(t.Context(), r.cli, p, true, func() error {
-		return r.cli.ContainerKill(t.Context(), p.store(), "SIGSTOP")
-	}); err != nil {
+	if disk.Slow > 0 {
+		if err := c.Disturb(t.Context(), "n1", disk); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := p.stop(t.Context(), r.cli); err != nil { // as Pause does if the engine cannot pause
 		t.Fatal(err)
 	}
 	if frozen, err := c.Paused(t.Context(), "n1"); err != nil || !frozen {

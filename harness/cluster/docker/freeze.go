@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,15 +23,8 @@ const pauseAttempts = 4
 // stays up. Pausing a dead store is an error.
 func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "pause", n, func(r *running, p *pod) error {
-		// A signal from outside the container also stops its PID 1.
-		stop := func() error {
-			p.stopped.Store(true)
-			return settle(ctx, r.cli, p, true, func() error {
-				return r.cli.ContainerKill(ctx, p.store(), "SIGSTOP")
-			})
-		}
 		if r.plan.mainAlone() {
-			return stop()
+			return p.stop(ctx, r.cli)
 		}
 		err := settle(ctx, r.cli, p, true, func() error {
 			return r.cli.ContainerPause(ctx, p.store())
@@ -38,7 +32,7 @@ func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 		if err == nil || ctx.Err() != nil || errors.Is(err, errDead) {
 			return err
 		}
-		if second := stop(); second != nil {
+		if second := p.stop(ctx, r.cli); second != nil {
 			return errors.Join(err, second)
 		}
 		c.opts.Logger.Warn("node frozen by signal, the engine cannot pause", "node", n, "err", err)
@@ -46,10 +40,24 @@ func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
+// stop freezes the store's main process with SIGSTOP, which from outside the container also stops
+// its PID 1. It sends the signal before it checks, because a traced process often seems stopped.
+func (p *pod) stop(ctx context.Context, cli *client.Client) error {
+	signal := func() error { return cli.ContainerKill(ctx, p.store(), "SIGSTOP") }
+	p.stopped.Store(true)
+	sent := signal()
+	return cmp.Or(settle(ctx, cli, p, true, signal), sent)
+}
+
 // Resume unfreezes the node's store. It returns once the store is observed to be running or dead.
 func (c *Cluster) Resume(ctx context.Context, n harness.NodeID) error {
 	return c.on(ctx, "resume", n, func(r *running, p *pod) error {
-		err := settle(ctx, r.cli, p, false, func() error { return p.thaw(ctx, r.cli) })
+		thaw := func() error { return p.thaw(ctx, r.cli) }
+		sent := thaw() // whatever the state is: a SIGSTOP may have yet to take effect
+		err := settle(ctx, r.cli, p, false, thaw)
+		if err == nil && p.stopped.Load() {
+			err = sent
+		}
 		if err != nil && !errors.Is(err, errDead) {
 			return err
 		}
@@ -70,9 +78,10 @@ func (p *pod) thaw(ctx context.Context, cli *client.Client) error {
 		}
 	}
 	if p.stopped.Load() {
-		return cli.ContainerKill(ctx, p.store(), "SIGCONT")
+		err = cli.ContainerKill(ctx, p.store(), "SIGCONT")
+		p.stopped.Store(err != nil)
 	}
-	return nil
+	return err
 }
 
 // Paused reports whether the node's store is frozen. A dead one is not.
@@ -135,11 +144,20 @@ func isFrozen(ctx context.Context, cli *client.Client, p *pod) (bool, error) {
 	if state.State.Paused || !p.stopped.Load() {
 		return state.State.Paused, nil
 	}
-	return stoppedBySignal(ctx, cli, p.store())
+	// A traced process may first finish a delayed call.
+	for attempt := 0; ; attempt++ {
+		stopped, err := stoppedBySignal(ctx, cli, p.store())
+		if stopped || err != nil || attempt == pauseAttempts {
+			return stopped, err
+		}
+		if err := pause(ctx, time.Duration(25<<attempt)*time.Millisecond); err != nil {
+			return false, err
+		}
+	}
 }
 
-// stoppedBySignal reports whether the main process of a container is stopped by a signal. Signals
-// sent through the engine reach only that process.
+// stoppedBySignal reports whether the main process of a container is stopped. Signals sent through
+// the engine reach only that process. A traced one shows any stop as "t" (ptrace(2)).
 func stoppedBySignal(ctx context.Context, cli *client.Client, id string) (bool, error) {
 	state, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
@@ -155,7 +173,7 @@ func stoppedBySignal(ctx context.Context, cli *client.Client, id string) (bool, 
 	}
 	main := strconv.Itoa(state.State.Pid)
 	return slices.ContainsFunc(top.Processes, func(p []string) bool {
-		return len(p) > max(pid, stat) && p[pid] == main && strings.HasPrefix(p[stat], "T")
+		return len(p) > max(pid, stat) && p[pid] == main && strings.IndexAny(p[stat], "Tt") == 0
 	}), nil
 }
 
