@@ -212,7 +212,7 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 	}
 }
 
-// A target file and a client are looked up in the run's original folder, and then in the current
+// A target file and a client are looked up in the current folder, and then in the run's original
 // one.
 func TestFilesOfAStoredRunAreFoundFromElsewhere(t *testing.T) {
 	const store = "name: mine\nport: 1\nprotocol: etcd\n"

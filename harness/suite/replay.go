@@ -134,6 +134,7 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	k.noteFiles(p, r.Hooks.Note)
 	k.program = r.Program
 	k.Cluster, k.Image = cmp.Or(r.Cluster, k.Cluster), cmp.Or(r.Image, k.Image)
 	k.Overlay = r.Overlay

@@ -30,6 +30,7 @@ type Round struct {
 // Run is like the function [Run].
 func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harness.Result, error) {
 	j := k.job()
+	j.FaultsUntil, j.OpsUntil = limits.FaultsUntil, limits.OpsUntil
 	if j.onKubernetes() || j.namesReference() {
 		return j.run(ctx, h)
 	}
@@ -37,9 +38,12 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 	if err != nil {
 		return engine.Failed(err)
 	}
+	return r.run(ctx, p)
+}
+
+func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
 	o, report := &p.Options, p.Options.Report
-	r.series.Keep, p.rounds = !j.external(), r
-	o.Series, o.FaultsUntil, o.OpsUntil = &r.series, limits.FaultsUntil, limits.OpsUntil
+	r.series.Keep, p.rounds, o.Series = !p.job.external(), r, &r.series
 	o.Report = func(dir string, res harness.Result, h []harness.Op) error {
 		if res.Verdict == harness.Valid {
 			return nil

@@ -39,7 +39,8 @@ func (j job) located() harness.Where {
 	switch {
 	case j.hasDefaultTarget():
 		w.Target = ""
-	case j.Client != "" || j.hasProgram() || local || j.byFile() && !filepath.IsAbs(j.Target):
+	case j.Client != "" || j.hasProgram() || local ||
+		j.byFile() && !filepath.IsAbs(j.RelativeTo(here()).Target):
 		w.Dir = cmp.Or(j.Dir, here())
 	}
 	return w
@@ -121,22 +122,54 @@ func testOf(p harness.Plan) (t engine.Test, err error) {
 	return t, err
 }
 
-// found locates the target file and programs of a stored run: in dir, the run's original working
-// directory, or else in the current one.
+// found locates the target file and programs of a stored run: in the current directory, which may
+// be another checkout, or else in dir, the run's original one.
 func (j job) found(dir string) (job, error) {
 	if dir == "" || dir == here() {
 		return j, j.findable()
 	}
-	relocated := j
-	relocated.Dir = dir
-	if relocated.findable() == nil {
-		return relocated, nil
-	}
-	if err := j.findable(); err != nil {
+	current, original := j, j
+	current.Test, original.Dir = j.RelativeTo(dir), dir
+	err := current.findable()
+	switch {
+	case (err != nil || current.needsFileOf(dir)) && original.findable() == nil:
+		return original, nil
+	case err != nil:
 		return j, fmt.Errorf("%w; it is not in %s, the run's original folder, either: "+
 			"run this command from the folder that has it", err, dir)
 	}
-	return j, nil
+	return current, nil
+}
+
+// needsFileOf reports whether a command or a setting names a file that is in dir, but not in the
+// current directory, as in "python3 client.py".
+func (j job) needsFileOf(dir string) bool {
+	names := []string{j.SSHConfig}
+	for _, line := range []string{j.Client, j.Workload, j.Ready, j.Quiescent} {
+		words, _ := bridge.Split(line) // an error is reported where the line is used
+		names = append(names, words...)
+	}
+	for _, setting := range j.Settings {
+		if name, path, _ := strings.Cut(setting, "="); login.IsFile(name) {
+			names = append(names, path)
+		}
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, there := os.Stat(filepath.Join(dir, name))
+		_, current := os.Stat(name)
+		return name != "" && there == nil && current != nil
+	})
+}
+
+// noteFiles says whose files a stored run gets, if it was made in another directory.
+func (j job) noteFiles(p harness.Plan, note func(string)) {
+	switch dir := p.Terms.Where.Dir; {
+	case note == nil || dir == "" || dir == here():
+	case j.Dir == "":
+		note(fmt.Sprintf("using the files of %s; the run was made in %s", here(), dir))
+	default:
+		note(fmt.Sprintf("using the files of %s, because the current folder lacks them", dir))
+	}
 }
 
 // findable returns nil if the file that describes the store and the user's programs are there.

@@ -113,7 +113,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	r.Options = runner.Options{
 		Suite: t.Name, Seed: t.Seed, Workload: w, Nemesis: nemesis, Schedule: faults,
 		Concurrency: t.Concurrency, Time: t.Time, Rate: t.Rate, Mutant: t.Mutant,
-		Control:    t.Control,
+		Control: t.Control, FaultsUntil: t.FaultsUntil, OpsUntil: t.OpsUntil,
 		StartLimit: pace.Startup, ReadyLimit: pace.Startup, OpTimeout: pace.Timeout,
 		ConvergeLimit: pace.Settle, Recovery: info.Recovery,
 		Dir: env.Results, Keep: env.Keep, Mask: env.Secrets.Mask,

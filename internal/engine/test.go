@@ -53,6 +53,9 @@ type Test struct {
 	// the mean length of a fault, and of the time from the store's recovery to the next fault
 	FaultTime time.Duration `json:"fault_time,omitempty"`
 	GapTime   time.Duration `json:"gap_time,omitempty"`
+	// limits that a hunt gives its runs, see runner.Options
+	FaultsUntil time.Duration `json:"faults_until,omitempty"`
+	OpsUntil    int           `json:"ops_until,omitempty"`
 
 	Seed uint64 `json:"seed"`
 	// of the load; default 30s, or more for a store that notices faults late
@@ -114,6 +117,8 @@ func (t Test) validate(s Info, running int) error {
 	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
 	p.Need(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)
 	p.Need(t.GapTime >= 0, "--gap-time %v: must be positive", t.GapTime)
+	p.Need(t.FaultsUntil >= 0, "--faults-until %v: must be positive", t.FaultsUntil)
+	p.Need(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
 	p.Need(t.Nodes >= max(1, s.Least),
 		"%d nodes: the store keeps %d replicas of each key, so there must be at least as many",
 		t.Nodes, max(1, s.Least))

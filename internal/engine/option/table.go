@@ -55,6 +55,14 @@ var Table = []Option{
 		Usage: "mean time from the store's recovery to the next fault of a kind (default 3s)",
 	},
 	{
+		Name: "faults-until", Field: "FaultsUntil", Group: Load,
+		Usage: "begin no further fault after this time, as in the runs of a hunt",
+	},
+	{
+		Name: "ops-until", Field: "OpsUntil", Group: Load,
+		Usage: "after so many operations begin no further fault, and slow down to 100 a second",
+	},
+	{
 		Name: "cluster", Field: "Cluster", Group: Store, In: Compare, Default: "docker",
 		Usage: "where the nodes run: docker, sim, sim-grpc, sim-ties, k8s; only the reference " +
 			"store can be simulated",
