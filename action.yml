@@ -14,8 +14,8 @@ inputs:
       uses the compose file unless the arguments have --target or --compose
     default: compose
   compose-file:
-    description: where the nodes are described
-    default: compose.yaml
+    description: where the nodes are described, if not in the files that Compose finds by itself
+    default: ""
   service:
     description: the service whose containers are the nodes, if others are no nodes
     default: ""
@@ -46,6 +46,7 @@ runs:
         COMPOSE_PROJECT_NAME: cartwheel-test
         SETUP: ${{ inputs.setup }}
       run: |
+        [ -n "$COMPOSE_FILE" ] || unset COMPOSE_FILE
         # --wait would fail on a container that ends with status 0 (docker/compose#10596).
         # The test itself waits until nodes without a health check serve.
         docker compose up --detach
@@ -79,7 +80,7 @@ runs:
         done < <(xargs printf '%s\n' <<<"$ARGUMENTS")
         nodes=(--attach "cartwheel-test${SERVICE:+/$SERVICE}")
         if [ "$START" = cartwheel ]; then
-          nodes=(--compose "$FILE")
+          nodes=(--compose "${FILE:-.}")
           if [[ " ${arguments[*]}" =~ \ --(target|compose)[\ =] ]]; then nodes=(); fi
           if [ -n "$SERVICE" ]; then nodes+=(--service "$SERVICE"); fi
         fi
@@ -98,7 +99,9 @@ runs:
       env:
         COMPOSE_FILE: ${{ inputs.compose-file }}
         COMPOSE_PROJECT_NAME: cartwheel-test
-      run: docker compose down --volumes
+      run: |
+        [ -n "$COMPOSE_FILE" ] || unset COMPOSE_FILE
+        docker compose down --volumes
     - uses: actions/upload-artifact@v7
       if: always()
       with:

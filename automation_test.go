@@ -181,6 +181,19 @@ func TestActionSearchesNewSeedsIfItHasABudget(t *testing.T) {
 	}
 }
 
+func TestActionLeavesTheChoiceOfFilesToCompose(t *testing.T) {
+	out, _ := runStep(t, "test the store", "cartwheel", `echo "$@"`, "START=cartwheel", "FILE=")
+	if !strings.HasPrefix(out, "test --compose . ") {
+		t.Errorf("got %s", out)
+	}
+	for _, step := range []string{"start the nodes", "stop the nodes"} {
+		out, _ := runStep(t, step, "docker", `echo "${COMPOSE_FILE-unset}" >&2`, "COMPOSE_FILE=")
+		if !strings.HasPrefix(out, "unset") {
+			t.Errorf("%s: COMPOSE_FILE is %q", step, out)
+		}
+	}
+}
+
 func TestActionWaitsForSetupAndFailsOnlyOnErrors(t *testing.T) {
 	// The status texts are those of State.String in the Docker Engine.
 	const docker = `case "$*" in

@@ -4,8 +4,8 @@ name: [[.Name]]
 promises: eventual         # or linearizable, session, siblings, lww
 client: ./client.py        # change its do() so that it calls the store
 [[if .Compose]]
-# Each run starts a private copy of this cluster.
-compose: [[.Compose]]
+# Each run starts a private copy of the cluster in [[.Compose]] and its override file.
+compose: .
 # port: 8001               # the port for clients, if the nodes have several
 # data: /data              # the data directory, if they have no volume or several
 [[else]]

@@ -1,4 +1,6 @@
 # Searches the store for an hour each night, with all workloads and faults that it supports.
+# That takes over 1,800 runner minutes a month; GitHub's free plan has 2,000 for all private
+# repositories together. To use fewer, lower the budget, or run weekly: "17 2 * * 0".
 name: cartwheel
 on:
   schedule:
