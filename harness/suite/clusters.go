@@ -109,6 +109,13 @@ func (p prepared) storeImage(ctx context.Context) (string, error) {
 	return p.store.Pods.Image(ctx, docker.Build{Overlay: p.Test.Overlay, Logger: p.hooks.Logger})
 }
 
+func (p prepared) hostImage(ctx context.Context) (string, error) {
+	if there, err := docker.HasHostImage(ctx, ""); err == nil && !there {
+		p.Notef("building the image of the nodes' hosts: this happens once and takes a minute or a few")
+	}
+	return docker.HostImage(ctx, "", p.hooks.Logger)
+}
+
 // inDocker builds the store's image, unless one is given, and does the run in new containers.
 func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	k, h := p.Test, p.hooks
@@ -125,10 +132,7 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 			return engine.Failed(err)
 		}
 	}
-	if there, err := docker.HasHostImage(ctx, ""); err == nil && !there {
-		p.Notef("building the image of the nodes' hosts: this happens once and takes a minute or a few")
-	}
-	host, err := docker.HostImage(ctx, "", h.Logger)
+	host, err := p.hostImage(ctx)
 	if err != nil {
 		return engine.Failed(err)
 	}
@@ -142,6 +146,7 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	pods.Run, pods.Nodes, pods.Image, pods.HostImage = runName(), k.Nodes, image, host
 	pods.Capture, pods.Logger = k.Capture, h.Logger
 	if pods.Project != nil {
+		pods.Project.Note = p.maskedNote
 		for _, note := range pods.Project.Notes {
 			p.Notef("%s", note)
 		}
@@ -152,6 +157,9 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	cluster, err := docker.Pods(pods)
 	if err != nil {
 		return engine.Failed(err)
+	}
+	if pods.Project != nil {
+		return p.onProject(ctx, cluster)
 	}
 	return p.on(ctx, cluster, nil)
 }

@@ -1,11 +1,17 @@
 package suite
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/text/secret"
 )
 
 // composeFiles returns the paths of the job's compose files.
@@ -19,29 +25,91 @@ func (j job) composeFiles() (files []string) {
 	return files
 }
 
-// composed returns the store with the nodes of the job's compose files, if it has any.
+func isComposed(s target.Store) bool { return s.Pods != nil && s.Pods.Composed }
+
+// composed returns the store with the nodes of its compose files or the job's, if there are any.
+// Those of a target file are read again, because flags may resolve what was wrong with them.
 func (j job) composed(s target.Store) (_ target.Store, err error) {
-	switch alone := s.Nodes == 1; {
-	case len(j.Compose) == 0 && (len(j.Services)+len(j.Without) > 0 || j.Data != ""):
-		return s, errors.New("--service, --without and --data need --compose")
-	case len(j.Compose) == 0:
+	starts := len(j.Compose) > 0 || isComposed(s) && !j.external()
+	chooses := len(j.Services)+len(j.Without) > 0 || j.Data != ""
+	alone := s.Nodes == 1 && !isComposed(s)
+	switch _, version := target.Split(j.Target); {
+	case !starts && chooses:
+		return s, errors.New("--service, --without and --data are for nodes that the run starts from " +
+			"a compose file (--compose)")
+	case !starts && j.Port != 0 && len(j.Attach) == 0 && j.SSH == "":
+		return s, fmt.Errorf("port %d: it is for running containers (--attach), and for --ssh and "+
+			"--compose", j.Port)
+	case !starts:
+		return s, nil
 	case j.external() || j.Target == target.OwnName && j.Client == "":
 		return s, errors.New("--compose starts a third-party store: it cannot be combined with " +
 			"--attach, --ssh, --nodes-at or --target cartwheel")
-	default:
+	case j.Image+j.UpgradeFrom+version != "":
+		return s, errors.New("the compose file decides on images: leave out --image, --upgrade-from " +
+			"and the version of --target")
+	case j.Store == nil || chooses || j.Port != 0 || len(j.Compose) > 0 || s.Pods.Trial != nil:
 		s, err = s.WithCompose(target.Compose{
 			Files: j.composeFiles(), Services: j.Services, Without: j.Without, Port: j.Port,
 			Data: j.Data,
 		})
-		if err == nil && alone && s.Nodes > 1 && j.Model == "" {
-			err = fmt.Errorf("%s is described as one node: name the consistency model of these %d "+
-				"with --promises", s.Name, s.Nodes)
-		}
 	}
-	if err == nil && s.Pods != nil && s.Pods.Composed && !j.external() &&
-		(j.Image+j.UpgradeFrom != "" || j.Nodes != 0 && j.Nodes != s.Nodes) {
-		err = errors.New("the compose file decides on images and the number of nodes: " +
-			"leave out --image, --upgrade-from and --nodes")
+	switch {
+	case err != nil || s.Pods.Trial != nil: // the number of nodes is not known yet
+	case j.Nodes != 0 && j.Nodes != s.Nodes:
+		err = fmt.Errorf("the compose file has %d nodes: leave out --nodes", s.Nodes)
+	case alone && s.Nodes > 1 && j.Model == "":
+		err = fmt.Errorf("%s is described as one node: name the consistency model of these %d "+
+			"with --promises", s.Name, s.Nodes)
 	}
 	return s, err
+}
+
+// prepare is [job.resolve], after a trial start of a compose file that needs one.
+func (j job) prepare(ctx context.Context, h Hooks) (prepared, error) {
+	p, err := j.resolve(ctx, h)
+	if err != nil || j.external() || !isComposed(p.store) || p.store.Pods.Trial == nil {
+		return p, err
+	}
+	p.Notef("starting the services once, to see which of them listen and where they write " +
+		"(--service, --port and --data together skip this)")
+	host, err := p.hostImage(ctx)
+	if err != nil {
+		return p, err
+	}
+	err = p.store.Pods.Trial(ctx, p.Session, func(o *docker.Options) {
+		o.Run, o.HostImage, o.Logger, o.Project.Note = runName(), host, h.Logger, p.maskedNote
+	})
+	if err != nil {
+		return p, secret.Error(err, p.Env.Secrets.Mask)
+	}
+	silent := h
+	silent.Note = nil // its notes have been printed
+	if p, err = j.resolve(ctx, silent); err == nil {
+		p.hooks, p.Env.Note = h, h.Note
+	}
+	return p, err
+}
+
+func (p prepared) maskedNote(text string) { p.Notef("%s", p.Env.Secrets.Mask(text)) }
+
+// onProject executes the run on the copy of a compose project. Its volumes are empty, so it may
+// lack the schema of a built-in store. The commands of a user's target file are only printed.
+func (p prepared) onProject(ctx context.Context, c harness.Cluster) (harness.Result, error) {
+	if p.job.Store == nil && !p.job.byFile() {
+		p.CreateSchema = func(ctx context.Context) error {
+			script := []string{"sh", "-c", strings.Join(p.store.Prepare, "\n")}
+			output, status, err := p.job.shell(c).Exec(ctx, c.Nodes()[0], script)
+			if err == nil && status != 0 {
+				err = fmt.Errorf("exit status %d: %s", status, strings.TrimSpace(output))
+			}
+			return secret.Error(err, p.Env.Secrets.Mask)
+		}
+	}
+	res, err := p.on(ctx, c, p.store.Prepare)
+	if errors.As(err, new(*engine.NotReady)) && ctx.Err() == nil {
+		err = fmt.Errorf("%w\nIf that is not a node, or not its port for clients, use --service or "+
+			"--port", err)
+	}
+	return res, err
 }

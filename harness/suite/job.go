@@ -87,7 +87,7 @@ func (j job) describe() (s target.Store, err error) {
 		if j.byFile() && j.Dir != "" && !filepath.IsAbs(name) {
 			name = filepath.Join(j.Dir, name)
 		}
-		if s, err = target.Named(name); err != nil {
+		if s, err = target.Named(name); err != nil && !isComposed(s) { // see [job.composed]
 			return s, err
 		}
 	}
@@ -133,6 +133,8 @@ func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c h
 	err error,
 ) {
 	switch {
+	case j.external() && j.Image != "":
+		err = errors.New("--image is for nodes that the run starts: leave it out")
 	case j.SSH != "" || j.SSHConfig != "":
 		c, err = j.hosts(ctx, s.Port, log)
 	case len(j.Attach) > 0 && j.NodesAt != "":
@@ -141,6 +143,8 @@ func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c h
 		err = errors.New("running nodes are not simulated: leave --cluster out")
 	case j.AllowDamage != "" && (len(j.Attach) == 0 || j.attachesToPods()):
 		err = errors.New("--allow-damage is for Docker running containers (--attach)")
+	case j.NodesAt != "" && j.Capture != "":
+		err = errors.New("--capture needs containers: it cannot be combined with --nodes-at")
 	case j.pods != nil:
 		return j.pods, nil
 	case j.attachesToPods():

@@ -36,6 +36,8 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		},
 		"a quote or bracket is not closed": {NodesAt: "a=127.0.0.1:1", Client: "x 'y"},
 		"has no image to start":            {Client: "cat"},
+		"--image is for nodes that":        {NodesAt: "a=127.0.0.1:1", Target: "redis", Image: "x"},
+		"--capture needs containers":       {NodesAt: "a=127.0.0.1:1", Target: "redis", Capture: "all"},
 	} {
 		if err := Check(k); !errors.Is(err, ErrKnobs) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", k, err, want)

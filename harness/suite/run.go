@@ -41,7 +41,7 @@ func Check(k Knobs) (err error) {
 	if j := k.job(); j.onKubernetes() {
 		_, err = j.order(context.Background())
 	} else {
-		_, err = j.prepare(context.Background(), Hooks{})
+		_, err = j.resolve(context.Background(), Hooks{})
 	}
 	return err
 }
@@ -67,9 +67,9 @@ type prepared struct {
 	rounds *Rounds // nil for a run on its own
 }
 
-// prepare validates a job and resolves its names. In the resulting test, secrets are replaced by
+// resolve validates a job and resolves its names. In the resulting test, secrets are replaced by
 // references.
-func (j job) prepare(ctx context.Context, h Hooks) (p prepared, err error) {
+func (j job) resolve(ctx context.Context, h Hooks) (p prepared, err error) {
 	secrets, err := j.secrets()
 	if err := errors.Join(j.invalid, err); err != nil {
 		return p, err

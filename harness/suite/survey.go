@@ -53,9 +53,9 @@ type FaultChoice struct {
 	Only  bool // the kind must not be used without names
 }
 
-// Survey finds out which workloads and faults a target supports. It builds images, but starts no
-// node. The workload "all" stands for every supported one. Knobs.Nemesis limits the faults. Naming
-// an unsupported workload or fault is an error.
+// Survey finds out which workloads and faults a target supports. It builds images, and may start a
+// compose file as a trial. The workload "all" stands for every supported one. Knobs.Nemesis limits
+// the faults. Naming an unsupported workload or fault is an error.
 func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer, err error) {
 	j := k.job()
 	j.results = ""
@@ -115,7 +115,7 @@ func (j job) fitting(ctx context.Context, asked []string, traits map[string]Trai
 	}
 	check := func(workload string) error {
 		j.Workload, j.Nemesis = workload, engine.NoNemesis
-		p, err := j.prepare(ctx, Hooks{})
+		p, err := j.resolve(ctx, Hooks{})
 		if err == nil {
 			traits[workload] = Traits{p.Options.Workload.Adjustable, p.Options.Workload.Rest}
 		}

@@ -67,16 +67,20 @@ func (f *file) store(dir, version string) (Store, error) {
 		s.Protocol = protocols()[f.Protocol]
 		locateFiles(s.Settings, dir)
 	}
-	from, err := f.source(version)
-	from.locate(f, dir)
+	origin, err := f.source(version)
+	origin.locate(f, dir)
 	if err != nil {
 		return Store{}, err
 	}
 	if f.startable() {
-		s.Pods = &Pods{Image: from.build, Options: f.options, Version: from.version}
+		s.Pods = &Pods{Image: origin.build, Options: f.options, Version: origin.version}
 	}
 	if f.Compose != nil {
-		return s.composed(f.compose(dir), f)
+		for i, name := range f.Compose.Files {
+			f.Compose.Files[i] = from(dir, name)
+		}
+		s.project = f
+		return s.WithCompose(Compose{})
 	}
 	return s, nil
 }

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"go/build"
 	"maps"
 	"os"
@@ -54,13 +55,22 @@ func (p *project) UnmarshalText(path []byte) error {
 	return nil
 }
 
-// compose returns the file's compose project, with paths that begin at dir.
-func (f *file) compose(dir string) Compose {
-	p := f.Compose
-	c := Compose{Services: p.Services, Without: p.Without, Port: f.Port, Data: f.Data}
-	for _, name := range p.Files {
-		c.Files = append(c.Files, from(dir, name))
+// compose returns the file's compose project, with the changes that flags make.
+func (f *file) compose(c Compose) Compose {
+	c.Port, c.Data = cmp.Or(c.Port, f.Port), cmp.Or(c.Data, f.Data)
+	if len(c.Files) > 0 {
+		return c // they have other services
 	}
+	except := func(names, others []string) []string {
+		return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+			return slices.Contains(others, name)
+		})
+	}
+	if len(c.Services) == 0 {
+		c.Services = except(f.Compose.Services, c.Without)
+	}
+	c.Files = f.Compose.Files
+	c.Without = append(except(f.Compose.Without, c.Services), c.Without...)
 	return c
 }
 

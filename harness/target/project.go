@@ -5,6 +5,7 @@ package target
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -15,24 +16,45 @@ import (
 )
 
 // WithCompose returns the store with the nodes of a compose file, in place of its own. Like
-// [Store.Attached] it keeps the client, and has the settings for a stock configuration.
+// [Store.Attached] it keeps the client, and has the settings for a stock configuration. A store
+// that has a compose file already keeps all that c does not replace.
 func (s Store) WithCompose(c Compose) (Store, error) {
+	if len(c.Files) > 0 {
+		s = s.Attached()
+	}
+	f := *cmp.Or(s.project, &file{Damage: damage(s.Damage), Compose: &project{}})
+	c = f.compose(c)
+	f.Compose, f.Port, f.Data = &project{c.Files, c.Services, c.Without}, c.Port, c.Data
+	s.project = &f
 	s.Admin.Membership = Admin{}.Membership // the file does not say how a node joins
-	c.Port = cmp.Or(c.Port, s.Port)
-	return s.Attached().composed(c, &file{Damage: damage(s.Damage)})
-}
-
-// composed returns the store with the nodes of a compose file, and a target file's additions.
-func (s Store) composed(c Compose, f *file) (Store, error) {
+	s.Pods = &Pods{Composed: true}          // also after an error, which other options may avoid
+	if len(c.Files) == 0 {
+		return s, errors.New("no compose file is named")
+	}
+	if c.Port < 0 || c.Port > 65535 {
+		return s, fmt.Errorf("port %d: want 1 to 65535", c.Port)
+	}
 	if c.Data != "" && (!path.IsAbs(c.Data) || path.Clean(c.Data) == "/") {
 		return s, fmt.Errorf("data %q: want the absolute path of a directory in the container", c.Data)
 	}
-	loaded, err := compose.Load(context.Background(), compose.Options(c))
+	loaded, err := compose.Load(context.Background(), compose.Options{
+		Files: c.Files, Services: c.Services, Without: c.Without, Port: c.Port, Data: c.Data,
+		UsualPort: s.Port,
+	})
 	if err != nil {
 		return s, err
 	}
 	s.Name, s.Nodes, s.Variation.Sizes = cmp.Or(s.Name, loaded.Name), loaded.Nodes, nil
 	s.secrets.values = slices.Concat(s.secrets.values, loaded.Secrets)
+	options := func(r Run, project *docker.Project) docker.Options {
+		o := f.options(r)
+		if project != nil {
+			own, first := *project, project.Services[0]
+			own.Startup = r.Terms.Pace.Startup
+			o.Project, o.Image, o.Port, o.Data = &own, first.Config.Image, first.Port, first.Data
+		}
+		return o
+	}
 	var project *docker.Project
 	s.Pods = &Pods{
 		Composed: true, Exclusive: loaded.Fixed,
@@ -46,13 +68,27 @@ func (s Store) composed(c Compose, f *file) (Store, error) {
 			}
 			return project.Services[0].Config.Image, nil
 		},
-		Options: func(r Run) docker.Options {
-			o := f.options(r)
-			if o.Project = project; project != nil {
-				o.Port, o.Data = project.Services[0].Port, project.Services[0].Data
-			}
-			return o
-		},
+		Options: func(r Run) docker.Options { return options(r, project) },
+	}
+	if !loaded.InDoubt() {
+		return s, nil
+	}
+	s.Pods.Trial = func(ctx context.Context, r Run, complete func(*docker.Options)) error {
+		images, err := loaded.Images(ctx)
+		if err != nil {
+			return err
+		}
+		started := false
+		err = loaded.Try(images, func(p *docker.Project) (map[string]docker.Observation, error) {
+			o := options(r, p)
+			o.Nodes, started = loaded.Nodes, true
+			complete(&o)
+			return docker.Observe(ctx, o)
+		})
+		if err != nil && !started {
+			return engine.Invalidf("%w", err)
+		}
+		return err
 	}
 	return s, nil
 }

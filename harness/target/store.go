@@ -53,6 +53,7 @@ type Store struct {
 	Connect func(r Run) harness.Target
 
 	secrets fileSecrets
+	project *file // its compose files, and what a target file adds to them
 }
 
 // Trial returns a command line that tests the store, with the extra arguments args. name is the
@@ -114,6 +115,9 @@ type Pods struct {
 	Composed bool
 	// Exclusive is set if only one cluster can run at a time.
 	Exclusive bool
+	// Trial is set if the compose file leaves the nodes, their port or their data in doubt. It
+	// starts them once; a store that is read afterwards has the result.
+	Trial func(ctx context.Context, r Run, complete func(*docker.Options)) error
 }
 
 // Compose names compose files, and what cannot be inferred from them. See docs/COMPOSE.md.

@@ -31,7 +31,9 @@ type readinessWaiter struct {
 	giveUp func()
 	// one-time setup commands for externally managed nodes
 	prepare []string
-	started bool // the run has started the nodes
+	started bool         // the run has started the nodes
+	create  func() error // runs prepare; nil if the user must, or once it has succeeded
+	failed  error        // of create
 
 	missing time.Time // since when nodes have reported a missing schema
 	next    time.Time // when to print the next message
@@ -57,6 +59,12 @@ func (w *readinessWaiter) waiting(e *NotReady) {
 		w.missing = time.Time{}
 	case w.missing.IsZero():
 		w.missing = now
+	}
+	if w.create != nil && !w.missing.IsZero() {
+		if w.failed = w.create(); w.failed == nil {
+			w.note("created the schema that the client needs")
+			w.create, w.missing = nil, time.Time{}
+		}
 	}
 	switch {
 	case !errors.Is(e, harness.ErrLogin):
@@ -86,8 +94,14 @@ func (w *readinessWaiter) advice(startup time.Duration) (text string) {
 			"in docs/STORES.md."
 	}
 	if len(w.prepare) > 0 && (!w.gaveUp || !w.missing.IsZero()) {
-		text += "\nNodes that are already running must be prepared. Run this once, on one of them:\n  " +
-			strings.ReplaceAll(strings.Join(w.prepare, "\n"), "\n", "\n  ")
+		if w.failed != nil {
+			text += fmt.Sprintf("\nCreating the schema on the first node failed: %v", w.failed)
+		}
+		how := "Nodes that are already running must be prepared. Run this once, on one of them"
+		if w.started {
+			how = "If the schema is missing, add a service to the compose file that does this on a node"
+		}
+		text += "\n" + how + ":\n  " + strings.ReplaceAll(strings.Join(w.prepare, "\n"), "\n", "\n  ")
 	}
 	return text
 }

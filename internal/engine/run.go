@@ -43,6 +43,8 @@ type Run struct {
 	Env     Env
 	Session Session
 	Options runner.Options // without Cluster and Target
+	// CreateSchema is called while a node reports a missing table or bucket. It is optional.
+	CreateSchema func(context.Context) error
 
 	monitor *monitor.Options // for real nodes
 }
@@ -187,6 +189,13 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 	defer giveUp()
 	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, prepare: prepare}
 	waiter.started = r.Env.Running == nil
+	if r.CreateSchema != nil {
+		waiter.create = func() error {
+			ctx, cancel := context.WithTimeout(running, o.StartLimit)
+			defer cancel()
+			return r.CreateSchema(ctx)
+		}
+	}
 	session.Waiting = waiter.waiting
 	o.Cluster, o.Target = c, r.Env.Store.Connect(session)
 	o.Connect = func(earlier harness.Plan) harness.Target {

@@ -126,8 +126,6 @@ func (t Test) validate(s Info, running int) error {
 	for _, f := range TimeFlags(&t.Pace) {
 		p.Need(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
-	p.Need(t.Port == 0 || len(t.Attach)+len(t.Compose) > 0 || t.SSH != "",
-		"port %d: it is for running containers (--attach), and for --ssh and --compose", t.Port)
 	p.Need(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
 	p.Need(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a finite number, 0 or more", t.Rate)
 	p.Need(t.Capture == "" || !harness.Simulated(t.Cluster),

@@ -113,6 +113,10 @@ func obtain(ctx context.Context, cli *client.Client, ref string) error {
 	if there, err := hasImage(ctx, cli, ref); there || err != nil {
 		return err
 	}
+	return pullImage(ctx, cli, ref, "")
+}
+
+func pullImage(ctx context.Context, cli *client.Client, ref, platform string) error {
 	login, noLogin := registryAuth(ref) // a public image needs none, so this error can wait
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
@@ -122,7 +126,8 @@ func obtain(ctx context.Context, cli *client.Client, ref string) error {
 		cancel()
 	})
 	defer give.Stop()
-	progress, err := cli.ImagePull(ctx, ref, image.PullOptions{RegistryAuth: login})
+	progress, err := cli.ImagePull(ctx, ref,
+		image.PullOptions{RegistryAuth: login, Platform: platform})
 	if err == nil {
 		err = errors.Join(follow(progress, func() { give.Stop() }), progress.Close())
 	}

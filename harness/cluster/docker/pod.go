@@ -23,6 +23,7 @@ import (
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
 	"github.com/docker/go-connections/nat"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
@@ -71,6 +72,7 @@ type plan struct {
 	ulimits   []*container.Ulimit // of stores, see [openFiles]
 	unstarted bool                // start leaves the store's container stopped
 	onLoop    bool                // data volumes are on loop devices, see power.go
+	unchecked []string            // services whose health check cannot run
 }
 
 // A peer is a node and its address on the plan's network.
@@ -298,6 +300,8 @@ type recipe struct {
 	host   *container.HostConfig
 	net    *network.NetworkingConfig
 	name   string // default: derived from the run, the node and the role
+
+	platform *ocispec.Platform // default: the engine's
 }
 
 // exposed returns the ports to publish: the client port, and the admin port if there is one.
@@ -411,7 +415,7 @@ func (p *plan) create(ctx context.Context, self peer, role string, r recipe) (id
 	r.config.Labels = labels
 	r.config.Labels[labelNode], r.config.Labels[labelRole] = string(self.node), role
 	err = uninterrupted(ctx, func(ctx context.Context) error {
-		created, err := p.cli.ContainerCreate(ctx, r.config, r.host, r.net, nil,
+		created, err := p.cli.ContainerCreate(ctx, r.config, r.host, r.net, r.platform,
 			cmp.Or(r.name, p.name(self, role)))
 		id = created.ID
 		return err
@@ -471,12 +475,16 @@ func stillRuns(ctx context.Context, cli *client.Client, id string) error {
 	if state.State.Running {
 		return nil
 	}
+	return fmt.Errorf("%w with status %d; its output:\n%s", ErrEnded, state.State.ExitCode,
+		lastOutput(ctx, cli, id))
+}
+
+func lastOutput(ctx context.Context, cli *client.Client, id string) string {
 	var last bytes.Buffer
 	if err := copyLogs(ctx, cli, id, container.LogsOptions{Tail: lastLines}, &last); err != nil {
 		fmt.Fprintf(&last, "(no logs: %v)", err)
 	}
-	return fmt.Errorf("%w with status %d; its output:\n%s", ErrEnded, state.State.ExitCode,
-		last.String())
+	return last.String()
 }
 
 // copyLogs writes a container's standard output and standard error, interleaved. what can limit

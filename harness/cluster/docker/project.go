@@ -2,15 +2,13 @@ package docker
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/go-connections/nat"
 
 	"cartwheel/harness"
 )
@@ -22,6 +20,11 @@ type Project struct {
 	Subnet   netip.Prefix // needed for fixed addresses; default: a free one
 	NoData   error        // why the nodes' data directories are not known
 	Notes    []string     // what a user should know about this copy
+
+	Startup time.Duration     // limits the wait for the services; default 5 minutes
+	Note    func(text string) // reports what the start observes; optional
+
+	observed map[string]Observation // is filled if this is a trial, see [Observe]
 }
 
 // A Service is one container of a [Project].
@@ -32,6 +35,12 @@ type Service struct {
 	Restart bool           // it is started again if it fails while the cluster starts
 	Port    int            // of a node, for clients
 	Data    string         // a node's data directory; optional
+
+	// Guessed is set if it may not be a set-up container after all. The start does not wait for it
+	// once it listens or is idle.
+	Guessed  bool
+	Platform string         // OS/ARCH[/VARIANT] of its image; default: the engine's
+	Joins    harness.NodeID // the node whose network namespace it shares; optional
 
 	Config  container.Config // its health check is run on demand, and not by the engine
 	Host    container.HostConfig
@@ -103,7 +112,7 @@ func (p *plan) of(n harness.NodeID) *plan {
 // serviceConfig describes the container of a service, without its network.
 func (p *plan) serviceConfig(s *Service) recipe {
 	config, host := s.Config, s.Host
-	config.Env = slices.Clone(config.Env)
+	config.Env, config.Domainname = slices.Clone(config.Env), ""
 	config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
 	host.LogConfig = container.LogConfig{Type: "json-file"}
 	host.Mounts = slices.Clone(host.Mounts)
@@ -115,7 +124,7 @@ func (p *plan) serviceConfig(s *Service) recipe {
 		m.VolumeOptions.NoCopy = v.NoCopy
 		host.Mounts = append(host.Mounts, m)
 	}
-	return recipe{config: &config, host: &host}
+	return recipe{config: &config, host: &host, platform: parsePlatform(s.Platform)}
 }
 
 // asService replaces the recipe of a store's container by that of its service, if it has one.
@@ -136,6 +145,7 @@ func (p *plan) asService(self peer, r recipe) recipe {
 func (p *plan) named(s *Service, r recipe) recipe {
 	r.config.Hostname, r.host.NetworkMode = s.Aliases[0], container.NetworkMode(p.network)
 	r.host.ExtraHosts = slices.Concat(s.Network.ExtraHosts, r.host.ExtraHosts)
+	r.config.Domainname = s.Config.Domainname
 	r.host.DNS, r.host.DNSSearch = s.Network.DNS, s.Network.DNSSearch
 	r.host.DNSOptions, r.host.Sysctls = s.Network.DNSOptions, s.Network.Sysctls
 	address := p.opts.Project.address(p.within, s).String()
@@ -145,28 +155,4 @@ func (p *plan) named(s *Service, r recipe) recipe {
 		},
 	}}
 	return r
-}
-
-// ImageConfig returns the defaults of an image, and pulls it unless it is present.
-func ImageConfig(ctx context.Context, ref string) (c container.Config, err error) {
-	if err := Pull(ctx, ref); err != nil {
-		return c, err
-	}
-	cli, err := connect(ctx)
-	if err != nil {
-		return c, err
-	}
-	defer func() { _ = cli.Close() }()
-	found, err := cli.ImageInspect(ctx, ref)
-	if err != nil {
-		return c, fmt.Errorf("image %s: %w", ref, err)
-	}
-	if has := found.Config; has != nil {
-		c.Volumes, c.Healthcheck = has.Volumes, has.Healthcheck
-		c.ExposedPorts = nat.PortSet{}
-		for port := range has.ExposedPorts {
-			c.ExposedPorts[nat.Port(port)] = struct{}{}
-		}
-	}
-	return c, nil
 }

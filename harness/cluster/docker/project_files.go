@@ -2,6 +2,8 @@ package docker
 
 import (
 	"archive/tar"
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +12,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
@@ -23,32 +27,95 @@ type Copy struct {
 	Content string
 	Target  string
 	Hollow  string // a directory in the container that is copied without its contents
+
+	// Without a Source: the mode, by default 0444, and the owner. [fs.ModeDir] makes it a directory
+	// that the container's user can write.
+	Mode     fs.FileMode
+	UID, GID int
 }
 
-// copyInto makes the copies in a container, with the owners and modes of the originals.
+// A recipient is the user for whom copies are made. Docker Desktop shows a bind mount as owned by
+// whoever uses it, so files that work there may have any owner on this machine.
+type recipient struct {
+	uid int // of the container; with 0 the originals' owners are kept
+	// anyone may write directories, because root may start the store as another user
+	anyone bool
+}
+
+func (p *plan) recipientIn(ctx context.Context, id string) (recipient, error) {
+	c, err := p.cli.ContainerInspect(ctx, id)
+	if err != nil {
+		return recipient{}, err
+	}
+	user, _, _ := strings.Cut(c.Config.User, ":")
+	if user == "" || user == "root" || user == "0" {
+		info, err := p.cli.Info(ctx)
+		desktop := runtime.GOOS != "linux" || info.OperatingSystem == "Docker Desktop"
+		return recipient{anyone: desktop}, err
+	}
+	if uid, err := strconv.Atoi(user); err == nil {
+		return recipient{uid: uid}, nil
+	}
+	packed, _, err := p.cli.CopyFromContainer(ctx, id, "/etc/passwd")
+	if err != nil {
+		return recipient{}, fmt.Errorf("user %s: %w", user, err)
+	}
+	defer func() { _ = packed.Close() }()
+	archive := tar.NewReader(packed)
+	_, err = archive.Next()
+	for lines := bufio.NewScanner(archive); lines.Scan(); {
+		if fields := strings.Split(lines.Text(), ":"); len(fields) > 2 && fields[0] == user {
+			uid, err := strconv.Atoi(fields[2])
+			return recipient{uid: uid}, err
+		}
+	}
+	return recipient{}, err // the engine reports an unknown user when the container starts
+}
+
+func (r recipient) own(h *tar.Header) *tar.Header {
+	if h.Uid = cmp.Or(r.uid, h.Uid); r.anyone && h.Typeflag == tar.TypeDir {
+		h.Mode |= 0o777
+	}
+	return h
+}
+
+// copyInto makes the copies in a container.
 func (p *plan) copyInto(ctx context.Context, id string, copies []Copy) error {
 	if len(copies) == 0 {
 		return nil
+	}
+	to, err := p.recipientIn(ctx, id)
+	if err != nil {
+		return fmt.Errorf("copy files: %w", err)
 	}
 	r, w := io.Pipe()
 	var eg errgroup.Group
 	eg.Go(func() (err error) {
 		archive := tar.NewWriter(w)
 		for i := 0; i < len(copies) && err == nil; i++ {
-			err = copies[i].write(archive)
+			err = copies[i].write(archive, to)
 		}
 		if err == nil {
 			err = archive.Close()
 		}
 		return errors.Join(err, w.CloseWithError(err))
 	})
-	err := p.cli.CopyToContainer(ctx, id, "/", r, container.CopyToContainerOptions{})
+	err = p.cli.CopyToContainer(ctx, id, "/", r, container.CopyToContainerOptions{})
 	return wrap(errors.Join(err, r.Close(), eg.Wait()), "copy files")
 }
 
-func (c Copy) write(w *tar.Writer) error {
-	if c.Source == "" {
-		h := &tar.Header{Name: c.Target[1:], Mode: 0o444, Size: int64(len(c.Content))}
+func (c Copy) write(w *tar.Writer, to recipient) error {
+	h := &tar.Header{
+		Name: c.Target[1:], Mode: int64(cmp.Or(c.Mode.Perm(), 0o444)), Uid: c.UID, Gid: c.GID,
+		Size: int64(len(c.Content)),
+	}
+	switch {
+	case c.Mode.IsDir() && to == recipient{}:
+		return nil // it keeps the owner that it has in the image
+	case c.Mode.IsDir():
+		h.Typeflag = tar.TypeDir
+		return w.WriteHeader(to.own(h))
+	case c.Source == "":
 		if err := w.WriteHeader(h); err != nil {
 			return err
 		}
@@ -73,7 +140,7 @@ func (c Copy) write(w *tar.Writer) error {
 			return err
 		}
 		h.Name, h.Uname, h.Gname = target[1:], "", ""
-		switch err := w.WriteHeader(h); {
+		switch err := w.WriteHeader(to.own(h)); {
 		case err == nil && target == c.Hollow:
 			return filepath.SkipDir
 		case err != nil || !info.Mode().IsRegular():

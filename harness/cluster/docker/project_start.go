@@ -1,14 +1,16 @@
 package docker
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/docker/docker/api/types/container"
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
@@ -25,8 +27,9 @@ const (
 )
 
 const (
-	servicePoll   = 250 * time.Millisecond
-	healthTimeout = 30 * time.Second // the engine's default
+	servicePoll    = 250 * time.Millisecond
+	defaultStartup = 5 * time.Minute
+	waitNoteAfter  = 10 * time.Second // then the user learns what the start waits for
 )
 
 // A member is a service that is being started. Each channel is closed when the condition with its
@@ -34,31 +37,46 @@ const (
 type member struct {
 	*Service
 	id      string
-	pod     *pod // nil unless it is a node
+	pod     *pod   // nil unless it is a node
+	host    string // a toolbox in its network namespace; empty if its ports do not matter
 	reached [Completed + 1]chan struct{}
-	awaited bool // another service needs it to be healthy
+	awaited bool   // another service needs it to be healthy
+	began   string // in a trial: the engine's Unix time before its first start
+	seen    Observation
 }
 
+// A projectStart is one start of a project's services.
+type projectStart struct {
+	*plan
+	trial    bool
+	limit    time.Duration
+	deadline time.Time
+	noting   sync.Mutex
+}
+
+// A pendingError is a reason to keep waiting for a service.
+type pendingError struct{ error }
+
+func pendingf(format string, args ...any) error { return pendingError{fmt.Errorf(format, args...)} }
+
+func (p *projectStart) notef(format string, args ...any) {
+	p.noting.Lock()
+	defer p.noting.Unlock()
+	if note := p.opts.Project.Note; note != nil {
+		note(fmt.Sprintf(format, args...))
+	}
+}
+
+func (p *projectStart) overdue() bool { return time.Now().After(p.deadline) }
+
 // startProject starts all services in the order of their dependencies. The containers of nodes have
-// been created. It returns when all set-up containers have succeeded.
-func (p *plan) startProject(ctx context.Context, pods map[harness.NodeID]*pod) (err error) {
-	all := map[string]*member{}
-	for i := range p.opts.Project.Services {
-		m := &member{Service: &p.opts.Project.Services[i]}
-		if m.pod = pods[m.Node]; m.pod != nil {
-			m.id, m.pod.term = m.pod.store(), m.Config.StopSignal
-		} else {
-			r := p.named(m.Service, p.serviceConfig(m.Service))
-			m.id, err = p.create(ctx, peer{node: harness.NodeID(m.Name)}, "service", r)
-		}
-		if err == nil {
-			err = p.copyInto(ctx, m.id, m.Copies)
-		}
-		if err != nil {
+// been created. It returns when all set-up containers have succeeded, and the nodes are healthy.
+func (p *plan) startProject(ctx context.Context, pods map[harness.NodeID]*pod) error {
+	project, all := p.opts.Project, map[string]*member{}
+	for i := range project.Services {
+		m := &member{Service: &project.Services[i]}
+		if err := p.createMember(ctx, m, pods); err != nil {
 			return fmt.Errorf("service %s: %w", m.Name, err)
-		}
-		for c := range m.reached {
-			m.reached[c] = make(chan struct{})
 		}
 		all[m.Name] = m
 	}
@@ -66,6 +84,10 @@ func (p *plan) startProject(ctx context.Context, pods map[harness.NodeID]*pod) (
 		for name, c := range m.Needs {
 			all[name].awaited = all[name].awaited || c == Healthy
 		}
+	}
+	limit := cmp.Or(project.Startup, defaultStartup)
+	start := &projectStart{
+		plan: p, trial: project.observed != nil, limit: limit, deadline: time.Now().Add(limit),
 	}
 	eg, together := errgroup.WithContext(ctx)
 	for _, m := range all {
@@ -77,90 +99,134 @@ func (p *plan) startProject(ctx context.Context, pods map[harness.NodeID]*pod) (
 					return nil // the service that it waits for has the error
 				}
 			}
-			return wrap(p.startMember(together, m), "service %s", m.Name)
+			return wrap(start.startMember(together, m), "service %s", m.Name)
 		})
 	}
-	return cmp.Or(eg.Wait(), ctx.Err())
+	if err := cmp.Or(eg.Wait(), ctx.Err()); err != nil {
+		return err
+	}
+	finish := start.awaitHealthyNode // only now, because health may depend on the set-up
+	if start.trial {
+		finish = start.record
+	}
+	for _, s := range project.Services {
+		if err := finish(ctx, all[s.Name]); err != nil {
+			return fmt.Errorf("service %s: %w", s.Name, err)
+		}
+	}
+	return nil
 }
 
-func (p *plan) startMember(ctx context.Context, m *member) error {
+func (p *plan) createMember(ctx context.Context, m *member, pods map[harness.NodeID]*pod,
+) (err error) {
+	for c := range m.reached {
+		m.reached[c] = make(chan struct{})
+	}
+	if m.pod = pods[m.Node]; m.pod != nil {
+		m.id, m.host, m.pod.term = m.pod.store(), m.pod.host, m.Config.StopSignal
+		return p.copyInto(ctx, m.id, m.Copies)
+	}
+	r, name := p.serviceConfig(m.Service), harness.NodeID(m.Name)
+	switch {
+	case pods[m.Joins] != nil:
+		r.host.NetworkMode = container.NetworkMode("container:" + pods[m.Joins].host)
+	case m.Guessed:
+		m.host, err = p.startAside(ctx, name, "network", p.named(m.Service, p.toolbox("")))
+		if err != nil {
+			return err
+		}
+		r.host.NetworkMode = container.NetworkMode("container:" + m.host)
+	default:
+		r = p.named(m.Service, r)
+	}
+	if m.id, err = p.create(ctx, peer{node: name}, "service", r); err != nil {
+		return err
+	}
+	return p.copyInto(ctx, m.id, m.Copies)
+}
+
+func (p *projectStart) startMember(ctx context.Context, m *member) (err error) {
+	if p.trial && m.pod != nil {
+		if m.began, err = m.pod.Shell.Run(ctx, "", "date", "+%s.%N"); err != nil {
+			return err
+		}
+	}
 	if err := p.run(ctx, m.id); err != nil {
 		return err
 	}
 	close(m.reached[Started])
 	if m.awaited {
-		healthy := func() error { return p.healthy(ctx, m.Service, m.id) }
-		if err := p.watch(ctx, m, healthy); err != nil {
+		if err := p.awaitHealthy(ctx, m); err != nil {
 			return err
 		}
 		close(m.reached[Healthy])
 	}
 	switch {
+	case m.Guessed || p.trial && m.pod != nil:
+		err = p.awaitRole(ctx, m)
 	case m.Setup:
-		err := p.watch(ctx, m, func() error {
-			return errors.New("it counts as a set-up container, and has not exited; if it is meant " +
-				"to keep running, add \"restart: unless-stopped\" to it, or leave it out with --without")
+		err = p.watch(ctx, m, func() error {
+			return pendingf("it is a set-up container, and has not exited (--without leaves it out)")
 		})
-		if err == nil {
-			close(m.reached[Completed])
-		}
-		return err
 	case m.pod != nil:
-		return p.watch(ctx, m, func() error { return p.awaitListening(ctx, m.pod) })
+		err = p.watch(ctx, m, func() error { return p.listens(ctx, m) })
 	}
-	return nil
+	if err == nil {
+		close(m.reached[Completed])
+	}
+	return err
 }
 
-// watch waits until check succeeds, or a set-up container has. It applies the restart policy.
-func (p *plan) watch(ctx context.Context, m *member, check func() error) error {
-	var last error
-	for {
-		state, err := p.cli.ContainerInspect(ctx, m.id)
+// listens checks that a node has opened its port for clients.
+func (p *projectStart) listens(ctx context.Context, m *member) error {
+	switch open, err := p.openPorts(ctx, m); {
+	case err != nil || slices.Contains(open, m.Port):
+		return err
+	case len(p.opts.Custom.Once) > 0: // it may need those commands first
+		return p.awaitListening(ctx, m.pod)
+	case len(open) > 0:
+		return pendingf("it listens on %v, but not on port %d (--port names the port for clients, "+
+			"--service the nodes)", open, m.Port)
+	}
+	return pendingf("it does not listen on port %d, or only on a loopback address (--service names "+
+		"the nodes)", m.Port)
+}
+
+// watch repeats a check while it is pending, up to the deadline. It applies the restart policy, and
+// also ends when a set-up container has succeeded.
+func (p *projectStart) watch(ctx context.Context, m *member, check func() error) error {
+	var noted sync.Once
+	for began := time.Now(); ; {
+		overdue, last := p.overdue(), check()
+		state, err := p.cli.ContainerInspect(ctx, m.id) // an exit explains a failed check
 		switch {
 		case err != nil:
 			return errors.Join(last, err)
+		case state.State.Running && !errors.As(last, new(pendingError)):
+			return last
+		case state.State.Running && overdue:
+			return fmt.Errorf("after %v (--startup): %w; its output:\n%s", p.limit, last,
+				cmp.Or(lastOutput(ctx, p.cli, m.id), "(none)"))
 		case state.State.Running:
-			if last = check(); last == nil || errors.Is(last, harness.ErrSetup) {
-				return last
-			}
-		case m.Setup && state.State.ExitCode == 0:
+		case state.State.ExitCode == 0 && (m.Setup || p.trial && m.pod != nil):
+			m.seen = Observation{Exited: true}
 			return nil
-		case !m.Restart:
-			return stillRuns(ctx, p.cli, m.id)
+		case !m.Restart || overdue:
+			return errors.Join(stillRuns(ctx, p.cli, m.id), errors.New(
+				"--service names the nodes, and --without leaves a service out"))
 		default:
-			last = stillRuns(ctx, p.cli, m.id)
+			last = fmt.Errorf("it has exited with status %d, and starts again", state.State.ExitCode)
 			if err := p.run(ctx, m.id); err != nil {
 				return errors.Join(last, err)
 			}
 		}
-		if err := pause(ctx, servicePoll); err != nil {
+		waited := time.Since(began)
+		if first, _, _ := strings.Cut(last.Error(), "\n"); waited > waitNoteAfter {
+			noted.Do(func() { p.notef("waiting for %s: %s", m.Name, first) })
+		}
+		// Checks cost CPU time, which a slow start needs for itself.
+		if err := pause(ctx, min(servicePoll+waited/10, time.Second)); err != nil {
 			return errors.Join(last, err)
 		}
 	}
-}
-
-// healthy runs the health check of a service, if there is one.
-func (p *plan) healthy(ctx context.Context, s *Service, id string) error {
-	if s == nil || s.Config.Healthcheck == nil || len(s.Config.Healthcheck.Test) < 2 {
-		return nil
-	}
-	check := s.Config.Healthcheck
-	command := check.Test[1:]
-	if check.Test[0] == "CMD-SHELL" {
-		command = append([]string{"/bin/sh", "-c"}, command...)
-	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(check.Timeout, healthTimeout))
-	defer cancel()
-	var output bytes.Buffer
-	status, err := stream(ctx, p.cli, id, "", &output, &output, command)
-	if err != nil || status == 0 {
-		return wrap(err, "health check")
-	}
-	said := strings.TrimSpace(output.String())
-	err = fmt.Errorf("health check: exit status %d: %s", status, said)
-	// The engine gives the same statuses if the container ends meanwhile.
-	if (status == notExecutable || status == notFound) && strings.Contains(said, "not found") {
-		return fmt.Errorf("%w: %w", harness.ErrSetup, err)
-	}
-	return err
 }

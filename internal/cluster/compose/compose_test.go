@@ -7,16 +7,28 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
+	"time"
 
 	"cartwheel/harness/cluster/docker"
 )
 
-func copyOf(t *testing.T, text string, o Options) (*File, *docker.Project, error) {
+// folder returns a directory with a compose file, and further files that contain "{}".
+func folder(t *testing.T, text string, others ...string) []string {
 	t.Helper()
-	o.Files = []string{t.TempDir()}
-	if err := os.WriteFile(filepath.Join(o.Files[0], "compose.yaml"), []byte(text), 0o600); err != nil {
+	dir, files := t.TempDir(), fstest.MapFS{"compose.yaml": {Data: []byte(text)}}
+	for _, name := range others {
+		files[name] = &fstest.MapFile{Data: []byte("{}")}
+	}
+	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)
 	}
+	return []string{dir}
+}
+
+func copyOf(t *testing.T, text string, o Options) (*File, *docker.Project, error) {
+	t.Helper()
+	o.Files = folder(t, text, "profile.json")
 	f, err := Load(t.Context(), o)
 	if err != nil {
 		return nil, nil, err
@@ -34,13 +46,21 @@ func TestRolesAndRefusals(t *testing.T) {
 		want       string
 	}{
 		{"BOM and CRLF", "\ufeff" + strings.ReplaceAll(db, "\n", "\r\n"), Options{}, nodes},
-		{"set-up", db + "  init: {image: s, command: cli, depends_on: [db]}", Options{}, nodes + "; init is a set-up"},
+		{"set-up", db + "  init: {image: t, command: cli}", Options{}, nodes + "; init is not a node"},
+		{"harmless", db + "  ui: {image: u, network_mode: bridge, ipc: private, devices: []}", Options{}, nodes},
+		{"host network", db + "  ui: {image: u, network_mode: host}", Options{}, "have network_mode"},
+		{"sidecar", db + "  ui: {image: s, network_mode: 'service:db'}", Options{}, "ui is not a node"},
+		{
+			"this machine", db + "  ui: {image: u, extra_hosts: ['me:host-gateway'], command: 'me:80'}",
+			Options{},
+			"cannot have me",
+		},
 		{"companion", db + "  ui: {image: u, ports: ['80:80']}", Options{}, nodes + "; ui runs beside"},
 		{"left out", db + "  ui: {image: u, pid: host}", Options{Without: []string{"ui"}}, nodes},
 		{"refused", db + "  ui: {image: u, pid: host}", Options{}, "service ui: a private copy cannot have pid"},
 		{"socket", db + "  ui: {image: u, volumes: ['./a.sock:/a.sock']}", Options{}, "cannot have the bind mount"},
 		{"unknown service", db, Options{Services: []string{"x"}}, `no service "x", only db`},
-		{"tie", "services: {a: {image: a}, b: {image: b}}", Options{}, "--service (a, b)"},
+		{"tie", "services: {a: {image: a, expose: [1]}, b: {image: b, expose: [2]}}", Options{}, "--service (a, b)"},
 		{"two ports", "services: {a: {image: a, expose: [1, 2]}}", Options{}, "ports [1 2]"},
 		{
 			"ports by position", "services: {a: {image: s, expose: [1, 2]}, b: {image: s, expose: [3, 4]}}",
@@ -59,6 +79,48 @@ func TestRolesAndRefusals(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestFieldsMeanWhatTheyDoInCompose(t *testing.T) {
+	f, p, err := copyOf(t, `
+services:
+  a:
+    image: s
+    expose: [1]
+    platform: linux/arm64
+    pull_policy: daily
+    deploy: {restart_policy: {condition: on-failure}}
+    security_opt: ["seccomp:profile.json"]
+    extra_hosts: ["host.docker.internal:host-gateway"]
+    configs: [{source: c, mode: 0755, uid: "999"}]
+configs: {c: {content: x}}`, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := p.Services[0]
+	got := fmt.Sprintln(a.Restart, a.Platform, a.Host.SecurityOpt, a.Network.ExtraHosts,
+		a.Copies[0].Mode, a.Copies[0].UID)
+	if want := "true linux/arm64 [seccomp={}] [] -rwxr-xr-x 999\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	policy, err := pullPolicy(f.project.Services["a"])
+	if policy != (docker.PullPolicy{MaxAge: 24 * time.Hour, Platform: "linux/arm64"}) {
+		t.Errorf("got %+v, %v", policy, err)
+	}
+}
+
+func TestOtherFilesThatComposeWouldRead(t *testing.T) {
+	const text = "services: {a: {image: s, expose: [1]}}"
+	file := filepath.Join(folder(t, text, "compose.override.yaml")[0], "compose.yaml")
+	got := described(t, Options{Files: []string{file}}, nil)
+	if !strings.Contains(got, "compose.override.yaml is not used") {
+		t.Errorf("got %q, want a note about the override", got)
+	}
+	t.Setenv("COMPOSE_FILE", "compose.yaml:"+file)
+	got = described(t, Options{Files: folder(t, "services: {a: {scale: 2}}")}, nil)
+	if !strings.Contains(got, "a-2 is n2") {
+		t.Errorf("got %q, want both files merged", got)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
 
+	"cartwheel/harness/cluster/docker"
 	"cartwheel/internal/text/secret"
 )
 
@@ -29,19 +30,26 @@ type Options struct {
 	Without  []string // services to leave out
 	Port     int      // for clients, in the container
 	Data     string   // the data directory in the container
+
+	UsualPort int // of this kind of store; the file may have another
 }
 
 // A File is a loaded compose project.
 type File struct {
 	Name    string
-	Nodes   int
+	Nodes   int      // a trial may correct it, see [File.InDoubt]
 	Fixed   bool     // it has fixed addresses, so only one copy can run at a time
 	Secrets []string // to mask in all output
 
 	opts    Options
 	project *types.Project
 	nodes   []string // names of services
+	rivals  []string // services of other images with as many containers
 	notes   []string
+
+	key    string                        // in trials
+	seen   map[string]docker.Observation // by container; nil before the trial
+	needed map[string]bool               // bind mounts that nodes need with their files
 }
 
 // Load reads and checks a project. It needs no engine.
@@ -50,7 +58,7 @@ func Load(ctx context.Context, o Options) (*File, error) {
 	err := f.read(ctx, secrets)
 	if err == nil {
 		f.findSecrets(secrets)
-		err = errors.Join(f.refusals(), f.chooseNodes())
+		err = errors.Join(f.recallTrial(), f.refusals(), f.chooseNodes())
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", strings.Join(o.Files, ", "), err)
@@ -94,6 +102,23 @@ func (f *File) read(ctx context.Context, secrets secret.Set) error {
 	if err != nil {
 		return err
 	}
+	if list := options.Environment["COMPOSE_FILE"]; list != "" && len(f.opts.Files) == 1 &&
+		files[0] != f.opts.Files[0] { // a directory
+		options.ConfigPaths = nil
+		separator := cmp.Or(options.Environment["COMPOSE_PATH_SEPARATOR"], ":")
+		for name := range strings.SplitSeq(list, separator) {
+			if !filepath.IsAbs(name) {
+				name = filepath.Join(f.opts.Files[0], name)
+			}
+			options.ConfigPaths = append(options.ConfigPaths, name)
+		}
+	} else if len(files) == 1 {
+		usual, _ := expand([]string{filepath.Dir(files[0])}) // none if the file has another name
+		if len(usual) > 1 && usual[0] == filepath.Clean(files[0]) {
+			f.notes = append(f.notes, filepath.Base(usual[1])+" is not used: to merge it, name the "+
+				"directory in place of the file")
+		}
+	}
 	if f.project, err = options.LoadProject(ctx); err != nil {
 		return err
 	}
@@ -106,6 +131,9 @@ func (f *File) read(ctx context.Context, secrets secret.Set) error {
 		if _, ok := all[name]; !ok {
 			return fmt.Errorf("there is no service %q, only %s", name,
 				strings.Join(slices.Sorted(maps.Keys(all)), ", "))
+		}
+		if slices.Contains(f.opts.Services, name) && slices.Contains(f.opts.Without, name) {
+			return fmt.Errorf("service %s cannot be both a node and left out", name)
 		}
 	}
 	if f.project, err = f.project.WithServicesEnabled(f.opts.Services...); err != nil {

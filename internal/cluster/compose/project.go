@@ -2,11 +2,9 @@ package compose
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path/filepath"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -18,89 +16,96 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// dockerfile returns how a service's image is built, perhaps by another service, or nil.
-func (f *File) dockerfile(s types.ServiceConfig) *docker.Dockerfile {
-	b, all := s.Build, f.project.AllServices()
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if b == nil && all[name].Image == s.Image {
-			b = all[name].Build
-		}
-	}
-	if b == nil {
-		return nil
-	}
-	d := &docker.Dockerfile{Context: b.Context, File: b.Dockerfile, Inline: b.DockerfileInline}
-	if filepath.IsAbs(d.Context) && !filepath.IsAbs(d.File) {
-		d.File = filepath.Join(d.Context, d.File)
-	}
-	for flag, values := range map[string][]string{
-		"build-arg": b.Args.ToMapping().Values(), "build-context": b.AdditionalContexts.Values(),
-		"target": {b.Target}, "network": {b.Network}, "platform": {s.Platform},
-	} {
-		for _, value := range values {
-			if value != "" {
-				d.Flags = append(d.Flags, "--"+flag+"="+value)
-			}
-		}
-	}
-	slices.Sort(d.Flags)
-	return d
-}
-
-// Images builds or pulls the services' images, and returns their names and defaults by service.
-func (f *File) Images(ctx context.Context) (map[string]container.Config, error) {
-	images := map[string]container.Config{}
-	for _, name := range f.project.ServiceNames() {
-		var image container.Config
-		var err error
-		ref := f.project.Services[name].Image
-		if d := f.dockerfile(f.project.Services[name]); d != nil {
-			ref, err = docker.DockerfileImage(ctx, *d)
-		}
-		if err == nil {
-			image, err = docker.ImageConfig(ctx, ref)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("service %s: %w", name, err)
-		}
-		image.Image = ref
-		images[name] = image
-	}
-	return images, nil
-}
-
 // Project returns the private copy, with the nodes first.
 func (f *File) Project(images map[string]container.Config) (*docker.Project, error) {
+	return f.copy(images, false)
+}
+
+func (f *File) copy(images map[string]container.Config, trial bool) (*docker.Project, error) {
 	p := &docker.Project{Notes: slices.Clone(f.notes)}
 	p.Subnet, _ = f.subnet() // Load has checked it
 	others := slices.DeleteFunc(f.project.ServiceNames(), func(name string) bool {
 		return slices.Contains(f.nodes, name)
 	})
-	disks := map[string][]docker.Volume{}
+	used := sources{disks: map[string][]docker.Volume{}, copied: map[string]bool{}}
+	nodes := map[string]harness.NodeID{}
 	for _, name := range slices.Concat(f.nodes, others) {
 		s, image := f.project.Services[name], images[name]
 		for i := range s.GetScale() {
-			c, note := f.service(s, i, image), "runs beside the nodes, without faults"
+			c := f.service(s, i, image)
+			var note string
 			var err, noData error
+			var emptied []string
 			if slices.Contains(f.nodes, name) {
 				c.Node = harness.NodeID(fmt.Sprintf("n%d", len(p.Services)+1))
+				nodes[name] = cmp.Or(nodes[name], c.Node)
 				c.Port, err = f.port(s, image)
 				c.Data, noData = f.data(s, image)
-				p.NoData = cmp.Or(p.NoData, noData)
-				note = fmt.Sprintf("is %s: port %d, data in %s", c.Node, c.Port,
-					cmp.Or(c.Data, "an unknown directory"))
-			} else if c.Setup = f.isSetup(s, image); c.Setup {
-				note = "is a set-up container: the test waits until it has exited"
-			} else if c.Restart {
-				c.Host.RestartPolicy.Name = container.RestartPolicyOnFailure
+				p.NoData, emptied = cmp.Or(p.NoData, noData), append(f.emptied(s, trial), c.Data)
+				note = fmt.Sprintf("is %s: port %d, data in %s%s", c.Node, c.Port,
+					cmp.Or(c.Data, "an unknown directory"), f.contentsNote(s, emptied))
+				if trial {
+					err = f.onTrial(&c, s, err)
+				}
+			} else {
+				note, c.Joins = f.otherRole(&c, s, image), nodes[joined(s)]
 			}
-			if err := errors.Join(err, f.mount(&c, s, disks)); err != nil {
+			if joined(s) != "" && c.Joins == "" {
+				err = fmt.Errorf("service %s: network_mode can only join another service to a node: "+
+					"name the nodes with --service, or leave it out with --without", name)
+			}
+			if err := errors.Join(err, f.secure(&c, s), f.mount(&c, s, emptied, used)); err != nil {
 				return nil, err
 			}
 			p.Services, p.Notes = append(p.Services, c), append(p.Notes, c.Name+" "+note)
 		}
 	}
 	return p, nil
+}
+
+// secure translates security_opt. The engine takes the text of a seccomp profile, not its path.
+func (f *File) secure(c *docker.Service, s types.ServiceConfig) error {
+	for _, option := range s.SecurityOpt {
+		if option == "systempaths=unconfined" {
+			c.Host.MaskedPaths, c.Host.ReadonlyPaths = []string{}, []string{}
+			continue
+		}
+		name, ok := strings.CutPrefix(strings.Replace(option, "seccomp:", "seccomp=", 1), "seccomp=")
+		if ok && name != "" && name != "unconfined" && name != "builtin" {
+			profile, err := os.ReadFile(f.project.RelativePath(name))
+			if err != nil {
+				return fmt.Errorf("service %s: seccomp profile: %w", s.Name, err)
+			}
+			option = "seccomp=" + string(profile)
+		}
+		c.Host.SecurityOpt = append(c.Host.SecurityOpt, option)
+	}
+	return nil
+}
+
+// healthCheck returns the check of a service. What the file leaves out is as in the image.
+func healthCheck(own *types.HealthCheckConfig, image *container.HealthConfig,
+) *container.HealthConfig {
+	if own == nil {
+		return image
+	} else if own.Disable {
+		return nil
+	}
+	h := *cmp.Or(image, &container.HealthConfig{})
+	if len(own.Test) > 0 {
+		h.Test = own.Test
+	}
+	if own.Retries != nil {
+		h.Retries = int(*own.Retries)
+	}
+	for to, from := range map[*time.Duration]*types.Duration{
+		&h.Timeout: own.Timeout, &h.Interval: own.Interval, &h.StartPeriod: own.StartPeriod,
+	} {
+		if from != nil {
+			*to = time.Duration(*from)
+		}
+	}
+	return &h
 }
 
 // replica names a container of a service.
@@ -119,15 +124,16 @@ var conditions = map[string]docker.Condition{
 // service translates the fields that do not depend on a container's role.
 func (f *File) service(s types.ServiceConfig, i int, image container.Config) docker.Service {
 	c := docker.Service{
-		Name: replica(s, i), Restart: s.Restart != "" && s.Restart != types.RestartPolicyNo,
+		Name: replica(s, i), Restart: restartPolicy(s) != "", Platform: s.Platform,
 		Config: container.Config{
 			Image: image.Image, User: s.User, WorkingDir: s.WorkingDir, StopSignal: s.StopSignal,
 			Entrypoint: []string(s.Entrypoint), Cmd: []string(s.Command), OpenStdin: s.StdinOpen,
-			Env: s.Environment.ToMapping().Values(), Healthcheck: image.Healthcheck,
+			Env: s.Environment.ToMapping().Values(), Domainname: s.DomainName,
+			Healthcheck: healthCheck(s.HealthCheck, image.Healthcheck),
 		},
 		Host: container.HostConfig{
 			CapAdd: s.CapAdd, CapDrop: s.CapDrop, GroupAdd: s.GroupAdd, Init: s.Init,
-			Privileged: s.Privileged, SecurityOpt: s.SecurityOpt, ShmSize: int64(s.ShmSize),
+			Privileged: s.Privileged, OomScoreAdj: int(s.OomScoreAdj), ShmSize: int64(s.ShmSize),
 			Tmpfs: map[string]string{}, Sysctls: map[string]string{}, Resources: resources(s),
 		},
 		Network: container.HostConfig{
@@ -136,14 +142,9 @@ func (f *File) service(s types.ServiceConfig, i int, image container.Config) doc
 		},
 		Aliases: f.aliases(s, i), Needs: map[string]docker.Condition{},
 	}
-	if h := s.HealthCheck; h != nil && h.Disable {
-		c.Config.Healthcheck = nil
-	} else if h != nil && len(h.Test) > 0 {
-		c.Config.Healthcheck = &container.HealthConfig{Test: h.Test}
-		if h.Timeout != nil {
-			c.Config.Healthcheck.Timeout = time.Duration(*h.Timeout)
-		}
-	}
+	c.Network.ExtraHosts = slices.DeleteFunc(c.Network.ExtraHosts, func(entry string) bool {
+		return strings.HasSuffix(entry, ":host-gateway")
+	})
 	for _, tmpfs := range s.Tmpfs {
 		dir, options, _ := strings.Cut(tmpfs, ":")
 		c.Host.Tmpfs[dir] = options
@@ -173,6 +174,9 @@ func (f *File) aliases(s types.ServiceConfig, i int) []string {
 		s.Hostname, replica(s, i), s.Name, s.ContainerName,
 		fmt.Sprintf("%s-%s-%d", f.Name, s.Name, i+1), fmt.Sprintf("%s_%s_%d", f.Name, s.Name, i+1),
 	}
+	if s.Hostname != "" && s.DomainName != "" {
+		names = append(names, s.Hostname+"."+s.DomainName)
+	}
 	for _, n := range s.Networks {
 		if n != nil {
 			names = append(names, n.Aliases...)
@@ -192,7 +196,8 @@ func resources(s types.ServiceConfig) container.Resources {
 	r := container.Resources{
 		Memory: int64(s.MemLimit), MemorySwap: int64(s.MemSwapLimit), CpusetCpus: s.CPUSet,
 		MemoryReservation: int64(s.MemReservation), CPUShares: s.CPUShares,
-		NanoCPUs: int64(s.CPUS * 1e9),
+		NanoCPUs: int64(s.CPUS * 1e9), CPUPeriod: s.CPUPeriod, CPUQuota: s.CPUQuota,
+		Ulimits: ulimits(s.Ulimits),
 	}
 	if s.PidsLimit != 0 {
 		r.PidsLimit = &s.PidsLimit
@@ -202,11 +207,15 @@ func resources(s types.ServiceConfig) container.Resources {
 		r.Memory = cmp.Or(int64(limits.MemoryBytes), r.Memory)
 		r.NanoCPUs = cmp.Or(int64(limits.NanoCPUs*1e9), r.NanoCPUs)
 	}
-	for name, u := range s.Ulimits {
-		r.Ulimits = append(r.Ulimits, &container.Ulimit{
+	return r
+}
+
+func ulimits(limits map[string]*types.UlimitsConfig) (all []*container.Ulimit) {
+	for name, u := range limits {
+		all = append(all, &container.Ulimit{
 			Name: name, Soft: int64(cmp.Or(u.Single, u.Soft)),
 			Hard: int64(cmp.Or(u.Single, u.Hard)),
 		})
 	}
-	return r
+	return all
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // The fields that a copy honours, or that make no difference to it. Any other is refused, so a
-// field that Compose gains later is never ignored by accident.
+// field that Compose gains later is never ignored by accident. NAME=VALUE allows one value.
 const (
 	serviceFields = ` name profiles deploy develop restart scale attach container_name extends links
 		annotations cap_add cap_drop cpus cpuset cpu_shares command configs dns dns_opt dns_search
@@ -21,9 +22,14 @@ const (
 		logging mem_limit mem_reservation memswap_limit networks pids_limit platform privileged
 		pull_policy pull_refresh_after read_only secrets security_opt shm_size stop_grace_period
 		stop_signal sysctls tmpfs ulimits user volumes working_dir build depends_on expose
-		healthcheck ports stdin_open tty #extensions `
+		healthcheck ports stdin_open tty #extensions blkio_config cgroup_parent cpu_count
+		cpu_percent cpu_period cpu_quota domainname isolation log_driver log_opt mac_address
+		mem_swappiness oom_kill_disable oom_score_adj storage_opt volume_driver
+		cgroup=private ipc=private ipc=shareable ipc=none runtime=runc network_mode=bridge
+		network_mode=default network_mode=none `
 	buildFields = ` context dockerfile dockerfile_inline args labels cache_from cache_to no_cache
-		additional_contexts pull network target tags platforms provenance sbom #extensions `
+		additional_contexts pull network target tags platforms provenance sbom #extensions
+		extra_hosts isolation no_cache_filter shm_size ulimits `
 )
 
 // unsupported lists the fields of a struct that are set, and are not among the known ones.
@@ -32,7 +38,13 @@ func unsupported(of any, known string) (names []string) {
 		name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		if field.Anonymous {
 			names = append(names, unsupported(value.Interface(), known)...)
-		} else if name != "-" && !value.IsZero() && !slices.Contains(strings.Fields(known), name) {
+			continue
+		}
+		empty := value.IsZero() ||
+			(value.Kind() == reflect.Slice || value.Kind() == reflect.Map) && value.Len() == 0
+		if name != "-" && !empty && !slices.ContainsFunc(strings.Fields(known), func(k string) bool {
+			return k == name || k == name+"="+value.String()
+		}) {
 			names = append(names, name)
 		}
 	}
@@ -44,6 +56,9 @@ func (f *File) refusals() error {
 	var errs []error
 	for _, name := range f.project.ServiceNames() {
 		s := f.project.Services[name]
+		if joined(s) != "" {
+			s.NetworkMode = "" // it is checked once the nodes are known
+		}
 		refused := unsupported(s, serviceFields)
 		if s.Build != nil {
 			for _, field := range unsupported(*s.Build, buildFields) {
@@ -52,6 +67,7 @@ func (f *File) refusals() error {
 		}
 		for _, v := range s.Volumes {
 			switch info, err := os.Stat(v.Source); {
+			case builtIn(v):
 			case v.Type == "bind" && (strings.HasSuffix(v.Source, ".sock") ||
 				slices.Contains([]string{"/", "/proc", "/sys", "/dev"}, v.Source) ||
 				err == nil && !info.IsDir() && !info.Mode().IsRegular()):
@@ -68,9 +84,8 @@ func (f *File) refusals() error {
 			}
 		}
 		// Through this machine's ports, nodes would bypass partitions or reach the user's own.
-		text := fmt.Sprint(s.Environment.ToMapping(), s.Entrypoint, s.Command, s.ExtraHosts)
-		for _, host := range []string{"host.docker.internal", "host-gateway"} {
-			if strings.Contains(text, host) {
+		for _, host := range append(gateways(s), "host.docker.internal") {
+			if mentions(s, host) && !slices.Contains(refused, host) {
 				refused = append(refused, host)
 			}
 		}
@@ -86,6 +101,29 @@ func (f *File) refusals() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// builtIn reports whether a bind mount only repeats a device that every container has.
+func builtIn(v types.ServiceVolumeConfig) bool {
+	random := []string{"/dev/random", "/dev/urandom"}
+	return slices.Contains(random, v.Source) && slices.Contains(random, v.Target)
+}
+
+// gateways lists the names in extra_hosts that stand for this machine. The copy omits them.
+func gateways(s types.ServiceConfig) (names []string) {
+	for name, addresses := range s.ExtraHosts {
+		if slices.Contains(addresses, "host-gateway") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// mentions reports whether the command or a variable of a service has a word or a path.
+func mentions(s types.ServiceConfig, word string) bool {
+	text := fmt.Sprint(s.Environment.ToMapping().Values(), s.Entrypoint, s.Command)
+	whole := `[^\w-]` + regexp.QuoteMeta(strings.ToValidUTF8(word, "")) + `[^\w-]`
+	return regexp.MustCompile(whole).MatchString(text)
 }
 
 // address returns the fixed address of a service, if it has one.

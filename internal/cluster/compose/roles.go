@@ -2,15 +2,17 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/docker/api/types/container"
+
+	"cartwheel/harness/cluster/docker"
 )
 
 // awaited reports whether another service depends on this one with a condition. An empty condition
@@ -27,7 +29,19 @@ func (f *File) awaited(name, condition string) bool {
 // serves reports whether the file says that a service keeps running.
 func serves(s types.ServiceConfig) bool {
 	return len(s.Ports)+len(s.Expose) > 0 || s.HealthCheck != nil && !s.HealthCheck.Disable ||
-		s.Restart == types.RestartPolicyAlways || s.Restart == types.RestartPolicyUnlessStopped
+		slices.Contains([]string{"always", "any", "unless-stopped"}, restartPolicy(s))
+}
+
+// restartPolicy returns when a service is restarted, or "" if never.
+func restartPolicy(s types.ServiceConfig) string {
+	policy := s.Restart
+	if s.Deploy != nil && s.Deploy.RestartPolicy != nil {
+		policy = cmp.Or(s.Deploy.RestartPolicy.Condition, "any")
+	}
+	if policy == "no" || policy == "none" {
+		return ""
+	}
+	return policy
 }
 
 // program returns the first word of a service's command, or "" if it runs that of its image.
@@ -39,49 +53,79 @@ func program(s types.ServiceConfig) string {
 	return ""
 }
 
-// tool reports whether a service only uses the image of its peers to run a command against them.
-func (f *File) tool(s types.ServiceConfig, peers []string) bool {
-	if serves(s) || program(s) == "" || len(s.DependsOn) == 0 || len(dataCandidates(s)) > 0 {
-		return false
+// joined returns the service whose network namespace a service shares, or "".
+func joined(s types.ServiceConfig) string {
+	if name, ok := strings.CutPrefix(s.NetworkMode, types.ServicePrefix); ok {
+		return name
 	}
-	return program(s) == "sh" || program(s) == "bash" ||
-		!slices.ContainsFunc(peers, func(name string) bool {
-			return name != s.Name && program(f.project.Services[name]) == program(s)
-		})
+	return ""
+}
+
+// A group is the services of one image that may be nodes.
+type group struct {
+	names      []string
+	containers int
+	ports      []int // that the file declares
+}
+
+// groups returns the groups that may be the nodes, the likeliest first.
+func (f *File) groups() []group {
+	byImage := map[string]group{}
+	for _, name := range f.project.ServiceNames() {
+		s := f.project.Services[name]
+		image := s.Image
+		if d := f.dockerfile(s); d != nil {
+			image = fmt.Sprint(*d)
+		}
+		seen, observed := f.observation(s)
+		switch {
+		case s.GetScale() == 0:
+			continue
+		case slices.Contains(f.opts.Services, name):
+			image = ""
+		case len(f.opts.Services) > 0, observed && len(seen.Ports) == 0, joined(s) != "",
+			f.awaited(name, types.ServiceConditionCompletedSuccessfully):
+			continue
+		}
+		g := byImage[image]
+		byImage[image] = group{
+			append(g.names, name), g.containers + s.GetScale(),
+			append(g.ports, declaredPorts(s)...),
+		}
+	}
+	return slices.SortedFunc(maps.Values(byImage), func(a, b group) int {
+		return cmp.Or(b.containers-a.containers, len(b.ports)-len(a.ports),
+			slices.Compare(a.names, b.names))
+	})
 }
 
 // chooseNodes takes the services whose image has the most containers, unless the user named some.
+// Those that did not listen in the trial do not count.
 func (f *File) chooseNodes() error {
-	groups := map[string][]string{}
-	for name, s := range f.project.Services {
-		if !f.awaited(name, types.ServiceConditionCompletedSuccessfully) {
-			image := s.Image
-			if d := f.dockerfile(s); d != nil {
-				image = fmt.Sprint(*d)
-			}
-			groups[image] = append(groups[image], name)
+	var largest, withPort []group
+	for _, g := range f.groups() {
+		if len(largest) > 0 && g.containers < largest[0].containers {
+			break
+		}
+		largest = append(largest, g)
+		if slices.Contains(g.ports, cmp.Or(f.opts.Port, f.opts.UsualPort)) {
+			withPort = append(withPort, g)
 		}
 	}
-	if len(f.opts.Services) > 0 {
-		groups = map[string][]string{"": slices.Compact(slices.Sorted(slices.Values(f.opts.Services)))}
+	if len(withPort) == 1 {
+		largest = withPort
 	}
-	tie := false
-	for _, group := range groups {
-		var names []string
-		count := 0
-		for _, name := range group {
-			s, ok := f.project.Services[name]
-			if ok && (len(f.opts.Services) > 0 || !f.tool(s, group)) {
-				names, count = append(names, name), count+s.GetScale()
-			}
-		}
-		if count >= f.Nodes {
-			tie, f.nodes, f.Nodes = count == f.Nodes, names, count
-		}
+	if len(largest) == 0 && f.seen != nil {
+		return errors.New("no service listens on a TCP port: a node must stay in the foreground, and " +
+			"not listen only on a loopback address; --service names the nodes")
 	}
-	if tie || f.Nodes == 0 {
+	if len(largest) == 0 || len(largest) > 1 && (f.seen != nil || len(largest[1].ports) > 0) {
 		return fmt.Errorf("cannot tell which services are the nodes: name them with --service (%s)",
 			strings.Join(f.project.ServiceNames(), ", "))
+	}
+	f.nodes, f.Nodes, f.rivals = largest[0].names, largest[0].containers, nil
+	for _, g := range largest[1:] {
+		f.rivals = append(f.rivals, g.names...)
 	}
 	slices.SortFunc(f.nodes, func(a, b string) int { // node2 comes before node10
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
@@ -94,55 +138,20 @@ func (f *File) chooseNodes() error {
 	return nil
 }
 
-// isSetup reports whether a service that is not a node is expected to exit.
-func (f *File) isSetup(s types.ServiceConfig, image container.Config) bool {
-	return f.awaited(s.Name, types.ServiceConditionCompletedSuccessfully) ||
-		!serves(s) && !f.awaited(s.Name, "") &&
-			(program(s) != "" || len(image.ExposedPorts) == 0 && image.Healthcheck == nil)
-}
-
-// ports returns the TCP ports that a service publishes, or else those that it exposes.
-func ports(s types.ServiceConfig) (all []int) {
-	for _, p := range s.Ports {
-		if p.Protocol != "udp" && !slices.Contains(all, int(p.Target)) {
-			all = append(all, int(p.Target))
-		}
+// otherRole decides whether the test waits for a service that is not a node, and says so.
+func (f *File) otherRole(c *docker.Service, s types.ServiceConfig, image container.Config) string {
+	switch seen, observed := f.observation(s); {
+	case seen.Exited || f.awaited(s.Name, types.ServiceConditionCompletedSuccessfully):
+		c.Setup = true
+		return "is a set-up container: the test waits until it has exited"
+	case observed && len(seen.Ports) > 0, observed && seen.Overdue:
+	case observed, slices.Contains(f.rivals, s.Name), !serves(s) && !f.awaited(s.Name, "") &&
+		(program(s) != "" || len(image.ExposedPorts) == 0 && image.Healthcheck == nil):
+		c.Setup, c.Guessed = true, true
+		return "is not a node: the test waits until it exits, listens or is idle"
 	}
-	if len(all) == 0 {
-		return tcpPorts(s.Expose)
+	if c.Restart {
+		c.Host.RestartPolicy.Name = container.RestartPolicyOnFailure
 	}
-	return all
-}
-
-func tcpPorts[S ~string](exposed []S) (all []int) {
-	for _, text := range exposed {
-		if port, err := strconv.Atoi(strings.TrimSuffix(string(text), "/tcp")); err == nil {
-			all = append(all, port)
-		}
-	}
-	return all
-}
-
-// port returns a node's port for clients. If nodes have different ports, the option names that of
-// the first node, and the others use the one at the same position.
-func (f *File) port(s types.ServiceConfig, image container.Config) (int, error) {
-	own, first, given := ports(s), ports(f.project.Services[f.nodes[0]]), f.opts.Port
-	if i := slices.Index(first, given); i >= 0 && len(own) == len(first) &&
-		!slices.Contains(own, given) {
-		return own[i], nil
-	}
-	for i := 0; i < len(f.nodes) && len(own) == 0; i++ {
-		own = ports(f.project.Services[f.nodes[i]])
-	}
-	if len(own) == 0 {
-		own = tcpPorts(slices.Sorted(maps.Keys(image.ExposedPorts)))
-	}
-	switch {
-	case given != 0:
-		return given, nil
-	case len(own) == 1:
-		return own[0], nil
-	}
-	return 0, fmt.Errorf("service %s has the ports %v: name the one for clients with --port",
-		s.Name, own)
+	return "runs beside the nodes, without faults"
 }

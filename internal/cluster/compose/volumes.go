@@ -2,66 +2,34 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/fnv"
-	"maps"
+	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
-	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness/cluster/docker"
 )
 
-var (
-	dataName  = regexp.MustCompile(`(?i)data|db$|storage|state|^/var/lib/`)
-	otherName = regexp.MustCompile(`(?i)^/etc/|[/_.-](logs?|conf|config|certs?|tls|ssl|tmp)$`)
-)
-
-// dataCandidates lists the mounts of a service that may hold its data. A bind mount needs a telling
-// name, because it may as well hold the store's code.
-func dataCandidates(s types.ServiceConfig) (all []string) {
-	for _, v := range s.Volumes {
-		info, err := os.Stat(v.Source)
-		if !v.ReadOnly && !otherName.MatchString(v.Target) && (v.Type == "volume" ||
-			v.Type == "bind" && (err != nil || info.IsDir() && dataName.MatchString(v.Target))) {
-			all = append(all, path.Clean(v.Target))
-		}
-	}
-	return all
-}
-
-// data returns a node's data directory.
-func (f *File) data(s types.ServiceConfig, image container.Config) (string, error) {
-	own := dataCandidates(s)
-	if f.opts.Data != "" { // as for ports
-		given, first := path.Clean(f.opts.Data), dataCandidates(f.project.Services[f.nodes[0]])
-		if i := slices.Index(first, given); i >= 0 && len(own) == len(first) &&
-			!slices.Contains(own, given) {
-			return own[i], nil
-		}
-		return given, nil
-	}
-	if len(own) == 0 {
-		own = slices.DeleteFunc(slices.Sorted(maps.Keys(image.Volumes)), otherName.MatchString)
-	}
-	if len(own) != 1 {
-		return "", fmt.Errorf("service %s has %d volumes that may hold its data %v: name its data "+
-			"directory with --data", s.Name, len(own), own)
-	}
-	return path.Clean(own[0]), nil
-}
-
 func below(name, dir string) bool { return dir != "" && strings.HasPrefix(name+"/", dir+"/") }
 
-// mount gives a container private volumes in place of the service's volumes and bind mounts. disks
-// has the nodes' data volumes by their sources.
-func (f *File) mount(c *docker.Service, s types.ServiceConfig, disks map[string][]docker.Volume,
+// sources records what the nodes have made of volumes and bind mounts, by their sources.
+type sources struct {
+	disks  map[string][]docker.Volume // data volumes
+	copied map[string]bool            // directories that are filled already
+}
+
+// mount gives a container private volumes in place of the service's volumes and bind mounts. The
+// emptied directories do not get the contents that they have on this machine.
+func (f *File) mount(c *docker.Service, s types.ServiceConfig, emptied []string, used sources,
 ) error {
+	disks := used.disks
 	if c.Data != "" {
 		c.Volumes = append(c.Volumes, docker.Volume{Node: c.Node, Target: c.Data})
 	}
@@ -72,9 +40,11 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, disks map[string]
 		_, _ = name.Write([]byte(cmp.Or(v.Source, c.Name+target))) // a hash never fails
 		own := docker.Volume{
 			Name: fmt.Sprintf("%x", name.Sum64()), Target: target,
-			NoCopy: bind || v.Volume != nil && v.Volume.NoCopy,
+			NoCopy: bind && !slices.Contains(emptied, target) || v.Volume != nil && v.Volume.NoCopy,
 		}
 		switch disk := disks[v.Source]; {
+		case builtIn(v):
+			continue
 		case v.Type == "tmpfs":
 			c.Host.Tmpfs[target] = ""
 			continue
@@ -94,13 +64,24 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, disks map[string]
 		default:
 			c.Volumes = append(c.Volumes, own)
 		}
-		if bind && err == nil {
-			c.Copies = append(c.Copies, docker.Copy{
-				Source: v.Source, Target: target, Hollow: c.Data,
-			})
+		if !bind || c.Node == "" && used.copied[v.Source] {
+			continue
 		}
+		made := docker.Copy{Source: v.Source, Target: target}
+		for _, dir := range emptied {
+			if below(dir, target) && made.Hollow != target {
+				made.Hollow = dir
+			}
+		}
+		if err != nil { // Compose creates it
+			made = docker.Copy{Target: target, Mode: fs.ModeDir | 0o755}
+		}
+		c.Copies, used.copied[v.Source] = append(c.Copies, made), slices.Contains(c.Volumes, own)
 	}
 	for _, file := range f.files(s) {
+		if file.invalid != nil {
+			return fmt.Errorf("service %s: uid and gid of %s: %w", s.Name, file.Target, file.invalid)
+		}
 		c.Copies = append(c.Copies, file.Copy)
 	}
 	// A copy must come after that of the directory which it is in.
@@ -114,6 +95,7 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, disks map[string]
 type mountedFile struct {
 	docker.Copy
 	external bool
+	invalid  error
 }
 
 func (f *File) files(s types.ServiceConfig) (all []mountedFile) {
@@ -123,9 +105,16 @@ func (f *File) files(s types.ServiceConfig) (all []mountedFile) {
 			target = path.Join(dir, target)
 		}
 		content := cmp.Or(from.Content, f.project.Environment[from.Environment])
-		all = append(all, mountedFile{
-			docker.Copy{Source: from.File, Content: content, Target: target}, bool(from.External),
-		})
+		c := docker.Copy{Source: from.File, Content: content, Target: target}
+		var badUID, badGID error
+		if from.File == "" { // Compose ignores these fields for a file
+			c.UID, badUID = strconv.Atoi(cmp.Or(at.UID, "0"))
+			c.GID, badGID = strconv.Atoi(cmp.Or(at.GID, "0"))
+			if at.Mode != nil {
+				c.Mode = fs.FileMode(*at.Mode).Perm()
+			}
+		}
+		all = append(all, mountedFile{c, bool(from.External), errors.Join(badUID, badGID)})
 	}
 	for _, c := range s.Configs {
 		add("/", types.FileReferenceConfig(c), types.FileObjectConfig(f.project.Configs[c.Source]))

@@ -80,7 +80,7 @@ var Table = []Option{
 	{
 		Name: "service", Field: "Services", Group: Store, In: Hunt, Typed: true,
 		Usage: "with --compose: a service that is a node; may be repeated (default: those of " +
-			"the most used image)",
+			"the most used image that listen)",
 	},
 	{
 		Name: "without", Field: "Without", Group: Store, In: Hunt, Typed: true,
@@ -88,7 +88,8 @@ var Table = []Option{
 	},
 	{
 		Name: "data", Field: "Data", Group: Store, In: Hunt, Typed: true,
-		Usage: "with --compose: the data directory in the nodes' containers (default: their volume)",
+		Usage: "with --compose: the data directory in the nodes' containers (default: the " +
+			"volume that they write)",
 	},
 	{
 		Name: "attach", Field: "Attach", Group: Store, In: Hunt, Typed: true, List: true,

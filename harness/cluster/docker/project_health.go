@@ -1,0 +1,115 @@
+package docker
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The engine's defaults for a health check.
+const (
+	healthTimeout  = 30 * time.Second
+	healthInterval = 30 * time.Second
+	healthRetries  = 3
+)
+
+// healthGrace is the least time that a health check gets, whatever its own settings or the
+// deadline.
+const healthGrace = 15 * time.Second
+
+var (
+	errCheckCannotRun = errors.New("the image lacks its program")
+	// How dash, ash, bash and the engine report that. "|| exit 1" hides the exit status.
+	noProgram = regexp.MustCompile(`(?m)sh: (line )?(\d+: )?\S+: (command )?not found\r?$|` +
+		`exec: \\?".*(executable file not found|no such file)`)
+	firstProgram = regexp.MustCompile(`^[\w./-]+ `)
+)
+
+// healthy runs the health check of a service, if there is one.
+func (p *plan) healthy(ctx context.Context, s *Service, id string) error {
+	if s == nil || s.Config.Healthcheck == nil || len(s.Config.Healthcheck.Test) < 2 ||
+		slices.Contains(p.unchecked, s.Name) {
+		return nil
+	}
+	check := s.Config.Healthcheck
+	command, program := check.Test[1:], ""
+	if check.Test[0] == "CMD-SHELL" {
+		program = firstProgram.FindString(command[0])
+		command = append([]string{"/bin/sh", "-c"}, command...)
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(check.Timeout, healthTimeout))
+	defer cancel()
+	var output bytes.Buffer
+	status, err := stream(ctx, p.cli, id, "", &output, &output, command)
+	if err == nil && status != 0 && output.Len() == 0 && program != "" { // it may discard errors
+		_, err = stream(ctx, p.cli, id, "", io.Discard, &output,
+			[]string{"/bin/sh", "-c", "command -v " + program + "|| " + program})
+	}
+	if err == nil && status != 0 {
+		err = fmt.Errorf("exit status %d: %s", status, strings.TrimSpace(output.String()))
+	}
+	if err != nil && noProgram.MatchString(err.Error()) {
+		err = fmt.Errorf("%w: %w", errCheckCannotRun, err)
+	}
+	return wrap(err, "health check")
+}
+
+// checkHealth runs a health check, which may last only a little beyond the deadline.
+func (p *projectStart) checkHealth(ctx context.Context, m *member) error {
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(p.deadline), healthGrace))
+	defer cancel()
+	return p.healthy(ctx, m.Service, m.id)
+}
+
+// awaitHealthy waits for a health check on which another service depends.
+func (p *projectStart) awaitHealthy(ctx context.Context, m *member) error {
+	began := time.Now()
+	return p.watch(ctx, m, func() error {
+		err := wrap(p.checkHealth(ctx, m), "another service depends on it")
+		// A check may fall back to another program, and a start script may install the missing one.
+		if err == nil || errors.Is(err, errCheckCannotRun) && time.Since(began) > healthGrace &&
+			(m.pod == nil || p.listens(ctx, m) == nil) {
+			return err
+		}
+		return pendingError{err}
+	})
+}
+
+// awaitHealthyNode waits for the health check of a node that listens. Compose starts a project even
+// if such a check never passes, so its author may not know that it is broken.
+func (p *projectStart) awaitHealthyNode(ctx context.Context, m *member) error {
+	if m.pod == nil || m.awaited || len(p.opts.Custom.Ready(m.Node, p.reached())) > 0 {
+		return nil
+	}
+	began := time.Now()
+	return p.watch(ctx, m, func() error {
+		switch err := p.checkHealth(ctx, m); {
+		case err == nil:
+			return nil
+		case errors.Is(err, errCheckCannotRun):
+			p.unchecked = append(p.unchecked, m.Name)
+			p.notef("warning: %s counts as ready once it answers a read (--ready names a command): %v",
+				m.Name, err)
+			return nil
+		case time.Since(began) > m.unhealthyAfter():
+			return fmt.Errorf("it stays unhealthy: replace its check with --ready, or raise "+
+				"start_period: %w", err)
+		default:
+			return pendingf("it is not healthy (--ready replaces its check): %w", err)
+		}
+	})
+}
+
+// unhealthyAfter is how long the engine lets a health check fail.
+func (s *Service) unhealthyAfter() time.Duration {
+	h := s.Config.Healthcheck
+	retries := time.Duration(cmp.Or(h.Retries, healthRetries))
+	return max(healthGrace, h.StartPeriod+retries*cmp.Or(h.Interval, healthInterval))
+}

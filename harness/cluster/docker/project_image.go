@@ -1,0 +1,78 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/client"
+	"github.com/docker/go-connections/nat"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+)
+
+// A PullPolicy says when an image is pulled. By default that is only if it is missing.
+type PullPolicy struct {
+	Never    bool
+	MaxAge   time.Duration // since the last pull
+	Platform string        // an image for another architecture counts as missing
+}
+
+// Apply pulls an image if necessary, and at most once in a process.
+func (p PullPolicy) Apply(ctx context.Context, ref string) error {
+	_, err := oncePerProcess(ctx, []any{p, ref}, func(string) (string, error) {
+		cli, err := connect(ctx)
+		if err != nil {
+			return "", err
+		}
+		defer func() { _ = cli.Close() }()
+		return ref, p.apply(ctx, cli, ref)
+	})
+	return wrap(err, "image %s", ref)
+}
+
+func (p PullPolicy) apply(ctx context.Context, cli *client.Client, ref string) error {
+	has, err := cli.ImageInspect(ctx, ref)
+	wanted := parsePlatform(p.Platform)
+	if p.Never || err == nil && (wanted == nil || wanted.Architecture == has.Architecture) &&
+		(p.MaxAge == 0 || time.Since(has.Metadata.LastTagTime).Abs() < p.MaxAge) {
+		return err
+	}
+	return pullImage(ctx, cli, ref, p.Platform)
+}
+
+// parsePlatform reads OS/ARCH[/VARIANT]. It returns nil if there is no architecture.
+func parsePlatform(text string) *ocispec.Platform {
+	text = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(text)
+	system, rest, ok := strings.Cut(text, "/")
+	if !ok {
+		return nil
+	}
+	arch, variant, _ := strings.Cut(rest, "/")
+	return &ocispec.Platform{OS: system, Architecture: arch, Variant: variant}
+}
+
+// ImageConfig returns the defaults of an image, and pulls it unless it is present.
+func ImageConfig(ctx context.Context, ref string) (c container.Config, err error) {
+	if err := Pull(ctx, ref); err != nil {
+		return c, err
+	}
+	cli, err := connect(ctx)
+	if err != nil {
+		return c, err
+	}
+	defer func() { _ = cli.Close() }()
+	found, err := cli.ImageInspect(ctx, ref)
+	if err != nil {
+		return c, fmt.Errorf("image %s: %w", ref, err)
+	}
+	if has := found.Config; has != nil {
+		c.Volumes, c.Healthcheck = has.Volumes, has.Healthcheck
+		c.ExposedPorts = nat.PortSet{}
+		for port := range has.ExposedPorts {
+			c.ExposedPorts[nat.Port(port)] = struct{}{}
+		}
+	}
+	return c, nil
+}

@@ -1,0 +1,214 @@
+package docker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/mount"
+)
+
+// An Observation is what a container did while its project started.
+type Observation struct {
+	Exited  bool     // with status 0
+	Overdue bool     // it was still busy at the deadline, without listening
+	Ports   []int    // TCP ports on which others can reach it
+	Written []string // paths that a node has created or written
+}
+
+// Observe starts [Options.Project] as a trial, and removes it. It returns what the nodes and the
+// guessed services did, by name. Here a node may also exit with 0, or not listen on its port.
+func Observe(ctx context.Context, o Options) (map[string]Observation, error) {
+	if o.Project == nil || o.Custom == nil {
+		return nil, errors.New("only a project can be observed")
+	}
+	trial := *o.Project
+	trial.Startup = max(cmp.Or(trial.Startup, defaultStartup), 2*portsSettle)
+	trial.observed, o.Project = map[string]Observation{}, &trial
+	c, err := New(o)
+	if err == nil {
+		err = c.Start(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return trial.observed, c.Stop(ctx)
+}
+
+// portsSettle is how long a service may take to open a further port.
+const portsSettle = 5 * time.Second
+
+// awaitRole waits until a service exits, listens or is idle. Until then it may be forming the
+// cluster, and a load on separate nodes would blame the store.
+func (p *projectStart) awaitRole(ctx context.Context, m *member) error {
+	var changed time.Time
+	var before activity
+	var unfinished bool
+	var does string
+	err := p.watch(ctx, m, func() error {
+		open, err := p.openPorts(ctx, m)
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(open, m.seen.Ports) {
+			m.seen.Ports, changed = open, time.Now()
+		}
+		if does = fmt.Sprint("listens on ", open); len(open) > 0 {
+			if slices.Contains(open, m.Port) || time.Since(changed) > portsSettle || p.overdue() {
+				return nil
+			}
+			return pendingf("it %s so far", does)
+		}
+		// Not every engine can list processes. The service then counts as busy.
+		top, _ := p.cli.ContainerTop(ctx, m.id, []string{"-e", "-o", "pid,ppid,args"})
+		now := activityOf(top.Processes)
+		switch unfinished = unfinished || now == delayed; {
+		case now == endless && before == endless:
+			does = "will not exit"
+			return nil
+		case p.overdue() && !unfinished && m.Guessed:
+			m.seen.Overdue = true
+			does = fmt.Sprintf("has not exited within %v (--startup)", p.limit)
+			return nil
+		}
+		before = now
+		return pendingf("it neither listens nor exits (--service names the nodes, and --without " +
+			"leaves it out)")
+	})
+	if err == nil && !m.seen.Exited && (!p.trial || len(m.seen.Ports) == 0) {
+		p.notef("%s %s, so the test does not wait for it", m.Name, does)
+	}
+	return err
+}
+
+// An activity is what the processes of a container are doing.
+type activity int
+
+const (
+	busy    activity = iota
+	delayed          // a script sleeps, and has further steps
+	endless          // they only keep the container running, or repeat something forever
+)
+
+var (
+	wrapperProcess = regexp.MustCompile(`^(\S*/)?((ba|da|a|z)?sh|(docker-|dumb-)init|tini)( |$)`)
+	sleepProcess   = regexp.MustCompile(`^(\S*/)?sleep `)
+	idleProcess    = regexp.MustCompile(`^(\S*/)?(sleep (inf\w*|\d{4,}s?|\d+[hd])|tail .*-[fF].*|` +
+		`cat|(ba|da|a|z)?sh( -[il]+)?)$`)
+	endlessLoop = regexp.MustCompile(`\bwhile (true|:|sleep [\w.]+)\W+do\b`)
+	loopExit    = regexp.MustCompile(`\b(break|exit|exec)\b`)
+)
+
+// activityOf classifies processes, each given as its id, its parent's id and its command line.
+func activityOf(processes [][]string) activity {
+	if len(processes) == 0 || len(processes[0]) != 3 {
+		return busy
+	}
+	var steps, loop string // of a script that ends in an endless loop
+	for _, p := range processes {
+		at := endlessLoop.FindStringIndex(p[2])
+		if at != nil && !loopExit.MatchString(p[2][at[0]:]) {
+			steps, loop = p[2][:at[0]], p[2][at[0]:]
+		}
+	}
+	result := endless
+	for _, p := range processes {
+		parent := slices.ContainsFunc(processes, func(c []string) bool { return c[1] == p[0] })
+		sleeps := sleepProcess.MatchString(p[2])
+		switch {
+		case parent && wrapperProcess.MatchString(p[2]), idleProcess.MatchString(p[2]):
+		case sleeps && len(processes) == 1:
+		case sleeps && strings.Contains(loop, p[2]) && !strings.Contains(steps, p[2]):
+		case sleeps:
+			return delayed
+		default:
+			result = busy
+		}
+	}
+	return result
+}
+
+// openPorts returns the TCP ports on which others can reach a service.
+func (p *plan) openPorts(ctx context.Context, m *member) ([]int, error) {
+	run := executor(p.cli, m.host)
+	if m.pod != nil {
+		run = m.pod.Shell.Run
+	} else if m.host == "" {
+		return nil, nil
+	}
+	table, err := run(ctx, "", "sh", "-c", "cat /proc/net/tcp*")
+	return listeningPorts(table), wrap(err, "list its ports")
+}
+
+// The kernel prints an address as little-endian words, and 0A for a socket that listens.
+var (
+	listeningSocket = regexp.MustCompile(`(?m)^ *\d+: (\w+):([0-9A-F]{4}) \S+ 0A `)
+	loopbackAddress = regexp.MustCompile(`^((0{16}FFFF0000)?\w{6}7F|0{24}01000000)$`)
+)
+
+func listeningPorts(table string) (ports []int) {
+	for _, m := range listeningSocket.FindAllStringSubmatch(table, -1) {
+		if port, _ := strconv.ParseUint(m[2], 16, 16); !loopbackAddress.MatchString(m[1]) {
+			ports = append(ports, int(port))
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
+// record stores what a trial has shown of a service.
+func (p *projectStart) record(ctx context.Context, m *member) (err error) {
+	if m.pod != nil && len(m.seen.Ports) > 0 {
+		m.seen.Written, err = p.written(ctx, m)
+	}
+	if m.pod != nil || m.Guessed {
+		p.opts.Project.observed[m.Name] = m.seen
+	}
+	return wrap(err, "list the files that it wrote")
+}
+
+// written lists what a node has written since its start, in its container and in its volumes.
+func (p *plan) written(ctx context.Context, m *member) (names []string, err error) {
+	store, err := p.cli.ContainerInspect(ctx, m.id)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := p.cli.ContainerDiff(ctx, m.id)
+	if err != nil {
+		return nil, err
+	}
+	r, skip := p.toolbox("none"), map[string]bool{}
+	r.host.CapAdd, r.host.ReadonlyRootfs = []string{"DAC_OVERRIDE"}, false
+	for _, v := range store.Mounts {
+		if skip[v.Destination] = true; v.Type == mount.TypeVolume {
+			r.host.Mounts = append(r.host.Mounts,
+				mount.Mount{Type: v.Type, Source: v.Name, Target: "/mnt" + v.Destination})
+		}
+	}
+	for _, c := range m.Copies {
+		skip[c.Target] = true
+	}
+	for _, c := range changes {
+		names, skip[path.Dir(c.Path)] = append(names, c.Path), true
+	}
+	if len(r.host.Mounts) > 0 {
+		id, err := p.startAside(ctx, m.Node, "volumes", r)
+		if err != nil {
+			return nil, err
+		}
+		found, err := execute(ctx, p.cli, id, "", "find", "/mnt", "-ignore_readdir_race", "-type", "f",
+			"-newermt", "@"+strings.TrimSpace(m.began), "-printf", `/%P\0`)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, strings.Split(found, "\x00")...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" || skip[name] }), nil
+}

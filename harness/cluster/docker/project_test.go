@@ -1,0 +1,132 @@
+package docker
+
+import (
+	"archive/tar"
+	"bytes"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/client"
+	"pgregory.net/rapid"
+)
+
+func TestOnlyProcessesWithoutFurtherStepsAreEndless(t *testing.T) {
+	for chain, want := range map[string]activity{ // each process is the parent of the next
+		"sleep infinity": endless,
+		"sleep 600":      endless,
+		"/bin/bash":      endless,
+		"/sbin/docker-init -- x > tail -f /dev/null":                  endless,
+		"sh -c join; sleep 1d > sleep 1d":                             endless,
+		"sh -c join; sleep 1d > join":                                 busy,
+		"sh -c while true; do sleep 5; done > sleep 5":                endless,
+		"sh -c sleep 9; join; while :; do sleep 5; done > sleep 9":    delayed,
+		"sh -c while true; do join && break; sleep 1; done > sleep 1": delayed,
+		"sh -c sleep 30; exec store > sleep 30":                       delayed,
+		"tail -f /dev/null > store":                                   busy,
+		"sh /join.sh":                                                 busy,
+	} {
+		var processes [][]string
+		for i, command := range strings.Split(chain, " > ") {
+			processes = append(processes, []string{strconv.Itoa(i + 1), strconv.Itoa(i), command})
+		}
+		if got := activityOf(processes); got != want {
+			t.Errorf("%s: got %d, want %d", chain, got, want)
+		}
+	}
+}
+
+func TestPortsOnLoopbackAddressesDoNotCount(t *testing.T) {
+	const public = 3
+	addresses := []string{
+		"00000000", "7F00D50A", strings.Repeat("0", 32),
+		"0B00007F", "00000000000000000000000001000000", "0000000000000000FFFF00000100007F",
+	}
+	for i, address := range addresses {
+		rapid.Check(t, func(t *rapid.T) {
+			port := rapid.IntRange(1, 65535).Draw(t, "port")
+			state := rapid.SampledFrom([]string{"01", "0A"}).Draw(t, "state")
+			got := listeningPorts(fmt.Sprintf("  sl\n   0: %s:%04X 00000000:0000 %s 0", address, port,
+				state))
+			if slices.Equal(got, []int{port}) != (i < public && state == "0A") {
+				t.Fatalf("%s: got %v", address, got)
+			}
+		})
+	}
+}
+
+func TestMissingProgramIsNotAMissingPage(t *testing.T) {
+	for output, want := range map[string]bool{
+		"/bin/sh: 1: curl: not found":                              true,
+		"/bin/sh: curl: not found":                                 true,
+		"/bin/sh: line 1: curl: command not found":                 true,
+		`exec: "curl": executable file not found in $PATH`:         true,
+		`exec: "/bin/sh": stat /bin/sh: no such file or directory`: true,
+		"404 page not found":                                       false,
+		"error: leader: not found":                                 false,
+	} {
+		if noProgram.MatchString(output) != want {
+			t.Errorf("%q: want %v", output, want)
+		}
+	}
+}
+
+func TestPolicyDecidesWhetherAPresentImageIsPulled(t *testing.T) {
+	t.Setenv("DOCKER_CONFIG", t.TempDir())
+	engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			http.Error(w, "pulled:"+r.FormValue("platform"), http.StatusTeapot)
+			return
+		}
+		_, _ = fmt.Fprintf(w, `{"Architecture": "amd64", "Metadata": {"LastTagTime": %q}}`,
+			time.Now().Add(-time.Hour).Format(time.RFC3339))
+	}))
+	defer engine.Close()
+	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = cli.Close() }()
+	for policy, want := range map[PullPolicy]string{
+		{}:                                     "<nil>",
+		{MaxAge: 24 * time.Hour}:               "<nil>",
+		{MaxAge: time.Nanosecond}:              "pulled:",
+		{Platform: "linux/x86_64"}:             "<nil>",
+		{Platform: "linux/arm64"}:              "pulled:linux/arm64",
+		{Platform: "linux/arm64", Never: true}: "<nil>",
+	} {
+		if got := fmt.Sprint(policy.apply(t.Context(), cli, "s")); !strings.HasSuffix(got, want) {
+			t.Errorf("%+v: got %q, want %q", policy, got, want)
+		}
+	}
+}
+
+func TestCopiesCanBeUsedByTheirRecipient(t *testing.T) {
+	for _, c := range []struct {
+		copy Copy
+		to   recipient
+		want string
+	}{
+		{Copy{Content: "x"}, recipient{uid: 7}, "0 444"},
+		{Copy{Content: "x", Mode: 0o755, UID: 999}, recipient{}, "999 755"},
+		{Copy{Mode: fs.ModeDir | 0o755}, recipient{uid: 7}, "7 755"},
+		{Copy{Source: t.TempDir()}, recipient{uid: 7}, "7 7"},
+		{Copy{Source: t.TempDir()}, recipient{anyone: true}, " 777"},
+	} {
+		var archive bytes.Buffer
+		c.copy.Target = "/a"
+		if err := c.copy.write(tar.NewWriter(&archive), c.to); err != nil {
+			t.Fatal(err)
+		}
+		h, err := tar.NewReader(&archive).Next()
+		if err != nil || !strings.Contains(fmt.Sprintf("%d %o", h.Uid, h.Mode&0o777), c.want) {
+			t.Errorf("%+v: got %+v, %v", c, h, err)
+		}
+	}
+}
