@@ -53,7 +53,8 @@ DN  10.0.0.1   617 KiB  256     ?     ` + id + `  rack1
 UJ  10.0.0.3   670 KiB  256     ?     4dcdadd2-41f9-4f34-9892-1f20868b27c7  rack1"`
 	at := map[harness.NodeID]string{"n1": "10.0.0.1:9042"}
 	for name, first := range map[string]string{
-		"cassandra": "repair --full --force cartwheel\n", "scylladb": "",
+		"cassandra": "repair --full --force cartwheel\n",
+		"scylladb":  "repair --in-hosts 10.0.0.11 cartwheel\n",
 	} {
 		m := builtinStore(t, name).Admin.Membership
 		if out, err := runWith(t, "nodetool", nodetool, m.Members("n1", at, nil)...); err != nil ||

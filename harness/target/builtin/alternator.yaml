@@ -13,6 +13,7 @@ command:
   - --smp=1
   - --memory=1G
   - --overprovisioned=1
+  - --commitlog-sync={{.Settings.commitlog}}
   - --reactor-backend=epoll # three nodes would exhaust fs.aio-max-nr (scylladb/scylladb#16806)
   - --alternator-address=0.0.0.0
   - --alternator-port=8000
@@ -39,10 +40,12 @@ settle: "{{.Settings.settle}}"
 settings:
   isolation: [always, only_rmw_uses_lwt, unsafe_rmw]
   reads: [consistent, eventual]
+  commitlog: [batch, periodic]
   settle: [2m, ...]
 meanings:
   isolation: which writes are lightweight transactions; nodes that run already keep their own choice
   reads: a quorum of replicas answers "consistent" reads, and one replica the others
+  commitlog: in "periodic" mode, ScyllaDB's default, a kill or a power loss loses up to 10 s of plain writes
   settle: the deadline for replicas to converge after the last fault
 weaker:
   isolation=only_rmw_uses_lwt: eventual

@@ -32,6 +32,8 @@ files:
     ring_size = 64
     transfer_limit = 16
     bitcask.sync.strategy = {{.Settings.sync}}
+    # The default mode ignores o_sync (bitcask_file.erl).
+    bitcask.io_mode = {{if eq .Settings.sync "o_sync"}}nif{{else}}erlang{{end}}
     erlang.distribution.net_ticktime = 10
     vnode_management_timer = 1s
   # riak.conf has no keys for these. The first two are 60 s by default (riak_core.app.src), and

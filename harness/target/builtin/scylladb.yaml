@@ -14,6 +14,7 @@ command:
   - --smp=1
   - --memory=1G
   - --overprovisioned=1
+  - --commitlog-sync={{.Settings.commitlog}}
   - --reactor-backend=epoll # three nodes would exhaust fs.aio-max-nr (scylladb/scylladb#16806)
 # With tablets this version has neither counters nor lightweight transactions. Versions before 6.0
 # have no tablets, and reject the option.
@@ -65,15 +66,20 @@ membership: # a new node joins by itself
     - sh
     - -c
     - |
+      # Removal may copy from a stale replica. --in-hosts skips the dead node.
+      up=$(nodetool status | grep '^UN ' | grep -vF ' {{.Address}} ' | tr -s ' ' | cut -d' ' -f2)
+      nodetool repair --in-hosts "$(echo $up | tr ' ' ,)" cartwheel || exit
       line=$(nodetool status | grep -F ' {{.Address}} ')
       nodetool removenode "$(echo "$line" | grep -oE '[0-9a-f]{8}-[0-9a-f-]{27}')"
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]
+  commitlog: [batch, periodic]
   settle: [2m, ...]
 meanings:
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
+  commitlog: in "periodic" mode, ScyllaDB's default, a kill or a power loss loses up to 10 s of plain writes
   settle: the deadline for replicas to converge after the last fault
 weaker:
   level=all: eventual

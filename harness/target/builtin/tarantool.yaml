@@ -9,6 +9,7 @@ files:
   /etc/node.lua: |
     box.cfg{
       listen = '0.0.0.0:3301', work_dir = '/data', memtx_memory = 64 * 1024 * 1024,
+      wal_mode = '{{.Settings.wal}}',
       replication = { {{list "'guest@ADDRESS:3301'"}} },
       checkpoint_interval = 10, checkpoint_count = 1e4, -- keeps all logs for replicas
       replication_timeout = 1, replication_connect_timeout = 10,
@@ -28,6 +29,10 @@ port: 3301
 data: /data
 protocol: tarantool
 notice: 4s # a replica disconnects after 4 times replication_timeout (Tarantool's manual)
+settings:
+  wal: [fsync, write]
+meanings:
+  wal: with "write", Tarantool's default wal_mode, a power loss loses acknowledged writes
 events:
   snapshot: saving snapshot
   subscription: subscribed replica
