@@ -32,7 +32,9 @@ func (c *Cluster) Monitor() monitor.Sources {
 }
 
 func (c *customized) Monitor() monitor.Sources {
-	return c.cluster.withWrappers(c.cluster.Monitor())
+	s := c.cluster.withWrappers(c.cluster.Monitor())
+	s.Children = c.cluster.children
+	return s
 }
 
 // Monitor returns the sources from which the runner detects crashes of the nodes.

@@ -122,7 +122,11 @@ func coverage(h []harness.Op) (checked string, problems []string, err error) {
 // events joins each exit with the report that has caused it, and looks for excuses.
 func (t timeline) events() (all []event) {
 	var exits []Incident
+	survived := t.survived()
 	for _, in := range t.incidents {
+		if survived[in.Index] {
+			in.Type = Exception
+		}
 		kind, known := map[Type]string{
 			Fatal: Crash, Sanitizer: SanitizerReport, OOM: OOMKill, Exception: "",
 		}[in.Type]
@@ -130,6 +134,10 @@ func (t timeline) events() (all []event) {
 			all = append(all, event{Incident: in, kind: kind, excuse: t.excuse(in)})
 		} else if in.Type == Exit {
 			exits = append(exits, in)
+		} else if in.Type == ChildExit {
+			if e, ok := t.childEvent(in); ok {
+				all = append(all, e)
+			}
 		}
 	}
 	for _, exit := range exits {
@@ -155,7 +163,8 @@ func (t timeline) events() (all []event) {
 func causeOf(exit Incident, reports []event) (cause *event) {
 	for i := len(reports) - 1; i >= 0; i-- {
 		switch r := &reports[i]; {
-		case r.Node != exit.Node || r.exit != nil || r.Type == Exit || r.excuse.why != "":
+		case r.Node != exit.Node || r.exit != nil || r.Type == Exit || r.excuse.why != "",
+			r.Type == ChildExit && r.kind == "":
 		case r.Type == OOM && exit.precedes(r.Incident, reportSpan), // the engine may tell it later
 			(r.Type == Fatal || r.Type == OOM) && r.precedes(exit, dyingMax):
 			return r
@@ -222,6 +231,9 @@ func (g group) sentence() string {
 		Crash: "crashed", SanitizerReport: "logged a sanitizer report", UnexplainedExit: e.Site,
 		OOMKill: "had a process killed for lack of memory", "": "logged an exception and went on",
 	}[e.kind]
+	if e.Type == ChildExit && e.kind == "" {
+		what = "had a process fail"
+	}
 	text := g.nodes() + " " + what + when + Time(e.At)
 	if e.excuse.why != "" {
 		text += ", " + e.excuse.why
@@ -282,7 +294,7 @@ func (t timeline) anomaly(g group) harness.Anomaly {
 	}
 	switch {
 	case e.Log == "":
-	case e.Type == Exit:
+	case e.Type == Exit || e.Type == ChildExit:
 		say("Its last lines, up to logs/%s:%d:", e.Log, e.Line)
 	default:
 		say("The first report is at logs/%s:%d:", e.Log, e.Line)

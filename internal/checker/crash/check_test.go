@@ -44,6 +44,13 @@ func TestWhatFaultsExplain(t *testing.T) {
 	}
 	polled, probed := at(20.5, Fatal), at(18, Exit)
 	polled.Lag, probed.Probed = time.Second, true
+	watched, custom, killed, segfault := at(0, ChildrenWatched), at(3, Fatal), at(10.5, Exit), at(10.5, Exit)
+	custom.Custom, killed.Status, segfault.Status = true, killedStatus, "status 139"
+	child := func(seconds float64, wait int) Incident {
+		in := at(seconds, ChildExit)
+		in.Status = ChildStatus(wait, time.Minute)
+		return in
+	}
 	type all = []Incident
 	for name, c := range map[string]struct {
 		fault     harness.Fault
@@ -80,6 +87,20 @@ func TestWhatFaultsExplain(t *testing.T) {
 		"removed":              {harness.Fault{Kind: "membership", Name: "leave", Nodes: n1}, all{at(15, Exit)}, ""},
 		"another one removed":  {harness.Fault{Kind: "membership", Nodes: both[1:]}, all{at(15, Fatal)}, Crash},
 		"script":               {harness.Fault{Kind: "script"}, all{at(15, Exit)}, ""},
+		"no process died":      {pause, all{watched, at(3, Fatal)}, "warning"},
+		"only a kill followed": {kill, all{watched, at(9, Fatal), killed}, "warning"},
+		"not watched again":    {kill, all{watched, killed, at(21, Start), at(22, Fatal)}, Crash},
+		"survived before":      {kill, all{watched, at(3, Fatal), killed, at(22, Fatal)}, "warning"},
+		"the user's pattern":   {pause, all{watched, custom}, Crash},
+		"a worker panics":      {pause, all{watched, at(3, Fatal), child(3.1, 2<<8)}, Crash},
+		"a silent death":       {pause, all{watched, child(3, 11)}, Crash},
+		"a reported death":     {pause, all{watched, child(3, 0x86), at(3.5, Fatal)}, Crash},
+		"an ignored death":     {pause, all{watched, child(3, 6), at(3.5, Announcement)}, ""},
+		"the wrapper follows":  {pause, all{watched, child(3, 11), at(3.1, Exit)}, Crash},
+		"a helper fails":       {pause, all{watched, child(3, 1<<8)}, "warning"},
+		"abort on a bad disk":  {disk(harness.DiskFault{Full: true}), all{watched, child(15, 6)}, ""},
+		"signal at shutdown":   {kill, all{segfault}, "warning"},
+		"before a crash point": {harness.Fault{Kind: "crash", Nodes: n1, Point: &harness.Point{}}, all{segfault}, UnexplainedExit},
 		"panic in a hook":      {harness.Fault{Kind: "operator", Nodes: n1}, all{at(15, Fatal)}, Crash},
 	} {
 		f := Checker().Check(t.Context(), historyOf(c.fault, c.incidents...))

@@ -74,6 +74,7 @@ func (t timeline) has(of Incident, is Type, ok func(Incident) bool) bool {
 func (t timeline) excuse(in Incident) (found excuse) {
 	// Nothing that a fault does to a running store makes these right.
 	defect := in.Type == Sanitizer || in.Type == OOM
+	crashed := in.Type == Fatal || in.byCrashSignal()
 	for _, f := range t.faults {
 		hit, until := slices.Contains(f.Nodes, in.Node), f.healed+aftermath
 		if f.Disk != nil && f.Disk.Damages() {
@@ -81,18 +82,20 @@ func (t timeline) excuse(in Incident) (found excuse) {
 		}
 		switch {
 		case hit && f.Does(harness.KillsNodes) && t.stops(f, in):
-			return excuse{"while " + f.ID + " stopped it", in.Type == Fatal || defect}
+			return excuse{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
 		case hit && f.Disk != nil && f.Disk.Fails() && in.within(f.begun, until):
 			return excuse{why: "on the faulty disk of " + f.ID}
 		case f.Does(harness.ChangesMembers) && (hit && in.within(f.begun, until) ||
 			f.Spare == in.Node && in.within(f.begun, forever)):
-			found = excuse{"while " + f.ID + " changed its membership", in.Type == Fatal}
+			found = excuse{"while " + f.ID + " changed its membership", crashed}
 		case f.Does(harness.RunsUserCode) && in.within(f.begun, until) && found.why == "":
-			found = excuse{"during " + f.ID + ", whose effects are not known", in.Type == Fatal}
+			found = excuse{"during " + f.ID + ", whose effects are not known", crashed}
 		}
 	}
-	announced := func(a Incident) bool { return a.precedes(in, announcedWithin) }
+	announced := func(a Incident) bool {
+		return a.precedes(in, announcedWithin) || in.Type == ChildExit && in.precedes(a, reportSpan)
+	}
 	if found.why == "" && !defect && t.has(in, Announcement, announced) {
 		return excuse{why: "as it had announced"}
 	}
@@ -102,6 +105,9 @@ func (t timeline) excuse(in Incident) (found excuse) {
 // stops reports whether a kill was ending the process. A crash after the restart is the store's
 // own.
 func (t timeline) stops(f fault, in Incident) bool {
+	if f.Point != nil && !f.Point.Starting && in.byCrashSignal() {
+		return false // it ran as usual while the fault waited for its point
+	}
 	if in.within(f.begun, f.healing) {
 		return true
 	}

@@ -33,6 +33,11 @@ const (
 	Exit  Type = "exit"
 	Start Type = "start"
 	OOM   Type = "oom" // the kernel killed a process for lack of memory
+
+	// ChildExit is the failure of a process below the node's first one, see [ChildStatus].
+	ChildExit Type = "child-exit"
+	// ChildrenWatched means that each ChildExit is seen from now until the first process exits.
+	ChildrenWatched Type = "children-watched"
 )
 
 // Incidents in logs.
@@ -53,6 +58,8 @@ type Incident struct {
 	Status string `json:"status,omitempty"` // of an exit, if it is known
 	// of an exit: a liveness probe ends the process if it does not answer
 	Probed bool `json:"probed,omitempty"`
+	// of a report: the user's pattern makes it a crash, even if no process ends
+	Custom bool `json:"custom,omitempty"`
 
 	Log     string `json:"log,omitempty"`  // the file in the run's folder logs
 	Line    int    `json:"line,omitempty"` // in it, from 1

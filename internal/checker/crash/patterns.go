@@ -29,10 +29,14 @@ func byShell(words string) *regexp.Regexp {
 	return re(`^(\S+: line \d+: +\d+ )?` + words + `( \(core dumped\)| on shard|  |$)`)
 }
 
+const crashSignal = `(4|6|7|8|11|(SIG)?(SEGV|ABRT|BUS|ILL|FPE)|Segmentation fault|Abort(ed)?)\b`
+
 var (
 	javaThrowable = re(`^([a-z]\w*\.){2,}[A-Z][\w$]*(Exception|Error)(:|$)`)
-	caughtSignal  = re(`(got|crashed by|terminated by|[Cc]aught|[Rr]eceived|[Ff]atal) signal:? ` +
-		`\(?(4|6|7|8|11|SIG(SEGV|ABRT|BUS|ILL|FPE))\b`)
+	caughtSignal  = re(`(got|crashed by|[Cc]aught|[Rr]eceived|[Ff]atal) signal:? \(?` + crashSignal)
+	// diedOfSignal matches how supervisors report the death of a worker.
+	diedOfSignal = re(`\b(?i:terminated|killed|died|exit|exited|crashed|was sent)\b.{0,30}?` +
+		`(\bsignal[:= (\[]+` + crashSignal + `|\bSIG(SEGV|ABRT|BUS|ILL|FPE)\b)`)
 )
 
 // builtin has the rules for all stores. The first that matches counts.
@@ -51,9 +55,11 @@ var builtin = []rule{
 	{"memory allocation of", re(`^memory allocation of \d+ bytes failed`), Fatal, alone},
 	// C and C++: assert and malloc of glibc and musl, libstdc++, libc++, glog.
 	{
-		"Assertion ", re(`: Assertion .+ failed\.$|^Assertion failed: |InnoDB: Assertion failure`),
+		"Assertion ", re(`: Assertion .+ failed\.$|InnoDB: Assertion failure`),
 		Fatal, alone,
 	},
+	{"Assertion failed: ", re(`^Assertion failed: .+ \(.+: .+: \d+\)$`), Fatal, alone},
+	{"Assertion failed", re(`^Assertion failed(:|$)`), Exception, alone}, // JavaScript's console.assert
 	{"terminate called", re(`^terminate called `), Fatal, alone},
 	{"terminating", re(`^libc\+\+abi.*: terminating`), Fatal, alone},
 	{" detected ***", re(`^\*\*\* .+ detected \*\*\*`), Fatal, alone},
@@ -71,6 +77,8 @@ var builtin = []rule{
 	{"Floating point exception", byShell(`Floating point exception`), Fatal, sequel},
 	{"code=dumped", re(`Main process exited`), Fatal, sequel},
 	{" signal", caughtSignal, Fatal, sequel},
+	{"signal", diedOfSignal, Fatal, sequel},
+	{"SIG", diedOfSignal, Fatal, sequel},
 	{"*** SIG", re(`\*\*\* SIG(SEGV|ABRT|BUS|ILL|FPE)\b`), Fatal, sequel},
 	{"BUG REPORT START", re(`=== \w+ BUG REPORT START`), Fatal, alone},
 	{"PANIC:  ", nil, Fatal, alone},

@@ -53,6 +53,9 @@ func (r Rules) Check(report func(field string, err error)) {
 	}
 }
 
+// Ignores reports whether a pattern of Ignore matches a line.
+func (r Rules) Ignores(line string) bool { return compile(r.Ignore).match(line) }
+
 func checkPattern(pattern string) error {
 	re, err := regexp.Compile(pattern)
 	if err == nil && re.MatchString("") && re.MatchString("any other line") {

@@ -24,6 +24,9 @@ const (
 
 // A Scanner finds the reports in one log. Its memory is bounded.
 type Scanner struct {
+	// Mask, if set, removes secrets from the lines that incidents quote.
+	Mask func(string) string
+
 	log                     string
 	patterns, ignore, exits patterns
 	ends                    []Incident // of the node's processes, in the order of time
@@ -98,7 +101,8 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 		s.announce(here)
 	}
 	r := ruleFor(line)
-	if s.patterns.match(line) && (r == nil || r.is == Exception) {
+	here.Custom = s.patterns.match(line)
+	if here.Custom && (r == nil || r.is == Exception) {
 		r = &custom
 	}
 	if o := s.open; o != nil && here.At-here.Lag <= o.At+reportSpan && o.takes(line, r) {
@@ -175,8 +179,16 @@ func (s *Scanner) close() {
 		}
 		return
 	}
-	o.describe(lines)
+	o.describe(s.masked(lines))
 	s.keep(o.Incident)
+}
+
+// masked masks lines together, and before they are clipped: either could split a secret.
+func (s *Scanner) masked(lines []string) []string {
+	if s.Mask == nil {
+		return lines
+	}
+	return strings.Split(s.Mask(strings.Join(lines, "\n")), "\n")
 }
 
 // announce notes that an exit is allowed, if one follows.
@@ -190,7 +202,9 @@ func (s *Scanner) announce(in Incident) {
 }
 
 func (s *Scanner) beforeExit(in Incident, d time.Duration) bool {
-	return slices.ContainsFunc(s.ends, func(end Incident) bool { return in.precedes(end, d) })
+	return slices.ContainsFunc(s.ends, func(end Incident) bool {
+		return in.precedes(end, d) || end.Type == ChildExit && end.precedes(in, reportSpan)
+	})
 }
 
 // keep adds a report to those found, or counts it as a repetition.
@@ -223,7 +237,7 @@ func (s *Scanner) keep(in Incident) {
 func (s *Scanner) passExits(at time.Duration) {
 	for ; s.ended < len(s.ends) && s.ends[s.ended].At < at; s.ended++ {
 		if end := &s.ends[s.ended]; end.Log == "" && len(s.recent) > 0 {
-			end.Log, end.Line, end.Text = s.log, s.lastLine, excerpt(s.recent)
+			end.Log, end.Line, end.Text = s.log, s.lastLine, excerpt(s.masked(s.recent))
 		}
 	}
 }

@@ -157,3 +157,23 @@ func FuzzScanner(f *testing.F) {
 		}
 	})
 }
+
+func TestLinesOfSupervisorsAndAssertions(t *testing.T) {
+	for line, want := range map[string]Type{
+		"Worker with pid 7 was terminated due to signal 11":   Fatal,
+		"Worker (pid:7) was sent SIGSEGV!":                    Fatal,
+		"worker process 7 exited on signal 6 (core dumped)":   Fatal,
+		"exited: kv (terminated by SIGABRT; not expected)":    Fatal,
+		"App [kv:0] exited with code [0] via signal [SIGBUS]": Fatal,
+		"child pid 7 exit signal Segmentation fault (11)":     Fatal,
+		"Assertion failed: n > 0 (wal.c: append: 31)":         Fatal,
+		"Assertion failed: peer list is empty":                Exception,
+		"worker process 7 exited on signal 15":                "",
+		"stopped: kv (terminated by SIGKILL)":                 "",
+		"installed a handler for SIGSEGV":                     "",
+	} {
+		if got := append(scan(Rules{}, true, nil, line), Incident{})[0].Type; got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}

@@ -54,7 +54,7 @@ func polledStamps(word string) (time.Time, time.Duration, bool) {
 	return time.Unix(0, at), time.Duration(lag), err == nil && lerr == nil
 }
 
-// process masks a stamped log, scans it, and saves it with its times. It returns how many lines it
+// process scans a stamped log, and saves it masked, with its times. It returns how many lines it
 // has scanned.
 func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time, s *crash.Scanner,
 	fetch func(io.Writer) error,
@@ -94,12 +94,14 @@ func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time,
 		if len(block) < blockMax && err == nil {
 			continue
 		}
-		rest := m.mask(string(block))
+		raw := string(block) // a secret may be any word of a crash report
+		rest := m.mask(raw)
 		for _, st := range stampsOfBlock {
 			var text string
 			text, rest, _ = strings.Cut(rest, "\n")
 			_, _ = log.WriteString(text + "\n") // closing returns the errors
 			_, _ = times.WriteString(strconv.FormatInt(st.at.Milliseconds(), 10) + "\n")
+			text, raw, _ = strings.Cut(raw, "\n")
 			if number++; st.at >= began {
 				s.Add(number, st.at, st.lag, text)
 				scanned++

@@ -48,6 +48,9 @@ type Monitor struct {
 	mu     sync.Mutex // guards what follows, never a wait
 	events []Event
 	broken error // why Events has ended early
+
+	children  []Event
+	unwatched sync.Map // by node: the error of followChildren
 }
 
 // Since says from when on logs and exits count.
@@ -85,6 +88,12 @@ func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, since Sinc
 	}
 	var first sync.WaitGroup
 	for _, n := range m.nodes {
+		if m.Children != nil {
+			first.Add(1)
+			m.polling.Go(func() {
+				m.unwatched.Store(n, m.followChildren(ctx, n, sync.OnceFunc(first.Done)))
+			})
+		}
 		for _, poll := range m.pollsOf(n) {
 			first.Add(1)
 			m.polling.Go(func() { repeat(ctx, calls, poll, sync.OnceFunc(first.Done)) })
@@ -187,8 +196,12 @@ func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoc
 	if p := m.watches[n]; p != nil && p.seen.IsZero() && m.Events == nil {
 		problem("its process was not seen", p.err)
 	}
+	if err, _ := m.unwatched.Load(n); err != nil {
+		problem("the processes below its first one were not watched", err.(error))
+	}
 	read := func(name string, stamps stampReader, fetch func(io.Writer) error) error {
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
+		s.Mask = m.mask
 		lines, err := m.process(dir, name, stamps, epoch, s, fetch)
 		w.Lines, others = w.Lines+lines, append(others, s.Finish()...)
 		w.AddEvents(s)
@@ -220,10 +233,20 @@ func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoc
 func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time,
 ) (exits, others []crash.Incident) {
 	var all []crash.Incident
-	for _, e := range m.events {
-		if at := e.Time.Add(-m.ahead); e.Node == n && !at.Before(m.began) {
-			all = append(all, crash.Incident{Type: e.Type, At: at.Sub(epoch), Status: e.Status})
+	for _, e := range slices.Concat(m.events, m.children) {
+		at := e.Time.Add(-m.ahead)
+		if e.Node != n || at.Before(m.began) {
+			continue
 		}
+		in := crash.Incident{Type: e.Type, At: at.Sub(epoch), Status: e.Status}
+		if e.Type == crash.ChildExit {
+			message := e.Name + " ended with " + e.Status
+			if m.rules.Ignores(message) {
+				continue
+			}
+			in.Message = m.mask(message)
+		}
+		all = append(all, in)
 	}
 	if p := m.watches[n]; p != nil {
 		for _, c := range p.changes {
@@ -233,7 +256,7 @@ func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time,
 	}
 	slices.SortStableFunc(all, func(a, b crash.Incident) int { return cmp.Compare(a.At, b.At) })
 	for _, in := range all {
-		if in.Type == crash.Exit {
+		if in.Type == crash.Exit || in.Type == crash.ChildExit {
 			exits = append(exits, in)
 		} else {
 			others = append(others, in)

@@ -159,3 +159,31 @@ func TestAnArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 		t.Errorf("got %v, the last with %q", names, last)
 	}
 }
+
+func TestLogsAreSearchedBeforeTheyAreMasked(t *testing.T) {
+	began := time.Now()
+	stamp := began.Add(time.Millisecond).Format(time.RFC3339Nano) + " "
+	c := observed{fixed.New(map[harness.NodeID]string{"n1": ""}), Sources{
+		Stamped: func(_ context.Context, _ harness.NodeID, w io.Writer) error {
+			_, err := io.WriteString(w, stamp+"org.hunter2.TableError: 7\n"+stamp+"hunter2 broke\n")
+			return err
+		},
+		Children: func(ctx context.Context, _ harness.NodeID, report func(Event)) error {
+			for _, name := range []string{"hunter2", "probe"} {
+				report(Event{Type: crash.ChildExit, Time: began.Add(time.Second), Name: name, Status: "SIGILL"})
+			}
+			<-ctx.Done()
+			return nil
+		},
+	}}
+	rules := crash.Rules{Patterns: []string{"^hunter2"}, Ignore: []string{"^probe ended"}}
+	m, err := Start(t.Context(), c, rules, Since{Time: began}, mask)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := crash.Incidents(m.Finish(t.Context(), "", began, nil))
+	if err != nil || len(all) != 3 || all[1].Message != "*** broke" ||
+		strings.Contains(fmt.Sprint(all), "hunter") {
+		t.Errorf("got %+v, %v", all, err)
+	}
+}

@@ -27,6 +27,9 @@ type Sources struct {
 	Process func(ctx context.Context, n harness.NodeID) (Process, error)
 	// SeesRestarts is set if these also show the restarts by a wrapper around the store.
 	SeesRestarts bool
+	// Children reports [crash.ChildrenWatched], then each [crash.ChildExit] until the node or ctx
+	// ends. Their times are this machine's.
+	Children func(ctx context.Context, n harness.NodeID, report func(Event)) error
 
 	// Data writes a node's data directory as a tar archive. Only nodes of the run's own have it.
 	Data  Fetch
@@ -42,6 +45,7 @@ type Event struct {
 	Type   crash.Type
 	Time   time.Time
 	Status string // of an exit: "status 2"
+	Name   string // of the process, for the exit of a child
 }
 
 // A Process is the present state of a node.

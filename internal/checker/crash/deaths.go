@@ -1,0 +1,87 @@
+package crash
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// crashSignals are the signals of Linux that a process gets for an error of its own.
+var crashSignals = map[int]string{4: "SIGILL", 6: "SIGABRT", 7: "SIGBUS", 8: "SIGFPE", 11: "SIGSEGV"}
+
+// ChildStatus returns the Status of a [ChildExit] from a wait status and the age of the process. It
+// is empty for ordinary ends: by a signal such as SIGTERM, or of a short command that answers "no".
+func ChildStatus(wait int, age time.Duration) string {
+	switch signal, code := wait&0x7f, wait>>8; {
+	case signal == 9:
+		return "SIGKILL"
+	case signal != 0:
+		return crashSignals[signal]
+	case code == 0, code == 1 && age < 500*time.Millisecond:
+		return ""
+	default:
+		return fmt.Sprint("status ", code)
+	}
+}
+
+// byCrashSignal reports whether an exit was by one of crashSignals.
+func (in Incident) byCrashSignal() bool {
+	for number, name := range crashSignals {
+		if in.Status == name || in.Type == Exit && in.Status == fmt.Sprint("status ", 128+number) {
+			return true
+		}
+	}
+	return false
+}
+
+// explains reports whether a report may be about an exit. A supervisor reports it afterwards.
+func (in Incident) explains(exit Incident) bool {
+	return in.precedes(exit, dyingMax) || exit.Type != Exit && exit.precedes(in, reportSpan)
+}
+
+// childEvent returns the event for the failure of a process below the first one, unless a log has
+// reported it. Only a signal makes it a crash: helpers and workers may exit with any status.
+func (t timeline) childEvent(in Incident) (e event, ok bool) {
+	reported := func(r Incident) bool { return r.explains(in) && t.excuse(r).why == "" }
+	if t.has(in, Fatal, reported) || t.has(in, Sanitizer, reported) {
+		return e, false
+	}
+	if in.Site = in.Message; in.byCrashSignal() {
+		e.kind = Crash
+	}
+	e.Incident, e.excuse = in, t.excuse(in)
+	return e, true
+}
+
+// survived returns the indices of the fatal reports that no process died of. That is known where
+// all exits are seen, and assumed of equal reports at other times and of single lines at start-up.
+func (t timeline) survived() map[int]bool {
+	var candidates []Incident
+	harmless := map[string]bool{} // by stack
+	for _, in := range t.incidents {
+		if in.Type != Fatal || in.Custom || t.diedOf(in) {
+			continue
+		}
+		candidates = append(candidates, in)
+		if t.has(in, ChildrenWatched, func(w Incident) bool {
+			ended := func(e Incident) bool { return e.Status != "" && w.At < e.At && e.At < in.At }
+			return in.At < 0 && len(in.Text) == 1 || w.At <= in.At-in.Lag && !t.has(in, Exit, ended)
+		}) {
+			harmless[in.Stack] = true
+		}
+	}
+	indices := map[int]bool{}
+	for _, in := range candidates {
+		indices[in.Index] = harmless[in.Stack]
+	}
+	return indices
+}
+
+// diedOf reports whether a process has ended around a report, other than by a fault.
+func (t timeline) diedOf(report Incident) bool {
+	return slices.ContainsFunc(t.incidents, func(end Incident) bool {
+		return (end.Type == Exit || end.Type == ChildExit) && end.Node == report.Node &&
+			report.explains(end) && (t.excuse(end).why == "" ||
+			end.Status != killedStatus && end.Status != "status 0" && report.precedes(end, reportSpan))
+	})
+}
