@@ -31,6 +31,11 @@ type PowerCut struct {
 	UnsyncedBytes, TornBytes int64
 	// ManualRepair is set if no write was torn because the store documents that it needs one then.
 	ManualRepair bool
+	// Unwritten is set if no file on the disk has changed since the node was last found ready.
+	Unwritten bool
+	// Writes that a power loss cannot drop, as lists of directories for users: those outside the
+	// disk, and those that bypass the page cache without being synchronous.
+	Outside, Direct string
 }
 
 // EndsProcesses reports whether the fault ends the processes of its nodes, and is healed by

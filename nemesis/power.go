@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +88,7 @@ func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 
 // Inject cuts the power of the fault's nodes at the same time. It verifies that they are dead, as
 // a kill does, and checks the canary files on each disk. Losing no data is fine, since the store
-// may have synced everything, but an empty data directory means that nothing was tested.
+// may have synced everything, but it must have written to its data directory.
 func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -114,24 +115,47 @@ func (reg *registry) cutPower(ctx context.Context, e proof, c harness.Cluster, f
 		cutting.Go(func() { cuts[i], errs[i] = cutPower(ctx, c, n, f.Tear) })
 	}
 	cutting.Wait()
-	var files int64
+	var done []harness.PowerCut
 	for i, n := range f.Nodes {
 		reg.markDead(n, f.ID) // also after an error: it may be dead, and must be started again
 		if errs[i] != nil {
 			e.problem("%s did not lose power: %v", n, errs[i])
 			continue
 		}
-		e.Injected, files = e.now(), files+cuts[i].FilesBefore
+		e.Injected, done = e.now(), append(done, cuts[i])
 		e.canaries(n, cuts[i])
 	}
 	if e.Injected > 0 {
 		killOf(reg).verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
-		if files == 0 {
-			e.missed("the data directory has no files, so nothing could be lost: " +
-				"set \"data\" in the target file to where the store writes")
-		}
+		e.writesAtRisk(done)
 	}
 	return errors.Join(errs...)
+}
+
+// writesAtRisk records whether the nodes had anything to lose, and what they could not lose.
+func (e proof) writesAtRisk(cuts []harness.PowerCut) {
+	const remedy = `name the directory of the store's data with --data, or "data" in a target file`
+	var files, written bool
+	var outside, direct string
+	for _, cut := range cuts {
+		files, written = files || cut.FilesBefore > 0, written || !cut.Unwritten
+		outside, direct = cmp.Or(outside, cut.Outside), cmp.Or(direct, cut.Direct)
+	}
+	advice := ", so nothing could be lost: " + remedy
+	if outside != "" {
+		advice += "; it writes in " + outside
+		e.Untested = append(e.Untested, "power loss did not test the writes in "+outside+
+			", outside the data directory: if they matter, "+remedy)
+	}
+	if direct != "" {
+		e.Untested = append(e.Untested, "power loss did not test the direct writes in "+direct+
+			": they survive it even without a sync, which a real disk does not guarantee")
+	}
+	if !files {
+		e.missed("the data directory has no files" + advice)
+	} else if !written {
+		e.Idle = "the store wrote nothing in the data directory under load" + advice
+	}
 }
 
 // cutPower cuts the power of one node. Each node tears its writes differently.

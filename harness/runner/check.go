@@ -190,14 +190,15 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = append(doubts, unverified(p, res.Faults)...)
 	doubts = append(doubts, untouched(res)...)
 	mixed, unmixed := mixedVersions(p, res.Faults, h)
-	unaimed := unreached(res.Faults)
+	unwritten, untested := powerCoverage(res.Faults)
+	unaimed := append(unreached(res.Faults), unwritten...)
 	doubts = slices.Concat(doubts, unmixed, unaimed)
 	var eventDoubts []string
 	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
 	doubts = append(doubts, eventDoubts...)
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
-	res.Reasons = append(res.Reasons, mixed...)
+	res.Reasons = slices.Concat(res.Reasons, mixed, untested)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 &&
 		len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)
 	return res

@@ -51,6 +51,11 @@ type pod struct {
 	// the files that it damaged.
 	hit   uint64
 	files fileDamage
+
+	// For power loss: when the store was last found ready, a time.Time on the engine's clock, and
+	// what it writes beyond its disk's reach. That is nil until it is known, and guarded by busy.
+	readyAt   atomic.Value
+	unreached *unreachedWrites
 }
 
 func (p *pod) store() string { return p.storeID.Load().(string) }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -42,6 +43,8 @@ type loopDisks struct {
 	refused error       // why the engine does not support them; valid after try
 	wanted  atomic.Bool // PreparePower has succeeded
 	flushed sync.Map    // nodes whose setup has been written to their disk
+	measure sync.Once
+	ahead   time.Duration // of the engine's clock; valid after measure
 }
 
 var (
@@ -213,11 +216,17 @@ func (p *plan) diskKept(ctx context.Context, n harness.NodeID) error {
 }
 
 // flushSetup syncs a node's disk when the node serves for the first time. A real machine would have
-// written its setup long before a power loss, with or without a sync.
+// written its setup long before a power loss, with or without a sync. What a store writes before
+// it is ready is also no evidence that its data is on this disk.
 func (c *Cluster) flushSetup(ctx context.Context, n harness.NodeID) error {
-	r, err := c.started()
-	if _, done := c.loop.flushed.Load(n); done || err != nil || !r.plan.onLoop {
+	r, p, err := c.pod(n)
+	if err != nil || !r.plan.onLoop {
 		return err
+	}
+	c.loop.measure.Do(func() { c.loop.ahead = c.ahead(ctx) })
+	defer func() { p.readyAt.Store(time.Now().Add(c.loop.ahead)) }()
+	if _, done := c.loop.flushed.Load(n); done {
+		return nil
 	}
 	if _, err = r.plan.keeper(ctx, n, "flush"); err == nil {
 		c.loop.flushed.Store(n, true)
@@ -285,7 +294,28 @@ func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear ui
 	if _, err := pod.freezeAll(ctx, p.cli); err != nil {
 		return cut, err
 	}
-	before, err := p.keeper(ctx, n, inject.CutArgs(tear)...)
+	since, _ := pod.readyAt.Load().(time.Time)
+	before, err := p.keeper(ctx, n, inject.CutArgs(since, tear)...)
+	var device string
+	var unflushed bool
+	if err == nil {
+		_, err = fmt.Sscan(before, &device, &cut.Unwritten, &unflushed, &cut.FilesBefore,
+			&cut.BytesBefore, &cut.UnsyncedBytes, &cut.TornBytes)
+		err = wrap(err, "read the state of the disk from %q", before)
+	}
+	if err == nil && pod.unreached == nil && !since.IsZero() {
+		if w, err := p.findWrites(ctx, n, pod, since, device); err != nil { // it may be dead
+			p.opts.Logger.Warn("writes beyond the disk were not inspected", "node", n, "err", err)
+		} else if !cut.Unwritten || w.outside != "" { // otherwise it has had no load yet
+			pod.unreached = &w
+		}
+	}
+	if w := pod.unreached; w != nil {
+		cut.Outside, cut.Direct = w.outside, w.direct
+	}
+	if unflushed && cut.Direct == "" { // by sync_file_range, or to files that it has closed
+		cut.Direct = strconv.Quote(p.opts.of(n).Data)
+	}
 	_, killed := pod.end(ctx, p.cli, killLimit, func(paused bool) error {
 		err := p.cli.ContainerKill(ctx, pod.store(), "SIGKILL")
 		if err != nil && paused { // engines differ in whether they kill what is paused
@@ -300,9 +330,8 @@ func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear ui
 	if err != nil {
 		return cut, err
 	}
-	_, err = fmt.Sscan(before+" "+after, &cut.FilesBefore, &cut.BytesBefore, &cut.UnsyncedBytes,
-		&cut.TornBytes, &cut.FilesAfter, &cut.BytesAfter, &cut.UnsyncedKept, &cut.SyncedKept)
-	return cut, wrap(err, "read the state of the disk from %q and %q", before, after)
+	_, err = fmt.Sscan(after, &cut.FilesAfter, &cut.BytesAfter, &cut.UnsyncedKept, &cut.SyncedKept)
+	return cut, wrap(err, "read the state of the disk from %q", after)
 }
 
 // freezeAll freezes all processes of a store, unless it is frozen or dead. It reports whether it

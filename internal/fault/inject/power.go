@@ -2,7 +2,9 @@ package inject
 
 import (
 	_ "embed"
+	"fmt"
 	"strconv"
+	"time"
 )
 
 //go:embed power.sh
@@ -11,15 +13,25 @@ var powerScript string
 //go:embed tear.pl
 var tearScript string
 
+//go:embed writes.sh
+var writesScript string
+
 // PowerCommand returns a command of power.sh, which manages a disk on a loop device and simulates
 // power loss. The script's header lists the commands.
 func PowerCommand(args ...string) []string { return bash(powerScript, "power.sh", args...) }
 
 // CutArgs returns the arguments of [PowerCommand] for a power loss. Unless tear is 0, it is the
-// seed that chooses the unsynced data that is kept.
-func CutArgs(tear uint32) []string {
+// seed that chooses the unsynced data that is kept. Writes count from since, on the node's clock.
+func CutArgs(since time.Time, tear uint32) []string {
 	if tear == 0 {
-		return []string{"cut"}
+		return []string{"cut", unixSeconds(since)}
 	}
-	return []string{"cut", strconv.FormatUint(uint64(tear), 10), tearScript}
+	return []string{"cut", unixSeconds(since), strconv.FormatUint(uint64(tear), 10), tearScript}
 }
+
+// WritesCommand returns the command of writes.sh, which lists what a power loss cannot drop.
+func WritesCommand(since time.Time, device string) []string {
+	return bash(writesScript, "writes.sh", unixSeconds(since), device)
+}
+
+func unixSeconds(t time.Time) string { return fmt.Sprintf("%d.%09d", max(0, t.Unix()), t.Nanosecond()) }

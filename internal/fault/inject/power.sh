@@ -3,9 +3,11 @@
 #   power.sh attach        makes the disk, and prints its device
 #   power.sh clear         deletes all files
 #   power.sh flush         writes everything to the disk
-#   power.sh cut           drops what has not been synced; prints the files and bytes before that,
-#                          and two zeros
-#   power.sh cut SEED PERL first lets tear.pl keep a part of it, and prints its figures, not zeros
+#   power.sh cut SINCE     drops what has not been synced. It prints the device's number, whether no
+#                          file has changed since that time, whether the device got writes but no
+#                          flush, the files and bytes, and two zeros
+#   power.sh cut SINCE SEED PERL
+#                          first lets tear.pl keep a part of it, and prints its figures, not zeros
 #   power.sh recover       waits until the disk is unmounted, replays its journal, and prints the
 #                          files, the bytes, and whether the unsynced and the synced canary are there
 #   power.sh shutdown DIR  only shuts the file system down, with the safety checks of cut
@@ -53,6 +55,10 @@ usage() {
 	find $mnt -type f -printf '%s\n' | awk '{ bytes += $1 } END { printf "%d %.0f", NR, bytes }'
 }
 
+# requests prints the device's writes and flushes so far (Documentation/block/stat.rst). Kernels
+# before 5.5 count no flushes, so each write counts as one.
+requests() { awk '{ print $5, (NF < 16 ? $5 : $16) }' "/sys/block/${device##*/}/stat"; }
+
 # mark writes a new synced canary. That also commits the journal, but writes no unsynced data.
 mark() {
 	cat /proc/sys/kernel/random/uuid >/tmp/token
@@ -87,6 +93,7 @@ attach() {
 	rmdir $mnt/lost+found                   # Docker copies an image's files only into an empty volume
 	mark
 	umount $mnt
+	echo 0 -1 >/tmp/requests
 	echo "$device" | tee /tmp/device
 }
 
@@ -105,11 +112,17 @@ clear)
 flush)
 	enter
 	sync --file-system $mnt
+	requests >/tmp/requests
 	;;
 cut)
 	enter
-	echo "$(usage)"
-	if (($# > 1)); then tear "$2" "$3"; else echo 0 0; fi
+	unwritten=true unflushed=false
+	[ -z "$(find $mnt -type f -size +0 -newerct "@$2" -print -quit)" ] || unwritten=false
+	read -r writes flushes writesNow flushesNow <<<"$(</tmp/requests) $(requests)"
+	# A sync that is under way has also written and not yet flushed, but only a few blocks.
+	((writesNow < writes + 5 || flushesNow != flushes)) || unflushed=true
+	echo "$(stat -c %d $mnt) $unwritten $unflushed $(usage)"
+	if (($# > 2)); then tear "$3" "$4"; else echo 0 0; fi
 	cat /tmp/token >$mnt/$canary
 	shutdown $mnt
 	;;

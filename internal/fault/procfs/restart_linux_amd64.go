@@ -7,8 +7,8 @@ import "golang.org/x/sys/unix"
 // them (signal(7)), which a program without signal handlers does not expect. If a handler runs, the
 // call still fails. Its timeout begins again.
 //
-// The kernel restarts calls only on its way out of signal handling. A thread that has stopped at the
-// exit of the call must therefore be interrupted, too.
+// The kernel restarts calls only on its way out of signal handling. A thread that has stopped at
+// the exit of the call must therefore be interrupted, too.
 func RestartCall(tid int) bool {
 	const restartUnlessHandled = 514 // ERESTARTNOHAND, see arch/x86/kernel/signal.c
 	var r unix.PtraceRegs

@@ -176,8 +176,8 @@ func (s *server) stopped(t *thread, sig unix.Signal, event int) {
 	}
 }
 
-// crashes reports whether a thread has stopped for a signal that its own instruction has caused, and
-// that has no handler.
+// crashes reports whether a thread has stopped for a signal that its own instruction has caused,
+// and that has no handler.
 func crashes(tid int, sig unix.Signal) bool {
 	switch sig {
 	case unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix.SIGFPE, unix.SIGTRAP:

@@ -1,0 +1,51 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/fault/inject"
+)
+
+// unreachedWrites are the writes of a store that a power loss cannot drop, see [harness.PowerCut].
+type unreachedWrites struct{ outside, direct string }
+
+// findWrites inspects a frozen store. device is the number of its disk. The sidecar may read the
+// store's files and descriptors, and sees no other container.
+func (p *plan) findWrites(ctx context.Context, n harness.NodeID, pod *pod, since time.Time,
+	device string,
+) (unreachedWrites, error) {
+	id, err := p.startAside(ctx, n, "writes",
+		processSidecar(p.hostImage, pidsOf(pod.store()), []string{"sleep", "infinity"}))
+	if err != nil {
+		return unreachedWrites{}, err
+	}
+	defer discard(ctx, p.cli, id)
+	out, err := execute(ctx, p.cli, id, "", inject.WritesCommand(since, device)...)
+	return summarizeWrites(out), err
+}
+
+// notData matches files that programs write besides their data.
+var notData = regexp.MustCompile(`^/(var/log|run)/|/(logs|hsperfdata_[^/]*)/|\.(pid|pyc)$`)
+
+// summarizeWrites names the first few directories of each kind in the output of
+// [inject.WritesCommand].
+func summarizeWrites(out string) unreachedWrites {
+	dirs := map[string][]string{}
+	for entry := range strings.SplitSeq(out, "\x00") {
+		if kind, file, _ := strings.Cut(entry, " "); kind == "direct" || !notData.MatchString(file) {
+			dirs[kind] = append(dirs[kind], fmt.Sprintf("%q", path.Dir(file)))
+		}
+	}
+	list := func(kind string) string {
+		all := slices.Compact(slices.Sorted(slices.Values(dirs[kind])))
+		return strings.Join(all[:min(len(all), 3)], ", ")
+	}
+	return unreachedWrites{list("outside"), list("direct")}
+}

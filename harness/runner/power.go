@@ -1,0 +1,26 @@
+package runner
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// powerCoverage returns a doubt if no power loss has hit a node that wrote under load, or else
+// what the power losses did not test. A single idle node leaves no doubt: it may own no keys.
+func powerCoverage(records []harness.FaultRecord) (doubts, limits []string) {
+	tested, why := false, ""
+	for _, r := range records {
+		if e := r.Evidence; r.Fault.Does(harness.DropsUnsynced) && e.Proven() {
+			tested, limits = tested || e.Idle == "", append(limits, e.Untested...)
+			if len(e.Idle) > len(why) { // that one says where the store writes
+				why = e.Idle
+			}
+		}
+	}
+	if !tested && why != "" {
+		return []string{"power loss was not tested: " + why}, nil
+	}
+	slices.Sort(limits)
+	return nil, slices.Compact(limits)
+}
