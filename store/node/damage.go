@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/ring"
 )
 
 // quarantinedMax limits the number of quarantined keys in a status.
@@ -41,4 +42,13 @@ func (i inspector) AcceptLoss(ctx context.Context, key store.Key) (released int,
 	}
 	i.n.disk.noteChange()
 	return 1, nil
+}
+
+// damage describes the node's damage, and counts its lost partitions.
+func (n *Node) damage() (text string, lost int) {
+	partitions := ring.PartitionsMax
+	if h := n.placement.Now(); h.Joined() {
+		partitions = h.Newest().Layout.Partitions()
+	}
+	return n.disk.DamageAmong(partitions)
 }

@@ -124,7 +124,8 @@ func (i inspector) Status(context.Context) (transport.Status, error) {
 	if h.Joined() {
 		st.RingDigest = h.Newest().Layout.Digest()
 	}
-	st.Damage, st.DamagedDirs = n.disk.Damage(), n.disk.DamagedDirs()
+	st.Damage, _ = n.damage()
+	st.DamagedDirs = n.disk.DamagedDirs()
 	st.Quarantined = n.quarantined()
 	st.ClockOffset, st.ClockKnown = n.clocks.Offset()
 	st.Settled = h.Settled() && st.Hints == 0 && st.InFlight == 0 && st.Fault == "" && st.Damage == ""
@@ -160,6 +161,7 @@ func (i inspector) Drain(_ context.Context, draining bool) (transport.Drain, err
 
 // counters returns the counts of all parts since the start, by the names of metrics.
 func (n *Node) counters() map[string]uint64 {
+	_, lost := n.damage()
 	s, c, d, h := n.disk.Stats(), n.coordinator.Stats(), n.detector.Stats(), n.handoff.Stats()
 	g, t, m := n.gossip.Stats(), n.members.transfers.Stats(), n.members.driver.Stats()
 	tombs := n.reaper.Stats()
@@ -189,7 +191,7 @@ func (n *Node) counters() map[string]uint64 {
 		"storage_set_aside":        s.SetAside,
 		"storage_restored":         s.Restored,
 		"storage_tables_damaged":   s.Tables,
-		"storage_partitions_lost":  uint64(len(n.disk.Lost())),
+		"storage_partitions_lost":  uint64(lost),
 		"tree_drift":               s.Drift,
 		"hints_held":               s.Hints,
 		"hint_bytes_held":          s.HintBytes,

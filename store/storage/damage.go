@@ -189,16 +189,28 @@ func errLost(p ring.Partition) error {
 
 // Damage describes the damaged tables and the lost partitions. It is empty if there are none.
 func (r *Replica) Damage() string {
+	text, _ := r.DamageAmong(ring.PartitionsMax)
+	return text
+}
+
+// DamageAmong is [Replica.Damage] for a cluster with so many partitions, and also counts the lost
+// ones. A replica does not know that number, so it may mark partitions that do not exist.
+func (r *Replica) DamageAmong(partitions int) (text string, lost int) {
 	var parts []string
 	if tables := r.damage.of(""); len(tables) > 0 {
 		parts = append(parts, "damaged until the next start: "+strings.Join(tables, ", "))
 	}
-	if lost := len(r.Lost()); lost == ring.PartitionsMax {
+	marked := r.Lost()
+	lost, _ = slices.BinarySearch(marked, ring.Partition(partitions))
+	switch {
+	case lost == partitions:
 		parts = append(parts, "other owners restore all partitions")
-	} else if lost > 0 {
-		parts = append(parts, fmt.Sprintf("other owners restore %d partitions", lost))
+	case lost > 0:
+		parts = append(parts, fmt.Sprintf("other owners restore %d of %d partitions", lost, partitions))
+	case len(marked) > 0:
+		parts = append(parts, "finishing the recovery")
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "; "), lost
 }
 
 // Lost returns the partitions of which records may be missing because files were damaged. Reads of

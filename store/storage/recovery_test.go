@@ -256,3 +256,17 @@ func TestOldOrCorruptedDamageNotesDeleteNothing(t *testing.T) {
 		closeReplica(t, r)
 	}
 }
+
+func TestDamageCountsOnlyPartitionsThatExist(t *testing.T) {
+	d := newDisk("a")
+	r := loseDatabase(t, d, d.open(t))
+	defer closeReplica(t, r)
+	for p, want := range []string{"all partitions", "1 of 2 partitions", "finishing the recovery"} {
+		if text, lost := r.DamageAmong(2); !strings.HasSuffix(text, want) || lost != 2-p {
+			t.Errorf("got %q and %d, want %q and %d", text, lost, want, 2-p)
+		}
+		if err := r.Recovered(t.Context(), ring.Partition(p), false); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

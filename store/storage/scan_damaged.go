@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -79,9 +78,9 @@ func (r *Replica) eachEntry(ctx context.Context, dir string, fn func(file string
 		if number := logNumber(name); number != 0 {
 			complete = eachLogEntry(r.opts.FS, dir, logFile{name: name, number: number}, visit)
 		} else if strings.HasSuffix(name, tables) {
-			complete = r.engines["data"].eachTableEntry(path.Join(dir, name), visit)
+			complete = r.engines["data"].eachTableEntry(ctx, path.Join(dir, name), visit)
 		}
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		if !complete {
@@ -122,38 +121,4 @@ func eachBatchEntry(record []byte, visit func(entry) bool) error {
 			return nil
 		}
 	}
-}
-
-// eachTableEntry visits the entries of a table until visit returns false. If a block is damaged,
-// it also reads backwards from the end. It reports whether it has visited all entries.
-func (k *pebbleKV) eachTableEntry(file string, visit func(entry) bool) (complete bool) {
-	table, err := k.openTable(file)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = table.Close() }()
-	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = it.Close() }()
-	kv, next := it.First(), it.Next
-	for pass := range 2 {
-		for ; kv != nil; kv = next() {
-			value, _, err := kv.Value(nil)
-			if err != nil {
-				break
-			}
-			set := kv.Kind() == pebble.InternalKeyKindSet ||
-				kv.Kind() == pebble.InternalKeyKindSetWithDelete
-			if !visit(entry{kv.K.UserKey, value, kv.SeqNum(), !set}) {
-				return false
-			}
-		}
-		if pass == 0 && kv == nil && it.Error() == nil {
-			return true
-		}
-		kv, next = it.Last(), it.Prev
-	}
-	return false
 }

@@ -51,7 +51,7 @@ func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
 			return fmt.Errorf("remove the damaged parts of %v: %w", tables, err)
 		}
 		r.log.Error("removed a damaged part of a table, other owners restore its records", "tables",
-			tables, "partitions", len(s.partitions()), "copy", aside)
+			tables, "copy", aside)
 	}
 	r.damage.forget(tables)
 	return r.damage.save(context.Background())

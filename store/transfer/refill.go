@@ -29,11 +29,12 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 	defer t.leave()
 	defer func() { t.endWork(err) }()
 	var errs []error
+	existing, _ := slices.BinarySearch(lost, ring.Partition(h.Newest().Layout.Partitions()))
 	for i, p := range lost {
 		var err error
 		for _, from := range t.sources(h, p) {
 			t.setWork(Work{
-				Kind: "refill", Version: h.Newest().Number, Done: i, All: len(lost),
+				Kind: "refill", Version: h.Newest().Number, Done: i, All: existing,
 				Partition: p, Peer: from,
 			})
 			if err = t.copy(ctx, h.Newest(), job{p, from}); err != nil {

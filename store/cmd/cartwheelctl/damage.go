@@ -1,13 +1,13 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -49,8 +49,9 @@ func salvageCommand(g *globals) *cobra.Command {
 		Long: "Make a member merge all readable records of a damaged directory that 'status' names.\n" +
 			"Newer values stay, missing ones come back, and anti-entropy copies them to the other owners.\n" +
 			"Deleted values come back, too, if their tombstones are gone.\n\n" +
-			"The member deletes the directory if it could read all of it. Otherwise, delete it yourself\n" +
-			"when you no longer need it. A large directory needs a long --timeout.",
+			"The member deletes the directory if it could read all of it. Otherwise the damaged blocks\n" +
+			"may hold the only copy of some writes: check your data before you delete it.\n" +
+			"A large directory needs a long --timeout.",
 		Example: "  cartwheelctl salvage n1 data.damaged --timeout 1h",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			layout, err := g.layout(cmd.Context())
@@ -100,28 +101,55 @@ func acceptLossCommand(g *globals) *cobra.Command {
 		Long: "End the quarantine of a key on every member. Use it if the key is damaged on several owners,\n" +
 			"or on the only owner that had it: 'status' then keeps showing it.\n\n" +
 			"The key continues with the copies of the other owners and the writes since the damage, so it\n" +
-			"may have an older value, or none. Writes that only the damaged copies had are lost.",
-		Example: "  cartwheelctl accept-loss cart:1",
+			"may have an older value, or none. Writes that only the damaged copies had are lost.\n\n" +
+			"If KEY itself is not quarantined, it is read as 'status' shows keys, with escapes.",
+		Example: "  cartwheelctl accept-loss cart:1\n" + `  cartwheelctl accept-loss '"id\x00\x01"'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key := store.Key(args[0])
-			answers, _, err := askAll(cmd.Context(), g, func(ctx context.Context, a *client.Admin,
-			) (bool, error) {
-				return a.AcceptLoss(ctx, key)
-			})
-			if err != nil {
-				return err
-			}
-			var released []store.NodeID
-			for _, a := range answers {
-				if a.answer {
-					released = append(released, a.member.ID)
+			var key store.Key
+			for _, key = range keysSpelled(args[0]) {
+				if found, err := acceptLoss(cmd, g, key); found || err != nil {
+					return err
 				}
 			}
-			if err = unreachable(answers); len(released) == 0 {
-				return cmp.Or(err, fmt.Errorf("no member has quarantined %q", key))
-			}
-			return errors.Join(err, g.print(cmd, map[string]any{"released": released},
-				[][]string{{fmt.Sprintf("ended the quarantine of %q on %s", key, join(released))}}))
+			return fmt.Errorf("no member has quarantined %q", key)
 		},
 	}
+}
+
+// keysSpelled returns the keys that an argument may mean: itself, and then the key that
+// [printDamage] shows like this. A shell may have removed the quotes.
+func keysSpelled(arg string) []store.Key {
+	text, err := strconv.Unquote(`"` + arg + `"`)
+	if strings.HasPrefix(arg, `"`) {
+		text, err = strconv.Unquote(arg)
+	}
+	switch {
+	case err != nil || text == arg || text == "":
+		return []store.Key{store.Key(arg)}
+	case len(arg) > store.KeySizeBytesMax: // its escapes make it too long
+		return []store.Key{store.Key(text)}
+	}
+	return []store.Key{store.Key(arg), store.Key(text)}
+}
+
+// acceptLoss ends a key's quarantine on all members. It reports whether any had one.
+func acceptLoss(cmd *cobra.Command, g *globals, key store.Key) (found bool, err error) {
+	answers, _, err := askAll(cmd.Context(), g, func(ctx context.Context, a *client.Admin,
+	) (bool, error) {
+		return a.AcceptLoss(ctx, key)
+	})
+	if err != nil {
+		return false, err
+	}
+	var released []store.NodeID
+	for _, a := range answers {
+		if a.answer {
+			released = append(released, a.member.ID)
+		}
+	}
+	if len(released) == 0 {
+		return false, unreachable(answers)
+	}
+	return true, errors.Join(unreachable(answers), g.print(cmd, map[string]any{"released": released},
+		[][]string{{fmt.Sprintf("ended the quarantine of %q on %s", key, join(released))}}))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -30,11 +31,23 @@ func TestDamageCommandsRefuseHealthyCluster(t *testing.T) {
 	for args, want := range map[string]string{
 		"salvage n9 data.damaged": `there is no member "n9"`,
 		"salvage n2 data.damaged": "none of the node's damaged directories",
+		`accept-loss "id\x00"`:    `no member has quarantined "id\x00"`,
 		"accept-loss cart:1":      `no member has quarantined "cart:1"`,
 	} {
 		if _, _, err := ctl(t, append(strings.Fields(args), at...)...); err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+}
+
+func TestKeysAreTakenAsStatusShowsThem(t *testing.T) {
+	for _, key := range []store.Key{"a", "id\x00\x01", "\xff\n", `"a"`, `a\x00`, "'é'"} {
+		shown := fmt.Sprintf("%q", key)
+		for _, arg := range []string{shown, shown[1 : len(shown)-1]} {
+			if got := keysSpelled(arg); got[0] != store.Key(arg) || got[len(got)-1] != key {
+				t.Errorf("%s: got %q", arg, got)
+			}
 		}
 	}
 }
