@@ -19,6 +19,7 @@ import (
 // protocols returns the built-in protocols, by the names that files use.
 func protocols() map[string]Protocol {
 	const user, password, token = login.User, login.Password, login.Token
+	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
 	all := harness.Abilities{Can: harness.Functions()}
 	return map[string]Protocol{
 		"alternator":    Alternator(nil),
@@ -27,7 +28,7 @@ func protocols() map[string]Protocol {
 		"postgres":      sqlProtocol(sqlclient.Postgres()),
 		"etcd":          led{securable(etcd.Abilities(), openEtcd, user, password, token)},
 		"k2v":           securable(k2v.Abilities(), openK2V, user, password),
-		"nats":          led{securable(nats.Abilities(), openNATS, user, password, token)},
+		"nats":          led{securable(nats.Abilities(), openNATS, natsLogin...)},
 		"redis":         led{securable(all, openRedis, user, password)},
 		"redis-cluster": led{securable(all, openRedisCluster, user, password)},
 		"riak":          securable(riak.Abilities(), openRiak, user, password),

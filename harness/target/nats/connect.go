@@ -24,10 +24,23 @@ func (o Options) connect(ctx context.Context) (*nats.Conn, error) {
 	}
 	if config := o.Login.Config(o.Address); config != nil {
 		options = append(options, nats.Secure(config))
+		if o.Login.TLSFirst {
+			options = append(options, nats.TLSHandshakeFirst())
+		}
+	}
+	if o.Login.CredsFile != "" {
+		options = append(options, nats.UserCredentials(o.Login.CredsFile))
+	}
+	if o.Login.NKeyFile != "" {
+		key, err := nats.NkeyOptionFromSeed(o.Login.NKeyFile)
+		if err != nil {
+			return nil, login.Refused(err)
+		}
+		options = append(options, key)
 	}
 	conn, err := nats.Connect("nats://"+o.Address, options...)
 	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired) ||
-		errors.Is(err, nats.ErrAuthRevoked) {
+		errors.Is(err, nats.ErrAuthRevoked) || errors.Is(err, nats.ErrNkeysNotSupported) {
 		err = login.Refused(err)
 	}
 	return conn, err

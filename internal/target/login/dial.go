@@ -3,6 +3,7 @@ package login
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 
 	"cartwheel/harness"
@@ -31,9 +32,20 @@ func (l Login) Secure(ctx context.Context, conn net.Conn, address string) (net.C
 	if l.tls == nil {
 		return conn, nil
 	}
-	secured := tls.Client(conn, l.Config(address))
+	config, remedy := l.Config(address), cipherRemedy
+	config.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		remedy = certificateRemedy // a cipher suite has been agreed by now
+		if l.tls.GetClientCertificate == nil {
+			return new(tls.Certificate), nil
+		}
+		return l.tls.GetClientCertificate(r)
+	}
+	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		_ = conn.Close() // the handshake's error says more
+		if err.Error() == handshakeFailure {
+			err = Refused(fmt.Errorf("%w; %s", err, remedy))
+		}
 		return nil, harness.NotDone(err)
 	}
 	return secured, nil

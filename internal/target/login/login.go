@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -24,19 +26,30 @@ const (
 	CertFile   = "cert-file"
 	KeyFile    = "key-file"
 	ServerName = "server-name"
+
+	// Only NATS takes these.
+	CredsFile = "creds-file"
+	NKeyFile  = "nkey-file"
+	TLSFirst  = "tls-first"
 )
 
 // TLSSettings lists the settings that every client takes.
 func TLSSettings() []string { return []string{TLS, CAFile, CertFile, KeyFile, ServerName} }
 
 // IsFile reports whether the value of a setting is a path.
-func IsFile(name string) bool { return name == CAFile || name == CertFile || name == KeyFile }
+func IsFile(name string) bool {
+	return slices.Contains([]string{CAFile, CertFile, KeyFile, CredsFile, NKeyFile}, name)
+}
 
 // A Login says how a client connects to a node, and as whom.
 type Login struct {
 	User, Password, Token string
 	// Plain is set if the settings turn TLS off, rather than leave it to the client's default.
 	Plain bool
+	// CredsFile has a NATS user's JWT and seed, and NKeyFile only a seed.
+	CredsFile, NKeyFile string
+	// TLSFirst is set if a NATS server begins with the TLS handshake, before its greeting.
+	TLSFirst bool
 
 	tls        *tls.Config // nil: no TLS
 	serverName string      // with its placeholders
@@ -48,6 +61,22 @@ func Parse(settings map[string]string) (l Login, err error) {
 	l = Login{
 		User: settings[User], Password: settings[Password], Token: settings[Token],
 		serverName: settings[ServerName], sessions: new(sync.Map),
+		CredsFile: settings[CredsFile], NKeyFile: settings[NKeyFile],
+	}
+	if l.CredsFile != "" && l.NKeyFile != "" {
+		return l, fmt.Errorf("settings %s and %s: give only one", CredsFile, NKeyFile)
+	}
+	for _, name := range []string{CredsFile, NKeyFile} {
+		if err := checkSeed(settings[name]); err != nil {
+			return l, fmt.Errorf("setting %s: %w", name, err)
+		}
+	}
+	switch first := settings[TLSFirst]; first {
+	case "on", "true":
+		l.TLSFirst = true
+	case "", "off", "false":
+	default:
+		return l, fmt.Errorf("setting %s: %q is neither on nor off", TLSFirst, first)
 	}
 	implied := settings[CAFile]+settings[CertFile]+settings[KeyFile]+settings[ServerName] != ""
 	mode := settings[TLS]
@@ -56,7 +85,7 @@ func Parse(settings map[string]string) (l Login, err error) {
 		l.Plain = true
 		return l, nil
 	case "":
-		if !implied {
+		if !implied && !l.TLSFirst {
 			return l, nil
 		}
 	case "on", "true", "verify-ca", "unverified":
@@ -153,4 +182,19 @@ func readPEM(file string) ([]byte, error) {
 		err = fmt.Errorf("%s is not in PEM format: convert it with openssl", file)
 	}
 	return bytes.TrimPrefix(text, []byte("\ufeff")), err
+}
+
+// userSeed matches the seed of a NATS user's NKey: 36 bytes in base 32.
+var userSeed = regexp.MustCompile(`\bSU[A-Z2-7]{56}\b`)
+
+// checkSeed checks that a file, if one is named, has a user's seed.
+func checkSeed(file string) error {
+	if file == "" {
+		return nil
+	}
+	text, err := os.ReadFile(file)
+	if err == nil && !userSeed.Match(text) {
+		err = fmt.Errorf("%s has no seed of a user, which begins with SU", file)
+	}
+	return err
 }

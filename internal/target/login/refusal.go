@@ -19,6 +19,14 @@ func Refused(err error) error {
 	return fmt.Errorf("%w: %w", harness.ErrLogin, err)
 }
 
+const (
+	handshakeFailure  = "remote error: tls: handshake failure"
+	certificateRemedy = "set cert-file and key-file to a client certificate that the node accepts"
+	// Go has not offered RSA key exchange by default since 1.22, see [tls.Config].CipherSuites.
+	cipherRemedy = "the node may share no cipher suite with the client: if it allows only " +
+		"TLS_RSA suites, set GODEBUG=tlsrsakex=1 in the environment"
+)
+
 // mismatches pairs the errors of TLS with their remedies. Some drivers keep only an error's text.
 var mismatches = []struct {
 	text   *regexp.Regexp
@@ -38,8 +46,16 @@ var mismatches = []struct {
 		"fix the node's certificate, or set tls=unverified",
 	},
 	{
-		regexp.MustCompile(`remote error: tls: (.*certificate|access denied|handshake failure)`),
-		"set cert-file and key-file to a client certificate that the node accepts",
+		regexp.MustCompile(`remote error: tls: (.*certificate|access denied)`),
+		certificateRemedy,
+	},
+	{
+		// Up to TLS 1.2, this alert has both meanings (RFC 5246, sections 7.4.1.3 and 7.4.6).
+		regexp.MustCompile(handshakeFailure), cipherRemedy + "; otherwise " + certificateRemedy,
+	},
+	{
+		regexp.MustCompile(`tls: (protocol version not supported|server selected unsupported prot)`),
+		"enable TLS 1.2 or later on the node",
 	},
 	{
 		regexp.MustCompile(`does not look like a TLS handshake|server refused TLS connection|` +
