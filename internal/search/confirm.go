@@ -73,7 +73,7 @@ func (h *TargetHunt) repeats(ctx context.Context, stored harness.Result) (shown,
 			checker, kind = f.Checker, f.Anomalies[0].Kind
 		}
 	}
-	for range repeatsMax {
+	for tries < repeatsMax && ctx.Err() == nil {
 		again, err := suite.Replay(ctx, suite.Replaying{
 			Path: stored.Dir, Results: filepath.Dir(stored.Dir), Program: h.Knobs.Program,
 		})

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -34,32 +35,61 @@ const (
 func (h *TargetHunt) play(ctx context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool,
 ) error {
 	h.clusters = clusters{offer: h.offer, workers: h.Workers}
-	h.heavy = make(chan struct{}, min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores)))
+	err := h.schedule(ctx, all, h.run, done)
+	return errors.Join(err, stopAll(ctx, h.clusters.idle))
+}
+
+// schedule begins the rounds of consecutive seeds while the hunt may go on. A round that has to
+// wait does so here, so that it does not begin after a failure or after the budget.
+func (h *TargetHunt) schedule(ctx context.Context, all iter.Seq[uint64],
+	run func(context.Context, uint64, func(seeds.Outcome)) error, done func(seeds.Outcome) bool,
+) error {
 	h.counted, h.took = time.Now(), h.part.Took
-	// The part counts rounds in order, so a stuck one would keep it from seeing the time pass.
-	inBudget := func(yield func(uint64) bool) {
+	var next uint64
+	var heavy atomic.Int32 // running rounds with a heavy load
+	most := int32(min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores)))
+	room := func(running int) bool {
+		return !h.spent(true) && h.clusters.room(running) &&
+			(heavy.Load() < most || !h.draw(next).heavy)
+	}
+	rounds := func(yield func(round) bool) {
 		for seed := range all {
-			if h.spent() || !yield(seed) {
+			r := h.draw(seed)
+			next = seed + 1
+			if r.heavy {
+				heavy.Add(1)
+			}
+			if h.spent(false) || !yield(r) {
 				return
 			}
 		}
 	}
-	err := campaign.Elastic(h.clusters.room, h.run)(ctx, inBudget, done)
-	return errors.Join(err, stopAll(ctx, h.clusters.idle))
+	return campaign.Elastic(room, func(ctx context.Context, r round, done func(seeds.Outcome),
+	) error {
+		if r.heavy {
+			defer heavy.Add(-1)
+		}
+		return run(ctx, r.Seed, done)
+	})(ctx, rounds, done)
 }
 
-func (h *TargetHunt) spent() bool {
+// spent reports whether no further round may begin. The part counts rounds in order and when they
+// end, so it does not see the time pass while one is running.
+func (h *TargetHunt) spent(running bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.Budget > 0 && h.took >= h.Budget || h.FailFast && h.failed
+	took := h.took
+	if running {
+		took += time.Since(h.counted)
+	}
+	return h.Budget > 0 && took >= h.Budget || h.FailFast && h.failed.Load()
 }
 
 // count notes the end of a round, and returns the time since one last ended. Rounds overlap, and
 // the budget is real time.
-func (h *TargetHunt) count(v harness.Verdict) time.Duration {
+func (h *TargetHunt) count() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.failed = h.failed || v == harness.Invalid
 	share := time.Since(h.counted)
 	h.counted, h.took = h.counted.Add(share), h.took+share
 	return share
@@ -82,14 +112,6 @@ func refused(err error) bool {
 func (h *TargetHunt) attempt(ctx context.Context, r *round) (res harness.Result, earlier []uint64,
 	err error,
 ) {
-	if r.heavy {
-		select {
-		case h.heavy <- struct{}{}:
-			defer func() { <-h.heavy }()
-		case <-ctx.Done():
-			return res, nil, context.Cause(ctx)
-		}
-	}
 	c, err := h.clusters.take(ctx, *r)
 	if earlier = slices.Clone(c.seeds); err == nil {
 		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
@@ -98,6 +120,9 @@ func (h *TargetHunt) attempt(ctx context.Context, r *round) (res harness.Result,
 	if first, _, _ = strings.Cut(first, "+"); refused(err) && first != r.Nemesis {
 		r.Nemesis = first // retry without the faults that cannot be combined
 		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
+	}
+	if res.Verdict == harness.Invalid { // before the cluster is stopped, which takes a while
+		h.failed.Store(true)
 	}
 	return res, earlier, errors.Join(err, h.clusters.release(ctx, c, *r, res))
 }
@@ -134,7 +159,7 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 			story.Count(len(earlier), "seed", "seeds"), earlier))
 	}
 	data, _ := json.Marshal(f) // strings and numbers always marshal
-	out := seeds.Outcome{Seed: seed, Took: h.count(res.Verdict), Report: seeds.Report{Data: data}}
+	out := seeds.Outcome{Seed: seed, Took: h.count(), Report: seeds.Report{Data: data}}
 	if out.End = seeds.Passed; res.Verdict == harness.Invalid {
 		out.End = seeds.Failed
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness/hunt"
@@ -32,11 +33,10 @@ type TargetHunt struct {
 	offer    suite.Offer
 	part     *hunt.Part
 	clusters clusters
-	heavy    chan struct{} // holds a token for each round with a heavy load
+	failed   atomic.Bool // a round was invalid
 
 	mu      sync.Mutex // guards the fields below, and offer.ValueLimit
 	aborts  int
-	failed  bool          // a round was invalid
 	counted time.Time     // when the last round ended
 	took    time.Duration // of the part, until then
 }

@@ -105,7 +105,8 @@ leaves these files in a new folder of the results:
 	f.DurationVar(&h.budget, "budget", 30*time.Minute,
 		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
-	f.BoolVar(&h.failFast, "fail-fast", false, "on real nodes: stop searching at the first failure")
+	f.BoolVar(&h.failFast, "fail-fast", false,
+		"on real nodes: begin no run after the first failure, except for a given --shrink")
 	a.ci.flags(f)
 	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {

@@ -60,6 +60,9 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 	runflags.SetDefaultNemesis(f, &h.Knobs)
 	if !f.Changed("shrink") {
 		h.Shrink = 1
+		if h.failFast { // shrinking takes further runs
+			h.Shrink = 0
+		}
 	}
 	if !f.Changed("seeds") {
 		h.Seeds = targetSeeds
