@@ -37,7 +37,7 @@ var layers = map[string][]string{
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
 	"internal/search/campaign":        {},
-	"internal/report/junit":           {"harness"},
+	"internal/report/junit":           {"internal/report/label", "harness"},
 	"internal/report/label":           {"harness"},
 	"internal/report/progress":        {"harness", "harness/runner", "harness/screen"},
 
@@ -119,7 +119,7 @@ var layers = map[string][]string{
 	"internal/cluster/monitor":  {"harness", "internal/checker/crash"},
 	"internal/report/logs":      {"internal/cluster/monitor"},
 	"harness/runner": {
-		"internal/checker/crash", "internal/cluster/monitor",
+		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
@@ -328,7 +328,7 @@ var layers = map[string][]string{
 		"internal/text/...",
 	},
 	"internal/target/thirdparty": {
-		"internal/checker/crash",
+		"internal/checker/crash", "internal/text/storeerror",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
 		"internal/text/plaintext",
@@ -342,9 +342,10 @@ var layers = map[string][]string{
 		"harness/runner", "internal/engine",
 	},
 
-	"nemesis":          {"harness", "nemesis/grudge", "nemesis/schedule"},
-	"nemesis/grudge":   {"harness"},
-	"nemesis/schedule": {"harness", "nemesis/grudge"},
+	"internal/fault/restart": {},
+	"nemesis":                {"harness", "internal/fault/restart", "nemesis/grudge", "nemesis/schedule"},
+	"nemesis/grudge":         {"harness"},
+	"nemesis/schedule":       {"harness", "nemesis/grudge"},
 
 	"docker": {},
 

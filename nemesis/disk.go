@@ -241,7 +241,7 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
 		reg.endExits(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
-			err = reg.retry(ctx, func() error { return d.renew(ctx, killer, n) })
+			err = reg.retryStart(ctx, func() error { return d.renew(ctx, killer, n) })
 		}
 		if err != nil {
 			pr.problem("%s was not healed: %v", n, err)

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/fault/restart"
 )
 
 // A third-party store may exit when its disk fails or its files are damaged. That is correct, so
@@ -66,4 +68,18 @@ func (reg *registry) restart(ctx context.Context, k harness.Killer, n harness.No
 		return nil
 	}
 	return err
+}
+
+// retryStart is [registry.retry] for starting nodes, within the runner's policy if there is one.
+func (reg *registry) retryStart(ctx context.Context, start func() error) error {
+	policy, ok := restart.From(ctx)
+	if !ok {
+		return reg.retry(ctx, start)
+	}
+	return policy.Retry(start, func(pause time.Duration) bool {
+		return reg.unlocked(ctx, func() error {
+			wait(ctx, pause)
+			return ctx.Err()
+		}) == nil
+	})
 }

@@ -277,18 +277,14 @@ func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	if e.Injected > 0 {
 		k.verifyActive(ctx, pr, cl, c.Nodes(), f)
 	}
-	var errs []error
 	for _, n := range f.Nodes {
 		if f.Name == recovery && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
 			killWhileStarting(ctx, pr, cl, n, f)
 		}
-		if err := startAgain(ctx, reg, cl, n, f.ID); err != nil {
-			pr.problem("%s was not started: %v", n, err)
-			errs = append(errs, fmt.Errorf("start %s: %w", n, err))
-		}
 	}
-	if len(errs) > 0 {
-		return errors.Join(errs...)
+	if down, err := startAll(ctx, reg, cl, f.Nodes, f.ID); err != nil {
+		pr.problem("%s was not started: %v", down[0], err)
+		return fmt.Errorf("start %s: %w", down[0], err)
 	}
 	e.Healed = now()
 	for _, n := range f.Nodes {
@@ -300,19 +296,38 @@ func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	return nil
 }
 
-// startAgain restarts a dead node, unless another fault keeps it dead. The registry lists it as
-// dead until it has started.
+// startAgain is [startAll] for one node.
 func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.NodeID,
 	fault string,
 ) error {
-	err := reg.retry(ctx, func() error {
-		if slices.ContainsFunc(reg.dead[n], func(by string) bool { return by != fault }) {
-			return nil // another fault keeps it dead, and will restart it
-		}
-		return reg.restart(ctx, c, n)
-	})
-	unmark(reg.dead, n, fault)
+	_, err := startAll(ctx, reg, c, []harness.NodeID{n}, fault)
 	return err
+}
+
+// startAll restarts dead nodes, except those that another fault keeps dead. It tries each before it
+// retries any, because a node may exit for lack of its peers. The registry lists a node as dead
+// until it has started. After an error, down has the nodes that did not.
+func startAll(ctx context.Context, reg *registry, c harness.Killer, nodes []harness.NodeID,
+	fault string,
+) (down []harness.NodeID, err error) {
+	down = slices.Clone(nodes)
+	err = reg.retryStart(ctx, func() (failures error) {
+		down = slices.DeleteFunc(down, func(n harness.NodeID) bool {
+			if !slices.ContainsFunc(reg.dead[n], func(by string) bool { return by != fault }) {
+				if err := reg.restart(ctx, c, n); err != nil {
+					failures = errors.Join(failures, err)
+					return false
+				}
+			}
+			unmark(reg.dead, n, fault)
+			return true
+		})
+		return failures
+	})
+	for _, n := range down {
+		unmark(reg.dead, n, fault)
+	}
+	return down, err
 }
 
 // verifyBefore verifies that the fault's nodes are alive, unless another fault keeps them dead.

@@ -33,6 +33,9 @@ var (
 // Able returns the abilities that the program declared in its first greeting.
 func (c *Client) Able() Able { return c.able }
 
+// Ended reports whether the process has ended, so that the next operation would start a new one.
+func (c *Client) Ended() bool { return c.process == nil }
+
 // Get reads a key.
 func (c *Client) Get(
 	ctx context.Context,

@@ -78,14 +78,11 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		sleep(context.WithoutCancel(ctx), own+1)
 	}
 	proven()
+	if restart != nil {
+		defer r.slowDownIfLong()()
+	}
 	r.act(f, Heal, &evidence, func() error {
-		// Heal even if the run was interrupted. Healing may have to wait for other faults to end.
-		limit := r.o.FaultLimit + max(0, r.o.Time+delay-r.now())
-		healing, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
-		defer cancel()
-		err := guarded(func() error {
-			return r.o.Nemesis.Heal(healing, r.o.Cluster, f, &evidence, r.now)
-		})
+		err := r.heal(ctx, f, &evidence, delay)
 		undone()
 		if err == nil && restart != nil && restartsNodes(f) {
 			r.awaitNodes(ctx, f, &evidence)
@@ -101,7 +98,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 // enough reports whether a fault that would begin at a time is to be skipped, see
 // [Options.FaultsUntil] and [Options.OpsUntil].
 func (r *run) enough(start time.Duration) bool {
-	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full()
+	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full() || r.restarts.givenUp.Load()
 }
 
 // full reports whether the load has had its operations. Each has two lines.

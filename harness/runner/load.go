@@ -26,15 +26,6 @@ func (r *run) load(ctx context.Context) error {
 	}); err != nil {
 		return fmt.Errorf("make generator: %w", err)
 	}
-	if _, slow := gen.(io.Closer); slow { // starting a user's program is not part of the load
-		r.begin()
-	}
-	r.board.enter(harness.Load, r.o.Time, "load began")
-	over := make(chan struct{})
-	var faults sync.WaitGroup
-	for i, f := range r.rec.Plan.Schedule {
-		faults.Go(func() { r.fault(ctx, i, f, over) })
-	}
 	s := &scheduler{
 		run:     r,
 		gen:     gen,
@@ -43,6 +34,20 @@ func (r *run) load(ctx context.Context) error {
 		begun:   -1,
 		homes:   r.nodes,
 		roster:  r.roster(),
+	}
+	for t := range s.o.Concurrency {
+		s.threads = append(s.threads, thread{process: t, worker: s.hire(ctx, t)})
+	}
+	s.awaitStarted()
+	if _, slow := gen.(io.Closer); slow || r.clientStartLimit() > 0 {
+		r.begin() // starting a user's program is not part of the load
+	}
+	defer r.measureOverload(ctx)()
+	r.board.enter(harness.Load, r.o.Time, "load began")
+	over := make(chan struct{})
+	var faults sync.WaitGroup
+	for i, f := range r.rec.Plan.Schedule {
+		faults.Go(func() { r.fault(ctx, i, f, over) })
 	}
 	err := s.serve(ctx)
 	close(over)
@@ -107,7 +112,7 @@ func (s *scheduler) rest(th *thread, op harness.Op) {
 		th.failures = 0
 	}
 	switch most := time.Duration(len(s.threads)) * time.Second / slowRate; {
-	case s.full():
+	case s.full(), s.restarts.long.Load() > 0:
 		th.restUntil = op.Time + most
 	case th.failures > 1 && s.o.Recovery == Observed:
 		th.restUntil = op.Time + min(restFirst<<min(th.failures-2, 16), most)
@@ -117,9 +122,6 @@ func (s *scheduler) rest(th *thread, op harness.Op) {
 // serve starts operations until the time is up, the generator is done, ctx ends or something
 // fails. Then it waits for the operations in flight.
 func (s *scheduler) serve(ctx context.Context) error {
-	for t := range s.o.Concurrency {
-		s.threads = append(s.threads, thread{process: t, worker: s.hire(ctx, t)})
-	}
 	for s.err == nil && ctx.Err() == nil && s.now() < s.end() {
 		if done := s.draw(ctx); done {
 			break
@@ -153,6 +155,8 @@ func (s *scheduler) end() time.Duration {
 		planned = min(planned, end)
 	}
 	switch {
+	case s.restarts.givenUp.Load():
+		return 0
 	case !final:
 		return max(planned, now+pendingEvery)
 	case now < planned || s.pending.Load() == 0:
@@ -206,7 +210,7 @@ func (s *scheduler) context(now time.Duration) harness.GenContext {
 	c := harness.GenContext{Time: now, All: make([]int, len(s.threads)), Rand: s.rand}
 	for t, th := range s.threads {
 		c.All[t] = th.process
-		if th.op == nil && now >= th.restUntil {
+		if th.op == nil && !th.worker.starting && now >= th.restUntil {
 			c.Free = append(c.Free, th.process)
 		}
 	}
@@ -263,8 +267,9 @@ func (s *scheduler) wait(ctx context.Context, until time.Duration) {
 // complete writes a worker's result to the journal.
 func (s *scheduler) complete(out outcome) {
 	th := &s.threads[out.worker.thread]
+	out.worker.starting = out.starting
 	if th.worker != out.worker || th.op == nil {
-		return // the operation was already abandoned
+		return // the operation was already abandoned, or a program has started
 	}
 	op := *th.op
 	if diff := history.Differences(op, out.op); len(diff) > 0 {

@@ -56,7 +56,7 @@ func (r *run) hopeless(ctx context.Context, waitingSince time.Duration) bool {
 func (r *run) commonError(ctx context.Context) string {
 	var texts []string
 	for _, n := range r.nodes {
-		attempt, cancel := context.WithTimeout(ctx, 2*r.o.OpTimeout)
+		attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.o.OpTimeout)
 		err := guarded(func() error { return r.o.Target.Ready(attempt, r.o.Cluster, n) })
 		cancel()
 		if err == nil {

@@ -26,7 +26,7 @@ type answer struct {
 // ask reads a key through a node.
 func (r *run) ask(ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string,
 ) (a answer) {
-	ctx, cancel := context.WithTimeout(ctx, r.o.OpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.clientStartLimit()+r.o.OpTimeout)
 	defer cancel()
 	a.err = guarded(func() (err error) {
 		a.Reading, err = reader.ReadReplica(ctx, r.o.Cluster, n, key)

@@ -90,6 +90,9 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	}
 	what := fmt.Sprintf("keys were still converging after %v, with %d left: "+
 		"raise --settle to wait longer", (r.now() - r.loadEnd).Round(time.Second), left)
+	if r.restarts.givenUp.Load() {
+		what = "the run did not wait for keys to converge, because a node does not start"
+	}
 	r.problem("%s", what)
 	return []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: what}}, err
 }
@@ -125,6 +128,9 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 		} else if len(keys) < before {
 			progress = now
 		}
+		if f.o.Recovery == Observed && f.restarts.givenUp.Load() {
+			return len(keys), true, nil
+		}
 		if f.hopeless(ctx, first) {
 			return len(keys), false, nil
 		}
@@ -136,7 +142,9 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 		if f.o.Recovery == Observed { // growing pauses keep the history of a long wait short
 			pause = min(max(pause, min((now-first)/4, f.o.ConvergeLimit/12)), deadline-now)
 		}
-		sleep(ctx, pause)
+		if sleep(ctx, pause) && f.o.Recovery == Observed {
+			f.awaitFailed(ctx, deadline)
+		}
 	}
 }
 

@@ -19,6 +19,8 @@ type restarts struct {
 	all     []*restart   // immutable during the load
 	active  atomic.Int32 // faults that have begun and have not been undone
 	overdue sync.Map     // nodes that have not served since they missed the startup limit
+	givenUp atomic.Bool  // a node could not be started, see [run.heal]
+	long    atomic.Int32 // recoveries for which clients slow down
 
 	read, wrote atomic.Int64 // time of the last successful read and write
 	missed      atomic.Int64 // when the store last failed to recover in time
@@ -68,11 +70,15 @@ func (r *run) awaitClients(ctx context.Context, over <-chan struct{}) {
 			return last > 0 && last < t
 		})
 	}
-	if !servedSince(s.missed.Load()) {
+	if !servedSince(s.missed.Load()) || s.givenUp.Load() {
 		return
 	}
+	deadline := healed + r.o.ConvergeLimit
 	for s.active.Load() == 0 && !servedSince(int64(healed)) {
-		if r.now() >= healed+r.o.ConvergeLimit || r.hopeless(ctx, healed) {
+		if r.startingSince(healed + r.o.OpTimeout) { // the fault has ended a client program
+			deadline = r.now() + r.o.ConvergeLimit
+		}
+		if r.now() >= deadline || r.hopeless(ctx, healed) {
 			s.missed.Store(int64(r.now()))
 			return
 		}
@@ -182,7 +188,7 @@ func (r *run) awaitNode(ctx context.Context, n harness.NodeID) error {
 		if !alone {
 			deadline = r.now() + startup
 		}
-		if err == nil || overdue || r.now() >= deadline ||
+		if err == nil || overdue || r.restarts.givenUp.Load() || r.now() >= deadline ||
 			alone && errors.Is(err, harness.ErrEnded) || r.hopeless(ctx, began) ||
 			!sleep(ctx, pause) {
 			return err

@@ -151,6 +151,7 @@ type run struct {
 	copies    crashCopies
 	overload  overload
 
+	starting     sync.Map // by *worker: since when it has been starting a program
 	damagedNodes sync.Map // see [run.damaged]
 
 	concludes  bool                            // see [record]
@@ -243,10 +244,9 @@ func (r *run) play(ctx context.Context) (err error) {
 		return err
 	}
 	r.begin()
-	stop, measured := r.preview(ctx), r.measureOverload(ctx)
+	stop := r.preview(ctx)
 	err = r.load(ctx)
 	stop()
-	measured()
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func (r *run) settle(ctx context.Context) error {
 	busy, ok := r.o.Target.(interface{ NeverRests() bool })
 	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
 		!(ok && busy.NeverRests())
-	if reason != "" && op.Action == harness.AskQuiescent {
+	if reason != "" && op.Action == harness.AskQuiescent && !r.restarts.givenUp.Load() {
 		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.o.SettleLimit)
 	}
 	if reason != "" {
@@ -88,6 +88,9 @@ func (r *run) quiet(ctx context.Context) (last string, told bool) {
 			last, told = reason, true
 		case ctx.Err() == nil:
 			last, told = err.Error(), false
+		}
+		if r.o.Recovery == Observed && r.restarts.givenUp.Load() {
+			return last, false // the store has not had its time
 		}
 		if r.hopeless(ctx, r.loadEnd) || !sleep(ctx, quietPoll) {
 			return last, told

@@ -85,11 +85,15 @@ func (r *run) watch(done chan error) error {
 		if n != lines || p != phase {
 			lines, phase, since = n, p, now
 		}
-		if silent := now.Sub(since); silent > r.silence(phase)+r.monitorTime()+r.o.StallAfter {
+		slack := r.monitorTime() + r.o.StallAfter
+		if phase != Starting || r.startingSince(r.now()) {
+			slack += r.clientStartLimit()
+		}
+		if silent := now.Sub(since); silent > r.silence(phase)+slack {
 			return fmt.Errorf("%w: nothing was recorded for %v in the phase %q, after %d lines",
 				ErrStalled, silent.Round(time.Second), phase, lines)
 		}
-		if took := now.Sub(began); took > r.most()+r.monitorTime()+r.o.StallAfter {
+		if took := now.Sub(began); took > r.most()+slack {
 			return fmt.Errorf("%w: the run has not ended after %v, in the phase %q", ErrStalled,
 				took.Round(time.Second), phase)
 		}

@@ -18,13 +18,18 @@ type worker struct {
 	gone   chan struct{}   // closed by dismiss: nobody receives results any more
 	out    chan<- outcome
 	client harness.Client // nil until needed and after every Info
+
+	cancelStart context.CancelFunc
+	startErr    error // why its program did not start
+	starting    bool  // it takes no operation yet; only the scheduler uses this
 }
 
 // An outcome is an operation's completion.
 type outcome struct {
-	worker  *worker
-	op      harness.Op
-	problem string // a bug of the workload, if any
+	worker   *worker
+	op       harness.Op
+	problem  string // a bug of the workload, if any
+	starting bool   // the worker now starts a program, and will then send an outcome without op
 }
 
 // hire starts a worker. By default thread i uses node i modulo the number of nodes.
@@ -37,7 +42,9 @@ func (s *scheduler) hire(ctx context.Context, thread int) *worker {
 		run: s.run, ctx: ctx, thread: thread, node: home,
 		jobs: make(chan harness.Op, 1), gone: make(chan struct{}), out: s.results,
 	}
-	s.workers.Go(w.loop)
+	w.starting = w.needsStart()
+	ctx, w.cancelStart = context.WithCancel(ctx)
+	s.workers.Go(func() { w.loop(ctx) })
 	return w
 }
 
@@ -45,14 +52,28 @@ func (s *scheduler) hire(ctx context.Context, thread int) *worker {
 func (w *worker) dismiss() {
 	close(w.jobs)
 	close(w.gone)
+	w.cancelStart()
 }
 
-func (w *worker) loop() {
+// loop does the worker's jobs. ctx is for starting programs, and ends when the worker is dismissed.
+func (w *worker) loop(ctx context.Context) {
 	defer w.closeClient()
-	for op := range w.jobs {
-		out := w.do(op)
-		if out.op.Kind != harness.OK && out.op.Kind != harness.Fail {
-			w.closeClient() // the next process begins with a new client
+	for {
+		out := outcome{worker: w}
+		if w.needsStart() {
+			w.run.starting.Store(w, w.run.now())
+			w.startClient(ctx)
+			w.run.starting.Delete(w)
+		} else {
+			op, more := <-w.jobs
+			if !more {
+				return
+			}
+			out = w.do(op)
+			if out.op.Kind != harness.OK && out.op.Kind != harness.Fail {
+				w.closeClient() // the next process begins with a new client
+			}
+			out.starting = w.needsStart()
 		}
 		select {
 		case w.out <- out:
@@ -63,6 +84,15 @@ func (w *worker) loop() {
 }
 
 func (w *worker) do(op harness.Op) outcome {
+	if w.needsStart() {
+		w.startClient(w.ctx)
+	}
+	if w.startErr != nil {
+		op.Kind, op.Error, op.GivenUp = harness.Fail, w.startErr.Error(), w.ctx.Err() != nil ||
+			errors.Is(w.startErr, context.DeadlineExceeded)
+		w.startErr = nil
+		return outcome{worker: w, op: op}
+	}
 	ctx, cancel := context.WithTimeout(w.ctx, w.run.o.OpTimeout)
 	defer cancel()
 	if w.client == nil {
@@ -80,6 +110,9 @@ func (w *worker) do(op harness.Op) outcome {
 		out.op = op
 		out.op.Kind = harness.Info
 		out.problem = fmt.Sprintf("workload %s: %v", w.run.o.Workload.Name, err)
+	}
+	if c, ok := w.client.(interface{ Ended() bool }); ok && c.Ended() {
+		w.closeClient()
 	}
 	out.op.GivenUp = out.op.Kind != harness.OK && w.ctx.Err() != nil
 	return out

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,6 +29,7 @@ func (a *app) clientCommand() *cobra.Command {
 
 func (a *app) clientCheckCommand() *cobra.Command {
 	var at, set []string
+	var startup time.Duration
 	c := &cobra.Command{
 		Use:   "check COMMAND",
 		Short: "Check whether a client program follows the protocol",
@@ -44,11 +46,15 @@ the address of the store.`,
 			if err != nil {
 				return err
 			}
+			if startup <= 0 {
+				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
+			}
 			secrets := secret.Set{}
 			o, err := a.clientOptions(args[0], set, secrets)
 			if err != nil {
 				err = fmt.Errorf("%w: %w", errUsage, err)
 			} else {
+				o.Greeting = startup
 				err = a.checkClient(c.Context(), o, h)
 			}
 			return secret.Error(err, secrets.Mask)
@@ -60,6 +66,7 @@ the address of the store.`,
 	c.Flags().
 		StringArrayVar(&set, "set", nil,
 			"setting for the client, as NAME=VALUE; may be repeated")
+	c.Flags().DurationVar(&startup, "startup", 10*time.Second, "time for the client to start")
 	return c
 }
 

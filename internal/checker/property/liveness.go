@@ -219,9 +219,12 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 	if len(unread) == 0 && slices.ContainsFunc(h, hasKey) {
 		return nil, "", []string{"no key was read at the end"}
 	}
+	down := func(n harness.NodeID) bool {
+		return blame && !served[n] && !strings.Contains(failure[n].Error, storeerror.NoClient)
+	}
 	var errs []string
 	for _, n := range slices.Sorted(maps.Keys(unread)) {
-		if blame && !served[n] {
+		if down(n) {
 			errs = append(errs, failure[n].Error)
 		}
 	}
@@ -235,10 +238,10 @@ func finalService(found *finding.Collector, h []harness.Op, requests []request, 
 		op := failure[n]
 		switch {
 		case len(unread[n]) == 0:
-		case blame && !served[n] && common == "" && uptime.Starved(h, healed):
+		case down(n) && common == "" && uptime.Starved(h, healed):
 			doubts = append(doubts, fmt.Sprintf("%s did not serve again, but the machine was "+
 				"overloaded (%q)", n, op.Error))
-		case blame && !served[n]:
+		case down(n):
 			dead = append(dead, n)
 			found.Add(kind, 0, func() harness.Anomaly {
 				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{

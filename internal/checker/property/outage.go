@@ -48,6 +48,7 @@ func outages(requests []request, writes bool) (all []span) {
 		nodes[r.node] = true
 	}
 	var lastServed time.Duration
+	asked := make(map[harness.NodeID]time.Duration) // when its last request ended
 	from, failed := timeline.Forever, make(map[harness.NodeID]bool)
 	for i, r := range requests {
 		ends := r.served && r.write == writes
@@ -55,8 +56,14 @@ func outages(requests []request, writes bool) (all []span) {
 			from, failed[r.node] = min(from, max(r.from, lastServed)), true
 		}
 		if (ends || i == len(requests)-1) && len(failed) == len(nodes) {
-			all = append(all, span{from, r.to})
+			to := r.to
+			// Nobody asks a node while its clients restart, so it may have been back for long.
+			if ends && r.from-asked[r.node] >= downMin {
+				to = max(from, asked[r.node])
+			}
+			all = append(all, span{from, to})
 		}
+		asked[r.node] = r.to
 		if ends {
 			lastServed, from = r.to, timeline.Forever
 			clear(failed)

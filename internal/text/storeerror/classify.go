@@ -39,3 +39,6 @@ func Permanent(texts ...string) (common string) {
 	}
 	return common
 }
+
+// NoClient is in the error of a request that never reached the store, for lack of a client.
+const NoClient = "the client program did not start"

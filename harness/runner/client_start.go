@@ -1,0 +1,54 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+// A client program may take longer to start than an operation may take, and is started again after
+// each timeout. That says nothing about the store. So a thread gets no operation until its program
+// runs, and waits for the store are longer by that time.
+
+// clientStartLimit returns how long a client may take to start. If it is 0, opening a client is a
+// part of its first operation.
+func (r *run) clientStartLimit() time.Duration {
+	if t, ok := r.o.Target.(interface{ ClientStartLimit() time.Duration }); ok {
+		return t.ClientStartLimit()
+	}
+	return 0
+}
+
+// needsStart reports whether a program must be started for the next operation.
+func (w *worker) needsStart() bool {
+	return w.client == nil && w.startErr == nil && w.run.clientStartLimit() > 0
+}
+
+// startClient starts the worker's program. After a failure the next operation fails.
+func (w *worker) startClient(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, w.run.clientStartLimit())
+	defer cancel()
+	w.startErr = w.openClient(limited)
+	if errors.Is(w.startErr, context.DeadlineExceeded) && ctx.Err() == nil {
+		w.run.problem("a client program did not start within %v: raise --startup",
+			w.run.clientStartLimit())
+	}
+}
+
+// awaitStarted waits until the programs of all threads have started, or have failed to.
+func (s *scheduler) awaitStarted() {
+	for slices.ContainsFunc(s.threads, func(th thread) bool { return th.worker.starting }) {
+		s.complete(<-s.results)
+	}
+}
+
+// startingSince reports whether a thread has been waiting for its program since before a time.
+func (r *run) startingSince(t time.Duration) bool {
+	for _, began := range r.starting.Range {
+		if began.(time.Duration) < t {
+			return true
+		}
+	}
+	return false
+}

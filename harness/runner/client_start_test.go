@@ -1,0 +1,42 @@
+package runner_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// slowPrograms is the test store with clients that take 11 s to start, and end after an operation.
+type slowPrograms struct{ *store }
+
+type endedClient struct{ harness.Client }
+
+func (endedClient) Ended() bool { return true }
+
+func (slowPrograms) ClientStartLimit() time.Duration { return time.Minute }
+
+func (s slowPrograms) Open(ctx context.Context, c harness.Cluster, n harness.NodeID,
+) (harness.Client, error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(11 * time.Second):
+		client, err := s.store.Open(ctx, c, n)
+		return endedClient{client}, err
+	}
+}
+
+func TestStartingAClientIsNoPartOfAnOperation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newBed(bugs{}, 1)
+		d.options.Target, d.options.Nemesis = slowPrograms{d.store}, nil
+		// Each of ten threads has a client after 0, 11 and 22 s of the load.
+		res, _, err := d.run(t)
+		if s := res.Stats; err != nil || s.OK != 30 || s.Fail+s.Info > 0 {
+			t.Errorf("%v: %+v: %s", err, s, reasons(res))
+		}
+	})
+}

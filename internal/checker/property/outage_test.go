@@ -1,0 +1,33 @@
+package property
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/internal/text/storeerror"
+)
+
+func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
+	const s = time.Second
+	for next, want := range map[time.Duration]span{4 * s: {s, 5 * s}, 15 * s: {s, 4 * s}} {
+		got := outages([]request{{span: span{s, 4 * s}}, {span: span{next, next + s}, served: true}},
+			false)
+		if !slices.Equal(got, []span{want}) {
+			t.Errorf("next request at %v: got %v, want %v", next, got, want)
+		}
+	}
+}
+
+func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
+	for text, want := range map[string]int{"connection refused": 1, storeerror.NoClient: 0} {
+		h := []harness.Op{{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Error: text}}
+		dead, _, doubts := finalService(finding.Collect(finding.Terms{}, Unrecovered), h, nil,
+			[]fault{{verified: true}}, nil)
+		if len(dead) != want || len(doubts) != 1-want {
+			t.Errorf("%s: blamed %v, with the doubts %q", text, dead, doubts)
+		}
+	}
+}

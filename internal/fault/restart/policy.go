@@ -1,0 +1,53 @@
+package restart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// ErrGivenUp marks the last error of a node that did not start within its [Policy].
+var ErrGivenUp = errors.New("gave up")
+
+const (
+	triesMin             = 3
+	pauseFirst, pauseMax = 100 * time.Millisecond, 5 * time.Second
+)
+
+// A Policy says when to give up. A node always gets three tries.
+type Policy struct {
+	Limit time.Duration   // from the first failure until the last try
+	Stop  <-chan struct{} // closed if the run is interrupted; optional
+}
+
+type key struct{}
+
+// With returns a context that carries a policy.
+func With(ctx context.Context, p Policy) context.Context { return context.WithValue(ctx, key{}, p) }
+
+// From returns the policy of a context, if it has one.
+func From(ctx context.Context) (p Policy, ok bool) {
+	p, ok = ctx.Value(key{}).(Policy)
+	return p, ok
+}
+
+// Retry calls start until it succeeds, with exponential backoff. It also gives up if wait, which
+// makes the pauses, returns false.
+func (p Policy) Retry(start func() error, wait func(time.Duration) bool) error {
+	err := start()
+	deadline := time.Now().Add(p.Limit)
+	for tries, pause := 1, pauseFirst; err != nil; tries, pause = tries+1, min(2*pause, pauseMax) {
+		left := time.Until(deadline)
+		select {
+		case <-p.Stop:
+			left = 0
+		default:
+		}
+		if left <= 0 && tries >= triesMin || !wait(max(pauseFirst, min(pause, left))) {
+			return fmt.Errorf("%w after %d tries: %w", ErrGivenUp, tries, err)
+		}
+		err = start()
+	}
+	return nil
+}
