@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/report/junit"
+	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -37,7 +38,11 @@ func JUnit(w io.Writer, res harness.Result) error {
 		for _, w := range f.Warnings {
 			lines = append(lines, "warning: "+plaintext.Line(w))
 		}
-		add(f.Checker, f.Verdict, f.Summary, lines)
+		if outcome := label.Outcome(f); outcome != string(f.Verdict) {
+			s.Add(f.Checker, outcome, f.Summary, strings.Join(lines, "\n"))
+		} else {
+			add(f.Checker, f.Verdict, f.Summary, lines)
+		}
 	}
 	headline := ""
 	if len(res.Reasons) > 0 {

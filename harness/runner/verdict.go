@@ -14,13 +14,16 @@ import (
 func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	store, model := storeName(res.Plan), res.Plan.Terms.Says
 	var broken, unsure, checked []string
+	passed := 0
 	verdicts := make([]harness.Verdict, 0, len(res.Findings)+1)
 	for _, f := range res.Findings {
 		verdicts = append(verdicts, f.Verdict)
 		what := label.Violation(f)
 		reason := label.Checker(f.Checker) + ": " + what
 		switch {
+		case label.Outcome(f) != string(f.Verdict): // it has verified nothing
 		case f.Verdict == harness.Valid:
+			passed++
 			for _, p := range f.Properties {
 				// Skip a property that has the model's own name.
 				if !slices.Contains(checked, p) && !strings.HasPrefix(model, p) {
@@ -50,7 +53,7 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		// A problem with the run is often why a checker is unsure, so it comes first.
 		return verdict, slices.Concat(broken, doubts, unsure)
 	}
-	why := story.Count(len(res.Findings), "checker", "checkers") + " found nothing wrong"
+	why := story.Count(passed, "checker", "checkers") + " found nothing wrong"
 	if model != "" {
 		why = store + " satisfied " + model
 	}

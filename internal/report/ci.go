@@ -25,7 +25,7 @@ func JUnit(w io.Writer, results []harness.Result) error {
 		s := junit.ForRun(title(res), res)
 		verdict := class(res, res.Verdict)
 		for _, f := range res.Findings {
-			s.Add(f.Checker, class(res, f.Verdict), label.Summary(f), findingText(res, f))
+			s.Add(f.Checker, findingClass(res, f), label.Summary(f), findingText(res, f))
 			if f.Verdict != harness.Valid {
 				verdict = string(harness.Valid) // the checker's test has failed already
 			}
@@ -73,6 +73,11 @@ func Summary(w io.Writer, results []harness.Result) error {
 		}
 		first, more := headline(res)
 		reasons := append([]string{brief(first, res.Findings)}, more...)
+		for _, f := range res.Findings {
+			if outcome := label.Outcome(f); outcome != string(f.Verdict) {
+				reasons = append(reasons, outcome+": "+label.Checker(f.Checker))
+			}
+		}
 		for _, warning := range warnings(res) {
 			reasons = append(reasons, "warning: "+warning)
 		}

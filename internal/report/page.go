@@ -241,10 +241,11 @@ func (a *analysis) findings() []findingView {
 	numbers := cores(a.res)
 	for _, f := range a.res.Findings {
 		v := findingView{
-			Finding: f, Name: label.Checker(f.Checker), Class: class(a.res, f.Verdict),
+			Finding: f, Name: label.Checker(f.Checker), Class: findingClass(a.res, f),
 			ID: "finding-" + f.Checker,
 		}
 		v.Summary, v.Word = label.Summary(f), classWord(v.Class)
+		v.Class = strings.ReplaceAll(v.Class, " ", "-")
 		for _, k := range slices.Sorted(maps.Keys(f.Figures)) {
 			v.Figures = append(v.Figures, pair{strings.ReplaceAll(k, "_", " "), figureText(f.Figures[k])})
 		}

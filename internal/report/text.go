@@ -169,7 +169,7 @@ func (t *textWriter) verdict(res harness.Result) {
 // finding prints the result of one checker. Of each kind of anomaly it explains the first example
 // in full, and the others in one sentence.
 func (t *textWriter) finding(res harness.Result, f harness.Finding) {
-	word, _, _ := strings.Cut(classWord(class(res, f.Verdict)), " ") // "expected" fits the column
+	word := strings.TrimSuffix(classWord(findingClass(res, f)), " failure") // "expected" fits the column
 	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker),
 		label.Summary(f))
 	numbers := cores(res)

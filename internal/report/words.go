@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -19,6 +20,11 @@ func class(res harness.Result, v harness.Verdict) string {
 		return "found"
 	}
 	return string(v)
+}
+
+// findingClass is [class] for one checker, see [label.Outcome].
+func findingClass(res harness.Result, f harness.Finding) string {
+	return class(res, harness.Verdict(label.Outcome(f)))
 }
 
 // classWord returns how a class is shown to people.

@@ -9,6 +9,7 @@ import (
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
 	"cartwheel/harness"
+	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -40,7 +41,8 @@ func ForRun(name string, res harness.Result) *Suite {
 	return s
 }
 
-// Add adds a test case. It passes unless the verdict is "invalid" or "unknown".
+// Add adds a test case. It fails if the verdict is "invalid" or "unknown", and is skipped for the
+// further results of [label.Outcome].
 func (s *Suite) Add(name, verdict, message, details string) {
 	c := junit.Testcase{Classname: s.Class, Name: plaintext.Line(name)}
 	why := &junit.Result{
@@ -51,6 +53,9 @@ func (s *Suite) Add(name, verdict, message, details string) {
 		c.Failure = why
 	case harness.Unknown:
 		c.Error = why
+	case label.NotChecked, label.NotSatisfied:
+		why.Message = verdict + ": " + why.Message
+		c.Skipped = why
 	default:
 		c.SystemOut = &junit.Output{Data: why.Message}
 	}
