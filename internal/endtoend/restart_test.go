@@ -1,0 +1,29 @@
+package endtoend
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestHuntEndsAtANodeThatCannotRestart(t *testing.T) {
+	p := newProject(t, map[string]string{"compose.yaml": `services:
+  kv:
+    image: ${STAND_IN}
+    ports: ["8000"]
+    volumes: [/data]
+    command:
+      - python3
+      - -c
+      - |
+        import os, runpy, sys
+        if os.path.exists("/data/lock"): sys.exit("unclean shutdown")
+        os.mkdir("/data/lock")
+        runpy.run_path("/bin/store", run_name="__main__")
+`})
+	out := p.expect(invalid, "hunt --compose compose.yaml --client ./client.py --workload unique "+
+		"--promises linearizable --nemesis power=all --rate 40 --startup 30s --workers 1 --fail-fast",
+		"n1 exited with status 1")
+	if strings.Contains(out, "seed 1,") || strings.Contains(out, "shrinking") {
+		t.Errorf("the hunt went on:\n%s", out)
+	}
+}
