@@ -87,7 +87,7 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 		"compose", "service", "without", "data",
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
 		"quiescent", "ready", "crash-exit", "crash-ignore", "crash-pattern", "keep-data", "log-file",
-		"fault-time", "gap-time", "writes", "keys", "value-size",
+		"fault-time", "gap-time", "writes", "keys", "value-size", "faults-until", "ops-until",
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		for _, command := range []string{"sim", "hunt"} {
