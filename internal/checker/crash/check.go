@@ -269,7 +269,8 @@ func (t timeline) report(f *harness.Finding, groups []group) {
 func (t timeline) anomaly(g group) harness.Anomaly {
 	e := g[0]
 	a := harness.Anomaly{
-		Kind: e.kind, Site: e.Site, Ops: []int{e.Index}, Story: []string{g.sentence() + "."},
+		Kind: e.kind, Site: cmp.Or(e.Function, e.Site), Ops: []int{e.Index},
+		Story: []string{g.sentence() + "."},
 	}
 	say := func(format string, args ...any) {
 		a.Story = append(a.Story, fmt.Sprintf(format, args...))

@@ -66,6 +66,8 @@ type Incident struct {
 	Message string `json:"message,omitempty"`
 	Site    string `json:"site,omitempty"`  // the innermost frame of the stack, or else the message
 	Stack   string `json:"stack,omitempty"` // equal for equal stack traces
+	// the place in the store's own code, without a line number
+	Function string `json:"function,omitempty"`
 	// the report, or the last lines before an exit. Of equal reports only the first few have it.
 	Text    []string `json:"text,omitempty"`
 	Repeats int      `json:"repeats,omitempty"` // later equal reports that have no incident

@@ -49,6 +49,7 @@ func (in *Incident) describe(lines []string) {
 		message += " " + strings.TrimSpace(lines[1])
 	}
 	in.Message = plaintext.Clip(strings.TrimSpace(message), widthMax)
+	in.Function = functionOf(lines, in.Message)
 	frames := framesOf(lines)
 	if python { // it prints the innermost frame last
 		slices.Reverse(frames)

@@ -1,0 +1,94 @@
+package crash
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"cartwheel/internal/text/plaintext"
+)
+
+var (
+	// framed has a group for the function in a line of each kind of stack trace.
+	framed = re(`^\s*at (?:\S+/)?([\w.$<>]+)\(` + // JVM
+		`|File ".+", line \d+, in (\S+)` + // Python
+		`|^\s*#\d+ +(?:0x\w+ in )?([A-Za-z_][\w:~]*)` + // sanitizers
+		`|:\d+: (?:[^(]* )?\**([\w:~]+)(?:\(.*\).*)?: Assertion ` + // C and C++
+		`|in (?:function|call from) +(\w+:\S+/\d+)` + // Erlang
+		`|^\s*\d+: +(?:0x\w+ - )?(<?\w+::.*?)(?:::h[0-9a-f]{16})?$`) // Rust
+	goFrame = re(`^\s*(\S+)\([^()]*\)$`)
+	goFile  = re(`^\s+\S+\.go:\d+`)
+	// generated matches the numbers that compilers give to closures.
+	generated = re(`(\.(func|gowrap|deferwrap)\d+(\.\d+)*|-range\d+|\$\d+|\[\.\.\.\]|-fun-\d+-)`)
+
+	// plumbing matches functions that report a failure for their callers.
+	plumbing = re(`^(runtime|log|logging)[./]|/(log|logger|zap|zapcore|logrus|zerolog|glog|` +
+		`klog(/v\d+)?)\.\S*(?i:panic|fatal|log|write|msg|output|done|event)\w*$|` +
+		`^(<?(std|core|alloc)::|__|javax?\.|jdk\.|sun\.)|` +
+		`(^|[.:])(?i:(panic|fatal|assert)(f|ln|w|true)?|abort|raise|must|die)$`)
+	// library matches functions and files that are not the store's own.
+	library = re(`@v\d|/vendor/|/lib/python|-packages/|/\.cargo/|<frozen |/usr/(lib|include)/|` +
+		`/libsanitizer/|/compiler-rt/|^(com\.google|io\.netty|kotlin|scala|clojure)\.|` +
+		`^(bufio|bytes|container|context|encoding|fmt|internal|io|maps|math|net|os|reflect|slices|` +
+		`sort|strconv|strings|sync|time)[./]\S* .*\.go:|^(erlang|lists|maps|ets|gen_\w+):`)
+)
+
+// functionOf names the place of a crash in a way that survives new builds: the innermost function
+// of the store's own code, or else of a library. A report without functions gives its file and its
+// message, and one without files gives "".
+func functionOf(lines []string, message string) string {
+	var own, others []string
+	goroutines := 0
+	for i, line := range lines {
+		if goroutine.MatchString(line) {
+			goroutines++
+		}
+		name, where := frameAt(lines, i)
+		switch {
+		case goroutines > 1 || name == "" || plumbing.MatchString(name):
+		case library.MatchString(name + " " + where):
+			others = append(others, name)
+		default:
+			own = append(own, name)
+		}
+	}
+	if slices.ContainsFunc(lines, isTraceback) { // Python prints the innermost frame last
+		slices.Reverse(own)
+		slices.Reverse(others)
+	}
+	if name := cmp.Or(append(own, others...)...); name != "" {
+		if !strings.Contains(name, ":") {
+			name = path.Base(name) // an import path changes with the major version
+		}
+		return plaintext.Clip(name, 160)
+	}
+	frames := framesOf(lines)
+	if len(frames) == 0 {
+		return ""
+	}
+	if at := position.FindStringIndex(message); at != nil { // drop a time or a thread's name
+		message = cmp.Or(strings.TrimLeft(message[at[1]:], ":]0123456789 "), message[:at[0]])
+	}
+	file, _, _ := strings.Cut(frames[0], ":")
+	return file + ": " + plaintext.Clip(number.ReplaceAllString(message, "#"), 80)
+}
+
+// frameAt returns the function that a line of a stack trace names, and the text with its file.
+func frameAt(lines []string, i int) (name, where string) {
+	where, next := lines[i], ""
+	if i+1 < len(lines) {
+		next = lines[i+1]
+	}
+	if m := goFrame.FindStringSubmatch(where); m != nil && goFile.MatchString(next) {
+		name, where = m[1], next
+	} else if m := framed.FindStringSubmatch(where); m != nil {
+		name = cmp.Or(m[1:]...)
+		if at := position.FindStringSubmatch(where); at != nil && at[3] != "" { // Python
+			name = strings.TrimSuffix(path.Base(at[3]), ".py") + "." + name
+		} else if m[len(m)-1] != "" { // Rust
+			where = next
+		}
+	}
+	return generated.ReplaceAllString(name, ""), where
+}
