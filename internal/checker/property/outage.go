@@ -49,17 +49,22 @@ func outages(requests []request, writes bool) (all []span) {
 	}
 	var lastServed time.Duration
 	asked := make(map[harness.NodeID]time.Duration) // when its last request ended
+	// Nobody asks a node while its clients restart. If it has not failed since such a gap began, it
+	// may have been back all along.
+	idle := make(map[harness.NodeID]time.Duration)
 	from, failed := timeline.Forever, make(map[harness.NodeID]bool)
 	for i, r := range requests {
 		ends := r.served && r.write == writes
 		if !r.served {
 			from, failed[r.node] = min(from, max(r.from, lastServed)), true
+			delete(idle, r.node)
+		} else if _, was := idle[r.node]; !was && r.from-asked[r.node] >= downMin {
+			idle[r.node] = asked[r.node]
 		}
 		if (ends || i == len(requests)-1) && len(failed) == len(nodes) {
 			to := r.to
-			// Nobody asks a node while its clients restart, so it may have been back for long.
-			if ends && r.from-asked[r.node] >= downMin {
-				to = max(from, asked[r.node])
+			if since, was := idle[r.node]; was && ends {
+				to = max(from, since)
 			}
 			all = append(all, span{from, to})
 		}

@@ -13,10 +13,12 @@ import (
 func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 	const s = time.Second
 	for next, want := range map[time.Duration]span{4 * s: {s, 5 * s}, 15 * s: {s, 4 * s}} {
-		got := outages([]request{{span: span{s, 4 * s}}, {span: span{next, next + s}, served: true}},
-			false)
-		if !slices.Equal(got, []span{want}) {
-			t.Errorf("next request at %v: got %v, want %v", next, got, want)
+		read := request{span: span{next, next + s}, served: true}
+		all := []request{{span: span{s, 4 * s}}, read, {span: read.span, served: true, write: true}}
+		for _, writes := range []bool{false, true} {
+			if got := outages(all, writes); !slices.Equal(got, []span{want}) {
+				t.Errorf("next request at %v, writes %t: got %v, want %v", next, writes, got, want)
+			}
 		}
 	}
 }
