@@ -242,7 +242,7 @@ var layers = map[string][]string{
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
-		"internal/checker/crash", "internal/report/logs",
+		"internal/checker/crash", "internal/report/logs", "internal/search/failure",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
 	},
@@ -262,6 +262,7 @@ var layers = map[string][]string{
 		"harness/cluster/sim", "harness/target",
 	},
 	"harness/suite": {
+		"internal/search/failure", "internal/search/repro",
 		"harness/...", "nemesis/...", "workloads/kv", "internal/text/secret", "internal/engine/...",
 		"internal/target/reference", "internal/target/thirdparty", "internal/workload/custom", "internal/report",
 		"internal/cluster/ssh", "internal/target/login",
@@ -305,11 +306,17 @@ var layers = map[string][]string{
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
 		"internal/search/campaign", "internal/engine/runflags", "internal/text/secret",
 	},
+	"internal/search/failure": {"harness", "internal/text/yamlfile"},
+	"internal/search/repro": {
+		"harness", "harness/checker/story", "harness/runner", "internal/engine",
+		"internal/search/failure", "nemesis/schedule",
+	},
 	"internal/search/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
 	"internal/search": {
 		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
 		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
-		"harness/report", "harness/runner", "harness/shrink/trial", "internal/engine", "nemesis", "workloads/kv",
+		"harness/report", "harness/runner", "internal/engine/...", "nemesis/...", "workloads/kv",
+		"internal/search/failure", "internal/search/repro",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",

@@ -167,7 +167,7 @@ func TestFailedShrinkLeavesNoFolder(t *testing.T) {
 		awake.There = fake.New(3) // the store does not see these nodes pause
 		s := Shrinking{Path: dir, Budget: time.Hour, Results: filepath.Dir(dir), Made: awake}
 		_, err := Shrink(t.Context(), s)
-		if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "5 runs") {
+		if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "30 runs") {
 			t.Errorf("got %v", err)
 		}
 		wantRuns(t, filepath.Dir(dir), dir)

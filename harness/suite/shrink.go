@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/shrink/trial"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
 )
 
 // seedsMax is how many simulation seeds are tried to reproduce a run from a nondeterministic
@@ -42,6 +43,7 @@ type Shrunk struct {
 	Outcome shrink.Outcome
 	Result  harness.Result // of the smallest case, as a run of its own
 	Chances int            // attempts per case on real nodes; 0 in simulation, where one decides
+	Replays string         // on real nodes: how often the run failed again, as a phrase
 }
 
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
@@ -54,12 +56,13 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	if err != nil {
 		return Shrunk{}, err
 	}
-	var out Shrunk
-	if out.Checker, out.Kind, err = reported(stored, s.Anomaly); err != nil {
-		return out, err
+	symptom, err := failure.Choose(stored, s.Anomaly)
+	if err != nil {
+		return Shrunk{}, engine.Invalidf("%w", err)
 	}
+	out := Shrunk{Checker: symptom.Checker, Kind: symptom.Kind}
 	if !canSimulate(stored.Plan) {
-		return s.live(ctx, stored, out)
+		return s.live(ctx, stored, symptom.String(), out)
 	}
 	c, ok, err := trial.Load(stored.Dir)
 	if err == nil && !ok {
@@ -109,28 +112,6 @@ func (s Shrinking) repeat(dir string) string {
 		words = append(words, s.Flags)
 	}
 	return strings.Join(append(words, Quoted(dir)), " ")
-}
-
-// reported returns the checker and kind of the anomaly to preserve: the given kind, or else the
-// first.
-func reported(res harness.Result, kind string) (checker, found string, err error) {
-	var kinds []string
-	for _, f := range res.Findings {
-		if f.Verdict != harness.Invalid {
-			continue
-		}
-		for _, a := range f.Anomalies {
-			if kind == "" || a.Kind == kind {
-				return f.Checker, a.Kind, nil
-			}
-			kinds = append(kinds, a.Kind)
-		}
-	}
-	if len(kinds) > 0 {
-		return "", "", engine.Invalidf("the run has no anomaly %q, only %s", kind,
-			strings.Join(kinds, ", "))
-	}
-	return "", "", engine.Invalidf("the run has no anomaly to keep: it is %s", res.Verdict)
 }
 
 // trialOf returns a trial with a run's workload, nemesis and consistency settings. A nil store

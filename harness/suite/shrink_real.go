@@ -10,16 +10,19 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
-	"cartwheel/harness/shrink/trial"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/repro"
 )
 
 const (
-	// runsMax is the maximum number of attempts to reproduce an anomaly on real nodes, whose
-	// timing is not deterministic.
+	// runsMax is the maximum number of attempts for a smaller case on real nodes, whose timing is
+	// not deterministic.
 	runsMax = 5
+	// reproduceMax is that for the original case, if the budget lasts.
+	reproduceMax = 30
 	// gapLive is the minimum length of a fault, or of a pause between faults, because real nodes
 	// take time to react.
 	gapLive = time.Second
@@ -31,22 +34,24 @@ const (
 // duration of each case, and an unchanged workload. It keeps only the folder of the last run that
 // showed the anomaly.
 type live struct {
-	s             Shrinking
-	job           job
-	checker, kind string
-	gap           time.Duration  // gapLive or gapRapid
-	attemptsMax   int            // maximum runs per case
-	runs          int            // so far
-	shown         harness.Result // the last run that showed the anomaly
+	s           Shrinking
+	job         job
+	found       repro.Case     // the case that has reproduced the failure
+	gap         time.Duration  // gapLive or gapRapid
+	attemptsMax int            // maximum runs per case
+	runs        int            // so far
+	shown       harness.Result // the last run that showed the anomaly
 }
 
 // live shrinks a run on real nodes by removing faults and shortening the load.
-func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) (Shrunk, error) {
+func (s Shrinking) live(ctx context.Context, stored harness.Result, symptom string, out Shrunk,
+) (Shrunk, error) {
 	p := stored.Plan
 	k, err := load(stored.Dir, p, s.Made)
 	if err != nil {
 		return out, err
 	}
+	k.noteFiles(p, s.Note)
 	k.program = s.Program
 	k.Name, k.results = strings.TrimSuffix(p.Suite, shrunkSuffix)+shrunkSuffix, s.Results
 	c := shrink.Case{ // a single placeholder client, so that no client is removed
@@ -58,32 +63,45 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, out Shrunk) 
 	}
 	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
 		out.Checker, out.Kind, out.From)
-	l := &live{s: s, job: k, checker: out.Checker, kind: out.Kind, attemptsMax: runsMax}
+	l := &live{s: s, job: k, attemptsMax: runsMax}
+	if l.found, err = repro.CaseOf(stored, k.Test, symptom); err != nil {
+		return out, err
+	}
 	if l.gap = gapLive; k.FaultTime > 0 && k.FaultTime < gapLive {
 		l.gap = gapRapid
 	}
 	defer l.link()()
-	out.Outcome, err = l.search(ctx, c)
+	out.Outcome, out.Replays, err = l.search(ctx, c)
 	out.Outcome.Tries, out.Result, out.Chances = l.runs, l.shown, l.attemptsMax
 	return out, err
 }
 
-// search repeats the run as it is, then looks for a smaller one.
-func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error) {
+// search reproduces the failure, then looks for a smaller run. It also says how often replays
+// failed.
+func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, string, error) {
+	tries, began := runsMax, time.Now()
 	if l.s.Budget > 0 {
-		c = c.Rounded(l.gap)
+		tries = reproduceMax
 	}
-	out := shrink.Outcome{Case: c}
-	switch shows, err := l.judge(ctx, c); {
-	case err != nil:
-		return out, fmt.Errorf("repeat the run: %w", err)
-	case !shows:
-		return out, fmt.Errorf("%w: %d runs with the same faults and operations do not show it; "+
-			"timing on real nodes is not reproducible", shrink.ErrNotShown, l.runs)
+	inBudget := func(ctx context.Context, c repro.Case) (harness.Result, error) {
+		if l.s.Budget > 0 && l.runs >= runsMax && time.Since(began) > l.s.Budget {
+			return engine.Failed(context.DeadlineExceeded)
+		}
+		return l.play(ctx, c)
+	}
+	r, err := repro.Runner(inBudget).Reproduce(ctx, l.found, 1, tries)
+	l.found, l.shown = r.Case, r.Result
+	c.Time, c.Schedule = r.Case.Test.Time, r.Case.Faults
+	switch out := (shrink.Outcome{Case: c}); {
+	case err != nil && (r.Tries == 0 || !errors.Is(err, context.DeadlineExceeded)):
+		return out, "", fmt.Errorf("repeat the run: %w", err)
+	case r.Case.Shown == 0:
+		return out, r.String(), fmt.Errorf("%w: %d runs with the same faults and operations do "+
+			"not show it; timing on real nodes is not reproducible", shrink.ErrNotShown, r.Tries)
 	case l.s.Budget <= 0:
-		return out, nil
+		return out, r.String(), nil
 	}
-	l.attemptsMax = min(l.runs+1, runsMax)
+	l.attemptsMax = min(r.Case.Tries+1, runsMax)
 	limited, cancel := context.WithTimeout(ctx, l.s.Budget)
 	defer cancel()
 	first := true // the first case was reproduced above
@@ -100,61 +118,39 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, error
 	if err != nil {
 		l.s.note("%v: the search ends here", err)
 	}
-	return out, nil
+	return out, r.String(), nil
 }
 
 // judge runs a case until it shows the anomaly, at most attemptsMax times. It is a [shrink.Judge].
 func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
-	var last error
-	whole := 0
+	smaller := l.found
+	smaller.Test.Time, smaller.Faults = c.Time, c.Schedule
 	for range l.attemptsMax {
-		res, err := l.play(ctx, c)
-		shows := trial.Shows(res, l.checker, l.kind) && ctx.Err() == nil
-		gone := res.Dir
+		res, shows, err := repro.Runner(l.play).Try(ctx, smaller)
 		if shows {
-			gone, l.shown = l.shown.Dir, res
+			res, l.shown = l.shown, res
 		}
-		if gone != "" {
-			err = errors.Join(err, os.RemoveAll(gone))
+		repro.Discard(res)
+		if errors.Is(err, repro.ErrInconclusive) { // the case is too small to test anything
+			break
 		}
-		switch {
-		case ctx.Err() != nil:
-			return false, ctx.Err()
-		case shows:
-			return true, nil
-		case errors.Is(err, ErrKnobs), errors.Is(err, runner.ErrRefused):
-			return false, err
-		case err != nil:
-			last = err
-		default:
-			whole++
+		if shows || err != nil {
+			return shows, err
 		}
-	}
-	if whole == 0 {
-		return false, last
 	}
 	return false, nil
 }
 
-// play repeats the stored run with the faults and the time of a case.
-func (l *live) play(ctx context.Context, c shrink.Case) (harness.Result, error) {
+// play is a [repro.Runner].
+func (l *live) play(ctx context.Context, c repro.Case) (harness.Result, error) {
 	l.runs++
-	l.s.note("run %d: %s", l.runs, c.Size())
-	k, h := l.job, Hooks{}
-	if k.Time = c.Time; l.runs == 1 { // print setup notes only for the first run
+	l.s.note("run %d: %s in %v", l.runs, story.Count(len(c.Faults), "fault", "faults"),
+		c.Test.Time.Round(time.Millisecond))
+	var h Hooks
+	if l.runs == 1 { // print setup notes only for the first run
 		h.Note = l.s.Note
 	}
-	if k.faults = append([]harness.Fault{}, c.Schedule...); len(k.faults) == 0 {
-		k.Nemesis = engine.NoNemesis
-	}
-	p, err := k.prepare(ctx, h)
-	if err != nil {
-		return engine.Failed(err)
-	}
-	if p.Options.Repeat != "" {
-		p.Options.RepeatIn = l.s.repeat
-	}
-	return p.execute(ctx)
+	return l.job.runCase(ctx, c, h, l.s.repeat)
 }
 
 // link returns a function that points "latest" at the kept run, or else restores its current

@@ -37,6 +37,7 @@ type Offer struct {
 	Programs bool
 	Nodes    int           // size of the cluster
 	Notice   time.Duration // see [harness.Pace]
+	Pace     harness.Pace  // all time limits of the store
 	target.Variation
 }
 
@@ -86,6 +87,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	}
 	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
+	o.Pace = p.Options.Workload.Terms.Pace
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
 	if o.Own = !j.external() && !j.namesReference(); o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive

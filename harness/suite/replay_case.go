@@ -1,0 +1,99 @@
+package suite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/repro"
+	"cartwheel/nemesis/schedule"
+)
+
+// ReplayCase runs a regression test once, given the contents of a file of "cartwheel regress". It
+// uses the files of the working directory, and ignores Path, Cluster and Overlay.
+func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, error) {
+	c, err := repro.Decode(file)
+	if err != nil {
+		return engine.Failed(err)
+	}
+	c.Test.Image = cmp.Or(r.Image, c.Test.Image)
+	j := job{Made: r.Made, results: r.Results, program: r.Program}
+	for _, run := range append([]repro.Run{c.Run}, c.Earlier...) {
+		j.Test = run.Test
+		j.Where = c.Test.Where
+		if err := j.checkFaults(ctx, run.Faults); err != nil {
+			return engine.Failed(err)
+		}
+	}
+	return j.runCase(ctx, c, r.Hooks, func(dir string) string {
+		return program(r.Program, "") + " replay " + Quoted(dir)
+	})
+}
+
+// checkFaults validates a schedule that the user may have edited, or whose nodes may have changed.
+func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
+	j.faults = append([]harness.Fault{}, faults...)
+	p, err := j.prepare(ctx, Hooks{})
+	if err != nil {
+		return err
+	}
+	nodes := Nodes(p.Test.Nodes)
+	if p.Env.Running != nil {
+		nodes = p.Env.Running.Nodes()
+	}
+	if err := schedule.Validate(faults, nodes, p.Test.Time); err != nil {
+		return engine.Invalidf("%w", err)
+	}
+	return nil
+}
+
+// runCase runs a case in place of the job's test. If an earlier run fails, that is the result.
+// repeat returns the command that repeats a run's folder.
+func (j job) runCase(ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
+) (res harness.Result, err error) {
+	prepare := func(r repro.Run) (prepared, error) {
+		j.Test, j.faults = r.Test, append([]harness.Fault{}, r.Faults...)
+		j.Where, j.Image = c.Test.Where, c.Test.Image
+		j.Schedule = "schedule.json" // not read; it tells a bug report that the seed is not enough
+		if len(j.faults) == 0 {
+			j.Nemesis = engine.NoNemesis
+		}
+		p, err := j.prepare(ctx, h)
+		if err == nil && p.Options.Repeat != "" {
+			p.Options.RepeatIn = repeat
+		}
+		return p, err
+	}
+	if len(c.Earlier) == 0 {
+		p, err := prepare(c.Run)
+		if err != nil {
+			return engine.Failed(err)
+		}
+		return p.execute(ctx)
+	}
+	var rounds Rounds
+	defer func() { err = errors.Join(err, rounds.Stop(ctx)) }()
+	all := append(slices.Clip(c.Earlier), c.Run)
+	for _, r := range all {
+		rounds.Nemeses = append(rounds.Nemeses, r.Test.Nemesis)
+	}
+	for i, r := range all {
+		repro.Discard(res)
+		p, err := prepare(r)
+		if err != nil {
+			return engine.Failed(err)
+		}
+		res, err = rounds.run(ctx, p)
+		if err == nil && i < len(c.Earlier) && res.Verdict != harness.Valid && !res.Thin {
+			err = fmt.Errorf("earlier run %d of %d is %s", i+1, len(c.Earlier), res.Verdict)
+		}
+		if err := errors.Join(err, repro.SaveEarlier(res.Dir, all[:i])); err != nil {
+			return res, err
+		}
+	}
+	return res, nil
+}

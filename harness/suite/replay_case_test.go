@@ -1,0 +1,37 @@
+package suite
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/search/repro"
+)
+
+func TestACaseRunsAfterItsEarlierRunsAndRecordsThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		res, err := runner.Stored(runLosingWrites(t, made()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		run, err := repro.RunOf(res)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := repro.Case{Failure: "a under pause", Run: run, Earlier: []repro.Run{{Test: run.Test}}}
+		r := Replaying{Results: t.TempDir(), Made: made()}
+		res, err = ReplayCase(t.Context(), c.Encode(), r)
+		if err != nil || res.Verdict != harness.Invalid {
+			t.Fatalf("got %q, %v", res.Reasons, err)
+		}
+		wantRuns(t, r.Results, res.Dir)
+		if again, err := repro.CaseOf(res, run.Test, "a"); err != nil || len(again.Earlier) != 1 {
+			t.Errorf("got %+v, %v", again, err)
+		}
+		c.Faults[0].Nodes = []harness.NodeID{"n9"}
+		if _, err := ReplayCase(t.Context(), c.Encode(), r); !isUsageError(err, "n9") {
+			t.Errorf("a fault on a missing node: %v", err)
+		}
+	})
+}

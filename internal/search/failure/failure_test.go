@@ -1,0 +1,82 @@
+package failure
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
+	invalid := func(checker string, a ...harness.Anomaly) harness.Finding {
+		return harness.Finding{Checker: checker, Verdict: harness.Invalid, Anomalies: a}
+	}
+	lost := harness.Anomaly{Kind: "lost-write"}
+	res := harness.Result{Findings: []harness.Finding{
+		invalid("lasting", lost, lost), invalid("earlier", lost), invalid("own"),
+		invalid("crashes", harness.Anomaly{Kind: "crash", Site: "main.a"},
+			harness.Anomaly{Kind: "crash", Site: "it  broke"}),
+		{Verdict: harness.Invalid, Counts: map[string]int{"phantom": 1, "future": 0}},
+		{Verdict: harness.Valid, Counts: map[string]int{"stale-read": 1}},
+	}}
+	const want = "[lost-write own crash in main.a crash (it broke) phantom]"
+	if got := fmt.Sprint(Symptoms(res)); got != want {
+		t.Errorf("got %s", got)
+	}
+	kinds := Kinds([]harness.Fault{
+		{Kind: "crash", Name: "power"}, {Kind: "power"}, {Kind: "script", Name: "./a.sh"},
+	})
+	if got := Name("lost-write", kinds); got != "lost-write under ./a.sh,power" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestBadListsAreRefusedWithTheirLine(t *testing.T) {
+	for text, want := range map[string]string{
+		"- failure: a under kill":             `line 1: add a "reason"`,
+		"\n- {failure: lost, reason: r}":      `line 2: "lost" is not a name`,
+		"- {failure: a, fault: b, reason: r}": "either",
+		"-":                                   "either",
+		"- {failur: a}":                       "failur",
+		"failure: a":                          "list",
+	} {
+		if _, err := parseKnown([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+	if _, err := ReadKnown("missing.yaml"); err == nil {
+		t.Error("a list that was named may be missing")
+	}
+}
+
+func checkPasted(t *testing.T, site string) {
+	symptom := Symptom{Anomaly: harness.Anomaly{Kind: "crash", Site: site}}.String()
+	for _, kinds := range [][]string{nil, {"power", "kill"}} {
+		name := Name(symptom, kinds)
+		k, err := parseKnown([]byte(Entry(name)))
+		if err != nil || k.Failures[name] == "" || !k.Mentions(symptom) {
+			t.Fatalf("%q: got %v, %v", name, k, err)
+		}
+	}
+}
+
+func TestAPastedEntryMatchesItsFailure(t *testing.T) {
+	parts := []string{under, withoutFaults, `"`, `\`, "#", ": ", "\n", "\xff", "é", "\u2028", ",", "a"}
+	for seed := range uint64(300) {
+		r, site := rand.New(rand.NewPCG(seed, 0)), ""
+		for range r.IntN(6) {
+			site += parts[r.IntN(len(parts))]
+		}
+		checkPasted(t, site)
+	}
+}
+
+func FuzzKnown(f *testing.F) {
+	f.Add(Entry("lost-write under power"))
+	f.Fuzz(func(t *testing.T, text string) {
+		_, _ = parseKnown([]byte(text)) // it must not panic
+		checkPasted(t, text[:min(len(text), 300)])
+	})
+}

@@ -1,0 +1,147 @@
+package repro
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
+	"cartwheel/nemesis/schedule"
+)
+
+// format is the version of a case's file.
+const format = 1
+
+// earlierFile, in a run's folder, has the runs that its nodes had before.
+const earlierFile = "earlier.json"
+
+// A Run is a test with its faults.
+type Run struct {
+	Test   engine.Test     `json:"test"`
+	Faults []harness.Fault `json:"faults"`
+}
+
+// A Case is the runs that lead to a failure.
+type Case struct {
+	Format  int    `json:"cartwheel_regression"`
+	Failure string `json:"failure"` // its name
+	// how many replays showed the failure while the store had the bug
+	Shown int `json:"shown"`
+	Tries int `json:"tries"`
+	Run
+	Earlier []Run `json:"earlier,omitempty"` // they run first, on the same nodes
+}
+
+// RunOf returns the run that gave a result. Its folder must still exist.
+func RunOf(res harness.Result) (Run, error) {
+	t, err := engine.Load(res.Dir)
+	return Run{t, res.Plan.Schedule}, err
+}
+
+// SaveEarlier notes in a run's folder what its nodes had run before.
+func SaveEarlier(dir string, runs []Run) error {
+	if len(runs) == 0 || dir == "" {
+		return nil
+	}
+	data, err := json.Marshal(runs)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, earlierFile), data, 0o644)
+}
+
+// CaseOf returns the case for a symptom of a stored run with this test.
+func CaseOf(res harness.Result, t engine.Test, symptom string) (Case, error) {
+	c := Case{Failure: failure.Name(symptom, failure.Under(res)), Run: Run{t, res.Plan.Schedule}}
+	file := filepath.Join(res.Dir, earlierFile)
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(data, &c.Earlier)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return c, engine.Invalidf("%s: %w", file, err)
+	}
+	return c, nil
+}
+
+// Portable returns the case without references to the machine on which it ran.
+func (c Case) Portable() Case {
+	strip := func(t *engine.Test) {
+		*t = t.RelativeTo(t.Dir)
+		t.Dir, t.Schedule, t.Overlay, t.Mutant, t.Capture = "", "", "", "", ""
+	}
+	strip(&c.Test)
+	c.Earlier = slices.Clone(c.Earlier)
+	for i := range c.Earlier {
+		strip(&c.Earlier[i].Test)
+		c.Earlier[i].Test.Where = harness.Where{} // they use the last run's
+	}
+	return c
+}
+
+// Encode returns the contents of the case's file.
+func (c Case) Encode() []byte {
+	c.Format = format
+	data, _ := json.MarshalIndent(c, "", " ") // its parts were read from JSON
+	return append(data, '\n')
+}
+
+// Decode is the reverse of [Case.Encode].
+func Decode(data []byte) (c Case, err error) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields() // a run without one of its settings would pass too easily
+	switch err = d.Decode(&c); {
+	case err != nil:
+	case d.More():
+		err = errors.New("there is text after its end")
+	case c.Format != format:
+		err = fmt.Errorf("its format is %d, not %d", c.Format, format)
+	case c.symptom() == "":
+		err = fmt.Errorf("%q is not the name of a failure", c.Failure)
+	case c.Shown < 0 || c.Tries < c.Shown:
+		err = fmt.Errorf("it was shown in %d of %d tries", c.Shown, c.Tries)
+	}
+	if err != nil {
+		return c, engine.Invalidf("not a regression test: %w", err)
+	}
+	return c, nil
+}
+
+func (c Case) symptom() string {
+	symptom, _ := failure.Split(c.Failure)
+	return symptom
+}
+
+// only returns the run with the faults of some kinds.
+func (r Run) only(kinds []string) Run {
+	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
+		return !slices.Contains(kinds, failure.Kind(f))
+	})
+	return r
+}
+
+// doubled returns a run of twice the length. It has its faults twice, unless one changes the
+// cluster for good.
+func (r Run) doubled() Run {
+	again := slices.Clone(r.Faults)
+	for i := range again {
+		again[i].Start += r.Test.Time
+		again[i].Stop += r.Test.Time
+	}
+	if !slices.ContainsFunc(again, func(f harness.Fault) bool {
+		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
+	}) {
+		r.Faults = schedule.Merge(r.Faults, again)
+	}
+	r.Test.Time *= 2
+	r.Test.FaultsUntil *= 2
+	r.Test.OpsUntil *= 2
+	return r
+}
