@@ -16,7 +16,7 @@ import (
 type helpGroup struct{ title, names string }
 
 var commandGroups = []helpGroup{
-	{"Test a store", "init test hunt findings targets client doctor clean"},
+	{"Test a store", "init test hunt regress findings targets client doctor clean"},
 	{"Examine results", "serve check replay shrink compare coverage export"},
 	{"Develop the reference store (most need a checkout)", "sim mutants anomaly paper images"},
 	{"Other", "version help"},
@@ -25,7 +25,7 @@ var commandGroups = []helpGroup{
 // flagGroups has the flags that only some commands define. Those in [option.Table] name their group
 // themselves, and come first, beginning with --target.
 var flagGroups = []helpGroup{
-	{"Seeds", "budget fail-fast seeds first workers limit keep-going allow-unknown"},
+	{"Seeds", "budget known state fail-fast seeds first workers limit keep-going allow-unknown"},
 	{option.Store, ""},
 	{option.Load, "count"},
 	{option.Results, "junit summary verbose"},

@@ -75,6 +75,8 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	switch {
 	case a.verdict == harness.Invalid:
 		return exitInvalid
+	case errors.Is(err, errSkip):
+		return exitSkip
 	case errors.Is(err, errUsage), errors.Is(err, suite.ErrKnobs),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
 		if takesRun(c) && errors.Is(err, fs.ErrNotExist) {
@@ -112,6 +114,7 @@ Which command answers which question:
   COMMAND          STORE      RUNS                    QUESTION
   test             any        one, real or simulated  does the store meet its guarantees?
   hunt --target    any        many, on real nodes     does any workload or fault break it?
+  regress          any        your saved failures     are they still fixed?
   findings         any        known failing tests     do known bugs still reproduce?
   sim              reference  many simulated seeds    does any seed fail? Stops at the first
   hunt             reference  as sim, all workloads   which failures are there, and how often?
@@ -152,7 +155,7 @@ lines "figure NAME VALUE UNIT".`,
 		a.testCommand(), a.targetsCommand(), a.clientCommand(), a.checkCommand(),
 		a.searchCommand(), a.exportCommand(), a.mutantsCommand(), a.anomalyCommand(),
 		a.paperCommand(), a.shrinkCommand(), a.simCommand(),
-		a.huntCommand(), a.replayCommand(), a.serveCommand(),
+		a.huntCommand(), a.replayCommand(), a.regressCommand(), a.serveCommand(),
 		a.findingsCommand(), a.compareCommand(), a.coverageCommand(), a.doctorCommand(),
 		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.podCommand())
 	manual.Add(root)

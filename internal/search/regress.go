@@ -1,0 +1,190 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/repro"
+)
+
+// RegressionsFolder is the default folder of regression tests.
+const RegressionsFolder = "cartwheel-regressions"
+
+// A failure that is saved is replayed until it has shown saveShown times, to measure its rate.
+const saveShown, saveTries = 3, 20
+
+// Regress saves and runs regression tests.
+type Regress struct {
+	suite.Replaying
+	Count      int // runs of each test; 0: as many as its rate needs
+	Known      failure.Known
+	Say, Print func(format string, args ...any) // progress, and results
+}
+
+// A Regression is a test and its file.
+type Regression struct {
+	File string
+	repro.Case
+}
+
+func (r Regress) run(ctx context.Context, c repro.Case) (harness.Result, error) {
+	res, err := suite.ReplayCase(ctx, c.Encode(), r.Replaying)
+	if res.Dir != "" {
+		r.Say("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
+	}
+	return res, err
+}
+
+// Save writes the regression test for an anomaly of a stored run into a folder. The verdict is
+// unknown if the working tree does not show the failure.
+func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness.Verdict, error) {
+	c, err := storedCase(run, anomaly)
+	if err != nil {
+		return "", engine.Invalidf("%w", err)
+	}
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		return "", engine.Invalidf("%w", err)
+	}
+	defer relist(r.Results)()
+	r.Say("replaying %s in the working tree, to measure how often it fails", c.Failure)
+	found, err := repro.Runner(r.run).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
+	if err != nil && found.Case.Shown == 0 {
+		return harness.Unknown, err
+	}
+	file, unsaved := create(folder, found.Case)
+	if unsaved != nil {
+		return "", errors.Join(err, unsaved)
+	}
+	r.Print("saved %s: it %s", file, found)
+	if found.Case.Shown == 0 {
+		r.Print("UNKNOWN: the test may never fail. Save it from a checkout that has the bug, or " +
+			"with a larger --count")
+		return harness.Unknown, nil
+	}
+	return harness.Valid, err
+}
+
+func storedCase(dir, anomaly string) (c repro.Case, err error) {
+	res, err := runner.Stored(dir)
+	if err != nil {
+		return c, err
+	}
+	if suite.Simulated(res.Plan.World) || res.Plan.Repeat == "" {
+		return c, errors.New("only a run of the command on real nodes can be saved; " +
+			"other runs are repeated by their seed")
+	}
+	symptom, err := failure.Choose(res, anomaly)
+	if err != nil {
+		return c, err
+	}
+	t, err := engine.Load(dir)
+	if err != nil {
+		return c, err
+	}
+	c, err = repro.CaseOf(res, t, symptom.String())
+	return c.Portable(), err
+}
+
+var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
+
+// create writes a case into a new file that is named after its failure.
+func create(folder string, c repro.Case) (string, error) {
+	name := notInFileName.ReplaceAllString(c.Failure, "-")
+	base := filepath.Join(folder, strings.Trim(name[:min(len(name), 100)], "-"))
+	for n, file := 2, base+".json"; ; n++ {
+		f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		if err == nil {
+			_, err = f.Write(c.Encode())
+			return file, errors.Join(err, f.Close())
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return "", err
+		}
+		file = fmt.Sprintf("%s-%d.json", base, n)
+	}
+}
+
+// ReadRegressions reads the tests in files and folders. Each folder must have one.
+func ReadRegressions(paths []string) (tests []Regression, err error) {
+	for _, path := range paths {
+		files := []string{path}
+		if entries, err := os.ReadDir(path); err == nil {
+			files = nil
+			for _, e := range entries {
+				if filepath.Ext(e.Name()) == ".json" {
+					files = append(files, filepath.Join(path, e.Name()))
+				}
+			}
+		}
+		if len(files) == 0 {
+			return nil, engine.Invalidf("%s has no regression test: --save writes one", path)
+		}
+		for _, file := range files {
+			data, err := os.ReadFile(file)
+			if err != nil {
+				return nil, engine.Invalidf("%w", err)
+			}
+			c, err := repro.Decode(data)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", file, err)
+			}
+			tests = append(tests, Regression{file, c})
+		}
+	}
+	return tests, nil
+}
+
+// Run runs the tests against the working tree. One that cannot run does not stop the others.
+func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Verdict, errs error) {
+	defer relist(r.Results)()
+	words := map[harness.Verdict]string{harness.Valid: "FIXED", harness.Invalid: "BACK"}
+	worst = harness.Valid
+	for _, t := range tests {
+		runs := cmp.Or(r.Count, t.Runs())
+		r.Say("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
+		v, err := repro.Runner(r.run).Verify(ctx, t.Case, runs, r.Known)
+		if errors.Is(err, repro.ErrInconclusive) {
+			v.Why = err.Error()
+		} else if err != nil {
+			errs = errors.Join(errs, fmt.Errorf("%s: %w", t.File, err))
+		}
+		worst = harness.Worst(worst, v.Verdict)
+		r.Print("%s: %s: %s", cmp.Or(words[v.Verdict], "UNKNOWN"), t.Failure, v.Why)
+		if v.Dir != "" {
+			r.Print("  report: %s", filepath.Join(v.Dir, report.IndexFile))
+		}
+		if ctx.Err() != nil || errors.Is(err, runner.ErrNotCleanedUp) {
+			return harness.Worst(worst, harness.Unknown), errs
+		}
+	}
+	return worst, errs
+}
+
+// relist returns a function that repairs the list of runs and the link "latest" in a folder, after
+// runs have been made and removed there.
+func relist(results string) func() {
+	latest := filepath.Join(results, "latest")
+	before, _ := filepath.EvalSymlinks(latest)
+	return func() {
+		if _, err := os.Stat(latest); err != nil && before != "" {
+			runner.PointLatest(before)
+		} else if err != nil {
+			_ = os.Remove(latest) // there may be none
+		}
+		_ = report.WriteIndex(results) // there may have been no run
+	}
+}
