@@ -38,6 +38,10 @@ type Finding struct {
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"`
 	Points Points                `json:"points,omitzero"`
+
+	Failures []Group `json:"failures,omitempty"` // of an invalid run; no name: undecided
+	Known    bool    `json:"known,omitempty"`    // all their names are in Plan.Known
+	Cut      bool    `json:"cut,omitempty"`      // the budget ended the run before it had a verdict
 }
 
 // countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so

@@ -27,10 +27,16 @@ type Kind struct {
 	// the kind of anomaly, or if no checker failed, the error message with numbers removed
 	What string `json:"what,omitempty"`
 	Site string `json:"site,omitempty"` // of a crash, see [harness.Anomaly]
+	// On real nodes, the name of a failure, which alone identifies its group: "lost-write under
+	// power".
+	Name string `json:"name,omitempty"`
 }
 
 // String names the kind in one line.
 func (k Kind) String() string {
+	if k.Name != "" {
+		return k.Name
+	}
 	words := []string{k.End, label.Checker(k.Checker), label.Kind(k.What), k.Site}
 	if k.End == "found" {
 		words[0] = harness.Plan{Control: true}.Word(harness.Invalid)
@@ -42,7 +48,7 @@ func (k Kind) String() string {
 func (k Kind) Judged() bool { return slices.Contains([]string{"invalid", "found", "unknown"}, k.End) }
 
 // A Group is a set of seeds that failed in the same way. Each seed that is not valid belongs to
-// exactly one group.
+// one group, and on real nodes to one for each of its failures.
 type Group struct {
 	Kind
 	Count   int      `json:"count"`
@@ -51,6 +57,8 @@ type Group struct {
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that its part had used when the first seed was counted.
 	After time.Duration `json:"after,omitempty"`
+	// Replays have not shown that the failure needs all the kinds of fault in its name.
+	Unsure bool `json:"unsure,omitempty"`
 }
 
 // An Example is a seed and the command that repeats it.
@@ -118,7 +126,9 @@ func join(groups *[]Group, more Group) *Group {
 	others, alike := Kind{End: more.End, What: "all other kinds"}, 0
 	for i := range *groups {
 		g := &(*groups)[i]
-		if g.Kind == more.Kind || g.Kind == others && alike >= groupsMax {
+		same := g.Kind == more.Kind || g.Name != "" && g.Name == more.Name
+		if same || g.Kind == others && alike >= groupsMax && more.Name == "" {
+			g.Unsure = g.Unsure && more.Unsure
 			g.Count += more.Count
 			g.Samples = append(g.Samples, more.Samples...)
 			return g
@@ -127,14 +137,14 @@ func join(groups *[]Group, more Group) *Group {
 			alike++
 		}
 	}
-	if alike >= groupsMax {
+	if alike >= groupsMax && more.Name == "" { // a list of known failures needs every name
 		more.Kind = others
 	}
 	*groups = append(*groups, more)
 	return &(*groups)[len(*groups)-1]
 }
 
-// Add counts the next seed. It returns its group, or nil if it is valid.
+// Add counts the next seed. It returns its first group, or nil if it is valid.
 func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	p.Tally.Add(o)
 	p.Took += o.Took
@@ -143,6 +153,9 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 		return nil
 	}
 	f := decodeFinding(o)
+	if len(f.Failures) > 0 {
+		return p.addFailures(f.Failures)
+	}
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
 	g := join(&p.Groups, Group{Kind: kindOf(o), Count: 1, First: seed, Says: clip(says, remarkMax)})
 	if g.Count == 1 && p.Plan.Target != "" {
@@ -152,4 +165,19 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 		g.Samples = append(g.Samples, Sample{Example: seed})
 	}
 	return g
+}
+
+// addFailures counts a run in the group of each of its failures. They often have one cause, so only
+// one is shrunk, and never a known one.
+func (p *Part) addFailures(failures []Group) *Group {
+	sampled := false
+	for _, f := range failures {
+		f.Count, f.After, f.Says = 1, p.Took, clip(f.Says, remarkMax)
+		g := join(&p.Groups, f)
+		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && p.Plan.Known[g.Name] == "" {
+			g.Samples, sampled = append(g.Samples, Sample{Example: f.First}), true
+		}
+	}
+	first := func(g Group) bool { return g.Name == failures[0].Name }
+	return &p.Groups[slices.IndexFunc(p.Groups, first)]
 }

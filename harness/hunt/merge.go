@@ -30,6 +30,8 @@ type Result struct {
 	Took    time.Duration // real time, summed over all parts
 	// why the hunt is inconclusive, in sentences; a hunt with a problem is never valid
 	Problems []string
+	// For the commands in reports: the hunt's folder, and how this program is called. Optional.
+	Folder, Program string
 }
 
 // Merge combines the parts in a folder and its subfolders. If they come from different hunts, it

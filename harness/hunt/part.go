@@ -22,6 +22,8 @@ type Part struct {
 	Tally  Tally         `json:"tally"`
 	Groups []Group       `json:"groups,omitempty"`
 	Took   time.Duration `json:"took"` // total real time spent running and shrinking seeds
+	// The search has ended, because another run would not fit into the budget.
+	Stopped bool `json:"stopped,omitempty"`
 }
 
 // Left returns how many seeds are still to be run.

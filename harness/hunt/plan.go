@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -25,13 +26,24 @@ type Plan struct {
 
 	// The other fields are for a hunt on real nodes.
 	Target string `json:"target,omitempty"` // the store, with its version
-	// real time for each part, after which no seed starts; 0: no limit
+	// real time for each part, with shrinking; 0: no limit
 	Budget time.Duration `json:"budget,omitempty"`
 	// no seed starts after the first failure
 	FailFast bool `json:"fail_fast,omitempty"`
 	// Names of the workloads and faults available, see Row.
 	Offered []string `json:"offered,omitempty"`
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
+	// The reasons of known failures, by Kind.Name, and the file that lists them.
+	Known     map[string]string `json:"known,omitempty"`
+	KnownFile string            `json:"known_file,omitempty"`
+	// The failures of earlier hunts, by name. Parts may differ in these.
+	Earlier map[string]Seen `json:"earlier,omitempty"`
+}
+
+// Seen has the days on which a failure first and last occurred, as in "2026-01-31".
+type Seen struct {
+	First string `json:"first"`
+	Last  string `json:"last"`
 }
 
 // Validate returns all problems of the plan.
@@ -78,15 +90,24 @@ func (p Plan) Args() []string {
 	return append(args, p.Flags...)
 }
 
+// identity returns what tells one hunt from another.
+func (p Plan) identity() []string {
+	args := p.Args()
+	for _, name := range slices.Sorted(maps.Keys(p.Known)) {
+		args = append(args, "(known: "+name+")")
+	}
+	return args
+}
+
 // Name returns a folder name derived from a hash of the plan and of with, usually the build.
 func (p Plan) Name(with string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q", append(p.Args(), with)))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", append(p.identity(), with)))
 	return fmt.Sprintf("hunt-%x", sum[:6])
 }
 
 // fits returns an error that describes how the plan differs from want, or nil.
 func (p Plan) fits(want Plan) error {
-	if slices.Equal(p.Args(), want.Args()) {
+	if slices.Equal(p.identity(), want.identity()) {
 		return nil
 	}
 	only := func(a, b []string) string {
@@ -94,5 +115,5 @@ func (p Plan) fits(want Plan) error {
 		return strings.Join(a, " ")
 	}
 	return fmt.Errorf("%w: it has %q, not %q", ErrOther,
-		only(p.Args(), want.Args()), only(want.Args(), p.Args()))
+		only(p.identity(), want.identity()), only(want.identity(), p.identity()))
 }

@@ -63,7 +63,7 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 			for out, ok := early[next]; ok; out, ok = early[next] {
 				delete(early, next)
 				next++
-				if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 {
+				if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
 					o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind,
 						g.First.Repeat)
 				}

@@ -30,7 +30,7 @@ func diverged(o seeds.Outcome) string {
 func found(o seeds.Outcome) string {
 	switch o.End {
 	case seeds.Passed:
-		if f := decodeFinding(o); f.Verdict != harness.Valid && !f.Thin {
+		if f := decodeFinding(o); f.Verdict != harness.Valid && !f.Thin && !f.Cut {
 			return "UNKNOWN: " + strings.Join(f.Reasons, "; ")
 		}
 		return ""

@@ -23,6 +23,9 @@ type Tally struct {
 	Diverged int `json:"diverged"` // two runs of the seed gave different results
 	Found    int `json:"found"`    // failures except those that only diverged
 	Meant    int `json:"meant"`    // how many of Found were expected failures
+	// Runs that count nowhere else, see [Finding].
+	Known int `json:"known,omitempty"`
+	Cut   int `json:"cut,omitempty"`
 	// total virtual time of the seeds that ran to their end, without second runs
 	Virtual time.Duration `json:"virtual"`
 
@@ -55,10 +58,19 @@ func (t *Tally) Add(o seeds.Outcome) {
 	if o.Differs {
 		t.Diverged++
 	}
-	switch o.End {
-	case seeds.Passed:
+	switch {
+	case f.Cut:
+		t.Cut++
+	case f.Known && slices.ContainsFunc(f.Failures, func(g Group) bool { return g.Name == "" }):
+		t.Unknown++
+	case f.Known:
+		t.Known++
+		for _, e := range f.Seen {
+			increment(&t.Seen, e, 1)
+		}
+	case o.End == seeds.Passed:
 		t.passed(f)
-	case seeds.Diverged:
+	case o.End == seeds.Diverged:
 		t.Failures++
 	default:
 		t.Failures++
@@ -101,6 +113,8 @@ func (t *Tally) merge(u Tally) {
 	t.Diverged += u.Diverged
 	t.Found += u.Found
 	t.Meant += u.Meant
+	t.Known += u.Known
+	t.Cut += u.Cut
 	t.Virtual += u.Virtual
 	for e, n := range u.Missing {
 		increment(&t.Missing, e, n)
@@ -123,6 +137,9 @@ func (t Tally) Word(v harness.Verdict) (verdict, failures string) {
 	if t.Meant > 0 {
 		failures += ", " + story.Count(t.Meant, "expected failure", "expected failures")
 	}
+	if t.Known > 0 && v == harness.Valid {
+		return "NO NEW FAILURE", failures
+	}
 	all := harness.Plan{Control: t.Meant == t.Failures}
 	return strings.ToUpper(all.Word(v)), failures
 }
@@ -144,7 +161,7 @@ func (t Tally) Verdict(r Rules, whole bool) harness.Verdict {
 	switch {
 	case t.Found > 0:
 		return harness.Invalid
-	case !whole, t.Diverged > 0, t.Valid == 0, len(t.Never(r)) > 0,
+	case !whole, t.Diverged > 0, t.Valid+t.Known == 0, len(t.Never(r)) > 0,
 		t.Unknown > t.Thin && !r.UnknownOK:
 		return harness.Unknown
 	}

@@ -90,7 +90,7 @@ func (r Result) Rows() (rows []Row) {
 // spent reports whether the part may run no further seeds. If there are failures to shrink, a third
 // of the budget is reserved for shrinking.
 func (p Part) spent() bool {
-	if p.Plan.FailFast && p.Tally.Failures > 0 {
+	if p.Stopped || p.Plan.FailFast && p.Tally.Failures > 0 {
 		return true
 	}
 	limit := p.Plan.Budget

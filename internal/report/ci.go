@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/hunt"
 	"cartwheel/internal/report/junit"
 	"cartwheel/internal/report/label"
@@ -39,7 +40,10 @@ func JUnit(w io.Writer, results []harness.Result) error {
 // HuntJUnit is [JUnit] for many seeds. Each group of failures is a test, and so are "all seeds".
 func HuntJUnit(w io.Writer, r hunt.Result) error {
 	p, s := huntPage{r}, junit.New(cmp.Or(r.Plan.Target, huntTitle), r.Took)
-	for _, g := range r.Groups {
+	for _, f := range p.Named() {
+		s.Add(f.Name, f.Class(), f.Title(), p.text(f))
+	}
+	for _, g := range p.Unnamed() {
 		class := p.ClassOf(g)
 		if r.Verdict == harness.Valid { // unknown seeds were allowed
 			class = string(harness.Valid)
@@ -92,8 +96,16 @@ func Summary(w io.Writer, results []harness.Result) error {
 func HuntSummary(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
 	reasons := append([]string{p.Headline()}, r.Problems...)
-	for _, g := range r.Groups {
-		reasons = append(reasons, fmt.Sprintf("%s in %s", g.Kind, p.Often(g)))
+	for _, f := range p.Named() {
+		line := f.Title() + story.With(", ", f.Often) + story.With(". ", strings.Join(f.Example, " "))
+		reasons = append(reasons, line)
+	}
+	for _, g := range p.Unnamed() {
+		line := fmt.Sprintf("%s in %s", g.Kind, p.Often(g))
+		if g.End == string(harness.Unknown) && g.Checker != "" {
+			line += ": " + g.Says
+		}
+		reasons = append(reasons, line)
 	}
 	return summarize(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()), reasons,
 		HuntText(r)+"\n")

@@ -36,8 +36,15 @@ func WriteHunt(dir string, r hunt.Result) error {
 func HuntText(r hunt.Result) string {
 	p := huntPage{r}
 	var b strings.Builder
-	for _, g := range r.Groups {
+	for _, f := range p.Named() {
+		b.WriteString(f.Title() + "\n" + p.text(f))
+	}
+	for _, g := range p.Unnamed() {
 		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.Since(g))
+		if g.End == string(harness.Unknown) && g.First.Run != "" {
+			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Says, "UNKNOWN: "),
+				filepath.Join(r.Folder, g.First.Run, IndexFile))
+		}
 		for _, s := range g.Shapes() {
 			if r.Plan.Target != "" {
 				fmt.Fprintf(&b, "  seed %d: %s: %s%s\n", s.Seed, s.Shape, s.Size,
@@ -48,6 +55,7 @@ func HuntText(r hunt.Result) string {
 				s.Seed)
 		}
 	}
+	b.WriteString(p.Paste())
 	fmt.Fprintf(&b, "%s: %s\n", p.Word(), p.Headline())
 	for _, problem := range r.Problems {
 		fmt.Fprintf(&b, "  %s\n", problem)
@@ -58,7 +66,7 @@ func HuntText(r hunt.Result) string {
 	if text := loggedText(r.Tally.Logged); text != "" {
 		fmt.Fprintln(&b, text)
 	}
-	return b.String() + p.Confidence()
+	return strings.TrimSuffix(b.String()+p.Confidence(), "\n")
 }
 
 type huntPage struct{ hunt.Result }
@@ -86,27 +94,10 @@ func (huntPage) ClassOf(g hunt.Group) string {
 func (p huntPage) Headline() string {
 	_, failures := p.Tally.Word(p.Verdict)
 	if p.Plan.Target != "" {
-		unknown := fmt.Sprintf("%d unknown", p.Tally.Unknown)
-		if p.Tally.Thin > 0 {
-			unknown += fmt.Sprintf(" (in %d only a fault had no effect or an event did not occur)",
-				p.Tally.Thin)
-		}
-		return fmt.Sprintf("%s, %s in %v: %d valid, %s, %s", p.Plan.Target,
-			story.Count(p.Tally.Seeds, "run", "runs"), p.Took.Round(time.Second), p.Tally.Valid,
-			unknown, failures) + story.With("; faults not tried: ", strings.Join(p.untried(), ", "))
+		return p.targetHeadline()
 	}
 	return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s", p.Tally.Seeds,
 		story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
-}
-
-// untried lists the kinds of faults of which none was verified, though the cluster supports them.
-func (p huntPage) untried() (kinds []string) {
-	for _, row := range p.Rows() {
-		if kind, is := strings.CutPrefix(row.Name, hunt.FaultRow("")); is && row.Runs == 0 {
-			kinds = append(kinds, kind)
-		}
-	}
-	return kinds
 }
 
 // Tried summarizes which workloads and faults a hunt on real nodes has and has not covered.
@@ -127,6 +118,9 @@ func (p huntPage) Tried() string {
 }
 
 func (p huntPage) Often(g hunt.Group) string {
+	if p.Plan.Target != "" {
+		return fmt.Sprintf("%d of %s", g.Count, count(p.Tally.Seeds, "run", "runs"))
+	}
 	share := float64(g.Count) / float64(p.Tally.Seeds)
 	return fmt.Sprintf("%s (%s)", count(g.Count, "seed", "seeds"), rarePercent(share))
 }
@@ -139,7 +133,12 @@ func (p huntPage) Since(g hunt.Group) string {
 	return fmt.Sprintf("%s, first seed %d%s: %s", p.Often(g), g.First.Seed, after, g.First.Repeat)
 }
 
+// Confidence estimates the share of simulated seeds that fail. Runs on real nodes are few, and are
+// no random sample.
 func (p huntPage) Confidence() string {
+	if p.Plan.Target != "" {
+		return ""
+	}
 	lo, hi := seeds.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)
 	return fmt.Sprintf("with 95%% confidence, between %s and %s of all seeds fail",
 		rarePercent(lo), rarePercent(hi))

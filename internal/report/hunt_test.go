@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,6 +38,41 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 	} {
 		if !strings.Contains(string(page), want) || !strings.Contains(HuntText(r), want) {
 			t.Errorf("the page or this text lacks %q:\n%s", want, HuntText(r))
+		}
+	}
+}
+
+func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
+	r := hunt.Result{
+		Verdict: harness.Invalid, Tally: hunt.Tally{Seeds: 2, Failures: 1, Known: 1}, Folder: "out",
+		Plan: hunt.Plan{
+			Target: "db", Known: map[string]string{"a under power": "<script>"},
+			Earlier: map[string]hunt.Seen{"b under kill": {Last: "2026-01-02"}},
+		},
+	}
+	for _, name := range []string{"a under power", "a under kill"} {
+		r.Groups = append(r.Groups,
+			hunt.Group{Kind: hunt.Kind{Name: name}, Count: 1, First: hunt.Example{Run: "runs/1"}})
+	}
+	var xml, summary strings.Builder
+	dir := t.TempDir()
+	if err := errors.Join(WriteHunt(dir, r), HuntJUnit(&xml, r), HuntSummary(&summary, r)); err != nil {
+		t.Fatal(err)
+	}
+	page, _ := os.ReadFile(filepath.Join(dir, HuntFile))
+	if strings.Contains(string(page), "<script>") || strings.Count(xml.String(), "<failure") != 2 {
+		t.Errorf("got %s\n%s", page, &xml)
+	}
+	for _, text := range []string{
+		strings.ReplaceAll(string(page), "</span>", ":"), xml.String(), summary.String(),
+	} {
+		for _, want := range []string{
+			"INVALID: a under kill; db, 2 runs", "new: a under kill", "known: a under power",
+			"not seen since 2026-01-02: b under kill", "cartwheel replay out/runs/1", "- failure: ",
+		} {
+			if !strings.Contains(text, want) || strings.Contains(text, "confidence") {
+				t.Errorf("want %q and no confidence interval in\n%s", want, text)
+			}
 		}
 	}
 }

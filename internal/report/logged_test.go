@@ -43,8 +43,8 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 			}
 		}
 	}
-	want := "events in the logs: <b>handoff (never); election (partition 4, kill 2)\n"
-	if got := HuntText(r); !strings.Contains(got, want) {
+	want := "events in the logs: <b>handoff (never); election (partition 4, kill 2)"
+	if got := HuntText(r); !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/repro"
 )
 
 const (
@@ -26,8 +27,9 @@ const (
 // A cluster is the nodes of consecutive rounds.
 type cluster struct {
 	suite.Rounds
-	shape string   // its size and settings
-	seeds []uint64 // of its rounds so far
+	shape string      // its size and settings
+	seeds []uint64    // of its rounds so far
+	runs  []repro.Run // the same, for replays
 	bytes int
 	stuck time.Time // when the running round counts as stuck
 }
@@ -101,6 +103,11 @@ func (all *clusters) release(ctx context.Context, c *cluster, r round, res harne
 		})
 	if !keep {
 		err = c.Stop(ctx)
+	}
+	if res.Verdict == harness.Invalid && all.offer.Own {
+		err = errors.Join(err, repro.SaveEarlier(res.Dir, c.runs))
+	} else if run, unread := repro.RunOf(res); unread == nil {
+		c.runs = append(c.runs, run)
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -241,8 +241,13 @@ func (r *round) drawLoad(t theme) {
 		r.Rate = rate
 		r.drawClients()
 	}
-	// A store may shed a load that saturates it.
-	if r.heavy = r.Rate > 500 || r.Rate*float64(size) > 1<<20; r.heavy {
+	r.allowShedding()
+}
+
+// allowShedding marks a load that may saturate the store, which may then shed it.
+func (r *round) allowShedding() {
+	r.heavy = r.Rate > 500 || r.Rate*float64(r.valueBytes) > 1<<20
+	if r.heavy {
 		r.set("availability", "none")
 	}
 }

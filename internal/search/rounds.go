@@ -36,7 +36,10 @@ func (h *TargetHunt) play(ctx context.Context, all iter.Seq[uint64], done func(s
 ) error {
 	h.clusters = clusters{offer: h.offer, workers: h.Workers}
 	err := h.schedule(ctx, all, h.run, done)
-	return errors.Join(err, stopAll(ctx, h.clusters.idle))
+	h.part.Stopped = err == nil && h.spent(false)
+	err = errors.Join(err, stopAll(ctx, h.clusters.idle))
+	h.part.Took += h.count()
+	return err
 }
 
 // schedule begins the rounds of consecutive seeds while the hunt may go on. A round that has to
@@ -82,7 +85,7 @@ func (h *TargetHunt) spent(running bool) bool {
 	if running {
 		took += time.Since(h.counted)
 	}
-	return h.Budget > 0 && took >= h.Budget || h.FailFast && h.failed.Load()
+	return !h.fits(took) || h.FailFast && h.failed.Load()
 }
 
 // count notes the end of a round, and returns the time since one last ended. Rounds overlap, and
@@ -99,7 +102,7 @@ func (h *TargetHunt) draw(seed uint64) round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	first, _ := h.part.Plan.Share(h.Part)
-	r := draw(h.offer, h.Knobs, seed-first, seed)
+	r := h.order.round(h.offer, h.Knobs, seed-first, seed)
 	r.Results = filepath.Join(h.Folder, runsFolder)
 	return r
 }
@@ -121,7 +124,7 @@ func (h *TargetHunt) attempt(ctx context.Context, r *round) (res harness.Result,
 		r.Nemesis = first // retry without the faults that cannot be combined
 		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
 	}
-	if res.Verdict == harness.Invalid { // before the cluster is stopped, which takes a while
+	if h.isNew(res) { // before the cluster is stopped, which takes a while
 		h.failed.Store(true)
 	}
 	return res, earlier, errors.Join(err, h.clusters.release(ctx, c, *r, res))
@@ -139,36 +142,59 @@ func (h *TargetHunt) lowerValueLimit(r round) bool {
 // run runs one seed. An aborted run counts as unknown: on real nodes it does not prove a bug.
 func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outcome)) error {
 	r, began := h.draw(seed), time.Now()
-	res, earlier, err := h.attempt(ctx, &r)
+	limited, cancel := h.inBudget(ctx)
+	defer cancel()
+	running := limited
+	if first, _ := h.part.Plan.Share(h.Part); seed == first {
+		h.warnOfOverrun(r)
+		running = ctx
+	}
+	res, earlier, err := h.attempt(running, &r)
 	for errors.Is(err, harness.ErrValueSize) && h.lowerValueLimit(r) {
 		h.Say("  the store refuses values of %d bytes, so the hunt keeps to smaller ones", r.valueBytes)
 		if err := discard(res.Dir); err != nil {
 			return err
 		}
 		r = h.draw(seed)
-		res, earlier, err = h.attempt(ctx, &r)
+		res, earlier, err = h.attempt(running, &r)
 	}
-	if ctx.Err() != nil || res.Dir == "" && !refused(err) {
+	took := time.Since(began)
+	cut := running.Err() != nil && res.Verdict == harness.Unknown && !res.Thin &&
+		!errors.Is(err, runner.ErrNotCleanedUp)
+	if ctx.Err() != nil || res.Dir == "" && !refused(err) && !cut {
 		return errors.Join(context.Cause(ctx), err, discard(res.Dir))
 	}
-	f := hunt.RunFinding(res)
-	if res.Verdict == harness.Valid {
+	f, word := hunt.RunFinding(res), res.Word()
+	switch {
+	case cut && !h.overdue(r, took):
+		f, word, err = hunt.Finding{Cut: true}, "cut off by the budget", discard(res.Dir)
+	case res.Verdict == harness.Valid:
 		err = errors.Join(err, discard(res.Dir))
-	} else if f.Run = h.relative(res.Dir); len(earlier) > 0 {
-		f.Reasons = append(slices.Clone(f.Reasons), fmt.Sprintf("its nodes had run %s before: %v",
-			story.Count(len(earlier), "seed", "seeds"), earlier))
+	default:
+		f.Run = h.relative(res.Dir)
+		if len(earlier) > 0 {
+			f.Reasons = append(slices.Clone(f.Reasons), fmt.Sprintf("its nodes had run %s before: %v",
+				story.Count(len(earlier), "seed", "seeds"), earlier))
+		}
 	}
-	data, _ := json.Marshal(f) // strings and numbers always marshal
-	out := seeds.Outcome{Seed: seed, Took: h.count(), Report: seeds.Report{Data: data}}
-	if out.End = seeds.Passed; res.Verdict == harness.Invalid {
-		out.End = seeds.Failed
-	}
-	word := res.Word()
 	if res.Thin {
 		word += " (no anomaly, but a fault had no effect or a required event did not occur)"
 	}
 	h.Say("  seed %d, %s: %s in %v, %s", seed, r.describe(cmp.Or(res.Plan.Suite, "no run")), word,
-		time.Since(began).Round(time.Second), story.Count(f.Faults, "fault", "faults"))
+		took.Round(time.Second), story.Count(f.Faults, "fault", "faults"))
+	h.noteLength(took)
+	out := seeds.Outcome{Seed: seed, End: seeds.Passed}
+	if res.Verdict == harness.Invalid {
+		if errors.Is(err, runner.ErrNotCleanedUp) {
+			cancel() // no experiments on these nodes
+		}
+		out.End, err = seeds.Failed, errors.Join(err, h.nameFailures(limited, r, res, &f))
+	}
+	if (f.Known || cut) && !errors.Is(err, runner.ErrNotCleanedUp) {
+		err = nil // no reason to stop the hunt
+	}
+	out.Report.Data, _ = json.Marshal(f) // strings and numbers always marshal
+	out.Took = h.count()
 	done(out)
 	return h.mustStop(err)
 }

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/program"
 )
 
@@ -27,18 +28,25 @@ const runsFolder = "runs"
 // Workers and Say.
 type TargetHunt struct {
 	Hunt
-	Budget   time.Duration // see hunt.Plan
-	FailFast bool
+	Budget    time.Duration // see hunt.Plan
+	FailFast  bool
+	KnownFile string // see failure.ReadKnown
+	StateFile string // optional
 
 	offer    suite.Offer
 	part     *hunt.Part
 	clusters clusters
-	failed   atomic.Bool // a round was invalid
+	failed   atomic.Bool // a round had a new failure
+	known    failure.Known
+	order    order
+	// the results of experiments: from the name of a failure under all faults of its run to its own
+	settled sync.Map
 
 	mu      sync.Mutex // guards the fields below, and offer.ValueLimit
 	aborts  int
-	counted time.Time     // when the last round ended
-	took    time.Duration // of the part, until then
+	lengths []time.Duration // of the rounds, sorted
+	counted time.Time       // when the last round ended
+	took    time.Duration   // of the part, until then
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.
@@ -50,6 +58,10 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
+	if err := h.readKnown(); err != nil {
+		return p, err
+	}
+	p.Plan.Known, p.Plan.KnownFile = h.known.Failures, h.KnownFile
 	note := func(text string) { h.Say("  %s", text) }
 	if h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: note}); err != nil {
 		return p, err
@@ -65,19 +77,33 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		}
 		h.Workers = 1
 	}
+	if err := h.exclude(); err != nil {
+		return p, err
+	}
 	h.describe(&p.Plan)
+	earlier, ran := h.loadState(&p.Plan), false
 	if _, p.Build, err = buildOf(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
 	h.part = &p
 	err = h.resume(ctx, &p, func(string) hunt.Options {
+		h.order, ran = newOrder(h.offer, h.known, earlier), true
+		if h.Part == 0 {
+			h.order.old = h.oldRounds(earlier)
+		}
 		return hunt.Options{
 			Play:   h.play,
 			Shrink: hunt.Workers(campaign.Workers(1, h.shrink)),
 			Repeat: func(uint64) string { return "" }, // each run has its own command
 		}
 	})
+	if ran {
+		relist(filepath.Join(h.Folder, runsFolder))()
+	}
+	if ran && err == nil && h.StateFile != "" {
+		h.saveState(p)
+	}
 	return p, err
 }
 

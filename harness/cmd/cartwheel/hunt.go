@@ -26,9 +26,10 @@ import (
 // huntOptions say what a hunt searches, and where it runs.
 type huntOptions struct {
 	search.Hunt
-	budget   time.Duration // on real nodes
-	failFast bool          // likewise
-	split    bool          // this process runs one part, and another one merges
+	budget       time.Duration // on real nodes
+	failFast     bool          // likewise
+	known, state string        // likewise
+	split        bool          // this process runs one part, and another one merges
 
 	on       string // "k8s", or empty for this machine
 	kube     kube.Options
@@ -52,7 +53,8 @@ same command resumes it.
 With --target, --compose or --attach it searches any store on real nodes, for --budget. Each seed
 is a run of "cartwheel test" with one of the workloads and some of the faults that the store
 supports. On nodes that the hunt starts, it also draws the load and the pace of the faults, and many
-runs share a cluster. A flag that you give, such as --workload or --rate, limits the choice.
+runs share a cluster. A flag that you give, such as --workload or --rate, limits the choice,
+and --nemesis all,-power leaves a kind out. Known failures do not fail it: see docs/HUNTS.md.
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
@@ -107,6 +109,12 @@ leaves these files in a new folder of the results:
 	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
 	f.BoolVar(&h.failFast, "fail-fast", false,
 		"on real nodes: begin no run after the first failure, except for a given --shrink")
+	f.StringVar(&h.known, "known", "", "on real nodes: "+knownUsage)
+	f.StringVar(&h.state, "state", "",
+		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
+	for _, name := range []string{"known", "state"} {
+		f.Lookup(name).Annotations = map[string][]string{runflags.TypedOnly: nil}
+	}
 	a.ci.flags(f)
 	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"syscall"
 
@@ -42,7 +43,7 @@ func (a *app) merge(folder string, unknownOK bool) error {
 	if err != nil {
 		return err
 	}
-	a.verdict = r.Verdict
+	a.verdict, r.Folder, r.Program = r.Verdict, folder, programName(os.Args[0])
 	a.print("%s", report.HuntText(r))
 	if err := report.WriteHunt(folder, r); err != nil {
 		return err

@@ -32,7 +32,8 @@ func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	real = slices.ContainsFunc([]string{"target", "compose", "attach", "nodes-at", "ssh"}, f.Changed)
 	f.Visit(func(g *pflag.Flag) {
 		o, _ := option.Named(g.Name)
-		takes := o.In&option.Hunt != 0 || g.Name == "budget" || g.Name == "fail-fast"
+		takes := o.In&option.Hunt != 0 ||
+			slices.Contains([]string{"budget", "fail-fast", "known", "state"}, g.Name)
 		switch {
 		case slices.Contains(searchFlagsOfHunts, g.Name) || strings.HasPrefix(g.Name, "k8s-"):
 		case !real && takes && o.In&option.Sim == 0:
@@ -69,7 +70,10 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 	} else if !f.Changed("budget") {
 		h.budget = 0
 	}
-	real := search.TargetHunt{Hunt: h.Hunt, Budget: h.budget, FailFast: h.failFast}
+	real := search.TargetHunt{
+		Hunt: h.Hunt, Budget: h.budget, FailFast: h.failFast,
+		KnownFile: h.known, StateFile: h.state,
+	}
 	p, err := real.RunPart(ctx)
 	h.Folder = real.Folder
 	return a.partEnded(ctx, h, p, err)

@@ -37,8 +37,8 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	if code != exitInvalid {
 		t.Fatalf("a hunt that is interrupted after a failure exits with %d", code)
 	}
-	out := expect(t, hunt, exitInvalid, "resuming after 1 seed", "invalid: queue: lost-message",
-		"2 seeds (100%), first seed 0", "no fault to remove", "./message_queue.py (2 runs)")
+	out := expect(t, hunt, exitInvalid, "resuming after 1 seed", "new: lost-message without faults",
+		"2 of 2 runs, first seed 0", "no fault to remove", "./message_queue.py (2 runs)")
 	pages, _ := filepath.Glob("results/hunt-*/hunt.html")
 	if len(pages) != 1 {
 		t.Fatalf("pages: %q", pages)
@@ -56,11 +56,12 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	}
 	expect(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
 
-	expect(t, append(hunt, "--fail-fast"), exitInvalid, "1 seed (100%), first seed 0 after ")
+	expect(t, append(hunt, "--fail-fast"), exitInvalid, "1 of 1 run, first seed 0 after ")
 
-	// A finished hunt is not reused for a new one, and the last run may exceed the budget.
+	// A finished hunt is not reused for a new one, and the first run may exceed the budget.
 	for range 2 {
-		expect(t, append(hunt, "--budget", "1ms"), exitInvalid, "seed 0, queue", "1 run in")
+		expect(t, append(hunt, "--budget", "1ms"), exitInvalid, "seed 0, queue", "1 run in",
+			"the budget of 1ms may not hold")
 	}
 }
 
@@ -85,11 +86,14 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 
 func TestAHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 	for args, says := range map[string]string{
-		"--budget 1m":                       "add --target",
-		"--target etcd --coverage":          "--coverage is for a hunt in simulation",
-		"--target etcd --budget 0":          "must be positive",
-		"--target etcd --workload cart":     "cart needs a store that keeps siblings",
-		"--target etcd --nemesis partitoin": `no nemesis "partitoin"`,
+		"--budget 1m":                        "add --target",
+		"--target etcd --coverage":           "--coverage is for a hunt in simulation",
+		"--state s":                          "add --target",
+		"--target etcd --nemesis all,-powr":  `no fault "powr"`,
+		"--target etcd --known missing.yaml": "known failures in missing.yaml",
+		"--target etcd --budget 0":           "must be positive",
+		"--target etcd --workload cart":      "cart needs a store that keeps siblings",
+		"--target etcd --nemesis partitoin":  `no nemesis "partitoin"`,
 	} {
 		expect(t, strings.Fields("hunt "+args), exitUsage, says)
 	}

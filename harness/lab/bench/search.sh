@@ -21,7 +21,7 @@ hunt() {
 	case $code in
 	0 | 2) result="nothing in $(sed -n 's/^[A-Z]*: .*, \([0-9]* runs* in [0-9hms]*\):.*/\1/p' "$log")" ;;
 	1)
-		result=$(sed -n '/^invalid: /{N;s/^invalid: \(.*\)\n.*first seed [0-9]* \(after [0-9hms]*\).*/\1, \2/p;q;}' "$log")
+		result=$(sed -n '/^new: /{N;s/^new: \(.*\)\n.*first seed [0-9]* \(after [0-9hms]*\).*/\1, \2/p;q;}' "$log")
 		case $2 in control*) result="FALSE ALARM? $result" status=1 ;; esac
 		;;
 	*) result="broke off: see $log" status=1 ;;

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
+	const name = "lost-message without faults"
+	const file = "cartwheel-regressions/lost-message-without-faults.json"
+	write := func(file, text string) {
+		t.Helper()
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	flags := inQueueProject(t, true)
+	hunt := append([]string{"hunt", "--seeds", "1", "--state", "state.json"}, flags...)
+	write("cartwheel-known.yaml", "- {failure: lost-message under power, reason: another bug}")
+	out := expect(t, hunt, exitInvalid, "INVALID: "+name, "not seen: lost-message under power")
+	write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n.*\n`).FindString(out))
+	expect(t, hunt, exitValid, "seed 0 repeats "+name, "known: "+name, "NO NEW FAILURE")
+
+	expect(t, []string{"regress", "--bisect"}, exitUsage, "cartwheel-regressions")
+	save := strings.Fields(regexp.MustCompile(`regress --.*`).FindString(out) + " --count 1")
+	expect(t, save, exitValid, "saved "+file, "1 of 1")
+	expect(t, []string{"regress"}, exitInvalid, "BACK: "+name)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(file, strings.Replace(string(text), flags[1], "n1="+serveList(t, false), 1))
+	expect(t, []string{"regress", "--count", "1"}, exitValid, "FIXED: "+name, "about 34%")
+	if err := os.Remove("redis_client.py"); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, []string{"regress", "--bisect"}, exitSkip, "redis_client.py")
+}

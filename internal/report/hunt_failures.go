@@ -1,0 +1,159 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/text/plaintext"
+)
+
+// The statuses of failures that have occurred in a hunt.
+const statusNew, statusKnown = "new", "known"
+
+// A namedFailure is a failure on real nodes, of this hunt or an earlier one.
+type namedFailure struct {
+	Name, Status string
+	Reason       string // why it is known
+	Often        string
+	Example      []string // what happened in its first run
+	Notes        []string
+	Run, Shrunk  string      // folders, relative to the hunt's
+	Commands     [][2]string // each with its purpose
+}
+
+// Title returns the status and the name.
+func (f namedFailure) Title() string {
+	if f.Reason != "" {
+		return fmt.Sprintf("%s: %s (%s)", f.Status, f.Name, f.Reason)
+	}
+	return f.Status + ": " + f.Name
+}
+
+// Class returns the CSS class, which is also the verdict for JUnit.
+func (f namedFailure) Class() string {
+	if f.Status == statusNew {
+		return "invalid"
+	}
+	return "accepted"
+}
+
+// Named returns the new failures, then the known ones, then those that did not occur.
+func (p huntPage) Named() (all []namedFailure) {
+	for _, known := range []bool{false, true} {
+		for _, g := range p.Groups {
+			if g.Name != "" && known == (p.Plan.Known[g.Name] != "") {
+				all = append(all, p.named(g))
+			}
+		}
+	}
+	names := slices.AppendSeq(slices.Sorted(maps.Keys(p.Plan.Earlier)), maps.Keys(p.Plan.Known))
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if !slices.ContainsFunc(all, func(f namedFailure) bool { return f.Name == name }) {
+			status := "not seen" + story.With(" since ", p.Plan.Earlier[name].Last)
+			all = append(all, namedFailure{Name: name, Status: status, Reason: p.Plan.Known[name]})
+		}
+	}
+	return all
+}
+
+// Unnamed returns the other groups: unknown runs, and those of simulations.
+func (p huntPage) Unnamed() []hunt.Group {
+	return slices.DeleteFunc(slices.Clone(p.Groups), func(g hunt.Group) bool { return g.Name != "" })
+}
+
+func (p huntPage) named(g hunt.Group) namedFailure {
+	f := namedFailure{Name: g.Name, Status: statusNew, Reason: p.Plan.Known[g.Name]}
+	f.Run = g.First.Run
+	f.Often = fmt.Sprintf("in %s, first seed %d after %v", p.Often(g), g.First.Seed,
+		g.After.Round(time.Second)) + story.With("; first seen ", p.Plan.Earlier[g.Name].First)
+	if f.Reason != "" {
+		f.Status = statusKnown
+		return f
+	}
+	f.Example = strings.Split(g.Says, "\n")
+	if g.Unsure {
+		f.Notes = []string{"replays have not shown that it needs these faults"}
+	}
+	for _, s := range g.Shapes() {
+		f.Notes, f.Shrunk = append(f.Notes, s.Shape+": "+s.Size), cmp.Or(f.Shrunk, s.Shrunk)
+	}
+	symptom, _ := failure.Split(g.Name)
+	run := cmp.Or(f.Shrunk, f.Run)
+	f.Commands = [][2]string{
+		{"repeat", p.Command("replay", run)},
+		{"keep as a test", p.Command("regress --anomaly "+plaintext.ShellWord(symptom)+" --save", run)},
+		{"bug report", p.Command("export --issue", run)},
+	}
+	return f
+}
+
+// Command returns a command for a run of the hunt, as typed where the hunt was started.
+func (p huntPage) Command(words, run string) string {
+	return fmt.Sprintf("%s %s %s", plaintext.ShellWord(cmp.Or(p.Program, "cartwheel")), words,
+		plaintext.ShellWord(filepath.Join(p.Folder, run)))
+}
+
+// text returns the lines below the title.
+func (p huntPage) text(f namedFailure) string {
+	if f.Often == "" {
+		return ""
+	}
+	lines := slices.Concat([]string{f.Often}, f.Example, f.Notes)
+	lines = append(lines, "report: "+filepath.Join(p.Folder, cmp.Or(f.Shrunk, f.Run), IndexFile))
+	for _, c := range f.Commands {
+		lines = append(lines, c[0]+": "+c[1])
+	}
+	return "  " + strings.Join(lines, "\n  ") + "\n"
+}
+
+func (p huntPage) newNames() (names []string) {
+	for _, f := range p.Named() {
+		if f.Status == statusNew {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// Paste returns the lines that make the new failures known.
+func (p huntPage) Paste() (lines string) {
+	for _, name := range p.newNames() {
+		lines += failure.Entry(name)
+	}
+	if lines == "" {
+		return ""
+	}
+	return "# To accept a failure until it is fixed, add its lines to " +
+		cmp.Or(p.Plan.KnownFile, failure.KnownFile) + ":\n" + lines
+}
+
+// targetHeadline says what is new, and then how the runs ended.
+func (p huntPage) targetHeadline() string {
+	lead, t := "", p.Tally
+	if names := p.newNames(); len(names) > 2 {
+		lead = fmt.Sprintf("%s, and %d more new failures; ", names[0], len(names)-1)
+	} else if len(names) > 0 {
+		lead = strings.Join(names, " and ") + "; "
+	}
+	counts := []string{fmt.Sprint(t.Valid, " valid")}
+	add := func(n int, what string) {
+		if n > 0 {
+			counts = append(counts, fmt.Sprint(n, " ", what))
+		}
+	}
+	add(t.Failures, "failed")
+	add(t.Known, "with known failures")
+	add(t.Unknown-t.Thin, "unknown")
+	add(t.Thin, "in which a fault had no effect or an event did not occur")
+	add(t.Cut, "cut off by the budget")
+	return fmt.Sprintf("%s%s, %s in %v: %s", lead, p.Plan.Target, story.Count(t.Seeds, "run", "runs"),
+		p.Took.Round(time.Second), strings.Join(counts, ", "))
+}

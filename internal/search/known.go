@@ -1,0 +1,112 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
+	"cartwheel/nemesis"
+)
+
+// readKnown reads the list of known failures, and moves the exceptions of "--nemesis all,-power"
+// to its faults.
+func (h *TargetHunt) readKnown() (err error) {
+	if h.known, err = failure.ReadKnown(h.KnownFile); err != nil {
+		return engine.Invalidf("%w", err)
+	}
+	file := cmp.Or(h.KnownFile, failure.KnownFile)
+	for fault := range h.known.Faults {
+		if err := checkFault(fault); err != nil {
+			return engine.Invalidf("%s: %w", file, err)
+		}
+	}
+	if n := len(h.known.Failures); n > 0 {
+		h.Say("%s lists %s", file, story.Count(n, "known failure", "known failures"))
+	}
+	rest, ok := strings.CutPrefix(h.Knobs.Nemesis, suite.AllNemeses+",-")
+	if !ok {
+		return nil
+	}
+	faults := map[string]string{}
+	for fault := range strings.SplitSeq(rest, ",-") {
+		if err := checkFault(fault); err != nil {
+			return engine.Invalidf("--nemesis %s: %w", h.Knobs.Nemesis, err)
+		}
+		faults[fault] = "--nemesis excludes it"
+	}
+	maps.Copy(faults, h.known.Faults)
+	h.Knobs.Nemesis, h.known.Faults = suite.AllNemeses, faults
+	return nil
+}
+
+// checkFault returns an error unless the text is KIND, KIND=NAME or a script.
+func checkFault(text string) error {
+	kind, name, named := strings.Cut(text, "=")
+	for _, k := range nemesis.Kinds() {
+		for _, m := range k.Faults {
+			if k.Name == kind && (!named || m.Name == name) {
+				return nil
+			}
+		}
+	}
+	if nemesis.IsScript(kind) {
+		return nil
+	}
+	return fmt.Errorf("there is no fault %q: write a kind (%s), or one of its faults as in kill=all",
+		text, strings.Join(engine.Kinds(), ", "))
+}
+
+// exclude removes from the offer the faults that the store need not survive.
+func (h *TargetHunt) exclude() error {
+	o := &h.offer
+	for _, fault := range slices.Sorted(maps.Keys(h.known.Faults)) {
+		if o.Faults[0].Kind == suite.AllNemeses {
+			return engine.Invalidf("to leave out %s on Kubernetes, list the others in --nemesis", fault)
+		}
+		var out []suite.FaultChoice
+		if out, o.Faults = split(o.Faults, fault); len(out) == 0 {
+			continue
+		}
+		if len(o.Faults) == 0 {
+			return engine.Invalidf("no fault is left without %s (%s): name others in --nemesis, or "+
+				"ignore the list with --known /dev/null", fault, h.known.Faults[fault])
+		}
+		o.Skipped = append(o.Skipped, fmt.Sprintf("nemesis %s: %s", fault, h.known.Faults[fault]))
+		if i := slices.Index(o.Arguments, "--nemesis"); i >= 0 { // it is another hunt
+			o.Arguments[i+1] += ",-" + fault
+		}
+	}
+	return nil
+}
+
+// split divides choices into the given faults, each KIND or KIND=NAME, and the others.
+func split(choices []suite.FaultChoice, faults ...string) (given, others []suite.FaultChoice) {
+	for _, c := range choices {
+		in := suite.FaultChoice{Kind: c.Kind, Only: true}
+		out := in
+		for _, name := range c.Names {
+			if slices.Contains(faults, c.Kind+"="+name) ||
+				slices.Contains(faults, failure.Kind(harness.Fault{Kind: c.Kind, Name: name})) {
+				in.Names = append(in.Names, name)
+			} else {
+				out.Names = append(out.Names, name)
+			}
+		}
+		switch {
+		case slices.Contains(faults, c.Kind), in.Names != nil && out.Names == nil:
+			given = append(given, c)
+		case in.Names == nil:
+			others = append(others, c)
+		default:
+			given, others = append(given, in), append(others, out)
+		}
+	}
+	return given, others
+}

@@ -1,0 +1,115 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/option"
+	"cartwheel/internal/search/repro"
+	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
+)
+
+// oldRounds returns rounds that repeat the failures of earlier hunts: unlisted ones first, and then
+// the most recent. They get about a third of the budget, or half of the seeds.
+func (h *TargetHunt) oldRounds(s state) (rounds []round) {
+	listed := func(name string) int { return min(1, len(h.known.Failures[name])) }
+	names := slices.SortedFunc(maps.Keys(s.Failures), func(a, b string) int {
+		return cmp.Or(listed(a)-listed(b), cmp.Compare(s.Failures[b].Last, s.Failures[a].Last),
+			cmp.Compare(a, b))
+	})
+	var taken []repro.Run
+	var load time.Duration
+	for _, name := range names {
+		old := s.Failures[name].Run
+		if 2*len(rounds) >= h.Seeds/h.Parts || h.Budget > 0 && 2*load > h.Budget/3 {
+			break
+		}
+		if slices.ContainsFunc(taken, func(r repro.Run) bool { return reflect.DeepEqual(r, old) }) {
+			continue
+		}
+		r, err := h.oldRound(old, filepath.Join(h.Folder, fmt.Sprintf("faults-%d.json", len(rounds))))
+		if err != nil {
+			h.Say("  not repeating %s: %v", name, err)
+			continue
+		}
+		h.Say("  seed %d repeats %s, last seen %s", h.First+uint64(len(rounds)), name,
+			s.Failures[name].Last)
+		rounds, taken, load = append(rounds, r), append(taken, old), load+r.Time
+	}
+	return rounds
+}
+
+// oldRound returns a round with the load and the faults of an old run, which it writes to a file.
+// The state may come from a shared cache, so it only chooses among what this hunt could draw.
+func (h *TargetHunt) oldRound(old repro.Run, file string) (round, error) {
+	r, t := round{Knobs: h.Knobs, offer: h.offer}, old.Test
+	if !slices.Contains(h.offer.Workloads, t.Workload) {
+		return r, fmt.Errorf("this hunt has no workload %s", t.Workload)
+	}
+	var kinds []string
+	for _, f := range old.Faults {
+		i := slices.IndexFunc(h.offer.Faults, func(c suite.FaultChoice) bool {
+			return f.Kind == nemesis.ScriptKind && f.Name == c.Kind ||
+				f.Kind == c.Kind && (h.offer.Own && !c.Only || slices.Contains(c.Names, f.Name))
+		})
+		if i < 0 {
+			return r, fmt.Errorf("this hunt has no fault %s=%s", f.Kind, f.Name)
+		}
+		kinds = append(kinds, h.offer.Faults[i].Kind)
+	}
+	slices.Sort(kinds)
+	r.Nemesis = cmp.Or(strings.Join(slices.Compact(kinds), ","), engine.NoNemesis)
+	r.Workload, r.Time, r.Schedule = t.Workload, cmp.Or(r.Time, t.Time), file
+	if h.offer.Own {
+		r.adopt(t)
+	}
+	data, err := schedule.Encode(old.Faults)
+	if err == nil {
+		err = os.WriteFile(file, data, 0o644)
+	}
+	if err != nil {
+		return r, err
+	}
+	return r, suite.Check(r.Knobs)
+}
+
+// adopt takes from a test what [draw] would choose.
+func (r *round) adopt(t engine.Test) {
+	r.Rate, r.Concurrency = cmp.Or(r.Rate, t.Rate), cmp.Or(r.Concurrency, t.Concurrency)
+	r.Round = suite.Round{FaultsUntil: t.FaultsUntil, OpsUntil: t.OpsUntil}
+	if slices.Contains(r.offer.Sizes, t.Nodes) {
+		r.Nodes = cmp.Or(r.Nodes, t.Nodes)
+	}
+	for _, setting := range t.Settings {
+		name, value, _ := strings.Cut(setting, "=")
+		if slices.Contains(r.offer.Values[name], value) &&
+			!strings.Contains(","+r.Settings, ","+name+"=") {
+			r.Settings = strings.TrimSuffix(setting+","+r.Settings, ",")
+		}
+	}
+	r.flags, _ = url.ParseQuery(r.Flags) // the survey has checked them
+	for _, flag := range []string{
+		"fault-time", "gap-time", harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize,
+	} {
+		o, _ := option.Named(flag)
+		for _, value := range o.Values(&t) {
+			r.set(flag, value)
+		}
+	}
+	size, _ := engine.ParseSize(r.flags.Get(harness.AdjustValueSize))
+	r.valueBytes = int(size)
+	r.allowShedding()
+	r.Flags = r.flags.Encode()
+}

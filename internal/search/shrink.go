@@ -1,0 +1,74 @@
+package search
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/shrink"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/search/failure"
+)
+
+const (
+	// shrinkTime is the time for repeating and shrinking one failure in a hunt without a budget.
+	shrinkTime = 15 * time.Minute
+	// shrinkRuns is the least number of runs worth giving to a failure.
+	shrinkRuns = 5
+)
+
+// shrink reproduces and shrinks the failure of a seed, in its share of the remaining budget.
+func (h *TargetHunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
+	began, open := time.Now(), h.part.Unshrunk()
+	dir := filepath.Join(h.Folder, filepath.FromSlash(open[seed].Run))
+	s := suite.Shrinking{
+		Path: dir, Budget: shrinkTime, Results: filepath.Dir(dir), Program: h.Knobs.Program,
+		Note: func(text string) { h.Say("    %s", text) },
+	}
+	if left := h.cutOff() - h.part.Took; h.Budget > 0 {
+		s.Budget = min(left, max(left/time.Duration(len(open)), shrinkRuns*h.usualLength()))
+	}
+	for _, g := range h.part.Groups {
+		if slices.Contains(g.Samples, *open[seed]) {
+			s.Anomaly, _ = failure.Split(g.Name)
+		}
+	}
+	data, _ := json.Marshal(h.smallest(ctx, s)) // strings always marshal
+	return seeds.Outcome{Seed: seed, Took: time.Since(began), Report: seeds.Report{Data: data}},
+		context.Cause(ctx)
+}
+
+func (h *TargetHunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
+	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
+	if stored, err := runner.Stored(s.Path); err == nil && len(stored.Plan.Schedule) == 0 {
+		small.Size = "it had no fault to remove"
+		return small
+	}
+	if s.Budget <= h.usualLength() {
+		return small
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Budget)
+	defer cancel()
+	out, err := suite.Shrink(ctx, s)
+	switch {
+	case err == nil && (out.Outcome.Minimal || out.Outcome.Case.Size() != out.From):
+		small = hunt.SmallestOf(out.Outcome)
+		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1)
+		small.Shrunk = h.relative(out.Result.Dir)
+	case errors.Is(err, shrink.ErrNotShown):
+		small.Size = "no replay failed"
+	case err != nil && ctx.Err() == nil:
+		small.Size = err.Error()
+	}
+	if out.Replays != "" {
+		small.Shape = out.Replays + "; " + small.Shape
+	}
+	return small
+}

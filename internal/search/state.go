@@ -1,0 +1,144 @@
+package search
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/repro"
+)
+
+// forgetDays is how long a failure that is not listed stays in the state after it last occurred.
+const forgetDays = 30
+
+// A state is what the hunts of one store pass on to the next.
+type state struct {
+	Store    string                `json:"store"` // without its version
+	Rounds   uint64                `json:"rounds"`
+	Tried    map[string]int        `json:"tried"` // runs, see hunt.Row
+	Failures map[string]oldFailure `json:"failures"`
+}
+
+type oldFailure struct {
+	hunt.Seen
+	repro.Run // its load and faults
+}
+
+// readState returns the state in a file. It is empty if the file is missing, and after an error.
+func readState(file, store string) (state, error) {
+	s := state{Store: store, Tried: map[string]int{}, Failures: map[string]oldFailure{}}
+	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		return s, nil
+	} else if err == nil && !info.Mode().IsRegular() {
+		return s, errors.New("not a regular file")
+	}
+	var read state
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = campaign.Decode(data, &read)
+	}
+	if err == nil && read.Store != store {
+		err = fmt.Errorf("%w: its store is %q", campaign.ErrOther, read.Store)
+	}
+	if err != nil {
+		return s, err
+	}
+	s.Rounds = read.Rounds
+	maps.Copy(s.Tried, read.Tried)
+	maps.Copy(s.Failures, read.Failures)
+	return s, nil
+}
+
+// updateState changes the state in a file, which other hunts may have changed since it was read.
+// Other contents are moved to FILE.old.
+func updateState(file, store string, change func(*state)) (err error) {
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(file))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	// Where locks do not work, an update may be lost. The file is still replaced atomically.
+	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
+	s, err := readState(file, store)
+	if errors.Is(err, campaign.ErrDamaged) || errors.Is(err, campaign.ErrOther) {
+		err = os.Rename(file, file+".old")
+	}
+	if err != nil {
+		return err
+	}
+	change(&s)
+	c, err := campaign.Lock(file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.Save(s), c.Close())
+}
+
+// add notes a finished part, whose runs are in a folder.
+func (s *state) add(p hunt.Part, folder string, now time.Time) {
+	s.Rounds += uint64(p.Tally.Seeds - p.Tally.Cut)
+	for name, row := range p.Tally.Tried {
+		if script, ok := strings.CutPrefix(name, hunt.FaultRow("script=")); ok {
+			name = hunt.FaultRow(script)
+		}
+		s.Tried[name] += row.Runs
+	}
+	today := now.Format(time.DateOnly)
+	for _, g := range p.Groups {
+		if g.Name == "" {
+			continue
+		}
+		f := s.Failures[g.Name]
+		f.First, f.Last = cmp.Or(f.First, today), today
+		if res, err := runner.Stored(filepath.Join(folder, g.First.Run)); err == nil {
+			f.Run, _ = repro.RunOf(res) // without its test it is not replayed
+			f.Test.Where, f.Test.Schedule = harness.Where{}, ""
+		}
+		s.Failures[g.Name] = f
+	}
+	oldest := now.AddDate(0, 0, -forgetDays).Format(time.DateOnly)
+	maps.DeleteFunc(s.Failures, func(name string, f oldFailure) bool {
+		return f.Last < oldest && p.Plan.Known[name] == ""
+	})
+}
+
+// storeName identifies the store in a state, whatever its version.
+func (h *TargetHunt) storeName() string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(h.offer.Store, "the "), " ")
+	return cmp.Or(name, "store")
+}
+
+// loadState reads the hunt's state, and adds its failures to the plan.
+func (h *TargetHunt) loadState(p *hunt.Plan) state {
+	s, err := readState(h.StateFile, h.storeName())
+	if err != nil {
+		h.Say("ignoring the state in %s: %v", h.StateFile, err)
+	}
+	p.Earlier = map[string]hunt.Seen{}
+	for name, f := range s.Failures {
+		p.Earlier[name] = f.Seen
+	}
+	return s
+}
+
+// saveState adds the part to the state. A failure to do so does not change the hunt's result.
+func (h *TargetHunt) saveState(p hunt.Part) {
+	add := func(s *state) { s.add(p, h.Folder, time.Now().UTC()) }
+	if err := updateState(h.StateFile, h.storeName(), add); err != nil {
+		h.Say("the state was not saved in %s: %v", h.StateFile, err)
+	}
+}
