@@ -23,7 +23,7 @@ inputs:
     description: services that run once and must have succeeded before the test, separated by spaces
     default: ""
   artifact:
-    description: name under which the report is kept
+    description: name under which the report and the state of a search are kept
     default: cartwheel
 runs:
   using: composite
@@ -64,6 +64,12 @@ runs:
           exit 1
         fi
         docker compose rm --force # containers that have ended are not nodes
+    - uses: actions/cache/restore@v5
+      if: inputs.budget != ''
+      with:
+        path: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}
+        key: cartwheel/${{ github.job }}/${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: cartwheel/${{ github.job }}/${{ inputs.artifact }}/
     - name: test the store
       shell: bash
       env:
@@ -71,6 +77,7 @@ runs:
         BUDGET: ${{ inputs.budget }}
         SERVICE: ${{ inputs.service }}
         START: ${{ inputs.start }}
+        STATE: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}/state.json
         FILE: ${{ inputs.compose-file }}
       run: |
         # xargs splits as a shell does, and expands nothing
@@ -90,9 +97,15 @@ runs:
         else
           # each run of the workflow tries new seeds
           arguments=(--first "${GITHUB_RUN_NUMBER}00000" --budget "$BUDGET" "${arguments[@]}")
-          cartwheel hunt "${nodes[@]}" --folder results \
+          cartwheel hunt "${nodes[@]}" --folder results --state "$STATE" \
             --junit results/junit.xml --summary "$GITHUB_STEP_SUMMARY" "${arguments[@]}"
         fi
+    # A cache cannot be changed, so each run saves one under a new key, also after a failure.
+    - uses: actions/cache/save@v5
+      if: always() && inputs.budget != ''
+      with:
+        path: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}
+        key: cartwheel/${{ github.job }}/${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
     - name: stop the nodes
       if: always() && inputs.start != 'cartwheel'
       shell: bash

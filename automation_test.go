@@ -20,6 +20,7 @@ import (
 // runners no longer have Node.js 20.
 var oldestActions = map[string]int{
 	"actions/checkout": 5, "actions/setup-go": 6, "actions/upload-artifact": 6,
+	"actions/cache/restore": 5, "actions/cache/save": 5,
 }
 
 func TestWorkflowsUseSupportedActionsAndInstallProtoc(t *testing.T) {
