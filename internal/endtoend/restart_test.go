@@ -22,7 +22,7 @@ func TestHuntEndsAtANodeThatCannotRestart(t *testing.T) {
 `})
 	out := p.expect(invalid, "hunt --compose compose.yaml --client ./client.py --workload unique "+
 		"--promises linearizable --nemesis power=all --rate 40 --startup 30s --workers 1 --fail-fast",
-		"unexplained exit: exited with status 1")
+		"unexplained-exit (exited with status 1)")
 	if strings.Contains(out, "seed 1,") || strings.Contains(out, "shrinking") {
 		t.Errorf("the hunt went on:\n%s", out)
 	}
