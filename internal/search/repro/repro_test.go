@@ -139,3 +139,13 @@ func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEarlierRunThatFailsUnderAnotherFaultDecidesNothing(t *testing.T) {
+	run := Runner(func(context.Context, Case) (harness.Result, error) {
+		return result(caseUnder("kill").Run, "lost"), errors.New("earlier run 1 of 1 is invalid")
+	})
+	if got, _ := run.Verify(t.Context(), caseUnder("pause"), 1, failure.Known{}); got.Verdict !=
+		harness.Unknown {
+		t.Errorf("got %+v", got)
+	}
+}

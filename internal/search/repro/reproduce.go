@@ -39,6 +39,15 @@ func tested(res harness.Result) bool {
 			slices.Equal(failure.Kinds(verified), failure.Kinds(res.Plan.Schedule))
 }
 
+// shownBy reports whether a run has the case's failure. One of its earlier runs may have the same
+// symptom under other faults, which is another failure.
+func (c Case) shownBy(res harness.Result) bool {
+	_, found := failure.Find(res, c.symptom())
+	return found && !slices.ContainsFunc(failure.Under(res), func(kind string) bool {
+		return !slices.Contains(failure.Kinds(c.Faults), kind)
+	})
+}
+
 // Discard removes the folder of a run. One that stays does no harm, so there is no error.
 func Discard(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 
@@ -46,7 +55,7 @@ func Discard(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bool, err error) {
 	for n := 1; ctx.Err() == nil; n++ {
 		res, err = run(ctx, c)
-		_, shows = failure.Find(res, c.symptom())
+		shows = c.shownBy(res)
 		switch {
 		case errors.Is(err, engine.ErrInvalid), errors.Is(err, runner.ErrRefused),
 			errors.Is(err, runner.ErrNotCleanedUp):
