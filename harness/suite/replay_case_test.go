@@ -1,8 +1,10 @@
 package suite
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
@@ -32,6 +34,19 @@ func TestACaseRunsAfterItsEarlierRunsAndRecordsThem(t *testing.T) {
 		c.Faults[0].Nodes = []harness.NodeID{"n9"}
 		if _, err := ReplayCase(t.Context(), c.Encode(), r); !isUsageError(err, "n9") {
 			t.Errorf("a fault on a missing node: %v", err)
+		}
+	})
+}
+
+func TestShrinkingDoesNotRepeatTheRunWithoutFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		notes := ""
+		got, err := Shrink(t.Context(), Shrinking{
+			Path: runLosingWrites(t, made()), Budget: time.Hour, Results: t.TempDir(), Made: made(),
+			NeedsFault: true, Note: func(text string) { notes += text + "\n" },
+		})
+		if err != nil || len(got.Outcome.Case.Schedule) != 1 || strings.Contains(notes, ": 0 faults") {
+			t.Errorf("got %v after\n%s", err, notes)
 		}
 	})
 }

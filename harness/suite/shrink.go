@@ -28,10 +28,11 @@ type Shrinking struct {
 	Budget  time.Duration // real time for the search; 0: the run is only repeated
 	Results string        // folder for results
 	// further arguments of the command that repeats the result, such as the bug to seed
-	Flags    string
-	Progress func(shrink.Progress) // optional
-	Note     func(text string)     // optional
-	Program  string                // see Knobs
+	Flags      string
+	Progress   func(shrink.Progress) // optional
+	Note       func(text string)     // optional
+	Program    string                // see Knobs
+	NeedsFault bool                  // on real nodes: a run without faults has passed
 	Made
 }
 

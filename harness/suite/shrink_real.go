@@ -23,6 +23,8 @@ const (
 	runsMax = 5
 	// reproduceMax is that for the original case, if the budget lasts.
 	reproduceMax = 30
+	// fewRuns is a budget too small to give each case a further attempt.
+	fewRuns = 15
 	// gapLive is the minimum length of a fault, or of a pause between faults, because real nodes
 	// take time to react.
 	gapLive = time.Second
@@ -102,6 +104,9 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, strin
 		return out, r.String(), nil
 	}
 	l.attemptsMax = min(r.Case.Tries+1, runsMax)
+	if time.Since(began)/time.Duration(l.runs)*fewRuns > l.s.Budget {
+		l.attemptsMax = min(r.Case.Tries, runsMax)
+	}
 	limited, cancel := context.WithTimeout(ctx, l.s.Budget)
 	defer cancel()
 	first := true // the first case was reproduced above
@@ -123,6 +128,9 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, strin
 
 // judge runs a case until it shows the anomaly, at most attemptsMax times. It is a [shrink.Judge].
 func (l *live) judge(ctx context.Context, c shrink.Case) (bool, error) {
+	if l.s.NeedsFault && len(c.Schedule) == 0 {
+		return false, nil
+	}
 	smaller := l.found
 	smaller.Test.Time, smaller.Faults = c.Time, c.Schedule
 	for range l.attemptsMax {

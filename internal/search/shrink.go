@@ -37,7 +37,8 @@ func (h *TargetHunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, er
 	}
 	for _, g := range h.part.Groups {
 		if slices.Contains(g.Samples, *open[seed]) {
-			s.Anomaly, _ = failure.Split(g.Name)
+			symptom, kinds := failure.Split(g.Name)
+			s.Anomaly, s.NeedsFault = symptom, len(kinds) > 0 && !g.Unsure
 		}
 	}
 	data, _ := json.Marshal(h.smallest(ctx, s)) // strings always marshal
