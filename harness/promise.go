@@ -16,7 +16,30 @@ const (
 	SiblingsKept  Promise = "siblings"
 	EventuallyOne Promise = "eventual"
 	LastWriteWins Promise = "lww"
+
+	// Quorum is what overlapping read and write quorums guarantee (R + W > N): Lamport's regular
+	// register. It extends [EventuallyOne], and the other two extend the models in their names.
+	Quorum         Promise = "quorum"
+	QuorumSiblings Promise = "quorum+siblings"
+	QuorumLWW      Promise = "quorum+lww"
 )
+
+// Base returns the model that a quorum model extends, which says how the store resolves conflicts.
+// Any other model is its own base.
+func (p Promise) Base() Promise {
+	switch p {
+	case Quorum:
+		return EventuallyOne
+	case QuorumSiblings:
+		return SiblingsKept
+	case QuorumLWW:
+		return LastWriteWins
+	}
+	return p
+}
+
+// HasQuorum reports whether p is one of the quorum models.
+func (p Promise) HasQuorum() bool { return p != p.Base() }
 
 // A Claim describes a consistency model.
 type Claim struct {
@@ -32,6 +55,18 @@ func Claims() []Claim {
 		{
 			Linearizable, "every operation takes effect atomically, between its call and its return",
 			"linearizability",
+		},
+		{
+			Quorum, "a read shows every write acknowledged before it began, or a later one",
+			"quorum consistency",
+		},
+		{
+			QuorumSiblings, "quorum, and concurrent writes are kept side by side",
+			"quorum consistency with siblings",
+		},
+		{
+			QuorumLWW, "quorum, but the store's timestamps decide which write is the later one",
+			"quorum consistency with last-write-wins",
 		},
 		{
 			SessionOrder, "read-your-writes and monotonic reads, in addition to eventual consistency",
@@ -53,9 +88,14 @@ func Claims() []Claim {
 }
 
 // ParsePromise returns the consistency model with the given name. It also accepts Elle's spellings,
-// such as ":serializable" and "PL-3", and ignores case.
+// such as ":serializable" and "PL-3", and ignores case. The parts of a name such as
+// "quorum+siblings" may come in any order, and with a comma between them.
 func ParsePromise(s string) (Promise, error) {
 	name := strings.ToLower(strings.TrimPrefix(s, ":"))
+	parts := strings.FieldsFunc(name, func(r rune) bool { return strings.ContainsRune("+, ", r) })
+	if i := slices.Index(parts, string(Quorum)); i >= 0 && len(parts) == 2 {
+		name = strings.TrimSuffix(parts[i]+"+"+parts[1-i], "+"+string(EventuallyOne))
+	}
 	var known []string
 	for _, c := range Claims() {
 		if string(c.Promise) == name || c.Promise == elleAliases[name] {

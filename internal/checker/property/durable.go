@@ -125,7 +125,7 @@ func (d durableCheck) forgotten(k *key, held, now *operation) *operation {
 		if w == nil || w.end > held.end || slices.Contains(now.shown, value) {
 			continue
 		}
-		anyWinner := d.terms.Promise == harness.LastWriteWins && len(now.shown) > 0
+		anyWinner := d.terms.Promise.Base() == harness.LastWriteWins && len(now.shown) > 0
 		if !anyWinner && (d.typ != Register || k.predates(now, w) && !k.deletedUntil(now)) {
 			return w
 		}

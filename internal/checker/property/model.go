@@ -28,6 +28,9 @@ const (
 	ReadYourWrites Property = "read-your-writes"
 	// MonotonicReads: a client's reads reflect what it has read before.
 	MonotonicReads Property = "monotonic reads"
+	// NoStaleReads: a read shows every write that was acknowledged before it began, or one that may
+	// have replaced it.
+	NoStaleReads Property = "no stale reads"
 	// ExactSiblings: siblings are concurrent, and no more than there were concurrent writers.
 	ExactSiblings Property = "no false siblings"
 )
@@ -36,6 +39,9 @@ const (
 func Of(model harness.Promise) []Property {
 	if slices.Contains(isolation.Models(), model) {
 		return []Property{Property(isolation.Title(model))}
+	}
+	if model.HasQuorum() {
+		return append(Of(model.Base()), NoStaleReads)
 	}
 	return map[harness.Promise][]Property{
 		harness.Linearizable: {Linearizability},
