@@ -20,8 +20,8 @@ type Client interface {
 	Close() error
 }
 
-// A Doer is a client that supports further operations: [CAS], [Add], [Append] or a workload's
-// custom functions.
+// A Doer is a client that supports further operations: [CAS], [Add], [Append], the [Optional]
+// functions or a workload's custom ones.
 type Doer interface {
 	Client
 	// Do makes one attempt at such an operation. It returns [ErrOtherValue] if a compare-and-set
@@ -85,6 +85,10 @@ type Reading struct {
 	Meta  *Meta
 	// custom functions only: the answer, as JSON
 	Result json.RawMessage
+
+	Listing   *Listing // [Scan] only
+	Owners    []NodeID // [Owners] only
+	StoredKey string   // set by the harness, see [Op]
 }
 
 // A Target is the store under test: it opens clients to the nodes of a cluster. It is safe for

@@ -23,43 +23,12 @@ const (
 	Info   Kind = "info" // unknown: it may take effect at any later time, or never
 )
 
-// Functions that all checkers understand. Op.Action holds what an operation means to its workload.
-const (
-	Get         = "get"
-	Put         = "put"
-	Delete      = "delete"
-	ReplicaRead = "replica-read" // reads one node's own copy, at the end of a run
-	// asks one node to check its invariants at the end of a run
-	Audit = "audit"
-	// reads a key of an earlier run on the same nodes, which wrote Value; Element is its seed
-	EarlierRead = "earlier-read"
-)
-
-// Functions that only some stores support. The reference store implements Add and Remove in its
-// client library.
-const (
-	// sets Value if the current value is Element; otherwise it is a Fail without an Error
-	CAS    = "cas"
-	Add    = "add"    // adds Element to a set
-	Append = "append" // appends Element to a list
-	Remove = "remove" // removes Element from a set; if it is empty, all elements that were read
-)
-
-// GetLocal is an optional function of clients of third-party stores. It is like [Get], but reads
-// only the node's own copy, and repairs nothing. A node that does not replicate the key has no
-// copy.
-const GetLocal = "get-local"
-
 // Actions of a [GetLocal] that compares a node's copy across a crash. Its Element is the fault's
 // ID.
 const (
 	BeforeCrash  = "before-crash"
 	AfterRestart = "after-restart"
 )
-
-// Functions lists the standard functions of clients of third-party stores. A workload may add its
-// own, see [Op.IsCustom].
-func Functions() []string { return []string{Get, Put, Delete, CAS, Add, Append} }
 
 // AskQuiescent is the Action of the settle phase when the harness polls a third-party store for
 // quiescence. Otherwise the store must converge by a deadline.
@@ -107,6 +76,9 @@ type Op struct {
 	Action  string   `json:"action,omitempty"`
 	Element string   `json:"element,omitempty"` // the argument of Action
 	Request *Request `json:"request,omitempty"` // nil: use the plan's default options
+	// put: the value expires after this time, in whole seconds; 0: never
+	TTL  time.Duration `json:"ttl,omitempty"`
+	Page *Page         `json:"page,omitempty"` // of a scan
 
 	// the keys of a custom function that has several; Key is then empty
 	Keys []string `json:"keys,omitempty"`
@@ -118,6 +90,10 @@ type Op struct {
 	Result json.RawMessage `json:"result,omitempty"`
 
 	Siblings []Sibling `json:"siblings,omitempty"` // seen by a read, or left behind by a put
+	Listing  *Listing  `json:"listing,omitempty"`  // the answer to a scan
+	Owners   []NodeID  `json:"owners,omitempty"`   // the answer to [Owners]
+	// of a completed write: the key in the store, if it is unusual; see Traffic.UnusualKeys
+	StoredKey string `json:"stored_key,omitempty"`
 	// the context that came with the answer; it covers exactly Siblings
 	Token []byte `json:"token,omitempty"`
 	// delete: the write ID of its tombstone in later Siblings, if the client chose one
@@ -145,26 +121,17 @@ type Request struct {
 	MayBeFull bool `json:"may_be_full,omitempty"`
 }
 
-// IsWrite reports whether the operation is a put or a delete. See [Op.Changes] for all
-// that may change the store.
-func (o Op) IsWrite() bool { return o.F == Put || o.F == Delete }
-
-// Changes reports whether the operation may change the store.
-func (o Op) Changes() bool {
-	return o.IsWrite() || o.IsOfElement() || o.F == CAS || o.IsCustom() && !o.ReadOnly
+// A Page is the request of a [Scan].
+type Page struct {
+	Prefix string `json:"prefix"`
+	Limit  int    `json:"limit"`           // the most keys that the answer may have; at least 1
+	After  string `json:"after,omitempty"` // the Next of the page before; empty: the first page
 }
 
-// IsOfElement reports whether the operation adds its Element to a collection or removes it.
-func (o Op) IsOfElement() bool { return o.F == Add || o.F == Append || o.F == Remove }
-
-// IsCustom reports whether a client's operation has a function that its workload defines, such as
-// "transfer". The harness passes Keys, Args and Result on without interpreting them.
-func (o Op) IsCustom() bool {
-	switch o.F {
-	case "", Get, Put, Delete, CAS, Add, Append, Remove, ReplicaRead, Audit, Episode:
-		return false
-	}
-	return o.Process >= 0
+// A Listing is the answer to a [Scan]. Any page may be short or empty.
+type Listing struct {
+	Keys []string `json:"keys,omitempty"`
+	Next string   `json:"next,omitempty"` // an opaque token; empty: this is the last page
 }
 
 // AllKeys returns the keys of an operation: none, one or several.

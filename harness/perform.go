@@ -16,7 +16,11 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	}
 	var got Reading
 	var err error
-	switch op.F {
+	call := op
+	if op.F == Put && op.TTL > 0 {
+		call.F = PutTTL
+	}
+	switch call.F {
 	case Get:
 		// a read with a context must show at least what the context covers
 		r.Floor = string(op.Context)
@@ -28,15 +32,15 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	default:
 		more, able := c.(Doer)
 		if !able {
-			op.Kind, op.Error = Fail, fmt.Sprintf("no client does %q", op.F)
+			op.Kind, op.Error = Fail, fmt.Sprintf("no client does %q", call.F)
 			return op
 		}
-		got, err = more.Do(ctx, op)
+		got, err = more.Do(ctx, call)
 	}
 	// An error may report how the request was served, too.
 	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write,
 		got.State, got.Meta
-	op.Flaws = got.Flaws
+	op.Flaws, op.Listing, op.Owners, op.StoredKey = got.Flaws, got.Listing, got.Owners, got.StoredKey
 	if len(got.Result) == 0 || jsontext.Value(got.Result).IsValid() {
 		op.Result = got.Result
 	} else if err == nil { // a history containing invalid JSON could not be loaded

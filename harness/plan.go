@@ -51,9 +51,29 @@ type Terms struct {
 	// which nodes must serve under faults, and how fast, as for --availability; empty: no claim
 	Availability string `json:"availability,omitempty"`
 	// data that a replica has returned survives a crash of that node
-	DurableReplicas bool `json:"durable_replicas,omitempty"`
+	DurableReplicas bool        `json:"durable_replicas,omitempty"`
+	Replication     Replication `json:"replication,omitzero"`
+	Listings        Listings    `json:"listings,omitzero"`
+	// how much earlier or later than its TTL a value may expire, if clocks are right
+	TTLGranularity time.Duration `json:"ttl_granularity,omitempty"`
 
 	Traffic Traffic `json:"traffic,omitzero"`
+}
+
+// Replication is what a store claims about the copies of a key. A zero field claims nothing.
+type Replication struct {
+	N int `json:"n,omitempty"` // owners of each key
+	W int `json:"w,omitempty"` // copies that a write has when it is acknowledged
+	// fallback nodes and hints count towards W, so a read may miss an acknowledged write
+	Sloppy bool `json:"sloppy,omitempty"`
+	// the owners' copies become equal even if nobody reads the key
+	Converges bool `json:"converges,omitempty"`
+}
+
+// Listings is what a store claims about the answers to [Scan].
+type Listings struct {
+	Promise Promise `json:"promise,omitempty"` // empty: [EventuallyOne]
+	Ordered bool    `json:"ordered,omitempty"` // keys ascend in byte order, also across pages
 }
 
 // Traffic adjusts the operations of a workload. A zero field means the workload's default.
@@ -62,6 +82,9 @@ type Traffic struct {
 	Keys   int `json:"keys,omitempty"`   // keys that are in use at the same time
 	// Bytes of each value in the store. The history has only the values' short identities.
 	ValueBytes int `json:"value_bytes,omitempty"`
+	// The store gets keys and values with punctuation, Unicode and the like, as far as it accepts
+	// them. The history has the workload's plain ones.
+	UnusualKeys bool `json:"unusual_keys,omitempty"`
 }
 
 // The fields of [Traffic], by the names of their flags.

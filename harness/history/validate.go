@@ -216,6 +216,12 @@ func Differences(invoke, completion harness.Op) []string {
 	if !bytes.Equal(invoke.Context, completion.Context) {
 		diff = append(diff, "context differs")
 	}
+	if invoke.TTL != completion.TTL {
+		field("ttl", invoke.TTL.String(), completion.TTL.String())
+	}
+	if was, is := invoke.Page, completion.Page; was != is && (was == nil || is == nil || *was != *is) {
+		diff = append(diff, "page differs")
+	}
 	if !slices.Equal(invoke.Keys, completion.Keys) {
 		diff = append(diff, fmt.Sprintf("keys were %q and are %q", invoke.Keys, completion.Keys))
 	}
