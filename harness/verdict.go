@@ -49,6 +49,10 @@ type Finding struct {
 	Verdict Verdict `json:"verdict"`
 	// one sentence, also if valid: what was checked, and how much
 	Summary string `json:"summary"`
+	// A valid finding has passed unless it had nothing to check, or found a violation of something
+	// that the store does not guarantee.
+	Unchecked   bool `json:"unchecked,omitempty"`
+	Unsatisfied bool `json:"unsatisfied,omitempty"`
 	// the properties of the store's consistency model that the checker verifies
 	Properties []string `json:"properties,omitempty"`
 	// what the user should know, although it does not change the verdict
