@@ -152,7 +152,6 @@ func TestAttachedClusterConforms(t *testing.T) {
 		r.host.RestartPolicy = container.RestartPolicy{Name: container.RestartPolicyAlways}
 		r.config.StopSignal = "SIGINT"
 	})...)
-	t.Chdir(t.TempDir())
 	clustertest.Run(t, func() harness.Cluster { return a })
 	if got := a.Shapes(); !slices.Contains(got, harness.ShapeDelay) {
 		t.Errorf("packets can be shaped by %v", got)
