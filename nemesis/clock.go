@@ -267,6 +267,9 @@ func (k *Clock) offset(ctx context.Context, cl harness.ClockSkewer,
 	// sidecar.
 	if reg.retry(limited, func() error { return try(limited) }) != nil && slow {
 		timeout = limit
+		if reg.serves(n) {
+			timeout = heldLimit
+		}
 		_ = try(ctx)
 	}
 	return ahead, err

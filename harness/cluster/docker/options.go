@@ -71,8 +71,8 @@ type Options struct {
 // Limits of a cluster.
 const (
 	nodesMax    = 64
-	callTimeout = 30 * time.Second // for an engine call that must not be canceled
-	stopTimeout = 15 * time.Second // for removing all of a run's objects
+	callTimeout = 2 * time.Minute // for an engine call that must not be canceled
+	stopTimeout = time.Minute     // for removing all of a run's objects
 )
 
 func (o Options) withDefaults() Options {
