@@ -37,6 +37,20 @@ type Fault struct {
 	Tear uint32 `json:"tear,omitempty"`
 	// crash, stall: where a thread is held. After a run it is the point that was reached.
 	Point *Point `json:"point,omitempty"`
+	// a condition for which the fault waits from Start on. Stop moves by the time waited.
+	On *Trigger `json:"on,omitempty"`
+}
+
+// A Trigger aims a fault at something that the store does. It has either During or Event.
+type Trigger struct {
+	// "membership" or "operator": a node is joining or leaving, or a hook is running
+	During string `json:"during,omitempty"`
+	Event  string `json:"event,omitempty"` // a node logs this event of the target file
+	// the longest wait; the fault then begins all the same
+	Within time.Duration `json:"within"`
+	Delay  time.Duration `json:"delay,omitempty"` // from the condition to the fault
+	// the fault hits the node that meets the condition, in place of its own nodes
+	SameNode bool `json:"same_node,omitempty"`
 }
 
 // OfClients reports whether the fault blocks only links of [Clients], so that the nodes still reach
@@ -65,6 +79,8 @@ type Evidence struct {
 	// for a power loss: why its nodes had nothing to lose, and which of their writes it cannot drop
 	Idle     string   `json:"idle,omitempty"`
 	Untested []string `json:"untested,omitempty"`
+	// for a fault with a [Trigger]: the node that met the condition; empty if none did in time
+	TriggeredBy NodeID `json:"triggered_by,omitempty"`
 }
 
 // Proven reports whether the fault was verified: it was injected, stayed active until it was

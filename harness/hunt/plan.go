@@ -33,6 +33,8 @@ type Plan struct {
 	// Names of the workloads and faults available, see Row.
 	Offered []string `json:"offered,omitempty"`
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
+	// Names of the workloads and kinds of fault that the client, the target or the machine lacks.
+	Unavailable []string `json:"unavailable,omitempty"`
 	// The reasons of known failures, by Kind.Name, and the file that lists them.
 	Known     map[string]string `json:"known,omitempty"`
 	KnownFile string            `json:"known_file,omitempty"`

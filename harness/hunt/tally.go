@@ -39,6 +39,8 @@ type Tally struct {
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"` // of all runs together
 	Points Points                `json:"points,omitzero"`
+	// Why runs were repeated more gently, each as a sentence.
+	Limits []string `json:"limits,omitempty"`
 }
 
 // Rules say how a verdict is derived from a tally.

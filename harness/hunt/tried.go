@@ -45,7 +45,10 @@ func RunFinding(res harness.Result) Finding {
 // addTried adds a run to the rows of its workload and faults.
 func (t *Tally) addTried(f Finding) {
 	row := Row{Runs: 1}
-	run := Tally{Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points}
+	run := Tally{
+Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
+Limits: f.Limits,
+}
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
 	} else if !f.countsAsValid() {
@@ -63,6 +66,7 @@ func (t *Tally) mergeTried(u Tally) {
 	t.Faults += u.Faults
 	t.Logged = addLogged(t.Logged, u.Logged)
 	t.Points.merge(u.Points)
+	t.Limits = append(t.Limits, u.Limits...)
 	for name, more := range u.Tried {
 		if t.Tried == nil {
 			t.Tried = make(map[string]Row)
