@@ -335,7 +335,7 @@ var layers = map[string][]string{
 		"internal/text/...",
 	},
 	"internal/target/thirdparty": {
-		"internal/checker/crash", "internal/text/storeerror",
+		"internal/checker/crash", "internal/text/storeerror", "workloads/together",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
 		"internal/text/plaintext",

@@ -46,9 +46,9 @@ func RunFinding(res harness.Result) Finding {
 func (t *Tally) addTried(f Finding) {
 	row := Row{Runs: 1}
 	run := Tally{
-Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
-Limits: f.Limits,
-}
+		Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
+		Limits: f.Limits,
+	}
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
 	} else if !f.countsAsValid() {

@@ -11,7 +11,8 @@ import (
 
 // hasRoles returns an error if a fault, named or scheduled, targets a role that the store lacks,
 // or partitions a role that every node has.
-func hasRoles(s Store, list string, schedule []harness.Fault, nodes int) error {
+func hasRoles(s Store, terms harness.Terms, list string, schedule []harness.Fault, nodes int,
+) error {
 	all := []string{
 		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
 	}
@@ -32,8 +33,8 @@ func hasRoles(s Store, list string, schedule []harness.Fault, nodes int) error {
 	if len(uses) == 0 {
 		return nil
 	}
-	known := all
-	switch t := s.Connect(Session{}).(type) {
+	known, replicas := all, max(s.Info().Replicas, terms.Replication.N)
+	switch t := s.Connect(Session{Terms: terms}).(type) {
 	case interface{ Roles() []string }:
 		known = t.Roles()
 	case harness.RoleFinder:
@@ -45,11 +46,12 @@ func hasRoles(s Store, list string, schedule []harness.Fault, nodes int) error {
 		switch {
 		case known == nil:
 			why = fmt.Sprintf("the clients of %s cannot find out which node has a role; "+
-				"add the field leader to its target file, or name a node, as in n1", s.Info().Name)
+				"add the field leader to its target file or the function owners to its client, "+
+				"or name a node, as in n1", s.Info().Name)
 		case !slices.Contains(known, u.role):
 			why = fmt.Sprintf("%s has no such role, only %s", s.Info().Name, strings.Join(known, ", "))
 		case u.kind == nemesis.PartitionKind &&
-			(nodes == 1 || u.role == harness.PreferenceList && nodes <= s.Info().Replicas):
+			(nodes == 1 || u.role == harness.PreferenceList && nodes <= replicas):
 			why = "every node has this role, so there is nothing to cut"
 		default:
 			continue

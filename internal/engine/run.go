@@ -94,7 +94,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults, badRules); err != nil {
 		return nil, err
 	}
-	if err := hasRoles(env.Store, t.Nemesis, faults, len(nodes)); err != nil {
+	if err := hasRoles(env.Store, w.Terms, t.Nemesis, faults, len(nodes)); err != nil {
 		return nil, err
 	}
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
@@ -110,7 +110,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	log := &clientLog{secrets: env.Secrets}
 	r.Session = Session{
 		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
-		Clients: (t.Concurrency + len(nodes) - 1) / len(nodes),
+		Clients: (t.Concurrency + len(nodes) - 1) / len(nodes), Notef: r.Notef,
 	}
 	r.Options = runner.Options{
 		Suite: t.Name, Seed: t.Seed, Workload: w, Nemesis: nemesis, Schedule: faults,

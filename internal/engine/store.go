@@ -67,6 +67,7 @@ type Session struct {
 	Mask  func(text string) string
 	Shell Shell // runs the store's commands for its nodes; nil: they are not run
 
+	Notef func(format string, args ...any) // tells the user; may be nil
 	// Waiting is called each time a node that has never served turns out not to be ready; optional.
 	Waiting func(*NotReady)
 }

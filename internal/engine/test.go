@@ -43,9 +43,10 @@ type Test struct {
 	Concurrency int     `json:"concurrency,omitempty"` // clients; default: twice the nodes
 	Rate        float64 `json:"rate,omitempty"`        // operations a second, in total
 	// see [harness.Traffic]; the size is text such as "4KB"
-	Writes    int    `json:"writes,omitempty"`
-	Keys      int    `json:"keys,omitempty"`
-	ValueSize string `json:"value_size,omitempty"`
+	Writes      int    `json:"writes,omitempty"`
+	Keys        int    `json:"keys,omitempty"`
+	ValueSize   string `json:"value_size,omitempty"`
+	UnusualKeys bool   `json:"unusual_keys,omitempty"`
 
 	Nemesis  string `json:"nemesis,omitempty"`  // see [Nemesis]; default "partition"
 	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]

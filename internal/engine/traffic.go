@@ -24,7 +24,9 @@ func (t Test) Traffic() (harness.Traffic, error) {
 		t.ValueSize)
 	p.Need(0 <= t.Writes && t.Writes <= 100, "--writes %d: want a percentage from 1 to 100", t.Writes)
 	p.Need(0 <= t.Keys && t.Keys <= keysMax, "--keys %d: want 1 to %d", t.Keys, keysMax)
-	return harness.Traffic{Writes: t.Writes, Keys: t.Keys, ValueBytes: int(size)}, p.Err()
+	return harness.Traffic{
+		Writes: t.Writes, Keys: t.Keys, ValueBytes: int(size), UnusualKeys: t.UnusualKeys,
+	}, p.Err()
 }
 
 // adjusts returns an error if the test has a flag that the workload would ignore.
@@ -37,6 +39,7 @@ func (t Test) adjusts(w harness.Workload) error {
 	need(harness.AdjustWrites, t.Writes != 0)
 	need(harness.AdjustKeys, t.Keys != 0)
 	need(harness.AdjustValueSize, t.ValueSize != "")
+	p.Need(!t.UnusualKeys || w.Terms.Promise != "", "--unusual-keys is for third-party stores")
 	return p.Err()
 }
 

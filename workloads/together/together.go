@@ -15,14 +15,11 @@ import (
 // Separator stands between the names of the workloads.
 const Separator = "+"
 
-// mark stands between a key and the name of the workload that uses it.
-const mark = "@"
-
 // ErrApart means that workloads cannot share a run.
 var ErrApart = errors.New("cannot run together")
 
 // Workload runs all parts at the same time. Each has its own keys and its own checkers. Nodes get
-// the settings of all parts. The parts' required events are dropped.
+// the settings of all parts. For the reference store, their required events are dropped.
 func Workload(parts ...harness.Workload) (harness.Workload, error) {
 	store, err := settings(parts)
 	if err != nil {
@@ -42,17 +39,23 @@ func Workload(parts ...harness.Workload) (harness.Workload, error) {
 			return each(parts, func(p harness.Workload) harness.Generator { return p.Generator(s) })
 		},
 		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			i := slices.IndexFunc(parts, func(p harness.Workload) bool { return owns(p, op.Key) })
-			return parts[i].Invoke(ctx, c, op)
+			i := slices.IndexFunc(parts, func(p harness.Workload) bool {
+				return markerOf(p).owns(keyOf(op))
+			})
+			// Keys of the harness's own belong to no part.
+			return parts[max(i, 0)].Invoke(ctx, c, op)
 		},
+	}
+	if slices.ContainsFunc(parts, thirdParty) {
+		return forThirdParty(w, parts)
 	}
 	if !slices.ContainsFunc(parts, func(p harness.Workload) bool { return p.Replay == nil }) {
 		w.Replay = func(s harness.Setup, steps []harness.Step) harness.Generator {
 			return each(parts, func(p harness.Workload) harness.Generator {
 				var own []harness.Step
 				for _, step := range steps {
-					if owns(p, step.Key) {
-						step.Key = strings.TrimSuffix(step.Key, mark+p.Name)
+					if markerOf(p).owns(step.Key) {
+						step.Key = markerOf(p).remove(step.Key)
 						own = append(own, step)
 					}
 				}
@@ -63,45 +66,43 @@ func Workload(parts ...harness.Workload) (harness.Workload, error) {
 	return w, nil
 }
 
-// owns reports whether a key belongs to a workload.
-func owns(w harness.Workload, key string) bool { return strings.HasSuffix(key, mark+w.Name) }
-
 func each(parts []harness.Workload, f func(harness.Workload) harness.Generator) harness.Generator {
 	all := make([]harness.Generator, len(parts))
 	for i, p := range parts {
-		all[i] = part{f(p), mark + p.Name}
+		all[i] = part{f(p), markerOf(p)}
 	}
 	return generator.Mix(all...)
 }
 
-// A part is the generator of one workload. It sees only its own operations, without the suffix
-// that marks their keys.
+// A part is the generator of one workload. It sees only its own operations, without their marker.
 type part struct {
 	harness.Generator
-	mark string
+	mark marker
 }
 
 func (g part) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	d, next := g.Generator.Next(c)
 	if d.State == harness.Ready {
-		d.Op.Key += g.mark
+		d.Op = renamed(d.Op, g.mark.add)
 	}
 	return d, part{next, g.mark}
 }
 
 func (g part) Update(c harness.GenContext, op harness.Op) harness.Generator {
-	key, own := strings.CutSuffix(op.Key, g.mark)
-	if !own {
+	if !g.mark.owns(keyOf(op)) {
 		return g
 	}
-	op.Key = key
-	return part{g.Generator.Update(c, op), g.mark}
+	return part{g.Generator.Update(c, renamed(op, g.mark.remove)), g.mark}
 }
 
 // nodeCheckers check the state of nodes, not operations, so a run needs each only once.
 var nodeCheckers = []string{"audits", "progress"}
 
+// serviceCheckers check how a third-party store serves all operations together.
+var serviceCheckers = []string{"liveness", "uptime"}
+
 func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
+	var last []harness.Checker
 	for i, p := range parts {
 		if collects && p.IfCollected != nil {
 			p.Checkers = p.IfCollected
@@ -113,16 +114,19 @@ func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
 			case slices.Contains(nodeCheckers, c.Name()) && i == 0:
 				all = append(all, c)
 			case slices.Contains(nodeCheckers, c.Name()):
+			case thirdParty(p) && slices.Contains(serviceCheckers, c.Name()):
+				if i == 0 {
+					last = append(last, c)
+				}
 			case needs:
 				own = append(own, briefed{c, b, p})
 			default:
 				own = append(own, c)
 			}
 		}
-		keys := func(key string) bool { return owns(p, key) }
-		all = append(all, checker.AllAmong(p.Name, keys, own...)...)
+		all = append(all, checker.AllAmong(p.Name, markerOf(p).owns, own...)...)
 	}
-	return all
+	return append(all, last...)
 }
 
 // A briefed checker gets a plan with the name and quorums of its own workload.

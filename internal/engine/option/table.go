@@ -55,6 +55,11 @@ var Table = []Option{
 		Usage: "mean time from the store's recovery to the next fault of a kind (default 3s)",
 	},
 	{
+		Name: "unusual-keys", Field: "UnusualKeys", Group: Load, In: Compare | Hunt, Typed: true,
+		Usage: "give the store keys and values with punctuation, Unicode and the like, as far as " +
+			"it accepts them",
+	},
+	{
 		Name: "faults-until", Field: "FaultsUntil", Group: Load,
 		Usage: "begin no further fault after this time, as in the runs of a hunt",
 	},

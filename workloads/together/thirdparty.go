@@ -1,0 +1,93 @@
+package together
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// partRate is the default number of operations a second of each workload.
+const partRate = 30
+
+func thirdParty(w harness.Workload) bool { return w.Terms.Promise != "" }
+
+// Mixable reports whether a built-in workload of a third-party store can run beside others.
+// Transactions cannot, because their keys are in their arguments.
+func Mixable(w harness.Workload) bool { return thirdParty(w) && w.FinalRead == nil }
+
+// forThirdParty adds to w what the run of a third-party store needs. The parts share the rate.
+func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
+	w.Terms, w.Adjustable = parts[0].Terms, slices.Clone(parts[0].Adjustable)
+	w.Terms.Says = w.Terms.Promise.Says(fmt.Sprintf("%d workloads at once", len(parts)))
+	for _, p := range parts {
+		if !Mixable(p) {
+			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrApart)
+		}
+		w.Rest = max(w.Rest, p.Rest)
+		w.LocalReads, w.CrashReads = w.LocalReads || p.LocalReads, w.CrashReads || p.CrashReads
+		w.Adjustable = slices.DeleteFunc(w.Adjustable, func(flag string) bool {
+			return !slices.Contains(p.Adjustable, flag)
+		})
+		w.Events = append(w.Events, events(p)...)
+		if p.Unsettled != nil {
+			w.Unsettled = unsettled(parts)
+		}
+	}
+	generator := w.Generator
+	w.Generator = func(s harness.Setup) harness.Generator {
+		s.Rate = cmp.Or(s.Rate/float64(len(parts)), partRate)
+		return generator(s)
+	}
+	return w, nil
+}
+
+// events returns the required events of a part. One is that it has written at all, because
+// liveness is checked only for all parts together.
+func events(p harness.Workload) (all []harness.Event) {
+	wrote := harness.Event{Name: "a write was acknowledged", Count: func(h []harness.Op) (n int) {
+		for _, op := range h {
+			if op.Kind == harness.OK && op.Changes() {
+				n++
+			}
+		}
+		return n
+	}}
+	for _, e := range append(slices.Clip(p.Events), wrote) {
+		all = append(all, harness.Event{
+			Name: e.Name + " in " + p.Name, Needs: e.Needs,
+			Count: func(h []harness.Op) int { return e.Count(markerOf(p).lines(h)) },
+		})
+	}
+	return all
+}
+
+func unsettled(parts []harness.Workload) func(context.Context, []harness.Op) []string {
+	return func(ctx context.Context, h []harness.Op) (keys []string) {
+		for _, p := range parts {
+			of := p.Unsettled
+			if of == nil {
+				of = differing
+			}
+			keys = append(keys, of(ctx, markerOf(p).lines(h))...)
+		}
+		return keys
+	}
+}
+
+// differing is the default of [harness.Workload.Unsettled].
+func differing(_ context.Context, h []harness.Op) (keys []string) {
+	states := map[string]string{}
+	for _, op := range h {
+		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
+			continue
+		}
+		if state, seen := states[op.Key]; op.Kind != harness.OK || seen && state != op.CopyState() {
+			keys = append(keys, op.Key)
+		}
+		states[op.Key] = op.CopyState()
+	}
+	return keys
+}
