@@ -215,11 +215,14 @@ var layers = map[string][]string{
 	},
 	"internal/workload/txn":     {"harness"},
 	"internal/target/sqlclient": {"harness", "internal/workload/txn", "internal/target/login"},
+	"internal/target/role":      {"harness"},
 	"internal/target/login":     {"harness"},
 
 	"harness/target/cartwheel/model": {"harness", "store/..."},
 
-	"harness/target/cartwheel":    {"harness", "harness/target/cartwheel/model", "store/..."},
+	"harness/target/cartwheel": {
+		"harness", "harness/target/cartwheel/model", "store/...", "internal/target/role",
+	},
 	"harness/target/etcd":         {"harness", "internal/workload/txn", "internal/target/login"},
 	"harness/target/nats":         {"harness", "internal/target/login"},
 	"harness/target/redis":        {"harness", "internal/target/login"},
@@ -335,7 +338,7 @@ var layers = map[string][]string{
 		"internal/text/...",
 	},
 	"internal/target/thirdparty": {
-		"internal/checker/crash", "internal/text/storeerror", "workloads/together",
+		"internal/checker/crash", "internal/text/storeerror", "workloads/together", "internal/target/role",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
 		"internal/text/plaintext",

@@ -23,7 +23,9 @@ type answer struct {
 
 // The fields that are allowed in a client's responses.
 var (
-	answerFields   = []string{"kind", "siblings", "token", "write", "error", "result"}
+	answerFields = []string{
+		"kind", "siblings", "token", "write", "error", "result", "keys", "next", "owners",
+	}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
 	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects"}
 )
@@ -58,16 +60,22 @@ func readAnswer(text string) (a answer, err error) {
 	}
 	var kind string
 	var siblings []json.RawMessage
+	var page harness.Listing
 	for _, err := range []error{
 		o.text("kind", &kind), o.read("siblings", "a list", &siblings),
 		o.bytes("token", &a.reading.Token),
 		o.text("write", &a.reading.Write), o.text("error", &a.error),
+		o.read("keys", "a list of texts", &page.Keys), o.text("next", &page.Next),
+		o.read("owners", "a list of texts", &a.reading.Owners),
 	} {
 		if err != nil {
 			return a, err
 		}
 	}
 	a.kind, a.reading.Result = harness.Kind(kind), o["result"]
+	if len(page.Keys) > 0 || page.Next != "" {
+		a.reading.Listing = &page
+	}
 	for _, raw := range siblings {
 		v, err := siblingOf(raw)
 		if err != nil {
@@ -94,6 +102,28 @@ func (a answer) check() error {
 		}
 	}
 	return nil
+}
+
+// fits returns a mistake if the answer has a field that belongs to another function.
+func (a answer) fits(op harness.Op) error {
+	remedy := fieldAdvice["value"]
+	if op.Page != nil {
+		remedy = `write a page as "keys":["a","b"], with "next":"TOKEN" unless it is the last`
+	}
+	var field string
+	switch r := a.reading; {
+	case r.Result != nil && !op.IsCustom():
+		field = `a "result", which only custom functions have`
+	case r.Siblings != nil && op.Page != nil:
+		field = `"siblings"`
+	case r.Listing != nil && op.Page == nil:
+		field, remedy = `"keys" or "next", which only a scan has`, fieldAdvice["key"]
+	case len(r.Owners) > 0 && op.F != harness.Owners:
+		field, remedy = `"owners"`, "only the function owners has this field"
+	default:
+		return nil
+	}
+	return &mistake{what: fmt.Sprintf("answers a %s with %s", op.F, field), remedy: remedy}
 }
 
 // outcome converts an answer to an error. A compare-and-set that fails without a message means
@@ -189,7 +219,7 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 	if string(o["protocol"]) != strconv.Itoa(Version) {
 		return Able{}, broken(Speaks, "the client greeted with "+quote(mask(text)), `say "protocol":1`)
 	}
-	known := strings.Join(Functions(), ", ")
+	known := strings.Join((harness.Basic | harness.Optional).Functions(), ", ")
 	if len(able.Can) == 0 {
 		return Able{}, broken(
 			Names,
@@ -217,12 +247,14 @@ var synonyms = map[string]string{
 func misnamed(f string, can []string) bool {
 	meant := strings.ToLower(strings.TrimSpace(f))
 	meant = cmp.Or(synonyms[meant], meant)
-	if slices.Contains(Functions(), meant) && !slices.Contains(can, meant) {
+	if harness.Basic.Of(meant) && !slices.Contains(can, meant) {
 		return true
 	}
-	return !slices.Contains(Functions(), f) && !harness.Op{F: f}.IsCustom() ||
-		strings.ContainsAny(f, ", ")
+	return reserved(f) || strings.ContainsAny(f, ", ")
 }
+
+// reserved reports whether neither a client nor a workload may use a function's name.
+func reserved(f string) bool { return !harness.Basic.Of(f) && !harness.Op{F: f}.IsCustom() }
 
 // asViolation converts a mistake in a line of output to a [Broken] error for a rule.
 func asViolation(err error, text, rule string) error {

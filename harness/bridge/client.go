@@ -85,11 +85,10 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	if err == nil {
 		a, err = parseAnswer(text, c.options.mask)
 	}
-	if err == nil && a.reading.Result != nil && !op.IsCustom() {
-		err = asViolation(&mistake{
-			what:   fmt.Sprintf(`answers a %s with a "result", which only custom functions have`, op.F),
-			remedy: fieldAdvice["value"],
-		}, c.options.mask(text), Words)
+	if err == nil {
+		if wrong := a.fits(op); wrong != nil {
+			err = asViolation(wrong, c.options.mask(text), Words)
+		}
 	}
 	if err == nil {
 		return a.reading, a.outcome(op.F)

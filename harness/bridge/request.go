@@ -17,6 +17,10 @@ type request struct {
 	Element *string `json:"element,omitempty"`
 	Context []byte  `json:"context,omitempty"`
 
+	TTL   float64 `json:"ttl,omitempty"` // seconds
+	Limit int     `json:"limit,omitempty"`
+	After *string `json:"after,omitempty"`
+
 	Keys []string        `json:"keys,omitempty"`
 	Args json.RawMessage `json:"args,omitempty"`
 }
@@ -25,10 +29,14 @@ type request struct {
 // empty.
 func requestOf(op harness.Op) request {
 	r := request{F: op.F, Key: op.Key, Context: op.Context, Keys: op.Keys, Args: op.Args}
-	if op.F == harness.Put || op.F == harness.CAS || op.Value != "" {
+	r.TTL = op.TTL.Seconds()
+	if p := op.Page; p != nil {
+		r.Key, r.Limit, r.After = p.Prefix, p.Limit, &p.After
+	}
+	if harness.TakesValue.Of(op.F) && !op.IsCustom() || op.Value != "" {
 		r.Value = &op.Value
 	}
-	if op.Element != "" || op.F == harness.CAS {
+	if harness.TakesElement.Of(op.F) || op.Element != "" {
 		r.Element = &op.Element
 	}
 	return r

@@ -180,9 +180,6 @@ func parseWorkloadGreeting(text []byte) (g WorkloadGreeting, err error) {
 	o, err := objectOf(text, []string{"protocol", "name", "guarantee", "needs", "rate", "final"})
 	err = cmp.Or(err, o.text("name", &g.Name), o.text("guarantee", &g.Guarantee),
 		o.read("needs", "a list of functions", &g.Needs), o.read("rate", "a number", &g.Rate))
-	reserved := func(f string) bool {
-		return !slices.Contains(Functions(), f) && !harness.Op{F: f}.IsCustom()
-	}
 	switch {
 	case err != nil:
 		return g, err

@@ -1,16 +1,13 @@
 package target
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/target/thirdparty"
 )
 
 // defaultNodes is the number of nodes of a store that does not say how many it has. Three is the
@@ -46,6 +43,9 @@ func (f *file) store(dir, version string) (Store, error) {
 		SSH: f.SSH.commands(), Published: f.Published, Crashes: f.Crashes,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
 		Claims: f.claims,
+	}
+	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
+		s.Promise = c.Model
 	}
 	s.Crashes.Events = f.Events
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
@@ -83,30 +83,6 @@ func (f *file) store(dir, version string) (Store, error) {
 		return s.WithCompose(Compose{})
 	}
 	return s, nil
-}
-
-// claims returns the store's further guarantees, which may depend on its settings.
-func (f *file) claims(settings map[string]string) (c Claims, err error) {
-	if c.Availability, err = f.availability(settings); err == nil {
-		c.DurableReplicas, err = f.durableReplicas(settings)
-	}
-	return c, err
-}
-
-func (f *file) availability(settings map[string]string) (string, error) {
-	text, err := nodeContext{Settings: settings}.fill(f.Availability)
-	return text, cmp.Or(err, thirdparty.CheckAvailability(text))
-}
-
-func (f *file) durableReplicas(settings map[string]string) (bool, error) {
-	text, err := nodeContext{Settings: settings}.fill(f.DurableReplicas)
-	switch strings.ToLower(text) {
-	case "true", "yes", "on":
-		return true, err
-	case "", "false", "no", "off":
-		return false, err
-	}
-	return false, fmt.Errorf("%q: write true or false", text)
 }
 
 // A timeField is a duration field of a file, and the destination of its parsed value.

@@ -17,8 +17,11 @@ type file struct {
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
 
-	Availability    string `yaml:"availability"`
-	DurableReplicas string `yaml:"durable-replicas"`
+	Availability    string      `yaml:"availability"`
+	DurableReplicas string      `yaml:"durable-replicas"`
+	Replication     replication `yaml:"replication"`
+	Listings        listings    `yaml:"listings"`
+	TTLGranularity  string      `yaml:"ttl-granularity"`
 
 	Image       string            `yaml:"image"`
 	Compose     *project          `yaml:"compose"`

@@ -37,10 +37,6 @@ const nodesMax = 64
 func (f *file) problems() (all problems) {
 	all.need(nameOK.MatchString(f.Name), "name",
 		"%q: a name has 1 to 48 letters, digits, '.', '-' and '_', and begins with a letter or digit", f.Name)
-	if f.Promises != "" {
-		_, err := harness.ParsePromise(f.Promises)
-		all.need(err == nil, "promises", "%v", err)
-	}
 	known := strings.Join(protocolNames(), ", ")
 	all.need(len(f.Client) > 0 || f.Protocol != "", "client",
 		"no client for the store: name a program, or one of the protocols %s", known)
@@ -64,10 +60,7 @@ func (f *file) problems() (all problems) {
 		_, err := harness.ParsePromise(promise)
 		all.need(err == nil, "weaker", "%v", err)
 	}
-	_, err := f.availability(Defaults(f.settings()))
-	all.need(err == nil, "availability", "%v", err)
-	_, err = f.durableReplicas(Defaults(f.settings()))
-	all.need(err == nil, "durable-replicas", "%v", err)
+	f.checkClaims(&all)
 	f.container(&all)
 	f.checkDamage(&all)
 	f.Crashes.Check(func(field string, err error) { all.need(false, "crashes."+field, "%v", err) })

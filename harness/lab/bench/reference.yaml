@@ -1,18 +1,59 @@
-# The reference store as a third-party store, for search.sh, which builds its image and its client.
+# The reference store as a third-party store. It needs its image and its client, as in search.sh:
+#   CGO_ENABLED=0 go build -o bin/tools/ ./harness/lab/bench/client
+#   bin/cartwheel images --tag search [--mutant ID]
 name: cartwheel
 about: the reference store, through its public API alone
-promises: siblings
-availability: majority
-image: cartwheel-store:search
+promises: '{{if eq .Settings.quorum "strict"}}quorum+{{end}}siblings'
+availability: 'majority{{if eq .Settings.quorum "strict"}},away=1{{end}}'
+durable-replicas: true
+replication:
+  n: 3
+  w: 2
+  sloppy: '{{eq .Settings.quorum "sloppy"}}'
+  converges: true
+listings:
+  promises: '{{if eq .Settings.quorum "strict"}}quorum{{else}}eventual{{end}}'
+  ordered: true
+ttl-granularity: 100ms
+image: cartwheel-store:${STORE_TAG:-search}
+binary: ../../../bin/tools/client
+program: client
+entrypoint: [client, start, "{{.Node}}"]
 command:
-  - --id={{.Node}}
   - --data=/data
-  - --members={{list "NODE=ADDRESS:7070"}}
+  - --advertise={{.Address}}:7070
+  - '{{if .Joining}}--join={{peers "ADDRESS:7070"}}{{else}}--members={{list "NODE=ADDRESS:7070"}}{{end}}'
+  - --partitions=32
   - --memtable-bytes=1048576
   - --tombstone-interval=2s
   - --tombstone-grace=5s
 nodes: 5
+least: 4 # a lost node is removed before its successor joins, and three replicas must remain
 port: 7070
 data: /data
 client: ../../../bin/tools/client
 value-limit: 64KB
+tombstones: 5s
+quiescent: client quiescent
+hooks:
+  scrub:
+    run: client scrub
+    prints: checked the hash trees
+membership:
+  members: client members
+  settled: client settled
+  join: client join {{.Node}} {{.First}}:7070
+  leave: client leave
+  remove: client remove {{.Node}}
+events:
+  peer down: peer went down
+  repair: repaired differences
+  layout change: completed a step of a layout change
+  cleanup: dropped records that other nodes own
+  tombstone collection: collected tombstones
+settings:
+  quorum: [sloppy, strict]
+meanings:
+  quorum: whether fallback nodes count towards R and W
+vary:
+  quorum: [sloppy, strict]

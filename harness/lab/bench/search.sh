@@ -44,7 +44,7 @@ hunt syncthing "control" --target syncthing --set files=write
 hunt weaviate "1.35.2" --target weaviate
 if wanted cartwheel; then
 	use_image_flags
-	go build -o bin/tools/ ./harness/lab/bench/client
+	CGO_ENABLED=0 go build -o bin/tools/ ./harness/lab/bench/client
 	for id in ${MUTANTS:-$mutants control}; do
 		bin/cartwheel images --tag search --mutant "${id#control}" >/dev/null
 		hunt cartwheel "$id" --target harness/lab/bench/reference.yaml

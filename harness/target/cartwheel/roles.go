@@ -2,10 +2,9 @@ package cartwheel
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/role"
 	"cartwheel/store/client"
 )
 
@@ -22,22 +21,7 @@ func (t *Target) Find(ctx context.Context, c harness.Cluster, r harness.Role) ([
 	if err != nil {
 		return nil, err
 	}
-	var whom []harness.NodeID
-	switch r.Name {
-	case harness.Coordinator:
-		whom = owners[:min(1, len(owners))]
-	case harness.PreferenceList:
-		whom = owners
-	case harness.Replicas:
-		n := max(1, r.Count)
-		if n > len(owners) {
-			return nil, fmt.Errorf("%d replicas of %q: there are %d", n, r.Key, len(owners))
-		}
-		whom = owners[len(owners)-n:]
-	default:
-		return nil, fmt.Errorf("no role is called %q", r.Name)
-	}
-	return slices.Sorted(slices.Values(whom)), nil
+	return role.Among(owners, r)
 }
 
 // holder returns the node that holds the most hints, or none if there are no hints. Nodes that do

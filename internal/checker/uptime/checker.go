@@ -161,6 +161,7 @@ func (c *check) verify() harness.Finding {
 	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults", c.claim,
 		story.Count(len(owed), "request", "requests"), story.Count(underFaults, "period", "periods")),
 		doubts, map[string]float64{"owed": float64(len(owed))})
+	f.Unchecked = len(owed) == 0
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	switch {
 	case f.Verdict == harness.Invalid:

@@ -21,6 +21,9 @@ func requestsOf(h []harness.Op) (all []request) {
 		if p.Completion < 0 || h[p.Invoke].Process < 0 || h[p.Completion].GivenUp {
 			continue
 		}
+		if h[p.Invoke].Page != nil { // a scan may need every node, and the claim is about single keys
+			continue
+		}
 		done := &h[p.Completion]
 		mismatch := done.Kind == harness.Fail && done.Error == "" // see harness.ErrOtherValue
 		all = append(all, request{&h[p.Invoke], done, done.Kind == harness.OK || mismatch})

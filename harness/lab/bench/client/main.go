@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"cartwheel/store"
 	"cartwheel/store/client"
@@ -15,6 +16,8 @@ import (
 type operation struct {
 	F, Key, Value string
 	Context       []byte
+	TTL, Limit    int
+	After         store.Key
 }
 
 type sibling struct {
@@ -23,22 +26,33 @@ type sibling struct {
 }
 
 type answer struct {
-	Kind     string    `json:"kind"`
-	Error    string    `json:"error,omitempty"`
-	Siblings []sibling `json:"siblings,omitempty"`
-	Token    []byte    `json:"token,omitempty"`
+	Kind     string         `json:"kind"`
+	Error    string         `json:"error,omitempty"`
+	Siblings []sibling      `json:"siblings,omitempty"`
+	Token    []byte         `json:"token,omitempty"`
+	Keys     []store.Key    `json:"keys,omitempty"`
+	Next     store.Key      `json:"next,omitempty"`
+	Owners   []store.NodeID `json:"owners,omitempty"`
 }
 
 func main() {
-	err := serve(json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout))
-	if !errors.Is(err, io.EOF) {
+	var err error
+	if len(os.Args) > 1 {
+		err = command(os.Args[1], os.Args[2:])
+	} else {
+		err = serve(json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout))
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
 func serve(in *json.Decoder, out *json.Encoder) error {
-	var hello struct{ Address string }
+	var hello struct {
+		Address  string
+		Settings struct{ Quorum string }
+	}
 	if err := in.Decode(&hello); err != nil {
 		return err
 	}
@@ -46,28 +60,57 @@ func serve(in *json.Decoder, out *json.Encoder) error {
 	if err != nil {
 		return err
 	}
+	admin, err := client.DialAdmin(hello.Address, client.Options{})
+	if err != nil {
+		return errors.Join(err, c.Close())
+	}
+	n := node{c, admin, store.Sloppy}
+	if hello.Settings.Quorum == "strict" {
+		n.mode = store.Strict
+	}
 	err = out.Encode(map[string]any{
-		"protocol": 1, "can": []string{"get", "put", "delete"}, "contexts": true, "collects": true,
+		"protocol": 1, "contexts": true, "collects": true,
+		"can": []string{"get", "put", "delete", "get-local", "owners", "scan", "put-ttl"},
 	})
 	for err == nil {
 		var op operation
 		if err = in.Decode(&op); err == nil {
-			err = out.Encode(do(context.Background(), c, op))
+			err = out.Encode(n.do(context.Background(), op))
 		}
 	}
-	return errors.Join(err, c.Close())
+	return errors.Join(err, c.Close(), admin.Close())
 }
 
-func do(ctx context.Context, c *client.Client, op operation) answer {
+// A node holds the connections to one node.
+type node struct {
+	keys  *client.Client
+	admin *client.Admin
+	mode  store.Mode
+}
+
+func (n node) do(ctx context.Context, op operation) answer {
+	a := answer{Kind: "ok"}
+	write := store.WriteOptions{Mode: n.mode, TTL: time.Duration(op.TTL) * time.Second}
+	var own client.Copy
 	var res store.ReadResult
 	var err error
 	switch key := store.Key(op.Key); op.F {
 	case "get":
-		res, err = c.Get(ctx, key, store.ReadOptions{})
-	case "put":
-		_, err = c.Put(ctx, key, []byte(op.Value), op.Context, store.WriteOptions{})
+		res, err = n.keys.Get(ctx, key, store.ReadOptions{Mode: n.mode})
+	case "put", "put-ttl":
+		_, err = n.keys.Put(ctx, key, []byte(op.Value), op.Context, write)
 	case "delete":
-		_, err = c.Delete(ctx, key, op.Context, store.WriteOptions{})
+		_, err = n.keys.Delete(ctx, key, op.Context, write)
+	case "get-local":
+		own, err = n.admin.ReadReplica(ctx, key)
+		res.Siblings = own.Siblings
+	case "owners":
+		own, err = n.admin.ReadReplica(ctx, key)
+		a.Owners = own.Owners
+	case "scan":
+		var page store.KeyPage
+		page, err = n.keys.List(ctx, key, op.After, op.Limit)
+		a.Keys, a.Next = page.Keys, page.Next
 	default:
 		return answer{Kind: "fail", Error: "this client does no " + op.F}
 	}
@@ -76,7 +119,7 @@ func do(ctx context.Context, c *client.Client, op operation) answer {
 	} else if err != nil {
 		return answer{Kind: "info", Error: err.Error()}
 	}
-	a := answer{Kind: "ok", Token: res.Context}
+	a.Token = res.Context
 	for _, s := range res.Siblings {
 		if value := string(s.Value); s.Tombstone {
 			a.Siblings = append(a.Siblings, sibling{Tombstone: true})

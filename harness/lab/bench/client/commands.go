@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"cartwheel/store"
+	"cartwheel/store/client"
+)
+
+// command runs one of the commands of reference.yaml on the node of this container.
+func command(name string, args []string) (err error) {
+	if name == "start" {
+		return start(args)
+	}
+	address := "127.0.0.1:7070"
+	if name == "join" && len(args) == 2 { // only a member can change the members
+		address = args[1]
+	}
+	admin, err := client.DialAdmin(address, client.Options{})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, admin.Close()) }()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	view, err := admin.Members(ctx)
+	if err != nil {
+		return err
+	}
+	switch {
+	case name == "members":
+		for _, m := range view.Nodes {
+			if m.State != "removed by force" {
+				fmt.Println(m.ID)
+			}
+		}
+		return nil
+	case name == "quiescent":
+		status, err := admin.Status(ctx)
+		if err == nil && !status.Settled {
+			err = fmt.Errorf("%d hints wait, or replicas have not been compared", status.Hints)
+		}
+		return err
+	case name == "scrub":
+		if _, err := admin.Trees(ctx, true); err != nil {
+			return err
+		}
+		fmt.Println("checked the hash trees")
+		return nil
+	case name == "settled":
+		moves, err := admin.Transfers(ctx)
+		if err == nil && (len(view.Live) != 1 || moves.Held > 0) {
+			err = errors.New("data is moving")
+		}
+		return err
+	case name == "join" && len(args) == 2:
+		id, err := idOf(args[0])
+		if err != nil {
+			return err
+		}
+		return commit(ctx, admin, client.Wish{Kind: client.WishJoin, Node: store.NodeID(id)})
+	case name == "leave":
+		for _, m := range view.Nodes {
+			if m.ID == view.Node && m.State != "leaving" {
+				return commit(ctx, admin, client.Wish{Kind: client.WishLeave, Node: m.ID})
+			}
+		}
+		return nil
+	case name == "remove" && len(args) == 1:
+		for _, m := range view.Nodes {
+			if strings.HasPrefix(string(m.ID)+".", args[0]+".") && m.State != "removed by force" {
+				return commit(ctx, admin, client.Wish{Kind: client.WishForceRemove, Node: m.ID})
+			}
+		}
+		return nil
+	}
+	return fmt.Errorf("unknown command %s %q", name, args)
+}
+
+// commit makes one change of members, in place of any that an earlier attempt has staged.
+func commit(ctx context.Context, admin *client.Admin, change client.Wish) error {
+	plan, err := admin.Plan(ctx)
+	if err == nil && len(plan.Wishes) > 0 || errors.Is(err, store.ErrInvalid) {
+		_, err = admin.Abort(ctx, plan.Number)
+	}
+	if err == nil {
+		plan, err = admin.Stage(ctx, change)
+	}
+	if err == nil {
+		_, err = admin.Commit(ctx, plan.Number)
+	}
+	return err
+}
+
+// start becomes the store. The arguments are the node's name and the store's flags.
+func start(args []string) (err error) {
+	if len(args) == 0 {
+		return errors.New("start needs the name of the node")
+	}
+	id := args[0]
+	if slices.ContainsFunc(args, func(a string) bool { return strings.HasPrefix(a, "--join=") }) {
+		if id, err = idOf(id); err != nil {
+			return err
+		}
+	}
+	return syscall.Exec("/cartwheeld", append([]string{"cartwheeld", "--id=" + id}, args[1:]...),
+		os.Environ())
+}
+
+// idOf returns the ID of a node that joins. The store never accepts an ID twice, so each new disk
+// gets another. It is kept as the name of a directory, which disk faults do not damage.
+func idOf(name string) (string, error) {
+	if found, _ := filepath.Glob("/data/" + name + ".*"); len(found) > 0 {
+		return filepath.Base(found[0]), nil
+	}
+	id := name + "." + strings.ToLower(rand.Text()[:6])
+	data, err := os.Open("/data")
+	if err != nil {
+		return "", err
+	}
+	return id, errors.Join(os.Mkdir("/data/"+id, 0o755), data.Sync(), data.Close())
+}
