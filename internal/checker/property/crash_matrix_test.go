@@ -76,10 +76,7 @@ func TestCrashColumnsOfTheMatrix(t *testing.T) {
 				w.Generator = func(s harness.Setup) harness.Generator {
 					return generator.Limit(300, endless(s))
 				}
-				described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-					func(_ context.Context, h target.Hello) (harness.Client, error) {
-						return directClient{store: store, node: h.Node}, nil
-					})}
+				described := target.Store{Name: "fake", Protocol: store.direct(terms)}
 				nodes := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "a:2", "n3": "a:3"})
 				res, err := runner.Run(t.Context(), runner.Options{
 					Seed: 7, Workload: w, Concurrency: 3, Rate: 5000, Time: time.Hour,

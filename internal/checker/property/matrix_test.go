@@ -1,15 +1,13 @@
 package property_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge/bridgetest"
@@ -17,7 +15,6 @@ import (
 	"cartwheel/harness/generator"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/isolation"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload/txn"
 	"cartwheel/workloads/kv"
@@ -167,52 +164,51 @@ func TestAModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 	}
 }
 
-// Each cell is a complete run, and most use the client protocol. The load is limited by operations
-// and not by time, so a slow machine changes no verdict.
+// Each cell is a complete run. Client processes cost ten times as much as the rest of it, so only
+// the columns that exercise the protocol have them. With -short none does, and each row runs the
+// correct store and a quarter of the defects.
 func TestDefectMatrix(t *testing.T) {
-	relay := bridgetest.Build(t, "testdata/relay/main.go")
-	var cells errgroup.Group
-	cells.SetLimit(8) // a run mostly waits
-	for _, row := range rows() {
+	var relay string
+	if !testing.Short() {
+		relay = bridgetest.Build(t, "testdata/relay/main.go")
+	}
+	for n, row := range rows() {
 		for i, d := range defects {
-			if row[2+i] == "-" {
+			if row[2+i] == "-" || testing.Short() && d != none && (n+i)%4 != 0 {
 				continue
 			}
-			cells.Go(func() error {
-				t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], d), func(t *testing.T) {
-					store, terms := storeFor(row[0], harness.Promise(row[1]))
-					store.defect = d
-					checkCell(t, runCell(t, relay, store, terms), d, marks[row[2+i]])
+			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], d), func(t *testing.T) {
+				t.Parallel()
+				store, terms := storeFor(row[0], harness.Promise(row[1]))
+				store.defect = d
+				if relay != "" && (d == none || d == hidesSuccess) {
+					program := target.Program([]string{relay, store.serve(t)}, "")
+					checkCell(t, runCell(t, program, store, terms), d, marks[row[2+i]])
+					return
+				}
+				synctest.Test(t, func(t *testing.T) {
+					checkCell(t, runCell(t, store.direct(terms), store, terms), d, marks[row[2+i]])
 				})
-				return nil
 			})
 		}
 	}
-	_ = cells.Wait()
 }
 
-func runCell(t *testing.T, relay string, store *fakeStore, terms harness.Terms) harness.Result {
+// runCell limits the load by operations and not by time, so a slow machine changes no verdict.
+func runCell(t *testing.T, p target.Protocol, store *fakeStore, terms harness.Terms) harness.Result {
 	w, err := kv.New(store.workload, terms)
 	if err != nil {
 		t.Fatal(err)
 	}
 	endless := w.Generator
 	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(300, endless(s)) }
-	address := store.serve(t)
-	described := target.Store{Name: "fake", Protocol: target.Program([]string{relay, address}, "")}
-	if slices.Contains(isolation.Models(), terms.Promise) &&
-		store.defect != none && store.defect != hidesSuccess {
-		// Skip the client process, which is slow. These defects do not exercise the protocol.
-		described.Protocol = target.Clients(terms.Abilities,
-			func(_ context.Context, h target.Hello) (harness.Client, error) {
-				return directClient{store: store, node: h.Node}, nil
-			})
-	}
+	described := target.Store{Name: "fake", Protocol: p}
+	const unused = "127.0.0.1:9"
 	res, err := runner.Run(t.Context(), runner.Options{
 		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
 		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
 		Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
-		Cluster: fixed.New(map[harness.NodeID]string{"n1": address, "n2": address, "n3": address}),
+		Cluster: fixed.New(map[harness.NodeID]string{"n1": unused, "n2": unused, "n3": unused}),
 	})
 	if err != nil {
 		t.Fatal(err)

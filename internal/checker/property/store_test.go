@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/target"
 )
 
 // A defect is the one thing that is wrong with a fakeStore.
@@ -219,6 +220,14 @@ func (s *fakeStore) converse(conn net.Conn) {
 			Result   json.RawMessage   `json:"result,omitempty"`
 		}{done.Kind, done.Error, r.Siblings, r.Token, r.Write, r.Result})
 	}
+}
+
+// direct returns the protocol of a [directClient].
+func (s *fakeStore) direct(terms harness.Terms) target.Protocol {
+	return target.Clients(terms.Abilities,
+		func(_ context.Context, h target.Hello) (harness.Client, error) {
+			return directClient{store: s, node: h.Node}, nil
+		})
 }
 
 // A directClient calls a node of a fakeStore in the same process, for runs on virtual time.
