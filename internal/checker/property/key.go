@@ -78,7 +78,9 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 		if o.outcome == harness.OK {
 			o.end = o.done.Time
 		}
-		if err := o.decode(t); err != nil {
+		if err := o.decode(t); err != nil && o.inv.F == harness.GetLocal {
+			o.outcome = harness.Fail // a node may store its copy in a format of its own
+		} else if err != nil {
 			return nil, err
 		}
 		k := keys[o.inv.Key]
