@@ -5,13 +5,14 @@
 
 # Packages whose tests do whole runs and commands, or compile the Kubernetes client.
 commands="./harness/cmd/cartwheel ./harness/cluster/k8s/..."
-long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest $commands"
+long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest
+	./internal/checker/property $commands"
 # Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
 # no goroutine, and whole simulated runs, whose parts are tested with it (store/node,
 # harness/cluster/sim, harness/runner, and "make test-ties").
 no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./store/crdt
 	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
-	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... ./internal/checker/property $long"
+	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... $long"
 # Packages that "make test" leaves to "make test-race".
 slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.

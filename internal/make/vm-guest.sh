@@ -22,7 +22,12 @@ run_test() {
 	cart) cartwheel test --seed 1 --rate 10 --workload cart --nemesis partition ;;
 	compose)
 		cartwheel init store &&
-			run --target store/cartwheel.yaml --workload unique --concurrency 3 --nemesis power=all
+			run --target store/cartwheel.yaml --workload unique --concurrency 3 --nemesis power=all \
+				--settle 20s
+		;;
+	torn) # this seed tears a write
+		run --target etcd --nemesis power=all --seed 4 --time 60s --fault-time 1s --gap-time 5s &&
+			grep -rhoE 'kept [0-9]+ of [0-9]+ bytes' --include=verdict.json results
 		;;
 	membership*) run --target etcd --nemesis "$1" --time 40s ;;
 	*) run --target etcd --nemesis "$1" ;;
@@ -30,7 +35,7 @@ run_test() {
 }
 
 tests=$(cat /mnt/tests) passed=0 failed=0
-for name in ${tests:-doctor cart compose packet pause kill clock power crash=call crash=function \
+for name in ${tests:-doctor cart compose packet pause kill clock power torn crash=call crash=function \
 	stall disk=slow disk=full disk=rotten operator membership=join}; do
 	began=$SECONDS status=0
 	run_test "$name" || status=$?
