@@ -30,6 +30,7 @@ type Cluster struct {
 	kernel     func() kernel // detects the kernel's features on the first call
 	loop       loopDisks
 	clocks     clocks
+	tries      inject.Tries
 
 	opts  Options
 	nodes []harness.NodeID

@@ -19,7 +19,6 @@ const traceRemedy = "use an amd64 or arm64 engine on Linux 5.3 or later that gra
 // tracers are the sidecars that trace the nodes of a cluster. Each starts when it is first used.
 type tracers struct {
 	image func() string
-	tries inject.Tries
 
 	mu    sync.Mutex // guards the fields below
 	of    map[harness.NodeID]*inject.Tracer
@@ -133,12 +132,15 @@ func (c *Cluster) Aim(ctx context.Context, n harness.NodeID, at harness.Point) e
 	}
 	if err == nil && !(at.Starting && c.clocks.skewed(n)) {
 		_, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{
-			Op: tracer.Aim, Point: at, Skip: r.tracers.tries.Skip(at.Seed),
+			Op: tracer.Aim, Point: at, Skip: c.tries.Skip(at.Seed),
 		})
 		r.tracers.note(n, new(harness.Sighting))
 	}
 	return wrap(err, "aim at %s", n)
 }
+
+// TriedBefore sets how often earlier clusters have tried each point, by its name.
+func (c *Cluster) TriedBefore(counts map[string]int) { c.tries.Set(counts) }
 
 // note replaces the last sighting of a node, and returns the previous one. nil means no aim.
 func (all *tracers) note(n harness.NodeID, s *harness.Sighting) (last *harness.Sighting) {
@@ -174,7 +176,7 @@ func (c *Cluster) Release(ctx context.Context, n harness.NodeID) error {
 		return nil
 	}
 	if last.Reached != nil {
-		r.tracers.tries.Note(*last.Reached)
+		c.tries.Note(*last.Reached)
 	}
 	_, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: tracer.Release})
 	return wrap(err, "release %s", n)

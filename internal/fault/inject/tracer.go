@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -60,6 +61,13 @@ func (d *dialogue) exchangeJSON(ctx context.Context, q, reply any) error {
 type Tries struct {
 	mu     sync.Mutex
 	counts map[string]int
+}
+
+// Set replaces the counts, which are by the points' names.
+func (t *Tries) Set(counts map[string]int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.counts = maps.Clone(counts)
 }
 
 // Note adds the point at which a thread was held.
