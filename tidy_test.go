@@ -353,9 +353,12 @@ var layers = map[string][]string{
 	},
 
 	"internal/fault/restart": {},
-	"nemesis":                {"harness", "internal/fault/restart", "nemesis/grudge", "nemesis/schedule"},
-	"nemesis/grudge":         {"harness"},
-	"nemesis/schedule":       {"harness", "nemesis/grudge"},
+	"nemesis": {
+		"harness", "internal/fault/restart", "internal/fault/tracer", "nemesis/grudge",
+		"nemesis/schedule",
+	},
+	"nemesis/grudge":   {"harness"},
+	"nemesis/schedule": {"harness", "nemesis/grudge"},
 
 	"docker": {},
 

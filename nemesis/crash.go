@@ -44,6 +44,7 @@ var crashes = Kind{
 		described("all, at the same call", all.fault("all", atCall)),
 		optIn("one loses power at a call", one.fault("power", atCallTearing)),
 		optIn("all lose power at the same call", all.fault("power-all", atCallTearing)),
+		optIn("all, after they rename, truncate or remove a file", all.fault("cleanup", afterCleanup)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Crash{Names: names, Timing: t}
@@ -66,6 +67,10 @@ func atCall(r *rand.Rand, f *harness.Fault) {
 	if r.IntN(3) == 0 {
 		f.Point.Hold = duration(r, holdMin, holdMax)
 	}
+}
+
+func afterCleanup(r *rand.Rand, f *harness.Fault) {
+	f.Point = &harness.Point{Call: harness.AnyPoint, After: true, Seed: r.Uint32()}
 }
 
 func atCallTearing(r *rand.Rand, f *harness.Fault) {

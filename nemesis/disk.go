@@ -205,6 +205,10 @@ func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	return *e.Evidence, errors.Join(errs...)
 }
 
+// roomTime is how long a third-party store runs on a disk that has room again, before it restarts.
+// What it appends after a write that was cut short must then be readable.
+const roomTime = 1500 * time.Millisecond
+
 // Heal verifies that the fault has affected disk operations, heals it, and verifies that it affects
 // no more. A store may have abandoned a failed disk, so its process is shut down gracefully and
 // restarted once no other fault holds the node.
@@ -239,6 +243,11 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	var errs []error
 	for _, n := range f.Nodes {
 		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
+		if err == nil && f.Disk.Full && has[ThirdPartyDisks](c) {
+			reg.release()
+			wait(ctx, roomTime)
+			_ = reg.acquire(context.WithoutCancel(ctx)) // fails only if its context ends
+		}
 		reg.endExits(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
 			err = reg.retryStart(ctx, func() error { return d.renew(ctx, killer, n) })

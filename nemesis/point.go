@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/fault/tracer"
 )
 
 const (
@@ -19,6 +20,14 @@ const (
 	// followLimit is how long the other nodes have to come to the point of the first.
 	followLimit = 400 * time.Millisecond
 )
+
+// extraTime returns how much longer a node may take to come to a point that is rare.
+func extraTime(p harness.Point) time.Duration {
+	if tracer.IsCleanup(p) && !p.Starting {
+		return tracer.CleanupPatience
+	}
+	return 0
+}
 
 // aiming holds threads for one fault, and records that.
 type aiming struct {
@@ -43,7 +52,7 @@ func (a aiming) holdAll(ctx context.Context, nodes []harness.NodeID, p harness.P
 			}
 			if err == nil && choosing.Err() != nil && ctx.Err() == nil && a.restart == nil &&
 				(s.Reached == nil || s.Reached.String() != a.Reached.String()) {
-				brief, cancel := context.WithTimeout(ctx, followLimit)
+				brief, cancel := context.WithTimeout(ctx, followLimit+extraTime(*a.Reached))
 				defer cancel()
 				passed := s.Passed
 				s, err = a.hold(brief, n, *a.Reached)
@@ -73,7 +82,7 @@ func (a aiming) holdAll(ctx context.Context, nodes []harness.NodeID, p harness.P
 // The end of ctx only ends the wait.
 func (a aiming) hold(ctx context.Context, n harness.NodeID, p harness.Point,
 ) (s harness.Sighting, err error) {
-	calls, limit := context.WithoutCancel(ctx), reachLimit
+	calls, limit := context.WithoutCancel(ctx), reachLimit+extraTime(p)
 	if a.restart != nil {
 		err, limit = a.restart.Kill(ctx, n), startLimit
 	}
@@ -101,7 +110,7 @@ func (a aiming) hold(ctx context.Context, n harness.NodeID, p harness.Point,
 			return s, err
 		}
 		if len(s.Passed) > 0 {
-			deadline = min(deadline, a.now()+reachLimit)
+			deadline = min(deadline, a.now()+reachLimit+extraTime(p))
 		}
 	}
 }

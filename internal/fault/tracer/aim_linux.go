@@ -124,7 +124,7 @@ func (s *server) enter(t *thread, c fileCall, onFile bool) bool {
 	case a.countdown > 0:
 		a.countdown--
 		return false
-	case !onFile || !c.data || c.class == callRead:
+	case !onFile || !c.data || c.class == callRead || c.class == callAllocate:
 		return false
 	default:
 		p := a.Point
@@ -157,8 +157,11 @@ func (a *aim) pass(t *thread, p harness.Point) bool {
 	if a.firstCall.IsZero() {
 		a.firstCall = time.Now()
 	}
-	wanted := a.Point.Call == harness.AnyPoint &&
-		(!slices.Contains(a.Skip, name) || time.Since(a.firstCall) > Patience)
+	preferred, patience := !slices.Contains(a.Skip, name), Patience
+	if a.Point.After {
+		preferred, patience = preferred && p.After && IsCleanup(p), CleanupPatience
+	}
+	wanted := a.Point.Call == harness.AnyPoint && (preferred || time.Since(a.firstCall) > patience)
 	return (wanted || name == a.Point.String()) && a.hold(t, p)
 }
 

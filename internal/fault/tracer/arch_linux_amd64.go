@@ -36,3 +36,8 @@ func skipCall(tid int) error {
 func failCall(tid int, errno unix.Errno) error {
 	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Rax = -uint64(errno) })
 }
+
+// setCount sets the third argument of a thread's call.
+func setCount(tid int, count uint64) error {
+	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Rdx = count })
+}

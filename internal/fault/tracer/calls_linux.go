@@ -4,6 +4,7 @@ package tracer
 
 import (
 	"bytes"
+	"encoding/binary"
 	"os"
 	"path"
 	"strconv"
@@ -17,8 +18,9 @@ import (
 
 // Classes of calls besides those of [harness.Point].
 const (
-	callRead = "read"
-	callOpen = "open" // creates, truncates, or does neither
+	callRead     = "read"
+	callAllocate = "allocate"
+	callOpen     = "open" // creates, truncates, or does neither
 )
 
 // A callKind says what a system call does, and how its arguments name the file.
@@ -33,39 +35,47 @@ type callKind struct {
 type naming int
 
 const (
-	byDescriptor naming = iota // the first argument
-	byPath                     // the first argument
-	byPathAt                   // a directory's descriptor, then a path
-	byAddress                  // of a mapping
+	byDescriptor      naming = iota // the first argument
+	byThirdDescriptor               // the third argument
+	byControlBlock                  // of asynchronous I/O
+	byPath                          // the first argument
+	byPathAt                        // a directory's descriptor, then a path
+	byAddress                       // of a mapping
 )
 
 // calls are the system calls that all architectures have. See also oldCalls.
 var calls = map[uint64]callKind{
-	unix.SYS_READ:      {callRead, byDescriptor, true},
-	unix.SYS_READV:     {callRead, byDescriptor, true},
-	unix.SYS_PREAD64:   {callRead, byDescriptor, false},
-	unix.SYS_PREADV:    {callRead, byDescriptor, false},
-	unix.SYS_PREADV2:   {callRead, byDescriptor, false},
-	unix.SYS_WRITE:     {harness.CallWrite, byDescriptor, true},
-	unix.SYS_WRITEV:    {harness.CallWrite, byDescriptor, true},
-	unix.SYS_PWRITE64:  {harness.CallWrite, byDescriptor, false},
-	unix.SYS_PWRITEV:   {harness.CallWrite, byDescriptor, false},
-	unix.SYS_PWRITEV2:  {harness.CallWrite, byDescriptor, false},
-	unix.SYS_FSYNC:     {harness.CallSync, byDescriptor, false},
-	unix.SYS_FDATASYNC: {harness.CallSync, byDescriptor, false},
-	unix.SYS_MSYNC:     {harness.CallSync, byAddress, false},
-	unix.SYS_FTRUNCATE: {harness.CallTruncate, byDescriptor, false},
-	unix.SYS_TRUNCATE:  {harness.CallTruncate, byPath, false},
-	unix.SYS_RENAMEAT:  {harness.CallRename, byPathAt, false},
-	unix.SYS_RENAMEAT2: {harness.CallRename, byPathAt, false},
-	unix.SYS_UNLINKAT:  {harness.CallUnlink, byPathAt, false},
-	unix.SYS_MKDIRAT:   {harness.CallCreate, byPathAt, false},
-	unix.SYS_OPENAT:    {callOpen, byPathAt, false},
+	unix.SYS_READ:            {callRead, byDescriptor, true},
+	unix.SYS_READV:           {callRead, byDescriptor, true},
+	unix.SYS_PREAD64:         {callRead, byDescriptor, false},
+	unix.SYS_PREADV:          {callRead, byDescriptor, false},
+	unix.SYS_PREADV2:         {callRead, byDescriptor, false},
+	unix.SYS_WRITE:           {harness.CallWrite, byDescriptor, true},
+	unix.SYS_WRITEV:          {harness.CallWrite, byDescriptor, true},
+	unix.SYS_PWRITE64:        {harness.CallWrite, byDescriptor, false},
+	unix.SYS_PWRITEV:         {harness.CallWrite, byDescriptor, false},
+	unix.SYS_PWRITEV2:        {harness.CallWrite, byDescriptor, false},
+	unix.SYS_SENDFILE:        {harness.CallWrite, byDescriptor, true},
+	unix.SYS_SPLICE:          {harness.CallWrite, byThirdDescriptor, true},
+	unix.SYS_COPY_FILE_RANGE: {harness.CallWrite, byThirdDescriptor, true},
+	unix.SYS_IO_SUBMIT:       {harness.CallWrite, byControlBlock, false},
+	unix.SYS_FALLOCATE:       {callAllocate, byDescriptor, false},
+	unix.SYS_FSYNC:           {harness.CallSync, byDescriptor, false},
+	unix.SYS_FDATASYNC:       {harness.CallSync, byDescriptor, false},
+	unix.SYS_MSYNC:           {harness.CallSync, byAddress, false},
+	unix.SYS_FTRUNCATE:       {harness.CallTruncate, byDescriptor, false},
+	unix.SYS_TRUNCATE:        {harness.CallTruncate, byPath, false},
+	unix.SYS_RENAMEAT:        {harness.CallRename, byPathAt, false},
+	unix.SYS_RENAMEAT2:       {harness.CallRename, byPathAt, false},
+	unix.SYS_UNLINKAT:        {harness.CallUnlink, byPathAt, false},
+	unix.SYS_MKDIRAT:         {harness.CallCreate, byPathAt, false},
+	unix.SYS_OPENAT:          {callOpen, byPathAt, false},
 }
 
 // A fileCall is a system call on a file.
 type fileCall struct {
 	callKind
+	syscallInfo
 	file string // relative to the data directory, if data is set
 	data bool
 }
@@ -77,6 +87,7 @@ func decode(tid int, info syscallInfo, dir string) (c fileCall, ok bool) {
 			return c, false
 		}
 	}
+	c.syscallInfo = info
 	flags := info.args[1]
 	if c.names == byPathAt {
 		flags = info.args[2]
@@ -88,6 +99,10 @@ func decode(tid int, info syscallInfo, dir string) (c fileCall, ok bool) {
 	switch c.names {
 	case byDescriptor:
 		file = resolve(tid, int32(info.args[0]), "")
+	case byThirdDescriptor:
+		file = resolve(tid, int32(info.args[2]), "")
+	case byControlBlock:
+		c.class, file = submitted(tid, info.args[2], info.args[1])
 	case byPath:
 		file = resolve(tid, unix.AT_FDCWD, stringAt(tid, info.args[0]))
 	case byPathAt:
@@ -104,20 +119,72 @@ func decode(tid int, info syscallInfo, dir string) (c fileCall, ok bool) {
 		}
 	}
 	c.file, c.data = below(dir, file)
+	if !c.data && onDisk(file) {
+		c.file, c.data = below(withoutLinks(tid, dir), file)
+	}
 	return c, c.data || onDisk(file)
+}
+
+// submitted returns the first write or sync of a file among the control blocks of io_submit(2).
+// Their layout is struct iocb in linux/aio_abi.h.
+func submitted(tid int, pointers, count uint64) (class, file string) {
+	const blocksMax, commandOffset = 128, 16
+	for i := range min(count, blocksMax) {
+		word := wordAt(tid, wordAt(tid, pointers+8*i)+commandOffset)
+		switch uint16(word) {
+		case 1, 8: // IOCB_CMD_PWRITE, IOCB_CMD_PWRITEV
+			class = harness.CallWrite
+		case 2, 3: // IOCB_CMD_FSYNC, IOCB_CMD_FDSYNC
+			class = harness.CallSync
+		default:
+			continue
+		}
+		if file := resolve(tid, int32(word>>32), ""); onDisk(file) {
+			return class, file
+		}
+	}
+	return "", ""
 }
 
 // resolve returns the path in a thread's file system of a name that is relative to a descriptor.
 func resolve(tid int, fd int32, name string) string {
 	if path.IsAbs(name) {
-		return path.Clean(name)
+		dir, base := path.Split(name)
+		return path.Join(withoutLinks(tid, dir), base)
 	}
 	link := "cwd"
 	if fd != unix.AT_FDCWD {
 		link = "fd/" + strconv.Itoa(int(fd))
 	}
 	base, _ := os.Readlink(procfs.File(tid, link)) // the call itself fails with a bad descriptor
-	return path.Join(base, name)
+	if name == "" || !path.IsAbs(base) {
+		return base
+	}
+	return resolve(tid, fd, base+"/"+name)
+}
+
+// withoutLinks resolves the symbolic links in the path of a directory in a thread's file system.
+// It returns the path unchanged if it does not exist, and before Linux 5.6.
+func withoutLinks(tid int, dir string) string {
+	const flags = unix.O_PATH | unix.O_CLOEXEC
+	root, err := unix.Open(procfs.File(tid, "root"), flags, 0)
+	if err != nil {
+		return dir
+	}
+	defer func() { _ = unix.Close(root) }()
+	fd, err := unix.Openat2(root, dir, &unix.OpenHow{Flags: flags, Resolve: unix.RESOLVE_IN_ROOT})
+	if err != nil {
+		return dir
+	}
+	defer func() { _ = unix.Close(fd) }()
+	return resolve(os.Getpid(), int32(fd), "")
+}
+
+// wordAt reads eight bytes from a thread's memory. It returns 0 for a bad address.
+func wordAt(tid int, address uint64) uint64 {
+	var word [8]byte
+	_, _ = unix.PtracePeekData(tid, uintptr(address), word[:])
+	return binary.LittleEndian.Uint64(word[:])
 }
 
 // stringAt reads a path from a thread's memory.
@@ -150,6 +217,9 @@ func (s *server) atCall(t *thread) {
 		if t.fails != 0 {
 			_ = failCall(t.id, t.fails) // fails only if the thread has been killed
 			t.fails = 0
+		} else if t.count != 0 {
+			_ = setCount(t.id, t.count) // the same
+			t.count = 0
 		} else if -info.number == uint64(unix.EINTR) && procfs.RestartCall(t.id) {
 			_ = unix.PtraceInterrupt(t.id) // the same
 		} else if made != nil && int64(info.number) >= 0 && s.leave(t, *made) {
@@ -157,34 +227,4 @@ func (s *server) atCall(t *thread) {
 		}
 	}
 	s.resume(t, 0)
-}
-
-// disturb applies the disk fault to a call, and reports whether it has taken the thread over.
-// A failed sync leaves the data in the page cache, as with a real disk. Reads fail even if the page
-// cache has the data.
-func (s *server) disturb(t *thread, c fileCall) bool {
-	writes := c.class == harness.CallWrite || c.class == harness.CallSync
-	var errno unix.Errno
-	switch f := s.disk; {
-	case c.plain && !c.data:
-		return false
-	case writes && f.ReadOnly:
-		errno = unix.EROFS
-	case writes && f.Full:
-		errno = unix.ENOSPC
-	case writes && s.rand.Float64() < f.WriteErrors,
-		c.class == callRead && s.rand.Float64() < f.ReadErrors:
-		errno = unix.EIO
-	case !writes || f.Slow <= 0:
-		return false
-	}
-	if errno == 0 || skipCall(t.id) == nil {
-		s.hits, t.fails = s.hits+1, errno
-	}
-	if writes && s.disk.Slow > 0 {
-		t.delayed = time.Now().Add(s.disk.Slow)
-	} else {
-		s.resume(t, 0)
-	}
-	return true
 }

@@ -45,6 +45,19 @@ type Reply struct {
 const (
 	// Patience is how long after a node's first call on a data file Request.Skip applies.
 	Patience = 700 * time.Millisecond
+	// CleanupPatience replaces it for [harness.AnyPoint] with After set, which also passes over all
+	// points but those after a cleanup.
+	CleanupPatience = 8 * time.Second
 	// AimLimit is how long breakpoints stay if no thread reaches one.
 	AimLimit = 10 * time.Second
 )
+
+// IsCleanup reports whether a point is at a call that discards or replaces a file's contents. A
+// store makes those only every few seconds, as it takes a snapshot or compacts its files.
+func IsCleanup(p harness.Point) bool {
+	switch p.Call {
+	case harness.CallRename, harness.CallTruncate, harness.CallUnlink:
+		return true
+	}
+	return p.Call == harness.AnyPoint && p.After
+}

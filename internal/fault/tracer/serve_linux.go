@@ -59,6 +59,7 @@ type server struct {
 	threads map[int]*thread // by id
 	dir     string
 	disk    harness.DiskFault
+	full    fullDisk
 	holding bool // see HoldSyncs
 	hits    uint64
 	aim     *aim     // nil if there is none
@@ -127,7 +128,7 @@ func (s *server) answer(q Request) (r Reply) {
 	var err error
 	switch q.Op {
 	case Disturb:
-		s.dir, s.disk = q.Dir, q.Disk
+		s.dir, s.disk, s.full = q.Dir, q.Disk, fullDisk{}
 		if err = s.attach(q.root()); err != nil {
 			s.disk = harness.DiskFault{}
 		}

@@ -45,6 +45,10 @@ func runStore(dir string) {
 	fmt.Println("ready")
 	var busy sync.WaitGroup
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		if fileCalls[lines.Text()] != nil {
+			fmt.Println(callOnLog(lines.Text(), dir))
+			continue
+		}
 		switch lines.Text() {
 		case "save":
 			busy.Go(func() { fmt.Println(save(dir)) })

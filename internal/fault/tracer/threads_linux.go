@@ -27,8 +27,9 @@ type thread struct {
 	// The error of its skipped call. It is set when the call returns, because a container's seccomp
 	// filter refuses a skipped call with an error of its own.
 	fails   unix.Errno
-	unclear bool // it may have reached a breakpoint that was removed since
-	leaving bool // it has to be interrupted once more before it is detached
+	count   uint64 // of a write that was cut short; the program expects it back in its register
+	unclear bool   // it may have reached a breakpoint that was removed since
+	leaving bool   // it has to be interrupted once more before it is detached
 }
 
 // root returns the node's first process, or 0 if the node is dead.
@@ -206,8 +207,8 @@ func (s *server) prepareDetach() {
 		}
 	}
 	s.reapWhile(func(t *thread) bool {
-		if !t.leaving {
-			return false
+		if !t.leaving || t.count != 0 {
+			return t.count != 0
 		}
 		state := procfs.Status(t.id, "State")
 		return strings.HasPrefix(state, "R") || strings.HasPrefix(state, "t")
@@ -247,7 +248,7 @@ func (s *server) created(t *thread, event int) {
 // resume lets a thread go on with a signal, or with none. It will stop at system calls only if a
 // fault needs that.
 func (s *server) resume(t *thread, sig unix.Signal) {
-	if s.disturbs() || s.aim.watchesCalls() || t.fails != 0 {
+	if s.disturbs() || s.aim.watchesCalls() || t.fails != 0 || t.count != 0 {
 		_ = unix.PtraceSyscall(t.id, int(sig)) // fails only if the thread has been killed
 	} else {
 		_ = unix.PtraceCont(t.id, int(sig))

@@ -1,0 +1,64 @@
+package endtoend
+
+import "testing"
+
+// loggingStore appends lines to a log, and may replace it by a snapshot every three seconds. Its
+// data directory is behind a symbolic link.
+const loggingStore = `services:
+  kv:
+    image: ${STAND_IN}
+    ports: ["8000"]
+    volumes: [/data]
+    environment: {ENGINE: lazy, MODE: "${MODE}"}
+    command:
+      - python3
+      - -c
+      - |
+        import json, os, runpy, threading, time
+        store = runpy.run_path("/bin/store")["Handler"].serve.__globals__
+        values, mode = store["values"], os.environ["MODE"]
+        if not os.path.exists("/link"): os.symlink("/data", "/link")
+        if os.path.exists("/link/snapshot"): values.update(json.load(open("/link/snapshot")))
+        log = open("/link/log", "ab+", 0)
+        for line in open("/link/log"):
+            try: values.update([json.loads(line)])
+            except ValueError: break
+        def save(k, v):
+            line, end = json.dumps([k, v]).encode() + b"\n", log.seek(0, 2)
+            if log.write(line) < len(line):
+                if mode != "keeps-partial-record": log.truncate(end)
+                raise OSError("short write")
+        def snapshots():
+            while "snapshot" in mode:
+                time.sleep(3)
+                with store["lock"]:
+                    with open("/link/new", "w") as f: json.dump(values, f)
+                    if mode == "empties-before-snapshot": log.truncate(0)
+                    os.rename("/link/new", "/link/snapshot")
+                    log.truncate(0)
+        store["save"] = save
+        threading.Thread(target=snapshots, daemon=True).start()
+        store["server"].serve_forever()
+`
+
+func TestFullDisksAndCleanupPointsTellFaultyLogsFromCorrectOnes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the tracer's own tests cover these faults")
+	}
+	for _, c := range []struct {
+		mode, nemesis string
+		code          int
+		phrase        string
+	}{
+		{"log", "disk=full", valid, ""},
+		{"keeps-partial-record", "disk=full", invalid, "lost"},
+		{"snapshot", "crash=cleanup", valid, ""},
+		{"empties-before-snapshot", "crash=cleanup", invalid, "after truncating log"},
+	} {
+		t.Run(c.mode, func(t *testing.T) {
+			p := newProject(t, map[string]string{"compose.yaml": loggingStore})
+			p.env = append(p.env, "MODE="+c.mode)
+			p.expect(c.code, testPoints+" --time 15s --settle 10s --nemesis "+c.nemesis, c.phrase)
+		})
+	}
+}
