@@ -318,8 +318,12 @@ var layers = map[string][]string{
 	"internal/search": {
 		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
 		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
-		"harness/report", "harness/runner", "internal/engine/...", "nemesis/...", "workloads/kv",
+		"harness/report", "harness/runner", "internal/engine/...",
 		"internal/search/failure", "internal/search/repro",
+	},
+	"internal/search/realnodes": {
+		"harness/...", "nemesis/...", "workloads/kv", "workloads/together", "internal/engine/...",
+		"internal/search/...", "internal/checker/uptime",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",

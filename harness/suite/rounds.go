@@ -16,6 +16,8 @@ import (
 type Rounds struct {
 	// Nemeses are those that any round may have. A new cluster is prepared for all of them.
 	Nemeses []string
+	// Points counts earlier faults by crash point. A new cluster prefers the least tried.
+	Points map[string]int
 
 	series  runner.Series
 	version string // of the store in the running cluster
@@ -64,6 +66,9 @@ func (r *Rounds) adopt(p prepared, c harness.Cluster) {
 		return
 	}
 	r.version = p.Options.Workload.Terms.Version
+	if tracer, ok := c.(interface{ TriedBefore(map[string]int) }); ok {
+		tracer.TriedBefore(r.Points)
+	}
 	for _, name := range r.Nemeses {
 		n, err := engine.Nemesis(name, p.Test.Dir, schedule.Timing{})
 		if err != nil {

@@ -3,5 +3,5 @@
 // [Search.Run] is "cartwheel sim", [Hunt.RunPart] is "cartwheel hunt", and [Search.Cover] is a
 // search guided by coverage. Seeds run in worker processes, which call [Search.Work].
 //
-// On real nodes, [TargetHunt] is "cartwheel hunt --target", and [Regress] is "cartwheel regress".
+// [Regress] is "cartwheel regress". Package realnodes has the hunt on real nodes.
 package search

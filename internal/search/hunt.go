@@ -39,11 +39,11 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
-	if h.Program, p.Build, err = buildOf(h.Program); err != nil {
+	if h.Program, p.Build, err = BuildOf(h.Program); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, p.Plan.Name(p.Build)))
-	err = h.resume(ctx, &p, func(scratch string) hunt.Options {
+	err = h.Resume(ctx, &p, func(scratch string) hunt.Options {
 		h.Announce(p.Plan.Share(p.Number))
 		shrinking := h.Search
 		shrinking.ShrinkIn, shrinking.Limit = scratch, shrinkLimit*h.Limit
@@ -52,9 +52,9 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	return p, err
 }
 
-// resume locks a part in the hunt's folder, and runs it from its checkpoint. options returns how
+// Resume locks a part in the hunt's folder, and runs it from its checkpoint. options returns how
 // seeds are run, given a folder for temporary files.
-func (h *Hunt) resume(ctx context.Context, p *hunt.Part, options func(scratch string) hunt.Options,
+func (h *Hunt) Resume(ctx context.Context, p *hunt.Part, options func(scratch string) hunt.Options,
 ) (err error) {
 	claim, err := hunt.NewClaim(h.Folder, p.Number)
 	if err != nil {
@@ -78,9 +78,9 @@ func (h *Hunt) resume(ctx context.Context, p *hunt.Part, options func(scratch st
 	return hunt.Play(ctx, p, o)
 }
 
-// buildOf returns the path of a binary, by default the running one, and an identifier with its
+// BuildOf returns the path of a binary, by default the running one, and an identifier with its
 // hash. The version alone would not distinguish two modified checkouts.
-func buildOf(binary string) (file, name string, err error) {
+func BuildOf(binary string) (file, name string, err error) {
 	// This link stays the same if "make build" replaces the program during a hunt.
 	file = cmp.Or(binary, "/proc/self/exe")
 	if _, err = os.Stat(file); err != nil {

@@ -99,14 +99,14 @@ func (s Search) repeat(seed uint64) string {
 	return k.Command()
 }
 
-// leastSeedsPerEvent is hunt.Rules.Least for searches over all workloads, in which only a few seeds
+// LeastSeedsPerEvent is hunt.Rules.Least for searches over all workloads, in which only a few seeds
 // run each workload.
-const leastSeedsPerEvent = 5
+const LeastSeedsPerEvent = 5
 
 func (s Search) rules() hunt.Rules {
 	r := hunt.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
-		r.Least = leastSeedsPerEvent
+		r.Least = LeastSeedsPerEvent
 	}
 	return r
 }

@@ -76,6 +76,7 @@ leaves these files in a new folder of the results:
   cartwheel hunt --coverage`,
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
+			h.kube = a.k8s.Options
 			if real, err := onRealNodes(c.Flags()); err != nil {
 				return err
 			} else if real {
@@ -108,7 +109,7 @@ leaves these files in a new folder of the results:
 		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
 	f.BoolVar(&h.failFast, "fail-fast", false,
-		"on real nodes: begin no run after the first failure, except for a given --shrink")
+		"on real nodes: stop searching at the first failure; with --shrink 0, end at once")
 	f.StringVar(&h.known, "known", "", "on real nodes: "+knownUsage)
 	f.StringVar(&h.state, "state", "",
 		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
@@ -134,7 +135,7 @@ leaves these files in a new folder of the results:
 	f.StringVar(&h.on, "on", "", `"k8s" runs the parts on Kubernetes (default: this machine)`)
 	f.IntVar(&h.pods, "pods", 10,
 		"with --on k8s: most pods at the same time; each has one worker, or --workers")
-	h.kube.Flags(f)
+	a.k8s.Flags(f)
 	f.StringVar(&h.podOf, "pod-of", "", "parts of the Job of this pod")
 	f.StringVar(&h.calledAs, "called-as", "", "name of the program in the commands that a pod prints")
 	_ = f.MarkHidden("pod-of") // cannot fail: the flags exist

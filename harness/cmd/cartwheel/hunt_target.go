@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/search"
+	"cartwheel/internal/search/realnodes"
 )
 
 // targetSeeds is the default number of seeds on real nodes. It is so large that the budget ends
@@ -26,6 +26,11 @@ var searchFlagsOfHunts = []string{
 	"keep-going", "workers", "junit", "summary", "figures",
 }
 
+// realNodeFlags are those that only a hunt on real nodes has.
+var realNodeFlags = []string{
+	"budget", "fail-fast", "known", "state", "k8s-client-image", "k8s-copy",
+}
+
 // onRealNodes reports whether the flags ask for a hunt on real nodes. It returns an error if flags
 // for real nodes and for simulation are mixed.
 func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
@@ -33,9 +38,10 @@ func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	f.Visit(func(g *pflag.Flag) {
 		o, _ := option.Named(g.Name)
 		takes := o.In&option.Hunt != 0 ||
-			slices.Contains([]string{"budget", "fail-fast", "known", "state"}, g.Name)
+			slices.Contains(realNodeFlags, g.Name)
 		switch {
-		case slices.Contains(searchFlagsOfHunts, g.Name) || strings.HasPrefix(g.Name, "k8s-"):
+		case slices.Contains(searchFlagsOfHunts, g.Name):
+		case strings.HasPrefix(g.Name, "k8s-") && !takes:
 		case !real && takes && o.In&option.Sim == 0:
 			err = errors.Join(err, fmt.Errorf("%w: --%s is for a hunt on real nodes: add --target "+
 				"or --attach", errUsage, g.Name))
@@ -57,20 +63,17 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 			knob.SetZero()
 		}
 	}
-	h.Knobs.Program, h.Say, a.k8s.Options = programName(os.Args[0]), a.say, h.kube
+	h.Knobs.Program, h.Say = programName(os.Args[0]), a.say
 	runflags.SetDefaultNemesis(f, &h.Knobs)
 	if !f.Changed("shrink") {
 		h.Shrink = 1
-		if h.failFast { // shrinking takes further runs
-			h.Shrink = 0
-		}
 	}
 	if !f.Changed("seeds") {
 		h.Seeds = targetSeeds
 	} else if !f.Changed("budget") {
 		h.budget = 0
 	}
-	real := search.TargetHunt{
+	real := realnodes.Hunt{
 		Hunt: h.Hunt, Budget: h.budget, FailFast: h.failFast,
 		KnownFile: h.known, StateFile: h.state,
 	}

@@ -56,7 +56,8 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	}
 	expect(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
 
-	expect(t, append(hunt, "--fail-fast"), exitInvalid, "1 of 1 run, first seed 0 after ")
+	expect(t, append(hunt, "--fail-fast", "--nemesis", "all,-power"), exitInvalid,
+		"1 of 1 run, first seed 0 after ", "no fault to remove")
 
 	// A finished hunt is not reused for a new one, and the first run may exceed the budget.
 	for range 2 {
@@ -88,6 +89,7 @@ func TestAHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 	for args, says := range map[string]string{
 		"--budget 1m":                        "add --target",
 		"--target etcd --coverage":           "--coverage is for a hunt in simulation",
+		"--k8s-copy lib":                     "add --target",
 		"--state s":                          "add --target",
 		"--target etcd --nemesis all,-powr":  `no fault "powr"`,
 		"--target etcd --known missing.yaml": "known failures in missing.yaml",

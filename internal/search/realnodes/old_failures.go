@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ import (
 
 // oldRounds returns rounds that repeat the failures of earlier hunts: unlisted ones first, and then
 // the most recent. They get about a third of the budget, or half of the seeds.
-func (h *TargetHunt) oldRounds(s state) (rounds []round) {
+func (h *Hunt) oldRounds(s state) (rounds []round) {
 	listed := func(name string) int { return min(1, len(h.known.Failures[name])) }
 	names := slices.SortedFunc(maps.Keys(s.Failures), func(a, b string) int {
 		return cmp.Or(listed(a)-listed(b), cmp.Compare(s.Failures[b].Last, s.Failures[a].Last),
@@ -53,7 +53,7 @@ func (h *TargetHunt) oldRounds(s state) (rounds []round) {
 
 // oldRound returns a round with the load and the faults of an old run, which it writes to a file.
 // The state may come from a shared cache, so it only chooses among what this hunt could draw.
-func (h *TargetHunt) oldRound(old repro.Run, file string) (round, error) {
+func (h *Hunt) oldRound(old repro.Run, file string) (round, error) {
 	r, t := round{Knobs: h.Knobs, offer: h.offer}, old.Test
 	if !slices.Contains(h.offer.Workloads, t.Workload) {
 		return r, fmt.Errorf("this hunt has no workload %s", t.Workload)

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/program"
@@ -23,11 +24,11 @@ import (
 // runsFolder is the subfolder of a hunt that keeps the runs that were not valid.
 const runsFolder = "runs"
 
-// A TargetHunt is a hunt on real nodes of any store. Each seed is a round: a run on its own keys,
+// A Hunt is a hunt on real nodes of any store. Each seed is a round: a run on its own keys,
 // mostly on the cluster of an earlier one. Of its Search it uses Knobs, Workloads, First, Seeds,
 // Workers and Say.
-type TargetHunt struct {
-	Hunt
+type Hunt struct {
+	search.Hunt
 	Budget    time.Duration // see hunt.Plan
 	FailFast  bool
 	KnownFile string // see failure.ReadKnown
@@ -50,10 +51,10 @@ type TargetHunt struct {
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.
-func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
+func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	p = hunt.Part{Number: h.Part, Plan: hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
-		Least: leastSeedsPerEvent, FailFast: h.FailFast,
+		Least: search.LeastSeedsPerEvent, FailFast: h.FailFast,
 	}}
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
@@ -82,13 +83,15 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	}
 	h.describe(&p.Plan)
 	earlier, ran := h.loadState(&p.Plan), false
-	if _, p.Build, err = buildOf(""); err != nil {
+	if _, p.Build, err = search.BuildOf(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
 	h.part = &p
-	err = h.resume(ctx, &p, func(string) hunt.Options {
+	err = h.Resume(ctx, &p, func(string) hunt.Options {
 		h.order, ran = newOrder(h.offer, h.known, earlier), true
+		h.clusters = clusters{offer: h.offer, workers: h.Workers, points: earlier.Points}
+		addCounts(h.clusters.points, p.Tally.Points.Calls)
 		if h.Part == 0 {
 			h.order.old = h.oldRounds(earlier)
 		}
@@ -99,7 +102,7 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		}
 	})
 	if ran {
-		relist(filepath.Join(h.Folder, runsFolder))()
+		_ = relist(filepath.Join(h.Folder, runsFolder)) // there may have been no run
 	}
 	if ran && err == nil && h.StateFile != "" {
 		h.saveState(p)
@@ -108,7 +111,7 @@ func (h *TargetHunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 }
 
 // describe adds the available workloads and faults to the plan, and prints them.
-func (h *TargetHunt) describe(p *hunt.Plan) {
+func (h *Hunt) describe(p *hunt.Plan) {
 	o := h.offer
 	p.Target, p.Skipped = cmp.Or(o.Store, "the store"), o.Skipped
 	for i := 0; i < len(o.Arguments); i++ {
@@ -140,7 +143,7 @@ func (h *TargetHunt) describe(p *hunt.Plan) {
 
 // unfinishedFolder returns the folder of the last hunt with this plan, or a new folder if that
 // hunt has finished. A finished hunt is not reused, because the store may have changed since.
-func (h *TargetHunt) unfinishedFolder(p hunt.Part) string {
+func (h *Hunt) unfinishedFolder(p hunt.Part) string {
 	base := filepath.Join(h.Results, p.Plan.Name(p.Build))
 	for n, dir := 2, base; ; n++ {
 		if r, err := hunt.Merge(dir, true); err != nil || r.Done < r.Plan.Parts {
@@ -155,13 +158,20 @@ func discard(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	runs := filepath.Dir(dir)
-	return errors.Join(os.RemoveAll(dir), os.RemoveAll(filepath.Join(runs, "latest")),
-		report.WriteIndex(runs))
+	return errors.Join(os.RemoveAll(dir), relist(filepath.Dir(dir)))
+}
+
+// relist repairs the list of runs and the link "latest" in a folder, after runs were removed.
+func relist(runs string) error {
+	latest := filepath.Join(runs, "latest")
+	if _, err := os.Stat(latest); err != nil {
+		_ = os.Remove(latest) // there may be none
+	}
+	return report.WriteIndex(runs)
 }
 
 // relative returns the path of a run's folder relative to the hunt's folder.
-func (h *TargetHunt) relative(dir string) string {
+func (h *Hunt) relative(dir string) string {
 	if dir == "" {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"os"
@@ -51,11 +51,13 @@ func TestTheStateDatesFailuresAndForgetsOldOnes(t *testing.T) {
 	for _, name := range []string{"again", "listed", "gone"} {
 		p.Groups = append(p.Groups, hunt.Group{Kind: hunt.Kind{Name: name}})
 	}
+	p.Tally.Points.Calls = map[string]int{"before syncing wal": 2}
 	day := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	s.add(p, t.TempDir(), day)
 	p.Groups = p.Groups[:1]
 	s.add(p, t.TempDir(), day.AddDate(0, 2, 0))
 	if len(s.Failures) != 2 || s.Failures["listed"].Last != "2026-01-01" ||
+		s.Points["before syncing wal"] != 4 ||
 		s.Failures["again"].Seen != (hunt.Seen{First: "2026-01-01", Last: "2026-03-01"}) {
 		t.Errorf("got %+v", s.Failures)
 	}

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"fmt"
@@ -45,7 +45,7 @@ func TestAFaultWithAKnownFailureIsRareAndAlone(t *testing.T) {
 }
 
 func TestExcludingPowerAlsoExcludesItAtCrashPoints(t *testing.T) {
-	var h TargetHunt
+	var h Hunt
 	h.Knobs.Nemesis = "all,-power,-kill=all"
 	h.offer.Faults = []suite.FaultChoice{
 		{Kind: "power"},
@@ -63,7 +63,7 @@ func TestExcludingPowerAlsoExcludesItAtCrashPoints(t *testing.T) {
 }
 
 func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
-	h, file := TargetHunt{offer: offer(true)}, filepath.Join(t.TempDir(), "faults.json")
+	h, file := Hunt{offer: offer(true)}, filepath.Join(t.TempDir(), "faults.json")
 	h.Knobs.Target = "etcd"
 	old := repro.Run{Test: engine.Test{
 		Where: harness.Where{Client: "./other"}, Workload: "unique", Time: time.Minute, Rate: 900,

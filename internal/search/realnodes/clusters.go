@@ -1,15 +1,17 @@
-package search
+package realnodes
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/repro"
 )
@@ -42,6 +44,7 @@ type clusters struct {
 	mu         sync.Mutex // guards the fields below
 	capacity   capacity
 	idle, busy []*cluster
+	points     map[string]int // faults by crash point, in this hunt and earlier ones
 }
 
 // limit returns how many clusters may be in use. The caller holds the lock.
@@ -71,11 +74,13 @@ func (all *clusters) room(running int) bool {
 func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
 	c := &cluster{shape: fmt.Sprint(r.Nodes, " ", r.Settings)}
 	for _, f := range all.offer.Faults {
-		if c.Nemeses = append(c.Nemeses, f.Kind); len(f.Names) > 0 {
+		c.Nemeses = append(c.Nemeses, f.Kind)
+		if len(f.Names) > 0 {
 			c.Nemeses = append(c.Nemeses, f.Kind+"="+strings.Join(f.Names, "+"))
 		}
 	}
 	all.mu.Lock()
+	c.Points = maps.Clone(all.points)
 	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
 	suits := func(o *cluster) bool { return o.shape == c.shape }
 	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
@@ -111,7 +116,9 @@ func (all *clusters) release(ctx context.Context, c *cluster, r round, res harne
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.busy = slices.DeleteFunc(all.busy, func(o *cluster) bool { return o == c }); keep {
+	addCounts(all.points, hunt.RunFinding(res).Points.Calls)
+	all.busy = slices.DeleteFunc(all.busy, func(o *cluster) bool { return o == c })
+	if keep {
 		all.idle = append(all.idle, c)
 	}
 	return err

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 )
 
 func TestAnEntryHidesNoFailureUnderAnotherFault(t *testing.T) {
-	var h TargetHunt
+	var h Hunt
 	h.known.Failures = map[string]string{"lost under power": "r", "lost without faults": "r"}
 	failed := func(kinds ...string) harness.Result {
 		res := harness.Result{Dir: t.TempDir(), Findings: []harness.Finding{

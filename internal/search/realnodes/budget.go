@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"cmp"
@@ -10,7 +10,8 @@ import (
 
 const (
 	// cleanUpTime is about how long a run that is cut off takes to heal and stop its nodes.
-	cleanUpTime = 15 * time.Second
+	cleanUpTime  = 15 * time.Second
+	servingEvery = 20 * time.Millisecond
 	// The runner's limits for a store that states none.
 	usualStartup, usualSettle = 5 * time.Minute, 30 * time.Second
 )
@@ -19,12 +20,12 @@ var errBudget = errors.New("the budget of the hunt was used up")
 
 // cutOff returns the time after which runs are interrupted, so that the hunt ends within a tenth of
 // its budget.
-func (h *TargetHunt) cutOff() time.Duration {
+func (h *Hunt) cutOff() time.Duration {
 	return max(h.Budget/2, min(h.Budget, h.Budget+h.Budget/10-cleanUpTime))
 }
 
 // inBudget returns a context that ends at the cut-off.
-func (h *TargetHunt) inBudget(ctx context.Context) (context.Context, context.CancelFunc) {
+func (h *Hunt) inBudget(ctx context.Context) (context.Context, context.CancelFunc) {
 	if h.Budget == 0 {
 		return context.WithCancel(ctx)
 	}
@@ -33,9 +34,22 @@ func (h *TargetHunt) inBudget(ctx context.Context) (context.Context, context.Can
 	return context.WithDeadlineCause(ctx, h.counted.Add(h.cutOff()-h.took), errBudget)
 }
 
+// untilServing returns a context that ends with ctx, or after the budget as soon as all nodes
+// serve. A store that does not serve may hang, and only the run's own limits can tell.
+func untilServing(ctx, budget context.Context, seen *observer) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(budget, func() {
+		for !seen.serving() && ctx.Err() == nil {
+			time.Sleep(servingEvery)
+		}
+		cancel(context.Cause(budget))
+	})
+	return ctx, func() { stop(); cancel(nil) }
+}
+
 // fits reports whether a round of the usual length ends in time if it begins after took. A third of
 // the budget is kept for shrinking a new failure. The caller holds the lock.
-func (h *TargetHunt) fits(took time.Duration) bool {
+func (h *Hunt) fits(took time.Duration) bool {
 	limit := h.cutOff()
 	if h.failed.Load() && h.Shrink > 0 {
 		limit = min(limit, h.Budget-h.Budget/3)
@@ -44,7 +58,7 @@ func (h *TargetHunt) fits(took time.Duration) bool {
 }
 
 // noteLength records how long a round has taken.
-func (h *TargetHunt) noteLength(d time.Duration) {
+func (h *Hunt) noteLength(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.lengths = append(h.lengths, d)
@@ -52,7 +66,7 @@ func (h *TargetHunt) noteLength(d time.Duration) {
 }
 
 // usualLength returns the median length of the rounds so far.
-func (h *TargetHunt) usualLength() time.Duration {
+func (h *Hunt) usualLength() time.Duration {
 	if len(h.lengths) == 0 {
 		return 0
 	}
@@ -60,27 +74,32 @@ func (h *TargetHunt) usualLength() time.Duration {
 }
 
 // loadTime returns about how long the load of a round may take.
-func (h *TargetHunt) loadTime(r round) time.Duration {
+func (h *Hunt) loadTime(r round) time.Duration {
 	usual := 2 * max(h.offer.Notice+noticeMore, h.offer.Traits[r.Workload].Rest)
 	return max(cmp.Or(r.Time, usual), r.FaultsUntil)
 }
 
 // overdue reports whether a round that was cut off had been running for so long that the store may
 // hang. It then counts as unknown.
-func (h *TargetHunt) overdue(r round, took time.Duration) bool {
+func (h *Hunt) overdue(r round, took time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return took > 3*max(h.usualLength(), h.loadTime(r))
 }
 
-// warnOfOverrun says if the store's own limits allow the first run to outlast the budget. That run
+// warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first
 // is never cut off, because the hunt would have no result.
-func (h *TargetHunt) warnOfOverrun(first round) {
+func (h *Hunt) warnOfOverrun(first round) {
 	startup := cmp.Or(h.offer.Pace.Startup, usualStartup)
 	load, settle := h.loadTime(first), cmp.Or(h.offer.Pace.Settle, usualSettle)
-	if h.Budget > 0 && startup+load+settle > h.Budget {
+	switch {
+	case h.Budget == 0:
+	case startup+load+settle > h.Budget:
 		h.Say("  the budget of %v may not hold: the first run is always finished, and may take %v "+
 			"to start (--startup), %v under load and %v to settle (--settle)", h.Budget, startup, load,
 			settle)
+	case startup+settle > h.Budget/10:
+		h.Say("  a node that does not serve when the budget ends still gets %v to start (--startup) "+
+			"and %v to settle (--settle)", startup, settle)
 	}
 }

@@ -1,6 +1,8 @@
-package search
+package realnodes
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,7 +11,7 @@ import (
 func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 	for fails, want := range map[bool]time.Duration{false: 30 * time.Minute, true: 20 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			h := &TargetHunt{Budget: 35 * time.Minute, clusters: clusters{workers: 1}}
+			h := &Hunt{Budget: 35 * time.Minute, clusters: clusters{workers: 1}}
 			h.Shrink = 1
 			h.noteLength(10 * time.Minute)
 			if took := scheduled(t, h, fails); took != want {
@@ -25,11 +27,31 @@ func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 }
 
 func TestARoundThatHangsIsNotExcusedByTheBudget(t *testing.T) {
-	var h TargetHunt
+	var h Hunt
 	var r round
 	r.Time, h.offer.Pace.Settle = 6*time.Second, time.Hour
 	h.noteLength(9 * time.Second)
 	if h.overdue(r, 20*time.Second) || !h.overdue(r, time.Minute) {
 		t.Error("want only the second round to be overdue")
 	}
+}
+
+func TestARunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		budget, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var seen observer
+		running, stop := untilServing(t.Context(), budget, &seen)
+		defer stop()
+		for i, line := range []string{
+			`"kind":"fail","node":"n2","error":"timeout"`, `"kind":"invoke","node":"n2"`,
+			`"kind":"ok","node":"n1"`, `"kind":"ok","node":"n2"`,
+		} {
+			_, _ = fmt.Fprintf(&seen, "{%s}\n", line)
+			time.Sleep(time.Minute)
+			if cut := running.Err() != nil; cut != (i == 3) {
+				t.Errorf("after %s: cut off: %t", line, cut)
+			}
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 
 // readKnown reads the list of known failures, and moves the exceptions of "--nemesis all,-power"
 // to its faults.
-func (h *TargetHunt) readKnown() (err error) {
+func (h *Hunt) readKnown() (err error) {
 	if h.known, err = failure.ReadKnown(h.KnownFile); err != nil {
 		return engine.Invalidf("%w", err)
 	}
@@ -43,6 +43,10 @@ func (h *TargetHunt) readKnown() (err error) {
 	}
 	maps.Copy(faults, h.known.Faults)
 	h.Knobs.Nemesis, h.known.Faults = suite.AllNemeses, faults
+	if h.Knobs.NodesAt != "" && h.Knobs.SSH == "" {
+		h.Say("nodes of --nodes-at get no faults other than scripts, so there is none to leave out")
+		h.Knobs.Nemesis = engine.NoNemesis
+	}
 	return nil
 }
 
@@ -64,7 +68,7 @@ func checkFault(text string) error {
 }
 
 // exclude removes from the offer the faults that the store need not survive.
-func (h *TargetHunt) exclude() error {
+func (h *Hunt) exclude() error {
 	o := &h.offer
 	for _, fault := range slices.Sorted(maps.Keys(h.known.Faults)) {
 		if o.Faults[0].Kind == suite.AllNemeses {

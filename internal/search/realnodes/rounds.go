@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"cmp"
@@ -32,9 +32,8 @@ const (
 )
 
 // play runs the rounds, and then stops their clusters. It is a [hunt.Workers].
-func (h *TargetHunt) play(ctx context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool,
+func (h *Hunt) play(ctx context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool,
 ) error {
-	h.clusters = clusters{offer: h.offer, workers: h.Workers}
 	err := h.schedule(ctx, all, h.run, done)
 	h.part.Stopped = err == nil && h.spent(false)
 	err = errors.Join(err, stopAll(ctx, h.clusters.idle))
@@ -44,7 +43,7 @@ func (h *TargetHunt) play(ctx context.Context, all iter.Seq[uint64], done func(s
 
 // schedule begins the rounds of consecutive seeds while the hunt may go on. A round that has to
 // wait does so here, so that it does not begin after a failure or after the budget.
-func (h *TargetHunt) schedule(ctx context.Context, all iter.Seq[uint64],
+func (h *Hunt) schedule(ctx context.Context, all iter.Seq[uint64],
 	run func(context.Context, uint64, func(seeds.Outcome)) error, done func(seeds.Outcome) bool,
 ) error {
 	h.counted, h.took = time.Now(), h.part.Took
@@ -78,7 +77,7 @@ func (h *TargetHunt) schedule(ctx context.Context, all iter.Seq[uint64],
 
 // spent reports whether no further round may begin. The part counts rounds in order and when they
 // end, so it does not see the time pass while one is running.
-func (h *TargetHunt) spent(running bool) bool {
+func (h *Hunt) spent(running bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	took := h.took
@@ -90,7 +89,7 @@ func (h *TargetHunt) spent(running bool) bool {
 
 // count notes the end of a round, and returns the time since one last ended. Rounds overlap, and
 // the budget is real time.
-func (h *TargetHunt) count() time.Duration {
+func (h *Hunt) count() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	share := time.Since(h.counted)
@@ -98,7 +97,7 @@ func (h *TargetHunt) count() time.Duration {
 	return share
 }
 
-func (h *TargetHunt) draw(seed uint64) round {
+func (h *Hunt) draw(seed uint64) round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	first, _ := h.part.Plan.Share(h.Part)
@@ -112,17 +111,17 @@ func refused(err error) bool {
 }
 
 // attempt runs a round on a cluster. It also returns the seeds of the cluster's earlier rounds.
-func (h *TargetHunt) attempt(ctx context.Context, r *round) (res harness.Result, earlier []uint64,
-	err error,
+func (h *Hunt) attempt(ctx context.Context, r *round, seen *observer) (res harness.Result,
+	earlier []uint64, err error,
 ) {
 	c, err := h.clusters.take(ctx, *r)
 	if earlier = slices.Clone(c.seeds); err == nil {
-		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
+		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{Journal: seen})
 	}
 	first, _, _ := strings.Cut(r.Nemesis, ",")
 	if first, _, _ = strings.Cut(first, "+"); refused(err) && first != r.Nemesis {
 		r.Nemesis = first // retry without the faults that cannot be combined
-		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{})
+		res, err = c.Run(ctx, r.Knobs, r.Round, suite.Hooks{Journal: seen})
 	}
 	if h.isNew(res) { // before the cluster is stopped, which takes a while
 		h.failed.Store(true)
@@ -132,7 +131,7 @@ func (h *TargetHunt) attempt(ctx context.Context, r *round) (res harness.Result,
 
 // lowerValueLimit notes that the store has refused a round's values. It reports whether drawing
 // the round again gives smaller ones.
-func (h *TargetHunt) lowerValueLimit(r round) bool {
+func (h *Hunt) lowerValueLimit(r round) bool {
 	h.mu.Lock()
 	h.offer.ValueLimit = max(1, min(cmp.Or(h.offer.ValueLimit, valueLimit), r.valueBytes/2))
 	h.mu.Unlock()
@@ -140,23 +139,25 @@ func (h *TargetHunt) lowerValueLimit(r round) bool {
 }
 
 // run runs one seed. An aborted run counts as unknown: on real nodes it does not prove a bug.
-func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outcome)) error {
+func (h *Hunt) run(ctx context.Context, seed uint64, done func(seeds.Outcome)) error {
 	r, began := h.draw(seed), time.Now()
 	limited, cancel := h.inBudget(ctx)
 	defer cancel()
-	running := limited
+	seen := new(observer)
+	running, stop := untilServing(ctx, limited, seen)
+	defer stop()
 	if first, _ := h.part.Plan.Share(h.Part); seed == first {
 		h.warnOfOverrun(r)
 		running = ctx
 	}
-	res, earlier, err := h.attempt(running, &r)
+	res, earlier, err := h.attempt(running, &r, seen)
 	for errors.Is(err, harness.ErrValueSize) && h.lowerValueLimit(r) {
 		h.Say("  the store refuses values of %d bytes, so the hunt keeps to smaller ones", r.valueBytes)
 		if err := discard(res.Dir); err != nil {
 			return err
 		}
 		r = h.draw(seed)
-		res, earlier, err = h.attempt(running, &r)
+		res, earlier, err = h.attempt(running, &r, seen)
 	}
 	took := time.Since(began)
 	cut := running.Err() != nil && res.Verdict == harness.Unknown && !res.Thin &&
@@ -200,7 +201,7 @@ func (h *TargetHunt) run(ctx context.Context, seed uint64, done func(seeds.Outco
 }
 
 // mustStop returns an error if the hunt cannot go on after a run with this error.
-func (h *TargetHunt) mustStop(err error) error {
+func (h *Hunt) mustStop(err error) error {
 	if errors.Is(err, runner.ErrNotCleanedUp) { // the user must repair the nodes first
 		return err
 	}

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 )
 
 // scheduled runs rounds that take ten minutes, and returns how long the hunt took.
-func scheduled(t *testing.T, h *TargetHunt, fails bool) time.Duration {
+func scheduled(t *testing.T, h *Hunt, fails bool) time.Duration {
 	t.Helper()
 	began := time.Now()
 	h.offer, h.part = offer(true), &hunt.Part{Plan: hunt.Plan{Seeds: 100, Parts: 1}}
@@ -31,7 +31,7 @@ func scheduled(t *testing.T, h *TargetHunt, fails bool) time.Duration {
 
 func TestWaitingRoundDoesNotBeginAfterAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &TargetHunt{FailFast: true, clusters: clusters{workers: 6}}
+		h := &Hunt{FailFast: true, clusters: clusters{workers: 6}}
 		h.Knobs.Rate = 1000 // heavy rounds wait for each other
 		if took := scheduled(t, h, true); took != 10*time.Minute || !h.draw(0).heavy {
 			t.Errorf("took %v; heavy: %t", took, h.draw(0).heavy)
@@ -41,7 +41,7 @@ func TestWaitingRoundDoesNotBeginAfterAFailure(t *testing.T) {
 
 func TestNoRoundBeginsBesideOneThatOutlastsTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &TargetHunt{Budget: 5 * time.Minute, clusters: clusters{workers: 1}}
+		h := &Hunt{Budget: 5 * time.Minute, clusters: clusters{workers: 1}}
 		h.Knobs.Rate = 1
 		time.AfterFunc(6*time.Minute, func() {
 			h.clusters.mu.Lock()

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"context"
@@ -17,14 +17,14 @@ import (
 const exampleMax = 3
 
 // isNew reports whether a run has a failure that no experiment can turn into a known one.
-func (h *TargetHunt) isNew(res harness.Result) bool {
+func (h *Hunt) isNew(res harness.Result) bool {
 	return slices.ContainsFunc(failure.Symptoms(res), func(s failure.Symptom) bool {
 		return !h.known.Mentions(s.String())
 	})
 }
 
 // nameFailures adds the failures of a round to its finding.
-func (h *TargetHunt) nameFailures(ctx context.Context, r round, res harness.Result, f *hunt.Finding,
+func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f *hunt.Finding,
 ) error {
 	replay := func(ctx context.Context, c repro.Case) (harness.Result, error) {
 		h.Say("    seed %d: looking for %s", r.Seed, c.Failure)
@@ -87,7 +87,7 @@ func undecided(res harness.Result, run hunt.Example) (groups []hunt.Group) {
 
 // names names the failures of a run. It replays the run only for what this hunt has not found out
 // yet.
-func (h *TargetHunt) names(ctx context.Context, replay repro.Runner, res harness.Result,
+func (h *Hunt) names(ctx context.Context, replay repro.Runner, res harness.Result,
 ) (names []repro.Named, err error) {
 	kinds := failure.Under(res)
 	run, unread := repro.RunOf(res)

@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"cmp"
@@ -26,7 +26,8 @@ const forgetDays = 30
 type state struct {
 	Store    string                `json:"store"` // without its version
 	Rounds   uint64                `json:"rounds"`
-	Tried    map[string]int        `json:"tried"` // runs, see hunt.Row
+	Tried    map[string]int        `json:"tried"`  // runs, see hunt.Row
+	Points   map[string]int        `json:"points"` // faults, by crash point
 	Failures map[string]oldFailure `json:"failures"`
 }
 
@@ -37,7 +38,10 @@ type oldFailure struct {
 
 // readState returns the state in a file. It is empty if the file is missing, and after an error.
 func readState(file, store string) (state, error) {
-	s := state{Store: store, Tried: map[string]int{}, Failures: map[string]oldFailure{}}
+	s := state{
+		Store: store, Tried: map[string]int{}, Points: map[string]int{},
+		Failures: map[string]oldFailure{},
+	}
 	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	} else if err == nil && !info.Mode().IsRegular() {
@@ -56,6 +60,7 @@ func readState(file, store string) (state, error) {
 	}
 	s.Rounds = read.Rounds
 	maps.Copy(s.Tried, read.Tried)
+	maps.Copy(s.Points, read.Points)
 	maps.Copy(s.Failures, read.Failures)
 	return s, nil
 }
@@ -97,6 +102,7 @@ func (s *state) add(p hunt.Part, folder string, now time.Time) {
 		}
 		s.Tried[name] += row.Runs
 	}
+	addCounts(s.Points, p.Tally.Points.Calls)
 	today := now.Format(time.DateOnly)
 	for _, g := range p.Groups {
 		if g.Name == "" {
@@ -116,14 +122,20 @@ func (s *state) add(p hunt.Part, folder string, now time.Time) {
 	})
 }
 
+func addCounts(to, from map[string]int) {
+	for name, n := range from {
+		to[name] += n
+	}
+}
+
 // storeName identifies the store in a state, whatever its version.
-func (h *TargetHunt) storeName() string {
+func (h *Hunt) storeName() string {
 	name, _, _ := strings.Cut(strings.TrimPrefix(h.offer.Store, "the "), " ")
 	return cmp.Or(name, "store")
 }
 
 // loadState reads the hunt's state, and adds its failures to the plan.
-func (h *TargetHunt) loadState(p *hunt.Plan) state {
+func (h *Hunt) loadState(p *hunt.Plan) state {
 	s, err := readState(h.StateFile, h.storeName())
 	if err != nil {
 		h.Say("ignoring the state in %s: %v", h.StateFile, err)
@@ -136,7 +148,7 @@ func (h *TargetHunt) loadState(p *hunt.Plan) state {
 }
 
 // saveState adds the part to the state. A failure to do so does not change the hunt's result.
-func (h *TargetHunt) saveState(p hunt.Part) {
+func (h *Hunt) saveState(p hunt.Part) {
 	add := func(s *state) { s.add(p, h.Folder, time.Now().UTC()) }
 	if err := updateState(h.StateFile, h.storeName(), add); err != nil {
 		h.Say("the state was not saved in %s: %v", h.StateFile, err)

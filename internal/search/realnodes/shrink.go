@@ -1,4 +1,4 @@
-package search
+package realnodes
 
 import (
 	"context"
@@ -25,7 +25,7 @@ const (
 )
 
 // shrink reproduces and shrinks the failure of a seed, in its share of the remaining budget.
-func (h *TargetHunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
+func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 	began, open := time.Now(), h.part.Unshrunk()
 	dir := filepath.Join(h.Folder, filepath.FromSlash(open[seed].Run))
 	s := suite.Shrinking{
@@ -46,7 +46,7 @@ func (h *TargetHunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, er
 		context.Cause(ctx)
 }
 
-func (h *TargetHunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
+func (h *Hunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
 	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
 	if stored, err := runner.Stored(s.Path); err == nil && len(stored.Plan.Schedule) == 0 {
 		small.Size = "it had no fault to remove"

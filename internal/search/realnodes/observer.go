@@ -1,0 +1,67 @@
+package realnodes
+
+import (
+	"bytes"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/uptime"
+)
+
+// An observer reads the history of a round as it is written.
+type observer struct {
+	mu         sync.Mutex
+	partial    []byte                  // the beginning of a line
+	failing    map[harness.NodeID]bool // the nodes whose last request has failed
+	overloaded bool                    // the machine was short of CPU for a quarter of the load
+}
+
+func (o *observer) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	lines := bytes.Split(append(o.partial, p...), []byte("\n"))
+	for _, line := range lines[:len(lines)-1] {
+		o.read(line)
+	}
+	o.partial = lines[len(lines)-1]
+	return len(p), nil
+}
+
+func (o *observer) read(line []byte) {
+	var op struct { // a part of harness.Op
+		Time     time.Duration
+		Process  int
+		Kind     harness.Kind
+		F, Error string
+		Node     harness.NodeID
+		Result   json.RawMessage
+	}
+	switch {
+	case json.Unmarshal(line, &op) != nil, op.Kind == harness.Invoke:
+	case op.Process < 0 && op.F == runner.SettleOp:
+		var times []uptime.Overload
+		var total time.Duration
+		_ = json.Unmarshal(op.Result, &times) // it is empty on an idle machine
+		for _, t := range times {
+			total += t.To - t.From
+		}
+		o.overloaded = total > op.Time/4
+	case op.Process < 0 && op.F != harness.ReplicaRead:
+	case op.Error == "":
+		delete(o.failing, op.Node)
+	case o.failing == nil:
+		o.failing = map[harness.NodeID]bool{op.Node: true}
+	default:
+		o.failing[op.Node] = true
+	}
+}
+
+// serving reports whether every node has served its last request.
+func (o *observer) serving() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.failing) == 0
+}
