@@ -16,13 +16,14 @@ import (
 // CQL returns the protocol of Cassandra and ScyllaDB. Clients connect with dial, or over TCP if it
 // is nil.
 func CQL(dial func(ctx context.Context, network, address string) (net.Conn, error)) Protocol {
-	return securable(harness.Abilities{Can: harness.Functions()},
+	can := append(harness.Functions(), harness.Owners, harness.Scan, harness.PutTTL)
+	return securable(harness.Abilities{Can: can},
 		func(h Hello, l login.Login) (harness.Client, error) {
 			return cql.New(cql.Options{
 				Address: h.Address, Workload: h.Workload, Dial: dial, Login: l,
 				Level: h.Settings["level"], Rewrite: h.Settings["updates"] == "rewrite",
 			})
-		}, login.User, login.Password)
+		}, login.User, login.Password).offering(harness.GetLocal, "local_reads")
 }
 
 // Alternator returns DynamoDB's API, as ScyllaDB serves it. The transport may be nil.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"cartwheel/harness"
@@ -22,10 +23,18 @@ type secured struct {
 	settings []string
 	open     opener
 	logins   sync.Map // by settings, so that clients share sessions and files are read once
+
+	optional, enabledBy string // a function, and the setting that must be "on" for it
 }
 
 func securable(able harness.Abilities, open opener, settings ...string) *secured {
 	return &secured{able: able, open: open, settings: append(settings, login.TLSSettings()...)}
+}
+
+// offering adds a function that clients have only if a setting is "on".
+func (s *secured) offering(function, setting string) *secured {
+	s.optional, s.enabledBy = function, setting
+	return s
 }
 
 var _ thirdparty.Securable = (*secured)(nil)
@@ -35,7 +44,11 @@ func (s *secured) LoginSettings() []string { return s.settings }
 // Able also reports invalid settings, so that they end a run before it starts.
 func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
 	_, err := s.login(h)
-	return s.able, err
+	able := s.able
+	if s.optional != "" && h.Settings[s.enabledBy] == "on" {
+		able.Can = append(slices.Clip(able.Can), s.optional)
+	}
+	return able, err
 }
 
 func (s *secured) Open(_ context.Context, h Hello) (harness.Client, error) {

@@ -21,12 +21,13 @@ func protocols() map[string]Protocol {
 	const user, password, token = login.User, login.Password, login.Token
 	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
 	all := harness.Abilities{Can: harness.Functions()}
+	etcdProtocol := securable(etcd.Abilities(), openEtcd, user, password, token)
 	return map[string]Protocol{
 		"alternator":    Alternator(nil),
 		"cql":           CQL(nil),
 		"mysql":         sqlProtocol(sqlclient.MySQL()),
 		"postgres":      sqlProtocol(sqlclient.Postgres()),
-		"etcd":          led{securable(etcd.Abilities(), openEtcd, user, password, token)},
+		"etcd":          led{etcdProtocol.offering(harness.PutTTL, "leases")},
 		"k2v":           securable(k2v.Abilities(), openK2V, user, password),
 		"nats":          led{securable(nats.Abilities(), openNATS, natsLogin...)},
 		"redis":         led{securable(all, openRedis, user, password)},

@@ -81,6 +81,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 		fmt.Fprintf(b, "\nTried\n  %s\n", text)
 	}
 	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Promise))
+	describeModels(b, s)
 	for _, w := range s.Weaker {
 		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, describeModel(w.Promise))
 	}
@@ -123,6 +124,24 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 		fmt.Fprintf(b, "  %s\n", strings.ReplaceAll(command, "\n", "\n  "))
 	}
 	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(places(s), ", "), s.Trial(name, ""))
+}
+
+// describeModels writes the consistency models that runs expect with other settings.
+func describeModels(b *strings.Builder, s target.Store) {
+	if s.Claims == nil {
+		return
+	}
+	for _, o := range s.Settings {
+		for _, value := range o.Values {
+			settings := target.Defaults(s.Settings)
+			settings[o.Name] = value
+			c, err := s.Claims(settings)
+			if err == nil && c.Model != "" && c.Model != s.Promise {
+				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.Hide(o.Name, value),
+					describeModel(c.Model))
+			}
+		}
+	}
 }
 
 // describeModel explains a consistency model.

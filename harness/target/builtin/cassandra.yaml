@@ -1,6 +1,15 @@
 name: cassandra
 about: Apache Cassandra, a wide-column store after the Dynamo paper, over CQL
-promises: linearizable
+promises: >-
+  {{if eq .Settings.level "serial" "local_serial"}} linearizable
+  {{else if eq .Settings.updates "rewrite"}} lww
+  {{else if eq .Settings.level "one"}} eventual
+  {{else}} quorum {{end}}
+replication: # hints do not count towards a level, and only an operator starts a full repair
+  n: 3
+  w: '{{if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}'
+listings: # in the order of tokens
+  promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
@@ -35,7 +44,7 @@ environment:
   CASSANDRA_LISTEN_ADDRESS: "{{.Address}}"
   MAX_HEAP_SIZE: 512M
   HEAP_NEWSIZE: 128M
-  JVM_EXTRA_OPTS: -Dcassandra.ring_delay_ms=10000
+  JVM_EXTRA_OPTS: -Dcassandra.ring_delay_ms=10000 -Dcassandra.enable_nodelocal_queries=true
 prepare:
   - &tables |-
     cqlsh --request-timeout 60 -e "
@@ -90,18 +99,16 @@ settings:
   commitlog: [batch, periodic]
   gc_grace: ["864000", "5", ...]
   settle: [2m, ...]
+  local_reads: ["on", "off"]
+attached:
+  local_reads: "off"
 meanings:
+  local_reads: get-local reads at the level NODE_LOCAL, which needs -Dcassandra.enable_nodelocal_queries=true
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
   commitlog: in "periodic" mode, Cassandra's default, a write is acknowledged up to 10 s before it is synced
   gc_grace: for how many seconds tombstones and hints are kept (gc_grace_seconds)
   settle: the deadline for replicas to converge after the last fault; hints are flushed and sent every 10 s
-weaker:
-  level=all: eventual
-  level=local_quorum: eventual
-  level=one: eventual
-  level=quorum: eventual
-  level=quorum,updates=rewrite: lww
 published:
   - id: rewrite
     what: clients that read a cell and wrote it back lost acknowledged writes, even at QUORUM

@@ -2,6 +2,10 @@ name: etcd
 about: a key-value store on the Raft consensus algorithm
 promises: linearizable
 availability: majority # "What is failure tolerance?" in etcd's FAQ
+listings:
+  promises: '{{if eq .Settings.reads "linearizable"}}linearizable{{else}}eventual{{end}}'
+  ordered: true
+ttl-granularity: 2s # a lease lasts at least 2 s, and is revoked up to 0.5 s late (lessor.go)
 tried: 3.4.23 of Debian 12
 packages: [etcd-server, etcd-client]
 module: go.etcd.io/etcd/server/v3 # for versions that Debian lacks, from 3.5 on
@@ -53,7 +57,9 @@ events:
   compaction: finished scheduled compaction
 settings:
   reads: [linearizable, serializable]
+  leases: ["off", "on"]
 meanings:
+  leases: enables the workload ttl, for runs without faults; a new leader extends all leases
   reads: any member answers "serializable" reads from its own copy, which may be old
 weaker:
   reads=serializable: eventual

@@ -2,6 +2,8 @@ name: swift
 about: OpenStack Swift, an object store with a ring, quorums, handoff nodes and tombstones
 promises: eventual
 availability: majority,away=1 # writes need a quorum of the three replicas
+replication: {n: 3, w: 2, sloppy: true, converges: true} # handoff nodes count towards a quorum
+listings: {promises: eventual, ordered: true}
 tried: 2.30.1 of Debian 12
 packages: [python3-swift, memcached]
 command: [python3, /etc/swift/node.py]
@@ -12,7 +14,7 @@ files:
   /etc/swift/swift.conf: |
     [swift-hash]
     swift_hash_path_suffix = cartwheel
-  # One node runs Swift's proxy, account, container and object servers and its object replicator.
+  # One node runs Swift's proxy, account, container and object servers and their replicators.
   # They are forked from one process, because each would take seconds to import the library.
   /etc/swift/node.py: |
     import array, os, subprocess, sys, time
@@ -21,11 +23,14 @@ files:
     from swift.account.server import AccountController
     from swift.common import swob, utils, wsgi
     from swift.common.direct_client import DirectClientException, direct_get_object
+    from swift.common.middleware.list_endpoints import ListEndpointsMiddleware
     from swift.common.middleware.memcache import MemcacheMiddleware
     from swift.common.ring import RingData
+    from swift.container.replicator import ContainerReplicator
     from swift.container.server import ContainerController
     from swift.obj.replicator import ObjectReplicator
     from swift.obj.server import ObjectController
+    from swift.obj.updater import ObjectUpdater
     from swift.proxy.server import Application
 
     MEMBERS = '{{list "ADDRESS"}}'.split(",")
@@ -51,14 +56,14 @@ files:
 
     def proxy(log):
         app = Application(CONF, log)
-        cached = MemcacheMiddleware(app, CONF)
+        cached = ListEndpointsMiddleware(MemcacheMiddleware(app, CONF), CONF)
 
         @swob.wsgify
         def route(request):
             """Adds /local/ACCOUNT/CONTAINER/OBJECT, which asks only this node's object server."""
             if not request.path.startswith("/local/"):
                 return cached
-            name = request.split_path(4, 4, True)[1:]
+            name = [swob.wsgi_to_str(part) for part in request.split_path(4, 4, True)[1:]]
             try:
                 return swob.Response(body=direct_get_object(
                     device({{.Number}} - 1, PORTS["object"]),
@@ -70,14 +75,21 @@ files:
     def replicator(log):
         """Runs a pass every second, and answers the quiescent command after a whole pass."""
         r, asked = ObjectReplicator(CONF, log), Path("/etc/swift/asked")
+        # These two complete the listings. Below per_diff rows, containers need no rsync.
+        updater = ObjectUpdater(CONF, log)
+        containers = ContainerReplicator({**CONF, "per_diff": "1000000"}, log)
         while True:
             answers = asked.exists()
             r._zero_stats()
             r.replicate()
+            updater.begin = time.time()
+            updater.object_sweep("/data/d")
+            containers.run_once()
             if answers:
-                s = r.total_stats
-                left = f"{s.rsync} syncs and {s.failure} failures in the last replication pass"
-                Path("/etc/swift/left").write_text(left if s.rsync or s.failure else "")
+                syncs = r.total_stats.rsync + containers.stats["diff"]
+                failures = r.total_stats.failure
+                left = f"{syncs} syncs and {failures} failures in the last replication pass"
+                Path("/etc/swift/left").write_text(left if syncs or failures else "")
                 asked.unlink(missing_ok=True)
             time.sleep(1)
 

@@ -116,12 +116,29 @@ func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.Wri
 }
 
 const (
-	setText  = "UPDATE cartwheel.cells SET v = ? WHERE k = ?"
-	swapText = setText + " IF v = ?"
+	setText     = "UPDATE cartwheel.cells SET v = ? WHERE k = ?"
+	swapText    = setText + " IF v = ?"
+	setExpiring = "UPDATE cartwheel.cells USING TTL ? SET v = ? WHERE k = ?"
 )
+
+// nodeLocal is Cassandra's level NODE_LOCAL, which reads only the coordinator's copy. It needs the
+// property cassandra.enable_nodelocal_queries (QueryProcessor.java). At ONE any replica may answer.
+const nodeLocal gocql.Consistency = 11
 
 func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err error) {
 	switch {
+	case op.F == harness.GetLocal:
+		defer func(usual gocql.Consistency) { c.level = usual }(c.level)
+		c.level = nodeLocal
+		return c.Get(ctx, op.Key, harness.ReadOptions{})
+	case op.F == harness.Owners:
+		r.Owners, err = c.owners(ctx, op.Key)
+		return r, err
+	case op.Page != nil:
+		r.Listing, err = c.scan(ctx, *op.Page)
+		return r, err
+	case op.TTL > 0:
+		return r, c.write(ctx, setExpiring, int(op.TTL.Seconds()), op.Value, op.Key)
 	case op.F == harness.CAS:
 		return r, c.transact(ctx, swapText, op.Value, op.Key, op.Element)
 	case op.F != harness.Add && op.F != harness.Append:

@@ -2,6 +2,7 @@ package cql
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
@@ -19,6 +20,40 @@ func (c *client) read(ctx context.Context, key string, value any) error {
 		}
 		return err
 	})
+}
+
+// scan lists a page of a range read, in token order. Its token is the node's paging state.
+func (c *client) scan(ctx context.Context, p harness.Page) (page *harness.Listing, err error) {
+	state, err := hex.DecodeString(p.After)
+	if err != nil {
+		return nil, err
+	}
+	_, level := c.levels() // range reads cannot be serial
+	err = c.attempt(ctx, func(s *gocql.Session) error {
+		rows := s.Query("SELECT k FROM cartwheel.cells WHERE k >= ? AND k < ? ALLOW FILTERING",
+			p.Prefix, p.Prefix+"\U0010FFFF").
+			Consistency(level).PageSize(p.Limit).PageState(state).IterContext(ctx)
+		page = &harness.Listing{Next: hex.EncodeToString(rows.PageState())}
+		for key := ""; rows.Scan(&key); {
+			page.Keys = append(page.Keys, key)
+		}
+		return rows.Close()
+	})
+	if err != nil {
+		return nil, err
+	}
+	return page, nil
+}
+
+// levels returns the levels of the two phases of a lightweight transaction.
+func (c *client) levels() (paxos, commit gocql.Consistency) {
+	switch c.level {
+	case gocql.Serial:
+		return gocql.Serial, gocql.Quorum
+	case gocql.LocalSerial:
+		return gocql.LocalSerial, gocql.LocalQuorum
+	}
+	return gocql.Serial, c.level
 }
 
 // always is a condition that holds for every row, also for one that does not exist. Plain writes
@@ -42,13 +77,7 @@ func (c *client) write(ctx context.Context, statement string, values ...any) err
 
 // transact executes a statement that has a condition.
 func (c *client) transact(ctx context.Context, statement string, values ...any) error {
-	paxos, commit := gocql.Serial, c.level
-	switch c.level {
-	case gocql.Serial:
-		commit = gocql.Quorum
-	case gocql.LocalSerial:
-		paxos, commit = gocql.LocalSerial, gocql.LocalQuorum
-	}
+	paxos, commit := c.levels()
 	var applied bool
 	err := c.attempt(ctx, func(s *gocql.Session) (err error) {
 		// The result is scanned by column name, because ScyllaDB always adds the old values, and

@@ -20,7 +20,7 @@ import (
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {
 	return harness.Abilities{Can: slices.Concat(harness.Functions(), txn.Functions(),
-		[]string{harness.GetLocal})}
+		[]string{harness.GetLocal, harness.Scan})}
 }
 
 // New returns a client of the member at an address. With serializable set, reads come from the
@@ -59,11 +59,15 @@ type (
 		Key      []byte `json:"key"`
 		Value    []byte `json:"value,omitempty"`
 		Revision string `json:"mod_revision,omitempty"`
+		Lease    string `json:"lease,omitempty"`
 	}
 	rangeRequest struct {
 		Key          []byte `json:"key"`
 		Serializable bool   `json:"serializable,omitempty"`
 		Revision     string `json:"revision,omitempty"` // to read; empty: the latest
+		End          []byte `json:"range_end,omitempty"`
+		Limit        int    `json:"limit,omitempty"`
+		KeysOnly     bool   `json:"keys_only,omitempty"`
 	}
 	compare struct {
 		Key      []byte `json:"key"`
@@ -82,6 +86,8 @@ type (
 	answer struct {
 		Pairs     []pair `json:"kvs"`
 		Succeeded bool   `json:"succeeded"`
+		More      bool   `json:"more"`
+		Lease     string `json:"ID"`
 
 		Leader string `json:"leader"` // only in the status of a member
 		Header struct {
@@ -137,6 +143,15 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		local := *c
 		local.serializable = true
 		return local.Get(ctx, op.Key, harness.ReadOptions{})
+	case op.Page != nil:
+		return c.scan(ctx, *op.Page)
+	case op.TTL > 0:
+		granted, err := c.call(ctx, "lease/grant", map[string]int{"TTL": int(op.TTL.Seconds())})
+		if err != nil {
+			return harness.Reading{}, harness.NotDone(err)
+		}
+		_, err = c.call(ctx, "kv/put", pair{Key: key, Value: []byte(op.Value), Lease: granted.Lease})
+		return harness.Reading{}, err
 	case op.F == harness.CAS:
 		done, err := c.swap(
 			ctx,
@@ -162,6 +177,26 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		)
 	}
 	return c.transact(ctx, op)
+}
+
+// scan lists a page. Its token is its last key.
+func (c *client) scan(ctx context.Context, p harness.Page) (harness.Reading, error) {
+	a, err := c.call(ctx, "kv/range", rangeRequest{
+		Key:   []byte(max(p.Prefix, p.After+"\x00")),
+		End:   []byte(p.Prefix + "\xff"), // no text has this byte
+		Limit: p.Limit, KeysOnly: true, Serializable: c.serializable,
+	})
+	if err != nil {
+		return harness.Reading{}, err
+	}
+	page := &harness.Listing{}
+	for _, found := range a.Pairs {
+		page.Keys = append(page.Keys, string(found.Key))
+		if a.More {
+			page.Next = string(found.Key)
+		}
+	}
+	return harness.Reading{Listing: page}, nil
 }
 
 // change replaces a key's value by next(value). It retries if the key has changed meanwhile.

@@ -16,7 +16,10 @@ import (
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {
 	return harness.Abilities{
-		Can: []string{harness.Get, harness.Put, harness.Delete, harness.GetLocal},
+		Can: []string{
+			harness.Get, harness.Put, harness.Delete, harness.GetLocal, harness.Owners, harness.Scan,
+			harness.PutTTL,
+		},
 	}
 }
 
@@ -98,12 +101,56 @@ func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.Wri
 	return r, c.call(ctx, "/v1", key, httpjson.Request{Method: http.MethodDelete}, nil)
 }
 
-// Do reads the node's local replica. Only the proxy of the built-in target has the route for this.
-func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
-	if op.F != harness.GetLocal {
-		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
+func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err error) {
+	switch {
+	case op.F == harness.GetLocal: // only the proxy of the built-in target has this route
+		return c.read(ctx, "/local", op.Key)
+	case op.F == harness.Owners:
+		return c.owners(ctx, op.Key)
+	case op.Page != nil:
+		return c.scan(ctx, *op.Page)
+	case op.TTL > 0:
+		return r, c.call(ctx, "/v1", op.Key, httpjson.Request{
+			Method: http.MethodPut, Body: op.Value,
+			Header: http.Header{"X-Delete-After": {fmt.Sprint(int(op.TTL.Seconds()))}},
+		}, nil)
 	}
-	return c.read(ctx, "/local", op.Key)
+	return r, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
+}
+
+// owners needs the middleware list_endpoints, which answers with the URLs of an object's replicas.
+func (c *client) owners(ctx context.Context, key string) (r harness.Reading, err error) {
+	var replicas []string
+	err = c.call(ctx, "/endpoints", key, httpjson.Request{Method: http.MethodGet}, &replicas)
+	for _, replica := range replicas {
+		at, err := url.Parse(replica)
+		if err != nil {
+			return harness.Reading{}, err
+		}
+		r.Owners = append(r.Owners, harness.NodeID(at.Hostname()))
+	}
+	return r, err
+}
+
+// scan lists a page of the container. A full page may have a successor.
+func (c *client) scan(ctx context.Context, p harness.Page) (harness.Reading, error) {
+	query := url.Values{
+		"format": {"json"}, "prefix": {p.Prefix}, "marker": {p.After}, "limit": {fmt.Sprint(p.Limit)},
+	}
+	var objects []struct{ Name string }
+	if err := c.node.Call(ctx, httpjson.Request{
+		Method: http.MethodGet, Path: "/v1" + c.container + "?" + query.Encode(), Header: c.reads,
+	}, &objects); err != nil {
+		return harness.Reading{}, err
+	}
+	page := &harness.Listing{}
+	for _, o := range objects {
+		page.Keys = append(page.Keys, o.Name)
+		if len(objects) >= p.Limit {
+			page.Next = o.Name
+		}
+	}
+	return harness.Reading{Listing: page}, nil
 }
 
 func (c *client) Close() error { return c.node.Close() }

@@ -1,0 +1,82 @@
+package cql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"cartwheel/harness"
+)
+
+// A member is a row of system.local or system.peers.
+type member struct {
+	address          net.IP
+	datacenter, rack string
+	tokens           []string
+}
+
+// owners returns the addresses of a key's replicas, by the ring in the node's system tables.
+func (c *client) owners(ctx context.Context, key string) ([]harness.NodeID, error) {
+	var token int64
+	var replication map[string]string
+	var members []member
+	err := c.attempt(ctx, func(s *gocql.Session) error {
+		query := func(text string, values ...any) *gocql.Query {
+			return s.Query(text, values...).Consistency(gocql.One)
+		}
+		// system.local has a text as its key, too, so its tokens are the same.
+		var m member
+		if err := query("SELECT token(?), broadcast_address, data_center, rack, tokens FROM system.local",
+			key).ScanContext(ctx, &token, &m.address, &m.datacenter, &m.rack, &m.tokens); err != nil {
+			return err
+		}
+		peers := query("SELECT peer, data_center, rack, tokens FROM system.peers").IterContext(ctx)
+		for more := true; more; more = peers.Scan(&m.address, &m.datacenter, &m.rack, &m.tokens) {
+			members, m = append(members, m), member{}
+		}
+		if err := peers.Close(); err != nil {
+			return err
+		}
+		return query("SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = 'cartwheel'").
+			ScanContext(ctx, &replication)
+	})
+	if err != nil {
+		return nil, err
+	}
+	n, err := strconv.Atoi(cmp.Or(replication[members[0].datacenter], replication["replication_factor"]))
+	if err != nil {
+		return nil, fmt.Errorf("no replication factor in %v", replication)
+	}
+	return successors(members, token, n)
+}
+
+// successors returns the first n members from a token on, around the ring. Within one rack, both
+// SimpleStrategy and NetworkTopologyStrategy choose these ("Dynamo" in Cassandra's manual).
+func successors(members []member, token int64, n int) (owners []harness.NodeID, err error) {
+	distance := make(map[harness.NodeID]uint64)
+	for _, m := range members {
+		if len(m.tokens) == 0 { // it is still joining
+			continue
+		}
+		if m.datacenter != members[0].datacenter || m.rack != members[0].rack {
+			return nil, errors.New("owners are known only in a cluster of one rack")
+		}
+		name := harness.NodeID(m.address.String())
+		owners, distance[name] = append(owners, name), ^uint64(0)
+		for _, text := range m.tokens {
+			own, err := strconv.ParseInt(text, 10, 64)
+			if err != nil {
+				return nil, fmt.Errorf("token of %s: %w", name, err)
+			}
+			distance[name] = min(distance[name], uint64(own-token)) // overflow wraps like the ring
+		}
+	}
+	slices.SortFunc(owners, func(a, b harness.NodeID) int { return cmp.Compare(distance[a], distance[b]) })
+	return owners[:max(0, min(n, len(owners)))], nil
+}
