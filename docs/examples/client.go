@@ -24,15 +24,37 @@ type answer struct {
 	Kind     string              `json:"kind"`
 	Error    string              `json:"error,omitempty"`
 	Siblings []map[string]string `json:"siblings,omitempty"`
+	Owners   []string            `json:"owners,omitempty"` // names or addresses
+	Keys     []string            `json:"keys,omitempty"`
+	Next     string              `json:"next,omitempty"` // empty on the last page
 }
 
-func do(store *http.Client, address, f, key, value string) answer {
-	method := map[string]string{"get": "GET", "put": "PUT", "delete": "DELETE"}[f]
-	if method == "" {
+type operation struct {
+	F, Key, Value, After string
+	Limit, TTL           int // TTL is in seconds
+}
+
+// Add the other functions of do that your store has: runs then check more.
+var can = []string{"get", "put", "delete"}
+
+func do(store *http.Client, address string, op operation) answer {
+	f, method, path := op.F, "GET", "/kv/"+url.PathEscape(op.Key)
+	switch f {
+	case "get", "put", "delete":
+		method = strings.ToUpper(f)
+	case "get-local": // this node's own copy, without any repair
+		f, path = "get", path+"?local=true"
+	case "owners":
+		path = "/owners/" + url.PathEscape(op.Key)
+	case "scan":
+		path = fmt.Sprintf("/keys?prefix=%s&limit=%d&after=%s", url.QueryEscape(op.Key), op.Limit,
+			url.QueryEscape(op.After))
+	case "put-ttl":
+		method, path = "PUT", fmt.Sprint(path, "?ttl=", op.TTL)
+	default:
 		return answer{Kind: "fail", Error: "this client does no " + f}
 	}
-	to := "http://" + address + "/kv/" + url.PathEscape(key)
-	request, err := http.NewRequest(method, to, strings.NewReader(value))
+	request, err := http.NewRequest(method, "http://"+address+path, strings.NewReader(op.Value))
 	if err != nil {
 		return answer{Kind: "fail", Error: err.Error()}
 	}
@@ -48,10 +70,16 @@ func do(store *http.Client, address, f, key, value string) answer {
 	switch {
 	case err != nil || response.StatusCode >= 500: // the store may have done it all the same
 		return answer{Kind: "info", Error: fmt.Sprint(response.Status, " ", err)}
-	case response.StatusCode == 404 && f != "put":
+	case response.StatusCode == 404 && (f == "get" || f == "delete"):
 		return answer{Kind: "ok"} // no siblings: the key is not there
 	case response.StatusCode >= 300: // the store refused
 		return answer{Kind: "fail", Error: response.Status}
+	case f == "owners" || f == "scan": // this store's JSON has the fields of an answer
+		a := answer{Kind: "ok"}
+		if err := json.Unmarshal(content, &a); err != nil {
+			return answer{Kind: "fail", Error: err.Error()}
+		}
+		return a
 	case f == "get":
 		return answer{Kind: "ok", Siblings: []map[string]string{{"value": string(content)}}}
 	}
@@ -63,14 +91,14 @@ func main() {
 	var hello struct{ Address string }
 	err := in.Decode(&hello)
 	if err == nil {
-		err = out.Encode(map[string]any{"protocol": 1, "can": []string{"get", "put", "delete"}})
+		err = out.Encode(map[string]any{"protocol": 1, "can": can})
 	}
 	// a transport of its own uses no proxy
 	store := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}
 	for err == nil { // until the input ends
-		var op struct{ F, Key, Value string }
+		var op operation
 		if err = in.Decode(&op); err == nil {
-			err = out.Encode(do(store, hello.Address, op.F, op.Key, op.Value))
+			err = out.Encode(do(store, hello.Address, op))
 		}
 	}
 }

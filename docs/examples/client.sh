@@ -21,14 +21,22 @@ send() { # method, further arguments of curl; sets status, returns curl's exit c
 
 read -r hello
 address=$(printf '%s' "$hello" | jq -r .address)
+# Add the other functions below that your store has: runs then check more.
 echo '{"protocol":1,"can":["get","put","delete"]}'
 
 while read -r op; do
 	: >"$content"
-	eval "$(printf '%s' "$op" | jq -r '@sh "f=\(.f) key=\(.key | @uri)"')"
+	eval "$(printf '%s' "$op" | jq -r '@sh "f=\(.f) key=\(.key | @uri) ttl=\(.ttl)",
+		@sh "limit=\(.limit) after=\(.after | @uri)"')"
 	url=http://$address/kv/$key
 	case $f in
-	get) send GET ;;
+	get-local) f=get url="$url?local=true" ;; # this node's own copy, without any repair
+	put-ttl) f=put url="$url?ttl=$ttl" ;;     # in seconds
+	owners) url=http://$address/owners/$key ;;
+	scan) url="http://$address/keys?prefix=$key&limit=$limit&after=$after" ;;
+	esac
+	case $f in
+	get | owners | scan) send GET ;;
 	put) printf '%s' "$op" | jq -j .value >"$content" && send PUT --data-binary "@$content" ;;
 	delete) send DELETE ;;
 	*) tell fail "this client does no $f" && continue ;;
@@ -37,6 +45,7 @@ while read -r op; do
 	case $trouble:$f:$status in
 	7:*) tell fail "no connection" ;;             # nothing was sent, so nothing was done
 	0:get:200) jq -Rsc '{kind: "ok", siblings: [{value: .}]}' "$content" ;;
+	0:owners:200 | 0:scan:200) jq -c '{kind: "ok", owners, keys, next}' "$content" ;;
 	0:*:2?? | 0:get:404 | 0:delete:404) echo '{"kind":"ok"}' ;; # no siblings: the key is not there
 	0:*:4??) tell fail "HTTP $status" ;;          # the store refused
 	*) tell info "curl $trouble, HTTP $status" ;; # nobody knows whether it was done

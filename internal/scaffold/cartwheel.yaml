@@ -1,7 +1,7 @@
 # Describes the store for "cartwheel test --target cartwheel.yaml".
 # All fields: docs/TARGET-FILES.md in cartwheel's manual.
 name: [[.Name]]
-promises: eventual         # or linearizable, session, siblings, lww
+promises: eventual         # or quorum (R + W > N), linearizable, session, siblings, lww
 client: ./client.py        # change its do() so that it calls the store
 [[if .Compose]]
 # Each run starts a private copy of the cluster in [[.Compose]] and its override file.
@@ -21,3 +21,8 @@ data: /data                # power loss and disk faults act on this directory
 [[end]]
 # notice: 5s               # how long nodes take to detect that another one is gone
 # settle: 30s              # how long they may take to converge after the last fault
+
+# Further claims, for the optional functions in client.py:
+# replication: {n: 3, w: 2, sloppy: false, converges: true}   # get-local, owners
+# listings: {promises: eventual, ordered: true}               # scan
+# ttl-granularity: 1s                                         # put-ttl

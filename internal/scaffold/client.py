@@ -9,33 +9,46 @@ import json
 import sys
 from urllib.parse import quote
 
-METHODS = {"get": "GET", "put": "PUT", "delete": "DELETE"}
+CAN = ["get", "put", "delete"]  # add the others below that your store has: runs then check more
+REQUESTS = {
+    "get": ("GET", "/kv/{key}"),
+    "put": ("PUT", "/kv/{key}"),
+    "delete": ("DELETE", "/kv/{key}"),
+    "get-local": ("GET", "/kv/{key}?local=true"),  # this node's own copy, without any repair
+    "owners": ("GET", "/owners/{key}"),  # {"owners": ["n2", "n3"]}, names or addresses
+    # {"keys": ["a", "b"], "next": "b"}, without "next" on the last page
+    "scan": ("GET", "/keys?prefix={key}&limit={limit}&after={after}"),
+    "put-ttl": ("PUT", "/kv/{key}?ttl={ttl}"),  # in seconds
+}
 
 
 def do(store, op):
-    if op["f"] not in METHODS:
+    if op["f"] not in CAN:
         return {"kind": "fail", "error": "this client does no " + op["f"]}
     if store.sock is None:
         try:
             store.connect()
         except OSError as e:  # nothing was sent yet, so nothing was done
             return {"kind": "fail", "error": str(e)}
-    body = op["value"].encode() if op["f"] == "put" else None
-    store.request(METHODS[op["f"]], "/kv/" + quote(op["key"], safe=""), body)
+    method, path = REQUESTS[op["f"]]
+    fields = {name: quote(str(op[name]), safe="") for name in op if name != "value"}
+    store.request(method, path.format(**fields), op["value"].encode() if "value" in op else None)
     response = store.getresponse()
     content = response.read()
-    if response.status == 404 and op["f"] != "put":
+    if response.status == 404 and op["f"] in ("get", "get-local", "delete"):
         return {"kind": "ok"}  # no siblings: the key is not there
     if response.status >= 300:  # 4xx: the store refused; 5xx: it may have done it all the same
         kind = "fail" if response.status < 500 else "info"
         return {"kind": kind, "error": f"HTTP {response.status}"}
-    if op["f"] == "get":
+    if op["f"] in ("owners", "scan"):
+        return {"kind": "ok", **json.loads(content)}
+    if op["f"] in ("get", "get-local"):
         return {"kind": "ok", "siblings": [{"value": content.decode()}]}
     return {"kind": "ok"}
 
 
 hello = json.loads(sys.stdin.readline())
-print(json.dumps({"protocol": 1, "can": list(METHODS)}), flush=True)
+print(json.dumps({"protocol": 1, "can": CAN}), flush=True)
 store = http.client.HTTPConnection(hello["address"], timeout=5)
 for line in sys.stdin:
     try:

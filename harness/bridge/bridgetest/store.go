@@ -3,6 +3,7 @@ package bridgetest
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -11,12 +12,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // A Store keeps values by key. A key may be any text.
 type Store struct {
 	mu       sync.Mutex
 	values   map[string]string
+	expires  map[string]time.Time
 	items    map[string][]string
 	siblings map[string]siblings
 }
@@ -32,6 +35,7 @@ func Serve(t testing.TB) (s *Store, address string) {
 	t.Helper()
 	s = &Store{
 		values:   map[string]string{},
+		expires:  map[string]time.Time{},
 		items:    map[string][]string{},
 		siblings: map[string]siblings{},
 	}
@@ -49,7 +53,9 @@ func (s *Store) Keys() int {
 
 // ServeHTTP serves these requests. KEY is escaped, so that it is one part of the path:
 //
-//	GET, PUT, DELETE /kv/KEY         a register; 404: it is not there
+//	GET, PUT, DELETE /kv/KEY         a register; 404: it is not there; ?ttl= of a put, in seconds
+//	GET              /keys           ?prefix=&limit=&after=, a page of registers
+//	GET              /owners/KEY     always n1
 //	POST             /cas/KEY        {"old":"a","new":"b"}; 409: the value was another
 //	POST             /add/KEY        an element of a set; GET, DELETE /items/KEY
 //	POST             /append/KEY     an element of a list; the same
@@ -57,7 +63,7 @@ func (s *Store) Keys() int {
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	what, escaped, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")
 	key, err := url.PathUnescape(escaped)
-	if err != nil || key == "" || strings.Contains(escaped, "/") {
+	if err != nil || key == "" && what != "keys" || strings.Contains(escaped, "/") {
 		http.Error(w, "want one part of the path as the key", http.StatusBadRequest)
 		return
 	}
@@ -68,8 +74,22 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch what {
+	for key, at := range s.expires {
+		if time.Now().After(at) {
+			delete(s.values, key)
+		}
+	}
+	switch query := r.URL.Query(); what {
+	case "keys":
+		_, _ = w.Write(encode(s.page(query)))
+	case "owners":
+		_, _ = io.WriteString(w, `{"owners":["n1"]}`)
 	case "kv":
+		if ttl, err := time.ParseDuration(query.Get("ttl") + "s"); err == nil {
+			s.expires[key] = time.Now().Add(ttl)
+		} else if r.Method == http.MethodPut {
+			delete(s.expires, key)
+		}
 		serve(
 			w,
 			r.Method,
@@ -105,6 +125,16 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		http.NotFound(w, r)
 	}
+}
+
+func (s *Store) page(query url.Values) map[string]any {
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(key string) bool {
+		return !strings.HasPrefix(key, query.Get("prefix")) || key <= query.Get("after")
+	})
+	if limit, _ := strconv.Atoi(query.Get("limit")); limit > 0 && limit < len(keys) {
+		return map[string]any{"keys": keys[:limit], "next": keys[limit-1]}
+	}
+	return map[string]any{"keys": keys}
 }
 
 func encode[V any](v V) []byte {

@@ -103,6 +103,9 @@ func try(
 	}
 	_ = conn.Close() // nothing was sent
 	defer t.clean(ctx)
+	all = slices.Concat(all, slices.DeleteFunc(optionalRules(), func(r rule) bool {
+		return len(t.lacks(r)) > 0
+	}))
 	if t.can(txn.Txn) {
 		all = slices.Concat(all, txnRules())
 	}

@@ -53,7 +53,7 @@ func broken(remedy, format string, args ...any) error {
 	return &bridge.Broken{Problem: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
-func (t *trial) can(f string) bool { return slices.Contains(t.able.Can, f) }
+func (t *trial) can(f string) bool { return t.able.Has(f) }
 
 // at returns a hello message in which all nodes have the given address.
 func (t *trial) at(address string) bridge.Hello {

@@ -1,8 +1,13 @@
 package main
 
 import (
+	"cmp"
+	"os"
+	"path/filepath"
+
 	"github.com/spf13/cobra"
 
+	"cartwheel/harness/suite"
 	"cartwheel/internal/scaffold"
 )
 
@@ -21,11 +26,14 @@ directory's compose file, Dockerfile or Go module, if it has one. Files that exi
 					a.print("wrote %s", path)
 				}
 			})
-			if err == nil {
-				a.print("Edit these files, and add results to .gitignore and .dockerignore. Then run:\n" +
-					"  cartwheel test --target cartwheel.yaml --workload set --nemesis partition,power")
+			if err != nil {
+				return err
 			}
-			return err
+			a.print("next: change do() in client.py so that it calls your store, check cartwheel.yaml,\n" +
+				"and add results to .gitignore and .dockerignore. Then run:")
+			file := filepath.Join(append(args, "cartwheel.yaml")...)
+			a.print("  %s test --target %s", cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(file))
+			return nil
 		},
 	}
 }

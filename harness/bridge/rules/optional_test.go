@@ -1,0 +1,87 @@
+package rules
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/bridge/bridgetest"
+)
+
+// exampleWith returns an example client that also lists these functions. edits are pairs of a text
+// and its replacement.
+func exampleWith(t *testing.T, name string, functions []string, edits ...string) bridge.Options {
+	text, err := os.ReadFile("../../../docs/examples/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := regexp.MustCompile(`"put", ?"delete"([]}])`).ReplaceAllString(string(text),
+		`"put","delete","`+strings.Join(functions, `","`)+`"$1`)
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(strings.NewReplacer(edits...).Replace(source)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	switch filepath.Ext(name) {
+	case ".go":
+		return bridge.Options{Command: []string{bridgetest.Build(t, path)}}
+	case ".sh":
+		bridgetest.Need(t, "curl", "jq")
+		return bridge.Options{Command: []string{"sh", path}}
+	}
+	return bridge.Options{Command: []string{"env", "python3", path}, Env: []string{bridgetest.Python(t)}}
+}
+
+var immediate = limits{answer: time.Minute} // the store shows each write at once
+
+func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"client.py", "client.go", "client.sh"} {
+		t.Run(name, func(t *testing.T) {
+			if testing.Short() && name != "client.py" {
+				t.Skip("SKIPPED: it is compiled, or starts processes for each operation")
+			}
+			t.Parallel()
+			functions := harness.Optional.Functions()
+			all, left := results(t, immediate, nil, exampleWith(t, name, functions))
+			for _, r := range all {
+				if !r.OK {
+					t.Errorf("%+v", r)
+				}
+			}
+			if len(all) != 4+len(functions) || left != 0 {
+				t.Errorf("got %d rules, and %d keys left", len(all), left)
+			}
+		})
+	}
+}
+
+func TestMistakesInOptionalFunctions(t *testing.T) {
+	t.Parallel()
+	const fields, custom = "**json.loads(content)", "is a custom function"
+	for _, c := range []struct{ f, old, new, says string }{
+		{harness.GetLocal, "/kv/{key}?local=true", "/owners/{key}", "of a missing key showed"},
+		{harness.Owners, fields, "", "the owners were []"},
+		{harness.Owners, fields, `"result": 1`, custom},
+		{harness.Scan, fields, `"result": 1`, custom},
+		{harness.Scan, fields, `"keys": "a"`, "a list of texts"},
+		{harness.Scan, "&limit={limit}", "", "its limit was 2"},
+		{harness.Scan, "&after={after}", "", "do not end"},
+		{harness.Scan, "prefix={key}", "", `-z", want`},
+		{harness.PutTTL, "{ttl}", "{ttl}000", "was not gone"},
+		{harness.PutTTL, "{ttl}", "{ttl}m", "was gone"},
+	} {
+		t.Run(c.f+" "+c.says, func(t *testing.T) {
+			t.Parallel()
+			all, _ := results(t, immediate, nil, exampleWith(t, "client.py", []string{c.f}, c.old, c.new))
+			r := all[len(all)-1]
+			if r.OK || r.Skipped != (c.says == custom) || !strings.Contains(r.Problem, c.says) {
+				t.Errorf("got %+v", r)
+			}
+		})
+	}
+}
