@@ -38,6 +38,7 @@ type analysis struct {
 	ops     []harness.Op
 	calls   []call // client operations, in invocation order
 	finals  []call // replica reads of the final phase
+	samples []call // reads of local copies and owners; shown only as part of anomalies
 	at      map[int]*call
 	windows []window
 	load    [2]time.Duration // start and end of the load
@@ -60,14 +61,15 @@ func analyse(res harness.Result, ops []harness.Op) *analysis {
 		switch {
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.ReplicaRead:
 			a.finals = append(a.finals, c)
-		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.GetLocal:
-			a.index([]call{c}) // shown only as part of anomalies
+		case isSample(c.inv):
+			a.samples = append(a.samples, c)
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)
 		}
 	}
 	a.index(a.calls)
 	a.index(a.finals)
+	a.index(a.samples)
 	a.bounds()
 	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(ops, func(op harness.Op) bool {
 		return len(op.Siblings) > 1 || len(op.Context) > 0 && !res.Plan.ThirdParty()

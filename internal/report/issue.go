@@ -168,7 +168,9 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 // row returns the cells of an operation, with tabs between them.
 func (i Issue) row(inv, done harness.Op) string {
 	client, f, index, end := fmt.Sprint(inv.Process), inv.F, fmt.Sprint(inv.Index), "never"
-	if inv.Process == harness.FinalProcess {
+	if isSample(inv) {
+		client = "sample"
+	} else if inv.Process == harness.FinalProcess {
 		client = "final"
 	}
 	if f == harness.ReplicaRead {

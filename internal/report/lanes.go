@@ -52,7 +52,9 @@ type lanes struct {
 func (a *analysis) lanes(an harness.Anomaly) template.HTML {
 	l := &lanes{a: a, anomaly: an, lost: a.lostWrite(an), x: make(map[time.Duration]float64)}
 	l.collect()
-	if len(l.calls) == 0 {
+	// The picture of the copies shows a single write with its samples.
+	sampled := func(i int) bool { return a.at[i] != nil && isSample(a.at[i].inv) }
+	if len(l.calls) == 0 || len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
 		return ""
 	}
 	l.axis()
@@ -96,7 +98,7 @@ func (l *lanes) collect() {
 	nodes := make(map[harness.NodeID]bool)
 	for _, i := range l.anomaly.Ops {
 		c := l.a.at[i]
-		if c == nil || seen[c.inv.Index] {
+		if c == nil || seen[c.inv.Index] || isSample(c.inv) {
 			continue
 		}
 		seen[c.inv.Index] = true

@@ -91,6 +91,7 @@ type anomalyView struct {
 	Proof   []int         // invocation indices of its operations
 	Drawing template.HTML // diagram of its dependency cycle
 	Lanes   template.HTML
+	Copies  template.HTML
 	Graph   template.HTML
 	Caption string // caption of the graph
 	Core    *coreView
@@ -254,6 +255,7 @@ func (a *analysis) findings() []findingView {
 			for i, an := range g.examples {
 				av := anomalyView{
 					Anomaly: *an, Number: i + 1, Proof: a.proof(*an), Lanes: a.lanes(*an),
+					Copies: a.copies(*an),
 					Active: activeFaults(a.res, an), Drawing: drawCycle(an.Cycle),
 				}
 				av.Story, av.Log = cutQuotes(*an)

@@ -230,7 +230,9 @@ func opRowOf(c call, proof bool) opRow {
 		Process: fmt.Sprint(c.inv.Process), What: opLabel(c.inv), Key: keysLabel(c.inv),
 		Node: c.inv.Node, Kind: c.outcome(), Saw: c.done.Error, Proof: proof,
 	}
-	if c.inv.Process == harness.FinalProcess {
+	if isSample(c.inv) {
+		row.Process = "sample"
+	} else if c.inv.Process == harness.FinalProcess {
 		row.Process = "final"
 	}
 	if c.done.Index == 0 {
