@@ -170,7 +170,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 		Logged: crash.Events(h),
 	}
 	if whole && len(w.Checkers) > 0 {
-		w.Checkers = withEarlier(withCrashes(w.Checkers, h), h)
+		w.Checkers = withEarlier(withCrashes(withReplicas(w, p, h), h), h)
 	}
 	var doubts []string
 	if err := formed(h); err != nil {

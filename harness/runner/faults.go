@@ -89,7 +89,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		}
 		return err
 	})
-	r.board.healed(f)
+	r.healed(f, evidence)
 	if restart != nil {
 		r.awaitClients(ctx, over)
 	}

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -32,10 +33,59 @@ func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, de
 	healing, cancel := context.WithTimeout(healing, limit)
 	defer cancel()
 	err := guarded(func() error { return r.o.Nemesis.Heal(healing, r.o.Cluster, f, e, r.now) })
-	if errors.Is(err, retry.ErrGivenUp) && !r.restarts.givenUp.Swap(true) {
-		r.board.note("the run ends early, because a node does not start after " + f.ID)
+	if errors.Is(err, retry.ErrGivenUp) {
+		r.endEarly("a node does not start after " + f.ID)
 	}
 	return err
+}
+
+// endEarly skips the remaining faults and waits of a run that cannot be valid any more.
+func (r *run) endEarly(reason string) {
+	if !r.restarts.givenUp.Swap(true) {
+		r.board.note("the run ends early, because " + reason)
+	}
+}
+
+// noteExit ends the run early if the error of a readiness check says that a node has exited for
+// good, although no fault is active and its files are intact.
+func (r *run) noteExit(n harness.NodeID, err error) {
+	if errors.Is(err, harness.ErrEnded) && r.o.Recovery == Observed && !r.damaged(n) &&
+		r.restarts.active.Load() == 0 {
+		r.endEarly(string(n) + " has exited")
+	}
+}
+
+// nodeEnded reports whether a wait after the load is pointless, because a node will not run again.
+func (r *run) nodeEnded(ctx context.Context) bool {
+	if r.o.Recovery != Observed {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.o.ReadyLimit)
+	defer cancel()
+	if k, ok := r.o.Cluster.(harness.Killer); ok && !r.restarts.givenUp.Load() {
+		for _, n := range r.nodes {
+			if alive, err := k.Alive(ctx, n); err == nil && !alive {
+				r.noteExit(n, guarded(func() error { return r.o.Target.Ready(ctx, r.o.Cluster, n) }))
+			}
+		}
+	}
+	return r.restarts.givenUp.Load()
+}
+
+// healed reports the end of a fault, and samples what it has left behind.
+func (r *run) healed(f harness.Fault, e harness.Evidence) {
+	outcome := "healed"
+	down := func(n harness.NodeID) bool {
+		_, overdue := r.restarts.overdue.Load(n)
+		return overdue || r.restarts.givenUp.Load() && !e.Proven()
+	}
+	if restartsNodes(f) && slices.ContainsFunc(f.Nodes, down) {
+		outcome = "ended, but a node does not serve"
+	} else if len(e.Problems) > 0 {
+		outcome = "ended, but was not verified"
+	}
+	r.board.ended(f, outcome)
+	r.sampleAfterFault()
 }
 
 // retryLimit returns how long the heal of a fault retries a node that does not start. It counts
@@ -50,8 +100,12 @@ func (r *run) retryLimit(f harness.Fault) time.Duration {
 			end = max(end, g.Stop)
 		}
 	}
-	own := max(exitsFor, r.o.ConvergeLimit) + r.o.Workload.Terms.Pace.Notice
-	return end - f.Stop + min(r.o.StartLimit, own)
+	return end - f.Stop + r.recoveryLimit()
+}
+
+// recoveryLimit returns how long a node that has been started may wait for its peers.
+func (r *run) recoveryLimit() time.Duration {
+	return min(r.o.StartLimit, max(exitsFor, r.o.ConvergeLimit)+r.o.Workload.Terms.Pace.Notice)
 }
 
 // slowDownIfLong slows the clients down once a recovery has taken longer than the planned load,
@@ -74,7 +128,7 @@ func (f *finalReads) awaitFailed(ctx context.Context, deadline time.Duration) {
 	for _, n := range f.nodes {
 		for len(f.failed[n]) >= failuresMax && !f.damaged(n) &&
 			guarded(func() error { return f.o.Target.Ready(ctx, f.o.Cluster, n) }) != nil {
-			if f.hopeless(ctx, began) || !sleep(ctx, rereadPause) {
+			if f.nodeEnded(ctx) || f.hopeless(ctx, began) || !sleep(ctx, rereadPause) {
 				return
 			}
 		}

@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/runner"
 	"cartwheel/nemesis"
 )
 
@@ -16,6 +18,7 @@ import (
 type unstartable struct {
 	*fake.Cluster
 	exits  func() bool
+	down   error // what a dead node's readiness check returns
 	starts int
 }
 
@@ -32,19 +35,19 @@ func (c *unstartable) Restart(ctx context.Context, n harness.NodeID) error {
 type mortal struct {
 	harness.Target
 	harness.ReplicaReader
-	nodes *fake.Cluster
+	nodes *unstartable
 }
 
 func (m mortal) Ready(ctx context.Context, _ harness.Cluster, n harness.NodeID) error {
 	if alive, _ := m.nodes.Alive(ctx, n); !alive {
-		return harness.ErrEnded
+		return m.nodes.down
 	}
 	return nil
 }
 
 func (m mortal) Open(ctx context.Context, _ harness.Cluster, n harness.NodeID,
 ) (harness.Client, error) {
-	return m.Target.Open(ctx, m.nodes, n)
+	return m.Target.Open(ctx, m.nodes.Cluster, n)
 }
 
 func (m mortal) ReadReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
@@ -52,15 +55,15 @@ func (m mortal) ReadReplica(ctx context.Context, c harness.Cluster, n harness.No
 	if err := m.Ready(ctx, c, n); err != nil {
 		return harness.Reading{}, err
 	}
-	return m.ReplicaReader.ReadReplica(ctx, m.nodes, n, key)
+	return m.ReplicaReader.ReadReplica(ctx, m.nodes.Cluster, n, key)
 }
 
 // killedTwice returns a run that kills n1 and n2 twice, with a startup limit of 30 s.
 func killedTwice() (*bed, *unstartable) {
 	const s = time.Second
 	d := newBed(bugs{}, 1)
-	c, o := &unstartable{Cluster: d.cluster}, &d.options
-	o.Cluster, o.Target = c, mortal{d.store, d.store, d.cluster}
+	c, o := &unstartable{Cluster: d.cluster, down: harness.ErrEnded}, &d.options
+	o.Cluster, o.Target = c, mortal{d.store, d.store, c}
 	o.Nemesis = nemesis.Compose(&nemesis.Kill{}, &nemesis.Pause{})
 	o.Time, o.Rate, o.StartLimit, o.ConvergeLimit = 100*s, 2, 30*s, 600*s
 	o.Schedule = []harness.Fault{
@@ -74,6 +77,11 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, c := killedTwice()
 		c.exits = func() bool { return true }
+		d.options.Progress = func(p runner.Progress) {
+			if strings.Contains(p.Note, "healed") {
+				t.Errorf("the progress says %q", p.Note)
+			}
+		}
 		res, h, err := d.run(t)
 		if took := h[len(h)-1].Time; err != nil || took > 40*time.Second || c.starts > 12 ||
 			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid ||
@@ -106,6 +114,7 @@ func TestFinalReadsWaitForADeadNodeWithoutRereading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, c := killedTwice()
 		d.options.Nemesis, d.options.Schedule = nil, nil
+		c.down = errors.New("connection refused") // a supervisor may start it again
 		time.AfterFunc(time.Minute, func() { _ = c.Kill(t.Context(), "n1") })
 		_, h, err := d.run(t)
 		reads, most := map[string]int{}, 0
@@ -117,6 +126,66 @@ func TestFinalReadsWaitForADeadNodeWithoutRereading(t *testing.T) {
 		}
 		if err != nil || most != 2 {
 			t.Errorf("%v: %d keys were read up to %d times, want twice", err, len(reads), most)
+		}
+	})
+}
+
+// unready is a target whose node n1 answers clients, but fails its readiness check after a restart.
+type unready struct{ mortal }
+
+func (u unready) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	err := u.mortal.Ready(ctx, c, n)
+	if err == nil && n == "n1" && u.nodes.starts > 0 {
+		return errors.New("no link to the primary")
+	}
+	return err
+}
+
+func TestRunEndsWhenARestartedNodeExits(t *testing.T) {
+	for serves, limit := range map[bool]time.Duration{false: 15 * time.Second, true: 2 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			d, c := killedTwice()
+			c.exits, d.options.Schedule = func() bool { return false }, d.options.Schedule[:1]
+			if !serves {
+				d.options.Target = unready{d.options.Target.(mortal)}
+			}
+			time.AfterFunc(5*time.Second, func() { _ = c.Kill(t.Context(), "n1") })
+			res, h, err := d.run(t)
+			if took := h[len(h)-1].Time; err != nil || took > limit || res.Verdict == harness.Valid {
+				t.Errorf("serves %t: %v after %v: %s", serves, err, took, reasons(res))
+			}
+		})
+	}
+}
+
+func TestNodeThatAnswersClientsDoesNotGetTheWholeStartupLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, c := killedTwice()
+		o := &d.options
+		c.exits, o.Target = func() bool { return false }, unready{o.Target.(mortal)}
+		o.StartLimit, o.ConvergeLimit = runner.DefaultStartup, 30*time.Second
+		res, _, err := d.run(t)
+		if at := res.Faults[0].Evidence.Healed; err != nil || at < 30*time.Second || at > 70*time.Second {
+			t.Errorf("%v: the wait ended at %v", err, at)
+		}
+	})
+}
+
+// slowToCreate is a cluster on a busy host.
+type slowToCreate struct{ *unstartable }
+
+func (c slowToCreate) Start(ctx context.Context) error {
+	time.Sleep(5 * time.Minute)
+	return c.Cluster.Start(ctx)
+}
+
+func TestSlowCreationOfNodesIsNoStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, c := killedTwice()
+		o := &d.options
+		o.Cluster, o.Nemesis, o.Schedule, o.StallAfter = slowToCreate{c}, nil, nil, 30*time.Second
+		if _, _, err := d.run(t); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -45,6 +45,7 @@ func (r *run) load(ctx context.Context) error {
 	defer r.measureOverload(ctx)()
 	r.board.enter(harness.Load, r.o.Time, "load began")
 	over := make(chan struct{})
+	stopSampling := r.startSampling(ctx)
 	var faults sync.WaitGroup
 	for i, f := range r.rec.Plan.Schedule {
 		faults.Go(func() { r.fault(ctx, i, f, over) })
@@ -52,6 +53,7 @@ func (r *run) load(ctx context.Context) error {
 	err := s.serve(ctx)
 	close(over)
 	faults.Wait()
+	stopSampling()
 	s.join()
 	r.keyCount.Store(int64(len(r.keys)))
 	err = errors.Join(err, r.amendSchedule())
@@ -312,9 +314,7 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 	}
 	s.board.completed(op.Kind)
 	s.restarts.observe(op)
-	if s.o.Workload.CrashReads {
-		s.copies.observe(op)
-	}
+	s.sampleWrite(op)
 	s.update(op)
 }
 

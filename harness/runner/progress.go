@@ -135,10 +135,10 @@ func (b *board) injected(f harness.Fault) {
 	})
 }
 
-func (b *board) healed(f harness.Fault) {
+func (b *board) ended(f harness.Fault, outcome string) {
 	b.change(func() {
 		b.active = slices.DeleteFunc(b.active, func(x harness.Fault) bool { return x.ID == f.ID })
-		b.say(f.ID + " healed: " + f.Kind + " " + f.Name)
+		b.say(f.ID + " " + outcome + ": " + f.Kind + " " + f.Name)
 	})
 }
 

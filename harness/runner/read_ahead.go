@@ -42,7 +42,7 @@ func (r *run) ask(ctx context.Context, reader harness.ReplicaReader, n harness.N
 func (f *finalReads) readAhead(ctx context.Context, keys []string) {
 	f.ahead = nil
 	target, able := f.reader.(interface{ ConcurrentReads() int })
-	if !able || f.o.Workload.FinalRead != nil || f.o.Workload.LocalReads || len(f.failed) > 0 {
+	if !able || f.o.Workload.FinalRead != nil || len(f.failed) > 0 {
 		return
 	}
 	f.ahead = make(map[keyOnNode]answer)

@@ -19,18 +19,20 @@ const (
 	// failuresMax is how many consecutive final reads a third-party node may fail before it is
 	// skipped for the rest of the round. Each failure may take a whole timeout.
 	failuresMax = 3
+	// trendMin is the shortest wait that can show that keys are still converging.
+	trendMin = 5 * time.Second
 )
 
 // finalReads reads keys on their replicas, in rounds.
 type finalReads struct {
 	*run
 	reader harness.ReplicaReader
-	// the history before the final reads, if the workload needs it
-	load   []harness.Op
-	round  []harness.Op                // the lines of the current round
-	failed map[harness.NodeID][]string // each node's consecutive errors in this round
-	// failedLocal is like failed, for reads of local copies.
-	failedLocal map[harness.NodeID][]string
+	// the history before the final reads, if it is needed, and all later reads of local copies
+	load       []harness.Op
+	round      []harness.Op                // the lines of the current round
+	failed     map[harness.NodeID][]string // each node's consecutive errors in this round
+	rounds     int                         // so far
+	copiesRead bool                        // see [finalReads.readCopies]
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
 
@@ -45,7 +47,11 @@ func (r *run) finalLimit() time.Duration {
 	if r.o.Recovery == Reported {
 		return r.o.FinalLimit
 	}
-	return 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit + r.forKeys()
+	limit := 2*r.o.FinalLimit + r.o.ConvergeLimit + r.o.EqualLimit + r.forKeys() + trendMin
+	if r.o.Workload.CrashReads { // the local copies are read first
+		limit *= 2
+	}
+	return limit
 }
 
 // forKeys is the further time for the final reads of a third-party store's keys, if there are many.
@@ -67,8 +73,9 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 		for _, w := range f.workers {
 			w.closeClient()
 		}
+		r.closeCopyReaders()
 	}()
-	if r.o.Workload.Unsettled != nil {
+	if r.o.Workload.Unsettled != nil || r.o.Workload.Terms.Replication.Converges {
 		var err error
 		if f.load, err = r.readBack(); err != nil {
 			return nil, err
@@ -78,12 +85,19 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	if r.o.Recovery == Observed {
 		deadline = r.loadEnd + r.o.ConvergeLimit
 	}
-	left, progressing, err := f.converge(ctx, deadline)
+	copiesLeft, copiesProgressing, err := f.awaitCopies(ctx, deadline)
+	if err != nil {
+		return nil, err
+	}
+	left, progressing, err := f.converge(ctx, deadline, f.readRound)
 	if err == nil && left == 0 && r.now() < deadline && f.mayRegress() {
 		r.board.note("all keys have converged; reading them again when --settle has passed")
 		if r.until(ctx, deadline, nil) {
-			left, progressing, err = f.converge(ctx, deadline)
+			left, progressing, err = f.converge(ctx, deadline, f.readRound)
 		}
+	}
+	if copiesProgressing {
+		left, progressing = max(left, copiesLeft), true
 	}
 	if !progressing || r.o.Recovery == Reported {
 		return nil, err
@@ -91,7 +105,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	what := fmt.Sprintf("keys were still converging after %v, with %d left: "+
 		"raise --settle to wait longer", (r.now() - r.loadEnd).Round(time.Second), left)
 	if r.restarts.givenUp.Load() {
-		what = "the run did not wait for keys to converge, because a node does not start"
+		what = "the run did not wait for keys to converge, because a node does not run"
 	}
 	r.problem("%s", what)
 	return []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: what}}, err
@@ -109,15 +123,15 @@ func (f *finalReads) mayRegress() bool {
 // converge reads all keys, and then those that have not converged, until none is left or the
 // deadline has passed. It returns how many are left, and whether that number still fell in the
 // last third of the wait.
-func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left int,
-	progressing bool, err error,
-) {
+func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
+	read func(ctx context.Context, keys []string) (left []string, err error),
+) (left int, progressing bool, err error) {
 	keys := slices.Sorted(maps.Keys(f.keys))
 	// end of the first round, and of the last in which a key converged
 	var first, progress time.Duration
 	for round := 1; ; round++ {
 		before := len(keys)
-		if keys, err = f.readRound(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
+		if keys, err = read(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
 			return len(keys), false, err
 		}
 		now := f.now()
@@ -128,14 +142,22 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 		} else if len(keys) < before {
 			progress = now
 		}
-		if f.o.Recovery == Observed && f.restarts.givenUp.Load() {
+		if f.nodeEnded(ctx) {
 			return len(keys), true, nil
 		}
 		if f.hopeless(ctx, first) {
 			return len(keys), false, nil
 		}
 		if now >= deadline {
-			return len(keys), progress > now-(now-first)/3, nil
+			progressing = progress > now-(now-first)/3
+			if !progressing || f.o.Recovery == Reported || now-first >= trendMin {
+				return len(keys), progressing, nil
+			}
+			deadline = now + rereadPause
+		}
+		if len(keys) > failuresMax && f.o.Recovery == Observed {
+			// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
+			keys = slices.Concat(keys[failuresMax:], keys[:failuresMax])
 		}
 		f.board.note(story.Count(len(keys), "key", "keys") + " not converged yet")
 		pause := rereadPause
@@ -151,7 +173,14 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration) (left
 // readRound reads keys on all their replicas, and returns those that have not converged.
 func (f *finalReads) readRound(ctx context.Context, keys []string) (left []string, err error) {
 	f.round, f.failed = f.round[:0], make(map[harness.NodeID][]string)
-	f.failedLocal, f.ahead = make(map[harness.NodeID][]string), nil
+	f.ahead = nil
+	f.rounds++
+	switch {
+	case f.rounds > 1 && f.o.Workload.LocalReads:
+		f.readCopies(ctx, keys)
+	case f.rounds == 2 && f.copiesRead && len(keys) < len(f.keys): // to explain what is wrong
+		f.readCopies(ctx, keys[:min(len(keys), unclaimedKeys)])
+	}
 	for i, key := range keys {
 		if ctx.Err() != nil {
 			f.problem("%d keys were not read on their replicas within %v", len(keys)-i,
@@ -172,27 +201,29 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 	if f.o.Workload.Unsettled != nil {
 		left = f.unsettled(ctx, keys)
 	}
-	if len(left) > failuresMax && f.o.Recovery == Observed {
-		// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
-		left = slices.Concat(left[failuresMax:], left[:failuresMax])
-	}
 	return left, nil
 }
 
-// unsettled returns those of the keys that the workload still waits for.
-func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
+// linesOf returns the lines of f.load that are about the keys, and those of faults if wanted.
+func (f *finalReads) linesOf(keys []string, faults bool) (h []harness.Op) {
 	wanted := make(map[string]bool, len(keys))
 	for _, key := range keys {
 		wanted[key] = true
 	}
 	isWanted := func(key string) bool { return wanted[key] }
-	var h []harness.Op
 	for _, op := range f.load {
-		if op.Process >= 0 && (wanted[op.Key] || slices.ContainsFunc(op.Keys, isWanted)) {
+		about := wanted[op.Key] || slices.ContainsFunc(op.Keys, isWanted)
+		if about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "") ||
+			faults && op.Process == harness.NemesisProcess {
 			h = append(h, op)
 		}
 	}
-	clear(wanted)
+	return h
+}
+
+// unsettled returns those of the keys that the workload still waits for.
+func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
+	h, wanted := f.linesOf(keys, false), make(map[string]bool)
 	if err := guarded(func() error {
 		for _, key := range f.o.Workload.Unsettled(ctx, append(h, f.round...)) {
 			wanted[key] = true
@@ -219,9 +250,6 @@ func (f *finalReads) readKey(ctx context.Context, key string) (same bool, err er
 	}); err != nil {
 		f.problem("replicas of key %q are not known: %v", key, err)
 		return true, nil // there is nothing to read again
-	}
-	if err := f.readLocal(ctx, nodes, key); err != nil {
-		return false, err
 	}
 	same = true
 	var digests []string

@@ -19,10 +19,11 @@ type restarts struct {
 	all     []*restart   // immutable during the load
 	active  atomic.Int32 // faults that have begun and have not been undone
 	overdue sync.Map     // nodes that have not served since they missed the startup limit
-	givenUp atomic.Bool  // a node could not be started, see [run.heal]
+	givenUp atomic.Bool  // a node will not run again, see [run.endEarly]
 	long    atomic.Int32 // recoveries for which clients slow down
 
 	read, wrote atomic.Int64 // time of the last successful read and write
+	answered    sync.Map     // by node: the time of its last successful operation
 	missed      atomic.Int64 // when the store last failed to recover in time
 }
 
@@ -51,11 +52,13 @@ func (s *restarts) expect(p harness.Plan, all bool) {
 
 // observe notes a client's completed operation.
 func (s *restarts) observe(op harness.Op) {
-	switch {
-	case op.Kind != harness.OK:
-	case op.Changes():
+	if op.Kind != harness.OK {
+		return
+	}
+	s.answered.Store(op.Node, op.Time)
+	if op.Changes() {
 		s.wrote.Store(int64(op.Time))
-	default:
+	} else {
 		s.read.Store(int64(op.Time))
 	}
 }
@@ -155,7 +158,10 @@ func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Eviden
 				r.readAfterRestart(ctx, f, n)
 			} else if ctx.Err() == nil {
 				r.restarts.overdue.Store(n, true)
-				r.board.note(fmt.Sprintf("the run goes on without %s (see --startup): %v", n, err))
+				if !r.restarts.givenUp.Load() {
+					r.board.note(fmt.Sprintf("the run goes on without %s (see --startup): %v",
+						n, err))
+				}
 			}
 			probes[i] = harness.Probe{
 				When: "after", What: servesProbe(n), Want: true, Got: err == nil,
@@ -166,6 +172,10 @@ func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Eviden
 	waiting.Wait()
 	e.Probes, e.Healed = append(e.Probes, probes...), r.now()
 }
+
+// DefaultStartup is the startup limit of a third-party store that states none. It is long enough
+// for a slow store, so a restarted node that already answers clients gets less to become ready.
+const DefaultStartup = 5 * time.Minute
 
 // awaitNode returns nil once a restarted node serves. The startup limit counts from the end of the
 // other active faults. It does not wait for a node that has missed the limit before, or has exited.
@@ -187,6 +197,12 @@ func (r *run) awaitNode(ctx context.Context, n harness.NodeID) error {
 		cancel()
 		if !alone {
 			deadline = r.now() + startup
+		} else {
+			r.noteExit(n, err)
+		}
+		at, _ := r.restarts.answered.LoadOrStore(n, time.Duration(0))
+		if r.o.StartLimit == DefaultStartup && at.(time.Duration) > began {
+			deadline = min(deadline, r.now()+r.recoveryLimit())
 		}
 		if err == nil || overdue || r.restarts.givenUp.Load() || r.now() >= deadline ||
 			alone && errors.Is(err, harness.ErrEnded) || r.hopeless(ctx, began) ||

@@ -148,12 +148,14 @@ type run struct {
 	restarts  restarts
 	reached   sync.Map // by fault id: the *harness.Point at which it has held a thread
 	permanent permanentError
-	copies    crashCopies
+	sampler   sampler
 	overload  overload
 
 	starting     sync.Map // by *worker: since when it has been starting a program
+	copyReaders  sync.Map // by node: its *copyReader
 	damagedNodes sync.Map // see [run.damaged]
 
+	created    atomic.Bool                     // the cluster's Start has returned
 	concludes  bool                            // see [record]
 	monitor    atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
 	unrecorded atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
@@ -233,6 +235,7 @@ func (r *run) play(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 	r.board.enter(Starting, r.o.StartLimit, "starting "+r.rec.Plan.World)
 	started := r.start(ctx)
+	r.created.Store(true)
 	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()
 	if started != nil {
 		return fmt.Errorf("start cluster: %w", started)

@@ -10,7 +10,11 @@ import (
 
 // settle waits until the store is quiescent, if the target can report that.
 func (r *run) settle(ctx context.Context) error {
-	r.board.enter(harness.Settle, r.o.SettleLimit, "load finished, all faults healed")
+	note := "load finished, all faults healed"
+	if r.restarts.givenUp.Load() {
+		note = "load finished, but a node does not run"
+	}
+	r.board.enter(harness.Settle, r.o.SettleLimit, note)
 	op := harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp,
 		Phase: harness.Settle,
@@ -89,7 +93,7 @@ func (r *run) quiet(ctx context.Context) (last string, told bool) {
 		case ctx.Err() == nil:
 			last, told = err.Error(), false
 		}
-		if r.o.Recovery == Observed && r.restarts.givenUp.Load() {
+		if r.nodeEnded(ctx) {
 			return last, false // the store has not had its time
 		}
 		if r.hopeless(ctx, r.loadEnd) || !sleep(ctx, quietPoll) {

@@ -19,6 +19,10 @@ var ErrStalled = errors.New("stalled")
 // stacksMax limits the size of the saved stack traces of a stalled run.
 const stacksMax = 16 << 20
 
+// createLimit is how long a cluster may take to create its machines, beyond the store's time to
+// start. That depends on the host and on images to pull, and not on the store.
+const createLimit = 15 * time.Minute
+
 // watched runs play, and ends it when it stalls. Each step of a run has a time limit, but code
 // that ignores its context exceeds it. In that case watched saves the stacks of all goroutines,
 // cancels the run and returns [ErrStalled]. If play still does not return, watched stops the
@@ -74,6 +78,7 @@ func (r *run) watch(done chan error) error {
 	defer tick.Stop()
 	began := time.Now()
 	lines, phase, since := 0, Starting, began
+	creating := true
 	for {
 		select {
 		case err := <-done:
@@ -86,6 +91,11 @@ func (r *run) watch(done chan error) error {
 			lines, phase, since = n, p, now
 		}
 		slack := r.monitorTime() + r.o.StallAfter
+		if creating && r.created.Load() {
+			creating, began, since = false, now, now
+		} else if creating {
+			slack += createLimit
+		}
 		if phase != Starting || r.startingSince(r.now()) {
 			slack += r.clientStartLimit()
 		}

@@ -64,6 +64,7 @@ func referenceTarget(t *testing.T, mutant string) string {
 	}
 	for field, value := range map[string]string{
 		"image": "cartwheel-store:" + tag, "client": prefix + "/bin/client",
+		"binary": prefix + "/bin/client",
 	} {
 		line := regexp.MustCompile("(?m)^" + field + ": .*")
 		file = line.ReplaceAllLiteral(file, []byte(field+": "+value))

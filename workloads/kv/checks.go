@@ -34,7 +34,7 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 		property.Verifies(property.Sessions(data), property.ReadYourWrites,
 			property.MonotonicReads),
 	}
-	compareCopies(&c, t, data)
+	c.CrashReads = t.Has(harness.GetLocal)
 	if t.Promise == harness.Linearizable {
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
@@ -44,13 +44,6 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
 	}
 	return c, nil
-}
-
-// compareCopies adds the check of local copies across crashes, if clients can read them.
-func compareCopies(c *workload.Parts, t harness.Terms, data property.Type) {
-	if c.CrashReads = slices.Contains(t.Can, harness.GetLocal); c.CrashReads {
-		c.Checkers = append(c.Checkers, property.DurableReplicas(data, t))
-	}
 }
 
 func linearizable(data property.Type) harness.Checker {
@@ -105,6 +98,6 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
 		Unsettled: unsettled, Adjustable: w.Adjustable,
 	}}
-	compareCopies(&parts, t, property.Register) // every put writes a unique value
+	parts.CrashReads = t.Has(harness.GetLocal)
 	return parts, nil
 }

@@ -30,11 +30,10 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 	case harness.Linearizable:
 		p.Checks = []property.Check{property.Verifies(
 			property.LinearizableDeletes(t.Pace.Tombstones), property.Linearizability)}
-		compareCopies(&p, t, property.Register)
+		p.CrashReads = t.Has(harness.GetLocal)
 	default:
 		p, err = withoutSiblings(t, register, property.Register)
 		p.Checkers = nil // the measurement of linearizability needs unique writes
-		compareCopies(&p, t, property.Register)
 	}
 	if err != nil {
 		return p, err

@@ -14,131 +14,130 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// LocalCopies checks [Convergence] of registers by the nodes' own copies, see [harness.GetLocal].
-// A quorum read can hide a replica that keeps a deleted value, until the tombstones expire.
-//
-// A copy is checked only if it holds a value, because the node may not be a replica of the key.
-// Only the last round of reads counts, so a store may rely on read repair.
-func LocalCopies() harness.Checker { return newChecker("local-copies", Register, checkCopies) }
+// Kinds of anomalies that only [Replicas] finds.
+const (
+	// UnderReplicated is a write that was acknowledged with fewer than W copies.
+	UnderReplicated = "under-replicated-write"
+	// ForgottenWrite is an acknowledged write that a node's own copy showed before a crash, and
+	// lacked after the restart.
+	ForgottenWrite = "forgotten-write"
+)
 
-// UnsettledCopies returns the keys for which [LocalCopies] would report an anomaly or a doubt.
-func UnsettledCopies(h []harness.Op) (names []string) {
-	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-	supported := slices.ContainsFunc(keys, (*key).anyCopyRead)
-	for _, k := range keys {
-		if _, odd := k.staleCopies(); len(odd) > 0 || supported && k.unreadCopy() != nil {
-			names = append(names, k.name)
+// Replicas checks the samples of the nodes' own copies, see [harness.Workload.CrashReads]. What it
+// finds is a violation only under the claim in the terms that forbids it. The keys of the history
+// may have different data types.
+func Replicas(terms harness.Terms) harness.Checker {
+	return replicasChecker{finding.NewChecker("replicas",
+		func(ctx context.Context, h []harness.Op) harness.Finding {
+			return checkReplicas(ctx, terms, h)
+		})}
+}
+
+type replicasChecker struct{ harness.Checker }
+
+// ExplainsMinimally marks the explanations as complete: each has a write and a few reads.
+func (replicasChecker) ExplainsMinimally() {}
+
+// A replicasCheck is the state of one check.
+type replicasCheck struct {
+	*samples
+	found     *finding.Collector
+	unclaimed map[string]int // by kind: anomalies that no claim forbids
+	doubts    []string
+
+	compared, acrossCrashes int // pairs of successive reads of a copy
+	counted                 int // writes whose copies were counted
+}
+
+// copyAnomalies has the text of each kind, the worst first. Without its claim, a kind that has
+// advice is a warning, and any other is only counted.
+var copyAnomalies = []struct{ kind, one, many, text, advice string }{
+	{UnderReplicated, "write", "writes", "had fewer than W copies when acknowledged", ""},
+	{
+		ForgottenWrite, "local copy", "local copies", "lost an acknowledged write in a crash",
+		"if a replica should keep what it has shown, pass --durable-replicas",
+	},
+	{
+		replica.CopyWentBack, "local copy", "local copies", "went back or vanished without a crash",
+		"if a replica should keep what it has shown, state replication in the target file",
+	},
+	{replica.MissingReplica, "key", "keys", "lacked a copy on an owner before the final reads", ""},
+	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
+}
+
+func (c *replicasCheck) report(kind string, claimed bool, rank int, tell func() harness.Anomaly) {
+	if claimed {
+		c.found.Add(kind, rank, tell)
+	} else {
+		c.unclaimed[kind]++
+	}
+}
+
+func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) harness.Finding {
+	var kinds []string
+	for _, a := range copyAnomalies {
+		kinds = append(kinds, a.kind)
+	}
+	c := &replicasCheck{
+		samples: samplesOf(terms, h), found: finding.Collect(finding.Terms{}, kinds...),
+		unclaimed: make(map[string]int),
+	}
+	if c.held > 0 { // otherwise the client may not support this data type
+		c.linkContexts(ctx, h)
+		for _, k := range c.keys {
+			if ctx.Err() != nil {
+				return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
+			}
+			c.countCopies(k)
+			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
+				c.followCopy(k, n)
+			}
 		}
+		c.compareOwners(h)
 	}
-	return names
-}
-
-func (k *key) anyCopyRead() bool {
-	return slices.ContainsFunc(k.locals, func(r *operation) bool { return r.outcome == harness.OK })
-}
-
-// unreadCopy returns a node's last read of its own copy that has failed, or nil.
-func (k *key) unreadCopy() (failed *operation) {
-	seen := make(map[harness.NodeID]bool)
-	for _, r := range slices.Backward(k.locals) {
-		if !seen[r.inv.Node] && r.outcome != harness.OK {
-			failed = r
-		}
-		seen[r.inv.Node] = true
-	}
-	return failed
-}
-
-// copies returns each node's first and last read of its own copy, if they succeeded.
-func (k *key) copies() (first, last []*operation) {
-	byNode := make(map[harness.NodeID][]*operation)
-	for _, r := range k.locals {
-		byNode[r.inv.Node] = append(byNode[r.inv.Node], r)
-	}
-	for _, n := range slices.Sorted(maps.Keys(byNode)) {
-		first, last = append(first, byNode[n][0]), append(last, byNode[n][len(byNode[n])-1])
-	}
-	failed := func(r *operation) bool { return r.outcome != harness.OK }
-	return slices.DeleteFunc(first, failed), slices.DeleteFunc(last, failed)
-}
-
-// staleCopies returns the state of the last final reads, and the local copies that hold a value
-// which those reads lack. Keys whose final reads disagree are left to the other checkers.
-func (k *key) staleCopies() (s state, odd []*operation) {
-	if s = (FinalState{Type: Register}).last(k); !s.whole || s.differ {
-		return s, nil
-	}
-	_, last := k.copies()
-	return s, beyond(last, s.reads[0])
-}
-
-// beyond returns the copies that hold a value which a read does not show.
-func beyond(copies []*operation, read *operation) []*operation {
-	return slices.DeleteFunc(copies, func(c *operation) bool {
-		return !slices.ContainsFunc(c.shown, func(v string) bool {
-			return !slices.Contains(read.shown, v)
+	crashed := func(f disturbance) bool {
+		return f.Does(harness.KillsNodes) && slices.ContainsFunc(f.Nodes, func(n harness.NodeID) bool {
+			return !c.mayLose(n, f.from, f.to) && !c.changesMembers()
 		})
+	}
+	if terms.DurableReplicas && c.acrossCrashes == 0 && slices.ContainsFunc(c.faults, crashed) {
+		c.doubts = append(c.doubts, "no copy could be read both before a crash and after it")
+	}
+	return c.conclude()
+}
+
+func (c *replicasCheck) conclude() harness.Finding {
+	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
+		story.Count(c.read, "local copy", "local copies"), story.Count(len(c.keys), "key", "keys"),
+		c.compared, c.acrossCrashes)
+	if claim := c.terms.Replication; claim.W > 0 && !claim.Sloppy {
+		checked += fmt.Sprintf(", and W = %d for %s", claim.W,
+			story.Count(c.counted, "write", "writes"))
+	}
+	if c.held == 0 {
+		checked = "no local copy: " + cmp.Or(c.failure, "get-local never showed a value")
+	}
+	f := c.found.Finding(checked, c.doubts, map[string]float64{
+		"copies": float64(c.read), "compared": float64(c.compared), "writes": float64(c.counted),
 	})
-}
-
-func checkCopies(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
-	found := finding.Collect(finding.Terms{}, replica.StaleReplica)
-	read, late, unread, failure := 0, 0, 0, ""
-	for _, k := range keys {
-		first, last := k.copies()
-		read += len(last)
-		if r := k.unreadCopy(); r != nil {
-			unread++
-			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", r.inv.Node, r.done.Error))
+	f.Unchecked = c.held == 0
+	if f.Unchecked && c.claimsReplication() {
+		f.Warnings = []string{"replication is claimed, but the run checked " + checked}
+	}
+	var violated, allowed []string
+	for _, a := range copyAnomalies {
+		if n := c.found.Counts[a.kind]; n > 0 {
+			violated = append(violated, story.Count(n, a.one, a.many)+" "+a.text)
 		}
-		s, odd := k.staleCopies()
-		if len(odd) == 0 {
-			if s.whole && !s.differ {
-				late += len(beyond(first, s.reads[0]))
+		if n := c.unclaimed[a.kind]; n > 0 {
+			text := story.Count(n, a.one, a.many) + " " + a.text
+			allowed, f.Figures["measured/"+a.kind] = append(allowed, text), float64(n)
+			if a.advice != "" {
+				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
 			}
-			continue
 		}
-		found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
-			a := harness.Anomaly{Key: k.name, Ops: append(lines(odd...), lines(s.reads...)...)}
-			a.Story = []string{fmt.Sprintf("At the end reads of key %s show %s, "+
-				"but the local copy on %s still holds %s (op %d).", k.name, k.describe(s.reads[0]),
-				odd[0].inv.Node, k.describe(odd[0]), odd[0].inv.Index)}
-			if _, del := k.resurrected(odd[:1]); del != nil {
-				a.Ops = append(a.Ops, lines(del)...)
-				a.Story = append(a.Story, story.Subject(*del.inv)+
-					" removed that value. It can come back once the tombstones have expired.")
-			}
-			return a
-		})
 	}
-	checked := story.Count(read, "local copy", "local copies")
-	var doubts []string
-	switch {
-	case unread == 0:
-	case slices.ContainsFunc(keys, (*key).anyCopyRead):
-		doubts = append(doubts, fmt.Sprintf("a local copy of %s could not be read (%s)",
-			story.Count(unread, "key", "keys"), failure))
-	default: // built-in clients offer get-local even if the store does not support it
-		checked += ", because no node answered the call: " + failure
-	}
-	if late > 0 {
-		checked += fmt.Sprintf(", %d of them stale until the final reads had begun", late)
-	}
-	return conclude(found, checked, doubts,
-		map[string]float64{"copies": float64(read), "repaired_late": float64(late)},
-		clause{replica.StaleReplica, "of " + story.Count(len(keys), "key", "keys") +
-			" kept a value in a local copy that reads do not show"})
-}
-
-// explainCopies adds to an anomaly what the nodes held before the final reads could cause read
-// repair.
-func (k *key) explainCopies(a *harness.Anomaly) {
-	first, _ := k.copies()
-	var held []string
-	for _, c := range first {
-		held = append(held, fmt.Sprintf("%s held %s", c.inv.Node, k.describe(c)))
-	}
-	if len(held) > 0 {
-		a.Story = append(a.Story, "Before the final reads, "+strings.Join(held, ", ")+".")
-	}
+	f.Summary = cmp.Or(strings.Join(violated, "; "),
+		f.Summary+story.With("; allowed by the store's claims: ", strings.Join(allowed, ", ")))
+	return f
 }

@@ -13,6 +13,7 @@ var checkers = map[string]string{
 	"counter":          "counter consistency",
 	"crashes":          "crash freedom",
 	"durable-replicas": "replica durability",
+	"replicas":         "replication guarantees",
 	"elements":         "element durability",
 	"episodes":         "the model of its API",
 	"eventual-counter": "counter convergence",
@@ -76,6 +77,8 @@ var kinds = map[string]string{
 	"write-overtaken":    "monotonic-writes violation(s)",
 
 	// Replicas.
+	"under-replicated-write": "under-replicated write(s)",
+
 	"buried-write":    "write(s) buried by an old tombstone",
 	"copy-went-back":  "replica rollback(s)",
 	"divergent":       "divergent key(s)",

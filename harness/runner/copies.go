@@ -1,0 +1,166 @@
+package runner
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+// A copySource is a target that reads a node's copy and its view of the owners without a client.
+type copySource interface {
+	ReadCopy(ctx context.Context, c harness.Cluster, n harness.NodeID, key string) (harness.Reading,
+		error)
+}
+
+// A copyReader reads the local copies of one node, one at a time.
+type copyReader struct {
+	*worker
+	turn chan struct{} // the lock; it is held during a request
+
+	ownersFailures int // in a row; an old client may have another function of that name
+}
+
+// copyReader returns the reader of a node, and locks it until done is called.
+func (r *run) copyReader(ctx context.Context, n harness.NodeID) (c *copyReader, done func()) {
+	known, _ := r.copyReaders.LoadOrStore(n,
+		&copyReader{worker: &worker{run: r, node: n}, turn: make(chan struct{}, 1)})
+	c = known.(*copyReader)
+	c.turn <- struct{}{}
+	c.ctx = ctx
+	return c, func() { <-c.turn }
+}
+
+// closeCopyReaders closes their clients. No reader may be in use.
+func (r *run) closeCopyReaders() {
+	for _, c := range r.copyReaders.Range {
+		c.(*copyReader).closeClient()
+	}
+	r.copyReaders.Clear()
+}
+
+// read reads the copy of op.Key, and then asks for its owners if that is wanted. It returns the
+// lines that it has recorded, the second of which has the outcome of the read.
+func (c *copyReader) read(op harness.Op, owners bool) []harness.Op {
+	op.F = harness.GetLocal
+	lines := c.record(op, c.send)
+	if lines[1].Kind != harness.OK {
+		c.closeClient() // many clients do not work any more once their node has restarted
+	} else if owners && c.run.o.Workload.Terms.Has(harness.Owners) && c.ownersFailures < failuresMax {
+		op.F, op.Action, op.Element = harness.Owners, "", ""
+		lines = append(lines, c.record(op, c.send)...)
+		c.ownersFailures++
+		if lines[3].Kind == harness.OK {
+			c.ownersFailures = 0
+		}
+	}
+	return lines
+}
+
+// record writes the lines of a request. The journal returns an error again for its next line.
+func (c *copyReader) record(op harness.Op, send func(harness.Op) harness.Op) []harness.Op {
+	op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, c.node
+	inv, _ := c.run.journal.Append(op)
+	got := send(harness.Op{F: op.F, Key: op.Key, Node: c.node, ReadOnly: true})
+	op.Kind, op.Error, op.Siblings, op.Owners = got.Kind, got.Error, got.Siblings, got.Owners
+	done, _ := c.run.journal.Append(op)
+	return []harness.Op{inv, done}
+}
+
+func (c *copyReader) send(op harness.Op) harness.Op {
+	source, direct := c.run.o.Target.(copySource)
+	if !direct {
+		out := c.do(op)
+		if out.problem != "" {
+			c.run.problem("%s", out.problem)
+		}
+		return out.op
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, c.run.o.OpTimeout)
+	defer cancel()
+	got, err := source.ReadCopy(ctx, c.run.o.Cluster, c.node, op.Key)
+	op.Siblings, op.Owners = got.Siblings, got.Owners
+	return harness.Complete(op, err)
+}
+
+// members returns the nodes that may have copies now.
+func (r *run) members() []harness.NodeID {
+	if roster, ok := r.o.Target.(harness.Roster); ok {
+		return roster.Members(r.o.Cluster)
+	}
+	return r.nodes
+}
+
+// unclaimedKeys limits the keys whose copies are read before the final reads, if they only serve to
+// explain other anomalies.
+const unclaimedKeys = 1000
+
+// awaitCopies reads the local copies before the final reads can repair them. If the store claims
+// that they converge without reads, it waits for that as [finalReads.converge] does.
+func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (left int,
+	progressing bool, err error,
+) {
+	w, keys := f.o.Workload, slices.Sorted(maps.Keys(f.keys))
+	if _, direct := f.o.Target.(copySource); direct || !w.CrashReads && !w.LocalReads {
+		return 0, false, nil // the final reads of a copySource are local, too
+	}
+	if !w.Terms.Replication.Converges {
+		if !w.LocalReads && w.Terms.Replication == (harness.Replication{}) {
+			draw := Stream(f.o.Seed, "copies")
+			draw.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+			keys = keys[:min(len(keys), unclaimedKeys)]
+		}
+		f.readCopies(ctx, keys)
+		return 0, false, nil
+	}
+	return f.converge(ctx, deadline, func(ctx context.Context, keys []string) ([]string, error) {
+		f.readCopies(ctx, keys)
+		unsettled := property.UnsettledOwners(w.Terms, f.linesOf(keys, true))
+		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), nil
+	})
+}
+
+// readCopies reads the local copies of keys after the load, on all nodes at the same time. The
+// first call asks one node for the owners of each key, and later calls ask all.
+func (f *finalReads) readCopies(ctx context.Context, keys []string) {
+	nodes := f.members()
+	lines := make([][]harness.Op, len(nodes))
+	var reading sync.WaitGroup
+	for i, n := range nodes {
+		reading.Go(func() {
+			c, done := f.copyReader(ctx, n)
+			defer done()
+			c.ownersFailures = 0
+			var errs []string // in a row
+			skip := func(harness.Op) harness.Op {
+				return harness.Op{Kind: harness.Fail, Error: "not sent after failures: " + errs[0]}
+			}
+			for j, key := range keys {
+				op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
+				if len(errs) >= failuresMax {
+					lines[i] = append(lines[i], c.record(op, skip)...)
+					continue
+				}
+				read := c.read(op, f.copiesRead || j%len(nodes) == i)
+				lines[i], errs = append(lines[i], read...), append(errs, read[1].Error)
+				if read[1].Kind == harness.OK {
+					errs = nil
+				}
+			}
+		})
+	}
+	reading.Wait()
+	f.load, f.copiesRead = append(f.load, slices.Concat(lines...)...), true
+}
+
+// withReplicas adds the check of local copies, if the run has sampled them.
+func withReplicas(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
+	if !w.CrashReads && !property.Sampled(h) {
+		return w.Checkers
+	}
+	return append(slices.Clip(w.Checkers), property.Replicas(p.Terms))
+}

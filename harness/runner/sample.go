@@ -1,0 +1,232 @@
+package runner
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+const (
+	// the least time between two sampled writes, with and without a claim about replication
+	sampleEvery, sampleUnclaimedEvery = 100 * time.Millisecond, 500 * time.Millisecond
+
+	afterFaultKeys = 30 // sampled keys that are read again after a fault
+	// A node's samples pause after a failure, twice as long each time, until a fault is healed.
+	samplePause = time.Second
+	sampled     = "sample" // the Action of these reads
+
+	copiesMax  = 100                    // most keys of one crash, and in one node's queue
+	copiesLead = 500 * time.Millisecond // how long before a crash its reads start
+	// polling interval for new writes, or for a restarted node
+	copiesEvery = 25 * time.Millisecond
+)
+
+// A sampler chooses the local copies that are read during the load, see
+// [harness.Workload.CrashReads]. A wrong copy is outvoted and soon repaired, so neither clients nor
+// the final reads would notice it.
+type sampler struct {
+	queues map[harness.NodeID]chan sample // nil: nothing is sampled. A full queue drops
+	heals  atomic.Int32                   // faults that have been healed
+
+	mu     sync.Mutex
+	rand   *rand.Rand
+	due    time.Duration        // of the next sample
+	keys   []string             // of the sampled writes, oldest first
+	writes []keyWrite           // the latest acknowledged writes, oldest first
+	read   map[crashOf][]string // the keys that were read before a crash, newest first
+}
+
+type sample struct {
+	key    string
+	owners bool // the node is also asked for the key's owners
+}
+
+type keyWrite struct {
+	key   string
+	index int // in the history
+}
+
+type crashOf struct {
+	fault string
+	node  harness.NodeID
+}
+
+// startSampling reads samples until stop is called, which waits for the reads in flight.
+func (r *run) startSampling(ctx context.Context) (stop func()) {
+	if !r.o.Workload.CrashReads {
+		return func() {}
+	}
+	s, over := &r.sampler, make(chan struct{})
+	s.queues, s.read = make(map[harness.NodeID]chan sample), make(map[crashOf][]string)
+	s.rand = Stream(r.o.Seed, "samples")
+	var reading sync.WaitGroup
+	for _, n := range slices.Compact(slices.Sorted(slices.Values(r.everyNode()))) {
+		queue := make(chan sample, copiesMax)
+		s.queues[n] = queue
+		reading.Go(func() { r.sampleNode(ctx, n, queue, over) })
+	}
+	return func() {
+		close(over)
+		reading.Wait()
+		r.closeCopyReaders()
+	}
+}
+
+func (r *run) sampleNode(ctx context.Context, n harness.NodeID, queue <-chan sample,
+	over <-chan struct{},
+) {
+	var pause, resume time.Duration
+	var heals int32
+	for {
+		select {
+		case <-over:
+			return
+		case s := <-queue:
+			c, done := r.copyReader(ctx, n)
+			if now := r.sampler.heals.Load(); now != heals {
+				heals, pause, resume, c.ownersFailures = now, 0, 0, 0
+			}
+			op := harness.Op{Key: s.key, Phase: harness.Load, Action: sampled}
+			switch {
+			case r.now() < resume:
+			case c.read(op, s.owners)[1].Kind == harness.OK:
+				pause = 0
+			default:
+				pause = max(samplePause, 2*pause)
+				resume = r.now() + pause
+			}
+			done()
+		}
+	}
+}
+
+// sampleWrite notes a client's completed operation. It samples some writes as soon as they are
+// acknowledged, and with every second of them a key that it has sampled before.
+func (r *run) sampleWrite(op harness.Op) {
+	s := &r.sampler
+	if s.queues == nil || op.Kind != harness.OK || !op.Changes() || op.Key == "" {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writes = slices.DeleteFunc(s.writes, func(w keyWrite) bool { return w.key == op.Key })
+	s.writes = append(s.writes[max(0, len(s.writes)-copiesMax+1):], keyWrite{op.Key, op.Index})
+	if op.Time < s.due {
+		return
+	}
+	s.due, s.keys = op.Time+sampleEvery, append(s.keys, op.Key)
+	if r.o.Workload.Terms.Replication == (harness.Replication{}) {
+		s.due = op.Time + sampleUnclaimedEvery
+	}
+	r.enqueue(op.Key)
+	if n := len(s.keys); n%2 == 0 {
+		r.enqueue(s.keys[n-2-s.rand.IntN(1+s.rand.IntN(n-1))]) // recent keys are more likely
+	}
+}
+
+// sampleAfterFault reads the most recently sampled keys again.
+func (r *run) sampleAfterFault() {
+	s := &r.sampler
+	s.heals.Add(1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var keys []string
+	for _, key := range slices.Backward(s.keys) {
+		if len(keys) < afterFaultKeys && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+			r.enqueue(key)
+		}
+	}
+}
+
+// enqueue has all members read their copies of a key. One of them also names its owners, or all if
+// the members change. The caller holds the sampler's lock.
+func (r *run) enqueue(key string) {
+	nodes := r.members()
+	asked, all := r.sampler.rand.IntN(max(1, len(nodes))), r.roster() != nil
+	for i, n := range nodes {
+		select {
+		case r.sampler.queues[n] <- sample{key, all || i == asked}:
+		default:
+		}
+	}
+}
+
+// next returns the newest write whose key has not been read since that write.
+func (s *sampler) next(read map[string]int) (keyWrite, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, w := range slices.Backward(s.writes) {
+		if read[w.key] < w.index {
+			return w, true
+		}
+	}
+	return keyWrite{}, false
+}
+
+// readBeforeCrash starts reading the local copies on the nodes that a fault will kill at the given
+// time. The reads do not delay the fault. The caller must wait for the returned group before the
+// load ends.
+func (r *run) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Duration,
+	over <-chan struct{},
+) *sync.WaitGroup {
+	s, reading, nodes := &r.sampler, new(sync.WaitGroup), f.Nodes
+	if s.queues == nil || !f.Does(harness.KillsNodes) || !r.until(ctx, at-copiesLead, over) {
+		return reading
+	}
+	if len(nodes) == 0 { // the fault names a role, so any node may be chosen
+		nodes = r.nodes
+	}
+	for _, n := range nodes {
+		reading.Go(func() {
+			read, crash := make(map[string]int), crashOf{f.ID, n}
+			for r.now() < at-property.SyncTime && ctx.Err() == nil {
+				write, ok := s.next(read)
+				if !ok {
+					sleep(ctx, copiesEvery)
+					continue
+				}
+				if !r.readForCrash(ctx, crash, write.key, harness.BeforeCrash) {
+					return
+				}
+				s.mu.Lock()
+				if _, again := read[write.key]; !again {
+					s.read[crash] = append(s.read[crash], write.key)
+				}
+				s.mu.Unlock()
+				read[write.key] = write.index
+			}
+		})
+	}
+	return reading
+}
+
+// readAfterRestart rereads the local copies that were read before a node's crash.
+func (r *run) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
+	s, crash := &r.sampler, crashOf{f.ID, n}
+	s.mu.Lock()
+	keys := s.read[crash]
+	delete(s.read, crash)
+	s.mu.Unlock()
+	limit := r.now() + r.o.OpTimeout
+	for i, key := range keys {
+		read := func() bool { return r.readForCrash(ctx, crash, key, harness.AfterRestart) }
+		// The first attempt may use a connection from before the crash.
+		if r.now() > limit || !read() && (i > 0 || !read()) {
+			return
+		}
+	}
+}
+
+func (r *run) readForCrash(ctx context.Context, crash crashOf, key, action string) bool {
+	c, done := r.copyReader(ctx, crash.node)
+	defer done()
+	op := harness.Op{Key: key, Phase: harness.Load, Action: action, Element: crash.fault}
+	return c.read(op, action == harness.BeforeCrash)[1].Kind == harness.OK
+}

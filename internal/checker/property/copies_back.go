@@ -1,0 +1,156 @@
+package property
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/story"
+)
+
+// SyncTime is how long a node may take to sync a write that its copy already shows. A read that
+// ends closer to a crash is not compared with those after it.
+const SyncTime = 50 * time.Millisecond
+
+// followCopy compares each read of a node's copy with the one before.
+func (c *replicasCheck) followCopy(k *sampledKey, n harness.NodeID) {
+	var held *operation
+	seen := make(map[string]bool) // the values of a register since the copy last went back
+	for _, now := range k.copies[n] {
+		if !c.steady(now) {
+			continue
+		}
+		if held == nil || !c.compare(k, held, now, seen) {
+			clear(seen)
+		}
+		held = now
+		for _, value := range now.shown {
+			seen[value] = k.typ == Register
+		}
+	}
+}
+
+// steady reports whether a read shows what its node has to keep. That is not so while data moves,
+// just before a crash, or while the node may still replay its log.
+func (s *samples) steady(read *operation) bool {
+	from, to := read.inv.Time, read.end+SyncTime
+	return len(s.movesIn(from, read.end)) == 0 &&
+		!slices.ContainsFunc(s.faults, func(d disturbance) bool {
+			serves := d.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
+			return d.from <= to && from <= d.to && d.affects(read.inv.Node) && !serves &&
+				d.Does(harness.MayRestart|harness.RunsTask)
+		})
+}
+
+// compare reports whether a copy had to keep its writes between two reads, and has.
+func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[string]bool) bool {
+	n := now.inv.Node
+	restart := c.restart(n, held.end, now.end)
+	if c.mayLose(n, held.inv.Time, now.end) || !c.staysOwner(k, held, now, restart != nil) {
+		return false
+	}
+	kind, claimed := replica.CopyWentBack, c.claimsReplication()
+	c.compared++
+	if restart != nil {
+		kind, claimed = ForgottenWrite, c.terms.DurableReplicas
+		c.acrossCrashes++
+	}
+	w := c.dropped(k, held, now, seen)
+	if w == nil {
+		return true
+	}
+	c.report(kind, claimed, now.inv.Index, func() harness.Anomaly {
+		a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, held, now)}
+		cause := "No fault stopped the node or touched its disk in between."
+		if restart != nil {
+			a.Faults = []string{restart.ID}
+			cause = fmt.Sprintf("In between came %s (%s %s), at %s.", restart.ID, restart.Kind,
+				restart.Name, story.Time(restart.from))
+		}
+		a.Story = []string{
+			fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.", story.Subject(*w.inv),
+				k.name, story.Time(w.end), k.tell(held)),
+			"Then " + k.tell(now) + ", without that write or one that replaces it.", cause,
+		}
+		return a
+	})
+	return false
+}
+
+// staysOwner reports whether a node owned a key from one read to the next. A fallback node or a
+// former owner may drop its copy.
+func (s *samples) staysOwner(k *sampledKey, held, now *operation, restarted bool) bool {
+	// In two moves, or in a replacement, the node may lose the key and get it back.
+	moves := s.movesIn(held.inv.Time, now.end)
+	if len(moves) > 1 || len(moves) == 1 && moves[0].DiskLoss() != harness.NoDiskLoss {
+		return false
+	}
+	claim := s.terms.Replication
+	if len(k.views) == 0 {
+		everywhere := claim.N >= len(s.nodes)
+		return len(s.movesIn(0, now.end)) == 0 &&
+			(everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
+	}
+	before, _ := s.ownersAt(k, held.end)
+	after, _ := s.ownersAt(k, now.end)
+	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node)
+}
+
+// dropped returns an acknowledged write that a copy held and has lost, or nil. A store may roll
+// back other writes. seen has the values that the copy has shown so far.
+func (s *samples) dropped(k *sampledKey, held, now *operation, seen map[string]bool) *operation {
+	if k.typ == Counter {
+		if s.anyWinner(now.end) && now.number > 0 || len(k.deletes) > 0 {
+			return nil
+		}
+		return k.droppedCount(held, now)
+	}
+	// Whichever write wins, a value that was replaced does not come back.
+	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
+	returned := slices.ContainsFunc(now.shown, func(value string) bool {
+		source := k.byValue[value]
+		return seen[value] && !slices.Contains(held.shown, value) && source != nil &&
+			source.end < held.inv.Time
+	}) && !s.terms.Doubles && len(k.expiring) == 0 && !slices.ContainsFunc(k.deletes, collected)
+	for _, value := range held.shown {
+		w := k.byValue[value]
+		if w != nil && w.end <= held.end && !slices.Contains(now.shown, value) &&
+			(returned && !s.keepsSiblings() || s.lacks(k, now, w)) {
+			return w
+		}
+	}
+	if !returned || !isEmptyCopy(held) {
+		return nil
+	}
+	var last *operation // of the deletes that may have emptied the copy
+	for _, d := range k.deletes {
+		if d.inv.Time <= held.end && d.end > held.end {
+			return nil
+		} else if d.end <= held.end {
+			last = d
+		}
+	}
+	if last != nil && (s.anyWinner(now.end) || s.lacks(k, now, last)) {
+		return last
+	}
+	return nil
+}
+
+// droppedCount returns the last acknowledged add before a read, if the count has since fallen by
+// more than the adds that were not acknowledged.
+func (k *sampledKey) droppedCount(held, now *operation) (last *operation) {
+	doubtful := 0
+	for _, w := range k.ops {
+		if w.end <= held.end {
+			last = w
+		} else if w.inv.Time <= held.end {
+			doubtful += w.number
+		}
+	}
+	if now.number < held.number-doubtful {
+		return last
+	}
+	return nil
+}

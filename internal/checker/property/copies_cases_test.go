@@ -1,0 +1,135 @@
+package property_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+// copyHistory returns the history of one key on four nodes. Its steps are 200 ms apart:
+//
+//	put:a  put?:a  ttl:a  delete   writes: acknowledged, indeterminate, with a TTL of 1 s
+//	n1=a,b  n1=                    a local copy
+//	owners:n1,n2                   an answer to owners
+//	+kill/one:n1  -kill/one:n1     a fault is injected, and healed
+//	quiet                          the load ends
+func copyHistory(script string) (h []harness.Op) {
+	phase := harness.Load
+	add := func(op harness.Op, outcome harness.Kind) {
+		for _, kind := range []harness.Kind{harness.Invoke, outcome} {
+			op.Kind, op.Index, op.Time, op.Phase = kind, len(h), time.Duration(len(h))*s/10, phase
+			h = append(h, op)
+		}
+	}
+	for i, step := range strings.Fields(script) {
+		word, argument, _ := strings.Cut(strings.Replace(step, "=", ":", 1), ":")
+		var nodes []harness.NodeID
+		var values []harness.Sibling
+		for item := range strings.FieldsSeq(strings.ReplaceAll(argument, ",", " ")) {
+			nodes, values = append(nodes, harness.NodeID(item)), append(values, harness.Sibling{Value: item})
+		}
+		op, outcome := harness.Op{Process: i, Key: "k", Node: "n1", F: harness.Put, Value: argument}, harness.OK
+		switch {
+		case word == "quiet":
+			phase = harness.Final
+			continue
+		case word == "put?":
+			outcome = harness.Info
+		case word == "ttl":
+			op.TTL = s
+		case word == "delete":
+			op.F = harness.Delete
+		case word == "owners":
+			op.Process, op.F, op.Owners = harness.FinalProcess, harness.Owners, nodes
+		case word[0] == 'n':
+			op.Process, op.F, op.Node, op.Siblings = harness.FinalProcess, harness.GetLocal, harness.NodeID(word), values
+		case word != "put":
+			kind, name, _ := strings.Cut(word[1:], "/")
+			op = harness.Op{
+				Process: harness.NemesisProcess, F: kind,
+				Action:   map[byte]string{'+': "inject", '-': "heal"}[word[0]],
+				Fault:    &harness.Fault{ID: word[1:], Kind: kind, Name: name, Nodes: nodes},
+				Evidence: &harness.Evidence{Injected: 1, Healed: 1, Probes: []harness.Probe{{}}},
+			}
+			if kind == "disk" {
+				op.Fault.Disk = &harness.DiskFault{Empty: true, Stays: true}
+			}
+		}
+		add(op, outcome)
+	}
+	for _, n := range []harness.NodeID{"n1", "n2", "n3", "n4"} {
+		add(harness.Op{Process: harness.FinalProcess, F: harness.ReplicaRead, Key: "k", Node: n}, harness.OK)
+	}
+	return h
+}
+
+// Each violation is followed by the similar histories of correct stores.
+func TestCopiesAreBlamedOnlyWithoutAnInnocentExplanation(t *testing.T) {
+	const cases = `
+W eventual w         OWNERS put:a n1=a n2= n3=
+. eventual w         put:a n1=a n2= n3=
+. eventual w         OWNERS n2= put:a n1=a n3=
+. eventual w,sloppy  OWNERS put:a n1=a n2= n3= n4=
+. eventual w         OWNERS put?:a n1=a n2= n3=
+. eventual w         OWNERS put:a n1=a n2= n3= n4=a
+. eventual w         OWNERS put:a +power:n2 -power:n2 n1=a n2= n3=
+. eventual w         OWNERS put:a n1=a +membership/join:n4 OWNERS n2= n3=
+W eventual w         OWNERS put:a put:b n1=b n2=a n3=a
+. eventual w         OWNERS put?:a put:b n1=b n2=a n3=a
+. lww      w         OWNERS put:a put:b n1=b n2=a n3=a
+. eventual w         OWNERS +clock:n1 put:a -clock:n1 put:b n1=b n2=a n3=a
+W eventual w         OWNERS put:a delete n1= n2=a n3=a n4=
+W eventual w         OWNERS +kill:n2,n3 put:a n1=a -kill:n2,n3
+. eventual w         OWNERS +kill:n2,n4 put:a n1=a -kill:n2,n4
+. eventual w         OWNERS +kill/delete:n2,n3 put:a n1=a -kill/delete:n2,n3
+B eventual n         OWNERS put:a n1=a n1=
+. eventual durable   OWNERS put:a n1=a n1=
+. eventual n         OWNERS put?:a n1=a n1=
+. eventual n         OWNERS put:a n4=a n4=
+. eventual n         OWNERS put:a n1=a owners:n2,n3,n4 n1=
+. eventual n         OWNERS put:a n1=a delete n1=
+. eventual n         OWNERS put:a n1=a +script -script n1=
+B eventual n         OWNERS ttl:a n1=a n1=
+. eventual n         OWNERS ttl:a n1=a n1=a n1=a n1=a n1=a n1=
+B eventual n         put:a put:b n1=b n1=a
+. eventual n,sloppy  put:a put:b n1=b n1=a
+. lww      n         put:a put:b n1=b n1=a
+B lww      n         put:a n1=a put:b n1=b n1=a
+B siblings n         put:a n1=a put:b n1=b
+. siblings n         put:a n1=a put:b n1=a,b
+B eventual n         OWNERS put:a n1=a delete n1= n1=a
+. eventual n,collects OWNERS put:a n1=a delete n1= n1=a
+B eventual n         OWNERS put:a n1=a +membership/join:n4 owners:n1,n2,n4 n1=
+. eventual n         OWNERS put:a n3=a +membership/join:n4 owners:n1,n2,n4 n3=
+. eventual n         OWNERS put:a n3=a +membership/join:n4 -membership/join:n4 OWNERS n3=
+F eventual n,durable OWNERS put:a n1=a +power:n1 -power:n1 n1=
+. eventual n         OWNERS put:a n1=a +power:n1 -power:n1 n1=
+. eventual n,durable OWNERS put:a n1=a +power:n1 n1= -power:n1 n1=a
+. eventual n,durable OWNERS put:a n1=a +disk:n1 -disk:n1 n1=
+M eventual converges put:a quiet OWNERS n1=a n2=a n3= n4=a
+M eventual converges put:a quiet OWNERS n1= n2= n3= n4=a
+. eventual converges put:a quiet OWNERS n1=a n2=a n3= n4= n3=a
+. eventual converges put:a +disk:n3 -disk:n3 quiet OWNERS n1=a n2=a n3= n4=
+D eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a
+. eventual converges put:a put:b quiet OWNERS n1=b n2=b n3=b n4=a
+. eventual converges put:a +membership/join:n3 put:b quiet n1=b n2=b n3=b n4=a
+. eventual converges,sloppy put:a delete quiet n1= n2= n3= n4=a
+. eventual converges ttl:a quiet OWNERS n1=a n2=a n4= n3=`
+	for line := range strings.Lines(cases[1:]) {
+		row := strings.Fields(strings.ReplaceAll(line, "OWNERS", "owners:n1,n2,n3"))
+		terms := claim(harness.Terms{Promise: harness.Promise(row[1])}, row[2])
+		f := property.Replicas(terms).Check(t.Context(), copyHistory(strings.Join(row[3:], " ")))
+		got := replicaMarks.Replace(strings.Join(slices.Sorted(maps.Keys(f.Counts)), ""))
+		if f.Verdict == harness.Valid && !f.Unchecked {
+			got = "."
+		}
+		if got != row[0] {
+			t.Errorf("%sgot %q: %s", line, got, told(f))
+		}
+	}
+}

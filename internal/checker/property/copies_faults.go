@@ -1,0 +1,123 @@
+package property
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+)
+
+// A disturbance is a fault from the start of its injection to the end of its healing. Unlike a
+// [timeline.Window] it exists even if the injection failed, because that may have had effects.
+type disturbance struct {
+	harness.Fault
+	from, to         time.Duration
+	injected, healed time.Duration // it was fully active between these, if it is verified
+	verified         bool
+}
+
+func (d disturbance) affects(n harness.NodeID) bool {
+	return len(d.Nodes) == 0 && d.Spare == "" || d.Spare == n || slices.Contains(d.Nodes, n)
+}
+
+// A move is the injection or the healing of a membership change, in which keys get other owners.
+// One that failed never ends.
+type move struct {
+	*harness.Fault
+	from, to time.Duration
+}
+
+func (s *samples) noteFaults(h []harness.Op) {
+	faults, moves := make(map[string]int), make(map[string]int) // positions, by ID
+	for i := range h {
+		op := &h[i]
+		if op.Process != harness.NemesisProcess || op.Fault == nil {
+			continue
+		}
+		f, begins := op.Fault, op.Kind == harness.Invoke
+		if _, known := faults[f.ID]; !known {
+			faults[f.ID] = len(s.faults)
+			s.faults = append(s.faults, disturbance{Fault: *f, from: op.Time, to: timeline.Forever})
+		}
+		switch d := &s.faults[faults[f.ID]]; {
+		case op.Action != timeline.Heal:
+			d.injected = op.Time
+		case begins:
+			d.healed = op.Time
+		default:
+			d.to, d.verified = op.Time, op.Evidence != nil && op.Evidence.Proven()
+		}
+		if f.Spare != "" && !slices.Contains(s.nodes, f.Spare) {
+			s.nodes = append(s.nodes, f.Spare)
+		}
+		switch at, known := moves[f.ID]; {
+		case begins && f.Does(harness.ChangesMembers):
+			moves[f.ID] = len(s.moves)
+			s.moves = append(s.moves, move{f, op.Time, timeline.Forever})
+		case known && op.Kind == harness.OK:
+			s.moves[at].to = op.Time
+		}
+	}
+}
+
+func (s *samples) changesMembers() bool { return len(s.moves) > 0 }
+
+func (s *samples) movesIn(from, to time.Duration) (moves []move) {
+	for _, m := range s.moves {
+		if m.from <= to && from <= m.to {
+			moves = append(moves, m)
+		}
+	}
+	return moves
+}
+
+// mayLose reports whether a fault allows even a durable node to lose data in an interval.
+func (s *samples) mayLose(n harness.NodeID, from, to time.Duration) bool {
+	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
+		// Without a claim the store may have a primary, whose loss the other nodes repeat.
+		concerned := d.affects(n) || !s.claimsReplication()
+		switch {
+		case d.from > to:
+			return false
+		case d.Disk != nil && d.Disk.Damages(), d.RewindsDisk(): // it may be noticed much later
+			return concerned
+		}
+		return from <= d.to && (d.Does(harness.RunsUserCode) ||
+			concerned && d.Does(harness.ChangesMembers))
+	})
+}
+
+// restart returns the first fault that may have restarted a node in an interval, or nil. An
+// administrative task may do that, too.
+func (s *samples) restart(n harness.NodeID, from, to time.Duration) *disturbance {
+	for i := range s.faults {
+		d := &s.faults[i]
+		if d.from <= to && from <= d.to && d.affects(n) &&
+			d.Does(harness.MayRestart|harness.RunsTask) {
+			return d
+		}
+	}
+	return nil
+}
+
+// dead returns a fault that verifiably kept a node's process from running throughout an interval,
+// or nil. It omits the kills after which an orchestrator starts the node.
+func (s *samples) dead(n harness.NodeID, from, to time.Duration) *disturbance {
+	for i := range s.faults {
+		d := &s.faults[i]
+		if d.verified && d.injected < from && to < d.healed && slices.Contains(d.Nodes, n) &&
+			d.Does(harness.KillsNodes) && d.Point == nil &&
+			(d.Does(harness.DropsUnsynced) || !d.Does(harness.NeedsRealNodes)) {
+			return d
+		}
+	}
+	return nil
+}
+
+// skewed reports whether clocks may have been wrong before a time.
+func (s *samples) skewed(at time.Duration) bool {
+	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
+		return d.from <= at && d.Does(harness.SkewsClocks|harness.RunsUserCode)
+	})
+}

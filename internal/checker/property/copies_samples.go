@@ -1,0 +1,195 @@
+package property
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history"
+)
+
+// samples are the reads of local copies in a history, with all that is needed to interpret them.
+type samples struct {
+	terms  harness.Terms
+	keys   []*sampledKey
+	nodes  []harness.NodeID // all that were ever asked or added
+	faults []disturbance
+	moves  []move
+	causal map[int]*index.Write // by the index of the invocation, if contexts order writes
+
+	read, held int    // successful reads, and those that showed a value
+	failure    string // the first error of a read
+}
+
+// A sampledKey has only the writes and the final reads in its key.
+type sampledKey struct {
+	*key
+	copies   map[harness.NodeID][]*operation // successful reads, in order
+	quiet    map[harness.NodeID]*operation   // the last attempt before the key's final reads
+	views    []*operation                    // answers that name the owners
+	deletes  []*operation                    // that may have taken effect
+	expiring []*operation                    // puts with a TTL, likewise
+}
+
+func isSample(op *harness.Op) bool {
+	return op.Process == harness.FinalProcess && (op.F == harness.GetLocal || op.F == harness.Owners)
+}
+
+// Sampled reports whether a history has reads of local copies.
+func Sampled(h []harness.Op) bool {
+	return slices.ContainsFunc(h, func(op harness.Op) bool { return isSample(&op) })
+}
+
+func samplesOf(terms harness.Terms, h []harness.Op) *samples {
+	s := &samples{terms: terms, nodes: timeline.NodesOf(h)}
+	s.noteFaults(h)
+	byKey := make(map[string][]*operation)
+	for i := range h {
+		if isSample(&h[i]) {
+			byKey[h[i].Key] = nil
+		}
+	}
+	for _, p := range history.Pairs(h) {
+		inv := &h[p.Invoke]
+		if _, sampled := byKey[inv.Key]; !sampled {
+			continue
+		}
+		o := &operation{inv: inv, done: inv, outcome: harness.Info, end: timeline.Forever}
+		if p.Completion >= 0 {
+			o.done, o.outcome = &h[p.Completion], h[p.Completion].Kind
+		}
+		if o.outcome == harness.OK {
+			o.end = o.done.Time
+		}
+		byKey[inv.Key] = append(byKey[inv.Key], o)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byKey)) {
+		if t, known := typeOfKey(byKey[name]); known {
+			s.addKey(name, t, byKey[name])
+		}
+	}
+	return s
+}
+
+// typeOfKey infers a key's data type from its operations. It is not known if a function with
+// unknown effects, or a removal of elements, has changed the key.
+func typeOfKey(ops []*operation) (t Type, known bool) {
+	number := false
+	for _, o := range ops {
+		switch {
+		case o.inv.F == harness.Remove, o.inv.IsCustom() && o.isWrite():
+			return t, false
+		case o.inv.F == harness.Append:
+			t = List
+		case o.inv.F == harness.Add:
+			t = Set
+		case len(o.done.Siblings) > 0 && o.done.Siblings[0].Value != "":
+			number = !strings.Contains(o.done.Siblings[0].Value, "{")
+		}
+	}
+	if t == Set && number {
+		t = Counter
+	}
+	return t, true
+}
+
+func (s *samples) addKey(name string, t Type, ops []*operation) {
+	k := &sampledKey{
+		key:    &key{name: name, typ: t, byValue: make(map[string]*operation)},
+		copies: make(map[harness.NodeID][]*operation), quiet: make(map[harness.NodeID]*operation),
+	}
+	for _, o := range ops {
+		switch {
+		case isSample(o.inv):
+			s.addSample(k, o)
+		case o.inv.F == harness.ReplicaRead:
+			k.finals = append(k.finals, o)
+		case !o.isWrite() || o.outcome == harness.Fail:
+		case o.decode(t) != nil:
+			return
+		default:
+			k.add(o)
+			if o.isDelete() {
+				k.deletes = append(k.deletes, o)
+			} else if o.inv.TTL > 0 {
+				k.expiring = append(k.expiring, o)
+			}
+		}
+	}
+	s.keys = append(s.keys, k)
+}
+
+func (s *samples) addSample(k *sampledKey, o *operation) {
+	if o.outcome == harness.OK && len(o.done.Owners) > 0 {
+		k.views = append(k.views, o)
+	}
+	if o.inv.F != harness.GetLocal {
+		return
+	}
+	n, problem := o.inv.Node, o.done.Error
+	if o.inv.Phase == harness.Final && len(k.finals) == 0 {
+		k.quiet[n] = o
+	}
+	if err := o.decode(k.typ); err != nil {
+		o.outcome, problem = harness.Fail, err.Error()
+	}
+	if o.outcome != harness.OK {
+		s.failure = cmp.Or(s.failure, fmt.Sprintf("%s answered %q", n, problem))
+		return
+	}
+	if k.typ == Register { // a write that was applied twice may be two siblings
+		o.shown = slices.Compact(o.shown)
+	}
+	k.copies[n] = append(k.copies[n], o)
+	s.read++
+	if !isEmptyCopy(o) {
+		s.held++
+	}
+}
+
+func isEmptyCopy(read *operation) bool { return len(read.shown) == 0 && read.number == 0 }
+
+func (s *samples) claimsReplication() bool { return s.terms.Replication != harness.Replication{} }
+
+// ownersAt returns the nodes that all answers name as owners of a key, and those that any answer
+// names. It uses the answers that no change of members separates from the given time. Both are
+// empty if there are none.
+func (s *samples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
+	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.views), func(v *operation) bool {
+		return len(s.movesIn(min(at, v.inv.Time), max(at, v.end))) > 0
+	}))
+}
+
+func (s *samples) ownersIn(views []*operation) (certain, possible []harness.NodeID) {
+	for i, v := range views {
+		named := v.done.Owners
+		for _, n := range named {
+			if !slices.Contains(possible, n) {
+				possible = append(possible, n)
+			}
+		}
+		if n := s.terms.Replication.N; n > 0 { // a preference list may go on with fallback nodes
+			named = named[:min(n, len(named))]
+		}
+		if i == 0 {
+			certain = slices.Compact(slices.Sorted(slices.Values(named)))
+		}
+		certain = slices.DeleteFunc(certain, func(n harness.NodeID) bool {
+			return !slices.Contains(named, n)
+		})
+	}
+	return certain, possible
+}
+
+// tell says what a read of a local copy showed.
+func (k *sampledKey) tell(read *operation) string {
+	return fmt.Sprintf("%s held %s at %s (op %d)", read.inv.Node, k.describe(read),
+		story.Time(read.end), read.inv.Index)
+}
