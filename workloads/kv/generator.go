@@ -217,7 +217,9 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	case len(op.Siblings) > 0:
 		own.seen = op.Siblings[0].Value
 	}
-	if op.Kind == harness.OK && len(op.Token) > 0 {
+	// If a put's token comes without siblings, it may cover values that the client has never seen.
+	// A write with that token would excuse their loss.
+	if op.Kind == harness.OK && len(op.Token) > 0 && (op.F == harness.Get || len(op.Siblings) > 0) {
 		own.tokens = maps.Clone(own.tokens)
 		if own.tokens == nil {
 			own.tokens = make(map[int][]byte)

@@ -40,7 +40,7 @@ func causal(ctx context.Context, x *index.Index) harness.Finding {
 		return finding.Unknown("%v", err)
 	}
 	if s.judged == 0 {
-		return finding.Unknown("no get with a known causal past")
+		return unchecked(x.Terms, CausalityBroken, "no get with a known causal past")
 	}
 	figures := map[string]float64{
 		"reads": float64(s.judged), "unjudged": float64(s.open),

@@ -8,7 +8,6 @@ import (
 	"sort"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 )
@@ -53,7 +52,7 @@ func mvr(ctx context.Context, x *index.Index) harness.Finding {
 		}
 	}
 	if keys == 0 {
-		return finding.Unknown("no key whose reads all have a known causal past")
+		return unchecked(x.Terms, Inversion, "no key whose reads all have a known causal past")
 	}
 	broken := c.Counts[IncomparableReads] + c.Counts[Inversion]
 	figures := map[string]float64{

@@ -51,7 +51,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 			break
 		}
 		lag, longest := make(map[int32]time.Duration), time.Duration(0)
-		n, skipped := findStale(k, &curve, func(s staleness) {
+		n, skipped := findStale(k, x.Terms, &curve, func(s staleness) {
 			for _, w := range s.missing {
 				lag[w] = k.Times[k.Answers[s.answer].Inv] - k.Times[k.Writes[w].Done]
 			}
@@ -70,7 +70,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 		}
 	}
 	if reads == 0 {
-		return finding.Unknown("no get with a known causal past")
+		return unchecked(x.Terms, Stale, "no get with a known causal past")
 	}
 	figures := map[string]float64{
 		"reads": float64(reads), "unjudged": float64(open),
@@ -96,11 +96,14 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 }
 
 // findStale calls found for each get of a key that misses an acknowledged write. It returns the
-// numbers of gets that it checked and skipped.
-func findStale(k *index.Key, curve *pbs.Curve, found func(staleness)) (judged, open int) {
-	if k.NoTombstones {
+// numbers of gets that it checked and skipped. In a third-party store an incomplete causal past is
+// usual, so such a get is not skipped, but checked against all that it may hold.
+func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(staleness),
+) (judged, open int) {
+	if k.NoTombstones && !t.ThroughNodes {
 		return 0, 0 // without tombstones, an empty get may be due to a delete
 	}
+	finalReads := t.ThroughNodes && guaranteed(t, Stale)
 	var ends, gets []int32
 	for i := range k.Writes {
 		if k.Writes[i].Acked() {
@@ -108,7 +111,7 @@ func findStale(k *index.Key, curve *pbs.Curve, found func(staleness)) (judged, o
 		}
 	}
 	for i := range k.Answers {
-		if a := &k.Answers[i]; a.IsGet() {
+		if a := &k.Answers[i]; a.IsGet() || a.Replica && finalReads {
 			gets = append(gets, int32(i))
 		}
 	}
@@ -124,39 +127,43 @@ func findStale(k *index.Key, curve *pbs.Curve, found func(staleness)) (judged, o
 			acked = acked.Join(k.Writes[newest].Covered)
 			ends = ends[1:]
 		}
-		if a.Incomplete {
+		if a.Incomplete && !t.ThroughNodes {
 			open++
 			continue
 		}
 		judged++
-		if newest != index.None {
-			curve.Add(call-k.Times[k.Writes[newest].Done], a.Holds(&k.Writes[newest]))
-		}
+		var s staleness
 		if !a.Covered.Covers(acked) {
-			found(measureStaleness(k, g, acked))
+			s = measureStaleness(k, g, acked, t.Doubles)
+		}
+		if newest != index.None {
+			curve.Add(call-k.Times[k.Writes[newest].Done], !slices.Contains(s.missing, newest))
+		}
+		if len(s.missing) > 0 {
+			found(s)
 		}
 	}
 	return judged, open
 }
 
 // measureStaleness lists the writes in acked that get g missed, and finds the oldest.
-func measureStaleness(k *index.Key, g int32, acked index.Vector) staleness {
+func measureStaleness(k *index.Key, g int32, acked index.Vector, doubles bool) staleness {
 	a := &k.Answers[g]
+	mayHold := k.MayHold(a, doubles)
 	s := staleness{answer: g, oldest: index.None}
 	for c, n := range acked {
 		for pos := a.Covered.At(int32(c)); pos < n; pos++ {
 			i := k.Chains[c][pos]
 			w := &k.Writes[i]
-			if !w.Acked() || k.Times[w.Done] >= k.Times[a.Inv] {
+			if !w.Acked() || k.Times[w.Done] >= k.Times[a.Inv] || mayHold(w) {
 				continue
 			}
 			s.missing = append(s.missing, i)
 			if s.oldest == index.None || w.Done < k.Writes[s.oldest].Done {
-				s.oldest = i
+				s.oldest, s.age = i, k.Times[a.Inv]-k.Times[w.Done]
 			}
 		}
 	}
-	s.age = k.Times[a.Inv] - k.Times[k.Writes[s.oldest].Done]
 	return s
 }
 
@@ -195,7 +202,7 @@ func explainStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
 func StaleReads(x *index.Index) int {
 	n := 0
 	for _, k := range x.Keys {
-		findStale(k, new(pbs.Curve), func(staleness) { n++ })
+		findStale(k, x.Terms, new(pbs.Curve), func(staleness) { n++ })
 	}
 	return n
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 )
@@ -58,7 +57,7 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 		reads, open = reads+n, open+skipped
 	}
 	if reads == 0 {
-		return finding.Unknown("no get with a known causal past")
+		return unchecked(x.Terms, OwnWriteUnread, "no get with a known causal past")
 	}
 	figures := map[string]float64{"reads": float64(reads), "unjudged": float64(open)}
 	return c.Finding(

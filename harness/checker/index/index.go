@@ -84,6 +84,7 @@ type Write struct {
 	From           int32 // the answer that supplied its context, or None
 	Chain, Pos     int32 // its chain and its position there; see Vector
 	placement      int32 // number of its placement; 0 if unknown
+	unknownBefore  int32 // it may also supersede any write that began before this line
 	outcome        outcome
 	Tombstone      bool
 	Incomplete     bool   // part of its causal past is unknown
@@ -104,7 +105,12 @@ type Answer struct {
 	Replica    bool   // it is a direct read of one replica, not a client read
 	Incomplete bool   // part of its causal past is unknown
 	Covered    Vector // its siblings and all that they supersede
+
+	unknownBefore int32 // it may also cover any write that began before this line
 }
+
+// bare reports whether the answer acknowledges a write and lists no siblings.
+func (a *Answer) bare() bool { return a.Write != None && a.Set == 0 }
 
 // A Change is what a write did to a cart or a counter: its Action, Element and Value.
 type Change struct{ Action, Element, Value string }

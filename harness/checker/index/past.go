@@ -2,6 +2,7 @@ package index
 
 import (
 	"context"
+	"math"
 )
 
 // linkPasts computes the causal past of every write and answer, and assigns the writes to chains.
@@ -23,12 +24,13 @@ func (k *Key) linkPasts(ctx context.Context) error {
 		}
 		a := &k.Answers[i]
 		if same, ok := first[a.Token]; a.Token != 0 && ok && k.Answers[same].Set == a.Set &&
-			k.Answers[same].Shown == a.Shown {
+			k.Answers[same].Shown == a.Shown && !a.bare() {
 			a.Covered, a.Incomplete = k.Answers[same].Covered, a.Incomplete ||
 				k.Answers[same].Incomplete
+			a.unknownBefore = k.Answers[same].unknownBefore
 			continue
 		}
-		if a.Token != 0 {
+		if a.Token != 0 && !a.bare() {
 			first[a.Token] = int32(i)
 		}
 		before := a.Covered
@@ -50,13 +52,16 @@ func (k *Key) coverShown(a *Answer, limit int32) (later bool) {
 	var down Vector
 	for _, s := range k.Seen(a) {
 		switch {
-		case s < 0: // an unidentified sibling has an unknown past
+		case s == Doubtful: // it has the past of one of the deletes
 			a.Incomplete = true
+		case s < 0: // an unidentified sibling has an unknown past
+			a.Incomplete, a.unknownBefore = true, a.Done
 		case s >= limit:
 			later = true
 		default:
 			down = down.Union(k.Writes[s].Covered)
 			a.Incomplete = a.Incomplete || k.Writes[s].Incomplete
+			a.unknownBefore = max(a.unknownBefore, k.Writes[s].unknownBefore)
 		}
 	}
 	if !later {
@@ -76,6 +81,7 @@ func (k *Key) placeInChain(i int32) error {
 		direct = k.Seen(from)
 		if from.Covered == nil && k.coverShown(from, i) {
 			w.Incomplete = true // its context came from a response with a future write
+			w.unknownBefore = math.MaxInt32
 			for _, s := range direct {
 				if s >= 0 && s < i {
 					w.Covered = w.Covered.Union(k.Writes[s].Covered)
@@ -85,6 +91,7 @@ func (k *Key) placeInChain(i int32) error {
 			w.Covered = from.Covered
 		}
 		w.Incomplete = w.Incomplete || from.Incomplete
+		w.unknownBefore = max(w.unknownBefore, from.unknownBefore)
 	}
 	w.Chain = None
 	for _, s := range direct {

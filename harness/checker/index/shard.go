@@ -165,7 +165,7 @@ func (k *Key) invoked(line int32, op *harness.Op) error {
 	}
 	if len(op.Context) > 0 {
 		if w.From = k.source(op); w.From == None {
-			w.Incomplete = true
+			w.Incomplete, w.unknownBefore = true, line
 			k.UnknownContexts++
 		}
 	}
@@ -215,15 +215,20 @@ func (k *Key) named(n int32, name string) error {
 const sourcesMax = 1000
 
 // source finds the answer that supplied a write's context: the latest one to the same process, or
-// else the latest one to any process.
+// else the latest one to any process. Among the process's own, it prefers one that lists siblings.
 func (k *Key) source(op *harness.Op) int32 {
 	latest := k.build.latest[k.number(op.Context, false)]
+	best := latest
 	for a, n := latest, 0; a != None && n < sourcesMax; a, n = k.build.before[a], n+1 {
-		if k.Answers[a].Process == int32(op.Process) {
+		switch {
+		case k.Answers[a].Process != int32(op.Process):
+		case !k.Answers[a].bare():
 			return a
+		case k.Answers[best].Process != int32(op.Process):
+			best = a
 		}
 	}
-	return latest
+	return best
 }
 
 // number returns the number of a context within the key. An unknown context gets a new number if
@@ -257,9 +262,12 @@ func (k *Key) answered(a Answer, op *harness.Op) int32 {
 	}
 	k.build.before = append(k.build.before, before)
 	a.first = int32(len(k.Sights))
-	if a.Write != None && len(op.Siblings) == 0 && len(op.Token) > 0 && op.F == harness.Put {
-		// The response lists no siblings, so its context is only known to cover the write itself.
-		k.Sights, a.Incomplete = append(k.Sights, a.Write), true
+	if a.Write != None && len(op.Siblings) == 0 && len(op.Token) > 0 {
+		// The response lists no siblings, so its context is only known to cover a put itself.
+		a.Incomplete, a.unknownBefore = true, a.Done
+		if op.F == harness.Put {
+			k.Sights = append(k.Sights, a.Write)
+		}
 	}
 	for i := range op.Siblings {
 		s := &op.Siblings[i]

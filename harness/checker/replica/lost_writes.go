@@ -182,7 +182,9 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 				l.Returned = back
 				l.Absent = append(l.Absent, r)
 			case a.Holds(w), w.Tombstone && !w.TombstoneKnown, k.Deleted(w, !k.NoTombstones):
-			case a.Incomplete:
+			// Clients of third-party stores need not name tombstones.
+			case a.Incomplete && x.Terms.ThroughNodes && k.Deleted(w, false):
+			case k.MayHold(a, x.Terms.Doubles)(w):
 				open = true
 			default:
 				l.Absent = append(l.Absent, r)
