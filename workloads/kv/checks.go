@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -23,7 +24,7 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 	c.Generator, c.Adjustable = operations(m, t), adjustable(m)
 	final, kept := property.FinalState{Type: data, Tombstones: t.Pace.Tombstones},
 		property.NoLostWrites
-	if t.Promise == harness.LastWriteWins {
+	if t.Promise.Base() == harness.LastWriteWins {
 		final.AnyWinner, kept = true, property.NoLostKeys
 	}
 	c.Checks = []property.Check{
@@ -39,11 +40,26 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 	c.Unsettled = final.Unsettled
-	if data == property.Register && !final.AnyWinner {
+	addRecency(&c, t, property.Quorum{Type: data, AnyWinner: final.AnyWinner}.Recency())
+	// The zone test needs unique writes, which deletes are not.
+	if data == property.Register && !final.AnyWinner && !slices.Contains(functions, harness.Delete) {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
 	}
 	return c, nil
+}
+
+// addRecency adds a checker of stale reads. Under a model that allows them, it only measures them.
+func addRecency(c *workload.Parts, t harness.Terms, recency harness.Checker) {
+	if t.Promise.HasQuorum() {
+		c.Checks = append(c.Checks, property.Verifies(recency, property.NoStaleReads))
+		return
+	}
+	stronger := cmp.Or(map[harness.Promise]harness.Promise{
+		harness.SiblingsKept: harness.QuorumSiblings, harness.LastWriteWins: harness.QuorumLWW,
+	}[t.Promise], harness.Quorum)
+	c.Checkers = append(c.Checkers,
+		checker.Measured("quorum consistency", property.Staleness(recency, stronger)))
 }
 
 func linearizable(data property.Type) harness.Checker {
@@ -74,7 +90,7 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 	for _, c := range merged {
 		verifying = append(verifying, property.Verifies(c, property.NoLostWrites))
 	}
-	all := []harness.Checker{checker.Recency(), checker.Sessions(), checker.Causal(), checker.MVR()}
+	all := []harness.Checker{checker.Sessions(), checker.Causal(), checker.MVR()}
 	measured := len(all)
 	for _, c := range verifying {
 		all = append(all, c.Checker)
@@ -98,6 +114,9 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
 		Unsettled: unsettled, Adjustable: w.Adjustable,
 	}}
+	strict := claims
+	strict.Mode = checker.Strict
+	addRecency(&parts, t, property.OnIntactDisks(checker.Under(strict, checker.Recency())[0]))
 	parts.CrashReads = t.Has(harness.GetLocal)
 	return parts, nil
 }

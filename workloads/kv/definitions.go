@@ -30,7 +30,7 @@ var uniqueWorkload = workload.Definition{
 
 // registers returns a workload of puts and gets.
 func registers(t harness.Terms, m model) (workload.Parts, error) {
-	if t.Promise != harness.SiblingsKept {
+	if t.Promise.Base() != harness.SiblingsKept {
 		return withoutSiblings(t, m, property.Register, harness.Put)
 	}
 	// Without --keys: only the clients of a group pass contexts, and blind puts pile up siblings.
@@ -54,7 +54,7 @@ var casRegisterWorkload = workload.Definition{
 var setWorkload = workload.Definition{
 	Name: "set", Things: "sets", Doc: "all clients add; no acknowledged add may be lost",
 	For: func(t harness.Terms) (workload.Parts, error) {
-		if t.Promise == harness.SiblingsKept {
+		if t.Promise.Base() == harness.SiblingsKept {
 			return withSiblings(t, cart.Set(), checker.Elements())
 		}
 		adds, puts := []string{harness.Get, harness.Add}, []string{harness.Get, harness.Put}
@@ -72,7 +72,7 @@ var counterWorkload = workload.Definition{
 	Name: "counter", Things: "counters",
 	Doc: "all clients increment; every acknowledged increment must be counted",
 	For: func(t harness.Terms) (workload.Parts, error) {
-		if t.Promise == harness.SiblingsKept {
+		if t.Promise.Base() == harness.SiblingsKept {
 			return withSiblings(t, counter.Workload(), checker.Counter())
 		}
 		return withoutSiblings(t, count, property.Counter, harness.Add)
@@ -82,7 +82,7 @@ var counterWorkload = workload.Definition{
 var listWorkload = workload.Definition{
 	Name: "list-append", Things: "lists", Doc: "all clients append in one total order",
 	For: func(t harness.Terms) (workload.Parts, error) {
-		if t.Promise == harness.SiblingsKept {
+		if t.Promise.Base() == harness.SiblingsKept {
 			return workload.Parts{}, errors.New("is for stores without siblings")
 		}
 		return withoutSiblings(t, list, property.List, harness.Append)
@@ -93,7 +93,7 @@ var cartWorkload = workload.Definition{
 	Name: "cart", Things: "carts",
 	Doc: "carts filled by read, merge and write; only for stores with siblings",
 	For: func(t harness.Terms) (workload.Parts, error) {
-		if t.Promise != harness.SiblingsKept {
+		if t.Promise.Base() != harness.SiblingsKept {
 			return workload.Parts{}, errors.New("needs a store that keeps siblings")
 		}
 		return withSiblings(t, cart.Workload(), checker.Elements())

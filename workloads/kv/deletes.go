@@ -24,7 +24,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 	if err := workload.Needs(t, []string{harness.Get, harness.Put, harness.Delete}); err != nil {
 		return p, err
 	}
-	switch t.Promise {
+	switch t.Promise.Base() {
 	case harness.SiblingsKept:
 		p, err = withSiblings(t, harness.Workload{})
 	case harness.Linearizable:
@@ -32,8 +32,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 			property.LinearizableDeletes(t.Pace.Tombstones), property.Linearizability)}
 		p.CrashReads = t.Has(harness.GetLocal)
 	default:
-		p, err = withoutSiblings(t, register, property.Register)
-		p.Checkers = nil // the measurement of linearizability needs unique writes
+		p, err = withoutSiblings(t, register, property.Register, harness.Delete)
 	}
 	if err != nil {
 		return p, err
@@ -95,6 +94,7 @@ const (
 // writes it and reads it again. No other thread writes the key meanwhile, so its writes have a
 // clear order. A deleter is immutable: slices are copied before they change.
 type deleter struct {
+	name         func(n int) string // of the keys, from 0
 	plans        [][]pause
 	pace         harness.Pace
 	load         time.Duration // planned duration of the load; 0 if unknown
@@ -135,14 +135,19 @@ const (
 )
 
 func deletions(t harness.Terms) func(harness.Setup) harness.Generator {
-	plans := lifecycles
-	if t.Promise == harness.SiblingsKept { // at most one delete per key: tombstones may lack IDs
-		plans = slices.DeleteFunc(slices.Clone(plans), func(p []pause) bool { return len(p) > 2 })
-	}
 	return func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, keysRate), s.Seed,
-			deleter{plans: plans, pace: t.Pace, load: s.Time})
+			newDeleter(t, s, func(n int) string { return "d" + strconv.Itoa(n+1) }))
 	}
+}
+
+func newDeleter(t harness.Terms, s harness.Setup, name func(int) string) deleter {
+	plans := lifecycles
+	// With siblings a key has at most one delete, because tombstones may lack IDs.
+	if t.Promise.Base() == harness.SiblingsKept {
+		plans = slices.DeleteFunc(slices.Clone(plans), func(p []pause) bool { return len(p) > 2 })
+	}
+	return deleter{name: name, plans: plans, pace: t.Pace, load: s.Time}
 }
 
 // ready returns a copy of the deleter with a visit for each thread. The caller may modify the
@@ -171,7 +176,7 @@ func (g deleter) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 			plans = plans[:quickLifecycles]
 		}
 		*v = visit{step: write, lifecycle: lifecycle{
-			key: "d" + strconv.Itoa(g.keys+1), plan: plans[g.keys%len(plans)],
+			key: g.name(g.keys), plan: plans[g.keys%len(plans)],
 		}}
 		g.keys++
 	}

@@ -14,7 +14,7 @@ import (
 const (
 	perKey     = 5   // maximum clients per key; the linearizability search is exponential in this
 	opsMax     = 100 // maximum operations per key
-	opsSession = 40  // opsMax for registers with only session guarantees
+	opsSession = 40  // opsMax for registers with session or quorum guarantees
 	// opsFew is opsMax if only the final value is checked. It is small, because only a key's last
 	// write can be found lost, so more keys test more.
 	opsFew           = 12
@@ -54,7 +54,7 @@ func operations(m model, t harness.Terms) func(harness.Setup) harness.Generator 
 		most := opsMax
 		switch p := t.Promise; {
 		case m != register:
-		case p == harness.SessionOrder:
+		case p == harness.SessionOrder || p == harness.Quorum || p == harness.QuorumLWW:
 			most = opsSession
 		case p == harness.EventuallyOne || p == harness.LastWriteWins:
 			most = opsFew

@@ -51,7 +51,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 			}
 			kinds["linearizable "+strconv.FormatBool(con == nil)]++
 			checkSessions(k, func(b breach) { got[b.kind]++ })
-			findStale(k, new(pbs.Curve), func(staleness) { got[Stale]++ })
+			findStale(k, x.Terms, new(pbs.Curve), func(staleness) { got[Stale]++ })
 		}
 		sweep := newSweep(x)
 		err = sweep.run(t.Context(), func(missingWrite) { got[CausalityBroken]++ })

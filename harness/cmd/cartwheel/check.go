@@ -109,7 +109,8 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	c.Flags().StringVar(&m.Order, "order", imported.OrderAuto,
 		"with --model: what gives the order of events: lines, time, or auto (time for concatenated logs, otherwise lines)")
 	c.Flags().StringVar(&m.Isolation, "promises", "",
-		"with --model: the isolation of transactions: strict-serializable (default), "+
+		"with --model: quorum, quorum+lww or quorum+siblings for single keys, or "+
+			"the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
 			"or a strong- or strong-session- variant; see docs/CHECKS.md#isolation-models")
 	c.Flags().Int64Var(&total, "total", 0,

@@ -22,7 +22,7 @@ type Options struct {
 	Budget      time.Duration // the time limit of each checker
 	KeepHistory bool          // the caller needs the operations, so no file is checked as a stream
 
-	Isolation  string // an isolation model for transactions; empty: the default of Model
+	Isolation  string // an isolation model or a quorum model; empty: the default of Model
 	Total      *int64 // the sum of a bank's balances; nil: the sum in the first read
 	Overdrafts bool   // a bank's balances may be negative
 }

@@ -44,7 +44,7 @@ func (o Options) txnModels() []checker.Model {
 	}
 }
 
-// isolationModel returns our name for the isolation model that the user has named, if any.
+// isolationModel returns our name for the isolation or quorum model that the user has named, if any.
 func isolationModel(name string) (string, error) {
 	model, err := harness.ParsePromise(name)
 	switch {
@@ -52,17 +52,20 @@ func isolationModel(name string) (string, error) {
 		return "", nil
 	case model == harness.Linearizable:
 		return string(harness.StrictSerializable), nil
-	case err == nil && slices.Contains(isolation.Models(), model):
+	case model.HasQuorum(), err == nil && slices.Contains(isolation.Models(), model):
 		return string(model), nil
 	}
 	return "", fmt.Errorf("--promises %q: cartwheel cannot check transactions against this model; "+
-		"choose one of %s", name,
+		"choose one of %s, or quorum for single keys", name,
 		strings.ReplaceAll(strings.Trim(fmt.Sprint(isolation.Models()), "[]"), " ", ", "))
 }
 
 // findModel returns the model that the options name, and checks that the other options fit it.
 func (o Options) findModel() (m checker.Model, err error) {
-	name := o.Model
+	name, promise := o.Model, harness.Promise(o.Isolation)
+	if promise.HasQuorum() {
+		o.Isolation = ""
+	}
 	if name == "rw-register" || name == "list-append" && o.Isolation != "" {
 		name = "txn-" + name
 	}
@@ -79,10 +82,12 @@ func (o Options) findModel() (m checker.Model, err error) {
 	}
 	switch shape := shapeOf(m); {
 	case o.Isolation != "" && shape != edn.Transactions:
-		err = fmt.Errorf("--promises is for transactions on lists and registers, not for %s",
-			m.Name)
+		err = fmt.Errorf("--promises %s is for transactions on lists and registers, not for %s",
+			promise, m.Name)
 	case (o.Total != nil || o.Overdrafts) && shape != edn.Bank:
 		err = fmt.Errorf("--total and --allow-negative-balances are for bank, not for %s", m.Name)
+	case promise.HasQuorum():
+		return withQuorum(m, promise)
 	}
 	return m, err
 }
@@ -113,7 +118,8 @@ func isTransactional(m checker.Model) bool {
 // has transactions.
 func (c *Checker) modelFor(h []harness.Op) checker.Model {
 	isTxn := func(op harness.Op) bool { return op.F == txn.Txn }
-	if shapeOf(c.model) == edn.AnyShape && slices.ContainsFunc(h, isTxn) {
+	if shapeOf(c.model) == edn.AnyShape && !harness.Promise(c.Isolation).HasQuorum() &&
+		slices.ContainsFunc(h, isTxn) {
 		return c.txnModels()[0]
 	}
 	return c.model

@@ -115,24 +115,6 @@ func (k *key) explainBuried(w, del *operation, s state) harness.Anomaly {
 	return a
 }
 
-// explainStale returns the first read of a register that lacks a write which had been acknowledged
-// before the read began.
-func (k *key) explainStale() (a harness.Anomaly, found bool) {
-	for _, r := range k.ops {
-		for _, w := range slices.Backward(k.acked) {
-			if k.typ == Register && !r.isWrite() && w.end < r.inv.Time && k.predates(r, w) {
-				return harness.Anomaly{Key: k.name, Ops: lines(w, r), Story: []string{
-					fmt.Sprintf("%s of key %s was acknowledged at %s.", story.Subject(*w.inv),
-						k.name, story.Time(w.end)),
-					fmt.Sprintf("%s, called at %s, still showed %s.", story.Subject(*r.inv),
-						story.Time(r.inv.Time), k.describe(r)),
-				}}, true
-			}
-		}
-	}
-	return a, false
-}
-
 // deleteSummary returns a summary clause that counts deletes, puts after a delete, and puts after
 // the tombstone had expired.
 func (f FinalState) deleteSummary(keys []*key) string {

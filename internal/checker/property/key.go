@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -40,7 +42,7 @@ type operation struct {
 	number int      // counter: the amount that was added, or the count that was read
 }
 
-func (o *operation) isWrite() bool { return o.inv.Changes() }
+func (o *operation) isWrite() bool { return o.inv.F != harness.Get && o.inv.Changes() }
 
 // lines returns the indices of the operations' lines in the history.
 func lines(ops ...*operation) (indices []int) {
@@ -59,16 +61,34 @@ type key struct {
 	byValue map[string]*operation // writes by value; "" maps to the delete that may have been last
 	finals  []*operation          // every attempt at a final read
 	locals  []*operation          // every attempt to read a node's local copy at the end
+
+	// the earlier entries of byValue, for values that repeat; their calls and their ends ascend
+	repeats  map[string][]*operation
+	emptyPut bool // a put wrote the empty string, which byValue does not tell from a delete
+}
+
+// reads returns the reads that succeeded.
+func (k *key) reads() iter.Seq[*operation] {
+	return func(yield func(*operation) bool) {
+		for _, o := range k.ops {
+			if !o.isWrite() && !yield(o) {
+				return
+			}
+		}
+	}
 }
 
 // keysOf groups a history by key. It fails if a response is not a value of the data type.
 func keysOf(t Type, h []harness.Op) ([]*key, error) {
 	keys := make(map[string]*key)
-	for _, p := range history.Pairs(h) {
-		o := &operation{
+	pairs := history.Pairs(h)
+	ops := make([]operation, len(pairs))
+	for i, p := range pairs {
+		o := &ops[i]
+		*o = operation{
 			inv: &h[p.Invoke], done: &h[p.Invoke], outcome: harness.Info, end: timeline.Forever,
 		}
-		if o.inv.Process < 0 && o.inv.F != harness.ReplicaRead &&
+		if o.inv.Page != nil || o.inv.Process < 0 && o.inv.F != harness.ReplicaRead &&
 			(o.inv.F != harness.GetLocal || o.inv.Action != "") {
 			continue
 		}
@@ -112,10 +132,53 @@ func (k *key) add(o *operation) {
 	if o.outcome == harness.OK {
 		k.acked = append(k.acked, o)
 	}
-	if other := k.byValue[o.value]; other == nil || other.outcome == harness.Fail ||
-		o.outcome != harness.Fail && o.end > other.end {
+	k.emptyPut = k.emptyPut || o.value == "" && !o.isDelete()
+	switch other := k.byValue[o.value]; {
+	case other == nil || other.outcome == harness.Fail:
 		k.byValue[o.value] = o
+	case o.outcome != harness.Fail && o.end > other.end:
+		if k.repeats == nil {
+			k.repeats = make(map[string][]*operation)
+		}
+		k.byValue[o.value], k.repeats[o.value] = o, append(k.repeats[o.value], other)
 	}
+}
+
+// source returns the write of a value that ended last, among those that may have taken effect by a
+// time. It returns nil if there is none.
+func (k *key) source(value string, by time.Duration) *operation {
+	if w := k.byValue[value]; w != nil && w.outcome != harness.Fail && w.inv.Time <= by {
+		return w
+	}
+	earlier := k.repeats[value]
+	if n := sort.Search(len(earlier), func(i int) bool { return earlier[i].inv.Time > by }); n > 0 {
+		return earlier[n-1]
+	}
+	return nil
+}
+
+// newestShown returns the write that ended last among those that a read may show, or nil for the
+// initial state. known is false if the read shows a phantom, which [Phantoms] reports.
+func (k *key) newestShown(read *operation) (newest *operation, known bool) {
+	if len(read.shown) == 0 {
+		return k.source("", read.end), true
+	}
+	for _, value := range read.shown {
+		w := k.source(value, read.end)
+		if w == nil {
+			return nil, false
+		}
+		newest = later(newest, w)
+	}
+	return newest, true
+}
+
+// later returns the write that ended later. Only v may be nil.
+func later(v, w *operation) *operation {
+	if v == nil || w.end > v.end {
+		return w
+	}
+	return v
 }
 
 // decode fills in what the operation wrote or read.
@@ -135,7 +198,10 @@ func (o *operation) decode(t Type) (err error) {
 	if o.outcome != harness.OK {
 		return nil
 	}
-	live := index.Live(o.done.Siblings)
+	live := o.done.Siblings
+	if slices.ContainsFunc(live, func(s harness.Sibling) bool { return s.Tombstone }) {
+		live = index.Live(live)
+	}
 	for _, s := range live {
 		switch t {
 		case Register:
@@ -166,14 +232,8 @@ func (o *operation) decode(t Type) (err error) {
 // predates reports whether a read of a register shows only what w must have replaced: values whose
 // writes had ended before w began, or the initial state.
 func (k *key) predates(read, w *operation) bool {
-	if len(read.shown) == 0 {
-		return !k.mayBeDeleted() || k.byValue[""].end < w.inv.Time
-	}
-	return !slices.ContainsFunc(read.shown, func(value string) bool {
-		source := k.byValue[value]
-		// nil is a phantom, which Phantoms reports
-		return source == nil || source.end >= w.inv.Time
-	})
+	newest, known := k.newestShown(read)
+	return known && (newest == nil || newest.end < w.inv.Time)
 }
 
 // shownMax is how many elements of a read an explanation lists.

@@ -63,8 +63,11 @@ func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Find
 		}
 		if result == porcupine.Illegal {
 			found.Add(notLinearizable, len(k.ops), func() harness.Anomaly {
-				if a, stale := k.explainStale(); stale {
-					return a
+				acked := k.acknowledged(false)
+				for r := range k.reads() {
+					if w := acked.missedBy(r); w != nil {
+						return acked.explain(r, w, nil)
+					}
 				}
 				return harness.Anomaly{Key: k.name, Ops: lines(k.ops...), Story: []string{
 					fmt.Sprintf("No order of the %d operations on key %s explains all its reads.",

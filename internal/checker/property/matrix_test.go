@@ -34,42 +34,62 @@ var defects = []defect{
 // A defect is valid where the model allows it, or where it has no effect: applying a put or a
 // set's add twice, or dropping the later writes of a key that has only one.
 const matrix = `
-#                          none drops empty stale made twice lags split undo hides down undel bury
-register     linearizable   .    X     X     X     X    .     X    X     X    X     ?    -     -
-register     session        .    X     X     X     X    .     X    X     X    X     ?    -     -
-register     eventual       .    X     X     .     X    .     X    X     X    X     ?    -     -
-register     lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
-register     siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
-unique       linearizable   .    .     X     X     X    .     X    X     .    X     ?    -     -
-unique       session        .    .     X     X     X    .     X    X     .    X     ?    -     -
-unique       eventual       .    .     X     .     X    .     X    X     .    X     ?    -     -
-unique       lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
-unique       siblings       .    .     X     .     X    X     X    X     .    X     ?    -     -
-cas-register linearizable   .    X     X     X     X    .     X    X     X    X     ?    -     -
-delete       linearizable   .    X     X     X     X    .     X    X     X    X     ?    X     X
-delete       session        .    X     X     X     X    .     X    X     X    X     ?    X     X
-delete       eventual       .    X     X     .     X    .     X    X     X    X     ?    X     X
-delete       lww            .    .     X     .     X    .     X    X     .    X     ?    .     .
-delete       siblings       .    X     X     .     X    X     X    X     X    X     ?    X     X
-set          linearizable   .    X     X     X     X    .     X    X     .    X     ?    -     -
-set          session        .    X     X     X     X    .     X    X     .    X     ?    -     -
-set          eventual       .    X     X     .     X    .     X    X     .    X     ?    -     -
-set          lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
-set          siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
-set/keys     linearizable   .    .     X     X     X    .     X    X     .    X     ?    -     -
-set/keys     session        .    .     X     X     X    .     X    X     .    X     ?    -     -
-set/keys     eventual       .    .     X     .     X    .     X    X     .    X     ?    -     -
-set/keys     lww            .    .     X     .     X    .     X    X     .    X     ?    -     -
-counter      linearizable   .    X     X     X     X    X     X    X     X    X     ?    -     -
-counter      session        .    X     X     X     X    X     X    X     X    X     ?    -     -
-counter      eventual       .    X     X     .     X    X     X    X     X    X     ?    -     -
-counter      lww            .    .     X     .     X    X     X    X     X    X     ?    -     -
-counter      siblings       .    X     X     .     X    X     X    X     X    X     ?    -     -
-list-append  linearizable   .    X     X     X     X    X     X    X     X    X     ?    -     -
-list-append  session        .    X     X     X     X    X     X    X     X    X     ?    -     -
-list-append  eventual       .    X     X     .     X    X     X    X     X    X     ?    -     -
-list-append  lww            .    .     X     .     X    X     X    X     X    X     ?    -     -
-cart         siblings       .    X     X     .     X    X     X    X     X    X     ?    X     X
+#                           none drops empty stale made twice lags split undo hides down undel bury
+register     linearizable    .    X     X     X     X    .     X    X     X    X     ?    -     -
+register     session         .    X     X     X     X    .     X    X     X    X     ?    -     -
+register     eventual        .    X     X     .     X    .     X    X     X    X     ?    -     -
+register     quorum          .    X     X     X     X    .     X    X     X    X     ?    -     -
+register     lww             .    .     X     .     X    .     X    X     .    X     ?    -     -
+register     quorum+lww      .    .     X     X     X    .     X    X     .    X     ?    -     -
+register     siblings        .    X     X     .     X    X     X    X     X    X     ?    -     -
+register     quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    -     -
+unique       linearizable    .    .     X     X     X    .     X    X     .    X     ?    -     -
+unique       session         .    .     X     X     X    .     X    X     .    X     ?    -     -
+unique       eventual        .    .     X     .     X    .     X    X     .    X     ?    -     -
+unique       quorum          .    .     X     X     X    .     X    X     .    X     ?    -     -
+unique       lww             .    .     X     .     X    .     X    X     .    X     ?    -     -
+unique       quorum+lww      .    .     X     X     X    .     X    X     .    X     ?    -     -
+unique       siblings        .    .     X     .     X    X     X    X     .    X     ?    -     -
+unique       quorum+siblings .    .     X     X     X    X     X    X     .    X     ?    -     -
+cas-register linearizable    .    X     X     X     X    .     X    X     X    X     ?    -     -
+delete       linearizable    .    X     X     X     X    .     X    X     X    X     ?    X     X
+delete       session         .    X     X     X     X    .     X    X     X    X     ?    X     X
+delete       eventual        .    X     X     .     X    .     X    X     X    X     ?    X     X
+delete       quorum          .    X     X     X     X    .     X    X     X    X     ?    X     X
+delete       lww             .    .     X     .     X    .     X    X     .    X     ?    .     .
+delete       quorum+lww      .    .     X     X     X    .     X    X     .    X     ?    .     .
+delete       siblings        .    X     X     .     X    X     X    X     X    X     ?    X     X
+delete       quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    X     X
+set          linearizable    .    X     X     X     X    .     X    X     .    X     ?    -     -
+set          session         .    X     X     X     X    .     X    X     .    X     ?    -     -
+set          eventual        .    X     X     .     X    .     X    X     .    X     ?    -     -
+set          quorum          .    X     X     X     X    .     X    X     .    X     ?    -     -
+set          lww             .    .     X     .     X    .     X    X     .    X     ?    -     -
+set          quorum+lww      .    .     X     X     X    .     X    X     .    X     ?    -     -
+set          siblings        .    X     X     .     X    X     X    X     X    X     ?    -     -
+set          quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    -     -
+set/keys     linearizable    .    .     X     X     X    .     X    X     .    X     ?    -     -
+set/keys     session         .    .     X     X     X    .     X    X     .    X     ?    -     -
+set/keys     eventual        .    .     X     .     X    .     X    X     .    X     ?    -     -
+set/keys     quorum          .    .     X     X     X    .     X    X     .    X     ?    -     -
+set/keys     lww             .    .     X     .     X    .     X    X     .    X     ?    -     -
+set/keys     quorum+lww      .    .     X     X     X    .     X    X     .    X     ?    -     -
+counter      linearizable    .    X     X     X     X    X     X    X     X    X     ?    -     -
+counter      session         .    X     X     X     X    X     X    X     X    X     ?    -     -
+counter      eventual        .    X     X     .     X    X     X    X     X    X     ?    -     -
+counter      quorum          .    X     X     X     X    X     X    X     X    X     ?    -     -
+counter      lww             .    .     X     .     X    X     X    X     X    X     ?    -     -
+counter      quorum+lww      .    .     X     X     X    X     X    X     X    X     ?    -     -
+counter      siblings        .    X     X     .     X    X     X    X     X    X     ?    -     -
+counter      quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    -     -
+list-append  linearizable    .    X     X     X     X    X     X    X     X    X     ?    -     -
+list-append  session         .    X     X     X     X    X     X    X     X    X     ?    -     -
+list-append  eventual        .    X     X     .     X    X     X    X     X    X     ?    -     -
+list-append  quorum          .    X     X     X     X    X     X    X     X    X     ?    -     -
+list-append  lww             .    .     X     .     X    X     X    X     X    X     ?    -     -
+list-append  quorum+lww      .    .     X     X     X    X     X    X     X    X     ?    -     -
+cart         siblings        .    X     X     .     X    X     X    X     X    X     ?    X     X
+cart         quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    X     X
 #
 txn-list-append strict-serializable .  X  X  X  X  X  X  X  X  X  ?  -  -
 txn-list-append serializable        .  X  X  X  X  X  X  X  X  X  ?  -  -
@@ -114,7 +134,7 @@ func storeFor(row string, model harness.Promise) (*fakeStore, harness.Terms) {
 	workload, keys := strings.CutSuffix(row, "/keys")
 	s := &fakeStore{
 		workload: workload, can: append(harness.Functions(), txn.Functions()...),
-		siblings: model == harness.SiblingsKept,
+		siblings: model.Base() == harness.SiblingsKept,
 	}
 	if keys {
 		s.can = []string{harness.Get, harness.Put}

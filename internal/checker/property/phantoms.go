@@ -15,6 +15,10 @@ import (
 // Phantoms checks [NoPhantoms] for every read, including the final ones. If doubles is set, a
 // write of unknown outcome may have been applied twice.
 func Phantoms(t Type, doubles bool) harness.Checker {
+	return newChecker("sanity", t, phantomsOf(t, doubles).check)
+}
+
+func phantomsOf(t Type, doubles bool) phantomCheck {
 	p := phantomCheck{
 		doubles: doubles, unwritten: datatype.PhantomElement, failed: datatype.PhantomElement,
 		future: datatype.FutureElement, twice: datatype.TwiceElement,
@@ -23,7 +27,7 @@ func Phantoms(t Type, doubles bool) harness.Checker {
 		p.unwritten, p.failed = causality.Phantom, causality.FailedVisible
 		p.future, p.twice = causality.Future, causality.DuplicateSibling
 	}
-	return newChecker("sanity", t, p.check)
+	return p
 }
 
 type phantomCheck struct {
@@ -37,10 +41,7 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 	reads := 0
 	for _, k := range keys {
 		attempted := p.attempted(k)
-		for _, r := range k.ops {
-			if r.isWrite() {
-				continue
-			}
+		for r := range k.reads() {
 			reads++
 			kind, value, why := p.inspect(k, r)
 			if most := attempted(r); r.number < 0 || r.number > most {
@@ -80,8 +81,12 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 func (p phantomCheck) inspect(k *key, read *operation) (kind, value, why string) {
 	seen := make(map[string]bool, len(read.shown))
 	for _, v := range read.shown {
-		switch w := k.byValue[v]; {
-		case w == nil || w.inv.F == harness.Delete:
+		w := k.source(v, read.end)
+		if w == nil {
+			w = k.byValue[v]
+		}
+		switch {
+		case w == nil || v == "" && !k.emptyPut:
 			return p.unwritten, v, "which no client wrote"
 		case w.outcome == harness.Fail:
 			return p.failed, v, fmt.Sprintf("although %s had failed", story.Op(*w.inv))

@@ -33,6 +33,7 @@ const (
 
 	forgetsDeletes defect = "forgets-deletes" // acknowledges deletes, and applies none
 	buriesWrites   defect = "buries-writes"   // a tombstone beats all later writes
+	dropsSiblings  defect = "drops-siblings"  // a write also replaces what its context lacks
 )
 
 // A version is a write in the log of a key.
@@ -50,6 +51,7 @@ type fakeStore struct {
 	can      []string
 	siblings bool
 	defect   defect
+	form     answerForm // optional
 	// Optional hooks for time-dependent defects.
 	rejects func(n harness.NodeID, op harness.Op) bool
 	hides   func(v version) bool
@@ -62,13 +64,16 @@ type fakeStore struct {
 	requests, writes, lastWrite int
 }
 
-func (s *fakeStore) do(n harness.NodeID, op harness.Op) (harness.Reading, error) {
+func (s *fakeStore) do(n harness.NodeID, op harness.Op) (r harness.Reading, err error) {
 	if op.IsCustom() {
 		return s.transact(n, op)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.requests++
+	if s.form != nil {
+		defer s.form(s, op, &r)
+	}
 	if s.defect == isDown && s.requests > 30 || s.rejects != nil && s.rejects(n, op) {
 		return harness.Reading{}, harness.NotDone(errors.New("unavailable"))
 	}
@@ -103,6 +108,9 @@ func (s *fakeStore) write(n harness.NodeID, op harness.Op, seen []version) (r ha
 	v := version{
 		id: strconv.Itoa(s.writes), value: op.Value, node: n, deletes: op.F == harness.Delete,
 		replaces: strings.Fields(string(op.Context)),
+	}
+	if s.defect == dropsSiblings {
+		v.replaces = strings.Fields(string(s.show(seen).Token))
 	}
 	if op.F == harness.Add || op.F == harness.Append {
 		v.value = op.Element

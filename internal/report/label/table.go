@@ -26,6 +26,7 @@ var checkers = map[string]string{
 	"lost-writes":      "durability",
 	"mvr":              "multi-value register semantics",
 	"progress":         "liveness of background work",
+	"quorum":           "quorum consistency",
 	"recency":          "read recency",
 	"register":         "linearizability",
 	"sanity":           "read validity",

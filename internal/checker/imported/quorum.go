@@ -1,0 +1,46 @@
+package imported
+
+import (
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/internal/checker/property"
+)
+
+// withQuorum returns a model of single keys with the checkers of a quorum model.
+func withQuorum(m checker.Model, p harness.Promise) (checker.Model, error) {
+	data, plain := map[string]property.Type{
+		"register": property.Register, "set": property.Set, "list-append": property.List,
+	}[m.Name]
+	usual := m.Checkers
+	switch {
+	case plain && p != harness.QuorumSiblings:
+		m.Functions = map[property.Type][]string{
+			property.Register: {harness.Get, harness.Put, harness.Delete},
+			property.Set:      {harness.Get, harness.Add},
+			property.List:     {harness.Get, harness.Append},
+		}[data]
+		q := property.Quorum{Type: data, AnyWinner: p == harness.QuorumLWW}
+		m.Checkers = func() []harness.Checker { return []harness.Checker{q.Regular()} }
+	case m.Name == "counter" && p == harness.Quorum: // its bounds are this rule already
+		m.Checkers = func() []harness.Checker {
+			return []harness.Checker{property.OnIntactDisks(usual()[0])}
+		}
+	case (m.Name == "mvr" || m.Name == "cart") && p != harness.QuorumLWW:
+		strict := checker.Claims{Mode: checker.Strict, ThroughNodes: true}
+		recency := property.OnIntactDisks(checker.Under(strict, checker.Recency())[0])
+		m.Checkers = func() []harness.Checker {
+			replaced := func(c harness.Checker) bool { return c.Name() == recency.Name() }
+			return append(checker.ShareIndex(slices.DeleteFunc(usual(), replaced)...), recency)
+		}
+	default:
+		return m, fmt.Errorf("--promises %s is for %s, not for %s", p, map[harness.Promise]string{
+			harness.Quorum:         "register, set, counter, list-append, mvr and cart",
+			harness.QuorumLWW:      "register, set and list-append",
+			harness.QuorumSiblings: "mvr and cart",
+		}[p], m.Name)
+	}
+	return m, nil
+}

@@ -1,0 +1,212 @@
+package property
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+)
+
+// Quorum checks [NoStaleReads] for every read, including the final ones. A register is then
+// regular (Lamport, "On interprocess communication", 1986) in the weakest sense for several
+// writers: reads need not agree on the order of concurrent writes. Values may repeat.
+type Quorum struct {
+	Type Type
+	// AnyWinner is for last-write-wins, where a wrong clock may let an earlier write beat a later
+	// one. A read is then stale only if it shows nothing that was written, or if another read
+	// proves that the write which it misses is the winner.
+	AnyWinner bool
+}
+
+// Recency returns the checker of stale reads.
+func (q Quorum) Recency() harness.Checker {
+	return OnIntactDisks(newChecker("recency", q.Type, q.check))
+}
+
+// Regular checks [NoPhantoms] and then [NoStaleReads], and groups the history only once.
+func (q Quorum) Regular() harness.Checker {
+	return OnIntactDisks(newChecker("quorum", q.Type,
+		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
+			if f := phantomsOf(q.Type, false).check(ctx, keys, h); f.Verdict != harness.Valid {
+				return f
+			}
+			return q.check(ctx, keys, h)
+		}))
+}
+
+// acknowledged holds the acknowledged writes of a key, to find those that a read misses.
+type acknowledged struct {
+	*key
+	anyWinner bool
+	writes    []*operation // in the order of their acknowledgements
+	// One of writes[:i+1] has replaced every write that ended before replaced[i].
+	replaced []time.Duration
+	sums     []int                     // counter: the sum of writes[:i+1]
+	lastRead map[*operation]*operation // with anyWinner: the last read that showed each write
+}
+
+func (k *key) acknowledged(anyWinner bool) *acknowledged {
+	a := &acknowledged{key: k, anyWinner: anyWinner, writes: slices.Clone(k.acked)}
+	slices.SortFunc(a.writes, func(v, w *operation) int { return cmp.Compare(v.end, w.end) })
+	if anyWinner {
+		a.lastRead = make(map[*operation]*operation)
+		for r := range k.reads() {
+			if w, _ := k.newestShown(r); w != nil {
+				a.lastRead[w] = r
+			}
+		}
+	}
+	a.replaced, a.sums = make([]time.Duration, len(a.writes)), make([]int, len(a.writes))
+	replaced, sum := -timeline.Forever, 0
+	for i, w := range a.writes {
+		if !anyWinner {
+			replaced = max(replaced, w.inv.Time)
+		} else if r := a.lastRead[w]; r != nil { // r preferred w to all writes before it
+			replaced = max(replaced, min(w.inv.Time, r.inv.Time))
+		}
+		sum += w.number
+		a.replaced[i], a.sums[i] = replaced, sum
+	}
+	return a
+}
+
+// before returns the writes that were acknowledged before a time.
+func (a *acknowledged) before(t time.Duration) []*operation {
+	return a.writes[:sort.Search(len(a.writes), func(i int) bool { return a.writes[i].end >= t })]
+}
+
+// successor returns the first write that replaced w and was acknowledged before a time, or nil. A
+// nil w stands for the initial state.
+func (a *acknowledged) successor(w *operation, t time.Duration) *operation {
+	return firstOf(a.before(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
+}
+
+// firstOf returns the write at the position from which on a condition holds, or nil.
+func firstOf(writes []*operation, holds func(i int) bool) *operation {
+	if i := sort.Search(len(writes), holds); i < len(writes) {
+		return writes[i]
+	}
+	return nil
+}
+
+// missedBy returns the write whose acknowledgement made a read's answer stale, or nil.
+func (a *acknowledged) missedBy(r *operation) *operation {
+	switch {
+	case a.typ == Counter && a.anyWinner && r.number > 0: // a count does not name its write
+	case a.typ == Counter:
+		return firstOf(a.before(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
+	case a.typ == Register || a.anyWinner:
+		if w, known := a.newestShown(r); known {
+			return a.successor(w, r.inv.Time)
+		}
+	default:
+		shown := r.shown
+		if a.typ == List {
+			shown = slices.Sorted(slices.Values(shown))
+		}
+		for _, w := range a.before(r.inv.Time) {
+			if _, found := slices.BinarySearch(shown, w.value); !found {
+				return w
+			}
+		}
+	}
+	return nil
+}
+
+func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
+	found, faults := finding.Collect(finding.Terms{}, causality.Stale), timeline.Windows(h)
+	var ages []time.Duration
+	reads, afterWrite := 0, 0
+	for _, k := range keys {
+		if ctx.Err() != nil {
+			break
+		}
+		acked := k.acknowledged(q.AnyWinner)
+		for r := range k.reads() {
+			reads++
+			if len(acked.writes) > 0 && acked.writes[0].end < r.inv.Time {
+				afterWrite++
+			}
+			if w := acked.missedBy(r); w != nil {
+				ages = append(ages, r.inv.Time-w.end)
+				found.Add(causality.Stale, r.inv.Index-w.inv.Index, func() harness.Anomaly {
+					return acked.explain(r, w, faults)
+				})
+			}
+		}
+	}
+	figures := map[string]float64{"reads": float64(reads), "stale": float64(len(ages))}
+	finding.Percentiles(figures, "stale_seconds", ages, time.Duration.Seconds)
+	f := found.Finding(fmt.Sprintf("%s, %d of them after an acknowledged write",
+		story.Count(reads, "read", "reads"), afterWrite), nil, figures)
+	if f.Unchecked = afterWrite == 0; len(ages) > 0 {
+		f.Summary = staleSummary(figures)
+	}
+	return f
+}
+
+func staleSummary(figures map[string]float64) string {
+	return fmt.Sprintf("%.0f of %.0f reads were stale, by up to %.3f s (median %.3f s)",
+		figures["stale"], figures["reads"], figures["stale_seconds_max"],
+		figures["stale_seconds_p50"])
+}
+
+// explain describes how read r misses write w.
+func (a *acknowledged) explain(r, w *operation, faults []timeline.Window) harness.Anomaly {
+	out := harness.Anomaly{Key: a.name, Element: w.value, Ops: lines(w, r), Story: []string{
+		fmt.Sprintf("%s%s was acknowledged at %s.", story.Subject(*w.inv),
+			story.With(" of key ", a.name), story.Time(w.end)),
+		fmt.Sprintf("%s, called at %s, still showed %s.", story.Subject(*r.inv),
+			story.Time(r.inv.Time), a.describe(r)),
+	}}
+	if a.typ == Counter {
+		out.Story = append(out.Story, fmt.Sprintf("The adds acknowledged by then sum to %d.",
+			sum(a.before(r.inv.Time))))
+	}
+	if old, _ := a.newestShown(r); old != nil && (a.typ == Register || a.anyWinner) {
+		out.Ops = append(out.Ops, lines(old)...)
+		out.Story = append(out.Story, fmt.Sprintf("That is from %s, which had ended at %s.",
+			story.Op(*old.inv), story.Time(old.end)))
+		if proof := a.lastRead[w]; proof != nil {
+			out.Ops = append(out.Ops, lines(proof)...)
+			out.Story = append(out.Story, fmt.Sprintf("Timestamps do not explain it: %s showed %s.",
+				story.Op(*proof.inv), a.describe(proof)))
+		} else if cause := skewCause(old, w, faults); cause != "" {
+			out.Story = append(out.Story, cause)
+		}
+	}
+	addFaultsBetween(&out, faults, w.inv.Time, r.end)
+	return out
+}
+
+// addFaultsBetween adds the first faults of a period to an anomaly.
+func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to time.Duration) {
+	for _, v := range faults {
+		if v.Begun <= to && from <= v.To && len(a.Faults) < faultsMax {
+			a.Faults = append(a.Faults, v.Fault.ID)
+			a.Story = append(a.Story, fmt.Sprintf("In that time there was %s.", v))
+		}
+	}
+}
+
+// Staleness turns a checker of stale reads into one whose summary is for a store that allows them.
+// It says how stale reads were, and names the model that forbids this.
+func Staleness(recency harness.Checker, forbiddenBy harness.Promise) harness.Checker {
+	return finding.NewChecker(recency.Name(), func(ctx context.Context, h []harness.Op,
+	) harness.Finding {
+		f := recency.Check(ctx, h)
+		if f.Verdict == harness.Invalid {
+			f.Summary = staleSummary(f.Figures)
+		}
+		f.Summary += "; if R + W > N, use --promises " + string(forbiddenBy)
+		return f
+	})
+}
