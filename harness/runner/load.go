@@ -230,6 +230,7 @@ func (s *scheduler) begin(op harness.Op) {
 		return
 	}
 	s.begun = s.now()
+	s.listed = s.listed || op.Page != nil
 	keys := op.AllKeys()
 	if len(keys) == 0 && s.o.Workload.FinalRead != nil {
 		s.keys[""] = true

@@ -99,6 +99,9 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	if copiesProgressing {
 		left, progressing = max(left, copiesLeft), true
 	}
+	if err == nil && !progressing && r.listed {
+		left, progressing, err = f.listings(ctx, deadline)
+	}
 	if !progressing || r.o.Recovery == Reported {
 		return nil, err
 	}
@@ -223,7 +226,7 @@ func (f *finalReads) linesOf(keys []string, faults bool) (h []harness.Op) {
 
 // unsettled returns those of the keys that the workload still waits for.
 func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
-	h, wanted := f.linesOf(keys, false), make(map[string]bool)
+	h, wanted := f.linesOf(keys, f.o.Workload.Terms.Has(harness.PutTTL)), make(map[string]bool)
 	if err := guarded(func() error {
 		for _, key := range f.o.Workload.Unsettled(ctx, append(h, f.round...)) {
 			wanted[key] = true

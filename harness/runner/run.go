@@ -166,6 +166,7 @@ type run struct {
 
 	keys     map[string]bool // keys that clients used
 	keyCount atomic.Int64    // their number, once the load has ended
+	listed   bool            // the load had scans
 
 	mu       sync.Mutex
 	problems []string // what went wrong with the run itself; makes the verdict unknown

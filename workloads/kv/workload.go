@@ -15,6 +15,8 @@ var all = []workload.Definition{
 	casRegisterWorkload,
 	uniqueWorkload,
 	deleteWorkload,
+	scanWorkload,
+	ttlWorkload,
 	setWorkload,
 	counterWorkload,
 	listWorkload,
@@ -27,9 +29,10 @@ var all = []workload.Definition{
 // Unique is the workload in which every write has a new key.
 const Unique = "unique"
 
-// ForClients returns the name by which clients know a workload. To them, unique keys are registers.
+// ForClients returns the name by which clients know a workload. To them, keys that are unique,
+// listed or expire are registers.
 func ForClients(name string) string {
-	if name == Unique {
+	if name == Unique || name == scanWorkload.Name || name == ttlWorkload.Name {
 		return registerWorkload.Name
 	}
 	return name

@@ -9,6 +9,8 @@
 // read through every node; these final reads put each key into one class: converged, lost,
 // resurrected, buried, stale or divergent.
 //
+// [Quorum] finds stale reads, and [Listings] and [Expiry] apply its rule to scans and TTLs.
+//
 // [Liveness] applies to every model. It rejects runs in which the store served too little for the
 // other checks to mean anything.
 //

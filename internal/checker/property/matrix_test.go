@@ -29,7 +29,7 @@ var defects = []defect{
 // matrix has the expected verdict for every workload, consistency model and defect: "." is valid,
 // "X" invalid and "?" unknown; "-" is not run, because the workload never deletes. A combination
 // without a row must be refused. The workload set/keys is set for clients without add; each of its
-// keys is written once.
+// keys is written once. The workloads scan and ttl are in featureMatrix.
 //
 // A defect is valid where the model allows it, or where it has no effect: applying a put or a
 // set's add twice, or dropping the later writes of a key that has only one.

@@ -17,9 +17,11 @@ var checkers = map[string]string{
 	"elements":         "element durability",
 	"episodes":         "the model of its API",
 	"eventual-counter": "counter convergence",
+	"expiry":           "the expiry of values",
 	"lasting":          "durability",
 	"linearizable":     "linearizability (Porcupine)",
 	"list-append":      "list consistency",
+	"listings":         "its claims about listings",
 	"liveness":         "liveness",
 	"earlier":          "durability of earlier runs",
 	"local-copies":     "convergence (local copies)",
@@ -105,6 +107,18 @@ var kinds = map[string]string{
 	"twice-element":        "duplicate element(s)",
 	"two-orders":           "incompatible order(s)",
 	"unexplained-element":  "unexplained element(s)",
+
+	// Listings and expiry.
+	"expired-early":      "value(s) that vanished early",
+	"listed-deleted-key": "listing(s) with a deleted key",
+	"listed-phantom-key": "listing(s) with a phantom key",
+	"listed-twice":       "listing(s) with a repeated key",
+	"outlived-ttl":       "value(s) shown after expiry",
+	"overfull-page":      "listing(s) with a page over its limit",
+	"truncated-listing":  "listing(s) that ended early",
+	"uncovered-value":    "old value(s) uncovered by an expiry",
+	"unlisted-key":       "listing(s) with a missing key",
+	"unordered-listing":  "listing(s) out of order",
 
 	// Transactions.
 	"G0":                     "write cycle(s)",

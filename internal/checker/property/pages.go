@@ -1,0 +1,125 @@
+package property
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/history"
+)
+
+// A listing is the consecutive pages that a client got for a prefix, from the first one on.
+type listing struct {
+	first, last *harness.Op // the call of its first page, and the answer of its last
+	keys        []string
+	lines       []int
+	overfull    *harness.Op // an answer with more keys than its limit
+}
+
+func (l *listing) complete() bool { return l.last.Listing.Next == "" }
+
+func (l *listing) String() string {
+	return fmt.Sprintf("The listing of prefix %s through %s (op %d, %s to %s, %s with limit %d)",
+		l.first.Page.Prefix, l.first.Node, l.first.Index, story.Time(l.first.Time),
+		story.Time(l.last.Time), story.Count(len(l.lines)/2, "page", "pages"), l.first.Page.Limit)
+}
+
+// A listed is a prefix that is listed through a node.
+type listed struct {
+	prefix string
+	node   harness.NodeID
+}
+
+// listingsOf joins the pages of a history. final has an entry for each prefix and each node that
+// answered a final read: its last listing after the load, or nil.
+func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
+	open, prefixes := make(map[int]*listing), make(map[string]bool)
+	nodes := make(map[harness.NodeID]bool)
+	final = make(map[listed]*listing)
+	for _, p := range history.Pairs(h) {
+		if p.Completion < 0 || h[p.Completion].Kind != harness.OK {
+			continue
+		}
+		inv, done := &h[p.Invoke], &h[p.Completion]
+		if inv.F == harness.ReplicaRead {
+			nodes[inv.Node] = true
+		}
+		if inv.Page == nil || done.Listing == nil {
+			continue
+		}
+		l := open[inv.Process]
+		if inv.Page.After == "" {
+			l = &listing{first: inv}
+			all, open[inv.Process], prefixes[inv.Page.Prefix] = append(all, l), l, true
+		} else if l == nil || l.last.Listing.Next != inv.Page.After || l.first.Node != inv.Node ||
+			l.first.Page.Prefix != inv.Page.Prefix {
+			continue
+		}
+		l.last, l.keys = done, append(l.keys, done.Listing.Keys...)
+		l.lines = append(l.lines, inv.Index, done.Index)
+		if len(done.Listing.Keys) > inv.Page.Limit {
+			l.overfull = done
+		}
+		if inv.Process == harness.FinalProcess {
+			final[listed{inv.Page.Prefix, inv.Node}] = l
+		}
+	}
+	for prefix := range prefixes {
+		for n := range nodes {
+			if final[listed{prefix, n}] == nil {
+				final[listed{prefix, n}] = nil
+			}
+		}
+	}
+	return all, final
+}
+
+// PageLimits are the limits of listings. Most are small, so that a listing has several pages.
+var PageLimits = []int{1, 2, 3, 4, 5, 7, 100}
+
+// A Pager follows the pages of one listing. It gives up on a listing that seems endless.
+type Pager struct {
+	Page        harness.Page // the next one to ask for
+	pages, keys int
+}
+
+// Advance takes the completion of a scan, and reports whether to ask for another page.
+func (p *Pager) Advance(done harness.Op) bool {
+	// No prefix has that many keys, but a store that filters may return many empty pages.
+	const keysMax, pagesMax = 50, 2000
+	if done.Kind != harness.OK || done.Listing == nil {
+		return false
+	}
+	p.Page.After, p.pages, p.keys = done.Listing.Next, p.pages+1, p.keys+len(done.Listing.Keys)
+	return p.Page.After != "" && p.keys < keysMax && p.pages < pagesMax
+}
+
+// UnsettledListings returns the first scan of each final listing that is missing or incomplete, or
+// that differs from the final reads.
+func UnsettledListings(h []harness.Op) (scans []harness.Op) {
+	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
+	_, final := listingsOf(h)
+	for i, at := range slices.SortedFunc(maps.Keys(final), func(a, b listed) int {
+		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.node, b.node))
+	}) {
+		l := final[at]
+		differs := func(k *key) bool { return l.contradictedByFinalReads(k) != nil }
+		if l == nil || !l.complete() || slices.ContainsFunc(withPrefix(keys, at.prefix), differs) {
+			scans = append(scans, harness.Op{F: harness.Scan, Node: at.node, Page: &harness.Page{
+				Prefix: at.prefix, Limit: PageLimits[i%len(PageLimits)],
+			}})
+		}
+	}
+	return scans
+}
+
+// puts returns the puts that may have taken effect by a time.
+func (k *key) puts(by time.Duration) []*operation {
+	return slices.DeleteFunc(slices.Clone(k.ops), func(w *operation) bool {
+		return w.inv.F != harness.Put || w.outcome == harness.Fail || w.inv.Time > by
+	})
+}
