@@ -115,9 +115,12 @@ var layers = map[string][]string{
 	"harness/generator":         {"harness"},
 	"harness/generator/gentest": {"harness", "harness/generator"},
 	"harness/counterexample":    {"harness", "harness/history"},
-	"internal/checker/crash":    {"harness", "harness/checker/finding", "harness/checker/story"},
-	"internal/cluster/monitor":  {"harness", "internal/checker/crash"},
-	"internal/report/logs":      {"internal/cluster/monitor"},
+	"internal/checker/crash": {
+		"harness", "harness/checker/finding", "harness/checker/story", "harness/checker/timeline",
+		"internal/checker/cause", "internal/report/label",
+	},
+	"internal/cluster/monitor": {"harness", "internal/checker/crash"},
+	"internal/report/logs":     {"internal/cluster/monitor"},
 	"harness/runner": {
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
@@ -137,7 +140,9 @@ var layers = map[string][]string{
 		"harness", "harness/checker/finding", "harness/checker/index", "harness/checker/pbs",
 		"harness/checker/story",
 	},
+	"internal/checker/cause": {"harness", "harness/checker/story", "harness/checker/timeline"},
 	"harness/checker/replica": {
+		"internal/checker/cause",
 		"harness", "harness/checker/finding", "harness/checker/index", "harness/checker/story",
 		"harness/checker/timeline",
 	},

@@ -20,8 +20,10 @@ func (m measured) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	prefix := m.what + " is not guaranteed, but was satisfied: "
 	switch f.Verdict {
 	case harness.Invalid:
+		f.Unsatisfied = true
 		prefix = m.what + " is not guaranteed, and was not satisfied: "
 	case harness.Unknown:
+		f.Unchecked = true
 		prefix = m.what + " is not guaranteed, and could not be checked: "
 	}
 	for kind, n := range f.Counts {

@@ -101,7 +101,8 @@ func newSearch(h []harness.Op, a harness.Anomaly) *search {
 		}
 		s.note(i)
 		s.all = append(s.all, i)
-		if inv.Key == a.Key || slices.Contains(inv.Keys, a.Key) {
+		lists := inv.Page != nil && strings.HasPrefix(a.Key, inv.Page.Prefix)
+		if inv.Key == a.Key || lists || slices.Contains(inv.Keys, a.Key) {
 			s.near = append(s.near, i)
 		}
 	}

@@ -6,10 +6,16 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/report/label"
 )
 
-// noteActiveFaults sets [harness.Anomaly.Faults] for all anomalies of a run with faults.
+// noteActiveFaults sets [harness.Anomaly.Faults] for the anomalies of a run with faults, unless
+// their checker has: it knows better which faults came too late to matter.
 func noteActiveFaults(res harness.Result, h []harness.Op) {
+	if res.Plan.ThirdParty() {
+		explainMissedWrites(res.Findings, h)
+	}
 	var anomalies []*harness.Anomaly
 	// invocation and completion time, by the index of either line
 	spans := map[int][2]time.Duration{}
@@ -18,7 +24,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 			for _, op := range a.Ops {
 				spans[op] = [2]time.Duration{-1, -1}
 			}
-			if len(a.Ops) > 0 {
+			if len(a.Ops) > 0 && a.Faults == nil {
 				anomalies = append(anomalies, &f.Anomalies[i])
 			}
 		}
@@ -35,7 +41,6 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 		}
 	}
 	for _, a := range anomalies {
-		named := a.Faults // the faults that the checker named
 		a.Faults = []string{}
 		for _, f := range res.Faults {
 			from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if it was never healed
@@ -44,14 +49,27 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 			active := slices.ContainsFunc(a.Ops, func(op int) bool {
 				return endsAfter(op) && beginsBefore(op)
 			})
-			if f.Fault.Does(harness.DropsUnsynced) || f.Fault.LeavesDamage() {
+			if f.Fault.Does(harness.KillsNodes) || f.Fault.LeavesDamage() {
 				// Such a fault also counts if it happened between the operations.
 				active = slices.ContainsFunc(a.Ops, endsAfter) &&
 					slices.ContainsFunc(a.Ops, beginsBefore)
 			}
-			if f.Evidence.Injected > 0 && active || slices.Contains(named, f.Fault.ID) {
+			if f.Evidence.Injected > 0 && active {
 				a.Faults = append(a.Faults, f.Fault.ID)
 			}
+		}
+	}
+}
+
+// explainMissedWrites adds what checkers of linearizability do not know: faults and final states.
+func explainMissedWrites(findings []harness.Finding, h []harness.Op) {
+	for i, f := range findings {
+		brief := label.WithoutExample(f.Summary, f)
+		for j := range f.Anomalies {
+			property.ExplainMissedWrite(&f.Anomalies[j], h)
+		}
+		if label.WithoutExample(f.Summary, f) != brief { // it quotes the old first sentence
+			findings[i].Summary = brief
 		}
 	}
 }

@@ -40,6 +40,8 @@ func JUnit(w io.Writer, res harness.Result) error {
 		}
 		if outcome := label.Outcome(f); outcome != string(f.Verdict) {
 			s.Add(f.Checker, outcome, f.Summary, strings.Join(lines, "\n"))
+		} else if f.Verdict == harness.Invalid {
+			add(f.Checker, f.Verdict, label.Message(f), lines)
 		} else {
 			add(f.Checker, f.Verdict, f.Summary, lines)
 		}

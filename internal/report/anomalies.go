@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/report/label"
 )
 
@@ -57,8 +58,8 @@ func warnings(res harness.Result) (all []string) {
 	return all
 }
 
-// activeFaults names the faults that were active during the operations of an anomaly. It is empty
-// if the run had no faults, or if the result does not say.
+// activeFaults names the faults of an anomaly. It is empty if the run had no faults, or if the
+// result does not say.
 func activeFaults(res harness.Result, an *harness.Anomaly) string {
 	var names []string
 	for _, f := range res.Faults {
@@ -69,5 +70,31 @@ func activeFaults(res harness.Result, an *harness.Anomaly) string {
 	if an.Faults != nil && len(names) == 0 {
 		return "none"
 	}
+	if len(names) > faultsNamed {
+		names = append(names[:faultsNamed], "and "+thousands(len(names)-faultsNamed)+" more")
+	}
 	return strings.Join(names, ", ")
+}
+
+// lead says what happened in the first violation of a run, and in its first crash, which may be the
+// reason for it. It does not repeat the headline.
+func lead(res harness.Result) (sentences []string) {
+	first := true
+	for _, f := range res.Findings {
+		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 ||
+			!first && f.Checker != crash.Name {
+			continue
+		}
+		an := &f.Anomalies[0]
+		first, sentences = false, append(sentences, label.Lead(*an)...)
+		text := strings.Join(sentences, " ")
+		unnamed := func(id string) bool { return !strings.Contains(text, id) }
+		if slices.ContainsFunc(an.Faults, unnamed) {
+			sentences = append(sentences, "Faults at that time: "+activeFaults(res, an)+".")
+		}
+	}
+	head, _ := headline(res)
+	return slices.DeleteFunc(sentences, func(s string) bool {
+		return strings.Contains(brief(head, res.Findings), strings.TrimSuffix(s, "."))
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
 	"cartwheel/harness/hunt"
 	"cartwheel/internal/report/junit"
 	"cartwheel/internal/report/label"
@@ -26,7 +25,7 @@ func JUnit(w io.Writer, results []harness.Result) error {
 		s := junit.ForRun(title(res), res)
 		verdict := class(res, res.Verdict)
 		for _, f := range res.Findings {
-			s.Add(f.Checker, findingClass(res, f), label.Summary(f), findingText(res, f))
+			s.Add(f.Checker, findingClass(res, f), label.Message(f), findingText(res, f))
 			if f.Verdict != harness.Valid {
 				verdict = string(harness.Valid) // the checker's test has failed already
 			}
@@ -41,7 +40,7 @@ func JUnit(w io.Writer, results []harness.Result) error {
 func HuntJUnit(w io.Writer, r hunt.Result) error {
 	p, s := huntPage{r}, junit.New(cmp.Or(r.Plan.Target, huntTitle), r.Took)
 	for _, f := range p.Named() {
-		s.Add(f.Name, f.Class(), f.Title(), p.text(f))
+		s.Add(f.Name, f.Class(), f.Message(), p.text(f))
 	}
 	for _, g := range p.Unnamed() {
 		class := p.ClassOf(g)
@@ -77,6 +76,9 @@ func Summary(w io.Writer, results []harness.Result) error {
 		}
 		first, more := headline(res)
 		reasons := append([]string{brief(first, res.Findings)}, more...)
+		if what := lead(res); len(what) > 0 {
+			reasons = slices.Insert(reasons, 1, strings.Join(what, " "))
+		}
 		for _, f := range res.Findings {
 			if outcome := label.Outcome(f); outcome != string(f.Verdict) {
 				reasons = append(reasons, outcome+": "+label.Checker(f.Checker))
@@ -95,10 +97,9 @@ func Summary(w io.Writer, results []harness.Result) error {
 // HuntSummary is [Summary] for many seeds.
 func HuntSummary(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
-	reasons := append([]string{p.Headline()}, r.Problems...)
+	reasons := []string{p.Headline()}
 	for _, f := range p.Named() {
-		line := f.Title() + story.With(", ", f.Often) + story.With(". ", strings.Join(f.Example, " "))
-		reasons = append(reasons, line)
+		reasons = append(reasons, f.Message())
 	}
 	for _, g := range p.Unnamed() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Often(g))
@@ -107,6 +108,7 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 		}
 		reasons = append(reasons, line)
 	}
+	reasons = append(reasons, p.Remarks()...)
 	return summarize(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()), reasons,
 		HuntText(r)+"\n")
 }

@@ -99,9 +99,12 @@ func (s Side) appears(kind string) string {
 			n++
 		}
 	}
+	text := fmt.Sprintf("in %d of %s", n, count(len(s.Runs), "run", "runs"))
+	if len(s.Runs) < label.IntervalMin {
+		return text
+	}
 	lo, hi := seeds.Interval(n, len(s.Runs))
-	return fmt.Sprintf("in %d of %s (%.0f to %.0f %%)", n, count(len(s.Runs), "run", "runs"),
-		100*lo, 100*hi)
+	return fmt.Sprintf("%s (%.0f to %.0f %%)", text, 100*lo, 100*hi)
 }
 
 // middle formats the median of the runs' latencies, with the minimum and maximum.

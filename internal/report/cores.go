@@ -28,15 +28,28 @@ func cores(res harness.Result) map[*harness.Anomaly]int {
 	return out
 }
 
+// coreLinesMax is the length of the longest core that reports show.
+const coreLinesMax = 40
+
+// longCore reports whether the counterexample to show is the checker's own evidence. A core also
+// has all that those operations depend on, such as every context up to a final value.
+func longCore(an harness.Anomaly) bool {
+	return len(an.Ops) > 0 && len(an.Core) > max(coreLinesMax, len(an.Ops))
+}
+
 // A coreView shows the minimal set of operations that exhibits an anomaly.
 type coreView struct {
 	File string
 	Rows []opRow
-	Of   int // number of operations in the whole history
+	Of   int  // number of operations in the whole history
+	Long bool // see longCore
 }
 
 func (a *analysis) core(an harness.Anomaly, number int) *coreView {
-	v := &coreView{File: coreFile(number), Of: len(a.calls) + len(a.finals)}
+	v := &coreView{File: coreFile(number), Of: len(a.calls) + len(a.finals), Long: longCore(an)}
+	if v.Long {
+		an.Core = slices.Sorted(slices.Values(a.proof(an)))
+	}
 	for _, i := range an.Core {
 		if c := a.at[i]; c != nil && c.inv.Index == i {
 			v.Rows = append(v.Rows, opRowOf(*c, slices.Contains(an.Ops, i) ||

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/hunt"
+	"cartwheel/internal/report/label"
 )
 
 // HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt into
@@ -57,7 +59,7 @@ func HuntText(r hunt.Result) string {
 	}
 	b.WriteString(p.Paste())
 	fmt.Fprintf(&b, "%s: %s\n", p.Word(), p.Headline())
-	for _, problem := range r.Problems {
+	for _, problem := range p.Remarks() {
 		fmt.Fprintf(&b, "  %s\n", problem)
 	}
 	if r.Plan.Target != "" {
@@ -102,19 +104,62 @@ func (p huntPage) Headline() string {
 
 // Tried summarizes which workloads and faults a hunt on real nodes has and has not covered.
 func (p huntPage) Tried() string {
-	var tried, untried []string
+	var tried []string
 	for _, row := range p.Rows() {
-		if row.Runs == 0 {
-			untried = append(untried, row.Name)
-		} else if !strings.Contains(row.Name, "=") {
+		if row.Runs > 0 && !strings.Contains(row.Name, "=") {
 			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, count(row.Runs, "run", "runs")))
 		}
 	}
-	return fmt.Sprintf("tried %s under %s", count(p.Tally.Operations, "successful operation",
+	text := fmt.Sprintf("tried %s under %s", count(p.Tally.Operations, "successful operation",
 		"successful operations"), count(p.Tally.Faults, "verified fault", "verified faults")) +
 		story.With(": ", strings.Join(tried, ", ")) +
-		story.With("; ", p.Tally.Points.String()) +
-		story.With("; not tried: ", strings.Join(untried, ", "))
+		story.With("; ", p.Tally.Points.String())
+	if len(p.newNames()) > 0 { // otherwise the headline has it
+		text += p.omitted()
+	}
+	return text
+}
+
+// omitted continues a sentence with the workloads and faults that have not run.
+func (p huntPage) omitted() string {
+	var untried []string
+	for _, row := range p.Rows() {
+		if row.Runs == 0 {
+			untried = append(untried, row.Name)
+		}
+	}
+	return story.With("; not tried: ", rowNames(untried)) +
+		story.With("; not possible here: ", rowNames(p.Plan.Unavailable))
+}
+
+// rowNames joins names such as "fault clock", without repeating their first word.
+func rowNames(names []string) string {
+	var kinds, parts []string
+	byKind := map[string][]string{}
+	for _, name := range names {
+		kind, rest, _ := strings.Cut(name, " ")
+		if byKind[kind] == nil {
+			kinds = append(kinds, kind)
+		}
+		byKind[kind] = append(byKind[kind], rest)
+	}
+	for _, kind := range kinds {
+		list := byKind[kind]
+		if len(list) > 1 {
+			kind += "s"
+		}
+		parts = append(parts, kind+" "+strings.Join(list, ", "))
+	}
+	return strings.Join(parts, " and ")
+}
+
+// Remarks returns the problems of the hunt, and the limits of the store that it has met.
+func (p huntPage) Remarks() []string {
+	remarks := slices.Clone(p.Problems)
+	for _, limit := range p.Tally.Limits {
+		remarks = append(remarks, "limit: "+limit)
+	}
+	return remarks
 }
 
 func (p huntPage) Often(g hunt.Group) string {
@@ -136,7 +181,7 @@ func (p huntPage) Since(g hunt.Group) string {
 // Confidence estimates the share of simulated seeds that fail. Runs on real nodes are few, and are
 // no random sample.
 func (p huntPage) Confidence() string {
-	if p.Plan.Target != "" {
+	if p.Plan.Target != "" || p.Tally.Seeds-p.Tally.Unknown < label.IntervalMin {
 		return ""
 	}
 	lo, hi := seeds.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)

@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/hunt"
+	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/plaintext"
 )
@@ -35,6 +37,15 @@ func (f namedFailure) Title() string {
 		return fmt.Sprintf("%s: %s (%s)", f.Status, f.Name, f.Reason)
 	}
 	return f.Status + ": " + f.Name
+}
+
+// Message returns the title, what happened and how often, in one line.
+func (f namedFailure) Message() string {
+	if f.Often == "" {
+		return f.Title()
+	}
+	return strings.Join(slices.Concat([]string{f.Title() + "."}, f.Example), " ") + " Seen " +
+		f.Often + "."
 }
 
 // Class returns the CSS class, which is also the verdict for JUnit.
@@ -78,7 +89,7 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		f.Status = statusKnown
 		return f
 	}
-	f.Example = strings.Split(g.Says, "\n")
+	f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	if g.Unsure {
 		f.Notes = []string{"replays have not shown that it needs these faults"}
 	}
@@ -106,7 +117,7 @@ func (p huntPage) text(f namedFailure) string {
 	if f.Often == "" {
 		return ""
 	}
-	lines := slices.Concat([]string{f.Often}, f.Example, f.Notes)
+	lines := slices.Concat(f.Example, []string{"seen " + f.Often}, f.Notes)
 	lines = append(lines, "report: "+filepath.Join(p.Folder, cmp.Or(f.Shrunk, f.Run), IndexFile))
 	for _, c := range f.Commands {
 		lines = append(lines, c[0]+": "+c[1])
@@ -138,7 +149,8 @@ func (p huntPage) Paste() (lines string) {
 // targetHeadline says what is new, and then how the runs ended.
 func (p huntPage) targetHeadline() string {
 	lead, t := "", p.Tally
-	if names := p.newNames(); len(names) > 2 {
+	names := p.newNames()
+	if len(names) > 2 {
 		lead = fmt.Sprintf("%s, and %d more new failures; ", names[0], len(names)-1)
 	} else if len(names) > 0 {
 		lead = strings.Join(names, " and ") + "; "
@@ -154,6 +166,10 @@ func (p huntPage) targetHeadline() string {
 	add(t.Unknown-t.Thin, "unknown")
 	add(t.Thin, "in which a fault had no effect or an event did not occur")
 	add(t.Cut, "cut off by the budget")
-	return fmt.Sprintf("%s%s, %s in %v: %s", lead, p.Plan.Target, story.Count(t.Seeds, "run", "runs"),
+	text := fmt.Sprintf("%s%s, %s in %v: %s", lead, p.Plan.Target, story.Count(t.Seeds, "run", "runs"),
 		p.Took.Round(time.Second), strings.Join(counts, ", "))
+	if lead == "" { // a pass is worth only as much as was tried
+		text += p.omitted()
+	}
+	return text
 }

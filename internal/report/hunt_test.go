@@ -76,3 +76,17 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAHuntWithoutNewFailuresLeadsWithWhatItLeftOut(t *testing.T) {
+	const omitted = "not possible here: workload cart and faults clock, disk"
+	var p huntPage
+	p.Plan.Target, p.Plan.Unavailable = "db", []string{"workload cart", "fault clock", "fault disk"}
+	p.Tally.Limits = []string{"1 MB"}
+	passed := p.Headline()
+	p.Groups = []hunt.Group{{Kind: hunt.Kind{Name: "a under kill"}}}
+	text := HuntText(p.Result)
+	if !strings.HasSuffix(passed, omitted) || strings.Contains(p.Headline(), omitted) ||
+		!strings.Contains(text, omitted) || !strings.Contains(text, "limit: 1 MB") {
+		t.Errorf("got %s\n%s", passed, text)
+	}
+}

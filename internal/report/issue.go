@@ -124,13 +124,13 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 		b.WriteString("\n")
 	}
 	if active := activeFaults(i.Result, an); active != "" {
-		fmt.Fprintf(b, "Faults active during these operations: %s\n\n", i.text(active))
+		fmt.Fprintf(b, "Faults at that time: %s\n\n", i.text(active))
 	}
 	if an.Site != "" { // a crash has its log, and no operations
 		return
 	}
 	title, chosen := "The minimal history that shows it", an.Core
-	if len(chosen) == 0 {
+	if len(chosen) == 0 || longCore(*an) {
 		title, chosen = "The operations that show it", an.Ops
 	}
 	var table strings.Builder

@@ -22,6 +22,7 @@ const (
 	keyMatrixMax  = 24      // keys in the matrix of final states
 	embeddedMax   = 4 << 20 // bytes of a checker's picture to embed; a bigger one is linked
 	problemsShown = 6       // failing probes shown for each fault
+	faultsNamed   = 4       // faults listed for an anomaly
 	probesNamed   = 4       // probes listed per phase of a fault; more are only counted
 )
 
@@ -31,6 +32,7 @@ type page struct {
 	Verdict   string // display name of the verdict
 	Class     string // CSS class of the page and its verdict, see [class]
 	Headline  string
+	Lead      []string
 	Reasons   []string // the reasons after the headline
 	Warnings  []warningView
 	Logs      bool   // the folder has a page of the logs
@@ -117,7 +119,7 @@ func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, err
 	p := &page{
 		Res: res, Verdict: res.Word(), Class: class(res, res.Verdict), Started: "an unknown time",
 		Stats: tally{res.Stats.OK, res.Stats.Fail, res.Stats.Info},
-		Store: storeOptions(res.Plan),
+		Store: storeOptions(res.Plan), Lead: lead(res),
 	}
 	p.Headline, p.Reasons = headline(res)
 	p.Headline = brief(p.Headline, res.Findings)
@@ -304,7 +306,9 @@ func pictures(res harness.Result) []picture {
 		if len(f.Picture) == 0 {
 			continue
 		}
-		pic := picture{Checker: f.Checker, Name: label.Checker(f.Checker), File: "porcupine.html", data: f.Picture}
+		pic := picture{
+			Checker: f.Checker, Name: label.Checker(f.Checker), File: "porcupine.html", data: f.Picture,
+		}
 		if len(out) > 0 {
 			pic.File = fmt.Sprintf("picture-%d.html", len(out)+1)
 		}

@@ -37,7 +37,7 @@
       e.style.width = Math.max(0.3, (100 * (Math.min(to, run.end) - from)) / run.end) + "%";
       marks.append(e);
     };
-    for (const f of run.faults) if (f.from < run.end) mark(f.from, f.to, "fault " + f.kind, f.text);
+    for (const f of run.faults) if (f.from < run.end) mark(f.from, f.to, "fault " + f.band, f.text);
     for (const a of run.anomalies) mark(a.at, a.at, "anomaly", a.text);
   }
 
@@ -46,7 +46,7 @@
     const cut = new Set(), states = run.nodes.map(() => []);
     for (const f of faults) {
       for (const [from, to] of f.cut) cut.add(from + ">" + to);
-      const word = { kill: "dead", pause: "paused", partition: "" }[f.kind];
+      const word = { "band-kill": "dead", "band-pause": "paused", "band-partition": "" }[f.band];
       for (const n of f.nodes) if (word !== "") states[n].push(word || f.kind);
     }
     stage.replaceChildren();

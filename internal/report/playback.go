@@ -32,6 +32,7 @@ type playbackFault struct {
 	To    int64    `json:"to"`
 	Text  string   `json:"text"`
 	Kind  string   `json:"kind"`
+	Band  string   `json:"band"` // CSS class of its colour
 	Nodes []int    `json:"nodes"`
 	Cut   [][2]int `json:"cut"` // blocked links, as sender and receiver
 }
@@ -80,7 +81,7 @@ func (a *analysis) playback() *playback {
 		}
 		injected := playbackFault{
 			From: at(w.Start), To: at(w.Stop), Text: Fault(f.Fault), Kind: f.Fault.Kind,
-			Nodes: []int{}, Cut: [][2]int{},
+			Band: bandRole(f.Fault).name, Nodes: []int{}, Cut: [][2]int{},
 		}
 		for _, n := range f.Fault.Nodes {
 			if i := number(n); i >= 0 {

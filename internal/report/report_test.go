@@ -184,7 +184,8 @@ func TestIncompleteResultsStillHaveAPage(t *testing.T) {
 	}
 }
 
-// A summary may end with the first anomaly's explanation. The page must show that only once.
+// A summary may end with the first anomaly's explanation. The page must show that only once
+// in its header, and once below.
 func TestExplanationAppearsOnce(t *testing.T) {
 	const story = "The milk was acknowledged and is gone."
 	_, html := write(t, harness.Result{
@@ -196,8 +197,10 @@ func TestExplanationAppearsOnce(t *testing.T) {
 			Anomalies: []harness.Anomaly{{Kind: "lost-write", Key: "cart", Story: []string{story}}},
 		}},
 	}, nil)
-	if n := strings.Count(html, story); n != 1 {
-		t.Errorf("got the story %d times, want it once", n)
+	for part := range strings.SplitSeq(html, "</header>") {
+		if n := strings.Count(part, story); n != 1 {
+			t.Errorf("got the story %d times, want it once", n)
+		}
 	}
 	if !strings.Contains(html, "<span>lost-writes: 1 lost-write in 2 writes</span>") {
 		t.Error("the headline lacks what was found")
@@ -227,13 +230,13 @@ func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
 		text.String(): {
 			"faults:", "session guarantees: 7 stale reads in 9 gets",
 			"7 stale reads (stale-read), for example:", "Details of a.",
-			"involved: f3 (partition one-way, n2 ⇸ n1 n3)",
-			"A read of b was stale.\n     faults active during the operations involved: none",
+			"time: f3 (partition one-way, n2 ⇸ n1 n3)",
+			"A read of b was stale.\n     faults at that time: none",
 		},
 		html: {
 			`id="timeline"`, `id="findings"`, "<h4>7 stale reads", `<details class="example" open>`,
-			"involved: f3 (partition one-way", `<details class="example">`,
-			"involved: none", "5 more of this kind",
+			"time: f3 (partition one-way", `<details class="example">`,
+			"time: none", "5 more of this kind",
 		},
 	} {
 		for _, want := range wants {

@@ -22,6 +22,9 @@ type faultRow struct {
 	Proven          bool
 }
 
+// Band returns the CSS class of the fault's colour in plots.
+func (r faultRow) Band() string { return bandRole(r.Fault).name }
+
 // A probeSum summarizes the probes before, during or after a fault.
 type probeSum struct {
 	Good, All int

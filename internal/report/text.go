@@ -140,6 +140,9 @@ func (t *textWriter) word(res harness.Result) string {
 func (t *textWriter) verdict(res harness.Result) {
 	first, more := reasons(res)
 	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.word(res), first)
+	for _, s := range lead(res) {
+		t.line("  %s", s)
+	}
 	for _, r := range more {
 		_, _ = fmt.Fprintf(t.w, "  %s\n", r)
 	}
@@ -193,20 +196,34 @@ func (t *textWriter) finding(res harness.Result, f harness.Finding) {
 				t.line("     %s", s)
 			}
 			if active := activeFaults(res, an); active != "" {
-				t.line("     faults active during the operations involved: %s", active)
+				t.line("     faults at that time: %s", active)
 			}
-			if i == 0 && len(an.Ops) > 0 {
-				t.line("     evidence: operations %s", strings.Trim(fmt.Sprint(an.Ops), "[]"))
-			}
-			if n := numbers[an]; i == 0 && n > 0 {
-				file := ""
-				if res.Dir != "" {
-					file = ", " + filepath.Join(res.Dir, coreFile(n))
-				}
-				t.line("     counterexample: %s of the history%s", count(len(an.Core), "line", "lines"),
-					file)
+			if i == 0 {
+				t.evidence(res, an, numbers[an])
 			}
 		}
+	}
+}
+
+// evidence prints the lines of the history that show an anomaly, and names its core.
+func (t *textWriter) evidence(res harness.Result, an *harness.Anomaly, core int) {
+	ops := strings.Trim(fmt.Sprint(an.Ops[:min(len(an.Ops), coreLinesMax)]), "[]")
+	if len(an.Ops) > coreLinesMax {
+		ops += fmt.Sprintf(" and %d more", len(an.Ops)-coreLinesMax)
+	}
+	if longCore(*an) {
+		t.line("     counterexample: %s of the history: %s", count(len(an.Ops), "line", "lines"), ops)
+		return
+	}
+	if ops != "" {
+		t.line("     evidence: operations %s", ops)
+	}
+	if core > 0 {
+		file := ""
+		if res.Dir != "" {
+			file = ", " + filepath.Join(res.Dir, coreFile(core))
+		}
+		t.line("     counterexample: %s of the history%s", count(len(an.Core), "line", "lines"), file)
 	}
 }
 

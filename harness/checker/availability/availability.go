@@ -114,7 +114,7 @@ func (c checker) checkRequests(ctx context.Context, h []harness.Op,
 	}
 	j.findOutOfService(found)
 	figures["owed"], figures["unserved"] = float64(j.owed), float64(j.unserved)
-	return found.Finding(
+	return found.Among(j.owed).Finding(
 		fmt.Sprintf("%s, of which %d had to be served", story.Count(j.seen, "request",
 			"requests"), j.owed),
 		nil,

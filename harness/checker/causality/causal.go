@@ -46,7 +46,7 @@ func causal(ctx context.Context, x *index.Index) harness.Finding {
 		"reads": float64(s.judged), "unjudged": float64(s.open),
 		"sessions": float64(len(s.sessions)),
 	}
-	return c.Finding(
+	return c.Among(s.judged).Finding(
 		story.Count(s.judged, "get", "gets")+" of "+story.Count(len(s.sessions), "session",
 			"sessions"),
 		nil,

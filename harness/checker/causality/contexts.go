@@ -67,7 +67,7 @@ func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding
 			issued[string(op.Token)] = op
 		}
 	}
-	return c.Finding(
+	return c.Among(offered).Finding(
 		story.Count(offered, "write", "writes")+" with the context of another key",
 		nil,
 		map[string]float64{"offered": float64(offered)},

@@ -59,7 +59,7 @@ func mvr(ctx context.Context, x *index.Index) harness.Finding {
 		"keys": float64(keys), "unjudged": float64(skipped),
 		"linearizable_keys": float64(keys - broken),
 	}
-	return c.Finding(story.Count(keys, "key", "keys"), nil, figures)
+	return c.Among(keys).Finding(story.Count(keys, "key", "keys"), nil, figures)
 }
 
 // placed is a get or a write with its position (block) in the only possible order.

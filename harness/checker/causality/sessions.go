@@ -60,7 +60,7 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 		return unchecked(x.Terms, OwnWriteUnread, "no get with a known causal past")
 	}
 	figures := map[string]float64{"reads": float64(reads), "unjudged": float64(open)}
-	return c.Finding(
+	return c.Among(reads).Finding(
 		story.Count(reads, "get", "gets")+" of "+story.Count(len(x.Keys), "key", "keys"),
 		nil,
 		figures,

@@ -70,7 +70,7 @@ func checkContents(ctx context.Context, h []harness.Op, t terms) harness.Finding
 	if reads == 0 {
 		doubts = append(doubts, "it needs reads")
 	}
-	return c.Finding(fmt.Sprintf("%s, %d of them removed again, in %s of %s",
+	return c.Among(adds).Finding(fmt.Sprintf("%s, %d of them removed again, in %s of %s",
 		story.Count(adds, "add", "adds"), removed, story.Count(reads, "read", "reads"),
 		story.Count(len(keys), "key", "keys")), doubts, map[string]float64{
 		"attempted": float64(adds), "removed": float64(removed), "reads": float64(reads),

@@ -60,6 +60,6 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 	if ran == 0 {
 		return finding.Unknown("no episode")
 	}
-	return c.Finding(fmt.Sprintf("%s, of which faults cut %d short",
+	return c.Among(ran).Finding(fmt.Sprintf("%s, of which faults cut %d short",
 		story.Count(ran, "episode", "episodes"), ran-whole), nil, nil)
 }

@@ -52,8 +52,9 @@ func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 			story.Count(others, "write", "writes")+" did something other than append",
 		)
 	}
-	return found.Finding(fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
-		story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
+	return found.Among(appends).Finding(
+		fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
+			story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
 		doubts, map[string]float64{"appends": float64(appends), "reads": float64(reads)})
 }
 

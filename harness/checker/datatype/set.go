@@ -166,6 +166,7 @@ func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 			story.Count(removes, "write", "writes")+" did something other than add",
 		)
 	}
+	found.Among(int(figures["attempted"]))
 	return found.Finding(fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s",
 		figures["attempted"], figures["acknowledged"],
 		figures["reads"], story.Count(len(keys), "key", "keys")), doubts, figures)

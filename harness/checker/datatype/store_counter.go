@@ -66,8 +66,9 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 	if reads == 0 {
 		doubts = append(doubts, "it needs reads")
 	}
-	return found.Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
-		story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
+	return found.Among(adds).Finding(
+		fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
+			story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 

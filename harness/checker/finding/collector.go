@@ -20,6 +20,7 @@ type Collector struct {
 
 	kinds []string // most severe first
 	terms Terms
+	empty bool
 	best  map[string][]example
 }
 
@@ -46,6 +47,13 @@ func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
 	best := append(c.best[kind], example{rank, tell})
 	slices.SortStableFunc(best, func(a, b example) int { return cmp.Compare(a.rank, b.rank) })
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
+}
+
+// Among returns the collector after noting how many cases were checked. Without any, a valid
+// finding is unchecked.
+func (c *Collector) Among(cases int) *Collector {
+	c.empty = cases == 0
+	return c
 }
 
 // Total returns the number of anomalies that violate a guarantee.
@@ -117,6 +125,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 		f.Verdict = harness.Unknown
 		f.Summary = "inconclusive"
 	}
+	f.Unchecked = c.empty && f.Verdict == harness.Valid
 	for i, d := range doubts {
 		if i == 0 && f.Verdict == harness.Unknown {
 			f.Summary += ": " + d

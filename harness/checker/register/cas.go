@@ -71,8 +71,9 @@ func (c casRegister) checkRegisters(ctx context.Context, h []harness.Op) harness
 	if total == 0 {
 		doubts = append(doubts, "no operation to check")
 	}
-	return found.Finding(fmt.Sprintf("%s on %s", story.Count(total, "operation", "operations"),
-		story.Count(len(keys), "key", "keys")), doubtsShown(doubts),
+	return found.Among(total).Finding(
+		fmt.Sprintf("%s on %s", story.Count(total, "operation", "operations"),
+			story.Count(len(keys), "key", "keys")), doubtsShown(doubts),
 		map[string]float64{"operations": float64(total), "keys": float64(len(keys))})
 }
 

@@ -88,7 +88,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	if t.delta > 0 {
 		checked += fmt.Sprintf(", up to %.3f s behind", t.delta.Seconds())
 	}
-	return c.Finding(checked, doubts, figures)
+	return c.Among(t.reads).Finding(checked, doubts, figures)
 }
 
 func (t *registerCounts) add(v *versioned) time.Duration {

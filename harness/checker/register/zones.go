@@ -60,8 +60,9 @@ func registersFinding(rs []*register, rulings []ruling) harness.Finding {
 	if ops == 0 && c.Total() == 0 {
 		doubts = append(doubts, "no operation to check")
 	}
-	return c.Finding(fmt.Sprintf("%s on %s", story.Count(ops, "operation", "operations"),
-		story.Count(len(rs), "key", "keys")), doubtsShown(doubts),
+	return c.Among(ops).Finding(
+		fmt.Sprintf("%s on %s", story.Count(ops, "operation", "operations"),
+			story.Count(len(rs), "key", "keys")), doubtsShown(doubts),
 		map[string]float64{
 			"operations": float64(ops), "keys": float64(len(rs)),
 			"gamma_seconds_max": gamma.Seconds(),

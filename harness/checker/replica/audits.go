@@ -71,10 +71,10 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 		return finding.Unknown("an empty history")
 	}
 	if len(x.Audits) == 0 {
-		return c.Finding("no node: this store cannot audit itself", nil,
+		return c.Among(nodes).Finding("no node: this store cannot audit itself", nil,
 			map[string]float64{"audited": 0})
 	}
-	return c.Finding(story.Count(nodes, "node", "nodes"), doubts,
+	return c.Among(nodes).Finding(story.Count(nodes, "node", "nodes"), doubts,
 		map[string]float64{"audited": float64(nodes)})
 }
 

@@ -53,7 +53,7 @@ func copies(ctx context.Context, x *index.Index) harness.Finding {
 		return finding.Unknown("no replica read with a known causal past")
 	}
 	figures := map[string]float64{"copies": float64(probes), "compared": float64(compared)}
-	return c.Finding(
+	return c.Among(compared).Finding(
 		story.Count(probes, "copy", "copies")+
 			fmt.Sprintf(", %d of them compared with an earlier read", compared),
 		nil,

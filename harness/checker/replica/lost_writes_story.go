@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/cause"
 )
 
 const (
@@ -70,6 +70,7 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	}
 	explainSuccessors(k, &a, l)
 	explainLastSeen(k, &a, x, l)
+	explainEqualTokens(k, &a, w)
 	return a
 }
 
@@ -155,74 +156,70 @@ func writeName(k *index.Key, w *index.Write) string {
 }
 
 // explainLastSeen finds the last response that covered the lost write and the next one that did
-// not, and lists the faults between them.
+// not, and adds them and the faults until then after the first sentence.
 func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	w := &k.Writes[l.Write]
-	from, to := k.Lines[w.Inv].Time, k.Lines[l.Absent[0].Done].Time
-	lastSeen, missed := index.None, index.None
+	loss := cause.Loss{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
+	var seen *index.Answer
 	for i := range k.Answers {
-		if k.Answers[i].Holds(w) && !k.Answers[i].Replica {
-			lastSeen = i
+		if r := &k.Answers[i]; r.Holds(w) && !r.Replica && len(k.Lines[r.Done].Siblings) > 0 {
+			seen = r
 		}
 	}
-	after := w.Done
-	if lastSeen != index.None {
-		seen := &k.Answers[lastSeen]
-		from, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
+	text, after := "No response contained it.", w.Done
+	if seen != nil {
+		loss.Seen, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
-		if int(seen.Write) == l.Write {
-			a.Story = append(a.Story, "Only its own response contained it.")
-		} else {
-			a.Story = append(a.Story, fmt.Sprintf("It was last seen in the response to %s, at %s.",
-				story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time)))
+		what := "It"
+		if !slices.Contains(k.Seen(seen), int32(l.Write)) {
+			what = "A successor of it"
 		}
-	} else {
-		a.Story = append(a.Story, "No response contained it.")
+		text = fmt.Sprintf("%s was last seen in the response to %s, at %s.", what,
+			story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time))
+		if int(seen.Write) == l.Write && what == "It" {
+			text = "Only its own response contained it."
+		}
 	}
+	missed := &k.Answers[l.Absent[0].Answer]
 	for i := range k.Answers {
 		r := &k.Answers[i]
-		if r.Inv > after && !r.Holds(w) && !r.Incomplete && (!r.Replica || provesLoss(k, l, r)) {
-			missed = i
+		lists := r.Write == index.None || len(k.Lines[r.Done].Siblings) > 0
+		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete &&
+			(!r.Replica || provesLoss(k, l, r)) {
+			missed = r
 			break
 		}
 	}
-	if missed != index.None {
-		r := &k.Answers[missed]
-		to = k.Lines[r.Done].Time
-		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
-		a.Story = append(a.Story,
-			fmt.Sprintf("The first later response without it was that to %s, at %s: %s.",
-				story.Op(k.Lines[r.Inv]), story.Time(to), story.Siblings(k.Lines[r.Done].Siblings)))
-	}
-	a.Story = append(a.Story, explainFaults(k, x, w, from, to)...)
+	inv, done := k.Lines[missed.Inv], k.Lines[missed.Done]
+	loss.Missed, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
+	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf(
+		"%s The first later response without it was that to %s, at %s: %s.", text, story.Op(inv),
+		story.Time(done.Time), story.Siblings(done.Siblings)))
+	loss.Explain(a, x.Faults)
 }
 
-// explainFaults lists the faults that were active during a write, or in the interval in which it
-// vanished.
-func explainFaults(k *index.Key, x *index.Index, w *index.Write, from, to time.Duration) []string {
-	var out []string
-	told := 0
-	for _, f := range x.Faults {
-		var when string
-		switch {
-		case f.Overlaps(k.Lines[w.Inv].Time, k.Lines[w.Done].Time):
-			when = "While it was written there was"
-		case f.Overlaps(from, to):
-			when = fmt.Sprintf("Between %s and %s, when it vanished, there was", story.Time(from),
-				story.Time(to))
-		default:
+// explainEqualTokens looks for a concurrent put that got the same token as the lost one. A store
+// that compares versions by such tokens takes the two for one.
+func explainEqualTokens(k *index.Key, a *harness.Anomaly, lost *index.Write) {
+	token := k.Lines[lost.Done].Token
+	if len(token) == 0 || lost.Tombstone {
+		return
+	}
+	for i := range k.Answers {
+		r := &k.Answers[i]
+		if r.Write == index.None || !slices.Equal(k.Lines[r.Done].Token, token) {
 			continue
 		}
-		if told++; told <= index.FaultsMax {
-			out = append(out, fmt.Sprintf("%s %s.", when, f))
+		other := &k.Writes[r.Write]
+		if other == lost || other.Tombstone || other.Supersedes(lost) || lost.Supersedes(other) ||
+			len(k.Lines[r.Done].Siblings) > 0 && r.Holds(lost) {
+			continue
 		}
+		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
+		a.Story = slices.Insert(a.Story, 1, fmt.Sprintf(
+			"Two concurrent puts got the same token: this one and %s.", story.Op(k.Lines[r.Inv])))
+		return
 	}
-	if told == 0 {
-		out = append(out, fmt.Sprintf(
-			"There was no fault while it was written, nor between %s and %s, when it vanished.",
-			story.Time(from), story.Time(to)))
-	}
-	return out
 }
 
 // provesLoss reports whether an answer is one of the final reads that lack the write.

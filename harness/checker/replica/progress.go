@@ -47,7 +47,8 @@ func progress(_ context.Context, h []harness.Op) harness.Finding {
 	if waited == 0 {
 		return finding.Unknown("the run did not wait for the store")
 	}
-	return c.Finding(story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
+	return c.Among(waited).Finding(
+		story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
 }
 
 // damageRemains reports whether an audit has found a record that may be beyond repair.

@@ -32,41 +32,49 @@ type Window struct {
 	HeldTill time.Duration
 	To       time.Duration // when it was healed
 
-	verifying time.Duration // from the last probe before the injection until From
+	// when the nemesis began and finished its heal, or [Forever]
+	Healing, Healed time.Duration
+	HealFailed      bool
+	Evidence        harness.Evidence // of the injection; zero if that failed
 }
 
 // Windows lists the faults that were injected, in order.
 func Windows(h []harness.Op) []Window {
-	var out []Window
-	at, begun := make(map[string]int), make(map[string]time.Duration)
+	out := slices.DeleteFunc(Attempts(h), func(w Window) bool { return w.From == 0 })
+	slices.SortStableFunc(out, func(a, b Window) int { return cmp.Compare(a.From, b.From) })
+	return out
+}
+
+// Attempts lists the faults that were begun, in order. From is 0 if one was not injected.
+func Attempts(h []harness.Op) (out []Window) {
+	at := make(map[string]int)
 	for _, op := range h {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
 		}
-		id := op.Fault.ID
-		i, known := at[id]
-		if !known && op.Kind == harness.Invoke {
-			begun[id] = op.Time
-		}
-		if e := op.Evidence; !known && op.Kind != harness.Invoke && e != nil && e.Injected > 0 {
-			at[id] = len(out)
+		if _, known := at[op.Fault.ID]; !known {
+			at[op.Fault.ID] = len(out)
 			out = append(out, Window{
-				Fault: *op.Fault, Begun: min(begun[id], e.Injected),
-				From: e.Injected, HeldTill: Forever, To: Forever, verifying: e.Injected - e.Began(),
+				Fault: *op.Fault, Begun: op.Time,
+				HeldTill: Forever, To: Forever, Healing: Forever, Healed: Forever,
 			})
-			continue
 		}
-		if !known || op.Action != Heal {
-			continue
+		w, e := &out[at[op.Fault.ID]], op.Evidence
+		if w.From == 0 && op.Kind != harness.Invoke && e != nil && e.Injected > 0 {
+			w.Fault, w.Evidence = *op.Fault, *e
+			w.Begun, w.From = min(w.Begun, e.Injected), e.Injected
 		}
-		if op.Kind == harness.Invoke {
-			out[i].HeldTill = op.Time
-		} else if out[i].To = op.Time; op.Evidence != nil && op.Evidence.Healed > 0 {
-			out[i].To = op.Evidence.Healed
-			out[i].HeldTill = max(out[i].HeldTill, stillHeld(*op.Evidence))
+		switch {
+		case op.Action != Heal:
+		case op.Kind == harness.Invoke:
+			w.Healing, w.HeldTill = op.Time, op.Time
+		default:
+			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
+			if e != nil && e.Healed > 0 {
+				w.To, w.HeldTill = e.Healed, max(w.HeldTill, stillHeld(*e))
+			}
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Window) int { return cmp.Compare(a.From, b.From) })
 	return out
 }
 
@@ -113,10 +121,10 @@ func (w Window) String() string {
 	if len(w.Fault.Links) > 0 {
 		fmt.Fprintf(&b, ", cutting %s", story.Links(w.Fault.Links))
 	}
-	if w.verifying < slowInjection {
+	if w.Evidence.Injected-w.Evidence.Began() < slowInjection {
 		fmt.Fprintf(&b, ") from %s", story.Time(w.From))
 	} else {
-		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.From-w.verifying),
+		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.Evidence.Began()),
 			story.Time(w.From))
 	}
 	if w.To < Forever {

@@ -15,7 +15,8 @@ func historyOf(f harness.Fault, incidents ...Incident) (h []harness.Op) {
 	for i, at := range []time.Duration{10, 11, 20, 25} {
 		h = append(h, harness.Op{
 			Process: harness.NemesisProcess, Time: at * time.Second, Fault: &f,
-			Action: []string{"inject", "heal"}[i/2], Kind: []harness.Kind{harness.Invoke, harness.OK}[i%2],
+			Action: []string{"inject", "heal"}[i/2],
+			Kind:   []harness.Kind{harness.Invoke, harness.OK}[i%2],
 		})
 	}
 	h = append(h, Lines("n1", Watch{Lines: 9, Processes: true}, incidents)...)
@@ -44,7 +45,8 @@ func TestWhatFaultsExplain(t *testing.T) {
 	}
 	polled, probed := at(20.5, Fatal), at(18, Exit)
 	polled.Lag, probed.Probed = time.Second, true
-	watched, custom, killed, segfault := at(0, ChildrenWatched), at(3, Fatal), at(10.5, Exit), at(10.5, Exit)
+	watched, custom := at(0, ChildrenWatched), at(3, Fatal)
+	killed, segfault := at(10.5, Exit), at(10.5, Exit)
 	custom.Custom, killed.Status, segfault.Status = true, killedStatus, "status 139"
 	child := func(seconds float64, wait int) Incident {
 		in := at(seconds, ChildExit)
@@ -64,14 +66,20 @@ func TestWhatFaultsExplain(t *testing.T) {
 		"the same, seen late": {kill, all{at(10.5, Exit), polled}, "warning"},
 		"panic before a kill": {kill, all{at(9, Fatal), at(10.5, Exit)}, Crash},
 		"noise before a kill": {kill, all{at(9.9, Exception), at(10.5, Exit)}, "warning"},
-		"panic in recovery":   {kill, all{at(10.5, Exit), at(21, Start), at(22, Fatal), at(22, Exit)}, Crash},
-		"exit in recovery":    {kill, all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)}, UnexplainedExit},
+		"panic in recovery": {
+			kill, all{at(10.5, Exit), at(21, Start), at(22, Fatal), at(22, Exit)}, Crash,
+		},
+		"exit in recovery": {
+			kill, all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)}, UnexplainedExit,
+		},
 		"exit without peers": {
 			harness.Fault{Kind: "kill", Nodes: both},
 			all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)},
 			"warning",
 		},
-		"another node killed":  {harness.Fault{Kind: "kill", Nodes: both[1:]}, all{at(15, Exit)}, UnexplainedExit},
+		"another node killed": {
+			harness.Fault{Kind: "kill", Nodes: both[1:]}, all{at(15, Exit)}, UnexplainedExit,
+		},
 		"exit after a pause":   {pause, all{at(21, Exit)}, UnexplainedExit},
 		"liveness probe":       {pause, all{probed}, "warning"},
 		"exit before the load": {pause, all{at(-3, Exit)}, "warning"},
@@ -79,29 +87,47 @@ func TestWhatFaultsExplain(t *testing.T) {
 		"survived":             {pause, all{at(3, Exception)}, "warning"},
 		"not survived":         {pause, all{at(3, Exception), at(3.1, Exit)}, Crash},
 		"out of memory":        {pause, all{at(3, Exit), at(3.1, OOM)}, OOMKill},
-		"failed disk":          {disk(harness.DiskFault{Full: true}), all{at(15, Fatal), at(15, Exit)}, ""},
-		"long after it":        {disk(harness.DiskFault{Full: true}), all{at(50, Fatal)}, Crash},
-		"race on a bad disk":   {disk(harness.DiskFault{Full: true}), all{at(15, Sanitizer)}, SanitizerReport},
-		"slow disk":            {disk(harness.DiskFault{Slow: 1}), all{at(15, Fatal)}, Crash},
-		"damaged files":        {disk(harness.DiskFault{Rotten: 1, Stays: true}), all{at(50, Fatal), at(50, Exit)}, ""},
-		"removed":              {harness.Fault{Kind: "membership", Name: "leave", Nodes: n1}, all{at(15, Exit)}, ""},
-		"another one removed":  {harness.Fault{Kind: "membership", Nodes: both[1:]}, all{at(15, Fatal)}, Crash},
+		"failed disk": {
+			disk(harness.DiskFault{Full: true}), all{at(15, Fatal), at(15, Exit)}, "",
+		},
+		"long after it": {disk(harness.DiskFault{Full: true}), all{at(50, Fatal)}, Crash},
+		"race on a bad disk": {
+			disk(harness.DiskFault{Full: true}), all{at(15, Sanitizer)}, SanitizerReport,
+		},
+		"slow disk": {disk(harness.DiskFault{Slow: 1}), all{at(15, Fatal)}, Crash},
+		"damaged files": {
+			disk(harness.DiskFault{Rotten: 1, Stays: true}), all{at(50, Fatal), at(50, Exit)}, "",
+		},
+		"removed": {
+			harness.Fault{Kind: "membership", Name: "leave", Nodes: n1}, all{at(15, Exit)}, "",
+		},
+		"another one removed": {
+			harness.Fault{Kind: "membership", Nodes: both[1:]}, all{at(15, Fatal)}, Crash,
+		},
 		"script":               {harness.Fault{Kind: "script"}, all{at(15, Exit)}, ""},
 		"no process died":      {pause, all{watched, at(3, Fatal)}, "warning"},
 		"only a kill followed": {kill, all{watched, at(9, Fatal), killed}, "warning"},
 		"not watched again":    {kill, all{watched, killed, at(21, Start), at(22, Fatal)}, Crash},
-		"survived before":      {kill, all{watched, at(3, Fatal), killed, at(22, Fatal)}, "warning"},
-		"the user's pattern":   {pause, all{watched, custom}, Crash},
-		"a worker panics":      {pause, all{watched, at(3, Fatal), child(3.1, 2<<8)}, Crash},
-		"a silent death":       {pause, all{watched, child(3, 11)}, Crash},
-		"a reported death":     {pause, all{watched, child(3, 0x86), at(3.5, Fatal)}, Crash},
-		"an ignored death":     {pause, all{watched, child(3, 6), at(3.5, Announcement)}, ""},
-		"the wrapper follows":  {pause, all{watched, child(3, 11), at(3.1, Exit)}, Crash},
-		"a helper fails":       {pause, all{watched, child(3, 1<<8)}, "warning"},
-		"abort on a bad disk":  {disk(harness.DiskFault{Full: true}), all{watched, child(15, 6)}, ""},
-		"signal at shutdown":   {kill, all{segfault}, "warning"},
-		"before a crash point": {harness.Fault{Kind: "crash", Nodes: n1, Point: &harness.Point{}}, all{segfault}, UnexplainedExit},
-		"panic in a hook":      {harness.Fault{Kind: "operator", Nodes: n1}, all{at(15, Fatal)}, Crash},
+		"survived before": {
+			kill, all{watched, at(3, Fatal), killed, at(22, Fatal)}, "warning",
+		},
+		"the user's pattern":  {pause, all{watched, custom}, Crash},
+		"a worker panics":     {pause, all{watched, at(3, Fatal), child(3.1, 2<<8)}, Crash},
+		"a silent death":      {pause, all{watched, child(3, 11)}, Crash},
+		"a reported death":    {pause, all{watched, child(3, 0x86), at(3.5, Fatal)}, Crash},
+		"an ignored death":    {pause, all{watched, child(3, 6), at(3.5, Announcement)}, ""},
+		"the wrapper follows": {pause, all{watched, child(3, 11), at(3.1, Exit)}, Crash},
+		"a helper fails":      {pause, all{watched, child(3, 1<<8)}, "warning"},
+		"abort on a bad disk": {
+			disk(harness.DiskFault{Full: true}), all{watched, child(15, 6)}, "",
+		},
+		"signal at shutdown": {kill, all{segfault}, "warning"},
+		"before a crash point": {
+			harness.Fault{Kind: "crash", Nodes: n1, Point: &harness.Point{}}, all{segfault}, UnexplainedExit,
+		},
+		"panic in a hook": {
+			harness.Fault{Kind: "operator", Nodes: n1}, all{at(15, Fatal)}, Crash,
+		},
 	} {
 		f := Checker().Check(t.Context(), historyOf(c.fault, c.incidents...))
 		got := strings.Repeat("warning", len(f.Warnings))
@@ -151,5 +177,18 @@ func TestOnlyTheSecondKillOfARecoveryIsExpected(t *testing.T) {
 		if got := Checker().Check(t.Context(), h); got.Verdict != c.want {
 			t.Errorf("kill=%s, %v: got %s: %s", c.name, c.exits, got.Verdict, got.Summary)
 		}
+	}
+}
+
+func TestAFailedRestartNamesItsFault(t *testing.T) {
+	exit := at(22, Exit)
+	exit.Text = []string{"starting", "bad lock"}
+	f := Checker().Check(t.Context(), historyOf(
+		harness.Fault{Kind: "power", Nodes: []harness.NodeID{"n1"}},
+		at(10.5, Exit), at(21, Start), exit))
+	const want = `That was within 2.0 s of its restart after f1, in which n1 lost power.
+The last line of its log was "bad lock".`
+	if len(f.Anomalies) != 1 || strings.Join(f.Anomalies[0].Story[1:3], "\n") != want {
+		t.Errorf("got %+v", f)
 	}
 }

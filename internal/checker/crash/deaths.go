@@ -41,12 +41,13 @@ func (in Incident) explains(exit Incident) bool {
 
 // childEvent returns the event for the failure of a process below the first one, unless a log has
 // reported it. Only a signal makes it a crash: helpers and workers may exit with any status.
-func (t timeline) childEvent(in Incident) (e event, ok bool) {
+func (t record) childEvent(in Incident) (e event, ok bool) {
 	reported := func(r Incident) bool { return r.explains(in) && t.excuse(r).why == "" }
 	if t.has(in, Fatal, reported) || t.has(in, Sanitizer, reported) {
 		return e, false
 	}
-	if in.Site = in.Message; in.byCrashSignal() {
+	in.Site = in.Message
+	if in.byCrashSignal() {
 		e.kind = Crash
 	}
 	e.Incident, e.excuse = in, t.excuse(in)
@@ -55,7 +56,7 @@ func (t timeline) childEvent(in Incident) (e event, ok bool) {
 
 // survived returns the indices of the fatal reports that no process died of. That is known where
 // all exits are seen, and assumed of equal reports at other times and of single lines at start-up.
-func (t timeline) survived() map[int]bool {
+func (t record) survived() map[int]bool {
 	var candidates []Incident
 	harmless := map[string]bool{} // by stack
 	for _, in := range t.incidents {
@@ -78,7 +79,7 @@ func (t timeline) survived() map[int]bool {
 }
 
 // diedOf reports whether a process has ended around a report, other than by a fault.
-func (t timeline) diedOf(report Incident) bool {
+func (t record) diedOf(report Incident) bool {
 	return slices.ContainsFunc(t.incidents, func(end Incident) bool {
 		return (end.Type == Exit || end.Type == ChildExit) && end.Node == report.Node &&
 			report.explains(end) && (t.excuse(end).why == "" ||

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
 )
 
 // A Burst is some lines of one log that show the same event of the store, close together in time.
@@ -73,11 +74,12 @@ func Events(h []harness.Op) (events []harness.LoggedEvent) {
 	if len(bursts) == 0 {
 		return nil
 	}
-	faults := faultsOf(h)
+	faults := timeline.Attempts(h)
 	for _, name := range slices.Sorted(maps.Keys(bursts)) {
 		e, first := harness.LoggedEvent{Name: name, Under: map[string]int{}}, forever
 		for _, b := range bursts[name] {
-			if e.Count += b.Count; b.At < first {
+			e.Count += b.Count
+			if b.At < first {
 				first, e.Log, e.Line = b.At, b.Log, b.Line
 			}
 			for _, cause := range causes(faults, b.At) {
@@ -90,14 +92,14 @@ func Events(h []harness.Op) (events []harness.LoggedEvent) {
 }
 
 // causes returns the kinds of the faults that are active at a time, or else have just been healed.
-func causes(faults []fault, at time.Duration) (kinds []string) {
+func causes(faults []timeline.Window, at time.Duration) (kinds []string) {
 	if at < 0 {
 		return []string{harness.AtStartup}
 	}
 	for _, grace := range []time.Duration{0, catchUp} {
 		for _, f := range faults {
-			if f.begun <= at && at <= f.healed+grace && !slices.Contains(kinds, f.Kind) {
-				kinds = append(kinds, f.Kind)
+			if f.Begun <= at && at <= healed(f)+grace && !slices.Contains(kinds, f.Fault.Kind) {
+				kinds = append(kinds, f.Fault.Kind)
 			}
 		}
 		if len(kinds) > 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
 )
 
 const (
@@ -21,30 +22,16 @@ const (
 	killedStatus = "status 137" // of a container after SIGKILL
 )
 
-// A fault is one of the history, with its times.
-type fault struct {
-	harness.Fault
-	begun, healing, healed time.Duration // the last two may be forever
-}
+// healing returns when the heal of a fault began, or forever.
+func healing(w timeline.Window) time.Duration { return min(w.Healing, forever) }
 
-func faultsOf(h []harness.Op) (all []fault) {
-	for _, op := range h {
-		if op.Process != harness.NemesisProcess || op.Fault == nil {
-			continue
-		}
-		i := slices.IndexFunc(all, func(f fault) bool { return f.ID == op.Fault.ID })
-		if i < 0 {
-			i, all = len(all), append(all, fault{*op.Fault, op.Time, forever, forever})
-		}
-		switch {
-		case op.Action != "heal":
-		case op.Kind == harness.Invoke:
-			all[i].healing = op.Time
-		case op.Kind == harness.OK || !op.Fault.Does(harness.ChangesMembers|harness.DisturbsDisk):
-			all[i].healed = op.Time
-		}
+// healed returns when the heal of a fault ended, or forever. A disk or a membership may stay as it
+// is if that has failed.
+func healed(w timeline.Window) time.Duration {
+	if w.HealFailed && w.Fault.Does(harness.ChangesMembers|harness.DisturbsDisk) {
+		return forever
 	}
-	return all
+	return min(w.Healed, forever)
 }
 
 func (in Incident) within(from, to time.Duration) bool {
@@ -57,39 +44,40 @@ type excuse struct {
 	warn bool   // the user should hear of it all the same
 }
 
-// A timeline has all that may explain an incident.
-type timeline struct {
-	faults    []fault
+// A record has all that may explain an incident.
+type record struct {
+	faults    []timeline.Window
 	incidents []Incident
 }
 
 // has reports whether the node of an incident has one of a type that satisfies ok.
-func (t timeline) has(of Incident, is Type, ok func(Incident) bool) bool {
+func (t record) has(of Incident, is Type, ok func(Incident) bool) bool {
 	return slices.ContainsFunc(t.incidents, func(in Incident) bool {
 		return in.Node == of.Node && in.Type == is && in.Index != of.Index && ok(in)
 	})
 }
 
 // excuse explains an incident by a fault that is meant to end the process, or may rightly do so.
-func (t timeline) excuse(in Incident) (found excuse) {
+func (t record) excuse(in Incident) (found excuse) {
 	// Nothing that a fault does to a running store makes these right.
 	defect := in.Type == Sanitizer || in.Type == OOM
 	crashed := in.Type == Fatal || in.byCrashSignal()
-	for _, f := range t.faults {
-		hit, until := slices.Contains(f.Nodes, in.Node), f.healed+aftermath
+	for _, w := range t.faults {
+		f := w.Fault
+		hit, until := slices.Contains(f.Nodes, in.Node), healed(w)+aftermath
 		if f.Disk != nil && f.Disk.Damages() {
 			until = forever
 		}
 		switch {
-		case hit && f.Does(harness.KillsNodes) && t.stops(f, in):
+		case hit && f.Does(harness.KillsNodes) && t.stops(w, in):
 			return excuse{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
-		case hit && f.Disk != nil && f.Disk.Fails() && in.within(f.begun, until):
+		case hit && f.Disk != nil && f.Disk.Fails() && in.within(w.Begun, until):
 			return excuse{why: "on the faulty disk of " + f.ID}
-		case f.Does(harness.ChangesMembers) && (hit && in.within(f.begun, until) ||
-			f.Spare == in.Node && in.within(f.begun, forever)):
+		case f.Does(harness.ChangesMembers) && (hit && in.within(w.Begun, until) ||
+			f.Spare == in.Node && in.within(w.Begun, forever)):
 			found = excuse{"while " + f.ID + " changed its membership", crashed}
-		case f.Does(harness.RunsUserCode) && in.within(f.begun, until) && found.why == "":
+		case f.Does(harness.RunsUserCode) && in.within(w.Begun, until) && found.why == "":
 			found = excuse{"during " + f.ID + ", whose effects are not known", crashed}
 		}
 	}
@@ -104,16 +92,17 @@ func (t timeline) excuse(in Incident) (found excuse) {
 
 // stops reports whether a kill was ending the process. A crash after the restart is the store's
 // own.
-func (t timeline) stops(f fault, in Incident) bool {
+func (t record) stops(w timeline.Window, in Incident) bool {
+	f := w.Fault
 	if f.Point != nil && !f.Point.Starting && in.byCrashSignal() {
 		return false // it ran as usual while the fault waited for its point
 	}
-	if in.within(f.begun, f.healing) {
+	if in.within(w.Begun, healing(w)) {
 		return true
 	}
 	// The news of the kill itself may come late, but only once.
-	earlier := func(e Incident) bool { return e.At >= f.begun && e.At < in.At }
-	if in.Type != Exit || !in.within(f.begun, f.healed) {
+	earlier := func(e Incident) bool { return e.At >= w.Begun && e.At < in.At }
+	if in.Type != Exit || !in.within(w.Begun, healed(w)) {
 		return false
 	}
 	if f.Does(harness.KillsAgain) && (in.Status == "" || in.Status == killedStatus) {
@@ -128,24 +117,25 @@ func (t timeline) stops(f fault, in Incident) bool {
 }
 
 // doubt returns why an exit without a crash report may not be the store's fault.
-func (t timeline) doubt(in Incident) string {
+func (t record) doubt(in Incident) string {
 	if in.At-in.Lag < 0 {
 		return "before the load began"
 	}
 	back := t.has(in, Start, func(s Incident) bool { return s.At >= in.At })
-	for _, f := range t.faults {
+	for _, w := range t.faults {
+		f := w.Fault
 		hit := slices.Contains(f.Nodes, in.Node)
-		alone := len(f.Nodes) == 1 && !slices.ContainsFunc(t.faults, func(o fault) bool {
-			return o.ID != f.ID && in.within(o.begun, o.healed)
+		alone := len(f.Nodes) == 1 && !slices.ContainsFunc(t.faults, func(o timeline.Window) bool {
+			return o.Fault.ID != f.ID && in.within(o.Begun, healed(o))
 		})
 		switch {
-		case in.Probed && in.within(f.begun, f.healed+probedWithin):
+		case in.Probed && in.within(w.Begun, healed(w)+probedWithin):
 			return "around " + f.ID + ", perhaps because its liveness probe failed"
-		case hit && f.Does(harness.RunsTask) && back && in.within(f.begun, f.healed):
+		case hit && f.Does(harness.RunsTask) && back && in.within(w.Begun, healed(w)):
 			return "while the command of " + f.ID + " ran"
 		// A store may refuse to start without its peers. Without a status, what has ended may also
 		// be a script that started it.
-		case hit && f.Does(harness.KillsNodes) && back && in.within(f.healing, f.healed) &&
+		case hit && f.Does(harness.KillsNodes) && back && in.within(healing(w), healed(w)) &&
 			(!alone || in.Status == ""):
 			return "while it was starting after " + f.ID
 		}

@@ -19,7 +19,7 @@ type joining int
 const (
 	alone  joining = iota
 	sequel         // it reports the death that a fatal report has just announced
-	cause          // it may be part of an exception
+	inner          // it may be part of an exception
 )
 
 var re = regexp.MustCompile
@@ -88,8 +88,8 @@ var builtin = []rule{
 	{"There is insufficient memory for the Java", nil, Fatal, alone},
 	{"Terminating due to java.lang.OutOfMemoryError", nil, Fatal, alone},
 	{`Exception in thread "`, re(`^Exception in thread "`), Exception, alone},
-	{"Exception", javaThrowable, Exception, cause},
-	{"Error", javaThrowable, Exception, cause},
+	{"Exception", javaThrowable, Exception, inner},
+	{"Error", javaThrowable, Exception, inner},
 	// Python.
 	{"Fatal Python error: ", re(`^Fatal Python error: `), Fatal, alone},
 	{"Traceback (most recent call last):", nil, Exception, alone},
@@ -98,7 +98,7 @@ var builtin = []rule{
 	{"Crash dump ", re(`Crash dump (is being|was) written to`), Fatal, sequel},
 	{"eheap_alloc: Cannot ", nil, Fatal, alone},
 	{"CRASH REPORT", nil, Exception, alone},
-	{"crasher:", nil, Exception, cause},
+	{"crasher:", nil, Exception, inner},
 	{
 		" terminating", re(`(GenServer|Generic server|State machine|Task) .+ terminating`),
 		Exception, alone,

@@ -136,7 +136,7 @@ func (o *report) takes(line string, r *rule) bool {
 			slices.ContainsFunc(o.lines, isTraceback) {
 			o.stray = 0 // Python's message comes last
 		}
-	case r == nil, chained, r.joins == cause && len(o.lines) <= strayMax,
+	case r == nil, chained, r.joins == inner && len(o.lines) <= strayMax,
 		r.joins == sequel && o.Type != Exception && r != o.rule:
 		if line != "" {
 			o.stray = 0

@@ -9,44 +9,128 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/cause"
 )
 
 // faultsMax is how many faults an explanation describes.
 const faultsMax = 3
 
-// addFaults adds the faults that may have caused the loss of w to an anomaly. They need not
-// overlap an operation, since a power loss happens after the acknowledgement. So it lists the
-// faults between the write and the read from which on w was always missing.
+// addFaults adds to an anomaly when w was last seen and first missed, and the faults until then. If
+// only some nodes lack w at the end, only their reads count.
 func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
-	if len(faults) == 0 {
+	if k.typ == Counter {
+		k.addShortCount(a, faults)
 		return
 	}
-	missed := timeline.Forever
-	for _, r := range slices.Backward(k.ops) {
-		if r.isWrite() || r.inv.Time < w.end {
+	s := f.last(k)
+	var seen, missed *operation
+	for _, r := range k.ops {
+		elsewhere := len(s.behind) < len(s.reads) && !slices.Contains(nodesOf(s.behind), r.inv.Node)
+		switch {
+		case r.isWrite() || r.inv.Time < w.end || elsewhere:
+		case slices.Contains(r.shown, w.value), w.isDelete() && len(r.shown) == 0:
+			seen, missed = r, nil
+		case missed == nil && (k.typ != Register || k.predates(r, w)):
+			missed = r
+		}
+	}
+	if missed == nil {
+		return
+	}
+	loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: missed.end}
+	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, readAt(missed))
+	if seen != nil {
+		loss.Seen, a.Ops = seen.inv.Time, append(a.Ops, lines(seen)...)
+		text = fmt.Sprintf("The %s was last seen by %s, and then missed by %s.", w.inv.F,
+			readAt(seen), readAt(missed))
+	}
+	a.Ops = append(a.Ops, lines(missed)...)
+	// A probable cause belongs among the first sentences, which reports lead with.
+	i := slices.IndexFunc(a.Story, func(s string) bool { return strings.HasPrefix(s, probable) })
+	if i > 0 {
+		a.Story = slices.Concat(a.Story[:1], []string{a.Story[i], text},
+			a.Story[1:i], a.Story[i+1:])
+	} else {
+		a.Story = slices.Insert(a.Story, 1, text)
+	}
+	loss.Explain(a, faults)
+}
+
+// ExplainMissedWrite begins the story of a non-linearizable register with a plainer account, if its
+// evidence is a read that lacks an acknowledged put.
+func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
+	if a.Kind != notLinearizable {
+		return
+	}
+	var own []harness.Op
+	for _, op := range h {
+		if op.Key == a.Key && op.Process != harness.NemesisProcess {
+			own = append(own, op)
+		}
+	}
+	other := func(op harness.Op) bool { return op.Changes() && op.F != harness.Put }
+	keys, err := keysOf(Register, own)
+	if err != nil || len(keys) != 1 || slices.ContainsFunc(own, other) {
+		return
+	}
+	k, f, faults := keys[0], FinalState{Type: Register}, timeline.Windows(h)
+	named := func(o *operation) bool { return slices.Contains(a.Ops, o.inv.Index) }
+	var plain harness.Anomaly
+	if s := f.last(k); len(s.lost) > 0 && named(s.lost[0]) {
+		plain = k.explainFinal(s.lost[0], s, "no node shows it")
+		f.addFaults(&plain, k, s.lost[0], faults)
+	}
+	for _, r := range k.ops {
+		if plain.Story != nil || r.isWrite() || !named(r) {
 			continue
 		}
-		if slices.Contains(f.missing(k, r), w) || w.isDelete() && len(r.shown) > 0 {
-			missed = r.end
+		i := slices.IndexFunc(k.acked, func(w *operation) bool {
+			return named(w) && w.end < r.inv.Time && k.predates(r, w)
+		})
+		if i >= 0 {
+			w := k.acked[i]
+			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
+				story.Subject(*w.inv), k.name, story.Time(w.end), readAt(r), k.describe(r))}
+			cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: r.end}.Explain(&plain, faults)
+		}
+	}
+	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults
+}
+
+func readAt(r *operation) string { return story.Op(*r.inv) + " at " + story.Time(r.end) }
+
+// addShortCount is addFaults for a counter, whose reads do not show which add is missing.
+func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window) {
+	var short *operation
+	for _, r := range slices.Backward(k.ops) {
+		if r.isWrite() {
+			continue
+		}
+		later := func(w *operation) bool { return w.end >= r.inv.Time }
+		if r.number < sum(slices.DeleteFunc(slices.Clone(k.acked), later)) {
+			short = r
 		} else if r.inv.Process >= 0 {
 			break
 		}
 	}
-	var told []string
-	for _, v := range faults {
-		if v.Begun <= missed && w.inv.Time <= v.To {
-			a.Faults, told = append(a.Faults, v.Fault.ID), append(told, v.String())
+	if short == nil {
+		return
+	}
+	text := "The count was too low from " + readAt(short) + " on."
+	for _, w := range slices.Backward(faults) {
+		a.Faults = []string{}
+		if w.From <= short.end && w.To >= k.acked[0].inv.Time {
+			a.Faults = []string{w.Fault.ID}
+			text += fmt.Sprintf(" The last fault before that was %s, in which %s.", w.Fault.ID,
+				cause.Event(w))
+			break
 		}
 	}
-	if len(told) > faultsMax {
-		told = append(told[:faultsMax], fmt.Sprintf("and %d more", len(told)-faultsMax))
-	}
-	if len(told) > 0 && missed < timeline.Forever {
-		a.Story = append(a.Story, fmt.Sprintf(
-			"Faults between the %s and the first read that missed it, at %s: %s.", w.inv.F,
-			story.Time(missed), strings.Join(told, "; ")))
-	}
+	a.Ops, a.Story = append(a.Ops, lines(short)...), slices.Insert(a.Story, 1, text)
 }
+
+// probable begins a sentence that is an inference.
+const probable = "Probable cause: "
 
 // A clockError is a bound on how far a node's clock was ahead during an operation.
 type clockError struct {
@@ -106,7 +190,7 @@ func skewCause(earlier, lost *operation, faults []timeline.Window) string {
 		second, _ := clockErrors(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
 			errs := slices.Concat(first.during("first"), second.during("second"))
-			return fmt.Sprintf("Probable cause: clock skew. %s ended %.3f s before %s began, "+
+			return fmt.Sprintf(probable+"clock skew. %s ended %.3f s before %s began, "+
 				"but %s. A last-write-wins store then keeps the earlier write.",
 				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv),
 				strings.Join(errs, ", and "))

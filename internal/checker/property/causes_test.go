@@ -86,7 +86,30 @@ func TestLostWriteListsFaultsBeforeFirstMissingRead(t *testing.T) {
 		fault("f3")+"final n1 x")
 	f := property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
 	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f2"}) ||
-		!strings.Contains(told(f), "f2 (power all of n1)") {
+		!strings.Contains(told(f), "n1 lost power (f2)") {
 		t.Errorf("got %+v", f.Anomalies)
+	}
+}
+
+func TestANonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
+	const start = "0 put x a ok; fault f1 inject power all nodes=n1; fault f1 heal; 0 get x ok; " +
+		"fault f2 inject kill all nodes=n1; fault f2 heal; "
+	for end, want := range map[string]string{
+		"final n1 x": "no node shows it", "final n1 x sees=a": "showed nothing",
+	} {
+		a := harness.Anomaly{Kind: "not-linearizable", Key: "x", Ops: []int{0, 6}, Story: []string{""}}
+		property.ExplainMissedWrite(&a, historyOf(t, start+end))
+		if !strings.Contains(a.Story[0], want) || !slices.Equal(a.Faults, []string{"f1"}) {
+			t.Errorf("%s: got %+v", end, a)
+		}
+	}
+}
+
+func TestALowCountNamesTheLastFaultBeforeIt(t *testing.T) {
+	h := historyOf(t, "0 add x 2 ok; fault f1 inject power all nodes=n1; fault f1 heal; 0 get x ok; "+
+		"0 add x 1 ok; fault f2 inject power all nodes=n1; fault f2 heal; final n1 x sees=1")
+	f := property.FinalState{Type: property.Counter}.Lost().Check(t.Context(), h)
+	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f1"}) {
+		t.Errorf("got %+v", f)
 	}
 }

@@ -19,8 +19,8 @@ var curable = []string{
 
 // allowForDelay qualifies an invalid finding that depends only on the final reads. Eventual
 // consistency has no deadline, but a run does. If the store was still converging at the deadline,
-// the finding becomes unknown. Otherwise its summary says whether the store reported quiescence or
-// a timer ended the wait.
+// the finding becomes unknown. Otherwise its first example ends by saying whether the store
+// reported quiescence or a timer ended the wait.
 func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	for kind := range f.Counts {
 		if !slices.Contains(curable, kind) {
@@ -32,17 +32,19 @@ func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 		return f
 	}
 	waited := seconds(h[len(h)-1].Time - h[start].Time)
-	switch {
-	case slices.ContainsFunc(h[start:], stillConverging):
+	if slices.ContainsFunc(h[start:], stillConverging) {
 		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
 		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
-	case h[start].Action == harness.AskQuiescent:
-		f.Summary += fmt.Sprintf(" (after %s, and the store had reported that it was quiescent)",
-			waited)
-	default:
-		f.Summary += fmt.Sprintf(" (only a timer ended the wait, after %s: "+
-			"if the store needs longer to converge, raise --settle)", waited)
 	}
+	if len(f.Anomalies) == 0 {
+		return f
+	}
+	why := "only a timer ended the wait, after " + waited +
+		". If the store needs longer to converge, raise --settle."
+	if h[start].Action == harness.AskQuiescent {
+		why = "the wait took " + waited + ", and the store had reported that it was quiescent."
+	}
+	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)
 	return f
 }
 

@@ -101,6 +101,8 @@ func runScenarios(t *testing.T, all []scenario) {
 					for _, f := range res.Findings {
 						if f.Verdict == harness.Valid {
 							said += "\n" + f.Checker + ": " + f.Summary
+						} else {
+							said += "\n" + told(f)
 						}
 					}
 					if res.Verdict != c.want || !strings.Contains(said, c.says) ||

@@ -9,6 +9,9 @@ import (
 	"cartwheel/harness"
 )
 
+// IntervalMin is the least number of runs for which a confidence interval is worth showing.
+const IntervalMin = 10
+
 // Checker returns the display name of a checker. The id may begin with a workload, as in
 // "cart lost-writes", if a run has several.
 func Checker(id string) string {

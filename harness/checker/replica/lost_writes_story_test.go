@@ -1,0 +1,26 @@
+package replica_test
+
+import (
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/replica"
+)
+
+func TestALossNamesThePutThatGotTheSameToken(t *testing.T) {
+	for second, same := range map[string]bool{"1": true, "2": false} {
+		h := checkertest.History(t, "0 put x a ok\n1 put x b ok\nfinal n1 x sees=b")
+		h[1].Token, h[3].Token, h[1].Siblings, h[3].Siblings = []byte("1"), []byte(second), nil, nil
+		f := replica.LostWrites().Check(t.Context(), h)
+		if f.Verdict != harness.Invalid {
+			t.Fatalf("got %+v", f)
+		}
+		story := f.Anomalies[0].Story
+		if strings.Contains(story[1], "same token: this one and put b") != same ||
+			!strings.Contains(strings.Join(story, " "), "No response contained it") {
+			t.Errorf("got %q", story)
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package cause
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/text/plaintext"
+)
+
+// linksMax limits a list of links, in characters.
+const linksMax = 100
+
+// Event says what a fault did, as a clause: "n1, n2 lost power".
+func Event(w timeline.Window) string {
+	f := w.Fault
+	held, _ := holds(w)
+	switch {
+	case held == nil:
+		return effect(f)
+	case !f.Does(harness.KillsNodes):
+		return fmt.Sprintf("a thread of %s was held %s", story.Nodes(held), w.Evidence.Reached)
+	}
+	return fmt.Sprintf("%s held %s; then %s", were(held), w.Evidence.Reached, effect(f))
+}
+
+func effect(f harness.Fault) string {
+	switch {
+	case f.Does(harness.BlocksLinks) && len(f.Links) > 0:
+		return "a partition cut " + plaintext.Clip(story.Links(f.Links), linksMax)
+	case len(f.Nodes) == 0:
+	case f.Does(harness.BlocksLinks):
+		return were(f.Nodes) + " cut off"
+	case f.Does(harness.DropsUnsynced):
+		return story.Nodes(f.Nodes) + " lost power"
+	case f.Upgrade:
+		return were(f.Nodes) + " stopped for an upgrade"
+	case f.Signal == "TERM":
+		return were(f.Nodes) + " stopped with SIGTERM"
+	case f.Does(harness.KillsNodes):
+		return were(f.Nodes) + " killed"
+	case f.Does(harness.FreezesNodes):
+		return were(f.Nodes) + " paused"
+	}
+	return f.Kind + story.With("=", f.Name) + " was injected" +
+		story.With(" on ", story.Nodes(f.Nodes))
+}
+
+func were(nodes []harness.NodeID) string {
+	if len(nodes) == 1 {
+		return string(nodes[0]) + " was"
+	}
+	return story.Nodes(nodes) + " were"
+}
+
+// holds returns the nodes that came to a fault's point, and by when all had. Only the probes of
+// package nemesis record that for each node.
+func holds(w timeline.Window) (nodes []harness.NodeID, since time.Duration) {
+	if w.Evidence.Reached == nil {
+		return nil, 0
+	}
+	for _, n := range w.Fault.Nodes {
+		i := slices.IndexFunc(w.Evidence.Probes, func(p harness.Probe) bool {
+			return strings.HasPrefix(p.What, string(n)+" was held ") &&
+				strings.HasSuffix(p.What, w.Evidence.Reached.String())
+		})
+		if i >= 0 {
+			nodes, since = append(nodes, n), max(since, w.Evidence.Probes[i].Time)
+		}
+	}
+	return nodes, since
+}

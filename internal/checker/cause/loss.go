@@ -1,0 +1,100 @@
+package cause
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+)
+
+// namedMax is how many faults an explanation names during a write, and how many after it.
+const namedMax = 3
+
+// A Loss has the times of a lost write.
+type Loss struct {
+	Sent, Acked time.Duration
+	Seen        time.Duration // when the last read that showed it began; 0: none did
+	Missed      time.Duration // when the next read ended
+}
+
+// Explain sets the faults of an anomaly, and describes them after the first sentence of its story.
+func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
+	if len(faults) == 0 {
+		return
+	}
+	a.Faults = []string{}
+	var during, after []timeline.Window
+	var before *timeline.Window
+	unnamed := 0
+	for i, w := range faults {
+		repeats := func(o timeline.Window) bool {
+			further := func(n harness.NodeID) bool { return !slices.Contains(o.Fault.Nodes, n) }
+			return o.From > l.Acked && o.To >= l.Seen && o.Fault.Kind == w.Fault.Kind &&
+				!slices.ContainsFunc(w.Fault.Nodes, further)
+		}
+		held, since := holds(w)
+		switch {
+		case onset(w) > l.Missed:
+		case w.To < l.Sent:
+			if before == nil || w.To > before.To {
+				before = &faults[i]
+			}
+		case (w.From <= l.Acked || held != nil && since <= l.Acked) && len(during) < namedMax:
+			during = append(during, w)
+		case w.From > l.Acked && w.To >= l.Seen && len(after) < namedMax &&
+			!slices.ContainsFunc(slices.Concat(during, after), repeats):
+			after = append(after, w)
+		default:
+			unnamed++
+		}
+	}
+	text := ""
+	for _, w := range slices.Concat(during, after) {
+		a.Faults, text = append(a.Faults, w.Fault.ID), text+" "+l.relate(w)
+	}
+	switch {
+	case unnamed > 0 && text == "":
+		text = " A read still showed it after " + story.Count(unnamed, "fault", "faults") +
+			", and none was active from then until it was missed."
+	case unnamed > 0:
+		text += fmt.Sprintf(" %s before a read missed it.",
+			story.Count(unnamed, "other fault came", "other faults came"))
+	case text == "":
+		text = " No fault was active from the write until a read missed it."
+		if before != nil {
+			text += fmt.Sprintf(" It was sent %s after the end of %s, in which %s.",
+				seconds(l.Sent-before.To), before.Fault.ID, Event(*before))
+		}
+	}
+	a.Story = slices.Insert(a.Story, 1, text[1:])
+}
+
+// onset returns the earliest time at which a fault can have destroyed anything. A crash first waits
+// for its point.
+func onset(w timeline.Window) time.Duration {
+	if p := w.Fault.Point; p != nil && !p.Starting && w.Fault.Does(harness.KillsNodes) {
+		return w.From
+	}
+	return w.Evidence.Began()
+}
+
+// relate places a fault in time, relative to the write.
+func (l Loss) relate(w timeline.Window) string {
+	held, since := holds(w)
+	switch {
+	case held != nil && since <= l.Acked && l.Acked < w.From:
+		return fmt.Sprintf("It was acknowledged while %s (%s).", Event(w), w.Fault.ID)
+	case l.Acked < w.From:
+		return fmt.Sprintf("Within %s of the acknowledgement, %s (%s).", seconds(w.From-l.Acked),
+			Event(w), w.Fault.ID)
+	case l.Sent > w.HeldTill:
+		return fmt.Sprintf("It was written during the recovery from %s, in which %s.", w.Fault.ID,
+			Event(w))
+	}
+	return fmt.Sprintf("It was written during %s, in which %s.", w.Fault.ID, Event(w))
+}
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%.3f s", max(d.Seconds(), 0.001)) }

@@ -1,0 +1,74 @@
+package crash
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// dyingMax is how long a process may take from its crash report to its exit, as for a core dump.
+const dyingMax = 30 * time.Second
+
+// An event is a crash, or a reason for a warning.
+type event struct {
+	Incident
+	kind   string    // of anomaly; empty for an exception
+	exit   *Incident // that followed a report
+	excuse excuse
+}
+
+// events joins each exit with the report that has caused it, and looks for excuses.
+func (t record) events() (all []event) {
+	var exits []Incident
+	survived := t.survived()
+	for _, in := range t.incidents {
+		if survived[in.Index] {
+			in.Type = Exception
+		}
+		kind, known := map[Type]string{
+			Fatal: Crash, Sanitizer: SanitizerReport, OOM: OOMKill, Exception: "",
+		}[in.Type]
+		if known {
+			all = append(all, event{Incident: in, kind: kind, excuse: t.excuse(in)})
+		} else if in.Type == Exit {
+			exits = append(exits, in)
+		} else if in.Type == ChildExit {
+			if e, ok := t.childEvent(in); ok {
+				all = append(all, e)
+			}
+		}
+	}
+	for _, exit := range exits {
+		e := event{Incident: exit, kind: UnexplainedExit, excuse: t.excuse(exit)}
+		if e.excuse.why == "" {
+			if c := causeOf(exit, all); c != nil {
+				c.exit, c.kind = &exit, cmp.Or(c.kind, Crash)
+				if c.Type == Exception && exit.At-exit.Lag < 0 { // perhaps for lack of its peers
+					c.excuse = excuse{t.doubt(exit), true}
+				}
+				continue
+			}
+			e.excuse = excuse{t.doubt(exit), true}
+		}
+		e.Site = describeExit(exit)
+		all = append(all, e)
+	}
+	slices.SortStableFunc(all, func(a, b event) int { return cmp.Compare(a.At, b.At) })
+	return all
+}
+
+// causeOf returns the latest report that has ended a process, or else the last exception before.
+func causeOf(exit Incident, reports []event) (cause *event) {
+	for i := len(reports) - 1; i >= 0; i-- {
+		switch r := &reports[i]; {
+		case r.Node != exit.Node || r.exit != nil || r.Type == Exit || r.excuse.why != "",
+			r.Type == ChildExit && r.kind == "":
+		case r.Type == OOM && exit.precedes(r.Incident, reportSpan), // the engine may tell it later
+			(r.Type == Fatal || r.Type == OOM) && r.precedes(exit, dyingMax):
+			return r
+		case cause == nil && r.precedes(exit, reportSpan):
+			cause = r
+		}
+	}
+	return cause
+}

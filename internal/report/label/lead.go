@@ -1,0 +1,35 @@
+package label
+
+import (
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+)
+
+// Note begins a sentence of an anomaly's story that gives advice, and is not part of what happened.
+const Note = "Note: "
+
+// leadMax is the number of a story's sentences that reports begin with.
+const leadMax = 3
+
+// Lead returns the beginning of an anomaly's story, without advice and quoted logs.
+func Lead(a harness.Anomaly) []string {
+	lead := a.Story[:min(len(a.Story), leadMax)]
+	end := slices.IndexFunc(lead, func(s string) bool {
+		return strings.HasPrefix(s, Note) || a.Site != "" && strings.HasSuffix(s, ":")
+	})
+	if end >= 0 {
+		lead = lead[:end]
+	}
+	return slices.Clone(lead)
+}
+
+// Message returns the [Summary] of a finding, followed by the [Lead] of its first violation.
+func Message(f harness.Finding) string {
+	summary := Summary(f)
+	if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 {
+		return summary
+	}
+	return strings.Join(slices.Compact(append([]string{summary + "."}, Lead(f.Anomalies[0])...)), " ")
+}
