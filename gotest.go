@@ -7,7 +7,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -43,6 +46,10 @@ const (
 	Siblings      = harness.SiblingsKept
 	Eventual      = harness.EventuallyOne
 	LastWriteWins = harness.LastWriteWins
+
+	Quorum         = harness.Quorum
+	QuorumSiblings = harness.QuorumSiblings
+	QuorumLWW      = harness.QuorumLWW
 )
 
 // A Run describes a test. Cluster and Open are required.
@@ -181,6 +188,24 @@ func Test(t TB, r Run) Result {
 	}
 	t.Errorf("%s", story.String())
 	return res
+}
+
+// Regress runs "cartwheel regress" with the arguments in dir, the root of the store's repository.
+// It fails t unless every saved failure is fixed. The command must be on the PATH: this package
+// links no client of Docker.
+func Regress(t TB, dir string, args ...string) {
+	t.Helper()
+	// "go test" reuses a result until a file changes that the test's own process has looked at.
+	_ = filepath.WalkDir(filepath.Clean(dir), func(string, fs.DirEntry, error) error { return nil })
+	c := exec.CommandContext(t.Context(), "cartwheel", append([]string{"regress"}, args...)...)
+	c.Dir, c.WaitDelay = dir, time.Minute
+	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // so that it cleans up
+	out, err := c.CombinedOutput()
+	if err != nil {
+		t.Errorf("cartwheel regress: %v\n%s", err, out)
+		return
+	}
+	t.Logf("%s", out)
 }
 
 // The types of a test's own workload and faults.

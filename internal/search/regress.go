@@ -75,6 +75,8 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 			"with a larger --count")
 		return harness.Unknown, nil
 	}
+	r.Say("next: commit that file, fix the bug, and run:\n  %s regress %s",
+		suite.Quoted(cmp.Or(r.Program, "cartwheel")), suite.Quoted(file))
 	return harness.Valid, err
 }
 
@@ -121,14 +123,9 @@ func create(folder string, c repro.Case) (string, error) {
 // ReadRegressions reads the tests in files and folders. Each folder must have one.
 func ReadRegressions(paths []string) (tests []Regression, err error) {
 	for _, path := range paths {
-		files := []string{path}
-		if entries, err := os.ReadDir(path); err == nil {
-			files = nil
-			for _, e := range entries {
-				if filepath.Ext(e.Name()) == ".json" {
-					files = append(files, filepath.Join(path, e.Name()))
-				}
-			}
+		files, err := testFiles(path)
+		if err != nil {
+			return nil, engine.Invalidf("%w", err)
 		}
 		if len(files) == 0 {
 			return nil, engine.Invalidf("%s has no regression test: --save writes one", path)
@@ -139,6 +136,9 @@ func ReadRegressions(paths []string) (tests []Regression, err error) {
 				return nil, engine.Invalidf("%w", err)
 			}
 			c, err := repro.Decode(data)
+			if err == nil {
+				err = c.CanFail()
+			}
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
@@ -146,6 +146,21 @@ func ReadRegressions(paths []string) (tests []Regression, err error) {
 		}
 	}
 	return tests, nil
+}
+
+// testFiles returns a file itself, or the JSON files below a folder that are not hidden.
+func testFiles(path string) (files []string, err error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return []string{path}, err
+	}
+	err = fs.WalkDir(os.DirFS(path), ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() && !strings.Contains("/"+name, "/.") &&
+			strings.EqualFold(filepath.Ext(name), ".json") {
+			files = append(files, filepath.Join(path, name))
+		}
+		return err
+	})
+	return files, err
 }
 
 // Run runs the tests against the working tree. One that cannot run does not stop the others.

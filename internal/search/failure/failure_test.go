@@ -26,9 +26,12 @@ func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	kinds := Kinds([]harness.Fault{
-		{Kind: "crash", Name: "power"}, {Kind: "power"}, {Kind: "script", Name: "./a.sh"},
+		{Kind: "crash", Name: "power"},
+		{Kind: "power"},
+		{Kind: "script", Name: "./a.sh"},
+		{Kind: "kill", Upgrade: true},
 	})
-	if got := Name("lost-write", kinds); got != "lost-write under ./a.sh,power" {
+	if got := Name("lost-write", kinds); got != "lost-write under ./a.sh,power,upgrade" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -40,6 +43,7 @@ func TestBadListsAreRefusedWithTheirLine(t *testing.T) {
 		"- {failure: a, fault: b, reason: r}": "either",
 		"-":                                   "either",
 		"- {failur: a}":                       "failur",
+		"- {failure: a under b=c, reason: r}": "never match",
 		"failure: a":                          "list",
 	} {
 		if _, err := parseKnown([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
@@ -48,6 +52,13 @@ func TestBadListsAreRefusedWithTheirLine(t *testing.T) {
 	}
 	if _, err := ReadKnown("missing.yaml"); err == nil {
 		t.Error("a list that was named may be missing")
+	}
+}
+
+func TestSpacesInANameDoNotMatter(t *testing.T) {
+	k, err := parseKnown([]byte("- failure: >\n    lost\u00a0under  power, kill\n  reason: r"))
+	if err != nil || k.Failures["lost under kill,power"] != "r" {
+		t.Errorf("got %v, %v", k, err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"cartwheel/internal/text/yamlfile"
@@ -51,23 +52,29 @@ func parseKnown(data []byte) (Known, error) {
 	}
 	for i, e := range entries {
 		line, reason := doc.Items[i].Line, strings.Join(strings.Fields(e.Reason), " ")
-		symptom, kinds := Split(e.Failure)
+		symptom, kinds := Split(strings.Join(strings.Fields(e.Failure), " "))
 		switch {
 		case (e.Failure == "") == (e.Fault == ""):
 			return k, fmt.Errorf(`line %d: an entry has either "failure" or "fault"`, line)
 		case reason == "":
 			return k, fmt.Errorf(`line %d: add a "reason", such as a link to the bug`, line)
 		case e.Fault != "":
-			k.Faults[e.Fault] = reason
+			k.Faults[strings.TrimSpace(e.Fault)] = reason
 		case symptom == "":
 			return k, fmt.Errorf("line %d: %q is not a name as a hunt prints it, such as %q", line,
 				e.Failure, "lost-write under power")
+		case slices.ContainsFunc(kinds, isVariant):
+			return k, fmt.Errorf(`line %d: %q would never match: a name has kinds of fault, `+
+				`without "="`, line, e.Failure)
 		default:
 			k.Failures[Name(symptom, kinds)] = reason
 		}
 	}
 	return k, nil
 }
+
+// isVariant reports whether a text is KIND=NAME, and not a kind or the path of a script.
+func isVariant(s string) bool { return strings.Contains(s, "=") && !strings.Contains(s, "/") }
 
 // Mentions reports whether a symptom is known under any faults.
 func (k Known) Mentions(symptom string) bool {
@@ -81,5 +88,5 @@ func (k Known) Mentions(symptom string) bool {
 
 // Entry returns the lines that add a failure to a list.
 func Entry(name string) string {
-	return fmt.Sprintf("- failure: %q\n  reason: TODO, a link or a reason\n", name)
+	return fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
 }

@@ -68,8 +68,9 @@ func Find(res harness.Result, symptom string) (Symptom, bool) {
 // Choose returns the symptom that a user has named, perhaps only by its kind, or else the first.
 func Choose(res harness.Result, wanted string) (Symptom, error) {
 	var others []string
+	named, _ := Split(wanted)
 	for _, s := range Symptoms(res) {
-		if wanted == "" || wanted == s.Kind || wanted == s.String() {
+		if wanted == "" || wanted == s.Kind || wanted == s.String() || named == s.String() {
 			return s, nil
 		}
 		others = append(others, s.String())
@@ -81,14 +82,16 @@ func Choose(res harness.Result, wanted string) (Symptom, error) {
 	return Symptom{}, fmt.Errorf("the run has no anomaly to keep: it is %s", res.Verdict)
 }
 
-// Kind returns the kind of a fault as names have it. Each script is a kind, and a power loss at a
-// crash point is a power loss.
+// Kind returns the kind of a fault as names have it. Each script is a kind, a power loss at a crash
+// point is a power loss, and the restart of an upgrade is no ordinary kill.
 func Kind(f harness.Fault) string {
 	switch {
 	case f.Does(harness.RunsUserCode):
 		return f.Name
 	case f.Does(harness.DropsUnsynced):
 		return "power"
+	case f.Upgrade:
+		return "upgrade"
 	}
 	return f.Kind
 }
@@ -127,7 +130,10 @@ func Split(name string) (symptom string, kinds []string) {
 	if i < 0 {
 		return "", nil
 	}
-	if kinds = strings.Split(name[i+len(under):], ","); slices.Contains(kinds, "") {
+	for kind := range strings.SplitSeq(name[i+len(under):], ",") {
+		kinds = append(kinds, strings.TrimSpace(kind))
+	}
+	if slices.Contains(kinds, "") {
 		return "", nil
 	}
 	return name[:i], kinds

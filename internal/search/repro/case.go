@@ -5,10 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
@@ -73,14 +78,24 @@ func CaseOf(res harness.Result, t engine.Test, symptom string) (Case, error) {
 
 // Portable returns the case without references to the machine on which it ran.
 func (c Case) Portable() Case {
-	strip := func(t *engine.Test) {
-		*t = t.RelativeTo(t.Dir)
-		t.Dir, t.Schedule, t.Overlay, t.Mutant, t.Capture = "", "", "", "", ""
+	local := func(text string) string { return text }
+	if c.Test.Dir != "" { // fault scripts are named by their paths
+		below := regexp.MustCompile(`(^|[ ,])` + regexp.QuoteMeta(c.Test.Dir+"/"))
+		local = func(text string) string { return below.ReplaceAllString(text, "$1./") }
 	}
-	strip(&c.Test)
-	c.Earlier = slices.Clone(c.Earlier)
+	strip := func(r *Run) {
+		t := r.Test.RelativeTo(r.Test.Dir)
+		t.Dir, t.Schedule, t.Overlay, t.Mutant, t.Capture = "", "", "", "", ""
+		t.Nemesis = local(t.Nemesis)
+		r.Test, r.Faults = t, slices.Clone(r.Faults)
+		for i, f := range r.Faults {
+			r.Faults[i].Name = local(f.Name)
+		}
+	}
+	strip(&c.Run)
+	c.Failure, c.Earlier = local(c.Failure), slices.Clone(c.Earlier)
 	for i := range c.Earlier {
-		strip(&c.Earlier[i].Test)
+		strip(&c.Earlier[i])
 		c.Earlier[i].Test.Where = harness.Where{} // they use the last run's
 	}
 	return c
@@ -95,11 +110,24 @@ func (c Case) Encode() []byte {
 
 // Decode is the reverse of [Case.Encode].
 func Decode(data []byte) (c Case, err error) {
+	// Some editors begin a file with a byte order mark, and some write UTF-16.
+	data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	if err != nil {
+		return c, engine.Invalidf("not a regression test: %w", err)
+	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields() // a run without one of its settings would pass too easily
-	switch err = d.Decode(&c); {
+	err = d.Decode(&c)
+	var syntax *json.SyntaxError
+	switch {
+	case c.Format > format:
+		err = fmt.Errorf("its format %d needs a newer cartwheel", c.Format)
+	case errors.As(err, &syntax):
+		err = fmt.Errorf("line %d: %w", 1+bytes.Count(data[:syntax.Offset], []byte("\n")), err)
+	case errors.Is(err, io.EOF):
+		err = errors.New("it is empty")
 	case err != nil:
-	case d.More():
+	case len(bytes.TrimSpace(data[d.InputOffset():])) > 0:
 		err = errors.New("there is text after its end")
 	case c.Format != format:
 		err = fmt.Errorf("its format is %d, not %d", c.Format, format)
@@ -112,6 +140,20 @@ func Decode(data []byte) (c Case, err error) {
 		return c, engine.Invalidf("not a regression test: %w", err)
 	}
 	return c, nil
+}
+
+// CanFail returns an error if an edit has left a regression test that would always pass.
+func (c Case) CanFail() error {
+	if c.Test.Time <= 0 {
+		return engine.Invalidf(`it has no "test" with a "time"`)
+	}
+	_, kinds := failure.Split(c.Failure)
+	for _, kind := range kinds {
+		if !slices.Contains(failure.Kinds(c.Faults), kind) {
+			return engine.Invalidf(`its "faults" have no %s, which %q needs`, kind, c.Failure)
+		}
+	}
+	return nil
 }
 
 func (c Case) symptom() string {

@@ -122,15 +122,22 @@ func TestARareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 }
 
 func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
-	c := caseUnder("kill")
+	c := caseUnder("/ci/f.sh")
+	c.Test.Nemesis, c.Faults[0] = "kill,/ci/f.sh", harness.Fault{Kind: "script", Name: "/ci/f.sh"}
 	c.Test.Where = harness.Where{Dir: "/ci", Client: "sh /ci/c.sh", Compose: []string{"/ci"}}
 	c.Earlier = []Run{c.Run}
 	text := string(c.Portable().Encode())
-	if got, err := Decode([]byte(text)); err != nil || got.Test.Client != "sh ./c.sh" ||
-		strings.Contains(text, "/ci") {
+	if got, err := Decode([]byte("\ufeff" + text)); err != nil || got.Test.Client != "sh ./c.sh" ||
+		got.CanFail() != nil || strings.Contains(text, "/ci") {
 		t.Errorf("got %v for %s", err, text)
 	}
+	for _, edited := range []Run{{Test: c.Test}, {Faults: c.Faults}} {
+		if (Case{Failure: c.Failure, Run: edited}).CanFail() == nil {
+			t.Errorf("%+v would always pass", edited)
+		}
+	}
 	for _, bad := range []string{
+		text + "}", "{,",
 		"", "{}", text + text, text[:len(text)/2], strings.Replace(text, "seed", "sed", 1),
 		strings.Replace(text, " under ", "", 1), strings.Replace(text, `"shown": 0`, `"shown": 1`, 1),
 	} {
@@ -148,4 +155,17 @@ func TestAnEarlierRunThatFailsUnderAnotherFaultDecidesNothing(t *testing.T) {
 		harness.Unknown {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add(caseUnder("kill").Encode())
+	f.Fuzz(func(t *testing.T, data []byte) {
+		c, err := Decode(data)
+		if err != nil {
+			return
+		}
+		if again, err := Decode(c.Encode()); err != nil || again.Failure != c.Failure {
+			t.Errorf("got %+v and %v, want %+v", again, err, c)
+		}
+	})
 }

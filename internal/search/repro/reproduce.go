@@ -94,6 +94,7 @@ func (r Reproduction) String() string {
 // conclusive tries. It takes turns with the run alone, a longer one, and the run after the earlier
 // ones, and stays with the first that fails. The result is valid even with an error.
 func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Reproduction, error) {
+	c.Shown, c.Tries = 0, 0
 	alone := &Reproduction{Case: Case{Failure: c.Failure, Run: c.Run}}
 	turns := []*Reproduction{alone, alone, {
 		Case: Case{Failure: c.Failure, Run: c.doubled()}, how: " of twice the length",
