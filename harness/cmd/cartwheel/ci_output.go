@@ -49,6 +49,7 @@ func (a *app) publishSeeds(r *hunt.Result) error {
 		return nil
 	}
 	a.verdict = r.Verdict
+	a.nextAfterHunt(*r)
 	return errors.Join(toFile(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
 		toFile(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
 }

@@ -35,7 +35,7 @@ var flagGroups = []helpGroup{
 	{"Code coverage", "coverage unit-tests corpus"},
 	{"Kubernetes", "k8s-"},
 	{option.Reference, "grpc ties mutant"},
-	{"Other", "help"},
+	{"Other", ""}, // all that remain
 }
 
 // helpWidth is the column at which descriptions of flags are wrapped.
@@ -87,7 +87,8 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 	if flags.Lookup("nemesis") == nil {
 		return wrapFlags(flags)
 	}
-	for _, g := range flagGroups {
+	listed := map[string]bool{}
+	for i, g := range flagGroups {
 		group := pflag.NewFlagSet(g.title, pflag.ContinueOnError)
 		group.SortFlags = false
 		target, _ := option.Named("target")
@@ -105,6 +106,12 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 				}
 			})
 		}
+		flags.VisitAll(func(f *pflag.Flag) {
+			if i == len(flagGroups)-1 && !listed[f.Name] {
+				group.AddFlag(f)
+			}
+		})
+		group.VisitAll(func(f *pflag.Flag) { listed[f.Name] = true })
 		if group.HasAvailableFlags() {
 			text += "\n " + g.title + "\n" + wrapFlags(group)
 		}
@@ -112,9 +119,14 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 	return text
 }
 
-var splitDefault = regexp.MustCompile(` \(default\n( +)`)
+var (
+	splitDefault = regexp.MustCompile(` \(default\n( +)`)
+	// pflag prints these for types that it does not know. They mean that the flag is not set.
+	zeroDefault = regexp.MustCompile(`\s+\(default\s+(0s|\[\])\)`)
+)
 
 // wrapFlags describes flags, and keeps "(default VALUE)" on one line.
 func wrapFlags(flags *pflag.FlagSet) string {
-	return splitDefault.ReplaceAllString(flags.FlagUsagesWrapped(helpWidth), "\n$1(default ")
+	text := zeroDefault.ReplaceAllString(flags.FlagUsagesWrapped(helpWidth), "")
+	return splitDefault.ReplaceAllString(text, "\n$1(default ")
 }

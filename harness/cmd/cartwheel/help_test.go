@@ -19,7 +19,10 @@ func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 		if n := strings.Count(overview, "\n  "+c.Name()+" "); n != 1 {
 			t.Errorf("%s is listed %d times", c.Name(), n)
 		}
-		_, help, _ := cartwheel(nil, c.Name(), "--help")
+		_, help, _ := cartwheel(nil, c.Name(), "--help-all")
+		if strings.Contains(help, "(default 0s)") {
+			t.Errorf("%s shows a default that means none:\n%s", c.Name(), help)
+		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			line := regexp.MustCompile(`(?m)^(  -\w,|     ) --` + f.Name + ` `)
 			if n := len(line.FindAllString(help, -1)); n != 1 && !f.Hidden {
@@ -29,10 +32,22 @@ func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 	}
 }
 
-func TestHelpOfTestBeginsWithTheTarget(t *testing.T) {
-	_, help, _ := cartwheel(nil, "test", "--help")
-	if !strings.Contains(help, "Flags:\n\n Store under test\n      --target ") {
-		t.Errorf("--target is not the first flag:\n%s", help)
+func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
+	for name := range shortHelps {
+		code, help, _ := cartwheel(nil, name, "--help")
+		_, flags, _ := strings.Cut(help, "Common flags:\n      --target ")
+		if code != 0 || !strings.Contains(flags, "--help-all") || strings.Contains(flags, "simul") {
+			t.Errorf("%s: exit code %d:\n%s", name, code, help)
+		}
+		for i, usage := range strings.Split(flags, "\n      --") {
+			if i >= 16 || strings.Count(usage, "(default") > 1 {
+				t.Errorf("%s: flag %d is %s", name, i, usage)
+			}
+		}
+	}
+	budget := new(app).huntCommand().Flags().Lookup("budget").DefValue
+	if !strings.Contains(shortHelps["hunt"].usage["budget"], strings.TrimSuffix(budget, "0s")) {
+		t.Errorf("the default of --budget is %s", budget)
 	}
 }
 

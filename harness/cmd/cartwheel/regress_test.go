@@ -33,8 +33,18 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	}
 	write(file, strings.Replace(string(text), flags[1], "n1="+serveList(t, false), 1))
 	expect(t, []string{"regress", "--count", "1"}, exitValid, "FIXED: "+name, "about 34%")
+	write("message_queue.py", "#!/bin/sh\nexit 1\n")
+	expect(t, []string{"regress", "--bisect"}, exitSkip, "the workload program ended")
 	if err := os.Remove("redis_client.py"); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, []string{"regress", "--bisect"}, exitSkip, "redis_client.py")
+}
+
+func TestATestPrintsAHuntThatWorks(t *testing.T) {
+	out := expect(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid,
+		"cartwheel regress --save results/")
+	hunt := strings.Fields(regexp.MustCompile(`hunt --.*`).FindString(out) +
+		" --seeds 1 --shrink 0 --time 1m --concurrency 1")
+	expect(t, hunt, exitInvalid, "new: lost-message", "next: ")
 }

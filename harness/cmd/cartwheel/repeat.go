@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/campaign"
 )
 
@@ -64,11 +65,13 @@ func (a *app) printRate(verdicts []harness.Verdict, planned int) {
 	if plan.MustFind() {
 		bad = "failed as expected"
 	}
-	lo, hi := seeds.Interval(failed, known)
 	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
 		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, bad)
-	a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), "+
-		"unknown ones left out", 100*lo, 100*hi)
+	if known >= label.IntervalMin {
+		lo, hi := seeds.Interval(failed, known)
+		a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), "+
+			"unknown ones left out", 100*lo, 100*hi)
+	}
 	if known > 0 {
 		a.figure("repro_rate %.4f 1", float64(failed)/float64(known))
 	}

@@ -64,6 +64,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	root := a.root()
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
+	skip := errors.Is(err, errSkip)
 	err = secret.Error(err, secret.InArguments(args).Mask)
 	if failure := (custom.Failure{}); errors.As(err, &failure) {
 		a.print("UNKNOWN: %v", failure)
@@ -75,7 +76,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	switch {
 	case a.verdict == harness.Invalid:
 		return exitInvalid
-	case errors.Is(err, errSkip):
+	case skip:
 		return exitSkip
 	case errors.Is(err, errUsage), errors.Is(err, suite.ErrKnobs),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
@@ -107,7 +108,7 @@ func (a *app) root() *cobra.Command {
 while it injects faults, records every operation, and checks the history against the store's
 consistency model.
 
-Begin with "cartwheel doctor", "cartwheel targets" and "cartwheel test --target etcd". Without
+To test your store, run "cartwheel init" in its repository; each step prints the next. Without
 Docker, "cartwheel test --cluster sim" tests the reference store in deterministic simulation.
 
 Which command answers which question:
@@ -158,6 +159,7 @@ lines "figure NAME VALUE UNIT".`,
 		a.huntCommand(), a.replayCommand(), a.regressCommand(), a.serveCommand(),
 		a.findingsCommand(), a.compareCommand(), a.coverageCommand(), a.doctorCommand(),
 		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.podCommand())
+	addHelpAll(root)
 	manual.Add(root)
 	return root
 }

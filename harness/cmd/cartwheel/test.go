@@ -90,15 +90,18 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
 				return a.testSimulated(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
 			}
-			return a.test(c, k, verbose)
+			err = a.test(c, k, verbose)
+			if err == nil {
+				a.nextAfterTest(c.Flags(), a.ci.results[0])
+			}
+			return err
 		},
 	}
 	f := c.Flags()
 	runflags.Test(f, &k)
 	f.StringVar(&mutant, "mutant", "", mutantUsage)
 	builtFlags(f, &k)
-	f.IntVar(&count, "count", 1,
-		"repeat the run this many times, and print how often it fails, with a 95 % confidence interval")
+	f.IntVar(&count, "count", 1, "repeat the run this many times, and print how often it fails")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	a.ci.flags(f)

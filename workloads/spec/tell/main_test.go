@@ -83,7 +83,7 @@ two-weak  failure   expected failure  results/two-weak/index.html
 Ran 4 of 4 specs: 4 passed, 0 failed.
 The checkers found no violation in 2 runs, and detected the expected one in 2 controls.
 Open the report:      results/latest/index.html
-Test your own store:  make build && bin/cartwheel test --attach COMPOSE_PROJECT --client ./client.py
+Test your own store:  make install, then in its repository: cartwheel init
 `
 	if !order.MatchString(got) || !strings.HasSuffix(got, end) || strings.Contains(got, "noise") {
 		t.Errorf("got:\n%s\nwant the controls last, no other output of passed specs, and:%s", got, end)

@@ -184,8 +184,7 @@ func (m *merger) end() error {
 		m.print("Open the report:      " + report)
 	}
 	if success {
-		m.print("Test your own store:  make build && " +
-			"bin/cartwheel test --attach COMPOSE_PROJECT --client ./client.py")
+		m.print("Test your own store:  make install, then in its repository: cartwheel init")
 	}
 	if m.failed > 0 {
 		return fmt.Errorf("%d of %d specs failed", m.failed, m.specs)

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"cartwheel/internal/engine/runflags"
+	"cartwheel/workloads/kv"
+)
+
+// A shortHelp is the help of a command with many flags, for users who test their own store.
+type shortHelp struct {
+	text, examples, flags string
+	// descriptions with defaults, for flags whose own also cover the reference store
+	usage map[string]string
+}
+
+const targetUsage = `your target file, which "cartwheel init" writes, or a store from ` +
+	`"cartwheel targets" (default: the reference store)`
+
+const promisesUsage = "the consistency model, such as eventual, quorum, siblings or " +
+	"linearizable; see docs/YOUR-STORE.md (default: the target's)"
+
+var shortHelps = map[string]shortHelp{
+	"test": {
+		text: `Starts your store, runs concurrent clients against it while it injects faults, and checks the
+history against the store's consistency model. The report is results/latest/index.html.`,
+		examples: `  cartwheel test --target cartwheel.yaml
+  cartwheel test --target cartwheel.yaml --workload unique --nemesis partition,power
+  cartwheel test --target etcd --nemesis kill`,
+		flags: "target compose attach client promises set workload nemesis time rate seed count " +
+			"startup settle results",
+		usage: map[string]string{
+			"target":   targetUsage,
+			"promises": promisesUsage,
+			"set":      "a setting of the target, as NAME=VALUE; may be repeated",
+			"workload": "what clients do: " + strings.Join(kv.Names(), ", ") +
+				", or a program such as ./my.py (default: register)",
+		},
+	},
+	"hunt": {
+		text: `Tests your store with all workloads and faults that it supports, until the budget is used up. It
+names each failure, shrinks the new ones, and writes one page. Known failures do not fail it.
+If it is interrupted, the same command resumes it. See docs/HUNTS.md.`,
+		examples: `  cartwheel hunt --target cartwheel.yaml --budget 10m
+  cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
+		flags: "target compose attach client promises budget workload nemesis known state " +
+			"fail-fast workers junit summary results",
+		usage: map[string]string{
+			"target":    targetUsage,
+			"promises":  promisesUsage,
+			"budget":    "time for searching and shrinking (default: 30m)",
+			"workload":  "only these: " + strings.Join(kv.Names(), ", ") + " (default: all that fit)",
+			"known":     knownUsage,
+			"state":     "file that keeps what was tried and what failed, for the next hunt",
+			"fail-fast": "begin no run after the first new failure",
+			"workers":   "clusters at a time (default: as many as the machine has room for)",
+		},
+	},
+}
+
+// onRealNodesInstead has what a hunt on real nodes does in place of a simulation's defaults.
+var onRealNodesInstead = map[string]string{
+	"seeds": "as many as fit the budget", "nodes": "the target's", "rate": "drawn for each run",
+	"time": "drawn for each run",
+}
+
+// addHelpAll gives all commands the flag --help-all, and shortens --help for some.
+func addHelpAll(root *cobra.Command) {
+	full := root.HelpFunc()
+	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
+		short, has := shortHelps[c.Name()]
+		c.InitDefaultHelpFlag()
+		all := c.Flags().VarPF(c.Flags().Lookup("help").Value, "help-all", "", "help with all flags")
+		all.NoOptDefVal, all.Hidden = "true", !has
+		all.Annotations = map[string][]string{runflags.TypedOnly: nil}
+		c.SetHelpFunc(func(asked *cobra.Command, args []string) {
+			if has && asked == c && !all.Changed {
+				short.print(c)
+			} else {
+				full(asked, args)
+			}
+		})
+		if c.Name() == "hunt" {
+			for name, instead := range onRealNodesInstead {
+				c.Flags().Lookup(name).Usage += ". On real nodes: " + instead + ". In simulation:"
+			}
+		}
+	}
+}
+
+func (h shortHelp) print(c *cobra.Command) {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	shown.SortFlags = false
+	for name := range strings.FieldsSeq(h.flags) {
+		f := *c.Flags().Lookup(name)
+		if usage, has := h.usage[name]; has {
+			f.Usage = usage
+			f.DefValue = map[string]string{"duration": "0", "int": "0", "stringSlice": "[]"}[f.Value.Type()]
+		}
+		shown.AddFlag(&f)
+	}
+	_, _ = fmt.Fprintf(c.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\nCommon flags:\n%s\n"+
+		"Exit codes: 0 valid, 1 invalid, 2 unknown. All flags: %s --help-all\n", h.text, c.UseLine(),
+		h.examples, wrapFlags(shown), c.CommandPath())
+}

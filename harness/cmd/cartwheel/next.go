@@ -1,0 +1,71 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/option"
+)
+
+// nextAfterTest prints the commands that follow a test of a user's store.
+func (a *app) nextAfterTest(flags *pflag.FlagSet, res harness.Result) {
+	t, err := engine.Load(res.Dir) // unlike the flags, it has no secrets
+	if err != nil || !res.Plan.ThirdParty() || res.Found() || a.ci.arguments() != nil {
+		return
+	}
+	if res.Verdict == harness.Unknown {
+		a.say("next: look up the reason in docs/DEBUGGING.md, and run the test again")
+		return
+	}
+	if res.Plan.World == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {
+		return // the stored test lacks the flags that reach the cluster
+	}
+	program := suite.Quoted(cmp.Or(programName(os.Args[0]), "cartwheel"))
+	words := []string{program, "hunt"}
+	for _, o := range option.Table {
+		ofStore := slices.Contains([]string{option.Store, option.Timeouts, option.Crashes}, o.Group)
+		ownWorkload := o.Name == "workload" && strings.Contains(t.Workload, "/")
+		if !flags.Changed(o.Name) || !ownWorkload && (!ofStore || o.In&option.Hunt == 0) {
+			continue
+		}
+		for _, value := range o.Values(&t) {
+			for _, word := range o.Arguments(value, flags.Lookup(o.Name).Value.Type() == "bool") {
+				words = append(words, suite.Quoted(word))
+			}
+		}
+	}
+	step := "next:"
+	if res.Verdict == harness.Invalid {
+		a.say("next: before you fix the bug, keep it as a test:\n  %s regress --save %s", program,
+			suite.Quoted(res.Dir))
+		step = "or"
+	}
+	a.say("%s search with all workloads and faults:\n  %s --budget 10m", step,
+		strings.Join(words, " "))
+}
+
+// nextAfterHunt prints the step that follows a hunt of a user's store, unless it runs in CI.
+func (a *app) nextAfterHunt(r hunt.Result) {
+	const workflow = ".github/workflows/cartwheel.yml"
+	_, missing := os.Stat(workflow)
+	switch {
+	case r.Plan.Target == "" || a.ci.arguments() != nil:
+	case r.Verdict == harness.Invalid:
+		a.say("next: keep each new failure as a test and fix it, or accept it; then hunt again")
+	case r.Verdict == harness.Unknown:
+		a.say("next: look up the reasons in docs/DEBUGGING.md, and hunt again")
+	case missing != nil:
+		a.say("next: hunt every night, see docs/CI.md")
+	default:
+		a.say("next: to hunt every night, set the location of cartwheel in the workflow, and "+
+			"commit it with your other files:\n  git add %s", workflow)
+	}
+}
