@@ -2,7 +2,7 @@ name: nats
 about: key-value buckets of NATS JetStream, on the Raft consensus algorithm
 promises: linearizable
 availability: majority,away=1 # a quorum of the three replicas ("JetStream Clustering" in its docs)
-tried: 2.9.10 of Debian 12
+tried: 2.9.10 of Debian 12; 2.12 and 2.15, built from its Go module
 packages: [nats-server]
 module: github.com/nats-io/nats-server/v2 # for versions that Debian lacks
 program: nats-server

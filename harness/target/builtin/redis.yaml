@@ -33,7 +33,6 @@ ready:
     redis-cli -p 26379 sentinel ckquorum m | grep -q ^OK &&
     redis-cli info replication | grep -qE 'master_link_status:up|connected_slaves:{{.Others}}'
 protocol: redis
-startup: 1m
 notice: "{{.Settings.notice}}"
 events:
   failover: \+switch-master
