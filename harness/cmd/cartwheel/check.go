@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,10 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/checker/imported"
+	"cartwheel/internal/target/thirdparty"
 )
 
 func (a *app) checkCommand() *cobra.Command {
@@ -60,15 +65,17 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			if c.Flags().Changed("total") {
 				m.Total = &total
 			}
-			if m.Model == "" && (m.Isolation != "" || m.Total != nil || m.Overdrafts) {
+			promise, _ := harness.ParsePromise(m.Isolation)
+			if m.Model == "" && (m.Isolation != "" && !promise.HasQuorum() || m.Total != nil || m.Overdrafts) {
 				return fmt.Errorf(
-					"%w: --promises, --total and --allow-negative-balances need --model", errUsage)
+					"%w: --promises, --total and --allow-negative-balances need --model; "+
+						"a stored run takes only --promises quorum", errUsage)
 			}
 			if m.Model != "" {
 				m.Budget, m.page = budget, page
 				return a.checkModel(ctx, m, args)
 			}
-			res, h, err := suite.Judge(ctx, args[0], workload, budget)
+			res, h, err := checkStored(ctx, args[0], workload, promise, budget)
 			if errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
@@ -109,7 +116,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	c.Flags().StringVar(&m.Order, "order", imported.OrderAuto,
 		"with --model: what gives the order of events: lines, time, or auto (time for concatenated logs, otherwise lines)")
 	c.Flags().StringVar(&m.Isolation, "promises", "",
-		"with --model: quorum, quorum+lww or quorum+siblings for single keys, or "+
+		"quorum, quorum+lww or quorum+siblings for single keys; or, with --model, "+
 			"the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
 			"or a strong- or strong-session- variant; see docs/CHECKS.md#isolation-models")
@@ -119,6 +126,27 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"with --model bank: accounts may be overdrawn")
 	a.ci.flags(c.Flags())
 	return c
+}
+
+// checkStored checks a stored run against its own model, or against a quorum model if one is given.
+func checkStored(ctx context.Context, path, workload string, quorum harness.Promise,
+	budget time.Duration,
+) (harness.Result, []harness.Op, error) {
+	if quorum == "" {
+		return suite.Judge(ctx, path, workload, budget)
+	}
+	return runner.JudgeDir(ctx, path, func(p harness.Plan) (harness.Workload, error) {
+		siblings := p.Terms.Promise.Base() == harness.SiblingsKept
+		if siblings && quorum == harness.Quorum {
+			quorum = harness.QuorumSiblings
+		}
+		if !p.ThirdParty() || siblings != (quorum == harness.QuorumSiblings) {
+			return harness.Workload{}, fmt.Errorf("%w: --promises %s needs --model, or the run of a "+
+				"third-party store that treats siblings alike", errUsage, quorum)
+		}
+		p.Terms.Promise = quorum
+		return thirdparty.Store{}.Stored(cmp.Or(workload, p.Workload), p)
+	}, budget)
 }
 
 // sameFolder reports whether two paths name the same folder. A folder that does not exist is
