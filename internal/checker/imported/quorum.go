@@ -29,7 +29,10 @@ func withQuorum(m checker.Model, p harness.Promise) (checker.Model, error) {
 			return []harness.Checker{property.OnIntactDisks(usual()[0])}
 		}
 	case (m.Name == "mvr" || m.Name == "cart") && p != harness.QuorumLWW:
-		strict := checker.Claims{Mode: checker.Strict, ThroughNodes: true}
+		// A history does not say whether its store collects tombstones or repeats writes.
+		strict := checker.Claims{
+			Mode: checker.Strict, ThroughNodes: true, Collects: true, Doubles: true,
+		}
 		recency := property.OnIntactDisks(checker.Under(strict, checker.Recency())[0])
 		m.Checkers = func() []harness.Checker {
 			replaced := func(c harness.Checker) bool { return c.Name() == recency.Name() }
