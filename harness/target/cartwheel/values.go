@@ -45,8 +45,15 @@ func typeOf(key string) string {
 
 // Do changes a value by the client library, as applications do.
 func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
-	if op.F == harness.Episode {
+	switch {
+	case op.F == harness.Episode:
 		return s.play(ctx, op)
+	case op.Page != nil:
+		return s.scan(ctx, *op.Page)
+	case op.TTL > 0: // a Doer gets no options, and the one workload with TTLs needs strict quorums
+		_, err := s.requests.Put(ctx, store.Key(op.Key), []byte(op.Value), op.Context,
+			store.WriteOptions{TTL: op.TTL, Mode: store.Strict})
+		return harness.Reading{}, err
 	}
 	key, kind := store.Key(op.Key), typeOf(op.Key)
 	var err error
@@ -89,6 +96,19 @@ func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error
 		err = harness.NotDone(fmt.Errorf("key %q has no %s", op.Key, op.F))
 	}
 	return harness.Reading{}, err
+}
+
+// scan lists one page of keys.
+func (s *session) scan(ctx context.Context, p harness.Page) (harness.Reading, error) {
+	page, err := s.kv.List(ctx, store.Key(p.Prefix), store.Key(p.After), p.Limit)
+	if err != nil {
+		return harness.Reading{}, err
+	}
+	l := &harness.Listing{Next: string(page.Next)}
+	for _, key := range page.Keys {
+		l.Keys = append(l.Keys, string(key))
+	}
+	return harness.Reading{Listing: l}, nil
 }
 
 // typed reads a value by the client library.

@@ -1,0 +1,38 @@
+package reference
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/workloads/kv"
+)
+
+// generic maps the workloads of third-party stores that also run on the reference store to their
+// own checkers. They are not among [Workloads], because that would change what each seed runs.
+var generic = map[string]string{"scan": "listings", "ttl": "expiry"}
+
+// genericWorkload returns one of them, with strict quorums.
+func genericWorkload(name string) (harness.Workload, error) {
+	w, err := kv.New(name, harness.Terms{
+		Promise: harness.QuorumSiblings, TTLGranularity: 100 * time.Millisecond,
+		Listings: harness.Listings{Promise: harness.Quorum, Ordered: true},
+		Abilities: harness.Abilities{Contexts: true, Can: []string{
+			harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL,
+		}},
+	})
+	own := slices.DeleteFunc(w.Checkers, func(c harness.Checker) bool {
+		return c.Name() != generic[name]
+	})
+	w = harness.Workload{
+		Name: name, Doc: w.Doc, Generator: w.Generator,
+		Read:  harness.ReadOptions{R: 2, Strict: true},
+		Write: harness.WriteOptions{W: 2, Strict: true},
+		// A listing reads every partition.
+		Store:    harness.StoreOptions{Partitions: 16, TombstoneInterval: 2 * time.Second},
+		Checkers: withCommon(append(own, checker.Convergence(), checker.Audits())),
+	}
+	w.Invoke = w.Perform
+	return w, err
+}
