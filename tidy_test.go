@@ -211,7 +211,7 @@ var layers = map[string][]string{
 		"internal/workload/txn",
 	},
 	"internal/checker/imported": {
-		"harness", "harness/checker", "harness/history/...", "harness/runner",
+		"internal/checker/property", "harness", "harness/checker", "harness/history/...", "harness/runner",
 		"internal/checker/isolation", "internal/workload/txn",
 	},
 	"workloads/transaction": {
@@ -375,7 +375,7 @@ var layers = map[string][]string{
 	"workloads/cart":     {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/counter":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/kv": {
-		"harness", "harness/generator", "harness/checker/...", "workloads/...",
+		"internal/checker/isolation", "harness", "harness/generator", "harness/checker/...", "workloads/...",
 		"internal/checker/property", "internal/workload",
 	},
 	"workloads/library":  {"harness", "harness/generator", "harness/checker", "internal/workload"},

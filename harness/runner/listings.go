@@ -41,7 +41,8 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 }
 
 // list reads the pages of one listing, and appends their lines to the journal and to h.
-func (f *finalReads) list(ctx context.Context, scan harness.Op, h []harness.Op) ([]harness.Op, error) {
+func (f *finalReads) list(ctx context.Context, scan harness.Op, h []harness.Op,
+) ([]harness.Op, error) {
 	scan.Process, scan.Kind, scan.Phase = harness.FinalProcess, harness.Invoke, harness.Final
 	pager := property.Pager{Page: *scan.Page}
 	for more := true; more; {

@@ -41,8 +41,8 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 	}
 	c.Unsettled = final.Unsettled
 	addRecency(&c, t, property.Quorum{Type: data, AnyWinner: final.AnyWinner}.Recency())
-	// The zone test needs unique writes, which deletes are not.
-	if data == property.Register && !final.AnyWinner && !slices.Contains(functions, harness.Delete) {
+	deletes := slices.Contains(functions, harness.Delete) // the zone test needs unique writes
+	if data == property.Register && !final.AnyWinner && !deletes {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
 	}

@@ -49,7 +49,9 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
 	}
 	p.Invariant, p.Unsettled, p.Rest = "the expiry of values", expiry.Unsettled, longer
-	p.Checkers = []harness.Checker{expiry.Checker(), property.Phantoms(property.Register, t.Doubles)}
+	p.Checkers = []harness.Checker{
+		expiry.Checker(), property.Phantoms(property.Register, t.Doubles),
+	}
 	p.Adjustable = []string{harness.AdjustValueSize}
 	p.CrashReads = t.Has(harness.GetLocal)
 	return p, nil
@@ -114,7 +116,9 @@ func (g expirer) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.F != harness.Get || op.Kind != harness.OK {
 		return g
 	}
-	i := slices.IndexFunc(g.rewrites, func(r rewrite) bool { return r.asked && r.put.Key == op.Key })
+	i := slices.IndexFunc(g.rewrites, func(r rewrite) bool {
+		return r.asked && r.put.Key == op.Key
+	})
 	// Unless its context covers the first value, a put that expires leaves that as its sibling.
 	if i >= 0 && (g.rewrites[i].put.TTL == 0 || len(index.Live(op.Siblings)) > 0) {
 		g.rewrites = slices.Clone(g.rewrites)

@@ -44,7 +44,7 @@ func (o Options) txnModels() []checker.Model {
 	}
 }
 
-// isolationModel returns our name for the isolation or quorum model that the user has named, if any.
+// isolationModel returns our name for the isolation or quorum model that was named, if any.
 func isolationModel(name string) (string, error) {
 	model, err := harness.ParsePromise(name)
 	switch {

@@ -195,7 +195,9 @@ func (c listingCheck) mismatches(l *listing, own []*key, contradiction func(*key
 	return wrong
 }
 
-func (l *listing) endsBefore(key string) bool { return len(l.keys) == 0 || slices.Max(l.keys) < key }
+func (l *listing) endsBefore(key string) bool {
+	return len(l.keys) == 0 || slices.Max(l.keys) < key
+}
 
 // report counts a listing by the first operation that contradicts it, if there is one.
 func (c listingCheck) report(l *listing, wrong []*operation) {
@@ -207,7 +209,8 @@ func (c listingCheck) report(l *listing, wrong []*operation) {
 	if slices.Contains(l.keys, name) {
 		kind, what = ListedDeleted, "showed the deleted key "+name
 	} else if c.ordered && len(wrong) > 1 && l.endsBefore(name) {
-		kind, what = TruncatedListing, fmt.Sprintf("ended before key %s and %d more", name, len(wrong)-1)
+		kind = TruncatedListing
+		what = fmt.Sprintf("ended before key %s and %d more", name, len(wrong)-1)
 	}
 	c.found.Add(kind, len(l.lines), func() harness.Anomaly {
 		a := l.explain(name, what, o)
