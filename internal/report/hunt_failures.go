@@ -24,6 +24,7 @@ const statusNew, statusKnown = "new", "known"
 type namedFailure struct {
 	Name, Status string
 	Reason       string // why it is known
+	Untried      string // why it could not have been seen
 	Often        string
 	Example      []string // what happened in its first run
 	Notes        []string
@@ -42,7 +43,7 @@ func (f namedFailure) Title() string {
 // Message returns the title, what happened and how often, in one line.
 func (f namedFailure) Message() string {
 	if f.Often == "" {
-		return f.Title()
+		return f.Title() + story.With(". ", f.Untried)
 	}
 	return strings.Join(slices.Concat([]string{f.Title() + "."}, f.Example), " ") + " Seen " +
 		f.Often + "."
@@ -52,6 +53,9 @@ func (f namedFailure) Message() string {
 func (f namedFailure) Class() string {
 	if f.Status == statusNew {
 		return "invalid"
+	}
+	if f.Status != statusKnown {
+		return "unseen"
 	}
 	return "accepted"
 }
@@ -69,10 +73,25 @@ func (p huntPage) Named() (all []namedFailure) {
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if !slices.ContainsFunc(all, func(f namedFailure) bool { return f.Name == name }) {
 			status := "not seen" + story.With(" since ", p.Plan.Earlier[name].Last)
-			all = append(all, namedFailure{Name: name, Status: status, Reason: p.Plan.Known[name]})
+			all = append(all, namedFailure{
+				Name: name, Status: status, Reason: p.Plan.Known[name], Untried: p.untried(name),
+			})
 		}
 	}
 	return all
+}
+
+// untried says which of the faults that a failure needs the hunt has not injected, or returns "".
+func (p huntPage) untried(name string) string {
+	_, kinds := failure.Split(name)
+	for row := range p.Tally.Tried {
+		var f harness.Fault
+		f.Kind, f.Name, _ = strings.Cut(strings.TrimPrefix(row, hunt.FaultRow("")), "=")
+		kinds = slices.DeleteFunc(kinds, func(k string) bool {
+			return k == failure.Kind(f) || k == "upgrade" && f.Name == k
+		})
+	}
+	return story.With("No run had a verified fault of the kind ", strings.Join(kinds, " or "))
 }
 
 // Unnamed returns the other groups: unknown runs, and those of simulations.
@@ -114,11 +133,17 @@ func (p huntPage) Command(words, run string) string {
 
 // text returns the lines below the title.
 func (p huntPage) text(f namedFailure) string {
+	if f.Untried != "" {
+		return "  " + f.Untried + "\n"
+	}
 	if f.Often == "" {
 		return ""
 	}
 	lines := slices.Concat(f.Example, []string{"seen " + f.Often}, f.Notes)
-	lines = append(lines, "report: "+filepath.Join(p.Folder, cmp.Or(f.Shrunk, f.Run), IndexFile))
+	lines = append(lines, "report: "+filepath.Join(p.Folder, f.Run, IndexFile))
+	if f.Shrunk != "" {
+		lines = append(lines, "smallest run: "+filepath.Join(p.Folder, f.Shrunk, IndexFile))
+	}
 	for _, c := range f.Commands {
 		lines = append(lines, c[0]+": "+c[1])
 	}

@@ -69,6 +69,7 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 		for _, want := range []string{
 			"INVALID: a under kill; db, 2 runs", "new: a under kill", "known: a under power",
 			"not seen since 2026-01-02: b under kill", "cartwheel replay out/runs/1", "- failure: ",
+			"No run had a verified fault of the kind kill",
 		} {
 			if !strings.Contains(text, want) || strings.Contains(text, "confidence") {
 				t.Errorf("want %q and no confidence interval in\n%s", want, text)

@@ -133,7 +133,9 @@ func (l *lanes) collect() {
 			func(n harness.NodeID) bool {
 				return nodes[n]
 			})
-		if w.Injected && near && w.Start <= last && w.Stop >= first {
+		// The anomaly's own faults may lie between its last call and the final reads.
+		own := slices.Contains(l.anomaly.Faults, w.Fault.ID)
+		if w.Injected && near && (w.Start <= last || own) && w.Stop >= first {
 			l.bands = append(l.bands, w)
 		}
 	}
@@ -170,8 +172,11 @@ func (l *lanes) axis() {
 		last = max(last, c.end)
 	}
 	for _, w := range l.bands {
+		last = max(last, w.Start)
+	}
+	for _, w := range l.bands {
 		for _, t := range []time.Duration{w.Start, w.Stop} {
-			if t > first && t < last {
+			if t > first && t <= last {
 				l.stops = append(l.stops, t)
 			}
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 	}
 	for _, want := range []string{
 		"run 2 of 2",
-		"EXPECTED FAILURE: 2 of 2 runs: 0 valid, 0 unknown, 2 failed as expected", "between 34.2 % and 100.0 %",
+		"EXPECTED FAILURE: 2 of 2 runs: 0 valid, 0 unknown, 2 failed as expected",
 		"figure repro_rate 1.0000 1",
 	} {
 		if !strings.Contains(out, want) {
@@ -55,6 +56,16 @@ func TestRepeatsThatEndEarlyAreNotValid(t *testing.T) {
 		a := &app{out: new(strings.Builder)}
 		if a.printRate([]harness.Verdict{ran}, 2); a.verdict != want {
 			t.Errorf("after 1 %s run of 2: got %s, want %s", ran, a.verdict, want)
+		}
+	}
+}
+
+func TestOnlyManyRunsGetAConfidenceInterval(t *testing.T) {
+	for runs, want := range map[int]string{2: "2 invalid\n", 10: "between 72.2 % and 100.0 %"} {
+		var b strings.Builder
+		(&app{out: &b}).printRate(slices.Repeat([]harness.Verdict{harness.Invalid}, runs), runs)
+		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "%") != (runs == 10) {
+			t.Errorf("got %q, want %q", &b, want)
 		}
 	}
 }

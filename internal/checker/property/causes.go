@@ -97,7 +97,10 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults
 }
 
-func readAt(r *operation) string { return story.Op(*r.inv) + " at " + story.Time(r.end) }
+func readAt(r *operation) string {
+	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1) + " at " +
+		story.Time(r.end)
+}
 
 // addShortCount is addFaults for a counter, whose reads do not show which add is missing.
 func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window) {

@@ -52,12 +52,13 @@ func parseKnown(data []byte) (Known, error) {
 	}
 	for i, e := range entries {
 		line, reason := doc.Items[i].Line, strings.Join(strings.Fields(e.Reason), " ")
-		symptom, kinds := Split(strings.Join(strings.Fields(e.Failure), " "))
+		symptom, kinds := Split(strings.Trim(strings.Join(strings.Fields(e.Failure), " "), "“”"))
 		switch {
 		case (e.Failure == "") == (e.Fault == ""):
 			return k, fmt.Errorf(`line %d: an entry has either "failure" or "fault"`, line)
 		case reason == "":
-			return k, fmt.Errorf(`line %d: add a "reason", such as a link to the bug`, line)
+			return k, fmt.Errorf(`line %d: add a "reason", such as a link to the bug; `+
+				`quote one that begins with #`, line)
 		case e.Fault != "":
 			k.Faults[strings.TrimSpace(e.Fault)] = reason
 		case symptom == "":
