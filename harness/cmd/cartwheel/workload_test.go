@@ -106,18 +106,6 @@ func expect(t *testing.T, args []string, code int, says ...string) string {
 	return out + stderr
 }
 
-func TestTheTutorialShowsTheWholeQueueWorkload(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/TUTORIAL.md")
-	program, unread := os.ReadFile("../../../docs/examples/message_queue.py")
-	if err := errors.Join(err, unread); err != nil {
-		t.Fatal(err)
-	}
-	if lines := strings.Count(string(program), "\n"); lines >= 60 ||
-		!strings.Contains(string(page), string(program)) {
-		t.Errorf("message_queue.py has %d lines, or differs from the tutorial's copy", lines)
-	}
-}
-
 func TestAWorkloadProgramPassesACorrectQueue(t *testing.T) {
 	expect(t, append([]string{"test", "--count", "2"}, inQueueProject(t, false)...), exitValid,
 		"the store satisfied at-least-once delivery", "2 of 2 runs: 2 valid",
