@@ -49,7 +49,7 @@ func TestEachWorkloadHasItsOwnKeys(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			seen := map[string]int{}
 			for _, op := range h {
-				key, of, _ := strings.Cut(op.Key, mark)
+				key, of, _ := strings.Cut(op.Key, "@")
 				if strings.HasPrefix(key, "cart") != (of == "cart") {
 					t.Fatalf("key %q of workload %q", key, of)
 				}
