@@ -33,12 +33,12 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	}
 	write(file, strings.Replace(string(text), flags[1], "n1="+serveList(t, false), 1))
 	expect(t, []string{"regress", "--count", "1"}, exitValid, "FIXED: "+name, "about 34%")
-	write("message_queue.py", "#!/bin/sh\nexit 1\n")
-	expect(t, []string{"regress", "--bisect"}, exitSkip, "the workload program ended")
 	if err := os.Remove("redis_client.py"); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, []string{"regress", "--bisect"}, exitSkip, "redis_client.py")
+	write("message_queue.py", "#!/bin/sh\nexit 1\n")
+	expect(t, []string{"regress", "--bisect"}, exitSkip, "the workload program ended")
 }
 
 func TestATestPrintsAHuntThatWorks(t *testing.T) {
