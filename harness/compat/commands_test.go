@@ -122,6 +122,9 @@ func help(t *testing.T, folder, name string) (command, bool) {
 	t.Helper()
 	words := strings.Fields(name)
 	text, code := run(t, folder, nil, words[0], append(words[1:], "--help")...)
+	if strings.Contains(text, "--help-all") {
+		text, code = run(t, folder, nil, words[0], append(words[1:], "--help-all")...)
+	}
 	c := command{name: name}
 	if code != 0 ||
 		!regexp.MustCompile(`(?m)^  `+regexp.QuoteMeta(name)+`( |$)`).MatchString(text) {
@@ -245,7 +248,8 @@ func (c command) flagChange(t *testing.T, folder string, was option) string {
 			return fmt.Sprintf("takes %q now", is.kind)
 		case is.short != was.short:
 			return fmt.Sprintf("its short form is %q now", is.short)
-		case is.value != was.value:
+		case is.value == "" && (was.value == "0s" || was.value == "[]"): // help omits a zero value
+	case is.value != was.value:
 			return fmt.Sprintf("its default is %q now", is.value)
 		default:
 			return ""
