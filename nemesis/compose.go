@@ -22,13 +22,17 @@ func Compose(parts ...harness.Nemesis) harness.Nemesis {
 	if len(parts) == 1 {
 		return parts[0]
 	}
-	c, reg := &composed{parts: slices.Clone(parts), owners: map[faultName][]int{}}, new(registry)
+	return compose(parts)
+}
+
+func compose(parts []harness.Nemesis) *composed {
+	c := &composed{parts: slices.Clone(parts), owners: map[faultName][]int{}, reg: new(registry)}
 	for i, n := range c.parts {
 		if fs, ok := n.(Funcs); ok {
 			c.parts[i] = &registeredFuncs{Funcs: fs}
 		}
 		if s, ok := c.parts[i].(sharer); ok {
-			s.share(reg)
+			s.share(c.reg)
 		}
 	}
 	return c
@@ -44,6 +48,7 @@ type possible struct {
 	harness.Nemesis
 	parts []harness.Nemesis
 	left  []harness.Skip
+	turns *Turns
 }
 
 // Check succeeds if the cluster supports at least one of the nemeses, and drops the others.
@@ -63,6 +68,9 @@ func (p *possible) Check(cl harness.Cluster) error {
 		return errors.Join(errs...)
 	}
 	p.Nemesis = Compose(able...)
+	if p.turns != nil {
+		p.Nemesis = p.turns.Of(p.Nemesis)
+	}
 	return nil
 }
 
@@ -95,6 +103,8 @@ type composed struct {
 	// for each fault name, the indexes of the parts that plan it; read-only once faults are
 	// injected
 	owners map[faultName][]int
+	reg    *registry
+	turns  *Turns // nil: the parts overlap at random
 }
 
 func (c *composed) Name() string {
@@ -153,6 +163,9 @@ func (c *composed) Check(cl harness.Cluster) error {
 const lateMax = 4 * time.Second
 
 func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
+	if c.turns != nil {
+		return c.turns.plan(r, c.parts, nodes, span)
+	}
 	plans := make([][]harness.Fault, len(c.parts))
 	for i, n := range c.parts {
 		own := rand.New(rand.NewPCG(r.Uint64(), r.Uint64()))

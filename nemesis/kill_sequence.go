@@ -26,9 +26,10 @@ const (
 	sequenceGap = 2 * time.Second  // after a sequence
 )
 
-// IsSequence reports whether a named fault is a sequence of kills that takes many seconds.
+// IsSequence reports whether a named fault is a sequence of faults that takes many seconds.
 func IsSequence(kind, name string) bool {
-	return kind == KillKind && (name == behind || name == absent || name == Promote)
+	return kind == KillKind && (name == behind || name == absent || name == Promote) ||
+		kind == PartitionKind && name == Rotating
 }
 
 // DamagesFiles reports whether a named fault damages the files of a node that is not running.

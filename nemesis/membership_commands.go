@@ -92,6 +92,7 @@ func (ch commandedChange) inject(ctx context.Context) error {
 		return err
 	}
 	began := ch.now()
+	defer ch.reg.running.Delete(MembershipKind)
 	if err := ch.make(ctx); err != nil {
 		ch.problem("the members were not changed: %v", err)
 		return err
@@ -128,6 +129,7 @@ func (ch commandedChange) make(ctx context.Context) error {
 // heal reverts the change, even a partial one. It verifies that all running members report the old
 // membership again, and have no data left to move.
 func (ch commandedChange) heal(ctx context.Context) error {
+	defer ch.reg.running.Delete(MembershipKind)
 	if err := ch.revert(ctx); err != nil {
 		ch.problem("the members were not restored: %v", err)
 		return err
@@ -157,6 +159,7 @@ func (ch commandedChange) revert(ctx context.Context) error {
 	if err := ch.await(ctx, ch.membersWithout(), true); err != nil {
 		return err
 	}
+	ch.reg.running.Delete(MembershipKind)
 	ch.probe(after, fmt.Sprintf("members %v known to all, no data to move", ch.membersWithout()),
 		true, true)
 	if !added {
@@ -209,6 +212,7 @@ func (ch commandedChange) bringBack(ctx context.Context, n harness.NodeID) error
 // itself.
 func (ch commandedChange) dismiss(ctx context.Context, n harness.NodeID) error {
 	ch.reg.tolerateExit(n, ch.fault.ID, ch.Killer)
+	ch.reg.running.Store(MembershipKind, n)
 	return ch.ask(ctx, func() error { return ch.store.Leave(ctx, ch.cluster, n) })
 }
 
@@ -229,6 +233,7 @@ func (ch commandedChange) enroll(ctx context.Context, n, gone harness.NodeID) er
 			return err
 		}
 		unmark(ch.reg.dead, n, id)
+		ch.reg.running.Store(MembershipKind, n)
 		err := ch.reg.unlocked(ctx, func() error { return ch.store.Join(ctx, ch.cluster, n) })
 		if err == nil {
 			ch.reg.endExits(n, id)

@@ -30,6 +30,8 @@ func (o *Operator) runHook(ctx context.Context, c harness.Cluster, e proof, when
 			return fmt.Errorf("%s does not run: %w", n, errHeld)
 		}
 		began := e.now()
+		reg.running.Store(OperatorKind, n)
+		defer reg.running.Delete(OperatorKind)
 		err := reg.unlocked(ctx, func() (err error) {
 			done, err = part(ctx, c, n, f.Name)
 			return err

@@ -52,6 +52,7 @@ var partitions = Kind{
 		optIn("", cutting("client-minority", 3, fromClients(minority))),
 		optIn("", cutting("client-majority", 3, fromClients(majority))),
 		optIn("", cutting("client-one-way", 1, grudge.ClientsOneWay)),
+		sequence(Rotating, "each node in turn, without a gap for repair"),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Partition{Names: names, Timing: t}
@@ -144,12 +145,18 @@ func (p *Partition) Plan(
 	span time.Duration,
 ) []harness.Fault {
 	var plan []harness.Fault
+	var busy time.Duration // until when a sequence lasts
 	for _, f := range partitions.plus(groupings(p.Names)).draw(r, nodes, span, p.Timing, p.Names) {
-		if f.Name == flapping {
+		switch {
+		case f.Start < busy:
+		case f.Name == Rotating:
+			plan = append(plan, planRotating(r, f, max(f.Stop, span-sequenceGap))...)
+			busy = plan[len(plan)-1].Stop + sequenceGap
+		case f.Name == flapping:
 			plan = append(plan, splitRepeating(f, flapEvery, flapEvery)...)
-			continue
+		default:
+			plan = append(plan, f)
 		}
-		plan = append(plan, f)
 	}
 	return schedule.Merge(plan)
 }

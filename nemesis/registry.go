@@ -23,6 +23,8 @@ type registry struct {
 	killsBefore map[string]int              // by custom fault: kills of its nodes before it began
 	endedPauses map[string][]harness.NodeID // by pause fault: its nodes that were killed meanwhile
 	exits       exits
+
+	running sync.Map // by kind, without the lock: see [composed.Running]
 }
 
 // registered gives a nemesis its registry: the shared one, or else one of its own.

@@ -26,7 +26,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.
 	own := time.Duration(i)
-	delay, restart := r.restarts.before(f), r.restarts.of(f)
+	delay, restart := r.delayOf(i), r.restarts.of(f)
 	if restart != nil && i > 0 && r.enough(f.Start+delay) {
 		restart.delay, restart.skipped = delay, true
 		close(restart.done)
@@ -38,6 +38,11 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 			close(restart.done)
 			r.board.extend(r.o.Time + restart.delay)
 		}()
+	}
+	var triggeredBy harness.NodeID
+	if f.On != nil && r.until(ctx, f.Start+delay, over) {
+		triggeredBy = r.awaitTrigger(ctx, &f)
+		delay = r.now() - f.Start
 	}
 	defer r.readBeforeCrash(ctx, f, f.Start+delay, over).Wait()
 	if !r.until(ctx, f.Start+delay+own, over) {
@@ -61,6 +66,9 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		defer cancel()
 		return guarded(func() (err error) {
 			evidence, err = r.o.Nemesis.Inject(ctx, r.o.Cluster, f, r.now)
+			if f.On != nil && len(evidence.Probes) > 0 {
+				noteTrigger(&evidence, *f.On, triggeredBy, f.Start+delay)
+			}
 			return err
 		})
 	})

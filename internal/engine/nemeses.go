@@ -30,11 +30,30 @@ func Kinds() (names []string) {
 // Nemesis composes the nemeses of a comma-separated list. A kind may be followed by names of its
 // faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
 func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
+	return timedNemesis(list, dir, func(string) schedule.Timing { return timing })
+}
+
+// nemesis returns the nemesis of a test. events are those of the target file.
+func (t Test) nemesis(terms harness.Terms, events map[string]string) (harness.Nemesis, error) {
+	if !t.TakesTurns() {
+		return Nemesis(t.Nemesis, t.Dir, t.timing(terms))
+	}
+	turns := t.turns(terms.Pace, events)
+	n, err := timedNemesis(t.Nemesis, t.Dir, turns.Timing)
+	if err != nil {
+		return nil, err
+	}
+	return turns.Of(n), nil
+}
+
+func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (harness.Nemesis,
+	error,
+) {
 	kinds := nemesis.Kinds()
 	var parts []harness.Nemesis
 	if list == AllNemeses {
 		for _, k := range kinds {
-			parts = append(parts, k.New(nil, timing))
+			parts = append(parts, k.New(nil, timing(k.Name)))
 		}
 		return nemesis.Possible(parts...), nil
 	}
@@ -55,7 +74,7 @@ func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) 
 		case seen[name]:
 			return nil, Invalidf("nemesis %q is named twice", name)
 		case i >= 0:
-			parts = append(parts, kinds[i].New(faults, timing))
+			parts = append(parts, kinds[i].New(faults, timing(name)))
 		}
 		seen[name] = true
 	}
@@ -63,7 +82,7 @@ func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) 
 		if err := scripts.Find(); err != nil {
 			return nil, Invalidf("%w", err)
 		}
-		scripts.Timing, parts = timing, append(parts, scripts)
+		scripts.Timing, parts = timing(nemesis.ScriptKind), append(parts, scripts)
 	}
 	if len(parts) == 0 {
 		return nemesis.None{}, nil

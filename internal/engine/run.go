@@ -77,6 +77,9 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		badWorkload = t.adjusts(w)
 	}
 	faults, pace := env.Faults, w.Terms.Pace
+	if chosenTime == 0 && t.TakesTurns() {
+		t.Time = max(t.Time, t.TimeForTurns(pace, info.Crashes.Events))
+	}
 	if chosenTime == 0 && w.Rest <= restMax {
 		t.Time = max(t.Time, 2*w.Rest)
 	}
@@ -89,7 +92,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		t.Nemesis = t.withUpgrade()
 		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
 	}
-	nemesis, badNemesis := Nemesis(t.Nemesis, t.Dir, t.timing(w.Terms))
+	nemesis, badNemesis := t.nemesis(w.Terms, info.Crashes.Events)
 	observed, badRules := t.monitorOptions(info)
 	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults, badRules); err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
@@ -50,6 +51,7 @@ type Test struct {
 
 	Nemesis  string `json:"nemesis,omitempty"`  // see [Nemesis]; default "partition"
 	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]
+	Overlap  string `json:"overlap,omitempty"`  // see [OverlapRandom]
 	Schedule string `json:"schedule,omitempty"` // file of faults to replay
 	// the mean length of a fault, and of the time from the store's recovery to the next fault
 	FaultTime time.Duration `json:"fault_time,omitempty"`
@@ -115,6 +117,10 @@ func (t Test) validate(s Info, running int) error {
 	var p Problems
 	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s", t.Gaps,
 		strings.Join(schedule.Gaps(), ", "))
+	p.Need(t.Overlap == "" || t.Overlap == OverlapRandom || t.TakesTurns(),
+		"--overlap %q: want %s, %s or %s", t.Overlap, OverlapRandom, OverlapNone, OverlapWindows)
+	p.Need(!t.TakesTurns() || s.Recovery == runner.Observed,
+		"--overlap %s is for third-party stores", t.Overlap)
 	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
 	p.Need(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)
 	p.Need(t.GapTime >= 0, "--gap-time %v: must be positive", t.GapTime)

@@ -202,6 +202,7 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 		}
 		validateTargets(f, nodes, bad)
 		validateParameters(f, bad)
+		validateTrigger(f, bad)
 	}
 	return errors.Join(errs...)
 }
@@ -234,6 +235,22 @@ func validateParameters(f harness.Fault, bad func(string, ...any)) {
 	}
 	if err := errors.Join(errs...); err != nil {
 		bad("%w", err)
+	}
+}
+
+// triggerMax is the longest time for which a trigger may hold up a schedule.
+const triggerMax = 10 * time.Minute
+
+func validateTrigger(f harness.Fault, bad func(string, ...any)) {
+	switch on := f.On; {
+	case on == nil:
+	case (on.During == "") == (on.Event == ""):
+		bad(`"on" needs either "during" or "event"`)
+	case !slices.Contains([]string{"", "membership", "operator"}, on.During):
+		bad(`"during" is %q: want membership or operator`, on.During)
+	case on.Within < faultMin || on.Delay < 0 || max(on.Within, on.Delay) > triggerMax:
+		bad(`"within" is %v and "delay" %v: want nanoseconds, from %v and 0 to %v`, on.Within,
+			on.Delay, faultMin, triggerMax)
 	}
 }
 

@@ -46,6 +46,11 @@ var Table = []Option{
 		Usage: "distribution of the times between faults: " + strings.Join(schedule.Gaps(), ", "),
 	},
 	{
+		Name: "overlap", Field: "Overlap", Group: Load, In: Compare | Hunt, Typed: true,
+		Usage: "how kinds of fault overlap: random (the default); none, so that they take turns; or " +
+			"windows, which also aims faults at moving data",
+	},
+	{
 		Name: "fault-time", Field: "FaultTime", Group: Load, In: Compare | Hunt, Typed: true,
 		Usage: "mean length of a fault; 100ms restarts a killed node at once (default: a few " +
 			"seconds more than --notice)",
@@ -223,7 +228,7 @@ var Table = []Option{
 		Usage: "container image of the store (default: the target's own)",
 	},
 	{
-		Name: "upgrade-from", Field: "UpgradeFrom", Group: Load, In: Compare,
+		Name: "upgrade-from", Field: "UpgradeFrom", Group: Load, In: Compare | Hunt, Typed: true,
 		Usage: "start the nodes on this older version or image, and upgrade them one by one " +
 			"under load",
 	},

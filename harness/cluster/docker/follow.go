@@ -1,0 +1,21 @@
+package docker
+
+import (
+	"context"
+	"io"
+
+	"github.com/docker/docker/api/types/container"
+
+	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// FollowLog copies the lines that a node logs from now on, until its container or ctx ends.
+func (c *Cluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	r, p, err := c.pod(n)
+	if err == nil {
+		err = copyStamped(ctx, r.cli, p.store(), container.LogsOptions{Follow: true, Tail: "0"},
+			monitor.Unstamped(w))
+	}
+	return wrap(err, "follow the log of %s", n)
+}

@@ -1,0 +1,123 @@
+package runner
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	runningEvery = 5 * time.Millisecond   // between looks at the nemesis
+	followAgain  = 100 * time.Millisecond // after a log has ended, as that of a dead node does
+)
+
+// A logFollower is a cluster that can copy the lines that a node logs from now on, until its
+// process or ctx ends.
+type logFollower interface {
+	FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error
+}
+
+// delayOf waits for the recoveries that are planned before a fault, and returns its delay. A fault
+// that is meant to overlap an earlier one has the delay of that one.
+func (r *run) delayOf(i int) time.Duration {
+	plan := r.rec.Plan.Schedule
+	f := plan[i]
+	delay := r.restarts.before(f)
+	for j, g := range plan[:i] {
+		relieves := f.Does(harness.BlocksLinks) && g.Does(harness.BlocksLinks)
+		if (f.On != nil || relieves) && g.Start <= f.Start && f.Start < g.Stop {
+			return r.delayOf(j)
+		}
+	}
+	return delay
+}
+
+// awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
+// met the condition, or "".
+func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.NodeID) {
+	waiting, cancel := context.WithTimeout(ctx, f.On.Within)
+	defer cancel()
+	running := func(string) harness.NodeID { return "" }
+	if n, ok := r.o.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
+		running = n.Running
+	}
+	if f.On.Event != "" {
+		by = r.awaitEvent(waiting, f.On.Event)
+	} else if slices.ContainsFunc(r.rec.Plan.Schedule, func(g harness.Fault) bool {
+		return g.Kind == f.On.During // shrinking may have removed it
+	}) {
+		for by == "" && sleep(waiting, runningEvery) {
+			by = running(f.On.During)
+		}
+	}
+	if by == "" || !sleep(ctx, f.On.Delay) {
+		return ""
+	}
+	// An added node has no packet filter, and is removed once it has left.
+	reachable := slices.Contains(r.nodes, by) ||
+		f.Does(harness.KillsNodes) && running("membership") == by
+	if f.On.SameNode && reachable && f.Shape == nil {
+		f.Nodes, f.Links = []harness.NodeID{by}, nil
+	}
+	return by
+}
+
+// awaitEvent returns the first node that logs an event, or "" when ctx ends.
+func (r *run) awaitEvent(ctx context.Context, event string) (by harness.NodeID) {
+	logs, able := r.o.Cluster.(logFollower)
+	if !able || r.o.Monitor == nil {
+		return ""
+	}
+	pattern, err := regexp.Compile(r.o.Monitor.Rules.Events[event])
+	if err != nil || pattern.String() == "" {
+		r.problem("a fault waits for the event %q, which the target file does not have", event)
+		return ""
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first sync.Once
+	var following sync.WaitGroup
+	for _, n := range r.everyNode() {
+		from, to := io.Pipe()
+		following.Go(func() {
+			for again := true; again; again = sleep(ctx, followAgain) {
+				_ = logs.FollowLog(ctx, n, to) // the node may not have been added yet
+			}
+			_ = to.Close() // never fails
+		})
+		following.Go(func() {
+			for lines := bufio.NewScanner(from); lines.Scan(); {
+				if pattern.Match(lines.Bytes()) {
+					first.Do(func() { by = n })
+					cancel()
+				}
+			}
+			_ = from.Close() // never fails
+		})
+	}
+	following.Wait()
+	return by
+}
+
+// noteTrigger adds to the evidence of a fault whether its condition was met.
+func noteTrigger(e *harness.Evidence, on harness.Trigger, by harness.NodeID, at time.Duration) {
+	what := fmt.Sprintf("its condition was not met within %v", on.Within)
+	switch {
+	case by == "":
+	case on.Event != "":
+		what = fmt.Sprintf("%s had just logged the event %q", by, on.Event)
+	default:
+		what = fmt.Sprintf("the %s fault was under way on %s", on.During, by)
+	}
+	e.TriggeredBy = by
+	e.Probes = slices.Insert(e.Probes, 0, harness.Probe{
+		When: "before", What: what, Want: true, Got: true, Time: at,
+	})
+}

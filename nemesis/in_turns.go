@@ -1,0 +1,131 @@
+package nemesis
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/nemesis/schedule"
+)
+
+// Turns plans kinds of fault one after another, each in its share of the load. A run can then have
+// many kinds, and the store still recovers between them.
+type Turns struct {
+	Pace  harness.Pace
+	Given schedule.Timing // times that override those of each kind
+	// Windows adds faults that are aimed at moving data, see [harness.Trigger].
+	Windows bool
+	Events  []string // at which they can be aimed
+}
+
+// tombstonesMax is the longest tombstone lifetime that a membership change outlasts.
+const tombstonesMax = 20 * time.Second
+
+// Timing returns the times that the nemesis of a kind should have.
+func (t Turns) Timing(kind string) schedule.Timing {
+	least, spread, gap := t.Pace.Notice+2*time.Second, 2*time.Second, time.Second
+	switch kind {
+	case CrashKind, PowerKind: // what counts is the instant, not the absence
+		least, spread, gap = 100*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond
+	case OperatorKind, StallKind:
+		least, spread = time.Second, time.Second
+	case MembershipKind: // keys are deleted and collected before they move back
+		least += 3 * time.Second
+		if t.Pace.Tombstones <= tombstonesMax {
+			least += t.Pace.Tombstones
+		}
+	}
+	g := t.Given
+	return schedule.Timing{
+		Head: cmp.Or(g.Head, gap/2), Tail: cmp.Or(g.Tail, gap/2), Gaps: g.Gaps,
+		FaultMin: cmp.Or(g.FaultMin, least), FaultMax: cmp.Or(g.FaultMax, least+spread),
+		GapMin: cmp.Or(g.GapMin, gap/2), GapMax: cmp.Or(g.GapMax, gap),
+	}
+}
+
+// Length returns how much of the load a kind needs, given as in "kill=one+behind".
+func (t Turns) Length(title string) time.Duration {
+	kind, names, _ := strings.Cut(title, "=")
+	timing := t.Timing(kind)
+	length := timing.Head + timing.FaultMax + timing.Tail
+	switch kind {
+	case CrashKind, PowerKind:
+		length *= 3
+	case PartitionKind, OperatorKind:
+		length += timing.GapMax + timing.FaultMin
+	}
+	for name := range strings.SplitSeq(names, "+") {
+		if IsSequence(kind, name) {
+			length = max(3*timing.FaultMin, sequenceMin) + sequenceGap
+		}
+	}
+	return length + t.afterWindow(kind)
+}
+
+// Of returns a nemesis whose parts take turns. n is one kind, or from [Compose] or [Possible].
+func (t Turns) Of(n harness.Nemesis) harness.Nemesis {
+	switch n := n.(type) {
+	case *possible:
+		n.turns = &t
+	case *composed:
+		n.turns = &t
+	case None:
+	default:
+		return t.Of(compose([]harness.Nemesis{n}))
+	}
+	return n
+}
+
+func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeID,
+	span time.Duration,
+) (plan []harness.Fault) {
+	parts = slices.Clone(parts)
+	// After a disk fault a node may not run again.
+	if i := slices.IndexFunc(parts, func(n harness.Nemesis) bool {
+		return n.Name() == DiskKind || strings.HasPrefix(n.Name(), DiskKind+"=")
+	}); i >= 0 {
+		parts = slices.Concat(parts[:i], parts[i+1:], parts[i:i+1])
+	}
+	var total time.Duration
+	var samples, upgrades []harness.Fault
+	for _, n := range parts {
+		total += t.Length(n.Name())
+		samples = append(samples, n.Plan(r, nodes, 10*t.Length(n.Name()))...)
+	}
+	for _, f := range samples {
+		if f.Upgrade {
+			f.Start, f.Stop = 0, max(span/100, 10*time.Millisecond)
+			upgrades = append(upgrades, f)
+		}
+	}
+	at := min(2*time.Second, span/10) // the store gets some data first
+	left := span - at - at/2 - time.Duration(len(upgrades))*(span/50)
+	add := func(faults []harness.Fault, length time.Duration) {
+		for _, f := range faults {
+			f.Start, f.Stop = at+f.Start, at+f.Stop
+			plan = append(plan, f)
+		}
+		at += length
+	}
+	for i, n := range parts {
+		for j := range upgrades { // so that the other kinds meet mixed versions
+			if j*len(parts)/len(upgrades) == i {
+				add(upgrades[j:j+1], span/50)
+			}
+		}
+		share := time.Duration(float64(left) * float64(t.Length(n.Name())) / float64(total))
+		kind, _, _ := strings.Cut(n.Name(), "=")
+		after := min(t.afterWindow(kind), share/3)
+		own := slices.DeleteFunc(n.Plan(r, nodes, share-after), func(f harness.Fault) bool {
+			return f.Upgrade
+		})
+		if after > 0 && len(own) > 0 {
+			own = append(own, t.aim(r, own[len(own)-1], samples, after)...)
+		}
+		add(own, share)
+	}
+	return schedule.Merge(keepLinksOpen(plan, nodes))
+}

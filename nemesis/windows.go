@@ -1,0 +1,94 @@
+package nemesis
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A window is a time in which a store moves data: while a node joins or leaves, while a hook runs,
+// and when a node has returned and gets what it has missed.
+
+const (
+	// windowAhead is how long before a fault is healed another begins to wait for the effects.
+	windowAhead = 100 * time.Millisecond
+	// The longest waits for a command, which may first need a new machine, and for an event.
+	commandWithin, eventWithin = 15 * time.Second, 4 * time.Second
+)
+
+// afterWindow returns how long an aimed fault may outlast a kind's turn, or 0 if the kind opens no
+// window.
+func (t Turns) afterWindow(kind string) time.Duration {
+	returns := (kind == KillKind || kind == PartitionKind) && len(t.Events) > 0
+	if t.Windows && (kind == MembershipKind || kind == OperatorKind || returns) {
+		return 1500 * time.Millisecond
+	}
+	return 0
+}
+
+// aim returns faults of some length for the windows that a fault opens. It chooses among samples,
+// so that a run has only the faults that were asked for.
+func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
+	length time.Duration,
+) (aimed []harness.Fault) {
+	choose := func(names ...faultName) (f harness.Fault, ok bool) {
+		for _, i := range r.Perm(len(samples)) {
+			if slices.Contains(names, faultName{samples[i].Kind, samples[i].Name}) {
+				return samples[i], true
+			}
+		}
+		return f, false
+	}
+	starts := []time.Duration{max(opener.Start, opener.Stop-windowAhead)}
+	switch opener.Kind {
+	case OperatorKind:
+		starts[0] = opener.Start
+	case MembershipKind: // data moves when the change is made, and when it is reverted
+		starts = append(starts, opener.Start)
+		slow, ok := choose(faultName{PacketKind, "slow"}, faultName{PacketKind, "narrow"})
+		if ok && r.IntN(2) == 0 {
+			slow.Start, slow.Stop = opener.Start, opener.Stop+length
+			aimed = append(aimed, slow)
+		}
+	}
+	for _, start := range starts {
+		f, ok := choose(faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"})
+		if ok {
+			f.Start, f.Stop, f.On = start, start+length, t.trigger(r, opener)
+			aimed = append(aimed, f)
+		}
+	}
+	return aimed
+}
+
+// trigger draws a condition in the window of a fault. The node that meets it sends or receives the
+// data, and any other may be its peer.
+func (t Turns) trigger(r *rand.Rand, opener harness.Fault) *harness.Trigger {
+	on := &harness.Trigger{SameNode: r.IntN(3) > 0}
+	commanded := opener.Does(harness.ChangesMembers | harness.RunsTask)
+	if commanded && (len(t.Events) == 0 || r.IntN(4) > 0) {
+		// A command takes a moment to reach the store.
+		on.During, on.Within, on.Delay = opener.Kind, commandWithin, 50*time.Millisecond<<r.IntN(5)
+		return on
+	}
+	on.Event, on.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWithin
+	return on
+}
+
+// Running returns the node that is joining or leaving, or on which a hook runs, or else "". kind is
+// that of a [harness.Trigger].
+func (c *composed) Running(kind string) harness.NodeID {
+	stored, _ := c.reg.running.Load(kind)
+	n, _ := stored.(harness.NodeID)
+	return n
+}
+
+// Running asks the nemeses that the cluster supports.
+func (p *possible) Running(kind string) harness.NodeID {
+	if c, ok := p.Nemesis.(*composed); ok {
+		return c.Running(kind)
+	}
+	return ""
+}
