@@ -270,7 +270,7 @@ var layers = map[string][]string{
 		"harness/cluster/sim", "harness/target",
 	},
 	"harness/suite": {
-		"internal/search/failure", "internal/search/repro",
+		"internal/search/failure", "internal/search/repro", "workloads/together",
 		"harness/...", "nemesis/...", "workloads/kv", "internal/text/secret", "internal/engine/...",
 		"internal/target/reference", "internal/target/thirdparty", "internal/workload/custom", "internal/report",
 		"internal/cluster/ssh", "internal/target/login",

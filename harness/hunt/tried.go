@@ -4,6 +4,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 )
@@ -19,6 +20,17 @@ type Row struct {
 // WorkloadRow names the row of a workload.
 func WorkloadRow(name string) string { return "workload " + name }
 
+// WorkloadRows names the rows of workloads that run at once, as in "register+set".
+func WorkloadRows(name string) (rows []string) {
+	if strings.ContainsAny(name, "/ ") { // a command
+		return []string{WorkloadRow(name)}
+	}
+	for part := range strings.SplitSeq(name, "+") {
+		rows = append(rows, WorkloadRow(part))
+	}
+	return rows
+}
+
 // FaultRow names the row of a kind of fault, or of a fault as in "partition=halves".
 func FaultRow(name string) string { return "fault " + name }
 
@@ -28,12 +40,15 @@ func RunFinding(res harness.Result) Finding {
 	f.Repeat, f.Operations = res.Plan.Repeat, res.Stats.OK
 	f.Logged = res.Logged
 	if res.Plan.Workload != "" {
-		f.Tried = []string{WorkloadRow(res.Plan.Workload)}
+		f.Tried = WorkloadRows(res.Plan.Workload)
 	}
 	for _, r := range res.Faults {
 		if r.Evidence.Proven() {
 			f.Points.note(r.Evidence)
 			f.Faults++
+		}
+		// A fault from which the store has not recovered cannot be verified.
+		if r.Evidence.Proven() || r.Evidence.Injected > 0 && res.Verdict == harness.Invalid {
 			f.Tried = append(f.Tried, FaultRow(r.Fault.Kind),
 				FaultRow(r.Fault.Kind+"="+r.Fault.Name))
 		}

@@ -45,6 +45,8 @@ type Shrunk struct {
 	Result  harness.Result // of the smallest case, as a run of its own
 	Chances int            // attempts per case on real nodes; 0 in simulation, where one decides
 	Replays string         // on real nodes: how often the run failed again, as a phrase
+	// on real nodes: the workloads that are left, if some were dropped
+	Workload string
 }
 
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case

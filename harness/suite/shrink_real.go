@@ -33,7 +33,7 @@ const (
 )
 
 // A live trial runs shrinking cases on real nodes. It repeats a stored run with the faults and the
-// duration of each case, and an unchanged workload. It keeps only the folder of the last run that
+// duration of each case, and the workloads that matter. It keeps only the folder of the last run that
 // showed the anomaly.
 type live struct {
 	s           Shrinking
@@ -60,7 +60,7 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, symptom stri
 		Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: p.Time, Schedule: p.Schedule,
 	}
 	out.From = c.Size()
-	if len(c.Schedule) == 0 && s.Budget > 0 {
+	if len(c.Schedule) == 0 && s.Budget > 0 && len(k.workloads()) == 1 {
 		return out, engine.Invalidf("the run had no faults: there is nothing to remove")
 	}
 	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
@@ -75,6 +75,9 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, symptom stri
 	defer l.link()()
 	out.Outcome, out.Replays, err = l.search(ctx, c)
 	out.Outcome.Tries, out.Result, out.Chances = l.runs, l.shown, l.attemptsMax
+	if left := l.found.Test.Workload; left != k.Workload {
+		out.Workload = left
+	}
 	return out, err
 }
 
@@ -109,6 +112,10 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, strin
 	}
 	limited, cancel := context.WithTimeout(ctx, l.s.Budget)
 	defer cancel()
+	if err := l.simplifyLoad(limited, c); err != nil {
+		l.s.note("%v: the search ends here", err)
+		return shrink.Outcome{Case: c}, r.String(), nil
+	}
 	first := true // the first case was reproduced above
 	judge := func(ctx context.Context, c shrink.Case) (bool, error) {
 		if first {

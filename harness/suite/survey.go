@@ -16,6 +16,7 @@ import (
 	"cartwheel/internal/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
+	"cartwheel/workloads/together"
 )
 
 // An Offer lists the workloads and faults that a search can choose from on one target.
@@ -25,12 +26,17 @@ type Offer struct {
 	Workloads []string
 	Faults    []FaultChoice
 	Skipped   []string // the kinds of faults that are impossible here, each with the reason
+	// The names of those kinds, and of the workloads that the client or the model rules out.
+	Impossible, Unfit []string
 
 	// Traits says how the workloads can be varied, by name.
 	Traits map[string]Traits
 	// Own is set if runs start the nodes of a third-party store themselves. Only those nodes get a
 	// heavy load and rapid faults without being asked.
 	Own bool
+	// Turns is set if kinds of fault can take turns in a run.
+	Turns  bool
+	Events map[string]string // of the target file
 	// Exclusive is set if only one cluster can run at a time.
 	Exclusive bool
 	// Programs is set if each client is a process.
@@ -45,6 +51,7 @@ type Offer struct {
 type Traits struct {
 	Adjustable []string
 	Rest       time.Duration
+	Mixable    bool // it can run together with the others that are
 }
 
 // A FaultChoice is a kind of fault with the named faults that are possible.
@@ -63,6 +70,11 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	o.Traits = make(map[string]Traits)
 	if o.Workloads, err = j.fitting(ctx, workloads, o.Traits); err != nil {
 		return o, err
+	}
+	for _, name := range j.kind().Info().Workloads() {
+		if slices.Contains(workloads, "all") && !slices.Contains(o.Workloads, name) {
+			o.Unfit = append(o.Unfit, name)
+		}
 	}
 	hidden, err := j.hidden(workloads)
 	if err != nil {
@@ -89,7 +101,9 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
 	o.Pace = p.Options.Workload.Terms.Pace
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
-	if o.Own = !j.external() && !j.namesReference(); o.Own {
+	o.Turns, o.Events = !j.namesReference(), p.store.Crashes.Events
+	o.Own = !j.external() && !j.namesReference()
+	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 	}
 	return o, nil
@@ -115,15 +129,22 @@ func (j job) fitting(ctx context.Context, asked []string, traits map[string]Trai
 		nodes := map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""}
 		j.Attach, j.Port, j.There = nil, 0, fixed.New(nodes)
 	}
+	all := j.kind().Info().Workloads()
+	var can []string // a client may offer other functions for each workload, but a run has one set
 	check := func(workload string) error {
 		j.Workload, j.Nemesis = workload, engine.NoNemesis
 		p, err := j.resolve(ctx, Hooks{})
-		if err == nil {
-			traits[workload] = Traits{p.Options.Workload.Adjustable, p.Options.Workload.Rest}
+		if err != nil {
+			return err
 		}
-		return err
+		w := p.Options.Workload
+		mixable := !remote && slices.Contains(all, workload) && together.Mixable(w)
+		if mixable && can == nil {
+			can = w.Terms.Can
+		}
+		traits[workload] = Traits{w.Adjustable, w.Rest, mixable && slices.Equal(can, w.Terms.Can)}
+		return nil
 	}
-	all := j.kind().Info().Workloads()
 	for _, name := range asked {
 		if name != "all" {
 			if err := check(name); err != nil && !remote { // a program may run only in its pod
@@ -141,7 +162,12 @@ func (j job) fitting(ctx context.Context, asked []string, traits map[string]Trai
 	if len(fit) == 0 {
 		return nil, engine.Invalidf("no workload")
 	}
-	return fit, nil
+	seen := map[string]bool{}
+	return slices.DeleteFunc(fit, func(name string) bool {
+		again := seen[name]
+		seen[name] = true
+		return again
+	}), nil
 }
 
 var errSurveyed = errors.New("the cluster was only surveyed")
@@ -182,6 +208,7 @@ func (s *surveyor) Check(c harness.Cluster) error {
 		}
 		if why := s.onlyByName(kind, c); why != nil {
 			s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, why))
+			s.offer.Impossible = append(s.offer.Impossible, kind)
 			continue
 		}
 		why := s.check(kinds[i].New(nil, schedule.Timing{}), c)
@@ -190,6 +217,7 @@ func (s *surveyor) Check(c harness.Cluster) error {
 			first, _, _ := strings.Cut(why.Error(), "\n")
 			first, _, _ = strings.Cut(first, "; choose another") // advice that does not apply here
 			s.offer.Skipped = append(s.offer.Skipped, first)
+			s.offer.Impossible = append(s.offer.Impossible, kind)
 			continue
 		}
 		s.offer.Faults = append(s.offer.Faults, choice)

@@ -99,7 +99,7 @@ func (g part) Update(c harness.GenContext, op harness.Op) harness.Generator {
 var nodeCheckers = []string{"audits", "progress"}
 
 // serviceCheckers check how a third-party store serves all operations together.
-var serviceCheckers = []string{"liveness", "uptime"}
+var serviceCheckers = []string{"liveness", "availability"}
 
 func checkers(parts []harness.Workload, collects bool) (all []harness.Checker) {
 	var last []harness.Checker

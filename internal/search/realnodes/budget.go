@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"cartwheel/harness/suite"
 )
 
 const (
@@ -47,6 +49,16 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 	return ctx, func() { stop(); cancel(nil) }
 }
 
+// inTime returns the limits of a round that leave a third of the remaining budget for its end.
+func inTime(budget context.Context, r round) suite.Round {
+	end, limited := budget.Deadline()
+	left := max(time.Until(end)*2/3, time.Second).Round(time.Second)
+	if limited && left < cmp.Or(r.FaultsUntil, r.Time) {
+		r.FaultsUntil = left
+	}
+	return r.Round
+}
+
 // fits reports whether a round of the usual length ends in time if it begins after took. A third of
 // the budget is kept for shrinking a new failure. The caller holds the lock.
 func (h *Hunt) fits(took time.Duration) bool {
@@ -76,7 +88,7 @@ func (h *Hunt) usualLength() time.Duration {
 // loadTime returns about how long the load of a round may take.
 func (h *Hunt) loadTime(r round) time.Duration {
 	usual := 2 * max(h.offer.Notice+noticeMore, h.offer.Traits[r.Workload].Rest)
-	return max(cmp.Or(r.Time, usual), r.FaultsUntil)
+	return cmp.Or(r.Time, usual)
 }
 
 // overdue reports whether a round that was cut off had been running for so long that the store may

@@ -36,6 +36,8 @@ type cluster struct {
 	stuck time.Time // when the running round counts as stuck
 }
 
+func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings) }
+
 // clusters are those of a hunt.
 type clusters struct {
 	offer   suite.Offer
@@ -72,7 +74,7 @@ func (all *clusters) room(running int) bool {
 // take returns the oldest cluster that suits a round, or one that has not been started. It stops
 // the idle clusters that are no longer needed.
 func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
-	c := &cluster{shape: fmt.Sprint(r.Nodes, " ", r.Settings)}
+	c := &cluster{shape: shapeOf(r)}
 	for _, f := range all.offer.Faults {
 		c.Nemeses = append(c.Nemeses, f.Kind)
 		if len(f.Names) > 0 {
@@ -100,8 +102,8 @@ func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
 // stops it.
 func (all *clusters) release(ctx context.Context, c *cluster, r round, res harness.Result,
 ) (err error) {
-	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes
-	keep := (res.Verdict == harness.Valid || res.Thin) && c.Reusable() &&
+	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
+	keep := (res.Verdict == harness.Valid || res.Thin) && c.Reusable() && r.UpgradeFrom == "" &&
 		len(c.seeds) < clusterRounds && c.bytes < clusterBytes &&
 		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
 			return f.Fault.Does(lasting)

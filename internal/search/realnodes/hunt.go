@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,11 +41,11 @@ type Hunt struct {
 	clusters clusters
 	failed   atomic.Bool // a round had a new failure
 	known    failure.Known
-	order    order
 	// the results of experiments: from the name of a failure under all faults of its run to its own
 	settled sync.Map
 
-	mu      sync.Mutex // guards the fields below, and offer.ValueLimit
+	mu      sync.Mutex // guards the fields below
+	planner *planner
 	aborts  int
 	lengths []time.Duration // of the rounds, sorted
 	counted time.Time       // when the last round ended
@@ -89,12 +91,10 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
 	h.part = &p
 	err = h.Resume(ctx, &p, func(string) hunt.Options {
-		h.order, ran = newOrder(h.offer, h.known, earlier), true
+		ran = true
+		h.plan(earlier)
 		h.clusters = clusters{offer: h.offer, workers: h.Workers, points: earlier.Points}
 		addCounts(h.clusters.points, p.Tally.Points.Calls)
-		if h.Part == 0 {
-			h.order.old = h.oldRounds(earlier)
-		}
 		return hunt.Options{
 			Play:   h.play,
 			Shrink: hunt.Workers(campaign.Workers(1, h.shrink)),
@@ -108,6 +108,21 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		h.saveState(p)
 	}
 	return p, err
+}
+
+// plan sets up the planner, at the round where the part has stopped.
+func (h *Hunt) plan(earlier state) {
+	first, _ := h.part.Plan.Share(h.Part)
+	h.planner = newPlanner(h.offer, h.Knobs, h.Budget, first, earlier)
+	for _, name := range slices.Sorted(maps.Keys(h.known.Failures)) {
+		h.planner.noteFailure(name)
+	}
+	if h.Part == 0 {
+		h.planner.old = h.oldRounds(earlier)
+	}
+	for seed := range hunt.From(first, h.part.Tally.Seeds) {
+		h.planner.next(seed)
+	}
 }
 
 // describe adds the available workloads and faults to the plan, and prints them.
@@ -126,14 +141,21 @@ func (h *Hunt) describe(p *hunt.Plan) {
 	}
 	var kinds []string
 	for _, c := range o.Faults {
-		if kinds = append(kinds, c.Kind); c.Kind != "none" {
+		kinds = append(kinds, c.Kind)
+		if c.Kind != "none" {
 			p.Offered = append(p.Offered, hunt.FaultRow(c.Kind))
 		}
 	}
 	for _, w := range o.Workloads {
 		if !strings.Contains(w, " ") { // skip commands, which may contain secrets
-			p.Offered = append(p.Offered, hunt.WorkloadRow(w))
+			p.Offered = append(p.Offered, hunt.WorkloadRows(w)...)
 		}
+	}
+	for _, w := range o.Unfit {
+		p.Unavailable = append(p.Unavailable, hunt.WorkloadRow(w))
+	}
+	for _, kind := range o.Impossible {
+		p.Unavailable = append(p.Unavailable, hunt.FaultRow(kind))
 	}
 	h.Say("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))
 	for _, why := range o.Skipped {

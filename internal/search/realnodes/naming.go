@@ -28,6 +28,9 @@ func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f 
 ) error {
 	replay := func(ctx context.Context, c repro.Case) (harness.Result, error) {
 		h.Say("    seed %d: looking for %s", r.Seed, c.Failure)
+		if c.Test.TakesTurns() && len(c.Faults) < len(res.Plan.Schedule) {
+			c.Run = condensed(c.Run)
+		}
 		// The stored test has only references to the secrets of the command line.
 		t := &c.Test
 		t.Client, t.Ready, t.Quiescent, t.Workload = r.Client, r.Ready, r.Quiescent, r.Workload
@@ -53,6 +56,11 @@ func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f 
 			},
 			Says: strings.Join(s.Story[:min(len(s.Story), exampleMax)], "\n"), Unsure: n.Unsure,
 		})
+		if !n.Unsure {
+			h.mu.Lock()
+			h.planner.noteFailure(n.Name)
+			h.mu.Unlock()
+		}
 		status := "known"
 		if h.known.Failures[n.Name] == "" {
 			status, f.Known = "new", false
@@ -109,7 +117,7 @@ func (h *Hunt) names(ctx context.Context, replay repro.Runner, res harness.Resul
 			open = append(open, s.String())
 		}
 	}
-	found, err := replay.Isolate(ctx, run, res, open)
+	found, err := h.isolate(ctx, replay, run, res, open)
 	for _, n := range found {
 		symptom, needed := failure.Split(n.Name)
 		bare := failure.Name(symptom, nil)

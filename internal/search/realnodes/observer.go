@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -16,7 +17,7 @@ type observer struct {
 	mu         sync.Mutex
 	partial    []byte                  // the beginning of a line
 	failing    map[harness.NodeID]bool // the nodes whose last request has failed
-	overloaded bool                    // the machine was short of CPU for a quarter of the load
+	overloaded atomic.Bool             // the machine was short of CPU for a quarter of the load
 }
 
 func (o *observer) Write(p []byte) (int, error) {
@@ -48,7 +49,7 @@ func (o *observer) read(line []byte) {
 		for _, t := range times {
 			total += t.To - t.From
 		}
-		o.overloaded = total > op.Time/4
+		o.overloaded.Store(total > op.Time/4)
 	case op.Process < 0 && op.F != harness.ReplicaRead:
 	case op.Error == "":
 		delete(o.failing, op.Node)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -19,6 +18,7 @@ import (
 	"cartwheel/internal/search/repro"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
+	"cartwheel/workloads/together"
 )
 
 // oldRounds returns rounds that repeat the failures of earlier hunts: unlisted ones first, and then
@@ -54,8 +54,10 @@ func (h *Hunt) oldRounds(s state) (rounds []round) {
 // oldRound returns a round with the load and the faults of an old run, which it writes to a file.
 // The state may come from a shared cache, so it only chooses among what this hunt could draw.
 func (h *Hunt) oldRound(old repro.Run, file string) (round, error) {
-	r, t := round{Knobs: h.Knobs, offer: h.offer}, old.Test
-	if !slices.Contains(h.offer.Workloads, t.Workload) {
+	r, t := round{Knobs: h.Knobs}, old.Test
+	unmixable := func(name string) bool { return !h.offer.Traits[name].Mixable }
+	if !slices.Contains(h.offer.Workloads, t.Workload) &&
+		slices.ContainsFunc(strings.Split(t.Workload, together.Separator), unmixable) {
 		return r, fmt.Errorf("this hunt has no workload %s", t.Workload)
 	}
 	var kinds []string
@@ -64,7 +66,7 @@ func (h *Hunt) oldRound(old repro.Run, file string) (round, error) {
 			return f.Kind == nemesis.ScriptKind && f.Name == c.Kind ||
 				f.Kind == c.Kind && (h.offer.Own && !c.Only || slices.Contains(c.Names, f.Name))
 		})
-		if i < 0 {
+		if i < 0 || f.Upgrade && r.UpgradeFrom == "" {
 			return r, fmt.Errorf("this hunt has no fault %s=%s", f.Kind, f.Name)
 		}
 		kinds = append(kinds, h.offer.Faults[i].Kind)
@@ -73,7 +75,7 @@ func (h *Hunt) oldRound(old repro.Run, file string) (round, error) {
 	r.Nemesis = cmp.Or(strings.Join(slices.Compact(kinds), ","), engine.NoNemesis)
 	r.Workload, r.Time, r.Schedule = t.Workload, cmp.Or(r.Time, t.Time), file
 	if h.offer.Own {
-		r.adopt(t)
+		r.adopt(t, h.offer)
 	}
 	data, err := schedule.Encode(old.Faults)
 	if err == nil {
@@ -85,31 +87,27 @@ func (h *Hunt) oldRound(old repro.Run, file string) (round, error) {
 	return r, suite.Check(r.Knobs)
 }
 
-// adopt takes from a test what [draw] would choose.
-func (r *round) adopt(t engine.Test) {
+// adopt takes from a test what [planner.draw] would choose.
+func (r *round) adopt(t engine.Test, offer suite.Offer) {
 	r.Rate, r.Concurrency = cmp.Or(r.Rate, t.Rate), cmp.Or(r.Concurrency, t.Concurrency)
 	r.Round = suite.Round{FaultsUntil: t.FaultsUntil, OpsUntil: t.OpsUntil}
-	if slices.Contains(r.offer.Sizes, t.Nodes) {
+	if slices.Contains(offer.Sizes, t.Nodes) {
 		r.Nodes = cmp.Or(r.Nodes, t.Nodes)
 	}
 	for _, setting := range t.Settings {
 		name, value, _ := strings.Cut(setting, "=")
-		if slices.Contains(r.offer.Values[name], value) &&
-			!strings.Contains(","+r.Settings, ","+name+"=") {
-			r.Settings = strings.TrimSuffix(setting+","+r.Settings, ",")
+		if slices.Contains(offer.Values[name], value) {
+			r.Settings = withSetting(r.Settings, name, value)
 		}
 	}
-	r.flags, _ = url.ParseQuery(r.Flags) // the survey has checked them
 	for _, flag := range []string{
 		"fault-time", "gap-time", harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize,
+		"unusual-keys", "overlap",
 	} {
 		o, _ := option.Named(flag)
 		for _, value := range o.Values(&t) {
 			r.set(flag, value)
 		}
 	}
-	size, _ := engine.ParseSize(r.flags.Get(harness.AdjustValueSize))
-	r.valueBytes = int(size)
 	r.allowShedding()
-	r.Flags = r.flags.Encode()
 }

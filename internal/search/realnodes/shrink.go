@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
@@ -48,7 +49,8 @@ func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 
 func (h *Hunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
 	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
-	if stored, err := runner.Stored(s.Path); err == nil && len(stored.Plan.Schedule) == 0 {
+	if stored, err := runner.Stored(s.Path); err == nil && len(stored.Plan.Schedule) == 0 &&
+		len(hunt.WorkloadRows(stored.Plan.Workload)) == 1 {
 		small.Size = "it had no fault to remove"
 		return small
 	}
@@ -59,9 +61,10 @@ func (h *Hunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
 	defer cancel()
 	out, err := suite.Shrink(ctx, s)
 	switch {
-	case err == nil && (out.Outcome.Minimal || out.Outcome.Case.Size() != out.From):
+	case err == nil && (out.Outcome.Minimal || out.Outcome.Case.Size() != out.From || out.Workload != ""):
 		small = hunt.SmallestOf(out.Outcome)
-		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1)
+		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1) +
+			story.With(", with only ", out.Workload)
 		small.Shrunk = h.relative(out.Result.Dir)
 	case errors.Is(err, shrink.ErrNotShown):
 		small.Size = "no replay failed"

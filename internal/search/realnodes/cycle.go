@@ -1,0 +1,208 @@
+package realnodes
+
+import (
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/nemesis"
+)
+
+// lasting are the effects after which a later round on the same nodes could be blamed for what an
+// earlier fault did.
+const lasting = harness.DisturbsDisk | harness.SkewsClocks | harness.RunsUserCode
+
+// An outline says which faults a round has, and how they are arranged.
+type outline struct {
+	faults  []suite.FaultChoice // one that is not Only stands for the default faults of its kind
+	overlap string              // see [engine.OverlapRandom]
+	rapid   bool                // nodes restart at once, and writes are in flight
+	opening bool                // it has all workloads, at their default load
+	single  bool                // it has one workload
+}
+
+// opening returns the first rounds of a hunt, in which every kind of fault meets every workload
+// that can be mixed. What earlier hunts have tried least comes first.
+func (p *planner) opening() (all []outline) {
+	moving := p.windows()
+	rest := outline{overlap: engine.OverlapNone}
+	for _, c := range shuffled(p.rand, p.offer.Faults) {
+		if len(ofKinds(moving.faults, c.Kind)) == 0 {
+			rest.faults = append(rest.faults, c)
+		}
+	}
+	rest.faults = append(rest.faults, p.only(nemesis.PartitionKind, nemesis.Rotating)...)
+	for _, o := range shuffled(p.rand, []outline{moving, rest}) {
+		o.opening = true
+		all = append(all, p.divide(o)...)
+	}
+	least := func(o outline) int {
+		var runs []int
+		for _, c := range o.faults {
+			runs = append(runs, p.tried[hunt.FaultRow(c.Kind)])
+		}
+		return slices.Min(runs)
+	}
+	slices.SortStableFunc(all, func(a, b outline) int { return least(a) - least(b) })
+	return all
+}
+
+// cycle returns further rounds. Moving data, replicas that are behind, and crashes are what most
+// published bugs need, so each has about a quarter of the time.
+func (p *planner) cycle() (all []outline) {
+	brief := slices.DeleteFunc(slices.Clone(p.offer.Faults), func(c suite.FaultChoice) bool {
+		return does(c, lasting)
+	})
+	outlines := []outline{
+		p.windows(), p.windows(), p.sequences(), p.sequences(),
+		{faults: p.some(brief, 2+p.rand.IntN(2))},
+		{faults: p.some(brief, 1), single: true},
+	}
+	for _, c := range p.offer.Faults {
+		own := []suite.FaultChoice{p.narrow(c)}
+		switch {
+		case does(c, harness.KillsNodes):
+			outlines = append(outlines, outline{faults: own, rapid: true})
+		case c.Kind == nemesis.DiskKind && p.rand.IntN(3) == 0:
+			outlines = append(outlines, p.damagedLeader(c))
+		case does(c, lasting):
+			outlines = append(outlines, outline{faults: append(own, p.some(brief, p.rand.IntN(2))...)})
+		}
+	}
+	// A store has thousands of functions and few calls, so functions get rounds of their own.
+	functions := outline{faults: p.only(nemesis.CrashKind, nemesis.AtFunction), rapid: true}
+	for _, o := range shuffled(p.rand, append(outlines, functions, functions)) {
+		all = append(all, p.divide(o)...)
+	}
+	return all
+}
+
+// windows returns a round that moves data, with the faults that can be aimed at that.
+func (p *planner) windows() outline {
+	o := outline{
+		faults:  ofKinds(p.offer.Faults, nemesis.MembershipKind, nemesis.OperatorKind),
+		overlap: engine.OverlapNone,
+	}
+	if p.offer.Own && len(o.faults)+len(p.offer.Events) > 0 {
+		o.overlap = engine.OverlapWindows
+	}
+	aimable := map[string]string{
+		nemesis.KillKind: "one", nemesis.PartitionKind: "isolate", nemesis.PacketKind: "slow",
+	}
+	for _, c := range p.offer.Faults {
+		name, ok := aimable[c.Kind]
+		if !ok {
+			continue
+		}
+		own := p.narrow(c)
+		if slices.Contains(c.Names, name) && !slices.Contains(own.Names, name) {
+			own.Names = append(own.Names, name)
+		}
+		o.faults = append(o.faults, own)
+	}
+	o.faults = shuffled(p.rand, o.faults)
+	return o
+}
+
+// sequences returns a round in which replicas fall behind, and are then needed.
+func (p *planner) sequences() outline {
+	o := outline{overlap: engine.OverlapNone}
+	for _, c := range shuffled(p.rand, p.offer.Faults) {
+		names := shuffled(p.rand, c.Names)
+		i := slices.IndexFunc(names, func(name string) bool { return nemesis.IsSequence(c.Kind, name) })
+		if i >= 0 {
+			o.faults = append(o.faults, p.only(c.Kind, names[i])...)
+		} else if c.Kind == nemesis.PauseKind || c.Kind == nemesis.StallKind {
+			o.faults = append(o.faults, p.narrow(c))
+		}
+	}
+	return o
+}
+
+// damagedLeader returns a round in which a node with damaged files must lead. A follower would be
+// repaired.
+func (p *planner) damagedLeader(disk suite.FaultChoice) outline {
+	for _, name := range shuffled(p.rand, disk.Names) {
+		if nemesis.DamagesFiles(disk.Kind, name) {
+			promote := p.only(nemesis.KillKind, nemesis.Promote)
+			return outline{faults: append(p.only(disk.Kind, name), promote...)}
+		}
+	}
+	return outline{faults: []suite.FaultChoice{p.narrow(disk)}}
+}
+
+// divide spreads the kinds of an outline over several rounds, if their turns do not fit into one.
+func (p *planner) divide(o outline) (parts []outline) {
+	for rest := o.faults; len(rest) > 0; rest = rest[len(o.faults):] {
+		o.faults = rest
+		for len(o.faults) > 1 && o.overlap != "" &&
+			(!p.offer.Turns || p.longest > 0 && p.timeForTurns(o) > p.longest) {
+			o.faults = o.faults[:len(o.faults)-1]
+		}
+		parts = append(parts, o)
+	}
+	return parts
+}
+
+// some returns a few faults of up to n random kinds.
+func (p *planner) some(from []suite.FaultChoice, n int) (chosen []suite.FaultChoice) {
+	for _, c := range shuffled(p.rand, from)[:min(n, len(from))] {
+		chosen = append(chosen, p.narrow(c))
+	}
+	return chosen
+}
+
+// narrow returns a kind with its default faults, or with up to three of the least tried ones.
+// Sequences are left to their own rounds, unless the user has named nothing else.
+func (p *planner) narrow(c suite.FaultChoice) suite.FaultChoice {
+	names := slices.DeleteFunc(shuffled(p.rand, c.Names), func(name string) bool {
+		return nemesis.IsSequence(c.Kind, name)
+	})
+	// The offer does not list the hooks of a target file.
+	if len(names) == 0 || !c.Only && (does(c, harness.RunsTask) || p.rand.IntN(4) == 0) {
+		return c
+	}
+	row := func(name string) string { return hunt.FaultRow(c.Kind + "=" + name) }
+	names = names[:min(len(names), 6)] // or one that never takes effect would always be chosen
+	slices.SortStableFunc(names, func(a, b string) int { return p.tried[row(a)] - p.tried[row(b)] })
+	names = names[:1+p.rand.IntN(min(3, len(names)))]
+	for _, name := range names {
+		p.tried[row(name)]++
+	}
+	return suite.FaultChoice{Kind: c.Kind, Names: names, Only: true}
+}
+
+// only returns one named fault, or none if it is not offered.
+func (p *planner) only(kind, name string) []suite.FaultChoice {
+	for _, c := range ofKinds(p.offer.Faults, kind) {
+		if slices.Contains(c.Names, name) {
+			return []suite.FaultChoice{{Kind: kind, Names: []string{name}, Only: true}}
+		}
+	}
+	return nil
+}
+
+func ofKinds(choices []suite.FaultChoice, kinds ...string) []suite.FaultChoice {
+	return slices.DeleteFunc(slices.Clone(choices), func(c suite.FaultChoice) bool {
+		return !slices.Contains(kinds, c.Kind)
+	})
+}
+
+func does(c suite.FaultChoice, effects harness.Effect) bool {
+	return engine.Test{Nemesis: c.Kind}.Does(effects)
+}
+
+// nemesis returns the faults as --nemesis takes them.
+func (o outline) nemesis() string {
+	var list []string
+	for _, c := range o.faults {
+		if c.Only {
+			c.Kind += "=" + strings.Join(c.Names, "+")
+		}
+		list = append(list, c.Kind)
+	}
+	return strings.Join(list, ",")
+}

@@ -1,0 +1,175 @@
+package realnodes
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
+	"cartwheel/workloads/kv"
+)
+
+// Faults with a known failure have the third round, and then every tenth.
+const knownFirst, knownEvery = 3, 10
+
+// A planner chooses the rounds of a hunt: old failures, an opening with every kind of fault, and
+// then cycles. It varies only what the user's knobs leave open. It is not safe for concurrent use.
+type planner struct {
+	offer   suite.Offer
+	knobs   suite.Knobs
+	rand    *rand.Rand
+	longest time.Duration  // of a load with several turns; 0: no limit
+	tried   map[string]int // see [state]; the planner adds its own choices
+	// The kinds of fault that known failures need. Each set is rare and stays alone: with other
+	// kinds, every failure would need experiments.
+	known [][]string
+
+	old     []round
+	queue   []outline
+	drawn   int         // rounds, without the old ones
+	varied  suite.Knobs // knobs, with the size and the settings of the present cluster
+	rateMax float64
+}
+
+func newPlanner(o suite.Offer, k suite.Knobs, budget time.Duration, first uint64, s state) *planner {
+	o.ValueLimit = cmp.Or(o.ValueLimit, valueLimit)
+	p := &planner{
+		offer: o, knobs: k, rand: rand.New(rand.NewPCG(first, s.Rounds)),
+		longest: cmp.Or(k.Time, budget/2), tried: map[string]int{}, rateMax: saturatingRate,
+	}
+	maps.Copy(p.tried, s.Tried)
+	p.queue = p.opening()
+	p.varyCluster()
+	return p
+}
+
+// noteFailure keeps the faults that a named failure needs from using up the budget.
+func (p *planner) noteFailure(name string) {
+	_, kinds := failure.Split(name)
+	if p.knobs.UpgradeFrom != "" { // every round has it
+		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return kind == "upgrade" })
+	}
+	same := func(other []string) bool { return slices.Equal(kinds, other) }
+	if len(kinds) > 0 && hasAll(p.offer.Faults, kinds) && !slices.ContainsFunc(p.known, same) {
+		p.known = append(p.known, kinds)
+	}
+}
+
+// next returns the next round.
+func (p *planner) next(seed uint64) (r round) {
+	if len(p.old) > 0 {
+		r, p.old = p.old[0], p.old[1:]
+		r.Seed = seed
+		return r
+	}
+	p.drawn++
+	r = p.draw(p.nextOutline(), seed)
+	if len(p.queue) == 0 || r.UpgradeFrom != "" || (engine.Test{Nemesis: r.Nemesis}).Does(lasting) {
+		p.varyCluster()
+	}
+	return r
+}
+
+func (p *planner) nextOutline() (o outline) {
+	due := p.drawn%knownEvery == knownFirst || len(p.withoutKnown(p.offer.Faults)) == 0
+	if len(p.known) > 0 && due {
+		kinds := p.known[0]
+		p.known = append(p.known[1:], kinds)
+		o.faults, _ = split(p.offer.Faults, kinds...)
+		if len(kinds) == 1 {
+			o.faults = p.some(o.faults, 1)
+			o.rapid = does(o.faults[0], harness.KillsNodes)
+		} else if p.offer.Own {
+			o.overlap = engine.OverlapWindows
+		}
+		return o
+	}
+	for len(o.faults) == 0 {
+		if len(p.queue) == 0 {
+			p.queue = p.cycle()
+		}
+		o, p.queue = p.queue[0], p.queue[1:]
+		o.faults = p.withoutKnown(o.faults)
+	}
+	return o
+}
+
+// withoutKnown removes one of the kinds that each known failure needs.
+func (p *planner) withoutKnown(faults []suite.FaultChoice) []suite.FaultChoice {
+	for _, kinds := range p.known {
+		if hasAll(faults, kinds) {
+			_, faults = split(faults, kinds[p.rand.IntN(len(kinds))])
+		}
+	}
+	return faults
+}
+
+func hasAll(faults []suite.FaultChoice, kinds []string) bool {
+	return !slices.ContainsFunc(kinds, func(kind string) bool {
+		given, _ := split(faults, kind)
+		return len(given) == 0
+	})
+}
+
+// workloads returns those of a round: mostly all that can be mixed.
+func (p *planner) workloads(o outline) []string {
+	var mixed, apart []string
+	for _, name := range p.offer.Workloads {
+		if p.offer.Traits[name].Mixable {
+			mixed = append(mixed, name)
+		} else {
+			apart = append(apart, name)
+		}
+	}
+	row := hunt.WorkloadRow
+	leastTried := func(names []string) []string {
+		name := slices.MinFunc(shuffled(p.rand, names), func(a, b string) int {
+			return p.tried[row(a)] - p.tried[row(b)]
+		})
+		p.tried[row(name)]++
+		return []string{name}
+	}
+	switch {
+	case o.rapid && slices.Contains(p.offer.Workloads, kv.Unique) && p.rand.IntN(6) > 0:
+		return []string{kv.Unique} // it shows every write that a crash loses
+	case o.single, o.rapid, len(mixed) == 0:
+		return leastTried(p.offer.Workloads)
+	case len(apart) > 0 && !o.opening && p.drawn%2 == 1:
+		return leastTried(apart)
+	}
+	return mixed
+}
+
+// varyCluster chooses the size of the next cluster, and the store's settings.
+func (p *planner) varyCluster() {
+	k := p.knobs
+	if sizes := p.offer.Sizes; len(sizes) > 0 && k.Nodes == 0 {
+		k.Nodes = sizes[p.rand.IntN(len(sizes))]
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.offer.Values)) {
+		values := p.offer.Values[name]
+		k.Settings = withSetting(k.Settings, name, values[p.rand.IntN(len(values))])
+	}
+	p.varied = k
+}
+
+// withSetting adds a setting to a list, unless the list has it.
+func withSetting(list, name, value string) string {
+	if strings.Contains(","+list, ","+name+"=") {
+		return list
+	}
+	return strings.TrimSuffix(name+"="+value+","+list, ",")
+}
+
+func shuffled[T any](r *rand.Rand, list []T) []T {
+	list = slices.Clone(list)
+	r.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}

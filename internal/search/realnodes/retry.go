@@ -1,0 +1,89 @@
+package realnodes
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+)
+
+// gentleRate is the most operations a second in the repeat of a spoiled round.
+const gentleRate = 100
+
+func refused(err error) bool {
+	return errors.Is(err, suite.ErrKnobs) || errors.Is(err, runner.ErrRefused)
+}
+
+// acceptable returns a round without what the hunt has drawn and an error refuses. It is the same
+// round if there is nothing to take back.
+func (p *planner) acceptable(r round, err error) round {
+	switch {
+	case errors.Is(err, harness.ErrValueSize):
+		p.offer.ValueLimit = max(1, min(p.offer.ValueLimit, r.valueBytes()/2))
+		r.reset(harness.AdjustValueSize, p.knobs)
+		r.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
+	case !refused(err):
+	case r.Nodes != p.knobs.Nodes || r.Settings != p.knobs.Settings: // the survey had these
+		r.Nodes, r.Settings = p.knobs.Nodes, p.knobs.Settings
+	default: // some faults cannot be combined
+		r.Nemesis, _, _ = strings.Cut(r.Nemesis, ",")
+		r.Nemesis, _, _ = strings.Cut(r.Nemesis, "+")
+	}
+	return r
+}
+
+// gentler returns a round to repeat, if a run has no verdict and the hunt or the machine may be the
+// cause. Otherwise the cause is empty. Later rounds stay below a load that has spoiled one.
+func (p *planner) gentler(r round, a attempt) (again round, cause string) {
+	if a.Verdict != harness.Unknown || a.Thin || a.cut || a.err != nil {
+		return r, ""
+	}
+	failed := func(f harness.FaultRecord) bool { return !f.Evidence.Proven() && !f.Evidence.Missed }
+	aborted := func(f harness.FaultRecord) bool {
+		return failed(f) && f.Fault.Does(harness.ChangesMembers|harness.RunsTask)
+	}
+	several := strings.Contains(r.Nemesis, ",") && r.Schedule == ""
+	large := r.valueBytes() > max(smallValues, round{Knobs: p.knobs}.valueBytes())
+	switch {
+	case several && slices.ContainsFunc(a.Faults, aborted):
+		cause = "a membership change or hook that the store did not finish among other faults"
+	case large:
+		cause = "its load (" + r.load() + ")"
+		p.offer.ValueLimit = min(p.offer.ValueLimit, r.valueBytes()/4)
+	case r.Rate > max(usualRate, p.knobs.Rate):
+		cause = "its load (" + r.load() + ")"
+		p.rateMax = min(p.rateMax, max(usualRate, r.Rate/4))
+	case !a.serving: // the store may hang
+		return r, ""
+	case a.overloaded:
+		cause = "an overloaded machine"
+	case several && (slices.ContainsFunc(a.Faults, failed) || droppedNothing(a.Faults)):
+		cause = "a fault that could not be verified among the others"
+		r.Seed += 1 << 32
+	default:
+		return r, ""
+	}
+	r.Rate = cmp.Or(p.knobs.Rate, min(gentleRate, cmp.Or(r.Rate, gentleRate)))
+	r.Concurrency = p.knobs.Concurrency
+	r.reset(harness.AdjustValueSize, p.knobs)
+	if several && p.offer.Turns {
+		r.reset("overlap", p.knobs)
+		r.set("overlap", engine.OverlapNone)
+	}
+	return r, cause
+}
+
+// droppedNothing reports whether there were partitions, and all were between idle nodes.
+func droppedNothing(faults []harness.FaultRecord) bool {
+	return slices.ContainsFunc(faults, func(f harness.FaultRecord) bool {
+		return f.Fault.Does(harness.BlocksLinks)
+	}) && !slices.ContainsFunc(faults, func(f harness.FaultRecord) bool {
+		return f.Evidence.Dropped > 0
+	})
+}
