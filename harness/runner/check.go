@@ -43,8 +43,8 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Trouble != nil {
 		res = troubled(res, rec.Trouble.Error())
 	}
-	if o.Series != nil && o.Workload.WriteOnce && (res.Verdict == harness.Valid || res.Thin) {
-		o.Series.remember(rec)
+	if o.Series != nil && (res.Verdict == harness.Valid || res.Thin) {
+		o.Series.remember(rec, o.Workload)
 	}
 	var stopped error
 	if rec.release != nil {

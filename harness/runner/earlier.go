@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -18,24 +19,33 @@ const (
 
 // An earlierRun has keys that were written once, and that every node showed at its end.
 type earlierRun struct {
-	plan harness.Plan
-	puts []harness.Op
+	plan    harness.Plan
+	puts    []harness.Op
+	deleted []harness.Op // by later runs
 }
 
 // remember keeps a sample of a valid run's acknowledged writes.
-func (s *Series) remember(rec *Recording) {
+func (s *Series) remember(rec *Recording, w harness.Workload) {
 	var acked []int
 	for i, op := range rec.History {
-		if op.Process >= 0 && op.F == harness.Put && op.Kind == harness.OK {
+		once := w.WriteOnce || s.WriteOnce != "" && strings.HasPrefix(op.Key, s.WriteOnce)
+		if once && op.Process >= 0 && op.F == harness.Put && op.Kind == harness.OK {
 			acked = append(acked, i)
 		}
 	}
-	e, n := earlierRun{plan: rec.Plan}, min(len(acked), earlierKeys)
+	// Each run finds out anew how to spell unusual keys.
+	if len(acked) == 0 || w.Terms.Traffic.UnusualKeys {
+		return
+	}
+	e, n := &earlierRun{plan: rec.Plan}, min(len(acked), earlierKeys)
 	for i := range n {
 		op := rec.History[acked[i*len(acked)/n]]
-		e.puts = append(e.puts, harness.Op{Key: op.Key, Value: op.Value})
+		e.puts = append(e.puts, harness.Op{
+			Key: op.Key, Value: op.Value, Element: fmt.Sprint(rec.Plan.Seed),
+		})
 	}
-	if s.earlier = append(s.earlier, e); len(s.earlier) > earlierRuns {
+	s.earlier = append(s.earlier, e)
+	if len(s.earlier) > earlierRuns {
 		s.earlier = slices.Delete(s.earlier, 1, 2)
 	}
 }
@@ -71,15 +81,19 @@ func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) er
 }
 
 // readRun reads the keys of an earlier run, and again those that no node shows, until a deadline.
-func (r *run) readRun(ctx context.Context, e earlierRun, nodes []harness.NodeID,
+func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID,
 	deadline time.Duration,
 ) error {
 	target := r.o.Connect(e.plan)
 	if c, ok := target.(io.Closer); ok {
-		defer func() { _ = guarded(c.Close) }() // it has only read
+		defer func() { _ = guarded(c.Close) }() // nothing depends on it
 	}
 	reader, ok := target.(harness.ReplicaReader)
-	for left := e.puts; ok; {
+	left := e.puts
+	if !slices.ContainsFunc(r.rec.Plan.Schedule, harness.Fault.LeavesDamage) {
+		left = slices.Concat(left, e.deleted) // a damaged or old disk may lack a tombstone
+	}
+	for ok {
 		failures, missing := map[harness.NodeID]int{}, []harness.Op(nil)
 		for _, put := range left {
 			shown := false
@@ -90,7 +104,7 @@ func (r *run) readRun(ctx context.Context, e earlierRun, nodes []harness.NodeID,
 				op := harness.Op{
 					Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.EarlierRead,
 					Phase: harness.Final, Node: n, Key: e.plan.Terms.Prefix + put.Key,
-					Value: put.Value, Element: fmt.Sprint(e.plan.Seed),
+					Value: put.Value, Action: put.Action, Element: put.Element,
 				}
 				if _, err := r.journal.Append(op); err != nil {
 					return err
@@ -111,6 +125,9 @@ func (r *run) readRun(ctx context.Context, e earlierRun, nodes []harness.NodeID,
 		}
 		left = missing
 		ok = len(left) > 0 && r.now() < deadline && sleep(ctx, r.o.ConvergeLimit/6)
+	}
+	if reader != nil && len(left) == 0 {
+		r.deleteEarlier(ctx, e, target, reader, nodes)
 	}
 	return nil
 }

@@ -15,10 +15,12 @@ type Series struct {
 	// Keep leaves the cluster running from one run to the next, until Stop. Otherwise each run
 	// starts and stops its cluster, as for nodes that somebody else runs.
 	Keep bool
+	// WriteOnce is a prefix of keys that are written at most once in any workload; optional.
+	WriteOnce string
 
 	cluster  harness.Cluster
 	observed time.Time // up to when the nodes' logs and processes have been checked
-	earlier  []earlierRun
+	earlier  []*earlierRun
 	impaired bool
 }
 
@@ -48,7 +50,8 @@ func (r *run) noteImpaired() {
 // [ErrNotCleanedUp].
 func (s *Series) Stop(ctx context.Context) error {
 	c := s.cluster
-	if *s = (Series{Keep: s.Keep}); c == nil {
+	*s = Series{Keep: s.Keep, WriteOnce: s.WriteOnce}
+	if c == nil {
 		return nil
 	}
 	if err := c.Stop(context.WithoutCancel(ctx)); err != nil {

@@ -8,6 +8,8 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
 	"cartwheel/nemesis/schedule"
+	"cartwheel/workloads/kv"
+	"cartwheel/workloads/together"
 )
 
 // Rounds runs tests of one store one after another, as a [runner.Series]. Containers that it starts
@@ -46,6 +48,7 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
 	o, report := &p.Options, p.Options.Report
 	r.series.Keep, p.rounds, o.Series = !p.job.external(), r, &r.series
+	r.series.WriteOnce = together.Prefix(kv.Unique)
 	o.Report = func(dir string, res harness.Result, h []harness.Op) error {
 		if res.Verdict == harness.Valid {
 			return nil

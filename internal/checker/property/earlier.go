@@ -16,7 +16,8 @@ import (
 
 // Earlier checks the lines of [harness.EarlierRead]. Each key was written once, and every node has
 // shown it. So a key is lost if no node shows it any more, and no node may show another value. In
-// a linearizable store every node that answers must show it.
+// a linearizable store every node that answers must show it. With the Action [harness.Delete], a
+// later run has deleted the key, and the same holds for its absence.
 func Earlier() harness.Checker { return earlier{} }
 
 type earlier struct{ everyRead bool }
@@ -29,8 +30,12 @@ func (earlier) Brief(p harness.Plan) harness.Checker {
 	return earlier{model == harness.Linearizable || model == harness.StrictSerializable}
 }
 
-// ShowsEarlier reports whether a completed [harness.EarlierRead] has found the key's value.
+// ShowsEarlier reports whether a completed [harness.EarlierRead] has found the key's value, or
+// nothing if the key was deleted.
 func ShowsEarlier(read harness.Op) bool {
+	if read.Action == harness.Delete {
+		return read.Kind == harness.OK && len(index.Live(read.Siblings)) == 0
+	}
 	return read.Kind == harness.OK && slices.ContainsFunc(index.Live(read.Siblings),
 		func(s harness.Sibling) bool { return s.Value == read.Value })
 }
@@ -43,7 +48,7 @@ func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
 		}
 	}
 	found := finding.Collect(finding.Terms{}, replica.LostWrite, causality.Phantom,
-		replica.StaleReplica)
+		replica.Resurrected, replica.StaleReplica)
 	var unread []harness.Op
 	for _, key := range slices.Sorted(maps.Keys(reads)) {
 		answers := slices.DeleteFunc(slices.Clone(reads[key]), func(op harness.Op) bool {
@@ -64,6 +69,7 @@ func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return conclude(found, all, doubts, map[string]float64{"keys": float64(len(reads))},
 		clause{replica.LostWrite, "of " + all + " were lost on all nodes"},
 		clause{causality.Phantom, "of " + all + " showed something that was never written"},
+		clause{replica.Resurrected, "of " + all + " were back after their deletion"},
 		clause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
 }
 
@@ -79,8 +85,10 @@ func (e earlier) classify(answers []harness.Op) (kind string, wrong []harness.Op
 			wrong = append(wrong, op)
 		}
 	}
-	switch {
-	case !slices.ContainsFunc(answers, ShowsEarlier):
+	switch everywhere := !slices.ContainsFunc(answers, ShowsEarlier); {
+	case answers[0].Action == harness.Delete && (everywhere || e.everyRead && len(wrong) > 0):
+		return replica.Resurrected, wrong
+	case everywhere:
 		return replica.LostWrite, wrong
 	case e.everyRead && len(wrong) > 0:
 		return replica.StaleReplica, wrong
@@ -93,6 +101,10 @@ func explainEarlier(wrong []harness.Op) harness.Anomaly {
 	a := harness.Anomaly{Key: first.Key, Element: first.Value, Story: []string{fmt.Sprintf(
 		"The earlier run with seed %s wrote %s to key %s, and every node showed it at its end.",
 		first.Element, story.Value(first.Value), first.Key)}}
+	if first.Action == harness.Delete {
+		a.Story[0] = fmt.Sprintf("The earlier run with seed %s deleted key %s at its end, and no "+
+			"node showed it afterwards.", first.Element, first.Key)
+	}
 	for _, op := range wrong {
 		shown := "nothing"
 		if live := index.Live(op.Siblings); len(live) > 0 {

@@ -42,7 +42,10 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(budget, func() {
 		for !seen.serving() && ctx.Err() == nil {
-			time.Sleep(servingEvery)
+			select {
+			case <-time.After(servingEvery):
+			case <-ctx.Done():
+			}
 		}
 		cancel(context.Cause(budget))
 	})

@@ -51,7 +51,7 @@ func (p *planner) opening() (all []outline) {
 }
 
 // cycle returns further rounds. Moving data, replicas that are behind, and crashes are what most
-// published bugs need, so each has about a quarter of the time.
+// published bugs need, so they have most of the time.
 func (p *planner) cycle() (all []outline) {
 	brief := slices.DeleteFunc(slices.Clone(p.offer.Faults), func(c suite.FaultChoice) bool {
 		return does(c, lasting)
@@ -74,7 +74,9 @@ func (p *planner) cycle() (all []outline) {
 	}
 	// A store has thousands of functions and few calls, so functions get rounds of their own.
 	functions := outline{faults: p.only(nemesis.CrashKind, nemesis.AtFunction), rapid: true}
-	for _, o := range shuffled(p.rand, append(outlines, functions, functions)) {
+	// So do the calls that come only every few seconds.
+	cleanup := outline{faults: p.only(nemesis.CrashKind, "cleanup"), rapid: true}
+	for _, o := range shuffled(p.rand, append(outlines, functions, functions, cleanup)) {
 		all = append(all, p.divide(o)...)
 	}
 	return all

@@ -15,32 +15,36 @@ import (
 )
 
 func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
-	o := offer(true)
-	or := newOrder(o, failure.Known{}, state{Rounds: 9, Tried: map[string]int{
-		"fault partition": 5, "fault kill": 4, "fault clock": 2, "fault disk": 1,
-		"workload register": 3, "workload unique": 3, "workload delete": 3,
-	}})
-	or.old = []round{{Knobs: suite.Knobs{Workload: "set", Nemesis: "kill"}}}
-	for n, want := range []string{"set kill", "bank pause", "unique disk"} {
-		if r := or.round(o, suite.Knobs{}, uint64(n), 7); r.Workload+" "+r.Nemesis != want {
-			t.Errorf("round %d is %s, want %s", n, r.describe(r.Workload), want)
+	for _, least := range offer(true).Faults {
+		s := state{Rounds: 9, Tried: map[string]int{}}
+		for _, c := range offer(true).Faults {
+			s.Tried["fault "+c.Kind] = 5
+		}
+		s.Tried["fault "+least.Kind] = 1
+		p := newPlanner(offer(true), suite.Knobs{}, time.Minute, 0, s)
+		p.old = []round{{Knobs: suite.Knobs{Workload: "set"}}}
+		if old, r := p.next(0), p.next(1); old.Workload != "set" || !engine.Includes(r.Nemesis, least.Kind) {
+			t.Errorf("%s, and then %s in place of %s", old.Workload, r.Nemesis, least.Kind)
 		}
 	}
 }
 
-func TestAFaultWithAKnownFailureIsRareAndAlone(t *testing.T) {
-	o, kills := offer(true), 0
-	or := newOrder(o, failure.Known{Failures: map[string]string{"a under kill": "r"}}, state{})
-	for n := range uint64(200) {
-		if r := or.round(o, suite.Knobs{}, n, n); strings.Contains(r.Nemesis, "kill") {
-			kills++
-			if strings.Contains(r.Nemesis, ",") {
-				t.Errorf("round %d has %s", n, r.Nemesis)
+func TestTheFaultsOfAKnownFailureAreRareAndAlone(t *testing.T) {
+	for _, kinds := range [][]string{{"kill"}, {"kill", "membership"}} {
+		p, count := newPlanner(offer(true), suite.Knobs{}, 0, 0, state{}), 0
+		p.noteFailure(failure.Name("a", kinds))
+		for seed := range uint64(200) {
+			list := p.next(seed).Nemesis
+			if engine.Includes(list, kinds[0]) && engine.Includes(list, kinds[len(kinds)-1]) {
+				count++
+				if strings.Count(list, ",") >= len(kinds) {
+					t.Errorf("seed %d has %s", seed, list)
+				}
 			}
 		}
-	}
-	if kills != 200/knownEvery {
-		t.Errorf("%d rounds have kills", kills)
+		if count != 200/knownEvery {
+			t.Errorf("%d rounds have %s", count, kinds)
+		}
 	}
 }
 
@@ -66,8 +70,8 @@ func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
 	h, file := Hunt{offer: offer(true)}, filepath.Join(t.TempDir(), "faults.json")
 	h.Knobs.Target = "etcd"
 	old := repro.Run{Test: engine.Test{
-		Where: harness.Where{Client: "./other"}, Workload: "unique", Time: time.Minute, Rate: 900,
-		Writes: 90, OpsUntil: 7,
+		Where: harness.Where{Client: "./other"}, Workload: "register+unique", Time: time.Minute,
+		Rate: 900, Writes: 90, OpsUntil: 7,
 	}}
 	r, err := h.oldRound(old, file)
 	if err != nil || r.Client != "" || r.Rate != 900 || r.OpsUntil != 7 ||
@@ -75,7 +79,7 @@ func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
 		t.Errorf("got %+v, %v", r, err)
 	}
 	for _, bad := range []repro.Run{
-		{Test: engine.Test{Workload: "./other"}},
+		{Test: engine.Test{Workload: "unique+./other"}},
 		{Test: old.Test, Faults: []harness.Fault{{Kind: "script", Name: "./other"}}},
 		{Test: old.Test, Faults: []harness.Fault{{Kind: "clock", Name: "strobe"}}},
 	} {

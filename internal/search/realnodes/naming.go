@@ -39,6 +39,7 @@ func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f 
 		}
 		return suite.ReplayCase(ctx, c.Encode(), suite.Replaying{
 			Results: filepath.Dir(res.Dir), Program: r.Program,
+			Made: suite.Made{Store: r.Store, There: r.There},
 		})
 	}
 	names, err := h.names(ctx, replay, res)

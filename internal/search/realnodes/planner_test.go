@@ -10,22 +10,27 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 )
 
 func offer(own bool) suite.Offer {
 	all := []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
 	return suite.Offer{
-		Own: own, Nodes: 3, Workloads: []string{"register", "unique", "delete", "bank"},
+		Own: own, Turns: true, Nodes: 3,
+		Workloads: []string{"register", "unique", "delete", "bank"},
 		Traits: map[string]suite.Traits{
-			"register": {Adjustable: all}, "unique": {Adjustable: []string{all[0], all[2]}},
-			"delete": {Adjustable: all[2:], Rest: time.Minute},
+			"register": {Adjustable: all, Mixable: true},
+			"unique":   {Adjustable: []string{all[0], all[2]}, Mixable: true},
+			"delete":   {Adjustable: all[2:], Rest: time.Minute, Mixable: true},
 		},
 		Faults: []suite.FaultChoice{
 			{Kind: "clock", Names: []string{"bump"}, Only: true},
 			{Kind: "pause", Names: []string{"one", "all"}},
 			{Kind: "kill", Names: []string{"one", "all", "behind", "promote"}},
 			{Kind: "disk", Names: []string{"rotten", "slow"}},
-			{Kind: "partition", Names: []string{"halves"}},
+			{Kind: "partition", Names: []string{"halves", "rotating"}},
+			{Kind: "membership", Names: []string{"join", "leave"}},
+			{Kind: "crash", Names: []string{"call", "function", "cleanup"}},
 		},
 		Variation: target.Variation{
 			ValueLimit: 1 << 20, Sizes: []int{3, 5}, Values: map[string][]string{"log": {"a", "b"}},
@@ -34,22 +39,32 @@ func offer(own bool) suite.Offer {
 }
 
 func rounds(o suite.Offer, k suite.Knobs) (all []round) {
-	for n := range uint64(600) {
-		all = append(all, draw(o, k, n, 1000+n))
+	p := newPlanner(o, k, 0, 1000, state{})
+	for n := range uint64(1000) {
+		all = append(all, p.next(1000+n))
 	}
 	return all
 }
 
-func TestTheFirstRoundsTryEveryKindAndTheLikelyOnesFirst(t *testing.T) {
-	var got []string
-	for _, r := range rounds(offer(true), suite.Knobs{})[:5] {
-		got = append(got, r.Workload+" "+r.Nemesis)
+func TestTheOpeningHasEveryKindAndDependsOnTheSeed(t *testing.T) {
+	o, openings, shapes := offer(true), map[string]bool{}, map[string]bool{}
+	for first := range uint64(20) {
+		p := newPlanner(o, suite.Knobs{}, 10*time.Minute, first, state{})
+		a, b := p.next(first), p.next(first+1)
+		both := a.Nemesis + "," + b.Nemesis
+		openings[both], shapes[shapeOf(a)] = true, true
+		for _, c := range o.Faults {
+			if !engine.Includes(both, c.Kind) {
+				t.Errorf("%s lacks %s", both, c.Kind)
+			}
+		}
+		if a.Workload != "register+unique+delete" || b.Workload != a.Workload ||
+			a.Time+b.Time > 2*time.Minute || !strings.Contains(a.Flags+b.Flags, "windows") {
+			t.Errorf("%+v, then %+v", a, b)
+		}
 	}
-	want := []string{
-		"register partition", "unique kill", "delete pause", "bank clock=bump", "unique disk",
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	if len(openings) < 18 || len(shapes) != 4 {
+		t.Errorf("%d openings on the clusters %v", len(openings), shapes)
 	}
 }
 
@@ -59,30 +74,34 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 		flags, _ := url.ParseQuery(r.Flags)
 		for name := range flags {
 			seen[name] = true
-			if slices.Contains(o.Traits["register"].Adjustable, name) &&
-				!slices.Contains(o.Traits[r.Workload].Adjustable, name) {
-				t.Errorf("seed %d: %s does not take --%s", r.Seed, r.Workload, name)
+			for w := range strings.SplitSeq(r.Workload, "+") {
+				if slices.Contains(o.Traits["register"].Adjustable, name) &&
+					!slices.Contains(o.Traits[w].Adjustable, name) {
+					t.Errorf("seed %d: %s does not take --%s", r.Seed, w, name)
+				}
 			}
+		}
+		for part := range strings.SplitSeq(r.Nemesis, ",") {
+			seen[part] = true
 		}
 		seen[r.Nemesis], seen[r.Settings], seen[r.Workload] = true, true, true
 		seen["five"] = seen["five"] || r.Nodes == 5
 		seen["saturating"] = seen["saturating"] || r.Rate == saturatingRate
-		seen["largest"] = seen["largest"] || r.valueBytes == o.ValueLimit
+		seen["largest"] = seen["largest"] || r.valueBytes() == o.ValueLimit
 		switch {
-		case r.valueBytes > o.ValueLimit, r.OpsUntil*r.valueBytes > roundBytes,
-			r.Rate*float64(r.valueBytes) > byteRate:
+		case r.valueBytes() > o.ValueLimit, r.OpsUntil*r.valueBytes() > roundBytes,
+			r.Rate*float64(r.valueBytes()) > byteRate:
 			t.Errorf("seed %d writes too much: %+v", r.Seed, r)
-		case r.heavy && flags.Get("availability") != "none":
+		case r.heavy() && flags.Get("availability") != "none":
 			t.Errorf("seed %d may blame the store for shedding load", r.Seed)
 		case r.Workload == "delete" && r.Time != 0:
 			t.Errorf("seed %d is too short for tombstones to expire", r.Seed)
-		case strings.Contains(r.Nemesis, ",clock") && !strings.HasPrefix(r.Nemesis, "disk"):
-			t.Errorf("seed %d ends its cluster early: %s", r.Seed, r.Nemesis)
 		}
 	}
 	for _, want := range []string{
 		"writes", "keys", "value-size", "fault-time", "five", "saturating", "largest", "log=a", "log=b",
-		"kill=behind", "disk=rotten,kill=promote", "pause=all", "bank",
+		"kill=behind", "disk=rotten,kill=promote", "pause=all", "bank", "partition=rotating",
+		"crash=function", "crash=cleanup", "unusual-keys", "register",
 	} {
 		if !seen[want] {
 			t.Errorf("no round has %s", want)
@@ -98,6 +117,8 @@ func TestRoundsKeepWhatTheUserGave(t *testing.T) {
 	for _, r := range rounds(offer(true), k) {
 		flags, _ := url.ParseQuery(r.Flags)
 		flags.Del("keys")
+		flags.Del("overlap")
+		flags.Del("unusual-keys")
 		if r.Rate != k.Rate || r.Concurrency != 4 || r.Time != k.Time || r.Nodes != 4 ||
 			r.Settings != k.Settings || flags.Encode() != k.Flags || r.FaultsUntil < k.Time {
 			t.Fatalf("seed %d: %+v", r.Seed, r)
@@ -107,7 +128,7 @@ func TestRoundsKeepWhatTheUserGave(t *testing.T) {
 
 func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 	for _, r := range rounds(offer(false), suite.Knobs{}) {
-		if r.Knobs != (suite.Knobs{Seed: r.Seed, Workload: r.Workload, Nemesis: r.Nemesis}) {
+		if r.Rate != 0 || r.Concurrency != 0 || r.Flags != "" && r.Flags != "overlap=none" {
 			t.Fatalf("seed %d: %+v", r.Seed, r.Knobs)
 		}
 	}

@@ -15,11 +15,12 @@ func scheduled(t *testing.T, h *Hunt, fails bool) time.Duration {
 	t.Helper()
 	began := time.Now()
 	h.offer, h.part = offer(true), &hunt.Part{Plan: hunt.Plan{Seeds: 100, Parts: 1}}
+	h.plan(state{})
 	h.clusters.offer = h.offer
-	run := func(_ context.Context, seed uint64, done func(seeds.Outcome)) error {
+	run := func(_ context.Context, r round, done func(seeds.Outcome)) error {
 		time.Sleep(10 * time.Minute)
 		h.failed.Store(fails)
-		done(seeds.Outcome{Seed: seed, Took: h.count()})
+		done(seeds.Outcome{Seed: r.Seed, Took: h.count()})
 		return nil
 	}
 	more := func(seeds.Outcome) bool { return true }
@@ -33,8 +34,8 @@ func TestWaitingRoundDoesNotBeginAfterAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &Hunt{FailFast: true, clusters: clusters{workers: 6}}
 		h.Knobs.Rate = 1000 // heavy rounds wait for each other
-		if took := scheduled(t, h, true); took != 10*time.Minute || !h.draw(0).heavy {
-			t.Errorf("took %v; heavy: %t", took, h.draw(0).heavy)
+		if took := scheduled(t, h, true); took != 10*time.Minute {
+			t.Errorf("took %v", took)
 		}
 	})
 }

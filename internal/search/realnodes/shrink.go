@@ -31,6 +31,7 @@ func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 	dir := filepath.Join(h.Folder, filepath.FromSlash(open[seed].Run))
 	s := suite.Shrinking{
 		Path: dir, Budget: shrinkTime, Results: filepath.Dir(dir), Program: h.Knobs.Program,
+		Made: suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
 		Note: func(text string) { h.Say("    %s", text) },
 	}
 	if left := h.cutOff() - h.part.Took; h.Budget > 0 {

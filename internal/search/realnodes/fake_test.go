@@ -1,0 +1,116 @@
+package realnodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/target/thirdparty"
+)
+
+// A fakeStore is a linearizable store on a fake cluster. Its bugs are optional.
+type fakeStore struct {
+	*fake.Cluster
+	undeletes string    // a restart brings back the deleted keys that contain this
+	hangsAt   time.Time // from then on it serves nothing
+
+	mu              sync.Mutex
+	values, deleted map[string]string
+}
+
+func newFakeStore() *fakeStore {
+	return &fakeStore{Cluster: fake.New(3), values: map[string]string{}, deleted: map[string]string{}}
+}
+
+func (s *fakeStore) Restart(ctx context.Context, n harness.NodeID) error {
+	s.mu.Lock()
+	maps.Copy(s.values, s.deleted)
+	s.mu.Unlock()
+	return s.Cluster.Restart(ctx, n)
+}
+
+type fakeClient struct {
+	*fakeStore
+	node harness.NodeID
+}
+
+func (c fakeClient) serve(ctx context.Context, do func()) error {
+	time.Sleep(time.Millisecond)
+	alive, _ := c.Alive(ctx, c.node)
+	paused, _ := c.Paused(ctx, c.node)
+	if !alive || paused || !c.hangsAt.IsZero() && time.Now().After(c.hangsAt) {
+		return harness.NotDone(errors.New("connection refused"))
+	}
+	for _, peer := range c.Nodes() {
+		c.Send(c.node, peer)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	do()
+	return nil
+}
+
+func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
+) (r harness.Reading, err error) {
+	err = c.serve(ctx, func() {
+		if value, ok := c.values[key]; ok {
+			r.Siblings = []harness.Sibling{{Value: value}}
+		}
+	})
+	return r, err
+}
+
+func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
+	return harness.Reading{}, c.serve(ctx, func() {
+		c.values[key] = value
+		delete(c.deleted, key)
+	})
+}
+
+func (c fakeClient) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
+	return harness.Reading{}, c.serve(ctx, func() {
+		if value, ok := c.values[key]; ok && c.undeletes != "" && strings.Contains(key, c.undeletes) {
+			c.deleted[key] = value
+		}
+		delete(c.values, key)
+	})
+}
+
+func (fakeClient) Close() error { return nil }
+
+func (s *fakeStore) describe() *target.Store {
+	able := harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}}
+	open := func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
+		return fakeClient{s, h.Node}, nil
+	}
+	return &target.Store{
+		Name: "fake", Promise: harness.Linearizable, Protocol: thirdparty.Driver(able, open),
+	}
+}
+
+// hunt runs a hunt of the store, and returns its result and its output.
+func (s *fakeStore) hunt(t *testing.T, h *Hunt, nemesis string, seeds int) (hunt.Result, string) {
+	t.Helper()
+	h.Knobs = suite.Knobs{There: s, Nemesis: nemesis, Rate: 30, Store: s.describe()}
+	var out strings.Builder
+	h.Say = func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
+	h.Workloads, h.Seeds, h.Parts, h.Folder = []string{"all"}, seeds, 1, t.TempDir()
+	_, err := h.RunPart(t.Context())
+	r, unread := hunt.Merge(h.Folder, false)
+	if err := errors.Join(err, unread); err != nil {
+		t.Fatalf("%v\n%s", err, &out)
+	}
+	return r, out.String()
+}

@@ -1,0 +1,61 @@
+package realnodes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+)
+
+func TestTwoRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, out := newFakeStore().hunt(t, &Hunt{}, "partition=isolate+rotating,kill,pause", 2)
+		if r.Tally.Valid != 2 || r.Tally.Tried["workload delete"].Runs != 2 ||
+			r.Tally.Tried["fault partition=rotating"].Runs != 1 ||
+			slices.ContainsFunc(r.Rows(), func(row hunt.Row) bool { return row.Runs == 0 }) ||
+			!slices.Contains(r.Plan.Unavailable, "workload counter") {
+			t.Errorf("%+v\n%s", r, out)
+		}
+	})
+}
+
+func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, h := newFakeStore(), &Hunt{FailFast: true, Budget: 4 * time.Minute}
+		s.undeletes, h.Shrink = "-d", 1
+		began := time.Now()
+		r, out := s.hunt(t, h, "partition=isolate,kill=one", 100)
+		if len(r.Groups) != 1 || r.Groups[0].Name != "resurrected under kill" || r.Tally.Seeds != 1 ||
+			!strings.Contains(out, ", with only delete\n") || time.Since(began) > h.Budget*11/10 {
+			t.Errorf("after %v: %+v\n%s", time.Since(began), r.Groups, out)
+		}
+	})
+}
+
+func TestKeysAreWrittenDeletedAndCheckedInDifferentRounds(t *testing.T) {
+	for undeletes, failures := range map[string]int{"": 0, "unique--": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newFakeStore()
+			s.undeletes = undeletes // no workload deletes these
+			r, out := s.hunt(t, &Hunt{FailFast: true}, "kill=one", 3)
+			if r.Tally.Valid != 3-failures || strings.Count(out, "resurrected under kill") != failures {
+				t.Errorf("%+v\n%s", r.Groups, out)
+			}
+		})
+	}
+}
+
+func TestAHangInTheLastRunDoesNotPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFakeStore()
+		s.hangsAt = time.Now().Add(40 * time.Second)
+		r, out := s.hunt(t, &Hunt{Budget: 80 * time.Second}, "kill=one", 100)
+		if r.Verdict == harness.Valid || r.Tally.Valid != 1 || r.Tally.Cut != 0 {
+			t.Errorf("%+v\n%s", r.Tally, out)
+		}
+	})
+}

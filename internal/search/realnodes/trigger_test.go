@@ -1,0 +1,54 @@
+package realnodes
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/repro"
+)
+
+// FollowLog shows that n3 begins a handoff after two seconds.
+func (s *fakeStore) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) (err error) {
+	select {
+	case <-time.After(2 * time.Second):
+		_, err = fmt.Fprintln(w, "sending from", n)
+	case <-ctx.Done():
+	}
+	return err
+}
+
+func TestAReplayedFaultWaitsForItsEvent(t *testing.T) {
+	for within, want := range map[time.Duration]string{
+		time.Minute: `[n3] at 3s for 1s, by "n3"`, time.Second: `[n1] at 2s for 1s, by ""`,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, c := newFakeStore(), repro.Case{Failure: "a under kill"}
+			c.Test = engine.Test{Nemesis: "kill", Time: 3 * time.Second, Rate: 30}
+			c.Faults = []harness.Fault{{
+				ID: "f1", Kind: "kill", Nodes: []harness.NodeID{"n1"}, Start: time.Second,
+				Stop: 2 * time.Second, On: &harness.Trigger{Event: "handoff", Within: within, SameNode: true},
+			}}
+			store := s.describe()
+			store.Crashes.Events = map[string]string{"handoff": "from n3$"}
+			res, err := suite.ReplayCase(t.Context(), c.Encode(), suite.Replaying{
+				Made: suite.Made{Store: store, There: s},
+			})
+			if err != nil || res.Verdict != harness.Valid {
+				t.Fatal(err, res.Reasons)
+			}
+			e := res.Faults[0].Evidence
+			got := fmt.Sprintf("%v at %v for %v, by %q", res.Faults[0].Fault.Nodes,
+				e.Injected.Round(time.Second), (e.Healed - e.Injected).Round(time.Second), e.TriggeredBy)
+			if got != want || *res.Plan.Schedule[0].On != *c.Faults[0].On {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,54 @@
+package nemesis_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
+)
+
+func TestEveryKindHasATurnAndOnlyAimedFaultsOverlapOthers(t *testing.T) {
+	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
+	for seed := range uint64(100) {
+		turns := nemesis.Turns{Windows: seed%2 == 0, Events: []string{"handoff"}}
+		var parts []harness.Nemesis
+		for _, k := range nemesis.Kinds() {
+			parts = append(parts, k.New(nil, turns.Timing(k.Name)))
+		}
+		span := time.Duration(10+seed) * time.Second
+		plan := turns.Of(nemesis.Compose(parts...)).Plan(rand.New(rand.NewPCG(seed, 0)), nodes, span)
+		kinds, aimed := map[string]bool{}, 0
+		for i, f := range plan {
+			kinds[f.Kind] = true
+			overlaps := slices.ContainsFunc(plan[:i], func(g harness.Fault) bool {
+				return f.Start < g.Stop
+			})
+			if f.On != nil {
+				aimed++
+			}
+			if overlaps != (f.On != nil) && (!turns.Windows || f.Shape == nil) {
+				t.Fatalf("seed %d: overlaps: %t: %+v", seed, overlaps, f)
+			}
+		}
+		if err := schedule.Validate(plan, nodes, span); err != nil || len(kinds) != len(parts) ||
+			turns.Windows != (aimed == 5) || plan[len(plan)-1].Kind != nemesis.DiskKind {
+			t.Fatalf("seed %d: %v, %d aimed faults, kinds %v", seed, err, aimed, kinds)
+		}
+	}
+}
+
+func TestARotatingPartitionLeavesNoGap(t *testing.T) {
+	p := nemesis.Partition{Names: []string{nemesis.Rotating}}
+	plan := p.Plan(rand.New(rand.NewPCG(1, 0)), []harness.NodeID{"n1", "n2", "n3"}, time.Minute)
+	isolated := map[harness.NodeID]bool{}
+	for i, f := range plan[1:4] {
+		isolated[f.Nodes[0]] = true
+		if f.Start >= plan[i].Stop || len(isolated) != i+1 || len(f.Links) != 4 {
+			t.Errorf("%+v follows %+v", f, plan[i])
+		}
+	}
+}
