@@ -15,7 +15,7 @@ const (
 	// windowAhead is how long before a fault is healed another begins to wait for the effects.
 	windowAhead = 100 * time.Millisecond
 	// The longest waits for a command, which may first need a new machine, and for an event.
-	commandWithin, eventWithin = 15 * time.Second, 4 * time.Second
+	commandWithin, eventWithin = time.Minute, 4 * time.Second
 )
 
 // afterWindow returns how long an aimed fault may outlast a kind's turn, or 0 if the kind opens no
@@ -69,8 +69,11 @@ func (t Turns) trigger(r *rand.Rand, opener harness.Fault) *harness.Trigger {
 	on := &harness.Trigger{SameNode: r.IntN(3) > 0}
 	commanded := opener.Does(harness.ChangesMembers | harness.RunsTask)
 	if commanded && (len(t.Events) == 0 || r.IntN(4) > 0) {
-		// A command takes a moment to reach the store.
-		on.During, on.Within, on.Delay = opener.Kind, commandWithin, 50*time.Millisecond<<r.IntN(5)
+		on.During, on.Within = opener.Kind, commandWithin
+		on.Delay = 5 * time.Millisecond << r.IntN(5) // a command takes a moment to reach the store
+		if opener.Kind == MembershipKind {
+			on.Delay *= 20
+		}
 		return on
 	}
 	on.Event, on.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWithin

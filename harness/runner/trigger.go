@@ -50,14 +50,11 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	}
 	if f.On.Event != "" {
 		by = r.awaitEvent(waiting, f.On.Event)
-	} else if slices.ContainsFunc(r.rec.Plan.Schedule, func(g harness.Fault) bool {
-		return g.Kind == f.On.During // shrinking may have removed it
-	}) {
-		for by == "" && sleep(waiting, runningEvery) {
-			by = running(f.On.During)
-		}
 	}
-	if by == "" || !sleep(ctx, f.On.Delay) {
+	for by == "" && r.unfinishedOf(f.On.During, f.Stop) && sleep(waiting, runningEvery) {
+		by = running(f.On.During)
+	}
+	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && running(f.On.During) == "" {
 		return ""
 	}
 	// An added node has no packet filter, and is removed once it has left.
@@ -67,6 +64,22 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 		f.Nodes, f.Links = []harness.NodeID{by}, nil
 	}
 	return by
+}
+
+// unfinishedOf reports whether a fault of a kind that is planned to begin before a time is not over
+// yet. Shrinking may have removed all.
+func (r *run) unfinishedOf(kind string, before time.Duration) bool {
+	return slices.ContainsFunc(r.rec.Plan.Schedule, func(f harness.Fault) bool {
+		if f.Kind != kind || f.Start >= before || r.restarts.of(f) == nil {
+			return false
+		}
+		select {
+		case <-r.restarts.of(f).done:
+			return false
+		default:
+			return true
+		}
+	})
 }
 
 // awaitEvent returns the first node that logs an event, or "" when ctx ends.
@@ -108,7 +121,7 @@ func (r *run) awaitEvent(ctx context.Context, event string) (by harness.NodeID) 
 
 // noteTrigger adds to the evidence of a fault whether its condition was met.
 func noteTrigger(e *harness.Evidence, on harness.Trigger, by harness.NodeID, at time.Duration) {
-	what := fmt.Sprintf("its condition was not met within %v", on.Within)
+	what := "its condition was not met in time"
 	switch {
 	case by == "":
 	case on.Event != "":
