@@ -56,7 +56,7 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 func inTime(budget context.Context, r round) suite.Round {
 	end, limited := budget.Deadline()
 	left := max(time.Until(end)*2/3, time.Second).Round(time.Second)
-	if limited && left < cmp.Or(r.FaultsUntil, r.Time) {
+	if limited && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
 		r.FaultsUntil = left
 	}
 	return r.Round

@@ -38,7 +38,7 @@ const (
 
 // draw fills in an outline. Nodes that the hunt did not start keep the default load.
 func (p *planner) draw(o outline, seed uint64) round {
-	r, workloads := round{Knobs: p.varied}, p.workloads(o)
+	r, workloads := round{Knobs: p.varied, outline: o}, p.workloads(o)
 	r.Seed, r.Nemesis = seed, o.nemesis()
 	if len(o.faults) == 1 {
 		o.overlap = ""

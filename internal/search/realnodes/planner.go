@@ -77,6 +77,20 @@ func (p *planner) next(seed uint64) (r round) {
 	return r
 }
 
+// noteResult gives the next round to the kinds of the opening whose turn did not come, because the
+// store took long to recover from the others.
+func (p *planner) noteResult(r round, res harness.Result) {
+	o := r.outline
+	o.faults = slices.DeleteFunc(slices.Clone(o.faults), func(c suite.FaultChoice) bool {
+		return slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
+			return f.Fault.Kind == c.Kind || failure.Kind(f.Fault) == c.Kind
+		})
+	})
+	if o.opening && 0 < len(o.faults) && len(o.faults) < len(r.outline.faults) {
+		p.queue = slices.Insert(p.queue, 0, o)
+	}
+}
+
 func (p *planner) nextOutline() (o outline) {
 	due := p.drawn%knownEvery == knownFirst || len(p.withoutKnown(p.offer.Faults)) == 0
 	if len(p.known) > 0 && due {

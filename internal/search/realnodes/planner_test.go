@@ -68,6 +68,17 @@ func TestTheOpeningHasEveryKindAndDependsOnTheSeed(t *testing.T) {
 	}
 }
 
+func TestKindsWhoseTurnDidNotComeAreNext(t *testing.T) {
+	p := newPlanner(offer(true), suite.Knobs{}, 0, 0, state{})
+	r := p.next(0)
+	begun := harness.Fault{Kind: r.outline.faults[0].Kind}
+	p.noteResult(r, harness.Result{Faults: []harness.FaultRecord{{Fault: begun}}})
+	_, want, _ := strings.Cut(r.Nemesis, ",")
+	if got := p.next(1).Nemesis; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 	o, seen := offer(true), map[string]bool{}
 	for _, r := range rounds(o, suite.Knobs{}) {

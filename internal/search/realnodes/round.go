@@ -15,6 +15,7 @@ import (
 type round struct {
 	suite.Knobs
 	suite.Round
+	outline outline
 }
 
 // flagsOf returns the flags without a field of their own.

@@ -105,6 +105,9 @@ func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error
 	if ctx.Err() != nil || a.Dir == "" && !refused(a.err) && !a.cut {
 		return errors.Join(context.Cause(ctx), a.err, discard(a.Dir))
 	}
+	h.mu.Lock()
+	h.planner.noteResult(r, a.Result)
+	h.mu.Unlock()
 	f, err := h.finding(r, a)
 	f.Limits = limits
 	out := seeds.Outcome{Seed: r.Seed, End: seeds.Passed}
