@@ -106,7 +106,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		r.Notef("the load takes %v, not %v: %s detects a fault after up to %v (--notice)", t.Time,
 			chosenTime, info.Name, pace.Notice)
 	}
-	if w.Rest > t.Time {
+	if w.Rest > t.Time && pace.Tombstones > 0 {
 		r.Notef("in a load of %v few keys or none outlive their tombstones (%v): "+
 			"shorten their lifetime in the store, or raise --time", t.Time, pace.Tombstones)
 	}
