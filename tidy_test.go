@@ -323,7 +323,7 @@ var layers = map[string][]string{
 	"internal/search": {
 		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
 		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
-		"harness/report", "harness/runner", "internal/engine/...",
+		"harness/report", "harness/runner", "internal/engine/...", "internal/report/label",
 		"internal/search/failure", "internal/search/repro",
 	},
 	"internal/search/realnodes": {

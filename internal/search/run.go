@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/hunt"
+	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/campaign"
 )
 
@@ -75,9 +76,11 @@ func (s Search) summarize(r *hunt.Result, twice int, cpu time.Duration) {
 	for _, problem := range r.Problems {
 		s.Print("  %s", problem)
 	}
-	lo, hi := seeds.Interval(t.Failures, t.Seeds-t.Unknown)
+	if decided := t.Seeds - t.Unknown; decided >= label.IntervalMin {
+		lo, hi := seeds.Interval(t.Failures, decided)
+		s.Print("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
+	}
 	took := max(r.Took, time.Millisecond)
-	s.Print("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
 	s.Figure("sim_seeds_per_minute %.0f 1/min", float64(t.Seeds)/took.Minutes())
 	s.Figure("sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/took.Seconds())
 	s.Figure("sim_cpu_per_seed %.1f ms", cpu.Seconds()*1e3/float64(max(t.Seeds+twice, 1)))

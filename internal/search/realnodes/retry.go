@@ -13,8 +13,9 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// gentleRate is the most operations a second in the repeat of a spoiled round.
-const gentleRate = 100
+// The repeat of a spoiled round has at most gentleRate operations a second. On an overloaded
+// machine the store gets gentleSettle times as long to settle.
+const gentleRate, gentleSettle = 100, 3
 
 func refused(err error) bool {
 	return errors.Is(err, suite.ErrKnobs) || errors.Is(err, runner.ErrRefused)
@@ -70,6 +71,9 @@ func (p *planner) gentler(r round, a attempt) (again round, cause string) {
 		return r, ""
 	}
 	r.Rate = cmp.Or(p.knobs.Rate, min(gentleRate, cmp.Or(r.Rate, gentleRate)))
+	if a.overloaded {
+		r.Pace.Settle = cmp.Or(p.knobs.Pace.Settle, gentleSettle*p.offer.Pace.Settle)
+	}
 	r.Concurrency = p.knobs.Concurrency
 	r.reset(harness.AdjustValueSize, p.knobs)
 	if several && p.offer.Turns {

@@ -59,6 +59,8 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	if errors.Is(a.err, harness.ErrValueSize) {
 		h.Say("  the store refuses values of %d bytes, so the hunt keeps to smaller ones",
 			r.valueBytes())
+	} else {
+		h.Say("  seed %d runs with less than was drawn: %v", r.Seed, a.err)
 	}
 	_ = discard(a.Dir) // a folder that stays does no harm
 	*r = again
