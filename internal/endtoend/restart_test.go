@@ -21,7 +21,8 @@ func TestHuntEndsAtANodeThatCannotRestart(t *testing.T) {
         runpy.run_path("/bin/store", run_name="__main__")
 `})
 	out := p.expect(invalid, "hunt --compose compose.yaml --client ./client.py --workload unique "+
-		"--promises linearizable --nemesis power=all --rate 40 --startup 30s --workers 1 --fail-fast",
+		"--promises linearizable --nemesis power=all --rate 40 --startup 30s --workers 1 "+
+		"--fail-fast --shrink 0",
 		"unexplained-exit (exited with status 1)")
 	if strings.Contains(out, "seed 1,") || strings.Contains(out, "shrinking") {
 		t.Errorf("the hunt went on:\n%s", out)
