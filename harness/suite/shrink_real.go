@@ -33,8 +33,8 @@ const (
 )
 
 // A live trial runs shrinking cases on real nodes. It repeats a stored run with the faults and the
-// duration of each case, and the workloads that matter. It keeps only the folder of the last run that
-// showed the anomaly.
+// duration of each case, and the workloads that matter. It keeps only the folder of the last run
+// that showed the anomaly.
 type live struct {
 	s           Shrinking
 	job         job

@@ -69,7 +69,8 @@ func (p *planner) cycle() (all []outline) {
 		case c.Kind == nemesis.DiskKind && p.rand.IntN(3) == 0:
 			outlines = append(outlines, p.damagedLeader(c))
 		case does(c, lasting):
-			outlines = append(outlines, outline{faults: append(own, p.some(brief, p.rand.IntN(2))...)})
+			own = append(own, p.some(brief, p.rand.IntN(2))...)
+			outlines = append(outlines, outline{faults: own})
 		}
 	}
 	// A store has thousands of functions and few calls, so functions get rounds of their own.
@@ -114,7 +115,9 @@ func (p *planner) sequences() outline {
 	o := outline{overlap: engine.OverlapNone}
 	for _, c := range shuffled(p.rand, p.offer.Faults) {
 		names := shuffled(p.rand, c.Names)
-		i := slices.IndexFunc(names, func(name string) bool { return nemesis.IsSequence(c.Kind, name) })
+		i := slices.IndexFunc(names, func(name string) bool {
+			return nemesis.IsSequence(c.Kind, name)
+		})
 		if i >= 0 {
 			o.faults = append(o.faults, p.only(c.Kind, names[i])...)
 		} else if c.Kind == nemesis.PauseKind || c.Kind == nemesis.StallKind {

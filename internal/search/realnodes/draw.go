@@ -158,7 +158,8 @@ func (p *planner) drawTraffic(r *round, o outline, workloads []string) {
 	if can(harness.AdjustKeys) && p.oneIn(3) {
 		r.set(harness.AdjustKeys, p.between(10, 100_000))
 	}
-	if most := min(int(p.rateMax), byteRate/max(r.valueBytes(), 1)); most < cmp.Or(rate, usualRate) {
+	most := min(int(p.rateMax), byteRate/max(r.valueBytes(), 1))
+	if most < cmp.Or(rate, usualRate) {
 		rate = max(most, 5)
 	}
 	if r.Rate == 0 && rate > 0 {

@@ -38,7 +38,8 @@ type planner struct {
 	rateMax float64
 }
 
-func newPlanner(o suite.Offer, k suite.Knobs, budget time.Duration, first uint64, s state) *planner {
+func newPlanner(o suite.Offer, k suite.Knobs, budget time.Duration, first uint64, s state,
+) *planner {
 	o.ValueLimit = cmp.Or(o.ValueLimit, valueLimit)
 	p := &planner{
 		offer: o, knobs: k, rand: rand.New(rand.NewPCG(first, s.Rounds)),

@@ -69,7 +69,8 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 
 // repeatIfSpoiled repeats a round more gently if that may give it a verdict. It returns the attempt
 // that counts, and what the user should know of the other.
-func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt) (attempt, []string) {
+func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
+) (attempt, []string) {
 	h.mu.Lock()
 	gentle, cause := h.planner.gentler(*r, a)
 	h.mu.Unlock()
