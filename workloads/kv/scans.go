@@ -18,8 +18,8 @@ var scanWorkload = workload.Definition{
 }
 
 const (
-	keysPerPrefix  = 16
-	recentPrefixes = 6 // most listings are of these, whose keys still change
+	keysPerPrefix  = 32
+	recentPrefixes = 3 // most listings are of these, whose keys still change
 	listOneIn      = 5 // so that about half of the operations are scans
 )
 

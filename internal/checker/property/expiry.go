@@ -143,9 +143,11 @@ func (e Expiry) check(_ context.Context, keys []*key, h []harness.Op) harness.Fi
 		checked += fmt.Sprintf("; %d were gone early, which only --promises quorum can tell from "+
 			"stale reads", len(c.vanished))
 	}
-	return c.found.Finding(checked, c.doubts(), map[string]float64{
+	f := c.found.Finding(checked, c.doubts(), map[string]float64{
 		"shown": float64(c.shown), "expired": float64(c.expired),
 	})
+	f.Unchecked = f.Verdict == harness.Valid && c.expired == 0
+	return f
 }
 
 func (c *expiryCheck) doubts() (doubts []string) {

@@ -84,7 +84,7 @@ func (c listingCheck) check(ctx context.Context, keys []*key, h []harness.Op) ha
 		story.Count(len(all), "listing", "listings"), paged), listingDoubts(final, unsettled),
 		map[string]float64{"listings": float64(len(all)), "stale_listings": float64(stale)})
 	if stale > 0 {
-		f.Summary += fmt.Sprintf("; %d were stale, which `listings: {promises: quorum}` forbids", stale)
+		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", stale)
 	}
 	if f.Verdict == harness.Valid { // a violation is not one of the model of gets
 		f.Properties = []string{"convergent listings"}
@@ -227,7 +227,7 @@ func (c listingCheck) report(l *listing, wrong []*operation) {
 
 func (l *listing) explain(key, what string, evidence ...*operation) harness.Anomaly {
 	var keys []string
-	for _, name := range l.keys[:min(len(l.keys), 2*shownMax)] {
+	for _, name := range l.keys[:min(len(l.keys), 4*shownMax)] {
 		keys = append(keys, story.Value(name))
 	}
 	if len(keys) < len(l.keys) {

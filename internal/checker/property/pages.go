@@ -79,7 +79,7 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 }
 
 // PageLimits are the limits of listings. Most are small, so that a listing has several pages.
-var PageLimits = []int{1, 2, 3, 4, 5, 7, 100}
+var PageLimits = []int{1, 2, 3, 5, 7, 10, 100}
 
 // A Pager follows the pages of one listing. It gives up on a listing that seems endless.
 type Pager struct {
@@ -90,7 +90,7 @@ type Pager struct {
 // Advance takes the completion of a scan, and reports whether to ask for another page.
 func (p *Pager) Advance(done harness.Op) bool {
 	// No prefix has that many keys, but a store that filters may return many empty pages.
-	const keysMax, pagesMax = 50, 2000
+	const keysMax, pagesMax = 100, 2000
 	if done.Kind != harness.OK || done.Listing == nil {
 		return false
 	}

@@ -21,7 +21,7 @@ var checkers = map[string]string{
 	"lasting":          "durability",
 	"linearizable":     "linearizability (Porcupine)",
 	"list-append":      "list consistency",
-	"listings":         "its claims about listings",
+	"listings":         "listing guarantees",
 	"liveness":         "liveness",
 	"earlier":          "durability of earlier runs",
 	"local-copies":     "convergence (local copies)",
