@@ -50,7 +50,8 @@ func (c *copyReader) read(op harness.Op, owners bool) []harness.Op {
 	lines := c.record(op, c.send)
 	if lines[1].Kind != harness.OK {
 		c.closeClient() // many clients do not work any more once their node has restarted
-	} else if owners && c.run.o.Workload.Terms.Has(harness.Owners) && c.ownersFailures < failuresMax {
+	} else if owners && c.run.o.Workload.Terms.Has(harness.Owners) &&
+		c.ownersFailures < failuresMax {
 		op.F, op.Action, op.Element = harness.Owners, "", ""
 		lines = append(lines, c.record(op, c.send)...)
 		c.ownersFailures++
@@ -118,17 +119,19 @@ func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (l
 		return 0, false, nil
 	}
 	return f.converge(ctx, deadline, func(ctx context.Context, keys []string) ([]string, error) {
-		f.readCopies(ctx, keys)
+		f.failed = f.readCopies(ctx, keys)
 		unsettled := property.UnsettledOwners(w.Terms, f.linesOf(keys, true))
 		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), nil
 	})
 }
 
-// readCopies reads the local copies of keys after the load, on all nodes at the same time. The
-// first call asks one node for the owners of each key, and later calls ask all.
-func (f *finalReads) readCopies(ctx context.Context, keys []string) {
+// readCopies reads the local copies of keys after the load, on all nodes at the same time. One
+// node names the owners of each key. In the second call all do, in case that node was wrong. It
+// returns the errors with which each node ended.
+func (f *finalReads) readCopies(ctx context.Context, keys []string,
+) (failed map[harness.NodeID][]string) {
 	nodes := f.members()
-	lines := make([][]harness.Op, len(nodes))
+	lines, last := make([][]harness.Op, len(nodes)), make([][]string, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
 		reading.Go(func() {
@@ -145,16 +148,22 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string) {
 					lines[i] = append(lines[i], c.record(op, skip)...)
 					continue
 				}
-				read := c.read(op, f.copiesRead || j%len(nodes) == i)
+				read := c.read(op, f.copyRounds == 1 || j%len(nodes) == i)
 				lines[i], errs = append(lines[i], read...), append(errs, read[1].Error)
 				if read[1].Kind == harness.OK {
 					errs = nil
 				}
 			}
+			last[i] = errs
 		})
 	}
 	reading.Wait()
-	f.load, f.copiesRead = append(f.load, slices.Concat(lines...)...), true
+	f.load, failed = append(f.load, slices.Concat(lines...)...), make(map[harness.NodeID][]string)
+	f.copyRounds++
+	for i, n := range nodes {
+		failed[n] = last[i]
+	}
+	return failed
 }
 
 // withReplicas adds the check of local copies, if the run has sampled them.

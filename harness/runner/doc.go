@@ -12,9 +12,9 @@
 //
 // One goroutine owns the generator and the client lines of the journal. Each client thread and
 // each fault has a goroutine, too. All waits use package time, no lock is held while waiting, and
-// no two operations begin at the same instant. So one seed gives one history in a bubble. When
-// Play returns, its goroutines have ended. The exception is a client that ignores its deadline:
-// Play waits for it only up to a limit.
+// no two operations begin at the same instant. So one seed gives one history in a bubble, unless
+// local copies are sampled. When Play returns, its goroutines have ended. The exception is a
+// client that ignores its deadline: Play waits for it only up to a limit.
 //
 // All times are relative to the start of the load.
 package runner

@@ -65,7 +65,8 @@ func (r *run) nodeEnded(ctx context.Context) bool {
 	if k, ok := r.o.Cluster.(harness.Killer); ok && !r.restarts.givenUp.Load() {
 		for _, n := range r.nodes {
 			if alive, err := k.Alive(ctx, n); err == nil && !alive {
-				r.noteExit(n, guarded(func() error { return r.o.Target.Ready(ctx, r.o.Cluster, n) }))
+				ready := func() error { return r.o.Target.Ready(ctx, r.o.Cluster, n) }
+				r.noteExit(n, guarded(ready))
 			}
 		}
 	}

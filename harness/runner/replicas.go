@@ -32,7 +32,7 @@ type finalReads struct {
 	round      []harness.Op                // the lines of the current round
 	failed     map[harness.NodeID][]string // each node's consecutive errors in this round
 	rounds     int                         // so far
-	copiesRead bool                        // see [finalReads.readCopies]
+	copyRounds int                         // calls of [finalReads.readCopies]
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
 
@@ -181,7 +181,7 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 	switch {
 	case f.rounds > 1 && f.o.Workload.LocalReads:
 		f.readCopies(ctx, keys)
-	case f.rounds == 2 && f.copiesRead && len(keys) < len(f.keys): // to explain what is wrong
+	case f.rounds == 2 && f.copyRounds > 0 && len(keys) < len(f.keys): // to explain what is wrong
 		f.readCopies(ctx, keys[:min(len(keys), unclaimedKeys)])
 	}
 	for i, key := range keys {

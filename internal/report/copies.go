@@ -44,7 +44,8 @@ type copiesPicture struct {
 }
 
 func isSample(op harness.Op) bool {
-	return op.Process == harness.FinalProcess && (op.F == harness.GetLocal || op.F == harness.Owners)
+	return op.Process == harness.FinalProcess &&
+		(op.F == harness.GetLocal || op.F == harness.Owners)
 }
 
 // copies draws the copies of an anomaly's key, or nothing if none was read.
@@ -101,7 +102,8 @@ func (p *copiesPicture) add(c call) {
 	written := slices.ContainsFunc(p.writesIn(last.at, c.inv.Time), p.isEvidence)
 	if _, again := last.reads[n]; again || last.reads == nil || written || final != last.final ||
 		!final && c.inv.Time > last.at+copySpread {
-		p.columns = append(p.columns, copyReads{c.inv.Time, final, map[harness.NodeID]call{}, written})
+		p.columns = append(p.columns,
+			copyReads{c.inv.Time, final, map[harness.NodeID]call{}, written})
 	}
 	column := &p.columns[len(p.columns)-1]
 	column.reads[n], column.evidence = c, column.evidence || p.isEvidence(c)
@@ -200,7 +202,8 @@ func (p *copiesPicture) drawFaults(windows []window) {
 	var drawn []window
 	for _, w := range windows {
 		between := w.Start <= p.columns[len(p.columns)-1].at && w.Stop >= p.columns[0].at
-		if w.Injected && (between && len(drawn) < most || slices.Contains(p.anomaly.Faults, w.Fault.ID)) {
+		named := slices.Contains(p.anomaly.Faults, w.Fault.ID)
+		if w.Injected && (between && len(drawn) < most || named) {
 			drawn = append(drawn, w)
 		}
 	}
@@ -208,7 +211,8 @@ func (p *copiesPicture) drawFaults(windows []window) {
 	for i, w := range drawn {
 		left, right, y := p.place(w.Start)-3, p.place(w.Stop)+3, 14+19*float64(i)
 		name := w.Fault.ID + " " + faultTitle(w.Fault) + " " + nodeList(w.Fault.Nodes)
-		p.d.open("band "+bandRole(w.Fault).name, name+", "+span(w.Start, w.Stop), "#fault-"+w.Fault.ID)
+		p.d.open("band "+bandRole(w.Fault).name, name+", "+span(w.Start, w.Stop),
+			"#fault-"+w.Fault.ID)
 		p.d.rect(left, y+3, right-left, 3, 1.5, `class="cap"`)
 		for j, n := range p.nodes {
 			if len(w.Fault.Nodes) == 0 || slices.Contains(w.Fault.Nodes, n) {
@@ -258,8 +262,8 @@ func (p *copiesPicture) drawColumns() {
 			if p.isEvidence(c) {
 				class += " evidence"
 			}
-			p.d.open(class, fmt.Sprintf("#%d: %s held %s at %s", c.inv.Index, n, seen(c.done.Siblings),
-				instant(c.end)), "")
+			p.d.open(class, fmt.Sprintf("#%d: %s held %s at %s", c.inv.Index, n,
+				seen(c.done.Siblings), instant(c.end)), "")
 			p.d.rect(x-copyColumn/2+7, p.rowY(j)-12, copyColumn-14, 24, 4, "")
 			p.d.text(x, p.rowY(j)+4, `class="small mid"`, copyLabel(c))
 			p.d.close(false)
@@ -291,6 +295,7 @@ func (p *copiesPicture) drawWrites(x float64, writes []call) {
 	p.d.text(x, p.rowY(-1), `class="small mid"`, plaintext.Clip(label, copyRunes+2))
 	p.d.close(false)
 	if len(writes) > 1 {
-		p.d.text(x, p.rowY(-1)+13, `class="small soft mid"`, fmt.Sprintf("and %d more", len(writes)-1))
+		p.d.text(x, p.rowY(-1)+13, `class="small soft mid"`,
+			fmt.Sprintf("and %d more", len(writes)-1))
 	}
 }

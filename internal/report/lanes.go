@@ -54,7 +54,8 @@ func (a *analysis) lanes(an harness.Anomaly) template.HTML {
 	l.collect()
 	// The picture of the copies shows a single write with its samples.
 	sampled := func(i int) bool { return a.at[i] != nil && isSample(a.at[i].inv) }
-	if len(l.calls) == 0 || len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
+	if len(l.calls) == 0 ||
+		len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
 		return ""
 	}
 	l.axis()

@@ -96,15 +96,20 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 		c.compareOwners(h)
 	}
 	crashed := func(f disturbance) bool {
-		return f.Does(harness.KillsNodes) && slices.ContainsFunc(f.Nodes, func(n harness.NodeID) bool {
-			return !c.mayLose(n, f.from, f.to) && !c.changesMembers()
-		})
+		intact := func(n harness.NodeID) bool { return !c.mayLose(n, f.from, f.to) }
+		return f.Does(harness.KillsNodes) && !c.changesMembers() &&
+			slices.ContainsFunc(f.Nodes, intact)
 	}
-	if terms.DurableReplicas && c.acrossCrashes == 0 && slices.ContainsFunc(c.faults, crashed) {
+	if c.userClaims() && terms.DurableReplicas && c.acrossCrashes == 0 &&
+		slices.ContainsFunc(c.faults, crashed) {
 		c.doubts = append(c.doubts, "no copy could be read both before a crash and after it")
 	}
 	return c.conclude()
 }
+
+// userClaims reports whether the user states the claims, and so expects to hear what they miss.
+// Those of the reference store follow from its workload.
+func (c *replicasCheck) userClaims() bool { return c.terms.Promise != "" }
 
 func (c *replicasCheck) conclude() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
@@ -132,7 +137,7 @@ func (c *replicasCheck) conclude() harness.Finding {
 		if n := c.unclaimed[a.kind]; n > 0 {
 			text := story.Count(n, a.one, a.many) + " " + a.text
 			allowed, f.Figures["measured/"+a.kind] = append(allowed, text), float64(n)
-			if a.advice != "" {
+			if a.advice != "" && c.userClaims() {
 				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
 			}
 		}

@@ -26,7 +26,10 @@ func (c *replicasCheck) countCopies(k *sampledKey) {
 		if len(c.movesIn(w.inv.Time, w.end)) > 0 || owners == nil && c.changesMembers() {
 			continue
 		}
-		var holders []harness.NodeID
+		// Owners that are not part of the run cannot be ruled out.
+		holders := slices.DeleteFunc(slices.Clone(owners), func(n harness.NodeID) bool {
+			return slices.Contains(c.nodes, n)
+		})
 		var without []*operation
 		var down, faults []string
 		observed := false

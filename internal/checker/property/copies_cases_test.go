@@ -74,6 +74,7 @@ func TestCopiesAreBlamedOnlyWithoutAnInnocentExplanation(t *testing.T) {
 W eventual w         OWNERS put:a n1=a n2= n3=
 . eventual w         put:a n1=a n2= n3=
 . eventual w         OWNERS n2= put:a n1=a n3=
+. eventual w         owners:n1,n2,n9 put:a n1=a n2= n3= n4=
 . eventual w,sloppy  OWNERS put:a n1=a n2= n3= n4=
 . eventual w         OWNERS put?:a n1=a n2= n3=
 . eventual w         OWNERS put:a n1=a n2= n3= n4=a

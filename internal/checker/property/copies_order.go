@@ -12,7 +12,8 @@ import (
 // keepsSiblings reports whether contexts order the writes, and not time. The terms of the reference
 // store name no model.
 func (s *samples) keepsSiblings() bool {
-	return s.terms.Promise.Base() == harness.SiblingsKept || s.terms.Promise == "" && s.terms.Contexts
+	return s.terms.Promise.Base() == harness.SiblingsKept ||
+		s.terms.Promise == "" && s.terms.Contexts
 }
 
 // linkContexts finds out what each write supersedes, in a store with siblings.

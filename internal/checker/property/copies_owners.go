@@ -148,11 +148,11 @@ func (s *samples) explainPlacement(k *sampledKey, p placement, loadEnd time.Dura
 	} else if p.kind == replica.MissingReplica {
 		what = fmt.Sprintf("had fewer than N = %d copies", s.terms.Replication.N)
 	}
-	last := k.acked[max(0, len(k.acked)-1):]
-	return harness.Anomaly{Key: k.name, Ops: lines(slices.Concat(p.copies, last)...), Story: []string{
+	evidence := slices.Concat(p.copies, k.acked[max(0, len(k.acked)-1):])
+	return harness.Anomaly{Key: k.name, Ops: lines(evidence...), Story: []string{
 		fmt.Sprintf("Key %s %s, %s after the load and all faults had ended.", k.name, what,
 			seconds(p.copies[0].end-loadEnd)),
 		strings.Join(held, ", ") + ".",
-		"The store claims that copies converge without reads. If that takes longer, raise --settle.",
+		"The store claims that copies converge without reads. If it is slower, raise --settle.",
 	}}
 }

@@ -39,7 +39,8 @@ type sampledKey struct {
 }
 
 func isSample(op *harness.Op) bool {
-	return op.Process == harness.FinalProcess && (op.F == harness.GetLocal || op.F == harness.Owners)
+	return op.Process == harness.FinalProcess &&
+		(op.F == harness.GetLocal || op.F == harness.Owners)
 }
 
 // Sampled reports whether a history has reads of local copies.
