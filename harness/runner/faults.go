@@ -85,6 +85,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	if !r.until(ctx, stop+own, over) {
 		sleep(context.WithoutCancel(ctx), own+1)
 	}
+	r.awaitSuccessor(ctx, f)
 	proven()
 	if restart != nil {
 		defer r.slowDownIfLong()()

@@ -16,6 +16,8 @@ import (
 const (
 	runningEvery = 5 * time.Millisecond   // between looks at the nemesis
 	followAgain  = 100 * time.Millisecond // after a log has ended, as that of a dead node does
+	// successorLimit ends the wait for a partition that may itself wait for this one to be healed.
+	successorLimit = 20 * time.Second
 )
 
 // A logFollower is a cluster that can copy the lines that a node logs from now on, until its
@@ -25,18 +27,34 @@ type logFollower interface {
 }
 
 // delayOf waits for the recoveries that are planned before a fault, and returns its delay. A fault
-// that is meant to overlap an earlier one has the delay of that one.
+// that is aimed at an earlier one has the delay of that one.
 func (r *run) delayOf(i int) time.Duration {
 	plan := r.rec.Plan.Schedule
 	f := plan[i]
 	delay := r.restarts.before(f)
 	for j, g := range plan[:i] {
-		relieves := f.Does(harness.BlocksLinks) && g.Does(harness.BlocksLinks)
-		if (f.On != nil || relieves) && g.Start <= f.Start && f.Start < g.Stop {
+		if f.On != nil && g.Start <= f.Start && f.Start < g.Stop {
 			return r.delayOf(j)
 		}
 	}
 	return delay
+}
+
+// awaitSuccessor delays the heal of a partition until the next of its sequence is active, if they
+// are planned to overlap. A gap would let the store repair its replicas.
+func (r *run) awaitSuccessor(ctx context.Context, f harness.Fault) {
+	for _, g := range r.rec.Plan.Schedule {
+		follows := g.Name == f.Name && g.On == nil && f.Start < g.Start && g.Start < f.Stop
+		if !follows || !f.Does(harness.BlocksLinks) || g.Kind != f.Kind {
+			continue
+		}
+		is := func(active harness.Fault) bool { return active.ID == g.ID }
+		for end := r.now() + successorLimit; r.awaited(g) && r.now() < end; {
+			if slices.ContainsFunc(r.board.snapshot().Active, is) || !sleep(ctx, runningEvery) {
+				return
+			}
+		}
+	}
 }
 
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
@@ -51,7 +69,11 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	if f.On.Event != "" {
 		by = r.awaitEvent(waiting, f.On.Event)
 	}
-	for by == "" && r.unfinishedOf(f.On.During, f.Stop) && sleep(waiting, runningEvery) {
+	mayRun := func(g harness.Fault) bool { // shrinking may have removed it
+		return g.Kind == f.On.During && g.Start < f.Stop && r.awaited(g)
+	}
+	plan := r.rec.Plan.Schedule
+	for by == "" && slices.ContainsFunc(plan, mayRun) && sleep(waiting, runningEvery) {
 		by = running(f.On.During)
 	}
 	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && running(f.On.During) == "" {
@@ -66,20 +88,18 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	return by
 }
 
-// unfinishedOf reports whether a fault of a kind that is planned to begin before a time is not over
-// yet. Shrinking may have removed all.
-func (r *run) unfinishedOf(kind string, before time.Duration) bool {
-	return slices.ContainsFunc(r.rec.Plan.Schedule, func(f harness.Fault) bool {
-		if f.Kind != kind || f.Start >= before || r.restarts.of(f) == nil {
-			return false
-		}
-		select {
-		case <-r.restarts.of(f).done:
-			return false
-		default:
-			return true
-		}
-	})
+// awaited reports whether the run still waits for a fault, or for the recovery from it.
+func (r *run) awaited(f harness.Fault) bool {
+	restart := r.restarts.of(f)
+	if restart == nil {
+		return false
+	}
+	select {
+	case <-restart.done:
+		return false
+	default:
+		return true
+	}
 }
 
 // awaitEvent returns the first node that logs an event, or "" when ctx ends.

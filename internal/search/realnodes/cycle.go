@@ -197,7 +197,7 @@ func ofKinds(choices []suite.FaultChoice, kinds ...string) []suite.FaultChoice {
 }
 
 func does(c suite.FaultChoice, effects harness.Effect) bool {
-	return engine.Test{Nemesis: c.Kind}.Does(effects)
+	return c.Kind != engine.AllNemeses && engine.Test{Nemesis: c.Kind}.Does(effects)
 }
 
 // nemesis returns the faults as --nemesis takes them.

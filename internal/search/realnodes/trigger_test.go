@@ -52,3 +52,28 @@ func TestAReplayedFaultWaitsForItsEvent(t *testing.T) {
 		})
 	}
 }
+
+// slowFilter takes long to heal a partition.
+type slowFilter struct{ *fakeStore }
+
+func (s slowFilter) Mend(ctx context.Context, fault string) error {
+	time.Sleep(6 * time.Second)
+	return s.Cluster.Mend(ctx, fault)
+}
+
+func TestARotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFakeStore()
+		res, err := suite.Run(t.Context(), suite.Knobs{
+			Store: s.describe(), There: slowFilter{s}, Nemesis: "partition=rotating", Rate: 10,
+		}, suite.Hooks{})
+		if err != nil || res.Verdict != harness.Valid {
+			t.Fatal(err, res.Reasons)
+		}
+		for i, f := range res.Faults[1:4] {
+			if last := res.Faults[i].Evidence; f.Evidence.Injected > last.Healed {
+				t.Errorf("%s began at %v, after %v", f.Fault.ID, f.Evidence.Injected, last.Healed)
+			}
+		}
+	})
+}
