@@ -38,7 +38,7 @@ files:
     PART_POWER = 3
     CONF = {
         "devices": "/data", "mount_check": "false", "bind_ip": "{{.Address}}",
-        "reclaim_age": "{{.Settings.reclaim_age}}", "sync_method": "ssync",
+        "reclaim_age": "{{.Settings.reclaim_age}}", "sync_method": "ssync", "recon_cache_path": "/tmp",
         "account_autocreate": "true", "log_level": "WARNING", "log_max_line_length": "300",
         "log_udp_host": "127.0.0.1", # Swift insists on a syslog
         # Shorter than the defaults, so that nodes react within a fault of a few seconds.
@@ -72,12 +72,18 @@ files:
                 return swob.Response(status=e.http_status)
         serve(route, 8080)
 
+    class ListingReplicator(ContainerReplicator):
+        """Skips the queues of expiring objects, which only rsync could create on other nodes."""
+        def _replicate_object(self, partition, path, node):
+            if utils.hash_path("AUTH_cartwheel", "cartwheel") in path:
+                return super()._replicate_object(partition, path, node)
+
     def replicator(log):
         """Runs a pass every second, and answers the quiescent command after a whole pass."""
         r, asked = ObjectReplicator(CONF, log), Path("/etc/swift/asked")
         # These two complete the listings. Below per_diff rows, containers need no rsync.
         updater = ObjectUpdater(CONF, log)
-        containers = ContainerReplicator({**CONF, "per_diff": "1000000"}, log)
+        containers = ListingReplicator({**CONF, "per_diff": "1000000"}, log)
         while True:
             answers = asked.exists()
             r._zero_stats()
