@@ -58,7 +58,12 @@ func command(name string, args []string) (err error) {
 		return nil
 	case name == "settled":
 		moves, err := admin.Transfers(ctx)
-		if err == nil && (len(view.Live) != 1 || moves.Held > 0) {
+		// A sweep collects tombstones and moves nothing. Under deletes one is nearly always live.
+		changing := len(view.Live) == 0
+		for i, v := range view.Live {
+			changing = changing || i > 0 && v.Kind != "sweep"
+		}
+		if err == nil && (changing || moves.Held > 0) {
 			err = errors.New("data is moving")
 		}
 		return err
