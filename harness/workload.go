@@ -35,8 +35,8 @@ type Workload struct {
 	Rest time.Duration
 	// LocalReads asks for a [GetLocal] on every node before each round of final reads of a key.
 	LocalReads bool
-	// CrashReads asks for a [GetLocal] of recently written keys before a node is killed, and again
-	// after its restart.
+	// CrashReads asks for samples of the nodes' copies by [GetLocal], and for their check: during
+	// the load, around faults and before the final reads.
 	CrashReads bool
 	// Unsettled returns the keys of a history that have not converged by their last final reads.
 	// The runner reads these again until its deadline. Optional: the default is the keys on which

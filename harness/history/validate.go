@@ -219,7 +219,8 @@ func Differences(invoke, completion harness.Op) []string {
 	if invoke.TTL != completion.TTL {
 		field("ttl", invoke.TTL.String(), completion.TTL.String())
 	}
-	if was, is := invoke.Page, completion.Page; was != is && (was == nil || is == nil || *was != *is) {
+	was, is := invoke.Page, completion.Page
+	if was != is && (was == nil || is == nil || *was != *is) {
 		diff = append(diff, "page differs")
 	}
 	if !slices.Equal(invoke.Keys, completion.Keys) {

@@ -32,7 +32,8 @@ directory's compose file, Dockerfile or Go module, if it has one. Files that exi
 			a.print("next: change do() in client.py so that it calls your store, check cartwheel.yaml,\n" +
 				"and add results to .gitignore and .dockerignore. Then run:")
 			file := filepath.Join(append(args, "cartwheel.yaml")...)
-			a.print("  %s test --target %s", cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(file))
+			a.print("  %s test --target %s", cmp.Or(programName(os.Args[0]), "cartwheel"),
+				suite.Quoted(file))
 			return nil
 		},
 	}

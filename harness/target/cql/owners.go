@@ -32,8 +32,10 @@ func (c *client) owners(ctx context.Context, key string) ([]harness.NodeID, erro
 		}
 		// system.local has a text as its key, too, so its tokens are the same.
 		var m member
-		if err := query("SELECT token(?), broadcast_address, data_center, rack, tokens FROM system.local",
-			key).ScanContext(ctx, &token, &m.address, &m.datacenter, &m.rack, &m.tokens); err != nil {
+		err := query("SELECT token(?), broadcast_address, data_center, rack, tokens "+
+			"FROM system.local", key).
+			ScanContext(ctx, &token, &m.address, &m.datacenter, &m.rack, &m.tokens)
+		if err != nil {
 			return err
 		}
 		peers := query("SELECT peer, data_center, rack, tokens FROM system.peers").IterContext(ctx)
@@ -43,13 +45,14 @@ func (c *client) owners(ctx context.Context, key string) ([]harness.NodeID, erro
 		if err := peers.Close(); err != nil {
 			return err
 		}
-		return query("SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = 'cartwheel'").
-			ScanContext(ctx, &replication)
+		return query("SELECT replication FROM system_schema.keyspaces "+
+			"WHERE keyspace_name = 'cartwheel'").ScanContext(ctx, &replication)
 	})
 	if err != nil {
 		return nil, err
 	}
-	n, err := strconv.Atoi(cmp.Or(replication[members[0].datacenter], replication["replication_factor"]))
+	factor := cmp.Or(replication[members[0].datacenter], replication["replication_factor"])
+	n, err := strconv.Atoi(factor)
 	if err != nil {
 		return nil, fmt.Errorf("no replication factor in %v", replication)
 	}
@@ -77,6 +80,8 @@ func successors(members []member, token int64, n int) (owners []harness.NodeID, 
 			distance[name] = min(distance[name], uint64(own-token)) // overflow wraps like the ring
 		}
 	}
-	slices.SortFunc(owners, func(a, b harness.NodeID) int { return cmp.Compare(distance[a], distance[b]) })
+	slices.SortFunc(owners, func(a, b harness.NodeID) int {
+		return cmp.Compare(distance[a], distance[b])
+	})
 	return owners[:max(0, min(n, len(owners)))], nil
 }

@@ -17,8 +17,8 @@ import (
 func Abilities() harness.Abilities {
 	return harness.Abilities{
 		Can: []string{
-			harness.Get, harness.Put, harness.Delete, harness.GetLocal, harness.Owners, harness.Scan,
-			harness.PutTTL,
+			harness.Get, harness.Put, harness.Delete, harness.GetLocal, harness.Owners,
+			harness.Scan, harness.PutTTL,
 		},
 	}
 }

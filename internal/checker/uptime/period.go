@@ -21,7 +21,7 @@ func requestsOf(h []harness.Op) (all []request) {
 		if p.Completion < 0 || h[p.Invoke].Process < 0 || h[p.Completion].GivenUp {
 			continue
 		}
-		if h[p.Invoke].Page != nil { // a scan may need every node, and the claim is about single keys
+		if h[p.Invoke].Page != nil { // a scan may need every node; the claim is about keys
 			continue
 		}
 		done := &h[p.Completion]
