@@ -106,6 +106,8 @@ func (r *run) awaited(f harness.Fault) bool {
 func (r *run) awaitEvent(ctx context.Context, event string) (by harness.NodeID) {
 	logs, able := r.o.Cluster.(logFollower)
 	if !able || r.o.Monitor == nil {
+		r.problem("a fault waits for the event %q, but the run cannot follow the logs of these "+
+			"nodes: let it start them in Docker", event)
 		return ""
 	}
 	pattern, err := regexp.Compile(r.o.Monitor.Rules.Events[event])

@@ -18,7 +18,7 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 	for want, k := range map[string]Knobs{
 		"--promises is for third-party stores": {Promises: "linearizable"},
 		"it is for running containers":         {Port: 70},
-		"--hint-rate, --quorum: etcd has no such setting, only reads=linearizable|serializable": {
+		"--hint-rate, --quorum: etcd has no such setting, only leases=off|on, reads=": {
 			Target: "etcd", Quorum: "strict", HintRate: 5,
 		},
 		`cartwheel has no setting "speed"`:        {Settings: "speed=9"},

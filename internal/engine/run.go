@@ -77,8 +77,12 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		badWorkload = t.adjusts(w)
 	}
 	faults, pace := env.Faults, w.Terms.Pace
+	events := info.Crashes.Events
+	if env.Running != nil { // their logs cannot be followed
+		events = nil
+	}
 	if chosenTime == 0 && t.TakesTurns() {
-		t.Time = max(t.Time, t.TimeForTurns(pace, info.Crashes.Events))
+		t.Time = max(t.Time, t.TimeForTurns(pace, events))
 	}
 	if chosenTime == 0 && w.Rest <= restMax {
 		t.Time = max(t.Time, 2*w.Rest)
@@ -92,7 +96,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		t.Nemesis = t.withUpgrade()
 		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
 	}
-	nemesis, badNemesis := t.nemesis(w.Terms, info.Crashes.Events)
+	nemesis, badNemesis := t.nemesis(w.Terms, events)
 	observed, badRules := t.monitorOptions(info)
 	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults, badRules); err != nil {
 		return nil, err
