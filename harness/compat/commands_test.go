@@ -249,7 +249,8 @@ func (c command) flagChange(t *testing.T, folder string, was option) string {
 		case is.short != was.short:
 			return fmt.Sprintf("its short form is %q now", is.short)
 		case is.value == "" && (was.value == "0s" || was.value == "[]"): // help omits a zero value
-	case is.value != was.value:
+			return ""
+		case is.value != was.value:
 			return fmt.Sprintf("its default is %q now", is.value)
 		default:
 			return ""
