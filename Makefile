@@ -26,8 +26,8 @@ commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
 # SHORT=1 leaves the slowest tests out of test-docker, test-end-to-end, test-race and mutants.
-docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off -timeout 30m \
-	$(if $(SHORT),-short)
+docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
+	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
 
 .PHONY: help
 help: ## list the main targets

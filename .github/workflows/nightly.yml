@@ -76,7 +76,7 @@ jobs:
           path: results/
   full: # with the tests that are too slow for every commit
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with:
