@@ -50,8 +50,8 @@ func command(name string, args []string) (err error) {
 			err = fmt.Errorf("%d hints wait, or replicas have not been compared", status.Hints)
 		}
 		return err
-	case name == "scrub":
-		if _, err := admin.Trees(ctx, true); err != nil {
+	case name == "scrub": // it yields to clients, so it may take long
+		if _, err := admin.Trees(context.WithoutCancel(ctx), true); err != nil {
 			return err
 		}
 		fmt.Println("checked the hash trees")
