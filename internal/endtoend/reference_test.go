@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -25,8 +26,8 @@ var buildReferenceClient = sync.OnceValues(func() ([]byte, error) {
 	return goBuild(prefix+"/bin/", "cartwheel/harness/lab/bench/client").CombinedOutput()
 })
 
-// testReference runs each case as a subtest.
-func testReference(t *testing.T, cases []referenceCase) {
+// testReference runs each case as a subtest. The nodes get the further arguments.
+func testReference(t *testing.T, cases []referenceCase, arguments ...string) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds an image for each seeded bug")
 	}
@@ -35,7 +36,9 @@ func testReference(t *testing.T, cases []referenceCase) {
 			p := newProject(t, nil)
 			oneReference.Lock()
 			t.Cleanup(oneReference.Unlock)
-			p.write("reference.yaml", referenceTarget(t, c.mutant))
+			command := strings.Join(append([]string{"\ncommand:"}, arguments...), "\n  - ")
+			p.write("reference.yaml",
+				strings.Replace(referenceTarget(t, c.mutant), "\ncommand:", command, 1))
 			want := valid
 			if c.mutant != "" {
 				want = invalid
