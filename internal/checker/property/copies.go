@@ -126,7 +126,7 @@ func (c *replicasCheck) conclude() harness.Finding {
 		"copies": float64(c.read), "compared": float64(c.compared), "writes": float64(c.counted),
 	})
 	f.Unchecked = c.held == 0
-	if f.Unchecked && c.claimsReplication() {
+	if f.Unchecked && c.claimsReplication() && c.userClaims() {
 		f.Warnings = []string{"replication is claimed, but the run checked " + checked}
 	}
 	var violated, allowed []string

@@ -91,7 +91,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, smallMemtable)
 	}
 	w.Terms.Pace = t.Pace
-	return a.of(w), nil
+	return s.withSamples(a.of(w), t), nil
 }
 
 // apply parses settings. It stores node settings in o, and returns the request options and the

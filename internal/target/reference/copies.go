@@ -1,0 +1,26 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+)
+
+// withSamples has a run sample the nodes' copies as it does for any store, and states what this
+// store claims about them. That needs a workload that compares copies with siblings. A simulation
+// needs no samples, because its monitor sees every write to a disk.
+func (s Store) withSamples(w harness.Workload, t engine.Test) harness.Workload {
+	comparesCopies := func(c harness.Checker) bool { return c.Name() == "copies" }
+	if harness.Simulated(t.Cluster) || w.Control || strings.Contains(w.Name, "lww") ||
+		!slices.ContainsFunc(w.Checkers, comparesCopies) {
+		return w
+	}
+	w.CrashReads = true
+	w.Terms.Contexts, w.Terms.Collects = true, true // attached nodes may collect tombstones
+	w.Terms.Replication = harness.Replication{N: s.Replicas, W: w.Write.W, Sloppy: !w.Write.Strict}
+	w.Terms.DurableReplicas = w.Write.DW == 0 && cmp.Or(w.Write.Durability, "all") == "all"
+	return w
+}
