@@ -34,6 +34,7 @@ data: /data
 client: ../../../bin/tools/client
 value-limit: 64KB
 tombstones: 5s
+settle: 2m # collecting the last tombstones takes several sweeps, and anti-entropy must follow
 quiescent: client quiescent
 hooks:
   scrub:
