@@ -16,10 +16,10 @@ func TestQuorumsListingsAndExpiryOfTheReferenceStore(t *testing.T) {
 			[]string{"convergent listings"},
 		},
 	}
-	for _, faults := range []string{"partition,packet", "kill,pause", "clock", "power", "disk", "membership"} {
+	for _, faults := range []string{"partition,packet,kill,pause", "power,disk", "clock", "membership"} {
 		cases = append(cases, referenceCase{
 			"correct/" + faults, "", all + strict + faults,
-			[]string{"no stale reads", "no stale listings", "the expiry of values"},
+			[]string{"no stale reads", "no stale listings", "expiry of values"},
 		})
 	}
 	testReference(t, cases)

@@ -185,7 +185,8 @@ func (l *listing) contradictedByFinalReads(k *key) *operation {
 func (c listingCheck) mismatches(l *listing, own []*key, contradiction func(*key) *operation,
 ) (wrong []*operation) {
 	for _, k := range own {
-		if !l.complete() && !slices.Contains(l.keys, k.name) && (!c.ordered || l.endsBefore(k.name)) {
+		passed := l.complete() || c.ordered && !l.endsBefore(k.name)
+		if !passed && !slices.Contains(l.keys, k.name) {
 			continue
 		}
 		if o := contradiction(k); o != nil {
