@@ -21,6 +21,7 @@ import (
 // A fakeStore is a linearizable store on a fake cluster. Its bugs are optional.
 type fakeStore struct {
 	*fake.Cluster
+	custom    []string  // functions that its client lists, and that always fail
 	undeletes string    // a restart brings back the deleted keys that contain this
 	hangsAt   time.Time // from then on it serves nothing
 
@@ -92,6 +93,7 @@ func (fakeClient) Close() error { return nil }
 
 func (s *fakeStore) describe() *target.Store {
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}}
+	able.Can = append(able.Can, s.custom...)
 	open := func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 		return fakeClient{s, h.Node}, nil
 	}
@@ -106,7 +108,8 @@ func (s *fakeStore) hunt(t *testing.T, h *Hunt, nemesis string, seeds int) (hunt
 	h.Knobs = suite.Knobs{There: s, Nemesis: nemesis, Rate: 30, Store: s.describe()}
 	var out strings.Builder
 	h.Say = func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	h.Workloads, h.Seeds, h.Parts, h.Folder = []string{"all"}, seeds, 1, t.TempDir()
+	h.Workloads = append(h.Workloads, "all")
+	h.Seeds, h.Parts, h.Folder = seeds, 1, t.TempDir()
 	_, err := h.RunPart(t.Context())
 	r, unread := hunt.Merge(h.Folder, false)
 	if err := errors.Join(err, unread); err != nil {

@@ -44,12 +44,13 @@ type Hunt struct {
 	// the results of experiments: from the name of a failure under all faults of its run to its own
 	settled sync.Map
 
-	mu      sync.Mutex // guards the fields below
-	planner *planner
-	aborts  int
-	lengths []time.Duration // of the rounds, sorted
-	counted time.Time       // when the last round ended
-	took    time.Duration   // of the part, until then
+	mu        sync.Mutex // guards the fields below
+	planner   *planner
+	supported []string // see [Hunt.dropUnsupported]
+	aborts    int
+	lengths   []time.Duration // of the rounds, sorted
+	counted   time.Time       // when the last round ended
+	took      time.Duration   // of the part, until then
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.

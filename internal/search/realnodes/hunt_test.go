@@ -59,3 +59,18 @@ func TestAHangInTheLastRunDoesNotPass(t *testing.T) {
 		}
 	})
 }
+
+func TestACustomFunctionWithAnOptionalNameDoesNotFailTheHunt(t *testing.T) {
+	for _, named := range [][]string{nil, {"scan"}} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := newFakeStore(), &Hunt{}
+			s.custom, h.Workloads = []string{harness.Scan, harness.PutTTL}, named
+			r, out := s.hunt(t, h, "none", 1)
+			if (r.Verdict == harness.Valid) != (named == nil) ||
+				r.Tally.Tried["workload scan"].Runs != len(named) ||
+				!slices.Contains(r.Rows(), hunt.Row{Name: "workload ttl"}) {
+				t.Errorf("with %q: %s: %+v\n%s", named, r.Verdict, r.Rows(), out)
+			}
+		})
+	}
+}

@@ -3,6 +3,7 @@ package realnodes
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/workloads/together"
 )
 
 // An observer reads the history of a round as it is written.
@@ -17,6 +19,7 @@ type observer struct {
 	mu         sync.Mutex
 	partial    []byte                  // the beginning of a line
 	failing    map[harness.NodeID]bool // the nodes whose last request has failed
+	optional   map[string]bool         // see [observer.optionalCalls]
 	overloaded atomic.Bool             // the machine was short of CPU for a quarter of the load
 }
 
@@ -39,9 +42,18 @@ func (o *observer) read(line []byte) {
 		F, Error string
 		Node     harness.NodeID
 		Result   json.RawMessage
+		Key      string
+		TTL      time.Duration
+		Page     *harness.Page
+	}
+	if json.Unmarshal(line, &op) != nil || op.Kind == harness.Invoke {
+		return
 	}
 	switch {
-	case json.Unmarshal(line, &op) != nil, op.Kind == harness.Invoke:
+	case op.Page != nil:
+		o.noteOptional(op.Page.Prefix, op.Kind)
+	case op.TTL > 0:
+		o.noteOptional(op.Key, op.Kind)
 	case op.Process < 0 && op.F == runner.SettleOp:
 		var times []uptime.Overload
 		var total time.Duration
@@ -65,4 +77,20 @@ func (o *observer) serving() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.failing) == 0
+}
+
+func (o *observer) noteOptional(key string, outcome harness.Kind) {
+	if o.optional == nil {
+		o.optional = map[string]bool{}
+	}
+	owner := together.Owner(key)
+	o.optional[owner] = o.optional[owner] || outcome == harness.OK
+}
+
+// optionalCalls reports whether a scan or a put with a TTL has succeeded, for each workload that
+// has tried one. The workload of a run with only one has the name "".
+func (o *observer) optionalCalls() map[string]bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return maps.Clone(o.optional)
 }

@@ -40,7 +40,9 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	if err == nil {
 		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), suite.Hooks{Journal: seen})
 	}
-	if h.isNew(a.Result) { // before the cluster is stopped, which takes a while
+	supported := h.dropUnsupported(*r, a.Result, seen)
+	dropped := supported.Workload != r.Workload
+	if h.isNew(a.Result) && !dropped { // before the cluster is stopped, which takes a while
 		h.failed.Store(true)
 	}
 	a.cut = running.Err() != nil && a.Verdict == harness.Unknown && !a.Thin
@@ -51,15 +53,16 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 		return a
 	}
 	h.mu.Lock()
-	again := h.planner.acceptable(*r, a.err)
+	again := h.planner.acceptable(supported, a.err)
 	h.mu.Unlock()
-	if again.Flags == r.Flags && again.Nemesis == r.Nemesis && shapeOf(again) == shapeOf(*r) {
+	if !dropped && again.Flags == r.Flags && again.Nemesis == r.Nemesis &&
+		shapeOf(again) == shapeOf(*r) {
 		return a
 	}
 	if errors.Is(a.err, harness.ErrValueSize) {
 		h.Say("  the store refuses values of %d bytes, so the hunt keeps to smaller ones",
 			r.valueBytes())
-	} else {
+	} else if !dropped {
 		h.Say("  seed %d runs with less than was drawn: %v", r.Seed, a.err)
 	}
 	_ = discard(a.Dir) // a folder that stays does no harm
