@@ -31,6 +31,9 @@ func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f 
 		if c.Test.TakesTurns() && len(c.Faults) < len(res.Plan.Schedule) {
 			c.Run = condensed(c.Run)
 		}
+		if !slices.ContainsFunc(c.Faults, func(f harness.Fault) bool { return f.Upgrade }) {
+			c.Test.UpgradeFrom = "" // or only the old version would run
+		}
 		// The stored test has only references to the secrets of the command line.
 		t := &c.Test
 		t.Client, t.Ready, t.Quiescent, t.Workload = r.Client, r.Ready, r.Quiescent, r.Workload
