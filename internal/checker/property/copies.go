@@ -47,6 +47,8 @@ type replicasCheck struct {
 
 	compared, acrossCrashes int // pairs of successive reads of a copy
 	counted                 int // writes whose copies were counted
+
+	readAcrossCrash bool // even on a node that happened to own none of the keys
 }
 
 // copyAnomalies has the text of each kind, the worst first. Without its claim, a kind that has
@@ -100,7 +102,7 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 		return f.Does(harness.KillsNodes) && !c.changesMembers() &&
 			slices.ContainsFunc(f.Nodes, intact)
 	}
-	if c.userClaims() && terms.DurableReplicas && c.acrossCrashes == 0 &&
+	if c.userClaims() && terms.DurableReplicas && !c.readAcrossCrash &&
 		slices.ContainsFunc(c.faults, crashed) {
 		c.doubts = append(c.doubts, "no copy could be read both before a crash and after it")
 	}

@@ -48,6 +48,7 @@ func (s *samples) steady(read *operation) bool {
 func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[string]bool) bool {
 	n := now.inv.Node
 	restart := c.restart(n, held.end, now.end)
+	c.readAcrossCrash = c.readAcrossCrash || restart != nil
 	if c.mayLose(n, held.inv.Time, now.end) || !c.staysOwner(k, held, now, restart != nil) {
 		return false
 	}

@@ -112,6 +112,7 @@ F eventual n,durable OWNERS put:a n1=a +power:n1 -power:n1 n1=
 . eventual n         OWNERS put:a n1=a +power:n1 -power:n1 n1=
 . eventual n,durable OWNERS put:a n1=a +power:n1 n1= -power:n1 n1=a
 . eventual n,durable OWNERS put:a n1=a +disk:n1 -disk:n1 n1=
+. eventual n,durable OWNERS put:a n1=a n4= +power:n4 -power:n4 n4=
 M eventual converges put:a quiet OWNERS n1=a n2=a n3= n4=a
 M eventual converges put:a quiet OWNERS n1= n2= n3= n4=a
 . eventual converges put:a quiet OWNERS n1=a n2=a n3= n4= n3=a
