@@ -57,7 +57,7 @@ var Table = []Option{
 	},
 	{
 		Name: "gap-time", Field: "GapTime", Group: Load, In: Compare | Hunt, Typed: true,
-		Usage: "mean time from the store's recovery to the next fault of a kind (default 3s)",
+		Usage: "mean time from the store's recovery to the next fault of a kind (default: 3s)",
 	},
 	{
 		Name: "unusual-keys", Field: "UnusualKeys", Group: Load, In: Compare | Hunt, Typed: true,
