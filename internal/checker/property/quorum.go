@@ -154,7 +154,7 @@ func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.
 }
 
 func staleSummary(figures map[string]float64) string {
-	return fmt.Sprintf("%.0f of %.0f reads were stale, by up to %.3f s (median %.3f s)",
+	return fmt.Sprintf("%.0f of %.0f reads were stale, by up to %.3f s, with a median of %.3f s",
 		figures["stale"], figures["reads"], figures["stale_seconds_max"],
 		figures["stale_seconds_p50"])
 }
