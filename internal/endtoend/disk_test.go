@@ -14,7 +14,8 @@ const loggingStore = `services:
       - python3
       - -c
       - |
-        import json, os, runpy, threading, time
+        import json, os, runpy, signal, threading, time
+        signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
         store = runpy.run_path("/bin/store")["Handler"].serve.__globals__
         values, mode = store["values"], os.environ["MODE"]
         if not os.path.exists("/link"): os.symlink("/data", "/link")
@@ -51,7 +52,7 @@ func TestFullDisksAndCleanupPointsTellFaultyLogsFromCorrectOnes(t *testing.T) {
 		phrase        string
 	}{
 		{"log", "disk=full", valid, ""},
-		{"keeps-partial-record", "disk=full", invalid, "lost"},
+		{"keeps-partial-record", "disk=full", invalid, "at the end no node shows it"},
 		{"snapshot", "crash=cleanup", valid, ""},
 		{"empties-before-snapshot", "crash=cleanup", invalid, "after truncating log"},
 	} {
