@@ -62,6 +62,9 @@ func (c *Cluster) PreparePower() error {
 		defer cancel()
 		c.loop.refused = c.tryPower(ctx)
 		c.loop.wanted.Store(c.loop.refused == nil)
+		if c.loop.refused == nil {
+			c.kernel() // torn writes need it, and it may take longer than a fault is given
+		}
 	})
 	return c.loop.refused
 }
@@ -291,6 +294,12 @@ func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32,
 // before the kill, or the unmount would write everything out. For tear, see [inject.CutArgs].
 func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
 ) (cut harness.PowerCut, err error) {
+	if err := ctx.Err(); err != nil {
+		return cut, err
+	}
+	// Once begun, it must finish: a store that stayed frozen would not be restarted.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
 	if _, err := pod.freezeAll(ctx, p.cli); err != nil {
 		return cut, err
 	}

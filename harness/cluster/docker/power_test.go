@@ -2,11 +2,13 @@ package docker
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"cartwheel/harness"
@@ -112,6 +114,29 @@ func TestPowerLossDropsWhatWasNotSynced(t *testing.T) {
 		got := p.inStore(t, `cd /data; for f in $(ls -A); do printf '%s=%s ' $f $(<$f); done`)
 		if want := "appended=old old-name=old overwritten=old synced=old"; got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestAPowerLossThatIsCanceledLeavesNoFrozenStore(t *testing.T) {
+	onLoop(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
+		p := pods[0]
+		ctx, cancel := context.WithCancel(t.Context())
+		var watching sync.WaitGroup
+		watching.Go(func() {
+			defer cancel()
+			for {
+				if state, err := p.plan.cli.ContainerInspect(ctx, p.store()); err != nil ||
+					state.State.Paused {
+					return
+				}
+			}
+		})
+		_, err := p.plan.cutPower(ctx, p.node, p.pod, 0)
+		cancel()
+		watching.Wait()
+		if state := stillRuns(t.Context(), p.plan.cli, p.store()); !errors.Is(state, ErrEnded) {
+			t.Errorf("the store has not ended: %v, %v", err, state)
 		}
 	})
 }
