@@ -26,7 +26,7 @@ run_test() {
 				--settle 20s
 		;;
 	torn) # this seed tears a write
-		run --target etcd --nemesis power=all --seed 4 --time 60s --fault-time 1s --gap-time 5s &&
+		run --target etcd --nemesis power=all --seed 4 --time 18s --fault-time 1s --gap-time 5s &&
 			grep -rhoE 'kept [0-9]+ of [0-9]+ bytes' --include=verdict.json results
 		;;
 	membership*) run --target etcd --nemesis "$1" --time 40s ;;

@@ -37,7 +37,13 @@ cp -r internal/cluster/compose/testdata/store "$share"
 use_image_flags
 go build -o "$share/store/store" ./internal/cluster/compose/testdata/store
 bin/cartwheel test --target etcd --nemesis none --time 3s --results "$work/results" >/dev/null
-docker save --output "$share/images.tar" cartwheel-host cartwheel-packages
+images=(cartwheel-host)
+for image in $(docker images --format '{{.Repository}}:{{.Tag}}' cartwheel-packages); do
+	if docker run --rm --network none --entrypoint test "$image" -e /usr/bin/etcd; then
+		images+=("$image")
+	fi
+done
+docker save --output "$share/images.tar" "${images[@]}"
 echo "$@" >"$share/tests"
 
 qemu-system-x86_64 -machine accel=kvm:tcg -cpu Nehalem -smp 2 -m 4G -nic none -no-reboot \
