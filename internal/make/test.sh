@@ -13,6 +13,9 @@ long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest
 no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./store/crdt
 	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
 	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... $long"
+# Packages whose tests take over a minute with the race detector, which SHORT leaves out.
+slow_race="./harness/cluster/sim ./harness/target/columntest ./harness/target/cartwheel
+	./internal/target/thirdparty ./store/storage"
 # Packages that "make test" leaves to "make test-race".
 slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
@@ -70,7 +73,7 @@ race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	if [ -n "${SHORT:-}" ]; then
 		plain="$slow ./harness/mutation"
-		packages=$(all_except $no_race $plain)
+		packages=$(all_except $no_race $slow_race $plain)
 		packages="-short $(concurrent $packages)"
 	else
 		plain=$long packages=$(all_except $no_race)
