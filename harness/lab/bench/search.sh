@@ -19,9 +19,10 @@ hunt() {
 	bin/cartwheel hunt "${@:3}" --budget "${TIME:-10m}" --first "${SEED:-0}" --fail-fast --shrink 0 \
 		--results "$folder" >"$log" 2>&1 || code=$?
 	case $code in
-	0 | 2) result="nothing in $(sed -n 's/^[A-Z]*: .*, \([0-9]* runs* in [0-9hms]*\):.*/\1/p' "$log")" ;;
+	0 | 2) result="nothing in $(sed -n 's/^[A-Z ]*: .*, \([0-9]* runs* in [0-9hms]*\):.*/\1/p' "$log")" ;;
 	1)
-		result=$(sed -n '/^new: /{N;s/^new: \(.*\)\n.*first seed [0-9]* \(after [0-9hms]*\).*/\1, \2/p;q;}' "$log")
+		result=$(sed -n '/^new: /{s///p;q;}' "$log")
+		result+=$(sed -n '/^  seen in .* first seed [0-9]* \(after [0-9hms]*\).*/{s//, \1/p;q;}' "$log")
 		case $2 in control*) result="FALSE ALARM? $result" status=1 ;; esac
 		;;
 	*) result="broke off: see $log" status=1 ;;
@@ -44,7 +45,7 @@ hunt syncthing "control" --target syncthing --set files=write
 hunt weaviate "1.35.2" --target weaviate
 if wanted cartwheel; then
 	use_image_flags
-	CGO_ENABLED=0 go build -o bin/tools/ ./harness/lab/bench/client
+	go build -o bin/tools/ ./harness/lab/bench/client
 	for id in ${MUTANTS:-$mutants control}; do
 		bin/cartwheel images --tag search --mutant "${id#control}" >/dev/null
 		hunt cartwheel "$id" --target harness/lab/bench/reference.yaml
