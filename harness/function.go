@@ -127,3 +127,16 @@ func (o Op) IsOfElement() bool { return collects.Of(o.F) }
 func (o Op) IsCustom() bool {
 	return o.Process >= 0 && o.F != "" && o.Page == nil && o.TTL == 0 && !(Basic | reserved).Of(o.F)
 }
+
+// IsSample reports whether the operation is the harness's own [GetLocal] or [Owners].
+func (o Op) IsSample() bool {
+	return o.Process == FinalProcess && (o.F == GetLocal || o.F == Owners)
+}
+
+// KeyOrPrefix returns the operation's key, or the prefix of a [Scan].
+func (o Op) KeyOrPrefix() string {
+	if o.Page != nil {
+		return o.Page.Prefix
+	}
+	return o.Key
+}

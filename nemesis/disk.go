@@ -244,9 +244,10 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 	for _, n := range f.Nodes {
 		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
 		if err == nil && f.Disk.Full && has[ThirdPartyDisks](c) {
-			reg.release()
-			wait(ctx, roomTime)
-			_ = reg.acquire(context.WithoutCancel(ctx)) // fails only if its context ends
+			err = reg.unlocked(ctx, func() error {
+				wait(ctx, roomTime)
+				return nil
+			})
 		}
 		reg.endExits(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {

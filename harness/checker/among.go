@@ -49,11 +49,7 @@ func (s *section) of(h []harness.Op) []harness.Op {
 	if s.first != &h[0] || s.lines != len(h) {
 		s.first, s.lines, s.cut = &h[0], len(h), make([]harness.Op, 0, len(h))
 		for _, op := range h {
-			key := op.Key
-			if op.Page != nil {
-				key = op.Page.Prefix
-			}
-			if key == "" || s.keys(key) {
+			if key := op.KeyOrPrefix(); key == "" || s.keys(key) {
 				s.cut = append(s.cut, op)
 			}
 		}

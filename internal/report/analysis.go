@@ -61,7 +61,7 @@ func analyse(res harness.Result, ops []harness.Op) *analysis {
 		switch {
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.ReplicaRead:
 			a.finals = append(a.finals, c)
-		case isSample(c.inv):
+		case c.inv.IsSample():
 			a.samples = append(a.samples, c)
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)

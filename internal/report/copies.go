@@ -43,11 +43,6 @@ type copiesPicture struct {
 	d       drawing
 }
 
-func isSample(op harness.Op) bool {
-	return op.Process == harness.FinalProcess &&
-		(op.F == harness.GetLocal || op.F == harness.Owners)
-}
-
 // copies draws the copies of an anomaly's key, or nothing if none was read.
 func (a *analysis) copies(an harness.Anomaly) template.HTML {
 	p := &copiesPicture{anomaly: an}

@@ -168,7 +168,7 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 // row returns the cells of an operation, with tabs between them.
 func (i Issue) row(inv, done harness.Op) string {
 	client, f, index, end := fmt.Sprint(inv.Process), inv.F, fmt.Sprint(inv.Index), "never"
-	if isSample(inv) {
+	if inv.IsSample() {
 		client = "sample"
 	} else if inv.Process == harness.FinalProcess {
 		client = "final"

@@ -53,7 +53,7 @@ func (a *analysis) lanes(an harness.Anomaly) template.HTML {
 	l := &lanes{a: a, anomaly: an, lost: a.lostWrite(an), x: make(map[time.Duration]float64)}
 	l.collect()
 	// The picture of the copies shows a single write with its samples.
-	sampled := func(i int) bool { return a.at[i] != nil && isSample(a.at[i].inv) }
+	sampled := func(i int) bool { return a.at[i] != nil && a.at[i].inv.IsSample() }
 	if len(l.calls) == 0 ||
 		len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
 		return ""
@@ -99,7 +99,7 @@ func (l *lanes) collect() {
 	nodes := make(map[harness.NodeID]bool)
 	for _, i := range l.anomaly.Ops {
 		c := l.a.at[i]
-		if c == nil || seen[c.inv.Index] || isSample(c.inv) {
+		if c == nil || seen[c.inv.Index] || c.inv.IsSample() {
 			continue
 		}
 		seen[c.inv.Index] = true

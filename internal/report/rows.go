@@ -233,7 +233,7 @@ func opRowOf(c call, proof bool) opRow {
 		Process: fmt.Sprint(c.inv.Process), What: opLabel(c.inv), Key: keysLabel(c.inv),
 		Node: c.inv.Node, Kind: c.outcome(), Saw: c.done.Error, Proof: proof,
 	}
-	if isSample(c.inv) {
+	if c.inv.IsSample() {
 		row.Process = "sample"
 	} else if c.inv.Process == harness.FinalProcess {
 		row.Process = "final"

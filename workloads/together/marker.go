@@ -44,19 +44,11 @@ func (m marker) owns(key string) bool {
 // lines returns a history without the operations of other workloads.
 func (m marker) lines(h []harness.Op) (own []harness.Op) {
 	for _, op := range h {
-		if key := keyOf(op); key == "" || m.owns(key) {
+		if key := op.KeyOrPrefix(); key == "" || m.owns(key) {
 			own = append(own, op)
 		}
 	}
 	return own
-}
-
-// keyOf returns the key of an operation, or the prefix of a scan.
-func keyOf(op harness.Op) string {
-	if op.Page != nil {
-		return op.Page.Prefix
-	}
-	return op.Key
 }
 
 // renamed returns a copy of an operation with other keys.

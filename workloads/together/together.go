@@ -40,7 +40,7 @@ func Workload(parts ...harness.Workload) (harness.Workload, error) {
 		},
 		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 			i := slices.IndexFunc(parts, func(p harness.Workload) bool {
-				return markerOf(p).owns(keyOf(op))
+				return markerOf(p).owns(op.KeyOrPrefix())
 			})
 			// Keys of the harness's own belong to no part.
 			return parts[max(i, 0)].Invoke(ctx, c, op)
@@ -89,7 +89,7 @@ func (g part) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 }
 
 func (g part) Update(c harness.GenContext, op harness.Op) harness.Generator {
-	if !g.mark.owns(keyOf(op)) {
+	if !g.mark.owns(op.KeyOrPrefix()) {
 		return g
 	}
 	return part{g.Generator.Update(c, renamed(op, g.mark.remove)), g.mark}

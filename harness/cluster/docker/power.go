@@ -290,16 +290,20 @@ func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32,
 	return cut, err
 }
 
-// cutPower freezes the store first, or it would see I/O errors. It shuts the file system down
-// before the kill, or the unmount would write everything out. For tear, see [inject.CutArgs].
+// cutPower finishes once it has begun: a store that stayed frozen would not be restarted.
 func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
 ) (cut harness.PowerCut, err error) {
-	if err := ctx.Err(); err != nil {
-		return cut, err
-	}
-	// Once begun, it must finish: a store that stayed frozen would not be restarted.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
-	defer cancel()
+	err = uninterrupted(ctx, func(ctx context.Context) (err error) {
+		cut, err = p.powerOff(ctx, n, pod, tear)
+		return err
+	})
+	return cut, err
+}
+
+// powerOff freezes the store first, or it would see I/O errors. It shuts the file system down
+// before the kill, or the unmount would write everything out. For tear, see [inject.CutArgs].
+func (p *plan) powerOff(ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
+) (cut harness.PowerCut, err error) {
 	if _, err := pod.freezeAll(ctx, p.cli); err != nil {
 		return cut, err
 	}

@@ -38,14 +38,9 @@ type sampledKey struct {
 	expiring []*operation                    // puts with a TTL, likewise
 }
 
-func isSample(op *harness.Op) bool {
-	return op.Process == harness.FinalProcess &&
-		(op.F == harness.GetLocal || op.F == harness.Owners)
-}
-
 // Sampled reports whether a history has reads of local copies.
 func Sampled(h []harness.Op) bool {
-	return slices.ContainsFunc(h, func(op harness.Op) bool { return isSample(&op) })
+	return slices.ContainsFunc(h, harness.Op.IsSample)
 }
 
 func samplesOf(terms harness.Terms, h []harness.Op) *samples {
@@ -53,7 +48,7 @@ func samplesOf(terms harness.Terms, h []harness.Op) *samples {
 	s.noteFaults(h)
 	byKey := make(map[string][]*operation)
 	for i := range h {
-		if isSample(&h[i]) {
+		if h[i].IsSample() {
 			byKey[h[i].Key] = nil
 		}
 	}
@@ -62,14 +57,7 @@ func samplesOf(terms harness.Terms, h []harness.Op) *samples {
 		if _, sampled := byKey[inv.Key]; !sampled {
 			continue
 		}
-		o := &operation{inv: inv, done: inv, outcome: harness.Info, end: timeline.Forever}
-		if p.Completion >= 0 {
-			o.done, o.outcome = &h[p.Completion], h[p.Completion].Kind
-		}
-		if o.outcome == harness.OK {
-			o.end = o.done.Time
-		}
-		byKey[inv.Key] = append(byKey[inv.Key], o)
+		byKey[inv.Key] = append(byKey[inv.Key], new(operationOf(h, p)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(byKey)) {
 		if t, known := typeOfKey(byKey[name]); known {
@@ -108,7 +96,7 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 	}
 	for _, o := range ops {
 		switch {
-		case isSample(o.inv):
+		case o.inv.IsSample():
 			s.addSample(k, o)
 		case o.inv.F == harness.ReplicaRead:
 			k.finals = append(k.finals, o)

@@ -11,23 +11,20 @@ import (
 	"cartwheel/harness/history"
 )
 
-// diskLosses are the periods in which faults destroyed, damaged or rolled back a disk, by fault.
+// diskLosses are the periods in which faults destroyed, damaged or rolled back a disk.
 // Its node then counts towards read quorums without the writes that it has acknowledged, so quorums
 // no longer overlap until a repair, whose time is unknown.
-type diskLosses map[string]span
+type diskLosses []span
 
 // diskLossesOf includes faults that failed, since they may have done the damage.
-func diskLossesOf(h []harness.Op) diskLosses {
-	losses := make(diskLosses)
-	for i := range h {
-		op := &h[i]
-		if op.Fault == nil || op.Fault.DiskLoss() == harness.NoDiskLoss {
-			continue
-		}
-		if s, known := losses[op.Fault.ID]; !known {
-			losses[op.Fault.ID] = span{op.Time, timeline.Forever}
-		} else if op.Action == timeline.Heal && op.Kind == harness.OK {
-			losses[op.Fault.ID] = span{s.from, op.Time}
+func diskLossesOf(h []harness.Op) (losses diskLosses) {
+	for _, w := range timeline.Attempts(h) {
+		switch {
+		case w.Fault.DiskLoss() == harness.NoDiskLoss:
+		case w.HealFailed:
+			losses = append(losses, span{w.Begun, timeline.Forever})
+		default:
+			losses = append(losses, span{w.Begun, w.Healed})
 		}
 	}
 	return losses

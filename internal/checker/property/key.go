@@ -42,6 +42,19 @@ type operation struct {
 	number int      // counter: the amount that was added, or the count that was read
 }
 
+// operationOf joins a call and its completion. One without a completion is indeterminate.
+func operationOf(h []harness.Op, p history.Pair) operation {
+	inv := &h[p.Invoke]
+	o := operation{inv: inv, done: inv, outcome: harness.Info, end: timeline.Forever}
+	if p.Completion >= 0 {
+		o.done, o.outcome = &h[p.Completion], h[p.Completion].Kind
+	}
+	if o.outcome == harness.OK {
+		o.end = o.done.Time
+	}
+	return o
+}
+
 func (o *operation) isWrite() bool { return o.inv.F != harness.Get && o.inv.Changes() }
 
 // lines returns the indices of the operations' lines in the history.
@@ -85,18 +98,10 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 	ops := make([]operation, len(pairs))
 	for i, p := range pairs {
 		o := &ops[i]
-		*o = operation{
-			inv: &h[p.Invoke], done: &h[p.Invoke], outcome: harness.Info, end: timeline.Forever,
-		}
+		*o = operationOf(h, p)
 		if o.inv.Page != nil || o.inv.Process < 0 && o.inv.F != harness.ReplicaRead &&
 			(o.inv.F != harness.GetLocal || o.inv.Action != "") {
 			continue
-		}
-		if p.Completion >= 0 {
-			o.done, o.outcome = &h[p.Completion], h[p.Completion].Kind
-		}
-		if o.outcome == harness.OK {
-			o.end = o.done.Time
 		}
 		if err := o.decode(t); err != nil && o.inv.F == harness.GetLocal {
 			o.outcome = harness.Fail // a node may store its copy in a format of its own

@@ -147,7 +147,8 @@ func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.
 	finding.Percentiles(figures, "stale_seconds", ages, time.Duration.Seconds)
 	f := found.Finding(fmt.Sprintf("%s, %d of them after an acknowledged write",
 		story.Count(reads, "read", "reads"), afterWrite), nil, figures)
-	if f.Unchecked = afterWrite == 0; len(ages) > 0 {
+	f.Unchecked = afterWrite == 0
+	if len(ages) > 0 {
 		f.Summary = staleSummary(figures)
 	}
 	return f

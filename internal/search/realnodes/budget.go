@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 )
 
@@ -14,8 +15,8 @@ const (
 	// cleanUpTime is about how long a run that is cut off takes to heal and stop its nodes.
 	cleanUpTime  = 15 * time.Second
 	servingEvery = 20 * time.Millisecond
-	// The runner's limits for a store that states none.
-	usualStartup, usualSettle = 5 * time.Minute, 30 * time.Second
+	// usualSettle is the runner's limit for a store that states none.
+	usualSettle = 30 * time.Second
 )
 
 var errBudget = errors.New("the budget of the hunt was used up")
@@ -105,7 +106,7 @@ func (h *Hunt) overdue(r round, took time.Duration) bool {
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first
 // is never cut off, because the hunt would have no result.
 func (h *Hunt) warnOfOverrun(first round) {
-	startup := cmp.Or(h.offer.Pace.Startup, usualStartup)
+	startup := cmp.Or(h.offer.Pace.Startup, runner.DefaultStartup)
 	load, settle := h.loadTime(first), cmp.Or(h.offer.Pace.Settle, usualSettle)
 	switch {
 	case h.Budget == 0:

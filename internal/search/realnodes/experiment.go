@@ -23,9 +23,6 @@ const (
 func condensed(r repro.Run) repro.Run {
 	var faults []harness.Fault
 	var end time.Duration
-	once := slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
-		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
-	})
 	for range turnsMax {
 		shift := end
 		for _, f := range r.Faults {
@@ -33,7 +30,7 @@ func condensed(r repro.Run) repro.Run {
 			f.Start, f.Stop = f.Start+shift, f.Stop+shift
 			faults, end = append(faults, f), max(end, f.Stop)
 		}
-		if once || end > roundTime*2/3 {
+		if !r.Repeatable() || end > roundTime*2/3 {
 			break
 		}
 	}
@@ -57,10 +54,7 @@ func (h *Hunt) isolate(ctx context.Context, replay repro.Runner, run repro.Run, 
 		slices.ContainsFunc(symptoms, h.known.Mentions) {
 		return replay.Isolate(ctx, run, res, symptoms)
 	}
-	fewer := run
-	fewer.Faults = slices.DeleteFunc(slices.Clone(run.Faults), func(f harness.Fault) bool {
-		return !slices.Contains(kinds, failure.Kind(f))
-	})
+	fewer := run.Only(kinds)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	check := func(failed error) {

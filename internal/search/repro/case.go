@@ -161,25 +161,29 @@ func (c Case) symptom() string {
 	return symptom
 }
 
-// only returns the run with the faults of some kinds.
-func (r Run) only(kinds []string) Run {
+// Only returns the run with the faults of some kinds.
+func (r Run) Only(kinds []string) Run {
 	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
 		return !slices.Contains(kinds, failure.Kind(f))
 	})
 	return r
 }
 
-// doubled returns a run of twice the length. It has its faults twice, unless one changes the
-// cluster for good.
+// Repeatable reports whether a run can have its faults twice: none changes the cluster for good.
+func (r Run) Repeatable() bool {
+	return !slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
+		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
+	})
+}
+
+// doubled returns a run of twice the length, with its faults twice if they are repeatable.
 func (r Run) doubled() Run {
 	again := slices.Clone(r.Faults)
 	for i := range again {
 		again[i].Start += r.Test.Time
 		again[i].Stop += r.Test.Time
 	}
-	if !slices.ContainsFunc(again, func(f harness.Fault) bool {
-		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
-	}) {
+	if r.Repeatable() {
 		r.Faults = schedule.Merge(r.Faults, again)
 	}
 	r.Test.Time *= 2

@@ -104,7 +104,7 @@ func (e *experiments) shows(ctx context.Context, symptom string, kinds []string,
 				e.unsure = true
 				break
 			}
-			res, err := e.run(ctx, Case{Failure: name, Run: e.of.only(kinds)})
+			res, err := e.run(ctx, Case{Failure: name, Run: e.of.Only(kinds)})
 			if errors.Is(err, runner.ErrNotCleanedUp) {
 				e.err = err
 			}
