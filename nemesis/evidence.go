@@ -78,7 +78,7 @@ func (p proof) links(when string, links []harness.Link, open bool, seen map[harn
 }
 
 // observable returns the links for which a probe has a result. It omits, and records, the links of
-// dead nodes without a network, which cannot be probed.
+// dead nodes without a network and of absent nodes, which cannot be probed.
 func (p proof) observable(
 	when string,
 	links []harness.Link,

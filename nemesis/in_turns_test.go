@@ -27,7 +27,7 @@ func TestEveryKindHasATurnAndOnlyAimedFaultsOverlapOthers(t *testing.T) {
 			overlaps := slices.ContainsFunc(plan[:i], func(g harness.Fault) bool {
 				return f.Start < g.Stop
 			})
-			if f.On != nil {
+			if f.On != nil && f.Shape == nil {
 				aimed++
 			}
 			if overlaps != (f.On != nil) && (!turns.Windows || f.Shape == nil) {

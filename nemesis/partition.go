@@ -244,6 +244,13 @@ func (p *Partition) open(nodes []harness.NodeID, f harness.Fault) []harness.Link
 			cut[l] = true
 		}
 	}
+	for _, l := range f.Links { // they may name added nodes
+		for _, n := range []harness.NodeID{l.From, l.To} {
+			if n != harness.Clients && !slices.Contains(nodes, n) {
+				nodes = append(slices.Clip(nodes), n)
+			}
+		}
+	}
 	links := grudge.All(nodes)
 	if slices.ContainsFunc(f.Links, harness.Link.OfClients) {
 		links = append(links, grudge.WithClients(nodes)...)

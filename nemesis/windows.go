@@ -50,6 +50,9 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
 		slow, ok := choose(faultName{PacketKind, "slow"}, faultName{PacketKind, "narrow"})
 		if ok && r.IntN(2) == 0 {
 			slow.Start, slow.Stop = opener.Start, opener.Stop+length
+			if opener.Spare != "" && r.IntN(2) == 0 { // only the links of the receiver
+				slow.On = &harness.Trigger{During: opener.Kind, Within: commandWithin, SameNode: true}
+			}
 			aimed = append(aimed, slow)
 		}
 	}

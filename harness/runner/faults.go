@@ -60,6 +60,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		r.act(f, Inject, &evidence, func() error { return err })
 		return
 	}
+	r.completeLinks(&f)
 	r.act(f, Inject, &evidence, func() error {
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.o.FaultLimit+r.o.Overtime)

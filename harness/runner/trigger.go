@@ -79,10 +79,12 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && running(f.On.During) == "" {
 		return ""
 	}
-	// An added node has no packet filter, and is removed once it has left.
+	// An added node is removed once it has left, which only faults on links can outlast.
+	_, expects := r.o.Cluster.(expecter)
 	reachable := slices.Contains(r.nodes, by) ||
+		expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
 		f.Does(harness.KillsNodes) && running("membership") == by
-	if f.On.SameNode && reachable && f.Shape == nil {
+	if f.On.SameNode && reachable {
 		f.Nodes, f.Links = []harness.NodeID{by}, nil
 	}
 	return by

@@ -15,8 +15,8 @@ import (
 // ErrFixed means that the store under test does not say how a node joins.
 var ErrFixed = errors.New("nodes of this store cannot join: see Options.Join")
 
-// Add creates an additional pod whose store joins the cluster. Existing partitions do not apply to
-// it. The store of a [Custom] image is not started: see Enlist.
+// Add creates an additional pod whose store joins the cluster. The store of a [Custom] image is not
+// started: see Enlist.
 func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	if err := inject.CheckName("machine", string(n)); err != nil {
 		return err
@@ -54,18 +54,27 @@ func (r *running) add(ctx context.Context, n harness.NodeID) error {
 	if err == nil && backend != r.backend {
 		err = fmt.Errorf("its packet filter is %s, those of the others are %s", backend, r.backend)
 	}
+	if err == nil {
+		r.mu.Lock()
+		r.pods[n], r.added = p, append(r.added, self)
+		r.mu.Unlock()
+		err = r.plan.links.Add(ctx, n, &p.Node) // may start a shaper in the pod
+	}
 	if err != nil {
 		// Clean up even if ctx was canceled.
 		alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 		defer cancel()
-		return errors.Join(err, r.discard(alone, n))
+		err = errors.Join(err, r.plan.links.Remove(alone, n), r.discard(alone, n))
+		r.forget(n)
 	}
-	r.plan.links.Add(n, &p.Node)
+	return err
+}
+
+func (r *running) forget(n harness.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pods[n] = p
-	r.added = append(r.added, self)
-	return nil
+	delete(r.pods, n)
+	r.added = slices.DeleteFunc(r.added, func(p peer) bool { return p.node == n })
 }
 
 // slot returns the index of the first unused address. Calls of Add are serialized, so it stays
@@ -117,16 +126,10 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	if c.stampedLogs(ctx, n, &logs) == nil { // an earlier attempt may have removed the container
 		r.removedLogs.Store(n, logs.Bytes())
 	}
-	if err := r.discard(ctx, n); err != nil {
+	if err := errors.Join(c.links.Remove(ctx, n), r.discard(ctx, n)); err != nil {
 		return fmt.Errorf("remove %s: %w", n, err)
 	}
-	if err := c.links.Remove(ctx, n); err != nil {
-		return fmt.Errorf("remove %s: %w", n, err)
-	}
-	r.mu.Lock()
-	delete(r.pods, n)
-	r.added = slices.DeleteFunc(r.added, func(p peer) bool { return p.node == n })
-	r.mu.Unlock()
+	r.forget(n)
 	c.opts.Logger.Info("machine removed", "node", n)
 	return nil
 }
@@ -231,6 +234,9 @@ func (c *customized) Add(ctx context.Context, n harness.NodeID) error {
 func (c *customized) Remove(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Remove(ctx, n)
 }
+
+// Expect lets partitions and packet faults name a node before it is added and after it is removed.
+func (c *customized) Expect(n harness.NodeID) { c.cluster.links.Expect(n) }
 
 func (c *customized) Spares() []harness.NodeID { return c.cluster.Spares() }
 

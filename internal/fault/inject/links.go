@@ -23,7 +23,7 @@ var errNotActive = errors.New("no such fault is active")
 
 // Options configure [Links].
 type Options struct {
-	Members []harness.NodeID // the initial nodes; rules cover only these
+	Members []harness.NodeID // the initial nodes
 	Shapes  func() []string  // what the kernel supports, see [Kernel.Shapes]; required
 	// Spared lists TCP ports whose packets no fault affects, in either direction; optional.
 	Spared func() []int
@@ -44,15 +44,22 @@ type Links struct {
 	opts    Options
 	running atomic.Pointer[nodeSet] // nil unless started
 
-	lock     *semaphore.Weighted              // held while rules change; guards what follows
-	cuts     map[string]map[harness.Link]bool // blocked links, by fault
-	shapings map[string]shaping               // by fault
-	dirty    map[harness.NodeID]bool          // nodes whose rules may be out of date
+	probing *semaphore.Weighted // shared by probes; held in full while nodes come or go
+
+	lock     *semaphore.Weighted     // held while rules change; guards what follows
+	cuts     map[string]linkCounts   // blocked links, by fault
+	shapings map[string]shaping      // by fault
+	dirty    map[harness.NodeID]bool // nodes whose rules may be out of date
 }
+
+// linkCounts has a count for each link of a fault. [Links] stores only the part that no rule or
+// shaper holds.
+type linkCounts = map[harness.Link]uint64
 
 // A nodeSet holds the nodes from Start to Stop.
 type nodeSet struct {
-	backend string // of iptables: "nft" or "legacy"
+	backend  string   // of iptables: "nft" or "legacy"
+	expected sync.Map // ids, see [Links.Expect]
 
 	mu    sync.Mutex // guards nodes
 	nodes map[harness.NodeID]*Node
@@ -82,8 +89,8 @@ func NewLinks(o Options) *Links {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Links{
-		opts: o, lock: semaphore.NewWeighted(1),
-		cuts: map[string]map[harness.Link]bool{}, shapings: map[string]shaping{},
+		opts: o, lock: semaphore.NewWeighted(1), probing: semaphore.NewWeighted(probesMax),
+		cuts: map[string]linkCounts{}, shapings: map[string]shaping{},
 		dirty: map[harness.NodeID]bool{},
 	}
 }
@@ -94,7 +101,8 @@ func NewLinks(o Options) *Links {
 func (l *Links) Install(ctx context.Context, id harness.NodeID, n *Node,
 	locate func(harness.NodeID) *Location,
 ) (backend string, err error) {
-	rules := l.spared() + renderNode(l.peers(id, locate), n.Location.Load().Clients, nil)
+	rules := l.spared() +
+		renderNode(peersOf(id, l.opts.Members, locate), n.Location.Load().Clients, nil)
 	return installRules(ctx, n.Shell.Run, rules)
 }
 
@@ -106,9 +114,10 @@ func (l *Links) spared() string {
 	return renderSpared(l.opts.Spared())
 }
 
-// peers lists the addresses of all members but one.
-func (l *Links) peers(of harness.NodeID, locate func(harness.NodeID) *Location) (all []peer) {
-	for _, id := range l.opts.Members {
+// peersOf lists the addresses of all nodes but one.
+func peersOf(of harness.NodeID, nodes []harness.NodeID, locate func(harness.NodeID) *Location,
+) (all []peer) {
+	for _, id := range nodes {
 		if id != of {
 			all = append(all, locate(id).peers(id)...)
 		}
@@ -156,21 +165,6 @@ func (l *Links) locked(ctx context.Context, do func(*nodeSet) error) error {
 		return ErrNotRunning
 	}
 	return do(s)
-}
-
-// Add takes ownership of a node that is not an initial member. It must not run concurrently with
-// Stop.
-func (l *Links) Add(id harness.NodeID, n *Node) { l.running.Load().put(id, n) }
-
-// Remove closes and forgets a node that was added.
-func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
-	return l.locked(ctx, func(s *nodeSet) error {
-		s.node(id).close()
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.nodes, id)
-		return nil
-	})
 }
 
 // Active reports whether any fault is active.
@@ -257,7 +251,10 @@ func (l *Links) Check(links []harness.Link) error {
 }
 
 func (s *nodeSet) check(links []harness.Link) error {
-	known := func(id harness.NodeID) bool { return id == harness.Clients || s.node(id) != nil }
+	known := func(id harness.NodeID) bool {
+		_, expected := s.expected.Load(id)
+		return expected || !s.absent(id)
+	}
 	for _, link := range links {
 		if !known(link.From) || !known(link.To) || link.From == link.To {
 			return fmt.Errorf("no link from %q to %q", link.From, link.To)

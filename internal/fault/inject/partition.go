@@ -20,10 +20,10 @@ func (l *Links) Cut(ctx context.Context, fault string, links []harness.Link) (er
 			return err
 		}
 		if l.cuts[fault] == nil {
-			l.cuts[fault] = map[harness.Link]bool{}
+			l.cuts[fault] = linkCounts{}
 		}
 		for _, link := range links {
-			l.cuts[fault][link] = true
+			l.cuts[fault][link] += 0 // a link that is cut again keeps its count
 			l.dirty[filterNode(link)] = true
 		}
 		return l.rewrite(ctx, s)
@@ -45,6 +45,7 @@ func (l *Links) Mend(ctx context.Context, fault string) (err error) {
 // rewrite replaces the rules of all dirty nodes concurrently. A node where that fails stays dirty.
 // The caller holds the lock.
 func (l *Links) rewrite(ctx context.Context, s *nodeSet) error {
+	maps.DeleteFunc(l.dirty, func(id harness.NodeID, _ bool) bool { return s.absent(id) })
 	ids := slices.Sorted(maps.Keys(l.dirty))
 	done := make([]bool, len(ids))
 	err := forEach(ids, func(i int, id harness.NodeID) (err error) {
@@ -81,7 +82,7 @@ func (l *Links) rulesOf(s *nodeSet, id harness.NodeID) string {
 			}
 		}
 	}
-	return l.spared() + renderNode(l.peers(id, s.locate), s.locate(id).Clients, faults)
+	return l.spared() + renderNode(peersOf(id, s.ids(), s.locate), s.locate(id).Clients, faults)
 }
 
 // Dropped counts the packets that the fault has dropped so far, by link. Where faults overlap, each
@@ -91,23 +92,29 @@ func (l *Links) Dropped(ctx context.Context, fault string,
 	defer annotate(&err, "packets dropped by %s", fault)
 	// The lock prevents Move from transferring the counters while they are read.
 	err = l.locked(ctx, func(s *nodeSet) error {
-		links, active := l.cuts[fault]
-		if !active {
-			return errNotActive
-		}
-		counts, err := s.counters(ctx, filterNodes(maps.Keys(links)))
-		if err != nil {
-			return err
-		}
-		dropped = map[harness.Link]uint64{}
-		for link := range links {
-			for _, part := range cutParts {
-				dropped[link] += counts[filterNode(link)][cutMark(remoteEnd(link), fault, part)]
-			}
-		}
-		return nil
+		dropped, err = l.dropped(ctx, s, fault)
+		return err
 	})
 	return dropped, err
+}
+
+// dropped is Dropped for a caller that holds the lock.
+func (l *Links) dropped(ctx context.Context, s *nodeSet, fault string) (linkCounts, error) {
+	links, active := l.cuts[fault]
+	if !active {
+		return nil, errNotActive
+	}
+	counts, err := s.counters(ctx, slices.DeleteFunc(filterNodes(maps.Keys(links)), s.absent))
+	if err != nil {
+		return nil, err
+	}
+	dropped := maps.Clone(links)
+	for link := range links {
+		for _, part := range cutParts {
+			dropped[link] += counts[filterNode(link)][cutMark(remoteEnd(link), fault, part)]
+		}
+	}
+	return dropped, nil
 }
 
 // counters are packet counts, by node and by the mark of the rule.

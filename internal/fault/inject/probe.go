@@ -41,9 +41,15 @@ func (l *Links) Probe(ctx context.Context, links []harness.Link,
 	if err := s.check(links); err != nil {
 		return nil, err
 	}
+	if err := l.probing.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer l.probing.Release(1)
 	arrived := make(map[harness.Link]bool, len(links))
 	for _, link := range links {
-		arrived[link] = false
+		if s.has(link) {
+			arrived[link] = false
+		}
 	}
 	unseen := slices.Collect(maps.Keys(arrived))
 	before, err := s.counters(ctx, NodesOf(unseen))

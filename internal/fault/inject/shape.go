@@ -16,7 +16,7 @@ import (
 // A shaping is one packet fault and its links.
 type shaping struct {
 	shape harness.Shape
-	links map[harness.Link]bool
+	links linkCounts
 }
 
 // lossy are the shapes that iptables implements without a shaper.
@@ -76,9 +76,9 @@ func (l *Links) Shape(ctx context.Context, fault string, links []harness.Link, s
 		if err := s.check(links); err != nil {
 			return err
 		}
-		sh := shaping{shape, map[harness.Link]bool{}}
+		sh := shaping{shape: shape, links: linkCounts{}}
 		for _, link := range links {
-			sh.links[link] = true
+			sh.links[link] = 0
 		}
 		changed := append(sh.nodes(), l.shapings[fault].nodes()...)
 		l.shapings[fault] = sh
@@ -101,7 +101,7 @@ func (l *Links) Unshape(ctx context.Context, fault string) (err error) {
 // before its shaper is ready. The caller holds the lock.
 func (l *Links) reshape(ctx context.Context, s *nodeSet, ids []harness.NodeID) error {
 	slices.Sort(ids)
-	ids = slices.Compact(ids)
+	ids = slices.DeleteFunc(slices.Compact(ids), s.absent)
 	for _, id := range ids {
 		l.dirty[id] = true
 	}
@@ -129,7 +129,7 @@ func (l *Links) shaperFaults(s *nodeSet, id harness.NodeID) map[string][]shaper.
 	for _, fault := range slices.Sorted(maps.Keys(l.shapings)) {
 		sh := l.shapings[fault]
 		for link := range sh.links {
-			if link.To == id && sh.queued() {
+			if link.To == id && sh.queued() && s.has(link) {
 				for _, a := range s.locate(link.From).Addresses {
 					from := a.IP.String()
 					faults[from] = append(faults[from], shaper.Fault{Name: fault, Shape: sh.shape})
@@ -192,41 +192,48 @@ func (n *Node) stopShaper(ctx context.Context) {
 }
 
 // Shaped counts the packets that the fault has dropped, changed or delayed, by link.
-func (l *Links) Shaped(ctx context.Context, fault string) (_ map[harness.Link]uint64, err error) {
+func (l *Links) Shaped(ctx context.Context, fault string,
+) (shaped map[harness.Link]uint64, err error) {
 	defer annotate(&err, "packets shaped by %s", fault)
-	shaped := map[harness.Link]uint64{}
 	err = l.locked(ctx, func(s *nodeSet) error {
-		sh, active := l.shapings[fault]
-		if !active {
-			return errNotActive
-		}
-		counts, err := s.counters(ctx, sh.nodes())
+		shaped, err = l.shaped(ctx, s, fault)
+		return err
+	})
+	return shaped, err
+}
+
+// shaped is Shaped for a caller that holds the lock.
+func (l *Links) shaped(ctx context.Context, s *nodeSet, fault string) (linkCounts, error) {
+	sh, active := l.shapings[fault]
+	if !active {
+		return nil, errNotActive
+	}
+	present := maps.Clone(sh.links)
+	maps.DeleteFunc(present, func(link harness.Link, _ uint64) bool { return !s.has(link) })
+	nodes := filterNodes(maps.Keys(present))
+	counts, err := s.counters(ctx, nodes)
+	if err != nil {
+		return nil, err
+	}
+	shaped := maps.Clone(sh.links)
+	for link := range present {
+		shaped[link] += counts[link.To][lossMark(link.From, fault)]
+	}
+	if !sh.queued() {
+		return shaped, nil
+	}
+	for _, id := range nodes {
+		reply, err := l.callShaper(ctx, s, id, shaper.Request{})
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for link := range sh.links {
-			shaped[link] = counts[link.To][lossMark(link.From, fault)]
-		}
-		if !sh.queued() {
-			return nil
-		}
-		for _, id := range sh.nodes() {
-			reply, err := l.callShaper(ctx, s, id, shaper.Request{})
-			if err != nil {
-				return err
-			}
-			for link := range sh.links {
-				if link.To == id {
-					for _, from := range s.locate(link.From).Addresses {
-						shaped[link] += reply.Hit[from.IP.String()][fault]
-					}
+		for link := range present {
+			if link.To == id {
+				for _, from := range s.locate(link.From).Addresses {
+					shaped[link] += reply.Hit[from.IP.String()][fault]
 				}
 			}
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
 	}
 	return shaped, nil
 }

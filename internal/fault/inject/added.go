@@ -1,0 +1,91 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// probesMax is how many calls of Probe run at once. Others wait.
+const probesMax = 64
+
+// Expect lets faults name a node while it is absent: before Add, and after Remove. Its links then
+// have no rules, and Probe leaves them out.
+func (l *Links) Expect(id harness.NodeID) {
+	if s := l.running.Load(); s != nil {
+		s.expected.Store(id, true)
+	}
+}
+
+// Add takes ownership of a node that is not an initial member, even if it fails. It applies the
+// active faults that name the node.
+func (l *Links) Add(ctx context.Context, id harness.NodeID, n *Node) error {
+	return l.resizing(context.WithoutCancel(ctx), func(s *nodeSet) error {
+		s.put(id, n)
+		return l.reshape(ctx, s, s.ids())
+	})
+}
+
+// Remove closes and forgets a node that was added. Active faults keep the counts of its links, so
+// its namespace should still exist. It may be retried after an error.
+func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
+	return l.resizing(ctx, func(s *nodeSet) error {
+		if n := s.node(id); n != nil {
+			if err := l.keepCounts(ctx, s, id); err != nil {
+				l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
+			}
+			n.close()
+			s.mu.Lock()
+			delete(s.nodes, id)
+			s.mu.Unlock()
+		}
+		return l.reshape(ctx, s, s.ids()) // the next node may get the same address
+	})
+}
+
+// resizing is like locked, and also keeps probes from running.
+func (l *Links) resizing(ctx context.Context, do func(*nodeSet) error) error {
+	if err := l.probing.Acquire(ctx, probesMax); err != nil {
+		return err
+	}
+	defer l.probing.Release(probesMax)
+	return l.locked(ctx, do)
+}
+
+// keepCounts saves what the active faults have counted on a node's links.
+func (l *Links) keepCounts(ctx context.Context, s *nodeSet, id harness.NodeID) (failures error) {
+	keep := func(kept, counts linkCounts, err error) {
+		failures = errors.Join(failures, err)
+		for link, n := range counts {
+			if link.From == id || link.To == id {
+				kept[link] = n
+			}
+		}
+	}
+	for fault, links := range l.cuts {
+		counts, err := l.dropped(ctx, s, fault)
+		keep(links, counts, err)
+	}
+	for fault, sh := range l.shapings {
+		counts, err := l.shaped(ctx, s, fault)
+		keep(sh.links, counts, err)
+	}
+	return failures
+}
+
+// ids lists the nodes that are present, sorted.
+func (s *nodeSet) ids() []harness.NodeID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Keys(s.nodes))
+}
+
+func (s *nodeSet) absent(id harness.NodeID) bool {
+	return id != harness.Clients && s.node(id) == nil
+}
+
+// has reports whether both ends of a link are present.
+func (s *nodeSet) has(l harness.Link) bool { return !s.absent(l.From) && !s.absent(l.To) }
