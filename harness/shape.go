@@ -15,6 +15,7 @@ const (
 	ShapeCorrupt   = "corrupt"
 	ShapeRate      = "rate"
 	ShapeNth       = "nth"
+	ShapeReset     = "reset"
 )
 
 // A Shape describes how a degraded link treats packets. The zero Shape changes nothing.
@@ -31,12 +32,14 @@ type Shape struct {
 	Corrupt float64 `json:"corrupt,omitempty"`
 	Rate    int64   `json:"rate,omitempty"` // bytes a second at most; 0: no limit
 	Nth     int     `json:"nth,omitempty"`  // every Nth packet is lost
+	// established TCP connections are reset at once, and again at this interval
+	Reset time.Duration `json:"reset,omitempty"`
 }
 
 // With approximates the combined effect of two shapings on a link: delays add up, probabilities are
 // independent, and the lower rate applies.
 //
-// Deprecated: clusters apply each shaping separately, and none uses this. It ignores Nth.
+// Deprecated: clusters apply each shaping separately, and none uses this. It ignores Nth and Reset.
 func (s Shape) With(o Shape) Shape {
 	either := func(a, b float64) float64 { return a + b - a*b }
 	sum := Shape{
@@ -65,6 +68,7 @@ func (s Shape) effects() effects {
 		{ShapeCorrupt, s.Corrupt != 0, probability(ShapeCorrupt, s.Corrupt)},
 		{ShapeRate, s.Rate != 0, nonNegative(ShapeRate, s.Rate)},
 		{ShapeNth, s.Nth != 0, nonNegative(ShapeNth, s.Nth)},
+		{ShapeReset, s.Reset != 0, nonNegative(ShapeReset, s.Reset)},
 	}
 }
 

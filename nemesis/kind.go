@@ -53,10 +53,10 @@ func SimulatedKinds() []Kind {
 		return harness.Fault{Kind: k.Name}.Does(harness.NeedsRealNodes)
 	})
 	for i, k := range simulated {
-		if k.Name == KillKind || k.Name == PartitionKind {
+		if k.Name == KillKind || k.Name == PartitionKind || k.Name == PacketKind {
 			faults := slices.Clone(k.Faults)
 			simulated[i].Faults = slices.DeleteFunc(faults, func(m schedule.Maker) bool {
-				return m.Name == recovery || IsSequence(k.Name, m.Name)
+				return m.Name == recovery || m.Name == reset || IsSequence(k.Name, m.Name)
 			})
 		}
 		if k.Name == DiskKind {

@@ -29,7 +29,7 @@ type Packet struct {
 	idle    bool // some pairs of nodes may never talk to each other
 }
 
-const flaky = "flaky"
+const flaky, reset = "flaky", "reset"
 
 var packets = Kind{
 	Name: PacketKind,
@@ -61,13 +61,17 @@ var packets = Kind{
 			func(r *rand.Rand) harness.Shape { return harness.Shape{Loss: upTo(r, 0.5, 0.7)} })),
 		optIn("every third packet is lost", shaping("nth", someLinks,
 			func(*rand.Rand) harness.Shape { return harness.Shape{Nth: 3} })),
+		optIn("Docker only: a node's TCP connections to its peers are reset every 0.2 to 1 s",
+			shaping(reset, oneNode, func(r *rand.Rand) harness.Shape {
+				return harness.Shape{Reset: duration(r, 200*time.Millisecond, time.Second)}
+			})),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Packet{Names: names, Timing: t}
 	},
 	Containers: "iptables, and a packet queue",
 	Simulated:  "delayed and lost messages",
-	Proof:      "packets changed or delayed",
+	Proof:      "packets changed or delayed; sockets closed",
 	Able:       has[harness.Shaper],
 	needs:      "shape links",
 }
@@ -128,6 +132,11 @@ func someLinks(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
 		bad = order[:max(1, (len(order)-1)/2)]
 	}
 	return linksOf(nodes, bad...)
+}
+
+// oneNode draws the links of one node.
+func oneNode(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
+	return linksOf(nodes, nodes[r.IntN(len(nodes))])
 }
 
 // linksOf returns the links from and to some of the nodes.
@@ -199,7 +208,14 @@ func (p *Packet) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e
 		})
 	}
 	if e.Injected > 0 && p.count(ctx, pr, cl, f) && e.Hit == 0 {
-		pr.missed("no packet was changed or held up: nothing was sent over the links")
+		switch {
+		case f.On != nil: // its node may just have left; the runner requires a hit of some fault
+			pr.probe(during, "its links were idle", true, true)
+		case f.Shape.Reset > 0:
+			pr.missed("no connection was reset: the nodes had no TCP connection over the links")
+		default:
+			pr.missed("no packet was changed or held up: nothing was sent over the links")
+		}
 	}
 	if err := retry(ctx, func() error { return cl.Unshape(ctx, f.ID) }); err != nil {
 		pr.problem("it was not healed: %v", err)

@@ -51,13 +51,16 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
 		if ok && r.IntN(2) == 0 {
 			slow.Start, slow.Stop = opener.Start, opener.Stop+length
 			if opener.Spare != "" && r.IntN(2) == 0 { // only the links of the receiver
-				slow.On = &harness.Trigger{During: opener.Kind, Within: commandWithin, SameNode: true}
+				slow.On = &harness.Trigger{
+					During: opener.Kind, Within: commandWithin, SameNode: true,
+				}
 			}
 			aimed = append(aimed, slow)
 		}
 	}
 	for _, start := range starts {
-		f, ok := choose(faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"})
+		f, ok := choose(faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"},
+			faultName{PacketKind, reset})
 		if ok {
 			f.Start, f.Stop, f.On = start, start+length, t.trigger(r, opener)
 			aimed = append(aimed, f)

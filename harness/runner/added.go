@@ -52,7 +52,9 @@ func linksWith(f harness.Fault, nodes []harness.NodeID, added harness.NodeID) []
 	for _, n := range f.Nodes { // breaks a tie between equal sides
 		affected[n]++
 	}
-	like := slices.MinFunc(nodes, func(a, b harness.NodeID) int { return affected[a] - affected[b] })
+	like := slices.MinFunc(nodes, func(a, b harness.NodeID) int {
+		return affected[a] - affected[b]
+	})
 	links := slices.Clone(f.Links)
 	for _, l := range f.Links {
 		switch like {

@@ -8,13 +8,18 @@ import (
 
 // untouched returns a doubt if the probes verified a run's partitions, but the store's traffic
 // bypassed them. One partition may drop nothing, since two followers need not talk to each other.
+// The same goes for aimed packet faults.
 func untouched(res harness.Result) []string {
 	type tally struct {
 		verified bool
 		dropped  uint64
 	}
-	var nodes, clients tally
+	var nodes, clients, shaped tally
 	for _, r := range res.Faults {
+		if r.Fault.Shape != nil {
+			shaped.verified = shaped.verified || r.Fault.On != nil && r.Evidence.Proven()
+			shaped.dropped += r.Evidence.Hit
+		}
 		planned := func(f harness.Fault) bool { return f.ID == r.Fault.ID }
 		if !r.Fault.Does(harness.BlocksLinks) || !slices.ContainsFunc(res.Plan.Schedule, planned) {
 			continue
@@ -39,6 +44,8 @@ func untouched(res harness.Result) []string {
 			"no partition dropped a packet of a client, so partition tolerance was not tested",
 			"the clients may connect to another address or port than the nodes' client port",
 		}
+	case shaped.verified && shaped.dropped == 0:
+		return []string{"no packet fault affected a packet or a connection: their links were idle"}
 	}
 	return nil
 }

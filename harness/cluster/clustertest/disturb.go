@@ -60,6 +60,9 @@ func testShaping(t step, c harness.Cluster, s harness.Shaper) {
 	ids := c.Nodes()
 	links := both(ids[:1], ids[1:])
 	for _, name := range s.Shapes() {
+		if name == harness.ShapeReset {
+			continue // the nodes of this suite need not use TCP
+		}
 		how, known := shapesOf[name]
 		if !known || !slices.Contains(how.Does(), name) {
 			t.Errorf("there is no shape %q", name)

@@ -78,6 +78,7 @@ func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *s
 			}
 			return p.probeQueue(ctx, k.shaper, id)
 		})
+		k.Reset = inject.CanReset(ctx, executor(cli, id))
 		if k.untraced = unbuilt; err == nil && unbuilt == nil {
 			k.untraced = tryTracer(ctx, p, k.shaper, id)
 			k.traces = k.untraced == nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -12,16 +13,22 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// Shapes returns all kinds of link shaping, since the simulation supports every one. Each message
-// is treated as one TCP packet: a lost or corrupted one is retransmitted, and a duplicate is
-// dropped.
-func (c *Cluster) Shapes() []string { return harness.ShapeNames() }
+// Shapes returns all kinds of link shaping but resets. Each message is treated as one TCP packet: a
+// lost or corrupted one is retransmitted, and a duplicate is dropped.
+func (c *Cluster) Shapes() []string {
+	return slices.DeleteFunc(harness.ShapeNames(), func(name string) bool {
+		return name == harness.ShapeReset
+	})
+}
 
 // Shape degrades links between nodes, for example by delay or loss.
 func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 	s harness.Shape,
 ) error {
 	err := s.Valid()
+	if s.Reset != 0 {
+		err = fmt.Errorf("the simulation lacks %s", harness.ShapeReset)
+	}
 	var net *wire.Net
 	if err == nil {
 		net, err = c.between(ctx, links)
@@ -32,7 +39,8 @@ func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 	net.Shape(fault, s, links)
 	c.trace.event(trace.Line{
 		Event: trace.Disturb, Fault: fault, Links: slices.Clone(links),
-		Detail: fmt.Sprintf("links: %+v", s),
+		// Stored traces must repeat to the byte.
+		Detail: strings.Replace(fmt.Sprintf("links: %+v", s), " Reset:0s", "", 1),
 	})
 	return nil
 }

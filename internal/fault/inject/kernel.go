@@ -14,6 +14,7 @@ type Kernel struct {
 	Backend  string // of iptables: "nft" or "legacy"
 	Loss     bool   // rules can drop a share of the packets
 	Queue    bool   // rules can pass packets to a shaper
+	Reset    bool   // see [CanReset]; set only by backends that offer it
 	QueueErr error  // why a shaper could not bind the queue
 }
 
@@ -50,7 +51,13 @@ func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k K
 // Shapes lists the packet faults that the kernel supports.
 func (k Kernel) Shapes() (supported []string) {
 	for _, name := range harness.ShapeNames() {
-		if byRule := slices.Contains(lossy, name); byRule && k.Loss || !byRule && k.Queue {
+		can := k.Queue
+		if slices.Contains(lossy, name) {
+			can = k.Loss
+		} else if name == harness.ShapeReset {
+			can = k.Reset
+		}
+		if can {
 			supported = append(supported, name)
 		}
 	}

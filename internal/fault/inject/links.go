@@ -50,6 +50,7 @@ type Links struct {
 	cuts     map[string]linkCounts   // blocked links, by fault
 	shapings map[string]shaping      // by fault
 	dirty    map[harness.NodeID]bool // nodes whose rules may be out of date
+	resets   sync.WaitGroup          // see [Links.keepResetting]
 }
 
 // linkCounts has a count for each link of a fault. [Links] stores only the part that no rule or
@@ -145,6 +146,10 @@ func (l *Links) Stop(ctx context.Context) error {
 	for _, n := range s.nodes {
 		n.close()
 	}
+	for _, sh := range l.shapings {
+		sh.end()
+	}
+	l.resets.Wait()
 	clear(l.cuts)
 	clear(l.shapings)
 	clear(l.dirty)

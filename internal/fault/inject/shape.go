@@ -17,6 +17,7 @@ import (
 type shaping struct {
 	shape harness.Shape
 	links linkCounts
+	stop  context.CancelFunc // ends its resets; may be nil
 }
 
 // lossy are the shapes that iptables implements without a shaper.
@@ -35,10 +36,10 @@ func losses(s harness.Shape) (matches []string) {
 	return matches
 }
 
-// queued reports whether the shape does more than drop packets, and so needs a shaper.
+// queued reports whether the shape delays or changes packets, and so needs a shaper.
 func (sh shaping) queued() bool {
 	return slices.ContainsFunc(sh.shape.Does(), func(name string) bool {
-		return !slices.Contains(lossy, name)
+		return !slices.Contains(lossy, name) && name != harness.ShapeReset
 	})
 }
 
@@ -81,6 +82,15 @@ func (l *Links) Shape(ctx context.Context, fault string, links []harness.Link, s
 			sh.links[link] = 0
 		}
 		changed := append(sh.nodes(), l.shapings[fault].nodes()...)
+		l.shapings[fault].end()
+		if shape.Reset > 0 {
+			if err := s.reset(ctx, sh); err != nil {
+				return err
+			}
+			active, stop := context.WithCancel(context.WithoutCancel(ctx))
+			sh.stop = stop
+			l.resets.Go(func() { l.keepResetting(active, sh) })
+		}
 		l.shapings[fault] = sh
 		return l.reshape(ctx, s, changed)
 	})
@@ -92,6 +102,7 @@ func (l *Links) Unshape(ctx context.Context, fault string) (err error) {
 	defer annotate(&err, "unshape %s", fault)
 	return l.locked(ctx, func(s *nodeSet) error {
 		changed := slices.AppendSeq(l.shapings[fault].nodes(), maps.Keys(l.dirty))
+		l.shapings[fault].end()
 		delete(l.shapings, fault)
 		return l.reshape(ctx, s, changed)
 	})
@@ -191,7 +202,8 @@ func (n *Node) stopShaper(ctx context.Context) {
 	n.shaper, n.removeShaper = nil, nil
 }
 
-// Shaped counts the packets that the fault has dropped, changed or delayed, by link.
+// Shaped counts the packets that the fault has dropped, changed or delayed, and the sockets that it
+// has closed, by link.
 func (l *Links) Shaped(ctx context.Context, fault string,
 ) (shaped map[harness.Link]uint64, err error) {
 	defer annotate(&err, "packets shaped by %s", fault)

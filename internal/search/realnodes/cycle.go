@@ -93,7 +93,8 @@ func (p *planner) windows() outline {
 		o.overlap = engine.OverlapWindows
 	}
 	aimable := map[string]string{
-		nemesis.KillKind: "one", nemesis.PartitionKind: "isolate", nemesis.PacketKind: "slow",
+		nemesis.KillKind: "one", nemesis.PartitionKind: "isolate",
+		nemesis.PacketKind: []string{"slow", "reset"}[p.rand.IntN(2)],
 	}
 	for _, c := range p.offer.Faults {
 		name, ok := aimable[c.Kind]
