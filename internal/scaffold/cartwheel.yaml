@@ -3,6 +3,7 @@
 name: [[.Name]]
 promises: eventual         # or quorum (R + W > N), linearizable, session, siblings, lww
 client: ./client.py        # change its do() so that it calls the store
+direct: true               # it may get a container's address in place of 127.0.0.1
 [[if .Compose]]
 # Each run starts a private copy of the cluster in [[.Compose]] and its override file.
 compose: .

@@ -115,7 +115,7 @@ func (c *Cluster) World() string { return "docker" }
 // Nodes are n1, n2, and so on.
 func (c *Cluster) Nodes() []harness.NodeID { return append([]harness.NodeID(nil), c.nodes...) }
 
-// Address is where the node's port is published. It is empty before Start and after Stop.
+// Address is where clients reach the node. It is empty before Start and after Stop.
 func (c *Cluster) Address(n harness.NodeID) string {
 	_, p, err := c.pod(n)
 	if err != nil {
@@ -227,6 +227,10 @@ func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID
 		c.opts.Project.subnet())
 	if err != nil {
 		return nil, "", err
+	}
+	if c.opts.Direct && !proxied() { // the rules for clients match the gateway either way
+		here, err := localsOf(ctx, p.cli)
+		p.direct = err == nil && here.bridges[p.network].Addr() == p.gateway()
 	}
 	for i, n := range c.nodes {
 		self := peer{node: n, address: hostAddress(p.within, i)}

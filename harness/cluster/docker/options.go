@@ -62,7 +62,11 @@ type Options struct {
 
 	// Bind is the address of the engine's machine on which stores are published; default
 	// 127.0.0.1. A harness that itself runs in a container needs one that it can reach.
-	Bind   string
+	Bind string
+	// Direct gives clients the nodes' own addresses, if this machine has the bridge of their
+	// network. A dead node then refuses connections. At a published port the engine's proxy accepts
+	// them, which makes writes indeterminate. It is ignored if HTTP_PROXY or the like is set.
+	Direct bool
 	Logger *slog.Logger // default discards
 
 	dataUnknown bool // a third-party store may write anywhere

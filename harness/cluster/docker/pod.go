@@ -76,6 +76,7 @@ type plan struct {
 	device    string              // the device to capture on; default eth0
 	ulimits   []*container.Ulimit // of stores, see [openFiles]
 	unstarted bool                // start leaves the store's container stopped
+	direct    bool                // clients use the nodes' own addresses
 	onLoop    bool                // data volumes are on loop devices, see power.go
 	unchecked []string            // services whose health check cannot run
 }
@@ -441,7 +442,7 @@ func run(ctx context.Context, cli *client.Client, id string) error {
 	return wrap(err, "start")
 }
 
-// locate notes where the engine has published the store's ports.
+// locate notes where this machine reaches the store's ports.
 func (p *plan) locate(ctx context.Context, made *pod) error {
 	state, err := p.cli.ContainerInspect(ctx, made.host)
 	if err != nil {
@@ -450,6 +451,9 @@ func (p *plan) locate(ctx context.Context, made *pod) error {
 	at := func(port int) (string, error) {
 		if port == 0 {
 			return "", nil
+		}
+		if p.direct {
+			return net.JoinHostPort(made.IP().String(), strconv.Itoa(port)), nil
 		}
 		if state.NetworkSettings != nil {
 			for _, b := range state.NetworkSettings.Ports[tcp(port)] {

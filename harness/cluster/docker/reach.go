@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"os"
 	"strconv"
 	"strings"
 
@@ -69,6 +70,17 @@ func localsOf(ctx context.Context, cli *client.Client) (locals, error) {
 		}
 	}
 	return l, nil
+}
+
+// proxied reports whether the environment names a proxy. Clients and scripts would send it their
+// requests to containers, since NO_PROXY usually lists only the loopback address.
+func proxied() bool {
+	for _, name := range []string{"http_proxy", "https_proxy", "all_proxy", "grpc_proxy"} {
+		if os.Getenv(name)+os.Getenv(strings.ToUpper(name)) != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // within reports whether an address is in one of the network's subnets.
