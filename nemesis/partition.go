@@ -192,7 +192,9 @@ func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fau
 		return *e.Evidence, err
 	}
 	defer p.lock.release()
-	p.expectOpen(ctx, e, net, before, p.open(c.Nodes(), f))
+	if f.On == nil { // probing would outlast the window; Heal still shows that the links work
+		p.expectOpen(ctx, e, net, before, p.open(c.Nodes(), f))
+	}
 	if p.links == nil {
 		p.links = make(map[string][]harness.Link)
 	}

@@ -48,18 +48,37 @@ func (r *run) awaitSuccessor(ctx context.Context, f harness.Fault) {
 		if !follows || !f.Does(harness.BlocksLinks) || g.Kind != f.Kind {
 			continue
 		}
-		is := func(active harness.Fault) bool { return active.ID == g.ID }
-		for end := r.now() + successorLimit; r.awaited(g) && r.now() < end; {
-			if slices.ContainsFunc(r.board.snapshot().Active, is) || !sleep(ctx, runningEvery) {
-				return
-			}
-		}
+		limited, cancel := context.WithTimeout(ctx, successorLimit)
+		r.awaitInjected(limited, g)
+		cancel()
+		return
+	}
+}
+
+// awaitInjected waits until a fault is active or over, or ctx ends.
+func (r *run) awaitInjected(ctx context.Context, f harness.Fault) {
+	is := func(active harness.Fault) bool { return active.ID == f.ID }
+	for r.awaited(f) && !slices.ContainsFunc(r.board.snapshot().Active, is) &&
+		sleep(ctx, runningEvery) {
 	}
 }
 
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
 // met the condition, or "".
 func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.NodeID) {
+	_, expects := r.o.Cluster.(expecter)
+	slows := f.Shape != nil && f.Shape.Reset == 0 && f.On.SameNode && f.On.Delay == 0
+	for _, g := range r.rec.Plan.Schedule {
+		switch {
+		case g.On != nil:
+		case g.Start < f.Start && f.Start < g.Stop && g.Stop < f.Stop:
+			r.awaitInjected(ctx, g) // f is aimed at the end of g, however long its beginning takes
+		case slows && expects && g.Kind == f.On.During && g.Start == f.Start && g.Spare != "":
+			// Shapers take seconds to start, so they must be there before the new node is.
+			f.Nodes, f.Links = []harness.NodeID{g.Spare}, nil
+			return g.Spare
+		}
+	}
 	waiting, cancel := context.WithTimeout(ctx, f.On.Within)
 	defer cancel()
 	running := func(string) harness.NodeID { return "" }
@@ -80,7 +99,6 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 		return ""
 	}
 	// An added node is removed once it has left, which only faults on links can outlast.
-	_, expects := r.o.Cluster.(expecter)
 	reachable := slices.Contains(r.nodes, by) ||
 		expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
 		f.Does(harness.KillsNodes) && running("membership") == by

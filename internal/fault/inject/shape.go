@@ -81,7 +81,10 @@ func (l *Links) Shape(ctx context.Context, fault string, links []harness.Link, s
 		for _, link := range links {
 			sh.links[link] = 0
 		}
-		changed := append(sh.nodes(), l.shapings[fault].nodes()...)
+		changed := l.shapings[fault].nodes()
+		if shape != (harness.Shape{Reset: shape.Reset}) { // resets need no rules
+			changed = append(changed, sh.nodes()...)
+		}
 		l.shapings[fault].end()
 		if shape.Reset > 0 {
 			if err := s.reset(ctx, sh); err != nil {
