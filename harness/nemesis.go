@@ -51,6 +51,8 @@ type Trigger struct {
 	Delay  time.Duration `json:"delay,omitempty"` // from the condition to the fault
 	// the fault hits the node that meets the condition, in place of its own nodes
 	SameNode bool `json:"same_node,omitempty"`
+	// the least time for which the fault is active; later faults wait for it
+	Lasts time.Duration `json:"lasts,omitempty"`
 }
 
 // OfClients reports whether the fault blocks only links of [Clients], so that the nodes still reach

@@ -212,8 +212,18 @@ func (ch commandedChange) bringBack(ctx context.Context, n harness.NodeID) error
 // itself.
 func (ch commandedChange) dismiss(ctx context.Context, n harness.NodeID) error {
 	ch.reg.tolerateExit(n, ch.fault.ID, ch.Killer)
-	ch.reg.running.Store(MembershipKind, n)
-	return ch.ask(ctx, func() error { return ch.store.Leave(ctx, ch.cluster, n) })
+	return ch.ask(ctx, func() error {
+		if store, ok := ch.commands.(withdrawer); ok { // aimed faults count from the command
+			store.Withdraw(ctx, ch.cluster, n)
+		}
+		ch.reg.running.Store(MembershipKind, n)
+		return ch.store.Leave(ctx, ch.cluster, n)
+	})
+}
+
+// A withdrawer is a store that waits for a node's clients before the node leaves.
+type withdrawer interface {
+	Withdraw(ctx context.Context, c harness.Cluster, n harness.NodeID)
 }
 
 // enroll makes a node with an empty disk a member. If gone is set, the node replaces that member.

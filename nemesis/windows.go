@@ -63,6 +63,12 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
 			faultName{PacketKind, reset})
 		if ok {
 			f.Start, f.Stop, f.On = start, start+length, t.trigger(r, opener)
+			// Data may move seconds after the command, so some faults span the change. The data
+			// then moves while an old member is away, or as it returns. Resets always span it.
+			if f.On.During == MembershipKind && (f.Shape != nil || r.IntN(2) == 0) {
+				f.On.Lasts = t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second)
+				f.On.SameNode = f.On.SameNode && f.Shape != nil
+			}
 			aimed = append(aimed, f)
 		}
 	}

@@ -82,6 +82,9 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	stop := f.Stop + delay
 	if evidence.Injected > 0 {
 		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMax))
+		if f.On != nil {
+			stop = max(stop, evidence.Injected+f.On.Lasts)
+		}
 	}
 	if !r.until(ctx, stop+own, over) {
 		sleep(context.WithoutCancel(ctx), own+1)

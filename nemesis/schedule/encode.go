@@ -248,6 +248,8 @@ func validateTrigger(f harness.Fault, bad func(string, ...any)) {
 		bad(`"on" needs either "during" or "event"`)
 	case !slices.Contains([]string{"", "membership", "operator"}, on.During):
 		bad(`"during" is %q: want membership or operator`, on.During)
+	case on.Lasts < 0 || on.Lasts > triggerMax:
+		bad(`"lasts" is %v: want nanoseconds, up to %v`, on.Lasts, triggerMax)
 	case on.Within < faultMin || on.Delay < 0 || max(on.Within, on.Delay) > triggerMax:
 		bad(`"within" is %v and "delay" %v: want nanoseconds, from %v and 0 to %v`, on.Within,
 			on.Delay, faultMin, triggerMax)
