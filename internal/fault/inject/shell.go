@@ -115,8 +115,11 @@ func encodeCommand(token, stdin string, command []string) string {
 	}
 	line := strings.Join(quoted, " ")
 	if len(command) > 3 && command[0] == "bash" && command[1] == "-c" {
-		line = "(BASH_ARGV0=" + quoted[3] + "; set -- " + strings.Join(quoted[4:],
-			" ") + "; eval " + quoted[2] + ")"
+		// Bash reads commands from a pipe with one system call for each byte, but not this data.
+		line = fmt.Sprintf("LC_ALL=C IFS= read -rN %d cartwheel_script\n%s\n", len(command[2])+1,
+			command[2])
+		line += "(BASH_ARGV0=" + quoted[3] + "; set -- " + strings.Join(quoted[4:], " ") +
+			`; eval "$cartwheel_script")`
 	}
 	from := "</dev/null\n"
 	if stdin != "" {
