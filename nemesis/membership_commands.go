@@ -280,12 +280,18 @@ func (ch commandedChange) expect(ctx context.Context, when string, members []har
 // await waits until a majority of the members reports this membership. If settled is set, all
 // running members must report it and have no data left to move.
 func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, settled bool) error {
+	var busy []harness.NodeID // one that has data to move; commands are costly, so it is asked first
 	return ch.retry(ctx, func() error {
 		running := slices.DeleteFunc(slices.Clone(members), func(n harness.NodeID) bool {
 			return !ch.reg.serves(n)
 		})
 		if 2*len(running) <= len(members) {
 			return fmt.Errorf("of the members %v only %v run: %w", members, running, errHeld)
+		}
+		if settled && busy != nil && ch.reg.serves(busy[0]) {
+			if views, err := ch.views(ctx, busy); err == nil && !views[busy[0]].Settled {
+				return errMoving(busy[0], views[busy[0]])
+			}
 		}
 		views, err := ch.views(ctx, running)
 		agreed := 0
@@ -296,8 +302,7 @@ func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, s
 			case same && (v.Settled || !settled):
 				agreed++
 			case answered && !v.Settled:
-				err = fmt.Errorf("%s prints the members %v, and has data to move: %w", n, v.Members,
-					harness.ErrPending)
+				busy, err = []harness.NodeID{n}, errMoving(n, v)
 			case answered && err == nil:
 				err = fmt.Errorf("%s prints the members %v, not %v", n, v.Members, members)
 			}
@@ -307,6 +312,11 @@ func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, s
 		}
 		return err
 	})
+}
+
+func errMoving(n harness.NodeID, v harness.MemberView) error {
+	return fmt.Errorf("%s prints the members %v, and has data to move: %w", n, v.Members,
+		harness.ErrPending)
 }
 
 // views asks nodes for the members, all at once. It returns the answers, and the first error.
