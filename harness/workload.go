@@ -38,6 +38,9 @@ type Workload struct {
 	// CrashReads asks for samples of the nodes' copies by [GetLocal], and for their check: during
 	// the load, around faults and before the final reads.
 	CrashReads bool
+	// Rereads lets clients [Get] keys that were written during a fault, while it is healed and
+	// while members change. The generator does not see these reads.
+	Rereads bool
 	// Unsettled returns the keys of a history that have not converged by their last final reads.
 	// The runner reads these again until its deadline. Optional: the default is the keys on which
 	// the replicas disagree.

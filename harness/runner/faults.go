@@ -62,6 +62,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	}
 	r.completeLinks(&f)
 	r.act(f, Inject, &evidence, func() error {
+		defer r.rereads.during(f, Inject, r.now)()
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.o.FaultLimit+r.o.Overtime)
 		defer cancel()
@@ -95,6 +96,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		defer r.slowDownIfLong()()
 	}
 	r.act(f, Heal, &evidence, func() error {
+		defer r.rereads.during(f, Heal, r.now)()
 		err := r.heal(ctx, f, &evidence, delay)
 		undone()
 		if err == nil && restart != nil && restartsNodes(f) {

@@ -96,6 +96,7 @@ type thread struct {
 	giveUp  time.Duration // when op is abandoned
 	stale   bool          // the membership has changed since its worker started
 
+	rereading bool          // op is not from the generator, see [rereads]
 	failures  int           // consecutive operations that did not succeed
 	restUntil time.Duration // it begins no operation before this time
 }
@@ -181,6 +182,9 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 		s.wait(ctx, min(s.nextGiveUp(), s.nextRested(now), s.end()))
 		return false
 	}
+	if s.reread(c) {
+		return false
+	}
 	var d harness.Draw
 	var next harness.Generator
 	err := guarded(func() error {
@@ -241,7 +245,7 @@ func (s *scheduler) begin(op harness.Op) {
 	}
 	s.mu.Unlock()
 	th.op, th.giveUp = &op, s.begun+s.o.OpTimeout+s.o.Grace
-	s.update(op)
+	s.update(th, op)
 	th.worker.jobs <- op // never blocks: the worker is idle, and the channel is buffered
 }
 
@@ -316,10 +320,15 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 	s.board.completed(op.Kind)
 	s.restarts.observe(op)
 	s.sampleWrite(op)
-	s.update(op)
+	s.rereads.note(op)
+	s.update(th, op)
+	th.rereading = false
 }
 
-func (s *scheduler) update(op harness.Op) {
+func (s *scheduler) update(th *thread, op harness.Op) {
+	if th.rereading {
+		return
+	}
 	err := guarded(func() error {
 		s.gen = s.gen.Update(s.context(s.now()), op)
 		return nil

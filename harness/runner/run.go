@@ -149,6 +149,7 @@ type run struct {
 	reached   sync.Map // by fault id: the *harness.Point at which it has held a thread
 	permanent permanentError
 	sampler   sampler
+	rereads   rereads
 	overload  overload
 
 	starting     sync.Map // by *worker: since when it has been starting a program

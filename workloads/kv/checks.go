@@ -52,6 +52,7 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 // addRecency adds a checker of stale reads. Under a model that allows them, it only measures them.
 func addRecency(c *workload.Parts, t harness.Terms, recency harness.Checker) {
 	if t.Promise.HasQuorum() {
+		c.Rereads = true
 		c.Checks = append(c.Checks, property.Verifies(recency, property.NoStaleReads))
 		return
 	}

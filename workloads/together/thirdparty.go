@@ -26,7 +26,7 @@ func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Worklo
 		if !Mixable(p) {
 			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrApart)
 		}
-		w.Rest = max(w.Rest, p.Rest)
+		w.Rest, w.Rereads = max(w.Rest, p.Rest), w.Rereads || p.Rereads
 		w.LocalReads, w.CrashReads = w.LocalReads || p.LocalReads, w.CrashReads || p.CrashReads
 		w.Adjustable = slices.DeleteFunc(w.Adjustable, func(flag string) bool {
 			return !slices.Contains(p.Adjustable, flag)

@@ -1,0 +1,78 @@
+package runner
+
+import (
+	"hash/crc32"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	rereadKeys  = 100                     // the most keys that are remembered
+	rereadEvery = 5 * time.Millisecond    // the least time between two of their reads
+	rereadFor   = 1500 * time.Millisecond // after a fault has been healed
+	rereadsMax  = 600                     // for each heal or change, which may take minutes
+)
+
+// rereads are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum shows
+// only on a key that a replica has missed, and only until that replica is repaired. By then the
+// workloads have moved on to other keys.
+type rereads struct {
+	outages atomic.Int32 // active faults that may keep writes from a replica
+	open    atomic.Int32 // heals and membership changes in progress
+	until   atomic.Int64 // the end of the reads after the last of them
+	left    atomic.Int32 // reads that may still be sent
+
+	// Only the scheduler uses these.
+	keys []string // written during outages, oldest first
+	due  time.Duration
+}
+
+// during notes the start of the injection or the heal of a fault, and returns what notes its end.
+func (x *rereads) during(f harness.Fault, action string, now func() time.Duration) (end func()) {
+	moves := f.Does(harness.ChangesMembers)
+	switch {
+	case f.Does(harness.SkewsClocks | harness.RunsTask):
+		return func() {}
+	case action == Inject && !moves:
+		return func() { x.outages.Add(1) }
+	case !moves:
+		x.outages.Add(-1)
+	}
+	x.open.Add(1)
+	x.left.Store(rereadsMax)
+	return func() {
+		x.until.Store(int64(now() + rereadFor))
+		x.left.Store(rereadsMax)
+		x.open.Add(-1)
+	}
+}
+
+// note remembers the key of a write that a replica may have missed. Reads repair, so it leaves half
+// of the keys to hints and anti-entropy.
+func (x *rereads) note(op harness.Op) {
+	if op.Kind == harness.OK && op.Changes() && op.Key != "" && x.outages.Load() > 0 &&
+		crc32.ChecksumIEEE([]byte(op.Key))%2 == 0 && !slices.Contains(x.keys, op.Key) {
+		x.keys = append(x.keys[max(0, len(x.keys)-rereadKeys+1):], op.Key)
+	}
+}
+
+// reread begins a read if one is due, and reports whether it has. Half of the clients stay free
+// for the workload.
+func (s *scheduler) reread(c harness.GenContext) bool {
+	x := &s.rereads
+	if !s.o.Workload.Rereads || len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) ||
+		x.open.Load() == 0 && int64(c.Time) > x.until.Load() || x.left.Add(-1) < 0 {
+		return false
+	}
+	x.due = c.Time + rereadEvery
+	if s.o.Rate > 0 { // they at most double a given rate
+		x.due = max(x.due, c.Time+time.Duration(float64(time.Second)/s.o.Rate))
+	}
+	process := c.Free[c.Rand.IntN(len(c.Free))]
+	s.threads[c.Thread(process)].rereading = true
+	s.begin(harness.Op{Process: process, F: harness.Get, Key: x.keys[c.Rand.IntN(len(x.keys))]})
+	return true
+}

@@ -1,0 +1,62 @@
+package runner_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/generator"
+	"cartwheel/nemesis"
+	"cartwheel/nemesis/grudge"
+)
+
+// writer generates only puts, and fails the test if it is told of anything else.
+type writer struct{ *testing.T }
+
+func (w writer) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	op := harness.Op{Process: c.Free[0], F: harness.Put, Key: c.Time.String(), Value: "v"}
+	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, w
+}
+
+func (w writer) Update(_ harness.GenContext, op harness.Op) harness.Generator {
+	if op.F != harness.Put {
+		w.Errorf("the generator was told of %+v", op)
+	}
+	return w
+}
+
+func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
+	const start, stop = 2 * time.Second, 4 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		d := newBed(bugs{}, 1)
+		o, nodes := &d.options, d.cluster.Nodes()
+		o.Nemesis, o.Schedule = &nemesis.Partition{}, []harness.Fault{{
+			ID: "f1", Kind: nemesis.PartitionKind, Name: "isolate", Start: start, Stop: stop,
+			Links: grudge.Off(nodes, nodes[4:]),
+		}}
+		o.Time, o.Rate, o.Workload.Rereads = 8*time.Second, 0, true
+		o.Workload.Generator = func(harness.Setup) harness.Generator {
+			return generator.Stagger(50, 1, writer{t})
+		}
+		res, h, err := d.run(t)
+		if err != nil || res.Verdict != harness.Valid {
+			t.Fatal(err, reasons(res))
+		}
+		missed, read := map[string]bool{}, map[string]bool{}
+		for _, op := range h {
+			if op.F == harness.Put && op.Kind == harness.OK && start < op.Time && op.Time < stop {
+				missed[op.Key] = true
+			}
+			if op.F == harness.Get {
+				read[op.Key] = true
+				if !missed[op.Key] || op.Time < stop || op.Time > stop+2*time.Second {
+					t.Errorf("%s was read at %v", op.Key, op.Time)
+				}
+			}
+		}
+		if len(read) <= len(missed)/3 || len(read) > len(missed)*2/3 {
+			t.Errorf("%d of %d keys were read", len(read), len(missed))
+		}
+	})
+}
