@@ -52,9 +52,7 @@ func (t Turns) Length(title string) time.Duration {
 	timing := t.Timing(kind)
 	length := timing.Head + timing.FaultMax + timing.Tail
 	switch kind {
-	case CrashKind, PowerKind:
-		length *= 3
-	case PartitionKind, OperatorKind:
+	case CrashKind, PowerKind, PartitionKind, OperatorKind: // two faults
 		length += timing.GapMax + timing.FaultMin
 	}
 	for name := range strings.SplitSeq(names, "+") {

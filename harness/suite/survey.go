@@ -37,6 +37,8 @@ type Offer struct {
 	// Turns is set if kinds of fault can take turns in a run.
 	Turns  bool
 	Events map[string]string // of the target file
+	// Repairs is set if the store's model lets replicas differ until they are repaired.
+	Repairs bool
 	// Exclusive is set if only one cluster can run at a time.
 	Exclusive bool
 	// Programs is set if each client is a process.
@@ -99,7 +101,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	}
 	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
-	o.Pace = p.Options.Workload.Terms.Pace
+	o.Pace, o.Repairs = p.Options.Workload.Terms.Pace, p.Options.Workload.Unsettled != nil
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
 	o.Turns, o.Events = !j.namesReference(), p.store.Crashes.Events
 	o.Own = !j.external() && !j.namesReference()

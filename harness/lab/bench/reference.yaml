@@ -32,6 +32,7 @@ least: 4 # a lost node is removed before its successor joins, and three replicas
 port: 7070
 data: /data
 client: ../../../bin/tools/client
+direct: true
 value-limit: 64KB
 tombstones: 5s
 settle: 2m # collecting the last tombstones takes several sweeps, and anti-entropy must follow
@@ -49,7 +50,7 @@ membership:
 events:
   peer down: peer went down
   repair: repaired differences
-  layout change: completed a step of a layout change
+  layout change: layout changes.* planned
   cleanup: dropped records that other nodes own
   tombstone collection: collected tombstones
 settings:

@@ -51,13 +51,30 @@ func (p *planner) opening() (all []outline) {
 }
 
 // cycle returns further rounds. Moving data, replicas that are behind, and crashes are what most
-// published bugs need, so they have most of the time.
+// published bugs need, so they have most of the time. In a store that repairs its replicas the
+// first two matter most, and have half of the rounds.
 func (p *planner) cycle() (all []outline) {
+	replicas := func() []outline { return shuffled(p.rand, []outline{p.windows(), p.sequences()}) }
+	var outlines []outline
+	if p.offer.Repairs {
+		for pair := range slices.Chunk(shuffled(p.rand, p.others()), 2) {
+			outlines = slices.Concat(outlines, replicas(), pair)
+		}
+	} else {
+		outlines = shuffled(p.rand, slices.Concat(replicas(), replicas(), p.others()))
+	}
+	for _, o := range outlines {
+		all = append(all, p.divide(o)...)
+	}
+	return all
+}
+
+// others returns the rounds of a cycle that have neither windows nor sequences.
+func (p *planner) others() []outline {
 	brief := slices.DeleteFunc(slices.Clone(p.offer.Faults), func(c suite.FaultChoice) bool {
 		return does(c, lasting)
 	})
 	outlines := []outline{
-		p.windows(), p.windows(), p.sequences(), p.sequences(),
 		{faults: p.some(brief, 2+p.rand.IntN(2))},
 		{faults: p.some(brief, 1), single: true},
 	}
@@ -77,10 +94,7 @@ func (p *planner) cycle() (all []outline) {
 	functions := outline{faults: p.only(nemesis.CrashKind, nemesis.AtFunction), rapid: true}
 	// So do the calls that come only every few seconds.
 	cleanup := outline{faults: p.only(nemesis.CrashKind, "cleanup"), rapid: true}
-	for _, o := range shuffled(p.rand, append(outlines, functions, functions, cleanup)) {
-		all = append(all, p.divide(o)...)
-	}
-	return all
+	return append(outlines, functions, functions, cleanup)
 }
 
 // windows returns a round that moves data, with the faults that can be aimed at that.
@@ -88,6 +102,11 @@ func (p *planner) windows() outline {
 	o := outline{
 		faults:  ofKinds(p.offer.Faults, nemesis.MembershipKind, nemesis.OperatorKind),
 		overlap: engine.OverlapNone,
+	}
+	// A replacement takes twice as long, and its lost disk excuses stale reads.
+	graceful := p.only(nemesis.MembershipKind, []string{"join", "leave"}[p.rand.IntN(2)])
+	if graceful != nil && p.oneIn(2) {
+		o.faults = append(graceful, ofKinds(o.faults, nemesis.OperatorKind)...)
 	}
 	if p.offer.Own && len(o.faults)+len(p.offer.Events) > 0 {
 		o.overlap = engine.OverlapWindows

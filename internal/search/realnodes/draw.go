@@ -48,6 +48,10 @@ func (p *planner) draw(o outline, seed uint64) round {
 		if o.overlap != "" {
 			r.OpsUntil *= 2
 		}
+		// Later rounds cannot read unusual keys again.
+		if r.endsCluster() && r.UpgradeFrom == "" || !o.opening && p.oneIn(3) {
+			r.set("unusual-keys", true)
+		}
 		if !o.opening {
 			workloads = p.drawValues(&r, o, workloads)
 			p.drawTraffic(&r, o, workloads)
@@ -118,12 +122,9 @@ func (p *planner) taking(flag string, workloads []string) []string {
 	})
 }
 
-// drawValues chooses the form of keys and the size of values, and returns the workloads that can
-// have them. Like all parts of the load, they keep their defaults in most rounds (swarm testing).
+// drawValues chooses the size of values, and returns the workloads that can have it. Like all
+// parts of the load, it keeps its default in most rounds (swarm testing).
 func (p *planner) drawValues(r *round, o outline, workloads []string) []string {
-	if p.oneIn(3) {
-		r.set("unusual-keys", true)
-	}
 	sized, limit := p.taking(harness.AdjustValueSize, workloads), p.offer.ValueLimit
 	if len(sized) == 0 || !p.oneIn(3) {
 		return workloads

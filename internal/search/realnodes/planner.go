@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -72,7 +73,8 @@ func (p *planner) next(seed uint64) (r round) {
 	}
 	p.drawn++
 	r = p.draw(p.nextOutline(), seed)
-	if len(p.queue) == 0 || r.UpgradeFrom != "" || (engine.Test{Nemesis: r.Nemesis}).Does(lasting) {
+	// The whole opening has the same settings, so that its faults meet the others next.
+	if len(p.queue) == 0 || r.endsCluster() && !r.outline.opening {
 		p.varyCluster()
 	}
 	return r
@@ -143,21 +145,16 @@ func (p *planner) workloads(o outline) []string {
 			apart = append(apart, name)
 		}
 	}
-	row := hunt.WorkloadRow
-	leastTried := func(names []string) []string {
-		name := slices.MinFunc(shuffled(p.rand, names), func(a, b string) int {
-			return p.tried[row(a)] - p.tried[row(b)]
-		})
-		p.tried[row(name)]++
-		return []string{name}
+	one := func(names []string) []string {
+		return []string{leastTried(p, names, hunt.WorkloadRow)}
 	}
 	switch {
 	case o.rapid && slices.Contains(p.offer.Workloads, kv.Unique) && p.rand.IntN(6) > 0:
 		return []string{kv.Unique} // it shows every write that a crash loses
 	case o.single, o.rapid, len(mixed) == 0:
-		return leastTried(p.offer.Workloads)
+		return one(p.offer.Workloads)
 	case len(apart) > 0 && !o.opening && p.drawn%2 == 1:
-		return leastTried(apart)
+		return one(apart)
 	}
 	return mixed
 }
@@ -166,13 +163,22 @@ func (p *planner) workloads(o outline) []string {
 func (p *planner) varyCluster() {
 	k := p.knobs
 	if sizes := p.offer.Sizes; len(sizes) > 0 && k.Nodes == 0 {
-		k.Nodes = sizes[p.rand.IntN(len(sizes))]
+		k.Nodes = leastTried(p, sizes, func(n int) string { return fmt.Sprint(n, " nodes") })
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.offer.Values)) {
-		values := p.offer.Values[name]
-		k.Settings = withSetting(k.Settings, name, values[p.rand.IntN(len(values))])
+		value := leastTried(p, p.offer.Values[name], func(v string) string { return name + "=" + v })
+		k.Settings = withSetting(k.Settings, name, value)
 	}
 	p.varied = k
+}
+
+// leastTried returns one of the choices that were made least often, and counts it under its name.
+func leastTried[T any](p *planner, choices []T, name func(T) string) T {
+	choice := slices.MinFunc(shuffled(p.rand, choices), func(a, b T) int {
+		return p.tried[name(a)] - p.tried[name(b)]
+	})
+	p.tried[name(choice)]++
+	return choice
 }
 
 // withSetting adds a setting to a list, unless the list has it.

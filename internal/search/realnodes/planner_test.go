@@ -158,3 +158,21 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoreThatRepairsMovesDataEarlyUnderEverySetting(t *testing.T) {
+	o := offer(true)
+	o.Repairs = true
+	for first := range uint64(20) {
+		p, moved, unusual := newPlanner(o, suite.Knobs{}, 0, first, state{}), map[string]bool{}, false
+		for seed := range uint64(4) {
+			r := p.next(seed)
+			unusual = unusual || flagsOf(r.Knobs).Has("unusual-keys")
+			if engine.Includes(r.Nemesis, "membership") {
+				moved[r.Settings] = true
+			}
+		}
+		if !moved["log=a"] || !moved["log=b"] || !unusual {
+			t.Errorf("from seed %d, members change under %v; unusual keys: %t", first, moved, unusual)
+		}
+	}
+}

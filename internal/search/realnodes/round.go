@@ -47,6 +47,11 @@ func (r round) valueBytes() int {
 	return int(size)
 }
 
+// endsCluster reports whether no later round can use the same nodes.
+func (r round) endsCluster() bool {
+	return r.UpgradeFrom != "" || engine.Test{Nemesis: r.Nemesis}.Does(lasting)
+}
+
 // heavy reports whether the load may saturate the store and the machine.
 func (r round) heavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
 
