@@ -11,9 +11,10 @@ import (
 const (
 	roomEvery   = 15 * time.Second // between changes of the number of clusters
 	clustersMax = 6
-	// Another cluster starts if this share of the processors was idle, and this much memory is
-	// available. One is given up if the processors were hardly ever idle.
-	idleRoom, idleShort = 0.15, 0.03
+	// Another cluster starts if the idle processor time is this share of what a cluster uses, and
+	// this much memory is available. One is given up if the processors were seldom idle: clients
+	// keep their rate on a busy machine, so faults and recoveries get ever less of it.
+	idleRoom, idleShort = 0.75, 0.08
 	memoryRoom          = 3 << 30
 )
 
@@ -61,7 +62,7 @@ func (c *capacity) adjust(now usage, most int) {
 	switch idle := float64(now.idle-before.idle) / float64(now.total-before.total); {
 	case idle < idleShort || now.available < memoryRoom/2:
 		c.more = max(0, c.more-1)
-	case idle >= idleRoom && now.available >= memoryRoom:
+	case idle >= idleRoom*(1-idle)/float64(1+c.more) && now.available >= memoryRoom:
 		c.more = min(most-1, c.more+1)
 	}
 }

@@ -151,7 +151,7 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 	for i, step := range []struct {
 		idle, gigabytes uint64
 		want            int
-	}{{90, 20, 0}, {90, 20, 1}, {90, 2, 1}, {90, 20, 2}, {90, 20, 2}, {10, 20, 2}, {1, 20, 1}, {90, 1, 0}} {
+	}{{90, 20, 0}, {30, 20, 0}, {90, 20, 1}, {90, 2, 1}, {30, 20, 2}, {90, 20, 2}, {10, 20, 2}, {5, 20, 1}, {90, 1, 0}} {
 		now = usage{now.idle + step.idle, now.total + 100, step.gigabytes << 30}
 		if c.adjust(now, 3); c.more != step.want {
 			t.Errorf("step %d: %d further clusters, want %d", i, c.more, step.want)
