@@ -145,7 +145,6 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	pods := p.store.Pods.Options(p.Session)
 	pods.Run, pods.Nodes, pods.Image, pods.HostImage = runName(), k.Nodes, image, host
 	pods.Capture, pods.Logger = k.Capture, h.Logger
-	pods.Direct = pods.Direct || connectsDirectly(p.store, p.Session.Terms.Settings)
 	if pods.Project != nil {
 		pods.Project.Note = p.maskedNote
 		for _, note := range pods.Project.Notes {

@@ -42,7 +42,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
 		SSH: f.SSH.commands(), Published: f.Published, Crashes: f.Crashes,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
-		Claims: f.claims, Direct: f.Direct,
+		Claims: f.claims,
 	}
 	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
 		s.Promise = c.Model
@@ -133,7 +133,7 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 
 // optionsAt returns the container options of the store's nodes. They override those of the image.
 func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
-	o := docker.Options{Port: f.Port, Data: f.Data, Custom: &docker.Custom{
+	o := docker.Options{Port: f.Port, Data: f.Data, Direct: f.Direct, Custom: &docker.Custom{
 		User: f.User, MainAlone: f.Pauses == "main",
 		Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {
 			p := at(n, all, r.Terms.Settings)

@@ -74,7 +74,7 @@ type file struct {
 
 	Client   words  `yaml:"client"`
 	Protocol string `yaml:"protocol"`
-	Direct   *bool  `yaml:"direct"`
+	Direct   bool   `yaml:"direct"`
 }
 
 // words are a command: a list, or a string that is split like a shell command.

@@ -54,10 +54,6 @@ type Store struct {
 
 	secrets fileSecrets
 	project *file // its compose files, and what a target file adds to them
-
-	// Direct says whether clients may bypass Docker's proxy, see [docker.Options.Direct]. Default:
-	// those of built-in protocols without TLS do.
-	Direct *bool
 }
 
 // Trial returns a command line that tests the store, with the extra arguments args. name is the

@@ -24,6 +24,7 @@ command:
 port: 2379
 data: /data
 protocol: etcd
+direct: true
 value-limit: 1MB # a request may have 1.5 MiB (--max-request-bytes)
 vary:
   nodes: [3, 5]

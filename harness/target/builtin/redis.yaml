@@ -33,6 +33,7 @@ ready:
     redis-cli -p 26379 sentinel ckquorum m | grep -q ^OK &&
     redis-cli info replication | grep -qE 'master_link_status:up|connected_slaves:{{.Others}}'
 protocol: redis
+direct: true
 notice: "{{.Settings.notice}}"
 events:
   failover: \+switch-master
