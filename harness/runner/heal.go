@@ -24,6 +24,9 @@ func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, de
 ) error {
 	// Healing may have to wait for other faults to end.
 	healing, limit := context.WithoutCancel(ctx), r.o.FaultLimit+max(0, r.o.Time+delay-r.now())
+	if r.o.Recovery == Observed && f.Does(harness.ChangesMembers) {
+		healing = ctx // it may take minutes, and such a cluster is removed after an interrupt
+	}
 	if !harness.Simulated(r.rec.Plan.World) { // virtual time costs nothing
 		policy := retry.Policy{Limit: r.retryLimit(f), Stop: ctx.Done()}
 		if healing = retry.With(healing, policy); restartsNodes(f) {
