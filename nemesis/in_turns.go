@@ -52,8 +52,10 @@ func (t Turns) Length(title string) time.Duration {
 	timing := t.Timing(kind)
 	length := timing.Head + timing.FaultMax + timing.Tail
 	switch kind {
-	case CrashKind, PowerKind, PartitionKind, OperatorKind: // two faults
+	case CrashKind, PowerKind, DiskKind, OperatorKind: // two faults
 		length += timing.GapMax + timing.FaultMin
+	case PartitionKind: // three
+		length += 2 * (timing.GapMax + timing.FaultMin + time.Second)
 	}
 	for name := range strings.SplitSeq(names, "+") {
 		if IsSequence(kind, name) {

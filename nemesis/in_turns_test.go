@@ -34,6 +34,12 @@ func TestEveryKindHasATurnAndOnlyAimedFaultsOverlapOthers(t *testing.T) {
 				t.Fatalf("seed %d: overlaps: %t: %+v", seed, overlaps, f)
 			}
 		}
+		spans := slices.ContainsFunc(plan, func(f harness.Fault) bool {
+			return f.On != nil && f.On.Lasts > 0 && !f.On.SameNode && f.Shape == nil
+		})
+		if spans != turns.Windows {
+			t.Errorf("seed %d: a member is away throughout a change: %t", seed, spans)
+		}
 		if err := schedule.Validate(plan, nodes, span); err != nil || len(kinds) != len(parts) ||
 			turns.Windows != (aimed == 5) || plan[len(plan)-1].Kind != nemesis.DiskKind {
 			t.Fatalf("seed %d: %v, %d aimed faults, kinds %v", seed, err, aimed, kinds)

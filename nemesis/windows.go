@@ -35,7 +35,10 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
 ) (aimed []harness.Fault) {
 	choose := func(names ...faultName) (f harness.Fault, ok bool) {
 		for _, i := range r.Perm(len(samples)) {
-			if slices.Contains(names, faultName{samples[i].Kind, samples[i].Name}) {
+			// A trigger chooses the node that joins or leaves, so the samples stand for the others.
+			moves := opener.Kind == MembershipKind && len(opener.Nodes) > 0 &&
+				slices.Equal(samples[i].Nodes, opener.Nodes)
+			if !moves && slices.Contains(names, faultName{samples[i].Kind, samples[i].Name}) {
 				return samples[i], true
 			}
 		}
@@ -58,19 +61,30 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
 			aimed = append(aimed, slow)
 		}
 	}
-	for _, start := range starts {
-		f, ok := choose(faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"},
-			faultName{PacketKind, reset})
-		if ok {
-			f.Start, f.Stop, f.On = start, start+length, t.trigger(r, opener)
-			// Data may move seconds after the command, so some faults span the change. The data
-			// then moves while an old member is away, or as it returns. Resets always span it.
-			if f.On.During == MembershipKind && (f.Shape != nil || r.IntN(2) == 0) {
-				f.On.Lasts = t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second)
-				f.On.SameNode = f.On.SameNode && f.Shape != nil
-			}
-			aimed = append(aimed, f)
+	kill, isolate := faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"}
+	// Data may move seconds after the command, so some faults span the change.
+	spanning := func(sameNode bool) *harness.Trigger {
+		return &harness.Trigger{
+			During: MembershipKind, Within: commandWithin, SameNode: sameNode,
+			Lasts: t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second),
 		}
+	}
+	away := r.IntN(len(starts))
+	for i, start := range starts {
+		f, ok := choose(kill, isolate, faultName{PacketKind, reset})
+		f.On = t.trigger(r, opener)
+		switch outage, possible := choose(kill, isolate); {
+		case !ok:
+			continue
+		case possible && opener.Kind == MembershipKind && i == away:
+			// A new owner that lacks data is outvoted, unless an old one is behind as well.
+			f = outage
+			f.On = spanning(false)
+		case f.Shape != nil && f.On.During == MembershipKind:
+			f.On = spanning(f.On.SameNode)
+		}
+		f.Start, f.Stop = start, start+length
+		aimed = append(aimed, f)
 	}
 	return aimed
 }

@@ -15,6 +15,9 @@ import (
 // earlier fault did.
 const lasting = harness.DisturbsDisk | harness.SkewsClocks | harness.RunsUserCode
 
+// namesMax is the most faults of one kind that a round names.
+const namesMax = 3
+
 // An outline says which faults a round has, and how they are arranged.
 type outline struct {
 	faults  []suite.FaultChoice // one that is not Only stands for the default faults of its kind
@@ -79,7 +82,7 @@ func (p *planner) others() []outline {
 		{faults: p.some(brief, 1), single: true},
 	}
 	for _, c := range p.offer.Faults {
-		own := []suite.FaultChoice{p.narrow(c)}
+		own := []suite.FaultChoice{p.narrow(c, namesMax)}
 		switch {
 		case does(c, harness.KillsNodes):
 			outlines = append(outlines, outline{faults: own, rapid: true})
@@ -111,18 +114,21 @@ func (p *planner) windows() outline {
 	if p.offer.Own && len(o.faults)+len(p.offer.Events) > 0 {
 		o.overlap = engine.OverlapWindows
 	}
-	aimable := map[string]string{
-		nemesis.KillKind: "one", nemesis.PartitionKind: "isolate",
-		nemesis.PacketKind: []string{"slow", "reset"}[p.rand.IntN(2)],
+	// These can be aimed, except for halves, which takes several replicas of a key away at once.
+	usual := map[string][]string{
+		nemesis.KillKind:      {"one"},
+		nemesis.PartitionKind: {"isolate", "halves"},
+		nemesis.PacketKind:    {"slow", "reset"},
 	}
 	for _, c := range p.offer.Faults {
-		name, ok := aimable[c.Kind]
-		if !ok {
+		if usual[c.Kind] == nil {
 			continue
 		}
-		own := p.narrow(c)
-		if slices.Contains(c.Names, name) && !slices.Contains(own.Names, name) {
-			own.Names = append(own.Names, name)
+		own := p.narrow(c, 1)
+		for _, name := range usual[c.Kind] {
+			if slices.Contains(c.Names, name) && !slices.Contains(own.Names, name) {
+				own.Names = append(own.Names, name)
+			}
 		}
 		o.faults = append(o.faults, own)
 	}
@@ -141,7 +147,7 @@ func (p *planner) sequences() outline {
 		if i >= 0 {
 			o.faults = append(o.faults, p.only(c.Kind, names[i])...)
 		} else if c.Kind == nemesis.PauseKind || c.Kind == nemesis.StallKind {
-			o.faults = append(o.faults, p.narrow(c))
+			o.faults = append(o.faults, p.narrow(c, namesMax))
 		}
 	}
 	return o
@@ -156,7 +162,7 @@ func (p *planner) damagedLeader(disk suite.FaultChoice) outline {
 			return outline{faults: append(p.only(disk.Kind, name), promote...)}
 		}
 	}
-	return outline{faults: []suite.FaultChoice{p.narrow(disk)}}
+	return outline{faults: []suite.FaultChoice{p.narrow(disk, namesMax)}}
 }
 
 // divide spreads the kinds of an outline over several rounds, if their turns do not fit into one.
@@ -175,14 +181,14 @@ func (p *planner) divide(o outline) (parts []outline) {
 // some returns a few faults of up to n random kinds.
 func (p *planner) some(from []suite.FaultChoice, n int) (chosen []suite.FaultChoice) {
 	for _, c := range shuffled(p.rand, from)[:min(n, len(from))] {
-		chosen = append(chosen, p.narrow(c))
+		chosen = append(chosen, p.narrow(c, namesMax))
 	}
 	return chosen
 }
 
-// narrow returns a kind with its default faults, or with up to three of the least tried ones.
+// narrow returns a kind with its default faults, or with a few of the least tried ones.
 // Sequences are left to their own rounds, unless the user has named nothing else.
-func (p *planner) narrow(c suite.FaultChoice) suite.FaultChoice {
+func (p *planner) narrow(c suite.FaultChoice, most int) suite.FaultChoice {
 	names := slices.DeleteFunc(shuffled(p.rand, c.Names), func(name string) bool {
 		return nemesis.IsSequence(c.Kind, name)
 	})
@@ -193,7 +199,7 @@ func (p *planner) narrow(c suite.FaultChoice) suite.FaultChoice {
 	row := func(name string) string { return hunt.FaultRow(c.Kind + "=" + name) }
 	names = names[:min(len(names), 6)] // or one that never takes effect would always be chosen
 	slices.SortStableFunc(names, func(a, b string) int { return p.tried[row(a)] - p.tried[row(b)] })
-	names = names[:1+p.rand.IntN(min(3, len(names)))]
+	names = names[:1+p.rand.IntN(min(most, len(names)))]
 	for _, name := range names {
 		p.tried[row(name)]++
 	}
