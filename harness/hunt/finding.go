@@ -42,7 +42,7 @@ type Finding struct {
 
 	Failures []Group `json:"failures,omitempty"` // of an invalid run; no name: undecided
 	Known    bool    `json:"known,omitempty"`    // all their names are in Plan.Known
-	Cut      bool    `json:"cut,omitempty"`      // the budget ended the run before it had a verdict
+	Cut      bool    `json:"cut,omitempty"`      // the hunt ended the run before it had a verdict
 }
 
 // countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so

@@ -190,7 +190,7 @@ func (p huntPage) targetHeadline() string {
 	add(t.Known, "with known failures")
 	add(t.Unknown-t.Thin, "unknown")
 	add(t.Thin, "in which a fault had no effect or an event did not occur")
-	add(t.Cut, "cut off by the budget")
+	add(t.Cut, "cut off")
 	text := fmt.Sprintf("%s%s, %s in %v: %s", lead, p.Plan.Target, story.Count(t.Seeds, "run", "runs"),
 		p.Took.Round(time.Second), strings.Join(counts, ", "))
 	if lead == "" { // a pass is worth only as much as was tried

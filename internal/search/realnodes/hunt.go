@@ -40,6 +40,7 @@ type Hunt struct {
 	part     *hunt.Part
 	clusters clusters
 	failed   atomic.Bool // a round had a new failure
+	running  sync.Map    // for each attempt, the func() that cuts it off
 	known    failure.Known
 	// the results of experiments: from the name of a failure under all faults of its run to its own
 	settled sync.Map

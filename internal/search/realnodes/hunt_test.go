@@ -49,6 +49,19 @@ func TestKeysAreWrittenDeletedAndCheckedInDifferentRounds(t *testing.T) {
 	}
 }
 
+func TestFailFastCutsOffTheRoundsBesideAFailure(t *testing.T) {
+	for failFast, cut := range map[bool]int{false: 0, true: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			h := &Hunt{FailFast: failFast}
+			time.AfterFunc(3*time.Second, h.fail)
+			r, out := newFakeStore().hunt(t, h, "kill=one", 1)
+			if r.Tally.Cut != cut || r.Tally.Valid != 1-cut {
+				t.Errorf("%+v\n%s", r.Tally, out)
+			}
+		})
+	}
+}
+
 func TestAHangInTheLastRunDoesNotPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()

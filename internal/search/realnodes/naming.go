@@ -68,7 +68,7 @@ func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f 
 		status := "known"
 		if h.known.Failures[n.Name] == "" {
 			status, f.Known = "new", false
-			h.failed.Store(true)
+			h.fail()
 		}
 		h.Say("    seed %d: %s, %s", r.Seed, n.Name, status)
 	}

@@ -26,7 +26,7 @@ type attempt struct {
 	err                 error
 	earlier             []uint64 // the seeds that its cluster had run
 	took                time.Duration
-	cut                 bool // by the budget, before it had a verdict
+	cut                 bool // by the budget or by [Hunt.fail], before it had a verdict
 	serving, overloaded bool // see [observer]
 }
 
@@ -35,15 +35,17 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	began, seen := time.Now(), new(observer)
 	running, stop := untilServing(ctx, budget, seen)
 	defer stop()
+	h.running.Store(seen, stop)
 	c, err := h.clusters.take(running, *r)
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
 		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), suite.Hooks{Journal: seen})
 	}
+	h.running.Delete(seen)
 	supported := h.dropUnsupported(*r, a.Result, seen)
 	dropped := supported.Workload != r.Workload
 	if h.isNew(a.Result) && !dropped { // before the cluster is stopped, which takes a while
-		h.failed.Store(true)
+		h.fail()
 	}
 	a.cut = running.Err() != nil && a.Verdict == harness.Unknown && !a.Thin
 	a.err = errors.Join(err, h.clusters.release(running, c, *r, a.Result))
@@ -137,7 +139,7 @@ func (h *Hunt) finding(r round, a attempt) (hunt.Finding, error) {
 	f, word, err := hunt.RunFinding(a.Result), a.Word(), a.err
 	switch {
 	case a.cut && !h.overdue(r, a.took):
-		f, word, err = hunt.Finding{Cut: true}, "cut off by the budget", discard(a.Dir)
+		f, word, err = hunt.Finding{Cut: true}, "cut off", discard(a.Dir)
 	case a.Verdict == harness.Valid:
 		err = errors.Join(err, discard(a.Dir))
 	default:

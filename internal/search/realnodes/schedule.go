@@ -60,6 +60,16 @@ func (h *Hunt) schedule(ctx context.Context, all iter.Seq[uint64],
 	})(ctx, rounds, done)
 }
 
+// fail notes a new failure. With FailFast it cuts off the other rounds.
+func (h *Hunt) fail() {
+	h.failed.Store(true)
+	if h.FailFast {
+		for _, stop := range h.running.Range {
+			stop.(func())()
+		}
+	}
+}
+
 // spent reports whether no further round may begin. The part counts rounds in order and when they
 // end, so it does not see the time pass while one is running.
 func (h *Hunt) spent(running bool) bool {
