@@ -118,7 +118,7 @@ var Table = []Option{
 	},
 	{
 		Name: "nodes-at", Field: "NodesAt", Group: Store, In: Hunt, Typed: true,
-		Usage: "test nodes that are running anywhere, without faults: n1=HOST:PORT,n2=HOST:PORT",
+		Usage: "test nodes that are running anywhere, with only scripts as faults: n1=HOST:PORT,n2=HOST:PORT",
 	},
 	{
 		Name: "port", Field: "Port", Group: Store, In: Hunt, Typed: true,
