@@ -280,7 +280,7 @@ func (ch commandedChange) expect(ctx context.Context, when string, members []har
 // await waits until a majority of the members reports this membership. If settled is set, all
 // running members must report it and have no data left to move.
 func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, settled bool) error {
-	var busy []harness.NodeID // one that has data to move; commands are costly, so it is asked first
+	var busy []harness.NodeID // one that has data to move; it is asked first, to save commands
 	return ch.retry(ctx, func() error {
 		running := slices.DeleteFunc(slices.Clone(members), func(n harness.NodeID) bool {
 			return !ch.reg.serves(n)
