@@ -320,7 +320,9 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 	s.board.completed(op.Kind)
 	s.restarts.observe(op)
 	s.sampleWrite(op)
-	s.rereads.note(op)
+	if s.o.Workload.Rereads {
+		s.rereads.note(op)
+	}
 	s.update(th, op)
 	th.rereading = false
 }

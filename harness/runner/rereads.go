@@ -63,7 +63,7 @@ func (x *rereads) note(op harness.Op) {
 // for the workload.
 func (s *scheduler) reread(c harness.GenContext) bool {
 	x := &s.rereads
-	if !s.o.Workload.Rereads || len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) ||
+	if len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) ||
 		x.open.Load() == 0 && int64(c.Time) > x.until.Load() || x.left.Add(-1) < 0 {
 		return false
 	}
