@@ -8,16 +8,15 @@
 folder=$RESULTS/search-$(date +%Y%m%d-%H%M%S)
 status=0 bugs=0 found=0
 
-# chosen LIST NAME reports whether a list is empty or has the name.
-chosen() { [ -z "$1" ] || [[ ",${1// /,}," == *",$2,"* ]]; }
+wanted() { [ -z "$STORES" ] || [[ ",$STORES," == *",$1,"* ]]; }
 
 # hunt STORE LABEL ANOMALIES FLAGS... prints a row. The bug counts as found only with one of its
 # anomalies, which commas separate. A control has "none".
 hunt() {
-	chosen "$STORES" "$1" || return 0
+	wanted "$1" || return 0
 	local log=$folder/$1-${2// /-}.log code=0 result all own
 	bin/cartwheel hunt "${@:4}" --budget "${TIME:-10m}" --first "${SEED:-0}" --fail-fast --shrink 0 \
-		--results "$folder" >"$log" 2>&1 </dev/null || code=$?
+		--results "$folder" >"$log" 2>&1 || code=$?
 	all=$(awk '$1 == "new:" { print $2 }' "$log" | sort -u)
 	own=$(grep -xE "${3//,/|}" <<<"$all" | xargs) || true
 	case $code,$3,$own in
@@ -48,14 +47,16 @@ hunt nats "2.12.1" $lost --target nats:2.12.1
 hunt syncthing "1.19" lost-write --target syncthing --set files=key
 hunt syncthing "control" none --target syncthing --set files=write
 hunt weaviate "1.35.2" lost-write --target weaviate
-if chosen "$STORES" cartwheel; then
+if wanted cartwheel; then
 	use_image_flags
 	go build -o bin/tools/ ./harness/lab/bench/client
-	while read -r id anomalies _; do
-		chosen "${MUTANTS:-}" "$id" || continue
-		bin/cartwheel images --tag search --mutant "${id#control}" >/dev/null </dev/null
-		hunt cartwheel "$id" "$anomalies" --target harness/lab/bench/reference.yaml
-	done < <(grep '^[^#]' harness/lab/bench/search-bugs.txt)
+	list=harness/lab/bench/search-bugs.txt
+	ids=${MUTANTS:-$(awk '/^[^#]/ { print $1 }' $list)}
+	for id in ${ids//,/ }; do # a bug that is not in the list counts with any anomaly
+		anomalies=$(awk -v id="$id" '$1 == id { print $2 }' $list)
+		bin/cartwheel images --tag search --mutant "${id#control}" >/dev/null
+		hunt cartwheel "$id" "${anomalies:-.+}" --target harness/lab/bench/reference.yaml
+	done
 fi
 printf '\nFound %d of %d bugs.\n' $found $bugs
 exit $status
