@@ -173,8 +173,8 @@ func withLinks(c harness.Cluster, f harness.Fault) harness.Fault {
 	return f
 }
 
-// Inject blocks the fault's links. It verifies that they were open before, that all of them are
-// blocked afterwards, and that links that no fault blocks are open.
+// Inject blocks the fault's links. It verifies that they were open before unless it is aimed, that
+// all of them are blocked afterwards, and that links that no fault blocks are open.
 func (p *Partition) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
