@@ -45,14 +45,10 @@ func (p *planner) gentler(r round, a attempt) (again round, cause string) {
 	if a.Verdict != harness.Unknown || a.Thin || a.cut || a.err != nil {
 		return r, ""
 	}
-	failed := func(f harness.FaultRecord) bool { return !f.Evidence.Proven() && !f.Evidence.Missed }
-	aborted := func(f harness.FaultRecord) bool {
-		return failed(f) && f.Fault.Does(harness.ChangesMembers|harness.RunsTask)
-	}
 	several := strings.Contains(r.Nemesis, ",") && r.Schedule == ""
 	large := r.valueBytes() > max(smallValues, round{Knobs: p.knobs}.valueBytes())
 	switch {
-	case several && slices.ContainsFunc(a.Faults, aborted):
+	case several && slices.ContainsFunc(a.Faults, unfinished):
 		cause = "a membership change or hook that the store did not finish among other faults"
 	case large:
 		cause = "its load (" + r.load() + ")"
@@ -64,7 +60,7 @@ func (p *planner) gentler(r round, a attempt) (again round, cause string) {
 		return r, ""
 	case a.overloaded:
 		cause = "an overloaded machine"
-	case several && (slices.ContainsFunc(a.Faults, failed) || droppedNothing(a.Faults)):
+	case several && (slices.ContainsFunc(a.Faults, unverified) || droppedNothing(a.Faults)):
 		cause = "a fault that could not be verified among the others"
 		r.Seed += 1 << 32
 	default:
@@ -81,6 +77,13 @@ func (p *planner) gentler(r round, a attempt) (again round, cause string) {
 		r.set("overlap", engine.OverlapNone)
 	}
 	return r, cause
+}
+
+func unverified(f harness.FaultRecord) bool { return !f.Evidence.Proven() && !f.Evidence.Missed }
+
+// unfinished reports whether a fault is a membership change or hook that the store did not finish.
+func unfinished(f harness.FaultRecord) bool {
+	return unverified(f) && f.Fault.Does(harness.ChangesMembers|harness.RunsTask)
 }
 
 // droppedNothing reports whether there were partitions, and all were between idle nodes.

@@ -1,8 +1,10 @@
 package realnodes
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
@@ -36,4 +38,23 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 				p.offer.ValueLimit)
 		}
 	}
+}
+
+func TestAChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &Hunt{}
+		newFakeStore().hunt(t, h, "kill=one,pause=one", 1)
+		a := attempt{serving: true, Result: harness.Result{
+			Verdict: harness.Unknown, Reasons: []string{"n4 did not join"},
+			Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "membership"}}},
+		}}
+		r := h.planner.next(1)
+		r.Nemesis, r.Results = h.Knobs.Nemesis, t.TempDir()
+		spent, cancel := context.WithCancel(t.Context())
+		cancel()
+		again, limits := h.repeatIfSpoiled(t.Context(), spent, &r, a)
+		if again.cut || again.Verdict != harness.Valid || len(limits) != 1 {
+			t.Errorf("got %q, %v, cut off: %t, limits: %q", again.Verdict, again.err, again.cut, limits)
+		}
+	})
 }

@@ -84,6 +84,9 @@ func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 	}
 	limit := fmt.Sprintf("seed %d had no verdict, with %s: %s (%s)", r.Seed, cause, a.Reasons[0],
 		h.relative(a.Dir))
+	if slices.ContainsFunc(a.Faults, unfinished) { // only a whole repeat shows that it can finish
+		budget = ctx
+	}
 	again := attempt{cut: true}
 	if budget.Err() == nil {
 		h.Say("  %s; repeating it more gently", limit)
