@@ -20,11 +20,12 @@ const namesMax = 3
 
 // An outline says which faults a round has, and how they are arranged.
 type outline struct {
-	faults  []suite.FaultChoice // one that is not Only stands for the default faults of its kind
-	overlap string              // see [engine.OverlapRandom]
-	rapid   bool                // nodes restart at once, and writes are in flight
-	opening bool                // it has all workloads, at their default load
-	single  bool                // it has one workload
+	faults    []suite.FaultChoice // one that is not Only stands for the default faults of its kind
+	overlap   string              // see [engine.OverlapRandom]
+	rapid     bool                // nodes restart at once, and writes are in flight
+	opening   bool                // it has all workloads, at their default load
+	single    bool                // it has one workload
+	contended bool                // a few clients write one register at a time, as fast as they can
 }
 
 // opening returns the first rounds of a hunt, in which every kind of fault meets every workload
@@ -66,7 +67,7 @@ func (p *planner) cycle() (all []outline) {
 	} else {
 		outlines = shuffled(p.rand, slices.Concat(replicas(), replicas(), p.others()))
 	}
-	for _, o := range outlines {
+	for _, o := range slices.Insert(outlines, 2, p.contention()) {
 		all = append(all, p.divide(o)...)
 	}
 	return all
@@ -151,6 +152,15 @@ func (p *planner) sequences() outline {
 		}
 	}
 	return o
+}
+
+// contention returns a round in which writes of one key reach its replicas in different orders. At
+// the rates of other rounds, a write has mostly ended before the next one of its key begins.
+func (p *planner) contention() outline {
+	if !p.offer.Own || len(p.registers()) == 0 {
+		return outline{}
+	}
+	return outline{faults: p.only(nemesis.PauseKind, "stutter"), contended: true}
 }
 
 // damagedLeader returns a round in which a node with damaged files must lead. A follower would be

@@ -29,6 +29,7 @@ const (
 	usualRate      = 200 // about the default of a workload
 	heavyRate      = 500
 	saturatingRate = 20_000 // more than the clients of one round can reach
+	contendersMin  = 3      // up to five clients share a key
 	roundTime      = 20 * time.Second
 	rapidTime      = 10 * time.Second // as planned; restarts stretch it
 	noticeMore     = 15 * time.Second // a load is this much longer than the store's --notice
@@ -52,7 +53,10 @@ func (p *planner) draw(o outline, seed uint64) round {
 		if r.endsCluster() && r.UpgradeFrom == "" || !o.opening && p.oneIn(3) {
 			r.set("unusual-keys", true)
 		}
-		if !o.opening {
+		if o.contended {
+			r.Rate = cmp.Or(r.Rate, p.rateMax)
+			r.Concurrency = cmp.Or(r.Concurrency, contendersMin+p.rand.IntN(3))
+		} else if !o.opening {
 			workloads = p.drawValues(&r, o, workloads)
 			p.drawTraffic(&r, o, workloads)
 		}

@@ -149,6 +149,8 @@ func (p *planner) workloads(o outline) []string {
 		return []string{leastTried(p, names, hunt.WorkloadRow)}
 	}
 	switch {
+	case o.contended:
+		return shuffled(p.rand, p.registers())[:1]
 	case o.rapid && slices.Contains(p.offer.Workloads, kv.Unique) && p.rand.IntN(6) > 0:
 		return []string{kv.Unique} // it shows every write that a crash loses
 	case o.single, o.rapid, len(mixed) == 0:
@@ -157,6 +159,13 @@ func (p *planner) workloads(o outline) []string {
 		return one(apart)
 	}
 	return mixed
+}
+
+// registers returns the workloads in which clients overwrite each other's values.
+func (p *planner) registers() []string {
+	return slices.DeleteFunc(slices.Clone(p.offer.Workloads), func(name string) bool {
+		return name != "register" && name != "cas-register"
+	})
 }
 
 // varyCluster chooses the size of the next cluster, and the store's settings.

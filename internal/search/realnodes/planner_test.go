@@ -25,7 +25,7 @@ func offer(own bool) suite.Offer {
 		},
 		Faults: []suite.FaultChoice{
 			{Kind: "clock", Names: []string{"bump"}, Only: true},
-			{Kind: "pause", Names: []string{"one", "all"}},
+			{Kind: "pause", Names: []string{"one", "all", "stutter"}},
 			{Kind: "kill", Names: []string{"one", "all", "behind", "promote"}},
 			{Kind: "disk", Names: []string{"rotten", "slow"}},
 			{Kind: "partition", Names: []string{"halves", "rotating"}},
@@ -174,5 +174,13 @@ func TestAStoreThatRepairsMovesDataEarlyUnderEverySetting(t *testing.T) {
 		if !moved["log=a"] || !moved["log=b"] || !unusual {
 			t.Errorf("from seed %d, members change under %v; unusual keys: %t", first, moved, unusual)
 		}
+	}
+}
+
+func TestTheFifthRoundContendsForOneKey(t *testing.T) {
+	r := rounds(offer(true), suite.Knobs{})[4]
+	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
+		r.Concurrency < 3 || r.Concurrency > 5 || flagsOf(r.Knobs).Has("keys") {
+		t.Errorf("got %+v", r.Knobs)
 	}
 }
