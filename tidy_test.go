@@ -201,7 +201,7 @@ var layers = map[string][]string{
 		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
 	},
 	"harness/target": {
-		"internal/checker/crash", "internal/cluster/compose",
+		"internal/checker/crash", "internal/cluster/compose", "internal/search/failure",
 		"harness", "harness/bridge", "harness/cluster/...",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
 		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret", "internal/target/login",

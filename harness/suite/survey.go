@@ -37,6 +37,7 @@ type Offer struct {
 	// Turns is set if kinds of fault can take turns in a run.
 	Turns  bool
 	Events map[string]string // of the target file
+	Known  target.Known      // likewise
 	// Repairs is set if the store's model lets replicas differ until they are repaired.
 	Repairs bool
 	// Exclusive is set if only one cluster can run at a time.
@@ -107,6 +108,11 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	o.Own = !j.external() && !j.namesReference()
 	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
+	}
+	if p.store.Known != nil {
+		if o.Known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {
+			return o, engine.Invalidf("%s: known: %w", p.store.Name, err)
+		}
 	}
 	return o, nil
 }

@@ -36,6 +36,8 @@ func (f *file) claims(settings map[string]string) (Claims, error) {
 func (f *file) checkClaims(all *problems) {
 	_, bad := f.parseClaims(Defaults(f.settings()))
 	*all = append(*all, bad...)
+	_, err := f.known(Defaults(f.settings()))
+	all.need(err == nil, "known", "%v", err)
 }
 
 func (f *file) parseClaims(settings map[string]string) (Claims, problems) {

@@ -42,7 +42,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
 		SSH: f.SSH.commands(), Published: f.Published, Crashes: f.Crashes,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
-		Claims: f.claims,
+		Claims: f.claims, Known: f.known,
 	}
 	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
 		s.Promise = c.Model

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness/bridge"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/yamlfile"
 )
@@ -66,6 +67,7 @@ type file struct {
 
 	Vary       map[string][]string `yaml:"vary"`
 	ValueLimit string              `yaml:"value-limit"`
+	Known      []failure.Item      `yaml:"known"`
 
 	Prepare   []string      `yaml:"prepare"`
 	Tried     string        `yaml:"tried"`

@@ -29,6 +29,8 @@ type Store struct {
 	Pace func(settings map[string]string) (Pace, error)
 	// Claims returns the store's further guarantees for these settings. Nil means none.
 	Claims func(settings map[string]string) (Claims, error)
+	// Known returns what a hunt accepts or leaves out with these settings. Nil means nothing.
+	Known func(settings map[string]string) (Known, error)
 	// Ready and Quiescent are commands for a [Shell], with templates. They exit with 0 once a node
 	// serves, and once it has no handoff or repair left.
 	Ready, Quiescent []string

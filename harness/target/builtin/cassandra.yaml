@@ -31,6 +31,7 @@ command:
     (until (: </dev/tcp/127.0.0.1/9042) 2>/dev/null; do sleep 1; done; touch /tmp/begun) &
     {{- else}}
     touch /tmp/begun
+    JVM_EXTRA_OPTS+=" -Dcassandra.auto_bootstrap=false" # a new cluster has no data to stream
     {{- end}}
     {{- if eq .Settings.commitlog "batch"}}
     # The image has no variable for this, and batch mode refuses a period.
@@ -57,10 +58,19 @@ ready: [bash, -c, ": </dev/tcp/127.0.0.1/9042"]
 once:
   - [sh, -c, *tables]
   - [cqlsh, -e, "ALTER TABLE cartwheel.cells WITH gc_grace_seconds = {{.Settings.gc_grace}}"]
+quiescent:
+  - sh
+  - -c
+  - | # a hint is made after a write's timeout of 2 s, and is in a file at most 10 s later
+    for second in $(seq 14); do
+      ! ls /var/lib/cassandra/hints 2>/dev/null | grep '[.]hints$' || exit
+      sleep 1
+    done
 least: 3
 port: 9042
 data: /var/lib/cassandra
 protocol: cql
+direct: true
 startup: 10m # nodes join one after the other, in 40 to 90 s each
 timeout: 6s # a read waits 5 s for replicas (read_request_timeout)
 notice: 25s # 18.4 mean heartbeat intervals of a little over 1 s (FailureDetector.java, phi 8)
@@ -93,6 +103,16 @@ membership: # a new node joins by itself
       nodetool repair --full --force cartwheel || exit
       line=$(nodetool status | grep -F ' {{.Address}} ')
       nodetool removenode "$(echo "$line" | grep -oE '[0-9a-f]{8}-[0-9a-f-]{27}')"
+events:
+  peer down: is now DOWN
+  hinted handoff: Finished hinted handoff
+  streaming: Executing streaming plan
+  repair: range\(s\) out of sync
+known:
+  - fault: '{{if not (eq .Settings.level "serial" "local_serial")}}clock{{end}}'
+    reason: the write with the later timestamp wins, so clocks must agree (cassandra/clock)
+  - fault: '{{if eq .Settings.commitlog "periodic"}}power{{end}}'
+    reason: writes are acknowledged before they are synced (cassandra/commitlog)
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]

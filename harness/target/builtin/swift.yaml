@@ -146,12 +146,19 @@ least: 3
 port: 8080
 data: /data
 protocol: swift
+direct: true
 timeout: 5s
 notice: 2s # node_timeout
 tombstones: "{{.Settings.reclaim_age}}s"
 events:
   handoff: Handoff requested
   quarantine: Quarantined object
+known:
+  - fault: clock
+    reason: the write with the later timestamp wins, so clocks must agree (swift/clock)
+vary:
+  nodes: [3, 4] # the fourth is a handoff node
+  reads: [any, newest]
 settings:
   reclaim_age: ["604800", "2", ...]
   reads: [any, newest]

@@ -1,6 +1,11 @@
 name: weaviate
 about: a vector database whose objects are replicated without a leader
-promises: eventual
+# See "Consistency" and "Async Replication" at docs.weaviate.io.
+promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
+replication:
+  n: 3
+  w: '{{if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}'
+  converges: true
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 1.35.2, built from its Go module
@@ -42,7 +47,17 @@ least: 3
 port: 8080
 data: /data
 protocol: weaviate
+direct: true
 notice: 8s # a few probes 1 s apart, then 4 s of suspicion (DefaultLANConfig of memberlist)
+events:
+  hash tree loaded: hashtree successfully initialized
+  log replay: active write-ahead-log found
+  election: entering leader state
+known:
+  - fault: clock
+    reason: the write with the later timestamp wins, so clocks must agree
+  - fault: power
+    reason: the log is not synced before a put is acknowledged (weaviate/power)
 settings:
   level: [quorum, one, all]
 meanings:
@@ -53,21 +68,21 @@ published:
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/adapters/repos/db/shard_write_put.go
     # Pauses only make late commits more frequent.
-    test: --workload register --nemesis pause=stutter --rate 2000 --concurrency 3 --time 2m --settle 15s
+    test: --promises eventual --workload register --nemesis pause=stutter --rate 2000 --concurrency 3 --time 2m --settle 15s
     anomaly: lost-write
     defect: true
   - id: divergence
     what: two puts in the same millisecond leave the replicas different for good
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/usecases/replica/finder_stream.go
-    test: --workload register --nemesis none --rate 600 --concurrency 5 --time 60s --settle 15s
+    test: --promises eventual --workload register --nemesis none --rate 600 --concurrency 5 --time 60s --settle 15s
     anomaly: divergent
     defect: true
   - id: power
     what: the log is written but not synced before a put is acknowledged, so a power loss of all nodes loses puts
     by: Weaviate's source code, version 1.35.2
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/adapters/repos/db/lsmkv/commitlogger.go
-    test: --workload unique --nemesis power=all --rate 20 --time 8s --settle 15s
+    test: --promises eventual --workload unique --nemesis power=all --rate 20 --time 8s --settle 15s
     anomaly: lost-write
     passes: --nemesis kill=all
   - what: read repair brought back objects that were deleted while a node was away

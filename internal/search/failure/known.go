@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,13 +37,15 @@ func ReadKnown(file string) (k Known, err error) {
 	return k, nil
 }
 
-func parseKnown(data []byte) (Known, error) {
-	k := Known{map[string]string{}, map[string]string{}}
-	var entries []struct {
-		Failure string `yaml:"failure"`
-		Fault   string `yaml:"fault"`
-		Reason  string `yaml:"reason"`
-	}
+// An Item is an entry of a list, as a user has written it.
+type Item struct {
+	Failure string `yaml:"failure"`
+	Fault   string `yaml:"fault"`
+	Reason  string `yaml:"reason"`
+}
+
+func parseKnown(data []byte) (k Known, err error) {
+	var entries []Item
 	doc, err := yamlfile.Parse(data)
 	if err == nil {
 		err = doc.Decode(&entries)
@@ -51,27 +54,46 @@ func parseKnown(data []byte) (Known, error) {
 		return k, err
 	}
 	for i, e := range entries {
-		line, reason := doc.Items[i].Line, strings.Join(strings.Fields(e.Reason), " ")
-		symptom, kinds := Split(strings.Trim(strings.Join(strings.Fields(e.Failure), " "), "“”"))
-		switch {
-		case (e.Failure == "") == (e.Fault == ""):
-			return k, fmt.Errorf(`line %d: an entry has either "failure" or "fault"`, line)
-		case reason == "":
-			return k, fmt.Errorf(`line %d: add a "reason", such as a link to the bug; `+
-				`quote one that begins with #`, line)
-		case e.Fault != "":
-			k.Faults[strings.TrimSpace(e.Fault)] = reason
-		case symptom == "":
-			return k, fmt.Errorf("line %d: %q is not a name as a hunt prints it, such as %q", line,
-				e.Failure, "lost-write under power")
-		case slices.ContainsFunc(kinds, isVariant):
-			return k, fmt.Errorf(`line %d: %q would never match: a name has kinds of fault, `+
-				`without "="`, line, e.Failure)
-		default:
-			k.Failures[Name(symptom, kinds)] = reason
+		if err := k.Add(e); err != nil {
+			return k, fmt.Errorf("line %d: %w", doc.Items[i].Line, err)
 		}
 	}
 	return k, nil
+}
+
+// Add checks an entry, and adds it.
+func (k *Known) Add(e Item) error {
+	reason := strings.Join(strings.Fields(e.Reason), " ")
+	symptom, kinds := Split(strings.Trim(strings.Join(strings.Fields(e.Failure), " "), "“”"))
+	switch {
+	case (e.Failure == "") == (e.Fault == ""):
+		return errors.New(`an entry has either "failure" or "fault"`)
+	case reason == "":
+		return errors.New(`add a "reason", such as a link to the bug; quote one that begins with #`)
+	case e.Fault != "":
+		k.Include(Known{Faults: map[string]string{strings.TrimSpace(e.Fault): reason}})
+	case symptom == "":
+		return fmt.Errorf("%q is not a name as a hunt prints it, such as %q", e.Failure,
+			"lost-write under power")
+	case slices.ContainsFunc(kinds, isVariant):
+		return fmt.Errorf(`%q would never match: a name has kinds of fault, without "="`, e.Failure)
+	default:
+		k.Include(Known{Failures: map[string]string{Name(symptom, kinds): reason}})
+	}
+	return nil
+}
+
+// Include adds the entries of another list, whose reasons take precedence.
+func (k *Known) Include(other Known) {
+	include := func(to *map[string]string, from map[string]string) {
+		if *to == nil {
+			*to = maps.Clone(from)
+		} else {
+			maps.Copy(*to, from)
+		}
+	}
+	include(&k.Failures, other.Failures)
+	include(&k.Faults, other.Faults)
 }
 
 // isVariant reports whether a text is KIND=NAME, and not a kind or the path of a script.

@@ -66,7 +66,6 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := h.readKnown(); err != nil {
 		return p, err
 	}
-	p.Plan.Known, p.Plan.KnownFile = h.known.Failures, h.KnownFile
 	note := func(text string) { h.Say("  %s", text) }
 	if h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: note}); err != nil {
 		return p, err
@@ -82,6 +81,10 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		}
 		h.Workers = 1
 	}
+	if err := h.addKnownOfTarget(); err != nil {
+		return p, err
+	}
+	p.Plan.Known, p.Plan.KnownFile = h.known.Failures, h.KnownFile
 	if err := h.exclude(); err != nil {
 		return p, err
 	}

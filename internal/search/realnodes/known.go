@@ -50,6 +50,25 @@ func (h *Hunt) readKnown() (err error) {
 	return nil
 }
 
+// addKnownOfTarget adds the list of the target file. It leaves out no fault that the user names.
+func (h *Hunt) addKnownOfTarget() error {
+	all := h.offer.Known
+	for fault := range all.Faults {
+		if err := checkFault(fault); err != nil {
+			return engine.Invalidf("%s: known: %w", h.offer.Store, err)
+		}
+		for listed, names := range engine.Listed(h.Knobs.Nemesis) {
+			named, _ := split([]suite.FaultChoice{{Kind: listed, Names: names}}, fault)
+			if len(named) > 0 {
+				delete(all.Faults, fault)
+			}
+		}
+	}
+	all.Include(h.known)
+	h.known = all
+	return nil
+}
+
 // checkFault returns an error unless the text is KIND, KIND=NAME or a script.
 func checkFault(text string) error {
 	kind, name, named := strings.Cut(text, "=")

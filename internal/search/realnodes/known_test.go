@@ -1,8 +1,11 @@
 package realnodes
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +88,29 @@ func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
 	} {
 		if _, err := h.oldRound(bad, file); !strings.Contains(fmt.Sprint(err), "this hunt has no") {
 			t.Errorf("%+v: %v", bad, err)
+		}
+	}
+}
+
+func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
+	for list, want := range map[string]string{
+		"all":          "[kill=all power]",
+		"all,-pause":   "[kill=all pause power]",
+		"kill,crash":   "[kill=all power]",
+		"power,pause":  "[kill=all]",
+		"crash=power":  "[kill=all]",
+		"kill=one+all": "[power]",
+	} {
+		var h Hunt
+		h.Knobs.Nemesis = list
+		h.offer.Known = failure.Known{
+			Faults:   map[string]string{"power": "r", "kill=all": "r"},
+			Failures: map[string]string{"divergent under kill": "r"},
+		}
+		err := errors.Join(h.readKnown(), h.addKnownOfTarget())
+		got := fmt.Sprint(slices.Sorted(maps.Keys(h.known.Faults)))
+		if err != nil || got != want || !h.known.Mentions("divergent") {
+			t.Errorf("%s: got %+v, %v; want %s", list, h.known, err, want)
 		}
 	}
 }

@@ -1,0 +1,29 @@
+package target
+
+import (
+	"fmt"
+
+	"cartwheel/internal/search/failure"
+)
+
+// Known lists what a store's documentation allows, so that a hunt fails only for something new.
+type Known = failure.Known
+
+// known returns the entries of the field "known" that hold with these settings.
+func (f *file) known(settings map[string]string) (Known, error) {
+	var k Known
+	for i, e := range f.Known {
+		p, named := claimParser{settings: settings}, e.Failure+e.Fault != ""
+		e.Failure, e.Fault = p.text("failure", e.Failure), p.text("fault", e.Fault)
+		if len(p.problems) > 0 {
+			return k, fmt.Errorf("entry %d: %s", i+1, p.problems[0].what)
+		}
+		if named && e.Failure+e.Fault == "" {
+			continue
+		}
+		if err := k.Add(e); err != nil {
+			return k, fmt.Errorf("entry %d: %w", i+1, err)
+		}
+	}
+	return k, nil
+}

@@ -1,0 +1,42 @@
+package target
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestKnownFailuresFollowSettings(t *testing.T) {
+	s, err := Named("cassandra")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for setting, want := range map[string]string{
+		"level=serial": "[]", "level=quorum": "[clock]", "commitlog=periodic": "[power]",
+	} {
+		settings := Defaults(s.Settings)
+		name, value, _ := strings.Cut(setting, "=")
+		settings[name] = value
+		k, err := s.Known(settings)
+		if got := fmt.Sprint(slices.Sorted(maps.Keys(k.Faults))); err != nil || got != want {
+			t.Errorf("%s: got %s, %v; want %s", setting, got, err, want)
+		}
+	}
+}
+
+func TestInvalidKnownFailuresAreRefused(t *testing.T) {
+	for entry, want := range map[string]string{
+		"{fault: clock}":                         `add a "reason"`,
+		"{reason: r}":                            "an entry has either",
+		"{failure: lost-write, reason: r}":       "is not a name",
+		"{fault: '{{.Settings.no}}', reason: r}": `"no"`,
+	} {
+		_, err := parse("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\nknown: ["+entry+"]"))
+		if got := fmt.Sprint(err); !strings.Contains(got, "line 4: known: entry 1: ") ||
+			!strings.Contains(got, want) {
+			t.Errorf("%s: got %v, want %q", entry, err, want)
+		}
+	}
+}
