@@ -46,7 +46,7 @@ hunt nats "2.9.10" $lost --target nats
 hunt nats "2.12.1" $lost --target nats:2.12.1
 hunt syncthing "1.19" lost-write --target syncthing --set files=key
 hunt syncthing "control" none --target syncthing --set files=write
-hunt weaviate "1.35.2" lost-write --target weaviate
+hunt weaviate "1.35.2" lost-write,copy-went-back --target weaviate
 if wanted cartwheel; then
 	use_image_flags
 	go build -o bin/tools/ ./harness/lab/bench/client

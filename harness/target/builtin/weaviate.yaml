@@ -8,7 +8,7 @@ replication:
   converges: true
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
-tried: 1.35.2, built from its Go module
+tried: 1.35.2 and 1.39.0, built from its Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
 packages: [curl]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
