@@ -48,6 +48,12 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	if !r.until(ctx, f.Start+delay+own, over) {
 		return
 	}
+	if due := r.now(); r.o.Recovery == Observed && f.On == nil {
+		r.restarts.awaitHealed()
+		if delay += r.now() - due; ctx.Err() != nil {
+			return
+		}
+	}
 	r.restarts.active.Add(1)
 	undone := sync.OnceFunc(func() { r.restarts.active.Add(-1) })
 	defer undone()
@@ -106,6 +112,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	})
 	r.healed(f, evidence)
 	if restart != nil {
+		restart.healed.Store(true)
 		r.awaitClients(ctx, over)
 	}
 }

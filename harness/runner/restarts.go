@@ -31,6 +31,7 @@ type restarts struct {
 type restart struct {
 	id      string
 	planned time.Duration
+	healed  atomic.Bool   // the fault is over; the store may not serve yet
 	done    chan struct{} // closed when the store serves again, or the wait is abandoned
 	delay   time.Duration // how much later than planned that was; valid once done is closed
 	skipped bool          // the fault did not begin, see [run.enough]; valid likewise
@@ -108,6 +109,16 @@ func (s *restarts) before(f harness.Fault) (delay time.Duration) {
 		}
 	}
 	return delay
+}
+
+// awaitHealed waits for the recovery from faults that are over. A delayed fault can follow one that
+// it was planned to overlap, which [restarts.before] does not wait for.
+func (s *restarts) awaitHealed() {
+	for _, g := range s.all {
+		if g.healed.Load() {
+			<-g.done
+		}
+	}
 }
 
 // delay returns how far the schedule is behind. final is true once it cannot fall further behind.

@@ -30,6 +30,7 @@ type scenario struct {
 	hides   func(now time.Duration, write int) bool // whether all nodes fail to show a write
 	// when the store starts reporting quiescence; 0 if it cannot report it
 	quiescent time.Duration
+	firstHeal time.Duration // how long the first pause takes to heal
 
 	want  harness.Verdict
 	says  string // expected text in the verdict's reasons or a valid finding
@@ -47,6 +48,20 @@ func (q quiescing) Quiet(context.Context, harness.Cluster) (string, error) {
 		return "waiting to handoff", nil
 	}
 	return "", nil
+}
+
+type slowHeal struct {
+	*nemesis.Pause
+	first time.Duration
+}
+
+func (p slowHeal) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
+	now func() time.Duration,
+) error {
+	if f.ID == "f1" {
+		time.Sleep(p.first)
+	}
+	return p.Pause.Heal(ctx, c, f, e, now)
 }
 
 func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
@@ -76,7 +91,7 @@ func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
 		o.Target = quiescing{o.Target, o.Target.(harness.ReplicaReader), start.Add(c.quiescent)}
 	}
 	for i, at := range c.pauses {
-		o.Nemesis = new(nemesis.Pause)
+		o.Nemesis = slowHeal{new(nemesis.Pause), c.firstHeal}
 		o.Schedule = append(o.Schedule, harness.Fault{
 			ID: "f" + string(rune('1'+i)), Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
 			Start: at, Stop: at + 4*s,
@@ -134,6 +149,11 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 		{
 			name: "the next fault waits for the store", pauses: []time.Duration{2 * s, 7 * s},
 			rejects: down(2*s, 12*s), want: harness.Valid,
+		},
+		{
+			// f3 is planned to overlap f2, but begins after it, because f1 is slow to heal.
+			name: "a delayed fault waits for the store", want: harness.Valid,
+			pauses: []time.Duration{2 * s, 5 * s, 8 * s}, firstHeal: 2 * s, rejects: down(2*s, 16*s),
 		},
 		{
 			name: "only a primary takes writes", want: harness.Valid,
