@@ -17,7 +17,8 @@ const SyncTime = 50 * time.Millisecond
 // followCopy compares each read of a node's copy with the one before.
 func (c *replicasCheck) followCopy(k *sampledKey, n harness.NodeID) {
 	var held *operation
-	seen := make(map[string]bool) // the values of a register since the copy last went back
+	// the last read of each value of a register, since the copy last went back
+	seen := make(map[string]*operation)
 	for _, now := range k.copies[n] {
 		if !c.steady(now) {
 			continue
@@ -27,7 +28,9 @@ func (c *replicasCheck) followCopy(k *sampledKey, n harness.NodeID) {
 		}
 		held = now
 		for _, value := range now.shown {
-			seen[value] = k.typ == Register
+			if k.typ == Register {
+				seen[value] = now
+			}
 		}
 	}
 }
@@ -45,7 +48,8 @@ func (s *samples) steady(read *operation) bool {
 }
 
 // compare reports whether a copy had to keep its writes between two reads, and has.
-func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[string]bool) bool {
+func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[string]*operation,
+) bool {
 	n := now.inv.Node
 	restart := c.restart(n, held.end, now.end)
 	c.readAcrossCrash = c.readAcrossCrash || restart != nil
@@ -58,7 +62,8 @@ func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[st
 		kind, claimed = ForgottenWrite, c.terms.DurableReplicas
 		c.acrossCrashes++
 	}
-	w := c.dropped(k, held, now, seen)
+	earlier := c.returned(k, held, now, seen)
+	w := c.dropped(k, held, now, earlier != nil)
 	if w == nil {
 		return true
 	}
@@ -74,6 +79,11 @@ func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[st
 			fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.", story.Subject(*w.inv),
 				k.name, story.Time(w.end), k.tell(held)),
 			"Then " + k.tell(now) + ", without that write or one that replaces it.", cause,
+		}
+		if earlier != nil {
+			a.Ops = append(a.Ops, lines(earlier)...)
+			a.Story[1] = fmt.Sprintf("Then %s, so a value that it had replaced came back: %s.",
+				k.tell(now), k.tell(earlier))
 		}
 		return a
 	})
@@ -99,22 +109,31 @@ func (s *samples) staysOwner(k *sampledKey, held, now *operation, restarted bool
 	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node)
 }
 
+// returned finds the earlier read of a value that a copy had replaced and shows again, or nil.
+// Whichever write wins, such a value must not come back.
+func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]*operation,
+) *operation {
+	i := slices.IndexFunc(now.shown, func(value string) bool {
+		source := k.byValue[value]
+		return seen[value] != nil && !slices.Contains(held.shown, value) && source != nil &&
+			source.end < held.inv.Time
+	})
+	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
+	if i < 0 || s.terms.Doubles || len(k.expiring) > 0 || slices.ContainsFunc(k.deletes, collected) {
+		return nil
+	}
+	return seen[now.shown[i]]
+}
+
 // dropped returns an acknowledged write that a copy held and has lost, or nil. A store may roll
-// back other writes. seen has the values that the copy has shown so far.
-func (s *samples) dropped(k *sampledKey, held, now *operation, seen map[string]bool) *operation {
+// back other writes. returned says that a replaced value is back.
+func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *operation {
 	if k.typ == Counter {
 		if s.anyWinner(now.end) && now.number > 0 || len(k.deletes) > 0 {
 			return nil
 		}
 		return k.droppedCount(held, now)
 	}
-	// Whichever write wins, a value that was replaced does not come back.
-	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
-	returned := slices.ContainsFunc(now.shown, func(value string) bool {
-		source := k.byValue[value]
-		return seen[value] && !slices.Contains(held.shown, value) && source != nil &&
-			source.end < held.inv.Time
-	}) && !s.terms.Doubles && len(k.expiring) == 0 && !slices.ContainsFunc(k.deletes, collected)
 	for _, value := range held.shown {
 		w := k.byValue[value]
 		if w != nil && w.end <= held.end && !slices.Contains(now.shown, value) &&

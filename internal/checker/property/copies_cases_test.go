@@ -135,3 +135,13 @@ D eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a
 		}
 	}
 }
+
+// If either write may win, only the first of the three reads makes this a violation.
+func TestAValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
+	terms := claim(harness.Terms{Promise: "lww"}, "n")
+	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a put:b n1=b n1=a"))
+	const want = "came back: n1 held a at +0.300 s (op 2)"
+	if !strings.Contains(told(f), want) || !slices.Contains(f.Anomalies[0].Ops, 2) {
+		t.Errorf("got %s, want %q and that operation", told(f), want)
+	}
+}
