@@ -51,7 +51,6 @@ direct: true
 notice: 8s # a few probes 1 s apart, then 4 s of suspicion (DefaultLANConfig of memberlist)
 events:
   hash tree loaded: hashtree successfully initialized
-  log replay: active write-ahead-log found
   election: entering leader state
 known:
   - fault: clock
@@ -82,7 +81,8 @@ published:
     what: the log is written but not synced before a put is acknowledged, so a power loss of all nodes loses puts
     by: Weaviate's source code, version 1.35.2
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/adapters/repos/db/lsmkv/commitlogger.go
-    test: --promises eventual --workload unique --nemesis power=all --rate 20 --time 8s --settle 15s
+    # Only the last puts before the fault are lost, so a low rate may lose none.
+    test: --promises eventual --workload unique --nemesis power=all --rate 200 --time 8s --settle 15s
     anomaly: lost-write
     passes: --nemesis kill=all
   - what: read repair brought back objects that were deleted while a node was away
