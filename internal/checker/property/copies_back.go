@@ -119,7 +119,8 @@ func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]
 			source.end < held.inv.Time
 	})
 	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
-	if i < 0 || s.terms.Doubles || len(k.expiring) > 0 || slices.ContainsFunc(k.deletes, collected) {
+	if i < 0 || s.terms.Doubles || len(k.expiring) > 0 ||
+		slices.ContainsFunc(k.deletes, collected) {
 		return nil
 	}
 	return seen[now.shown[i]]
