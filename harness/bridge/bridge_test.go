@@ -398,6 +398,7 @@ func TestStandardErrorCannotControlTheTerminal(t *testing.T) {
 }
 
 func TestStandardErrorIsRateLimited(t *testing.T) {
+	began := time.Now()
 	var w strictWriter
 	var clients sync.WaitGroup
 	for range 4 {
@@ -422,8 +423,10 @@ func TestStandardErrorIsRateLimited(t *testing.T) {
 			t.Errorf("want %q in what was printed", want)
 		}
 	}
-	if len(got) < 100<<10 || len(got) > 1<<20 {
-		t.Errorf("got %d bytes", len(got))
+	// Each client has a burst of 64 KiB, then 16 KiB a second, and 1 KiB for its last lines.
+	most := 4 * int(65<<10+16<<10*time.Since(began).Seconds())
+	if len(got) < 4*63<<10 || len(got) > most {
+		t.Errorf("got %d bytes, want four bursts and at most %d", len(got), most)
 	}
 }
 

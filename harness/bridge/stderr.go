@@ -76,7 +76,6 @@ func (p *stderrReader) line(text string) {
 		p.dropped++
 		return
 	}
-	p.budget -= float64(len(text))
 	p.reportDropped()
 	p.forward(text)
 }
@@ -95,11 +94,14 @@ func (p *stderrReader) reportDropped() {
 	}
 }
 
+// forward prints a line, and charges all of it to the budget, which may become negative.
 func (p *stderrReader) forward(text string) {
 	if p.to == nil {
 		return
 	}
+	text = p.prefix + text + "\n"
+	p.budget -= float64(len(text))
 	stderrLock <- struct{}{}
 	defer func() { <-stderrLock }()
-	_, _ = io.WriteString(p.to, p.prefix+text+"\n") // a full log must not stop the client
+	_, _ = io.WriteString(p.to, text) // a full log must not stop the client
 }
