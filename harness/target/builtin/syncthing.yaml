@@ -2,7 +2,7 @@ name: syncthing
 about: Syncthing, which keeps a folder equal on all devices, and both files where changes conflict
 promises: siblings
 availability: live # each device works on its own files
-tried: 1.19.2 of Debian 12
+tried: 1.19.2 of Debian 12; 1.30.0, built from its Go module
 packages: [syncthing, python3]
 module: github.com/syncthing/syncthing/cmd/syncthing # for versions 1.x that Debian lacks
 tags: [noassets] # the module lacks the generated web interface
