@@ -40,6 +40,10 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 			}
 			into, elsewhere := t.TempDir(), t.TempDir()
 			command(t, "../..", []string{"into=" + into, "made=" + made}, "sh", "-c", w.install)
+			example := filepath.Join(into, w.bin, "../share/doc/cartwheel/docs/examples/dynamo/store.py")
+			if _, err := os.Stat(example); err != nil && w.name != "go install" {
+				t.Errorf("the tutorial's store is not installed: %v", err)
+			}
 			_, linked := os.Stat("../../.git/HEAD")
 			use(t, filepath.Join(into, w.bin), elsewhere, w.name != "go install" || linked == nil)
 		})

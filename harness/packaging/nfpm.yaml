@@ -15,6 +15,7 @@ suggests:
 contents:
   - {src: bin, dst: /usr/bin, type: tree}
   - {src: lib/cartwheel, dst: /usr/lib/cartwheel, type: tree}
+  - {src: share/doc/cartwheel, dst: /usr/share/doc/cartwheel, type: tree}
   - {src: share/man/man1, dst: /usr/share/man/man1, type: tree}
   - {src: share/bash-completion/completions, dst: /usr/share/bash-completion/completions, type: tree}
   - {src: share/fish/vendor_completions.d, dst: /usr/share/fish/vendor_completions.d, type: tree}
