@@ -72,16 +72,17 @@ func (h *Hunt) nameFailures(ctx context.Context, r round, res harness.Result, f 
 		}
 		h.Say("    seed %d: %s, %s", r.Seed, n.Name, status)
 	}
-	f.Failures = append(f.Failures, undecided(res, hunt.Example{
-		Seed: r.Seed, Repeat: f.Repeat, Run: f.Run,
-	})...)
 	return err
 }
 
 // undecided returns a group for each checker without a verdict in a failed run, because it may have
-// met another bug. Nodes that have crashed or do not serve are explanation enough.
-func undecided(res harness.Result, run hunt.Example) (groups []hunt.Group) {
-	for _, f := range res.Findings {
+// met another bug. Nodes that have crashed or do not serve are explanation enough, as is a run that
+// the hunt cut off.
+func undecided(a attempt, run hunt.Example) (groups []hunt.Group) {
+	if a.interrupted {
+		return nil
+	}
+	for _, f := range a.Findings {
 		switch down := f.Checker == "crashes" || f.Checker == "liveness"; {
 		case down && f.Verdict == harness.Invalid:
 			return nil

@@ -54,8 +54,11 @@ func TestAnUndecidedCheckerIsReportedUnlessNodesWereDown(t *testing.T) {
 		res := harness.Result{Findings: []harness.Finding{
 			{Checker: "lasting", Verdict: harness.Unknown}, {Checker: failed, Verdict: harness.Invalid},
 		}}
-		if got := undecided(res, hunt.Example{}); len(got) != want {
+		if got := undecided(attempt{Result: res}, hunt.Example{}); len(got) != want {
 			t.Errorf("beside %s: got %+v", failed, got)
+		}
+		if got := undecided(attempt{Result: res, interrupted: true}, hunt.Example{}); got != nil {
+			t.Errorf("beside %s, in a run that was cut off: got %+v", failed, got)
 		}
 	}
 }

@@ -26,7 +26,8 @@ type attempt struct {
 	err                 error
 	earlier             []uint64 // the seeds that its cluster had run
 	took                time.Duration
-	cut                 bool // by the budget or by [Hunt.fail], before it had a verdict
+	interrupted         bool // by the budget or by [Hunt.fail]
+	cut                 bool // interrupted before it had a verdict
 	serving, overloaded bool // see [observer]
 }
 
@@ -42,12 +43,13 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), suite.Hooks{Journal: seen})
 	}
 	h.running.Delete(seen)
+	a.interrupted = running.Err() != nil
 	supported := h.dropUnsupported(*r, a.Result, seen)
 	dropped := supported.Workload != r.Workload
 	if h.isNew(a.Result) && !dropped { // before the cluster is stopped, which takes a while
 		h.fail()
 	}
-	a.cut = running.Err() != nil && a.Verdict == harness.Unknown && !a.Thin
+	a.cut = a.interrupted && a.Verdict == harness.Unknown && !a.Thin
 	a.err = errors.Join(err, h.clusters.release(running, c, *r, a.Result))
 	a.took, a.serving, a.overloaded = time.Since(began), seen.serving(), seen.overloaded.Load()
 	if errors.Is(a.err, runner.ErrNotCleanedUp) {
@@ -127,6 +129,8 @@ func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error
 			cancel() // no experiments on these nodes
 		}
 		out.End, err = seeds.Failed, errors.Join(err, h.nameFailures(limited, r, a.Result, &f))
+		f.Failures = append(f.Failures,
+			undecided(a, hunt.Example{Seed: r.Seed, Repeat: f.Repeat, Run: f.Run})...)
 	}
 	if (f.Known || a.cut) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		err = nil // no reason to stop the hunt
