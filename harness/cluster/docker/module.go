@@ -11,9 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
+
+// downloads matches the go command's lines of progress. Hundreds of them may precede an error.
+var downloads = regexp.MustCompile(`(?m)^go: downloading .*\n`)
 
 // labelVersion is the label that holds the module version of an image built by [ModuleImage].
 const labelVersion = "cartwheel.version"
@@ -84,6 +88,7 @@ func (m Module) compile(ctx context.Context, arch string) (binary []byte, versio
 		cmd.Dir = dir
 		cmd.Env = append(cmd.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
 		if said, err := cmd.CombinedOutput(); err != nil {
+			said = downloads.ReplaceAll(said, nil)
 			return nil, "", fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(said))
 		}
 	}
