@@ -5,7 +5,7 @@ availability: majority,away=1 # writes need a quorum of the three replicas
 replication: {n: 3, w: 2, sloppy: true, converges: true} # handoff nodes count towards a quorum
 listings: {promises: eventual, ordered: true}
 tried: 2.30.1 of Debian 12
-packages: [python3-swift, memcached]
+packages: [python3-swift, memcached, rsync]
 command: [python3, /etc/swift/node.py]
 environment: # these halve the time that a node takes to start
   EVENTLET_NO_GREENDNS: "yes"
@@ -14,18 +14,32 @@ files:
   /etc/swift/swift.conf: |
     [swift-hash]
     swift_hash_path_suffix = cartwheel
+  /etc/rsyncd.conf: |
+    uid = 0
+    use chroot = no
+    reverse lookup = no
+    [data]
+    path = /data
+    read only = no
+    [members]
+    path = /etc/swift/lists
+  # Swift leaves it to the operator to build and distribute rings. Here nodes copy lists of members
+  # from each other, and build the rings from the newest.
+  /etc/swift/publish: |
+    echo "$1" >/etc/swift/new && mv /etc/swift/new "/etc/swift/lists/$(date +%s%N)"
   # One node runs Swift's proxy, account, container and object servers and their replicators.
   # They are forked from one process, because each would take seconds to import the library.
   /etc/swift/node.py: |
-    import array, os, subprocess, sys, time
+    import array, os, random, subprocess, sys, time
     from pathlib import Path
     import eventlet, eventlet.wsgi
+    from swift.account.replicator import AccountReplicator
     from swift.account.server import AccountController
     from swift.common import swob, utils, wsgi
     from swift.common.direct_client import DirectClientException, direct_get_object
     from swift.common.middleware.list_endpoints import ListEndpointsMiddleware
     from swift.common.middleware.memcache import MemcacheMiddleware
-    from swift.common.ring import RingData
+    from swift.common.ring import ring
     from swift.container.replicator import ContainerReplicator
     from swift.container.server import ContainerController
     from swift.obj.replicator import ObjectReplicator
@@ -33,22 +47,52 @@ files:
     from swift.obj.updater import ObjectUpdater
     from swift.proxy.server import Application
 
-    MEMBERS = '{{list "ADDRESS"}}'.split(",")
+    SELF, MEMBERS, LISTS = "{{.Address}}", Path("/etc/swift/members"), Path("/etc/swift/lists")
     PORTS = {"object": 6200, "container": 6201, "account": 6202}
     PART_POWER = 3
     CONF = {
-        "devices": "/data", "mount_check": "false", "bind_ip": "{{.Address}}",
+        "devices": "/data", "mount_check": "false", "bind_ip": SELF,
+        "rsync_module": "{replication_ip}::data",
         "reclaim_age": "{{.Settings.reclaim_age}}", "sync_method": "ssync", "recon_cache_path": "/tmp",
         "account_autocreate": "true", "log_level": "WARNING", "log_max_line_length": "300",
         "log_udp_host": "127.0.0.1", # Swift insists on a syslog
         # Shorter than the defaults, so that nodes react within a fault of a few seconds.
         "node_timeout": "2", "http_timeout": "2", "container_update_timeout": "0.1",
-        "error_suppression_interval": "2", "post_quorum_timeout": "0.1",
+        "error_suppression_interval": "2", "post_quorum_timeout": "0.1", "ring_check_interval": "1",
     }
+    ring.DEFAULT_RELOAD_TIME = 1
 
-    def device(i, port):
-        return {"id": i, "region": 1, "zone": i, "weight": 1, "device": "d", "ip": MEMBERS[i],
-                "port": port, "replication_ip": MEMBERS[i], "replication_port": port}
+    def number(ip):
+        return int(ip.split(".")[-1])
+
+    def device(ip, port):
+        return {"id": number(ip), "region": 1, "zone": number(ip), "weight": 1, "device": "d",
+                "ip": ip, "port": port, "replication_ip": ip, "replication_port": port}
+
+    def build_rings():
+        """Uses rendezvous hashing, so that a change moves at most one replica of a partition."""
+        newest = max(LISTS.glob("[0-9]*")).read_text()
+        if MEMBERS.exists() and MEMBERS.read_text() == newest:
+            return
+        members = newest.split()
+        owners = [sorted(map(number, members), key=lambda i: utils.hash_path(f"{part} {i}"))[:3]
+                  for part in range(1 << PART_POWER)]
+        for kind, port in PORTS.items():
+            # A node that leaves must find itself in the ring to hand off its data.
+            devices = {number(ip): device(ip, port) for ip in [SELF, *members]}
+            ring.RingData([array.array("H", replica) for replica in zip(*owners)],
+                          [devices.get(i) for i in range(max(devices) + 1)],
+                          32 - PART_POWER).save(f"/etc/swift/{kind}.ring.gz")
+        MEMBERS.write_text(newest)
+        print("built the rings of", *members, flush=True)
+
+    def follow_members(log):
+        while True:
+            peer = random.choice(MEMBERS.read_text().split())
+            subprocess.run(["rsync", "-r", "--ignore-existing", "--timeout=1", "--contimeout=1",
+                            f"{peer}::members", LISTS], stderr=subprocess.DEVNULL)
+            build_rings()
+            time.sleep(0.5)
 
     def serve(app, port):
         eventlet.wsgi.server(wsgi.get_socket({"bind_port": port}), app, log_output=False,
@@ -66,14 +110,14 @@ files:
             name = [swob.wsgi_to_str(part) for part in request.split_path(4, 4, True)[1:]]
             try:
                 return swob.Response(body=direct_get_object(
-                    device({{.Number}} - 1, PORTS["object"]),
+                    device(SELF, PORTS["object"]),
                     app.get_object_ring(0).get_part(*name), *name)[1])
             except DirectClientException as e:
                 return swob.Response(status=e.http_status)
         serve(route, 8080)
 
     class ListingReplicator(ContainerReplicator):
-        """Skips the queues of expiring objects, which only rsync could create on other nodes."""
+        """Skips the queues of expiring objects, which are up to 100 more containers."""
         def _replicate_object(self, partition, path, node):
             if utils.hash_path("AUTH_cartwheel", "cartwheel") in path:
                 return super()._replicate_object(partition, path, node)
@@ -81,18 +125,19 @@ files:
     def replicator(log):
         """Runs a pass every second, and answers the quiescent command after a whole pass."""
         r, asked = ObjectReplicator(CONF, log), Path("/etc/swift/asked")
-        # These two complete the listings. Below per_diff rows, containers need no rsync.
         updater = ObjectUpdater(CONF, log)
-        containers = ListingReplicator({**CONF, "per_diff": "1000000"}, log)
+        accounts, containers = AccountReplicator(CONF, log), ListingReplicator(CONF, log)
         while True:
             answers = asked.exists()
             r._zero_stats()
             r.replicate()
             updater.begin = time.time()
             updater.object_sweep("/data/d")
+            accounts.run_once()
             containers.run_once()
             if answers:
-                syncs = r.total_stats.rsync + containers.stats["diff"]
+                syncs = r.total_stats.rsync + sum(
+                    containers.stats[way] for way in ("diff", "rsync", "remote_merge"))
                 failures = r.total_stats.failure
                 left = f"{syncs} syncs and {failures} failures in the last replication pass"
                 Path("/etc/swift/left").write_text(left if syncs or failures else "")
@@ -108,16 +153,16 @@ files:
             os._exit(1)
 
     os.makedirs("/data/d", exist_ok=True)
-    for kind, port in PORTS.items():
-        owners = [array.array("H", [(part + r) % len(MEMBERS) for part in range(1 << PART_POWER)])
-                  for r in range(3)]
-        devices = [device(i, port) for i in range(len(MEMBERS))]
-        RingData(owners, devices, 32 - PART_POWER).save(f"/etc/swift/{kind}.ring.gz")
+    LISTS.mkdir(exist_ok=True)
+    (LISTS / "0").write_text('{{list "ADDRESS" " "}}')
+    build_rings()
+    rsync = subprocess.Popen("rsync --daemon --no-detach".split(), stdin=subprocess.DEVNULL)
     cache = subprocess.Popen("memcached --user=nobody --listen=127.0.0.1 --threads=1".split())
     for kind, server in [("object", ObjectController), ("container", ContainerController),
                          ("account", AccountController)]:
         start(kind, lambda log: serve(server(CONF, log), PORTS[kind]))
     start("proxy", proxy)
+    start("members", follow_members)
     start("replicator", replicator)
     sys.exit(f"process {os.wait()[0]} has ended")
 prepare:
@@ -150,7 +195,27 @@ direct: true
 timeout: 5s
 notice: 2s # node_timeout
 tombstones: "{{.Settings.reclaim_age}}s"
+membership:
+  members: cat /etc/swift/members
+  add: [sh, /etc/swift/publish, '{{list "ADDRESS" " "}}']
+  remove: [sh, /etc/swift/publish, '{{peers "ADDRESS" " "}}']
+  leave:
+    - sh
+    - -c
+    - | # the node must stay until it has handed off its objects and its updates of listings
+      sh /etc/swift/publish '{{peers "ADDRESS" " "}}'
+      for peer in {{list "ADDRESS" " "}}; do
+        until rsync --timeout=1 --contimeout=1 "$peer::members" |
+          grep -q "$(ls /etc/swift/lists | tail -1)"; do sleep 0.5; done
+      done
+      sleep 3 # servers reload a ring within 1 s, and a request to a node lasts at most 2 s
+      listing=$(printf /AUTH_cartwheel/cartwheelcartwheel | md5sum | cut -c-32) # utils.hash_path
+      while find /data/d/objects /data/d/async_pending /data/d/containers/*/*/$listing \
+        -type f ! -name '.*' ! -name 'hashes.*' 2>/dev/null | grep -q .; do sleep 0.5; done
+crashes:
+  ignore: [^rsync ended with status] # whenever its peer is out of reach
 events:
+  ring change: built the rings
   handoff: Handoff requested
   quarantine: Quarantined object
 known:
