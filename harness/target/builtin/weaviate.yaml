@@ -14,7 +14,9 @@ packages: [curl]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
 environment:
   CLUSTER_HOSTNAME: "{{.Node}}"
-  CLUSTER_ADVERTISE_ADDR: "{{.Address}}"
+  # CLUSTER_ADVERTISE_ADDR would select memberlist's WAN timers, which take over 30 s to detect a
+  # failure (usecases/cluster/state.go).
+  CLUSTER_BIND_ADDR: "{{.Address}}"
   CLUSTER_GOSSIP_BIND_PORT: "7946"
   CLUSTER_DATA_BIND_PORT: "7947"
   CLUSTER_JOIN: '{{list "ADDRESS:7946"}}'
