@@ -83,6 +83,7 @@ files:
             ring.RingData([array.array("H", replica) for replica in zip(*owners)],
                           [devices.get(i) for i in range(max(devices) + 1)],
                           32 - PART_POWER).save(f"/etc/swift/{kind}.ring.gz")
+        Path("/etc/swift/synced").unlink(missing_ok=True)
         MEMBERS.write_text(newest)
         print("built the rings of", *members, flush=True)
 
@@ -127,14 +128,24 @@ files:
         r, asked = ObjectReplicator(CONF, log), Path("/etc/swift/asked")
         updater = ObjectUpdater(CONF, log)
         accounts, containers = AccountReplicator(CONF, log), ListingReplicator(CONF, log)
+        partitions, members = range(1 << PART_POWER), None
         while True:
             answers = asked.exists()
+            if members != MEMBERS.read_text():
+                members, unsynced = MEMBERS.read_text(), set(partitions)
+                time.sleep(ring.DEFAULT_RELOAD_TIME)
             r._zero_stats()
-            r.replicate()
+            for part in random.sample(partitions, len(partitions)):
+                before = r.total_stats.failure
+                r.replicate(override_partitions=[part])
+                if r.total_stats.failure == before:
+                    unsynced.discard(part)
             updater.begin = time.time()
             updater.object_sweep("/data/d")
             accounts.run_once()
             containers.run_once()
+            if not unsynced and not containers.stats["failure"]:
+                Path("/etc/swift/synced").write_text(members)
             if answers:
                 syncs = r.total_stats.rsync + sum(
                     containers.stats[way] for way in ("diff", "rsync", "remote_merge"))
@@ -145,7 +156,9 @@ files:
             time.sleep(1)
 
     def start(name, run):
-        if os.fork() == 0:
+        pid = os.fork()
+        servers[pid] = name
+        if pid == 0:
             eventlet.hubs.use_hub(utils.get_hub())
             utils.eventlet_monkey_patch()
             run(utils.get_logger(CONF, name, log_to_console=True,
@@ -158,13 +171,16 @@ files:
     build_rings()
     rsync = subprocess.Popen("rsync --daemon --no-detach".split(), stdin=subprocess.DEVNULL)
     cache = subprocess.Popen("memcached --user=nobody --listen=127.0.0.1 --threads=1".split())
+    servers = {rsync.pid: "rsync", cache.pid: "memcached"}
     for kind, server in [("object", ObjectController), ("container", ContainerController),
                          ("account", AccountController)]:
         start(kind, lambda log: serve(server(CONF, log), PORTS[kind]))
     start("proxy", proxy)
     start("members", follow_members)
     start("replicator", replicator)
-    sys.exit(f"process {os.wait()[0]} has ended")
+    while (ended := os.wait()[0]) not in servers:
+        pass # process 1 inherits the children of a failed rsync
+    sys.exit(f"the {servers[ended]} process has ended")
 prepare:
   - curl -X PUT localhost:8080/v1/AUTH_cartwheel/cartwheel
 ready:
@@ -197,6 +213,8 @@ notice: 2s # node_timeout
 tombstones: "{{.Settings.reclaim_age}}s"
 membership:
   members: cat /etc/swift/members
+  # Under load there is always something to sync, so one successful sync of each partition suffices.
+  settled: cmp /etc/swift/members /etc/swift/synced
   add: [sh, /etc/swift/publish, '{{list "ADDRESS" " "}}']
   remove: [sh, /etc/swift/publish, '{{peers "ADDRESS" " "}}']
   leave:
