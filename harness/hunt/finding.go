@@ -43,6 +43,9 @@ type Finding struct {
 	Failures []Group `json:"failures,omitempty"` // of an invalid run; no name: undecided
 	Known    bool    `json:"known,omitempty"`    // all their names are in Plan.Known
 	Cut      bool    `json:"cut,omitempty"`      // the hunt ended the run before it had a verdict
+
+	// The hunt's time when the run ended. Runs overlap, so it is not the sum of the earlier seeds.
+	After time.Duration `json:"after,omitempty"`
 }
 
 // countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so

@@ -153,13 +153,14 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 		return nil
 	}
 	f := decodeFinding(o)
+	after := cmp.Or(f.After, p.Took)
 	if len(f.Failures) > 0 {
-		return p.addFailures(f.Failures)
+		return p.addFailures(f.Failures, after)
 	}
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
 	g := join(&p.Groups, Group{Kind: kindOf(o), Count: 1, First: seed, Says: clip(says, remarkMax)})
 	if g.Count == 1 && p.Plan.Target != "" {
-		g.After = p.Took
+		g.After = after
 	}
 	if g.Checker != "" && len(g.Samples) < p.Plan.Shrink {
 		g.Samples = append(g.Samples, Sample{Example: seed})
@@ -169,10 +170,10 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 
 // addFailures counts a run in the group of each of its failures. They often have one cause, so only
 // one is shrunk, and never a known one.
-func (p *Part) addFailures(failures []Group) *Group {
+func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	sampled := false
 	for _, f := range failures {
-		f.Count, f.After, f.Says = 1, p.Took, clip(f.Says, remarkMax)
+		f.Count, f.After, f.Says = 1, after, clip(f.Says, remarkMax)
 		g := join(&p.Groups, f)
 		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && p.Plan.Known[g.Name] == "" {
 			g.Samples, sampled = append(g.Samples, Sample{Example: f.First}), true

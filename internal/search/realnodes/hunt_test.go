@@ -31,7 +31,11 @@ func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
 		r, out := s.hunt(t, h, "partition=isolate,kill=one", 100)
 		if len(r.Groups) != 1 || r.Groups[0].Name != "resurrected under kill" || r.Tally.Seeds != 1 ||
 			!strings.Contains(out, ", with only delete\n") || time.Since(began) > h.Budget*11/10 {
-			t.Errorf("after %v: %+v\n%s", time.Since(began), r.Groups, out)
+			t.Fatalf("after %v: %+v\n%s", time.Since(began), r.Groups, out)
+		}
+		after := r.Groups[0].After.Round(time.Second).String()
+		if !strings.Contains(out, ": invalid in "+after+",") {
+			t.Errorf("found after %s, want the end of the first run:\n%s", after, out)
 		}
 	})
 }

@@ -120,9 +120,10 @@ func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error
 	}
 	h.mu.Lock()
 	h.planner.noteResult(r, a.Result)
+	ended := h.took + time.Since(h.counted)
 	h.mu.Unlock()
 	f, err := h.finding(r, a)
-	f.Limits = limits
+	f.Limits, f.After = limits, ended
 	out := seeds.Outcome{Seed: r.Seed, End: seeds.Passed}
 	if a.Verdict == harness.Invalid {
 		if errors.Is(err, runner.ErrNotCleanedUp) {
