@@ -14,7 +14,7 @@ import (
 
 // inReadme are the findings that README.md shows.
 var inReadme = []string{
-	"weaviate/lost-write", "syncthing/conflicts", "nats/cas", "nats/bit-flip",
+	"weaviate/quorum", "weaviate/lost-write", "syncthing/conflicts", "nats/cas", "nats/bit-flip",
 	"galera/repeatable-read", "redis/failover",
 }
 

@@ -60,7 +60,9 @@ func allTrials(dir string) ([]trial, error) {
 
 // raceFindings do not reproduce in every run, so they are left to "cartwheel findings", which
 // retries.
-var raceFindings = []string{"weaviate/lost-write", "nats/old-leader"}
+var raceFindings = []string{
+	"weaviate/lost-write", "weaviate/divergence", "weaviate/not-found", "nats/old-leader",
+}
 
 // quickTrials names the runs of STORES=quick, which are short enough for every CI run.
 var quickTrials = []string{
@@ -96,6 +98,7 @@ var basicTrials = []trial{
 	}},
 	{"Weaviate keeps a set with an object for each element", "", suite.Knobs{
 		Suite: "weaviate-set", Target: "weaviate", Workload: "set",
+		Settings: "level=one", // it does not keep the claims of other levels: weaviate/quorum
 		// Nodes start so slowly that killing all of them would leave almost no operations.
 		Nemesis: "partition,pause,kill=n3",
 	}},

@@ -8,7 +8,7 @@ replication:
   converges: true
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
-tried: 1.35.2 and 1.39.0, built from its Go module
+tried: 1.35.2 and 1.39.3, built from its Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
 packages: [curl]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
@@ -78,6 +78,24 @@ published:
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/usecases/replica/finder_stream.go
     test: --promises eventual --workload register --nemesis none --rate 600 --concurrency 5 --time 60s --settle 15s
     anomaly: divergent
+    defect: true
+  - id: quorum
+    what: QUORUM counts only the replicas that a node believes alive, so one replica can be a quorum
+    by: found with cartwheel
+    source: https://github.com/weaviate/weaviate/blob/v1.39.3/cluster/router/router.go
+    version: 1.39.3
+    test: --workload unique --nemesis partition=n1_n2-n3 --fault-time 25s --rate 50 --time 35s --settle 15s
+    anomaly: stale-read
+    passes: --fault-time 2s # too short for failure detection
+    defect: true
+  - id: not-found
+    what: a node that is starting answers reads at QUORUM with 404, without asking a replica
+    by: found with cartwheel
+    source: https://github.com/weaviate/weaviate/blob/v1.39.3/adapters/repos/db/crud.go
+    version: 1.39.3
+    test: --workload unique --nemesis kill=one --rate 100 --time 35s --settle 15s
+    anomaly: stale-read
+    passes: --nemesis pause=one
     defect: true
   - id: power
     what: the log is written but not synced before a put is acknowledged, so a power loss of all nodes loses puts
