@@ -16,6 +16,9 @@ const (
 	// keep their rate on a busy machine, so faults and recoveries get ever less of it.
 	idleRoom, idleShort = 0.75, 0.08
 	memoryRoom          = 3 << 30
+	// After a measurement without room, so many with room are ignored. A fault that blocks the
+	// clients leaves the machine idle only for a while.
+	roomWait = 3
 )
 
 // A usage is the state of this machine. It is zero on systems other than Linux.
@@ -43,6 +46,10 @@ type capacity struct {
 	more     int // than one
 	last     usage
 	measured time.Time
+	wait     int  // see roomWait
+	short    bool // of processors or memory, at the last measurement
+	// Nodes have been starting since then. They mostly wait, so that time hides what they will use.
+	starting bool
 }
 
 // clusters returns the present number. It measures the machine when that is due.
@@ -55,14 +62,22 @@ func (c *capacity) clusters() int {
 }
 
 func (c *capacity) adjust(now usage, most int) {
-	before := c.last
+	before, starting := c.last, c.starting
+	c.starting = false
 	if c.last = now; before.total == 0 || now.total <= before.total {
 		return
 	}
-	switch idle := float64(now.idle-before.idle) / float64(now.total-before.total); {
-	case idle < idleShort || now.available < memoryRoom/2:
+	idle := float64(now.idle-before.idle) / float64(now.total-before.total)
+	if c.short = idle < idleShort || now.available < memoryRoom/2; c.short {
 		c.more = max(0, c.more-1)
-	case idle >= idleRoom*(1-idle)/float64(1+c.more) && now.available >= memoryRoom:
+	}
+	switch {
+	case idle < idleRoom*(1-idle)/float64(1+c.more) || now.available < memoryRoom:
+		c.wait = roomWait
+	case starting:
+	case c.wait > 0:
+		c.wait--
+	default:
 		c.more = min(most-1, c.more+1)
 	}
 }

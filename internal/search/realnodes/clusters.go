@@ -22,7 +22,8 @@ const (
 	clusterRounds = 50
 	clusterBytes  = 400 << 20
 	// stuckAfter is how much longer than its load a round may take until it no longer counts as
-	// using the machine. It then mostly waits for a node, and another cluster starts beside it.
+	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
+	// unless the machine is full.
 	stuckAfter = 90 * time.Second
 )
 
@@ -34,6 +35,7 @@ type cluster struct {
 	runs  []repro.Run // the same, for replays
 	bytes int
 	stuck time.Time // when the running round counts as stuck
+	seen  *observer // of the running round
 }
 
 func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings) }
@@ -65,15 +67,19 @@ func (all *clusters) room(running int) bool {
 		return false
 	}
 	stuck := func(c *cluster) bool { return time.Now().After(c.stuck) }
-	if slices.ContainsFunc(all.busy, stuck) && all.workers == 0 {
+	if slices.ContainsFunc(all.busy, func(c *cluster) bool { return !c.seen.begun.Load() }) {
+		all.capacity.starting = true
+	}
+	limit := all.limit()
+	if slices.ContainsFunc(all.busy, stuck) && all.workers == 0 && !all.capacity.short {
 		running--
 	}
-	return running < all.limit()
+	return running < limit
 }
 
 // take returns the oldest cluster that suits a round, or one that has not been started. It stops
 // the idle clusters that are no longer needed.
-func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
+func (all *clusters) take(ctx context.Context, r round, seen *observer) (*cluster, error) {
 	c := &cluster{shape: shapeOf(r)}
 	for _, f := range all.offer.Faults {
 		c.Nemeses = append(c.Nemeses, f.Kind)
@@ -89,7 +95,7 @@ func (all *clusters) take(ctx context.Context, r round) (*cluster, error) {
 		c = all.idle[i]
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
-	c.stuck = time.Now().Add(max(r.Time, r.FaultsUntil) + stuckAfter)
+	c.seen, c.stuck = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
 	all.busy = append(all.busy, c)
 	keep := min(len(all.idle), max(0, all.limit()-len(all.busy)))
 	surplus := slices.Clone(all.idle[keep:])

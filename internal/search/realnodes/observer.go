@@ -20,10 +20,12 @@ type observer struct {
 	partial    []byte                  // the beginning of a line
 	failing    map[harness.NodeID]bool // the nodes whose last request has failed
 	optional   map[string]bool         // see [observer.optionalCalls]
+	begun      atomic.Bool             // the nodes have started
 	overloaded atomic.Bool             // the machine was short of CPU for a quarter of the load
 }
 
 func (o *observer) Write(p []byte) (int, error) {
+	o.begun.Store(true)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lines := bytes.Split(append(o.partial, p...), []byte("\n"))

@@ -151,10 +151,50 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 	for i, step := range []struct {
 		idle, gigabytes uint64
 		want            int
-	}{{90, 20, 0}, {30, 20, 0}, {90, 20, 1}, {90, 2, 1}, {30, 20, 2}, {90, 20, 2}, {10, 20, 2}, {5, 20, 1}, {90, 1, 0}} {
+	}{
+		{90, 20, 0},
+		{90, 20, 1},
+		{30, 20, 2},
+		{90, 20, 2},
+		{10, 20, 2},
+		{5, 20, 1},
+		{90, 1, 0},
+		{90, 2, 0},
+		{90, 20, 0},
+		{30, 20, 0}, // the wait begins again
+		{90, 20, 0},
+		{90, 20, 0},
+		{90, 20, 0},
+		{90, 20, 1},
+	} {
 		now = usage{now.idle + step.idle, now.total + 100, step.gigabytes << 30}
 		if c.adjust(now, 3); c.more != step.want {
 			t.Errorf("step %d: %d further clusters, want %d", i, c.more, step.want)
+		}
+	}
+}
+
+func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
+	seen := new(observer)
+	all := clusters{offer: offer(true), busy: []*cluster{{seen: seen}}}
+	all.capacity = capacity{last: usage{total: 100}, measured: time.Now().Add(time.Hour)}
+	for want := range 2 {
+		all.room(1)
+		last := all.capacity.last
+		all.capacity.adjust(usage{last.idle + 90, last.total + 100, memoryRoom}, 3)
+		if all.capacity.more != want {
+			t.Errorf("%d further clusters, want %d", all.capacity.more, want)
+		}
+		_, _ = seen.Write([]byte("{}\n"))
+	}
+}
+
+func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsFull(t *testing.T) {
+	for idle, want := range map[uint64]bool{2: false, 20: true} {
+		all := clusters{offer: offer(true), busy: []*cluster{{seen: new(observer)}}}
+		all.capacity = capacity{last: usage{total: 100}, measured: time.Now().Add(time.Hour)}
+		if all.capacity.adjust(usage{idle, 200, memoryRoom}, 3); all.room(1) != want {
+			t.Errorf("%d %% idle: room is %t", idle, !want)
 		}
 	}
 }

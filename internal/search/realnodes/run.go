@@ -37,7 +37,7 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	running, stop := untilServing(ctx, budget, seen)
 	defer stop()
 	h.running.Store(seen, stop)
-	c, err := h.clusters.take(running, *r)
+	c, err := h.clusters.take(running, *r, seen)
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
 		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), suite.Hooks{Journal: seen})
