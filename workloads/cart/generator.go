@@ -63,6 +63,16 @@ func setGenerator(prefix string, locked bool) func(harness.Setup) harness.Genera
 	}
 }
 
+// smallSetMax is the size at which [SmallSets] replaces a set.
+const smallSetMax = 100
+
+// SmallSets adds to one set at a time like [Set], but replaces it early. That keeps the history of
+// a long run small, and reaches the replicas of many keys.
+func SmallSets(s harness.Setup) harness.Generator {
+	return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed,
+		shop{set: true, full: smallSetMax}.opened())
+}
+
 // A shop is the state of all carts and clients. It is immutable: slices are copied before they
 // change.
 type shop struct {

@@ -97,6 +97,22 @@ func TestEveryPutContinuesItsThreadsLastRead(t *testing.T) {
 	}
 }
 
+func TestSmallSetsOnlyGrowAndAreReplaced(t *testing.T) {
+	adds := map[string]int{}
+	for _, op := range gentest.Invocations(generate(t, SmallSets, 1, true)) {
+		if op.F == harness.Get {
+			continue
+		}
+		// Each of the ten threads may have read a set just before it was replaced.
+		if adds[op.Key]++; op.Action != "add" || adds[op.Key] > 110 {
+			t.Fatalf("write %d of %s is a %s", adds[op.Key], op.Key, op.Action)
+		}
+	}
+	if adds["cart1"] < 100 || len(adds) < 9 {
+		t.Errorf("adds by set: %v", adds)
+	}
+}
+
 func TestElementsAreAddedOnce(t *testing.T) {
 	added := map[string]int{}
 	for _, op := range gentest.Invocations(simulate(t, 1, true)) {

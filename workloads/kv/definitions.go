@@ -55,7 +55,9 @@ var setWorkload = workload.Definition{
 	Name: "set", Things: "sets", Doc: "all clients add; no acknowledged add may be lost",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
-			return withSiblings(t, cart.Set(), checker.Elements())
+			sets := cart.Set()
+			sets.Generator = cart.SmallSets
+			return withSiblings(t, sets, checker.Elements())
 		}
 		adds, puts := []string{harness.Get, harness.Add}, []string{harness.Get, harness.Put}
 		if err := workload.Needs(t, adds, puts); err != nil {
