@@ -202,7 +202,7 @@ var layers = map[string][]string{
 	},
 	"harness/target": {
 		"internal/checker/crash", "internal/cluster/compose", "internal/search/failure",
-		"harness", "harness/bridge", "harness/cluster/...",
+		"harness", "harness/bridge", "harness/cluster/...", "workloads/kv",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
 		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret", "internal/target/login",
 	},
@@ -231,7 +231,7 @@ var layers = map[string][]string{
 	"harness/target/etcd":         {"harness", "internal/workload/txn", "internal/target/login"},
 	"harness/target/nats":         {"harness", "internal/target/login"},
 	"harness/target/redis":        {"harness", "internal/target/login"},
-	"harness/target/riak":         {"harness", "internal/target/login"},
+	"harness/target/riak":         {"harness", "harness/target/httpjson", "internal/target/login"},
 	"harness/target/swift":        {"harness", "harness/target/httpjson", "internal/target/login"},
 	"harness/target/tarantool":    {"harness", "internal/target/login"},
 	"harness/target/k2v":          {"harness", "internal/target/login"},

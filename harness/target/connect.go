@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/target/thirdparty"
+	"cartwheel/workloads/kv"
 )
 
 type (
@@ -41,6 +42,7 @@ func Program(command []string, dir string) Protocol { return thirdparty.Program(
 // Target returns the target that connects to the store's nodes in one run.
 func (s Store) Target(r Run) harness.Target {
 	if s.Connect != nil {
+		r.Workload = kv.ForClients(r.Workload) // as clients know it
 		return s.Connect(r)
 	}
 	return thirdparty.Store{
