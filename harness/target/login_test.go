@@ -3,12 +3,17 @@
 package target
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 )
 
 func TestNoClientFollowsARedirect(t *testing.T) {
@@ -39,4 +44,48 @@ func TestNoClientFollowsARedirect(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Cassandra answers plain text on a port with TLS by an alert, where Go's servers hang up.
+func TestAnAlertShowsThatTheNodeExpectsTLS(t *testing.T) {
+	node := httptest.NewUnstartedServer(http.NotFoundHandler())
+	node.Config.ErrorLog = log.New(io.Discard, "", 0)
+	node.Listener = alertingListener{node.Listener}
+	node.StartTLS()
+	defer node.Close()
+	address := node.Listener.Addr().String()
+	for _, name := range []string{"alternator", "cql", "etcd", "redis", "riak", "swift", "weaviate"} {
+		c, err := protocols()[name].Open(t.Context(), Hello{Address: address, Workload: "register"})
+		if err == nil {
+			_, err = c.Get(t.Context(), "k", harness.ReadOptions{})
+			_ = c.Close()
+		}
+		err = login.Login{}.Diagnose(t.Context(), address, err)
+		if !errors.Is(err, harness.ErrLogin) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+type alertingListener struct{ net.Listener }
+
+func (l alertingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return &alertingConn{Conn: conn}, err
+}
+
+type alertingConn struct {
+	net.Conn
+	begun bool
+}
+
+func (c *alertingConn) Read(p []byte) (int, error) {
+	const handshake, alert = 22, 21 // RFC 8446, section 5.1
+	n, err := c.Conn.Read(p)
+	if !c.begun && n > 0 && p[0] != handshake {
+		_, _ = c.Write([]byte{alert, 3, 3, 0, 2, 2, 10}) // fatal, unexpected message
+		return 0, io.EOF
+	}
+	c.begun = true
+	return n, err
 }

@@ -81,7 +81,7 @@ func Explain(err error) error {
 // hungUp matches the errors of a plain client at a port with TLS, whose server closes the
 // connection or answers with an alert.
 var hungUp = regexp.MustCompile(`\bEOF\b|reset by peer|broken pipe|closed|malformed HTTP|HTTPS|` +
-	`protocol version|bad response line|unexpected response line`)
+	`protocol (response )?version|bad response line|unexpected response line`)
 
 // Diagnose is [Explain] that may also connect to the node: it finds out whether a node that hung up
 // on a client without TLS expects TLS. It sends no credentials.
