@@ -21,8 +21,8 @@ files:
     [data]
     path = /data
     read only = no
-    [members]
-    path = /etc/swift/lists
+    [swift]
+    path = /etc/swift
   # Swift leaves it to the operator to build and distribute rings. Here nodes copy lists of members
   # from each other, and build the rings from the newest.
   /etc/swift/publish: |
@@ -31,7 +31,10 @@ files:
   # They are forked from one process, because each would take seconds to import the library.
   /etc/swift/node.py: |
     import array, os, random, subprocess, sys, time
+    from contextlib import suppress
+    from http.client import HTTPException
     from pathlib import Path
+    from urllib.request import urlopen
     import eventlet, eventlet.wsgi
     from swift.account.replicator import AccountReplicator
     from swift.account.server import AccountController
@@ -90,8 +93,11 @@ files:
     def follow_members(log):
         while True:
             peer = random.choice(MEMBERS.read_text().split())
-            subprocess.run(["rsync", "-r", "--ignore-existing", "--timeout=1", "--contimeout=1",
-                            f"{peer}::members", LISTS], stderr=subprocess.DEVNULL)
+            with suppress(OSError, HTTPException), urlopen(f"http://{peer}:8080/lists", None, 1) as r:
+                if not (LISTS / r.read().decode()).exists():
+                    subprocess.run(["rsync", "-r", "--ignore-existing", "--timeout=1",
+                                    "--contimeout=1", f"{peer}::swift/lists/", LISTS],
+                                   stderr=subprocess.DEVNULL)
             build_rings()
             time.sleep(0.5)
 
@@ -105,7 +111,10 @@ files:
 
         @swob.wsgify
         def route(request):
-            """Adds /local/ACCOUNT/CONTAINER/OBJECT, which asks only this node's object server."""
+            """Adds /lists, which names the newest list of members, and
+            /local/ACCOUNT/CONTAINER/OBJECT, which asks only this node's object server."""
+            if request.path == "/lists":
+                return swob.Response(body=max(LISTS.glob("[0-9]*")).name)
             if not request.path.startswith("/local/"):
                 return cached
             name = [swob.wsgi_to_str(part) for part in request.split_path(4, 4, True)[1:]]
@@ -134,11 +143,13 @@ files:
             if members != MEMBERS.read_text():
                 members, unsynced = MEMBERS.read_text(), set(partitions)
                 time.sleep(ring.DEFAULT_RELOAD_TIME)
-            r._zero_stats()
+            syncs = failures = 0
             for part in random.sample(partitions, len(partitions)):
-                before = r.total_stats.failure
+                r._zero_stats() # or replicate divides by zero if this node lacks the partition
                 r.replicate(override_partitions=[part])
-                if r.total_stats.failure == before:
+                syncs += r.total_stats.rsync
+                failures += r.total_stats.failure
+                if not r.total_stats.failure:
                     unsynced.discard(part)
             updater.begin = time.time()
             updater.object_sweep("/data/d")
@@ -147,9 +158,7 @@ files:
             if not unsynced and not containers.stats["failure"]:
                 Path("/etc/swift/synced").write_text(members)
             if answers:
-                syncs = r.total_stats.rsync + sum(
-                    containers.stats[way] for way in ("diff", "rsync", "remote_merge"))
-                failures = r.total_stats.failure
+                syncs += sum(containers.stats[way] for way in ("diff", "rsync", "remote_merge"))
                 left = f"{syncs} syncs and {failures} failures in the last replication pass"
                 Path("/etc/swift/left").write_text(left if syncs or failures else "")
                 asked.unlink(missing_ok=True)
@@ -211,6 +220,19 @@ direct: true
 timeout: 5s
 notice: 2s # node_timeout
 tombstones: "{{.Settings.reclaim_age}}s"
+hooks:
+  audit: # quarantines damaged objects, which the replicator does not notice
+    run:
+      - python3
+      - -c
+      - |
+        from swift.common.utils import get_logger
+        from swift.obj.auditor import AuditorWorker
+        conf = {"mount_check": "false", "devices": "/data", "files_per_second": "1000",
+                "log_udp_host": "127.0.0.1", "reclaim_age": "{{.Settings.reclaim_age}}"}
+        log = get_logger(conf, "auditor", log_to_console=True)
+        AuditorWorker(conf, log, "/tmp/object.recon", "/data").audit_all_objects()
+    prints: mode completed
 membership:
   members: cat /etc/swift/members
   # Under load there is always something to sync, so one successful sync of each partition suffices.
@@ -223,10 +245,9 @@ membership:
     - | # the node must stay until it has handed off its objects and its updates of listings
       sh /etc/swift/publish '{{peers "ADDRESS" " "}}'
       for peer in {{list "ADDRESS" " "}}; do
-        until rsync --timeout=1 --contimeout=1 "$peer::members" |
-          grep -q "$(ls /etc/swift/lists | tail -1)"; do sleep 0.5; done
+        until rsync -I --timeout=1 --contimeout=1 "$peer::swift/synced" /tmp/synced 2>/dev/null &&
+          [ "$(cat /tmp/synced)" = '{{peers "ADDRESS" " "}}' ]; do sleep 0.5; done
       done
-      sleep 3 # servers reload a ring within 1 s, and a request to a node lasts at most 2 s
       listing=$(printf /AUTH_cartwheel/cartwheelcartwheel | md5sum | cut -c-32) # utils.hash_path
       while find /data/d/objects /data/d/async_pending /data/d/containers/*/*/$listing \
         -type f ! -name '.*' ! -name 'hashes.*' 2>/dev/null | grep -q .; do sleep 0.5; done
