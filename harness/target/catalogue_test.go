@@ -153,12 +153,15 @@ func TestScriptsOfOfficialImagesParse(t *testing.T) {
 func TestRecipesSyncEachWrite(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "192.0.2.1:1"}
 	for name, want := range map[string]string{
-		"riak": "bitcask.io_mode = nif", "tarantool": "wal_mode = 'fsync'",
+		"riak": `"sync_on_write":"all"`, "tarantool": "wal_mode = 'fsync'",
 		"scylladb": "--commitlog-sync=batch", "alternator": "--commitlog-sync=batch",
 	} {
 		s := builtinStore(t, name)
 		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: Defaults(s.Settings)}})
 		got := fmt.Sprint(o.Command("n1", members), o.Custom.Files("n1", members))
+		for _, step := range o.Custom.Once {
+			got += fmt.Sprint(step("n1", members))
+		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s lacks %q: %s", name, want, got)
 		}

@@ -23,7 +23,7 @@ func CQL(dial func(ctx context.Context, network, address string) (net.Conn, erro
 				Address: h.Address, Workload: h.Workload, Dial: dial, Login: l,
 				Level: h.Settings["level"], Rewrite: h.Settings["updates"] == "rewrite",
 			})
-		}, login.User, login.Password).offering(harness.GetLocal, "local_reads")
+		}, login.User, login.Password).offering("local_reads", harness.GetLocal)
 }
 
 // Alternator returns DynamoDB's API, as ScyllaDB serves it. The transport may be nil.

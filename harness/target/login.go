@@ -24,16 +24,17 @@ type secured struct {
 	open     opener
 	logins   sync.Map // by settings, so that clients share sessions and files are read once
 
-	optional, enabledBy string // a function, and the setting that must be "on" for it
+	optional  []string // functions
+	enabledBy string   // the setting that must be "on" for them
 }
 
 func securable(able harness.Abilities, open opener, settings ...string) *secured {
 	return &secured{able: able, open: open, settings: append(settings, login.TLSSettings()...)}
 }
 
-// offering adds a function that clients have only if a setting is "on".
-func (s *secured) offering(function, setting string) *secured {
-	s.optional, s.enabledBy = function, setting
+// offering adds functions that clients have only if a setting is "on".
+func (s *secured) offering(setting string, functions ...string) *secured {
+	s.optional, s.enabledBy = functions, setting
 	return s
 }
 
@@ -45,8 +46,8 @@ func (s *secured) LoginSettings() []string { return s.settings }
 func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
 	_, err := s.login(h)
 	able := s.able
-	if s.optional != "" && h.Settings[s.enabledBy] == "on" {
-		able.Can = append(slices.Clip(able.Can), s.optional)
+	if h.Settings[s.enabledBy] == "on" {
+		able.Can = append(slices.Clip(able.Can), s.optional...)
 	}
 	return able, err
 }

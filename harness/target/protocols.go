@@ -21,21 +21,23 @@ func protocols() map[string]Protocol {
 	const user, password, token = login.User, login.Password, login.Token
 	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
 	all := harness.Abilities{Can: harness.Functions()}
+	riakProtocol := securable(riak.Abilities(), openRiak, user, password)
+	weaviateProtocol := securable(weaviate.Abilities(), openWeaviate, token)
 	etcdProtocol := securable(etcd.Abilities(), openEtcd, user, password, token)
 	return map[string]Protocol{
 		"alternator":    Alternator(nil),
 		"cql":           CQL(nil),
 		"mysql":         sqlProtocol(sqlclient.MySQL()),
 		"postgres":      sqlProtocol(sqlclient.Postgres()),
-		"etcd":          led{etcdProtocol.offering(harness.PutTTL, "leases")},
+		"etcd":          led{etcdProtocol.offering("leases", harness.PutTTL)},
 		"k2v":           securable(k2v.Abilities(), openK2V, user, password),
 		"nats":          led{securable(nats.Abilities(), openNATS, natsLogin...)},
 		"redis":         led{securable(all, openRedis, user, password)},
 		"redis-cluster": led{securable(all, openRedisCluster, user, password)},
-		"riak":          securable(riak.Abilities(), openRiak, user, password),
+		"riak":          riakProtocol.offering("local_reads", harness.GetLocal, harness.Owners),
 		"swift":         securable(swift.Abilities(), openSwift, user, password, token, "account"),
 		"tarantool":     securable(tarantool.Abilities(), openTarantool, user, password),
-		"weaviate":      securable(weaviate.Abilities(), openWeaviate, token),
+		"weaviate":      weaviateProtocol.offering("queries", harness.Owners, harness.Scan),
 	}
 }
 
@@ -87,5 +89,6 @@ func openTarantool(h Hello, l login.Login) (harness.Client, error) {
 func openWeaviate(h Hello, l login.Login) (harness.Client, error) {
 	return weaviate.Open(weaviate.Options{
 		Address: h.Address, Level: h.Settings["level"], Name: h.Node, Login: l,
+		Listed: h.Settings["queries"] == "on",
 	}), nil
 }

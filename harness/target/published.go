@@ -22,6 +22,7 @@ type Publication struct {
 	Schedule string `yaml:"schedule"` // the faults in JSON, if the test needs certain ones
 	Fixed    string `yaml:"fixed"`    // a version in which the test passes
 	Passes   string `yaml:"passes"`   // further arguments with which the test passes
+	Manual   bool   `yaml:"manual"`   // it needs an image that is built by hand
 }
 
 // Reproduce returns the command that reproduces a published result. The name is as for

@@ -46,7 +46,7 @@ func allTrials(dir string) ([]trial, error) {
 		transactionTrials)
 	known, err := findings.Select(nil)
 	for _, f := range known {
-		if slices.Contains(raceFindings, f.Name()) {
+		if slices.Contains(raceFindings, f.Name()) || f.Manual {
 			continue
 		}
 		k, err := f.Knobs(false, dir)

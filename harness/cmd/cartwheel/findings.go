@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,8 @@ func (a *app) findingsCommand() *cobra.Command {
 or setting is known in which the same test passes, that control runs too, with the same seeds.
 
 A store is a built-in one, or a target file that lists its own findings under "published". Without
-arguments all built-in findings run, which takes hours. docs/FINDINGS.md lists them.
+arguments all built-in findings run, except those whose image is built by hand. That takes hours.
+docs/FINDINGS.md lists them.
 
 Exit codes: 0 each finding was reproduced at least once and no control failed, 1 otherwise, 2 runs
 were inconclusive.`,
@@ -46,6 +48,9 @@ were inconclusive.`,
 				}
 				return nil
 			}
+			r.Findings = slices.DeleteFunc(r.Findings, func(f findings.Finding) bool {
+				return f.Manual && len(args) == 0
+			})
 			if !c.Flags().Changed("seed") {
 				if r.Seed, err = runflags.NewSeed(); err != nil {
 					return err

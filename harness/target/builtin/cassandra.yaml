@@ -12,7 +12,7 @@ listings: # in the order of tokens
   promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
-tried: 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
+tried: 4.0.14 and 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
 image: cassandra:5.0
 command:
   - bash
@@ -38,6 +38,7 @@ command:
     sed -i -e 's/^commitlog_sync:.*/commitlog_sync: batch/' -e '/^commitlog_sync_period/d' \
       "$CASSANDRA_CONF/cassandra.yaml"
     {{- end}}
+    sed -i 's/^# phi_convict_threshold:.*/phi_convict_threshold: 5/' "$CASSANDRA_CONF/cassandra.yaml"
     exec docker-entrypoint.sh cassandra -f
 environment:
   CASSANDRA_CLUSTER_NAME: cartwheel
@@ -45,7 +46,9 @@ environment:
   CASSANDRA_LISTEN_ADDRESS: "{{.Address}}"
   MAX_HEAP_SIZE: 512M
   HEAP_NEWSIZE: 128M
-  JVM_EXTRA_OPTS: -Dcassandra.ring_delay_ms=10000 -Dcassandra.enable_nodelocal_queries=true
+  JVM_EXTRA_OPTS: >-
+    -Dcassandra.ring_delay_ms=10000 -Dcassandra.gossip_settle_min_wait_ms=1000
+    -Dcassandra.enable_nodelocal_queries=true
 prepare:
   - &tables |-
     cqlsh --request-timeout 60 -e "
@@ -73,7 +76,7 @@ protocol: cql
 direct: true
 startup: 10m # nodes join one after the other, in 40 to 90 s each
 timeout: 6s # a read waits 5 s for replicas (read_request_timeout)
-notice: 25s # 18.4 mean heartbeat intervals of a little over 1 s (FailureDetector.java, phi 8)
+notice: "{{.Settings.notice}}" # 2.3 times phi heartbeats of a little over 1 s (FailureDetector.java)
 settle: "{{.Settings.settle}}"
 tombstones: "{{.Settings.gc_grace}}s"
 # Hooks and membership follow the pages "Repair" and "Adding, replacing, moving and removing nodes"
@@ -113,14 +116,18 @@ known:
     reason: the write with the later timestamp wins, so clocks must agree (cassandra/clock)
   - fault: '{{if eq .Settings.commitlog "periodic"}}power{{end}}'
     reason: writes are acknowledged before they are synced (cassandra/commitlog)
+vary:
+  nodes: [3, 4] # a node can leave only if three remain
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]
   commitlog: [batch, periodic]
   gc_grace: ["864000", "5", ...]
+  notice: [16s, ...]
   settle: [2m, ...]
   local_reads: ["on", "off"]
 attached:
+  notice: 25s
   local_reads: "off"
 meanings:
   local_reads: get-local reads at the level NODE_LOCAL, which needs -Dcassandra.enable_nodelocal_queries=true
@@ -128,6 +135,7 @@ meanings:
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
   commitlog: in "periodic" mode, Cassandra's default, a write is acknowledged up to 10 s before it is synced
   gc_grace: for how many seconds tombstones and hints are kept (gc_grace_seconds)
+  notice: the failure detection time; it follows phi_convict_threshold, which runs set to 5 in place of 8
   settle: the deadline for replicas to converge after the last fault; hints are flushed and sent every 10 s
 published:
   - id: rewrite

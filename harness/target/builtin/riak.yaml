@@ -2,7 +2,9 @@ name: riak
 about: Riak KV, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
 availability: majority,away=1 # a quorum of the three replicas, with or without fallbacks
-tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source; not the official image basho/riak-kv
+replication: {n: 3, w: 2, sloppy: '{{eq .Settings.quorum "sloppy"}}', converges: true}
+durable-replicas: '{{eq .Settings.sync "o_sync"}}' # on_write skips handoff and repair
+tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source, with a simpler start script; not the official image basho/riak-kv
 image: basho/riak-kv
 nodes: 5
 command:
@@ -13,10 +15,12 @@ command:
     # A lock survives SIGKILL, and looks valid if its process number is in use again
     # (bitcask_lockops.erl). Riak would then answer 404 for the keys of that partition.
     rm -f /var/lib/riak/bitcask/*/*.lock
-    riak start || exit
-    tail -F --pid "$(pgrep -o beam)" /var/log/riak/console.log &
+    rm -f /var/log/riak/console.log # or a restart would print its lines again
+    riak start || { cat /var/log/riak/console.log; exit 1; }
+    tail -n +1 -s 0.2 -F --pid "$(pgrep -o beam)" /var/log/riak/console.log &
+    riak eval '{ok, M} = c:c("/etc/riak/replica", [{outdir, "/tmp"}]), M:add_routes().'
     {{if and (ne .Number 1) (not .Joining)}}
-    until riak-admin member-status | grep -qwF riak@{{.First}}; do
+    while [ "$(riak-admin member-status | grep -c riak@)" -lt 2 ] && kill -0 $!; do
       riak-admin cluster join riak@{{.First}}
       sleep 1
     done
@@ -31,11 +35,17 @@ files:
     # The default. With 16 partitions, five nodes have two copies of some keys on one node.
     ring_size = 64
     transfer_limit = 16
-    bitcask.sync.strategy = {{.Settings.sync}}
+    bitcask.sync.strategy = {{if eq .Settings.sync "o_sync"}}o_sync{{else}}none{{end}}
     # The default mode ignores o_sync (bitcask_file.erl).
     bitcask.io_mode = {{if eq .Settings.sync "o_sync"}}nif{{else}}erlang{{end}}
     erlang.distribution.net_ticktime = 10
     vnode_management_timer = 1s
+    # By default a node builds one hash tree an hour, and starts an exchange every 15 s.
+    anti_entropy.tree.build_limit.number = 100
+    anti_entropy.tree.build_limit.per_timespan = 1s
+    anti_entropy.tree.expiry = {{.Settings.tree_expiry}}
+    anti_entropy.trigger_interval = 500ms
+    anti_entropy.concurrency_limit = 8
   # riak.conf has no keys for these. The first two are 60 s by default (riak_core.app.src), and
   # hinted handoff waits for both.
   /etc/riak/advanced.config: |
@@ -44,7 +54,51 @@ files:
       {gossip_interval, 2000},
       {forced_ownership_handoff, 64},
       {vnode_parallel_start, 16}
-    ]}].
+    ]},
+    % Before 3.0.8 the bucket property sync_on_write is unknown. It is ignored if it exists as an
+    % atom, and refused otherwise (riak_kv_wm_utils:erlify_bucket_prop).
+    {riak_kv, [{delete_mode, {{.Settings.delete_mode}} }, {atoms, [sync_on_write]}]},
+    % Idle schedulers would spin, and take the processors from the other nodes.
+    {vm_args, [{'+sbwt', none}]}].
+  # Riak's API cannot read one replica. This adds /replica/{owners,copy}/TYPE/BUCKET/KEY.
+  /etc/riak/replica.erl: |
+    -module(replica).
+    -export([add_routes/0, init/1, content_types_provided/2, json/2]).
+
+    add_routes() ->
+        riak_core:wait_for_application(riak_api),
+        [webmachine_router:add_route({["replica", What, type, bucket, key], ?MODULE, [What]})
+         || What <- ["owners", "copy"]].
+
+    init([What]) -> {ok, What}.
+
+    content_types_provided(Req, What) -> {[{"application/json", json}], Req, What}.
+
+    json(Req, What) ->
+        [Type, Bucket, Name] = [list_to_binary(mochiweb_util:unquote(wrq:path_info(Part, Req)))
+                                || Part <- [type, bucket, key]],
+        Key = {riak_kv_wm_utils:maybe_bucket_type(Type, Bucket), Name},
+        {ok, Ring} = riak_core_ring_manager:get_my_ring(),
+        case lists:member(riak_kv, riak_core_node_watcher:services(node())) andalso
+             is_list(riak_core_bucket:get_bucket(element(1, Key))) of
+            false -> { {halt, 503}, Req, What};
+            true ->
+                Ordered = riak_core_ring:preflist(riak_core_util:chash_key(Key), Ring),
+                {mochijson2:encode(answer(What, Key, lists:sublist(Ordered, 3))), Req, What}
+        end.
+
+    answer("owners", _, Owners) -> lists:usort([Node || {_, Node} <- Owners]);
+    answer("copy", Key, Owners) -> % asking a fallback would delay its handoff
+        Copies = [copy(riak_kv_vnode:local_get(I, Key)) || {I, Node} <- Owners, Node == node()],
+        case lists:append(Copies) of
+            [] -> [];
+            All -> [{struct, [{value, base64:encode(Value)},
+                              {deleted, dict:is_key(<<"X-Riak-Deleted">>, Meta)}]}
+                    || {Meta, Value} <- riak_object:get_contents(riak_object:reconcile(All, true))]
+        end.
+
+    copy({ok, Object}) -> [Object];
+    copy({error, notfound}) -> [].
 once: # riak-admin can fail with exit status 0, so each step is repeated until its effect shows
   - - bash
     - -c
@@ -57,7 +111,8 @@ once: # riak-admin can fail with exit status 0, so each step is repeated until i
         sleep 1
       done
       until riak-admin bucket-type status siblings | grep -q 'is active'; do
-        riak-admin bucket-type create siblings '{"props":{"allow_mult":true}}'
+        riak-admin bucket-type create siblings '{"props":{"allow_mult":true
+          {{- if eq .Settings.sync "on_write"}},"sync_on_write":"all"{{end}}}}'
         riak-admin bucket-type activate siblings
         sleep 1
       done
@@ -76,10 +131,11 @@ quiescent: # packages of Riak 3 spell it "riak admin"
     echo "$transfers" | grep -E 'waiting to handoff|does not have|currently down' && exit 1
     echo "$transfers" | grep -q 'No transfers active'
 protocol: riak
+direct: true
 startup: 10m
 notice: "{{.Settings.notice}}" # up to 1.25 times net_ticktime (Erlang's manual, kernel)
 settle: "{{.Settings.settle}}"
-# Hooks and membership have not been run yet. They follow the pages "Cluster Administration
+# Hooks and membership follow the pages "Cluster Administration
 # Commands", "Adding / Removing Nodes" and "Enabling and Disabling Handoff" of the manual of 2.2.3
 # (basho/basho_docs). riak-admin can fail with exit status 0, so each change looks for its effect.
 hooks:
@@ -89,6 +145,7 @@ hooks:
     undo: riak-admin handoff enable both --node riak@{{.Address}}
 membership:
   members: [sh, -c, "riak-admin member-status | grep -E '^(valid|leaving|exiting|down) '"]
+  settled: [sh, -c, "riak-admin ring-status | grep -q 'No pending changes'"]
   join:
     - sh
     - -c
@@ -107,23 +164,61 @@ membership:
     - |
       riak-admin down riak@{{.Address}}; riak-admin cluster force-remove riak@{{.Address}}
       riak-admin cluster plan; riak-admin cluster commit
+crashes:
+  ignore: ['^(grep|erl_call|riak) ended with status'] # the commands above poll
+events:
+  peer down: not responding
+  hinted handoff: hinted transfer of riak_kv_vnode .* completed
+  ownership handoff: ownership transfer of riak_kv_vnode .* completed
+  anti-entropy: Repaired \d+ keys during active anti-entropy
+known:
+  - fault: '{{if or (ne .Settings.sync "on_write") (ne .Settings.type "siblings")}}power{{end}}'
+    reason: writes are acknowledged before they are synced (riak/o-sync)
+vary:
+  quorum: [sloppy, strict]
 settings:
   type: [siblings, default, ...]
   quorum: [sloppy, strict]
-  sync: [o_sync, none]
+  sync: [on_write, o_sync, none]
   notice: [13s, ...]
   settle: [10m, ...]
+  delete_mode: [keep, "3000", ...]
+  tree_expiry: [1m, 1w, ...]
+  local_reads: ["on", "off"]
 attached:
+  local_reads: "off"
   notice: 75s
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
   quorum: with "strict" only a key's primary replicas count, and no fallback nodes (pr, pw)
-  sync: with "none", Riak's default, a power loss loses acknowledged writes (bitcask.schema)
+  sync: with "on_write" the type "siblings" has sync_on_write=all, which needs Riak 3.0.8; the others are strategies of bitcask, where "none" is the default
   notice: the failure detection time; 1.25 times net_ticktime, which runs set to 10 s in place of 60 s
   settle: the deadline for replicas to converge after the last fault; handoff takes about 4 minutes with Riak's default timers
+  delete_mode: tombstones are kept, or removed this many ms after all owners have them; Riak's default is 3000
+  tree_expiry: how often the hash trees of anti-entropy are rebuilt from the data; Riak's default is 1w
+  local_reads: get-local and owners use routes that only this file adds to Riak 3
 weaker:
   type=default: lww
 published:
+  - id: o-sync
+    what: bitcask drops the flag O_SYNC, so a power loss loses writes that it was told to sync
+    by: nuno-faria, 2024
+    source: https://github.com/basho/bitcask/pull/272
+    version: 3.2.3
+    manual: true
+    test: --set sync=o_sync --workload unique --nemesis power=all --rate 40 --time 10s --settle 3m
+    anomaly: lost-write
+    passes: --set sync=on_write
+    defect: true
+  - id: stale-tree
+    what: after a power loss, anti-entropy misses keys until its trees expire, by default after a week
+    by: Riak's developers, 2013
+    source: https://github.com/basho/riak_kv/pull/765
+    version: 3.2.3
+    manual: true
+    test: --set tree_expiry=1w --workload unique --nemesis power=all --rate 20000 --concurrency 34 --writes 95 --time 10s --availability none --settle 3m
+    anomaly: missing-replica
+    passes: --set tree_expiry=1m
   - what: where the last write wins, 71.7 % of acknowledged writes were lost without any fault
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/285-call-me-maybe-riak

@@ -6,6 +6,7 @@ replication:
   n: 3
   w: '{{if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}'
   converges: true
+listings: {promises: eventual, ordered: true} # a search asks one replica, at any level
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 1.35.2 and 1.39.3, built from its Go module
@@ -28,6 +29,7 @@ environment:
   AUTOSCHEMA_ENABLED: "false"
   API_BASED_MODULES_DISABLED: "true"
   DEFAULT_VECTORIZER_MODULE: none
+  REPLICA_MOVEMENT_ENABLED: "true" # for the route that names a shard's replicas
   DISABLE_TELEMETRY: "true"
   DISK_USE_READONLY_PERCENTAGE: "100"
   # both are 30s by default, longer than a run waits for replicas to agree
@@ -38,7 +40,8 @@ prepare:
     curl -sf localhost:8080/v1/schema/Cartwheel ||
     curl -sSf localhost:8080/v1/schema -H 'Content-Type: application/json' -d '{
       "class": "Cartwheel", "vectorizer": "none", "vectorIndexConfig": {"skip": true},
-      "properties": [{"name": "value", "dataType": ["text"]}],
+      "properties": [{"name": "value", "dataType": ["text"]},
+        {"name": "key", "dataType": ["text"], "tokenization": "field"}],
       "shardingConfig": {"desiredCount": 1},
       "replicationConfig": {"factor": 3, "asyncEnabled": true,
         "deletionStrategy": "TimeBasedResolution"}}'
@@ -61,7 +64,11 @@ known:
     reason: the log is not synced before a put is acknowledged (weaviate/power)
 settings:
   level: [quorum, one, all]
+  queries: ["on", "off"]
+attached:
+  queries: "off"
 meanings:
+  queries: enables scan, which needs the property "key", and owners, which needs REPLICA_MOVEMENT_ENABLED
   level: how many of an object's three replicas must answer a read or a write
 published:
   - id: lost-write

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/target/httpjson"
 	"cartwheel/internal/target/login"
 )
 
@@ -50,12 +51,13 @@ func Abilities() harness.Abilities {
 func New(o Options) harness.Client {
 	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{})
 	path := "/buckets/" + bucket + "/keys/"
-	if kind := cmp.Or(o.Type, DefaultType); kind != DefaultType {
+	kind := cmp.Or(o.Type, DefaultType)
+	if kind != DefaultType {
 		path = "/types/" + escaped(kind) + path
 	}
 	return &client{
 		http: login.Client(o.Transport), keys: "http://" + o.Address + path,
-		strict: o.Strict,
+		strict: o.Strict, node: httpjson.New(o.Address, o.Transport), kind: kind,
 	}
 }
 
@@ -63,6 +65,8 @@ type client struct {
 	http   *http.Client
 	keys   string // the URL prefix of keys
 	strict bool
+	node   *httpjson.Node // shares the connection of http
+	kind   string         // the bucket type
 }
 
 // escaped escapes a path segment. Riak decodes "+" as a space, and Go would remove "." and "..".

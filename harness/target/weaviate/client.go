@@ -3,6 +3,7 @@ package weaviate
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
@@ -41,14 +42,16 @@ type Options struct {
 	Address, Level string
 	Name           harness.NodeID
 	Login          login.Login // its token is an API key
+	Listed         bool        // puts set the property "key", which scans need
 }
 
 // Open is [NewNamed] with a login.
 func Open(o Options) harness.Client {
 	return &client{
-		node:  httpjson.New(o.Address, o.Login.HTTP(nil, login.Scheme{})),
-		name:  o.Name,
-		query: "?consistency_level=" + url.QueryEscape(strings.ToUpper(cmp.Or(o.Level, "quorum"))),
+		node:   httpjson.New(o.Address, o.Login.HTTP(nil, login.Scheme{})),
+		name:   o.Name,
+		listed: o.Listed,
+		query:  "?consistency_level=" + url.QueryEscape(strings.ToUpper(cmp.Or(o.Level, "quorum"))),
 	}
 }
 
@@ -56,15 +59,19 @@ type client struct {
 	node    *httpjson.Node
 	name    harness.NodeID
 	query   string
+	listed  bool
 	checked bool // the class is known to exist
 }
 
 type object struct {
-	Class      string `json:"class"`
-	ID         string `json:"id"`
-	Properties struct {
-		Value string `json:"value"`
-	} `json:"properties"`
+	Class      string     `json:"class"`
+	ID         string     `json:"id"`
+	Properties properties `json:"properties"`
+}
+
+type properties struct {
+	Key   string `json:"key,omitempty"`
+	Value string `json:"value"`
 }
 
 func id(key string) string { return uuid.NewSHA1(uuid.Nil, []byte(key)).String() }
@@ -98,13 +105,17 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 	return c.read(ctx, path(key)+c.query)
 }
 
-// Do reads the node's own copy. With node_name Weaviate asks one replica and repairs nothing
-// (NodeObject in usecases/replica/finder.go).
 func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
-	if op.F != harness.GetLocal || c.name == "" {
-		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
+	switch {
+	case op.F == harness.GetLocal && c.name != "":
+		// This asks one replica and repairs nothing (NodeObject in usecases/replica/finder.go).
+		return c.read(ctx, path(op.Key)+"?node_name="+url.QueryEscape(string(c.name)))
+	case op.F == harness.Owners:
+		return c.owners(ctx)
+	case op.Page != nil:
+		return c.scan(ctx, *op.Page)
 	}
-	return c.read(ctx, path(op.Key)+"?node_name="+url.QueryEscape(string(c.name)))
+	return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 }
 
 func (c *client) read(ctx context.Context, path string) (r harness.Reading, err error) {
@@ -123,6 +134,9 @@ func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness
 ) {
 	o := object{Class: class, ID: id(key)}
 	o.Properties.Value = value
+	if c.listed {
+		o.Properties.Key = hex.EncodeToString([]byte(key))
+	}
 	var answers []struct {
 		Result struct {
 			Status string
