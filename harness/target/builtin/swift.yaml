@@ -255,7 +255,7 @@ crashes:
   ignore: [^rsync ended with status] # whenever its peer is out of reach
 events:
   ring change: built the rings
-  handoff: Handoff requested
+  delayed listing update: saving for async update later
   quarantine: Quarantined object
 known:
   - fault: clock
