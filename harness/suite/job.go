@@ -91,7 +91,7 @@ func (j job) describe() (s target.Store, err error) {
 			return s, err
 		}
 	}
-	if len(j.Attach) > 0 || j.SSH != "" {
+	if len(j.Attach) > 0 || j.SSH != "" || j.NodesAt != "" {
 		s = s.Attached()
 	}
 	if s, err = j.composed(s); err != nil {

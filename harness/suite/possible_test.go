@@ -22,14 +22,15 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 		k    Knobs
 		want string // empty: accepted
 	}{
-		{Knobs{Target: "riak", Nemesis: "kill=coordinator"}, "cannot find out which node"},
-		{Knobs{Target: "riak", Nemesis: "kill,pause=one+replicas"}, "pause=replicas: the clients"},
-		{Knobs{Target: "riak", Schedule: leader}, "pause=coordinator: the clients"},
+		{Knobs{Target: "tarantool", Nemesis: "kill=coordinator"}, "cannot find out which node"},
+		{Knobs{Target: "tarantool", Nemesis: "kill,pause=one+replicas"}, "pause=replicas: the clients"},
+		{Knobs{Target: "tarantool", Schedule: leader}, "pause=coordinator: the clients"},
 		{Knobs{Target: "etcd", Nemesis: "partition=hint-holder"}, "only coordinator"},
 		{Knobs{Target: "etcd", Nemesis: "partition=coordinator", Nodes: 1}, "nothing to cut"},
 		{Knobs{Nemesis: "partition=preference-list", Nodes: 3}, "nothing to cut"},
 		{Knobs{Target: "etcd", Nemesis: "kill=coordinator", Quiescent: "true"}, ""},
 		{Knobs{Target: "etcd", Schedule: leader}, ""},
+		{Knobs{Target: "riak", Nemesis: "kill=coordinator,pause=replicas"}, ""},
 		{Knobs{Nemesis: "partition=preference-list,kill=hint-holder"}, ""},
 	} {
 		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !isUsageError(err, c.want) {
