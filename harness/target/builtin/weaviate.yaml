@@ -11,7 +11,7 @@ listings: {promises: eventual, ordered: true} # a search asks one replica, at an
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 1.35.2 and 1.39.3, built from its Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
-packages: [curl]
+packages: [curl, jq]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
 environment:
   CLUSTER_HOSTNAME: "{{.Node}}"
@@ -29,12 +29,29 @@ environment:
   AUTOSCHEMA_ENABLED: "false"
   API_BASED_MODULES_DISABLED: "true"
   DEFAULT_VECTORIZER_MODULE: none
-  REPLICA_MOVEMENT_ENABLED: "true" # for the route that names a shard's replicas
+  REPLICA_MOVEMENT_ENABLED: "true"
+  REPLICA_MOVEMENT_MINIMUM_ASYNC_WAIT: 15s # 60s by default; must outlast the writes in flight
   DISABLE_TELEMETRY: "true"
   DISK_USE_READONLY_PERCENTAGE: "100"
   # both are 30s by default, longer than a run waits for replicas to agree
   ASYNC_REPLICATION_FREQUENCY: 2s
   ASYNC_REPLICATION_PROPAGATION_DELAY: 2s
+files:
+  # Weaviate does not rebalance by itself. Usage: move SOURCES TARGETS. This moves the shard from a
+  # source that has it to a target that lacks it, if there are both, and waits for all movements.
+  /move: |
+    set -eo pipefail
+    api() { curl -sS --fail-with-body -m 10 "localhost:8080/v1/replication/$@"; }
+    idle() { api replicate/list | jq -e 'all(.[]?; .status.state | IN("READY", "CANCELLED"))'; }
+    while true; do
+      until idle >/dev/null; do sleep 1; done
+      move=$(api 'sharding-state?collection=Cartwheel' | jq --arg from "$1" --arg to "$2" '
+        .shardingState.shards[0] | {collection: "Cartwheel", shard, type: "MOVE",
+          sourceNode: first(.replicas[] | select(IN(($from / ",")[]))),
+          targetNode: first(($to / "," - .replicas)[])}')
+      [ "$move" ] || exit 0
+      api replicate --json "$move"
+    done
 prepare:
   - &class |-
     curl -sf localhost:8080/v1/schema/Cartwheel ||
@@ -54,6 +71,18 @@ data: /data
 protocol: weaviate
 direct: true
 notice: 8s # a few probes 1 s apart, then 4 s of suspicion (DefaultLANConfig of memberlist)
+membership: # a new node joins Raft by itself; a replica cannot be moved from a dead node
+  members:
+    - sh
+    - -c
+    - curl -sSf localhost:7947/nodes/statistics | jq -e '.raft.latestConfiguration[].id'
+  join: [bash, /move, '{{peers "NODE"}}', "{{.Node}}"]
+  leave:
+    - sh
+    - -c
+    - |
+      bash /move {{.Node}} {{peers "NODE"}} &&
+        curl -sS --fail-with-body {{.First}}:7947/v1/cluster/remove --json '{"node": "{{.Node}}"}'
 events:
   hash tree loaded: hashtree successfully initialized
   election: entering leader state
