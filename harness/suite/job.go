@@ -91,7 +91,9 @@ func (j job) describe() (s target.Store, err error) {
 			return s, err
 		}
 	}
-	if len(j.Attach) > 0 || j.SSH != "" || j.NodesAt != "" {
+	// A user's file keeps its usual settings under --nodes-at, as in all releases.
+	name, _ := target.Split(j.Target)
+	if len(j.Attach) > 0 || j.SSH != "" || j.NodesAt != "" && target.IsBuiltin(name) {
 		s = s.Attached()
 	}
 	if s, err = j.composed(s); err != nil {
