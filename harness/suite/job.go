@@ -92,8 +92,8 @@ func (j job) describe() (s target.Store, err error) {
 		}
 	}
 	// A user's file keeps its usual settings under --nodes-at, as in all releases.
-	name, _ := target.Split(j.Target)
-	if len(j.Attach) > 0 || j.SSH != "" || j.NodesAt != "" && target.IsBuiltin(name) {
+	builtin := j.Target != "" && !j.byFile()
+	if len(j.Attach) > 0 || j.SSH != "" || j.NodesAt != "" && builtin {
 		s = s.Attached()
 	}
 	if s, err = j.composed(s); err != nil {
