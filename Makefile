@@ -224,7 +224,7 @@ bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench-release
 bench-release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),9b0ed6c) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),5ef8c68) $(ROUNDS)
 
 .PHONY: bench-hunt
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one

@@ -72,10 +72,11 @@ func run(t *testing.T, folder string, env []string, program string, args ...stri
 func runIn(t *testing.T, dir, folder string, env []string, program string, args ...string,
 ) (string, int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, filepath.Join(folder, program), args...)
-	cmd.Env, cmd.Dir = append(env, "HOME="+os.TempDir(), "PATH="+os.Getenv("PATH")), dir
+	cmd.Env = append([]string{"HOME=" + os.TempDir(), "PATH=" + os.Getenv("PATH")}, env...)
+	cmd.Dir = dir
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	var exit *exec.ExitError

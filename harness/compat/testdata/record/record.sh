@@ -56,6 +56,10 @@ if [ -e "$work/source/docs/COMPOSE.md" ]; then # earlier releases have no init a
 	rm -r "$work"/points/latest/*.html "$work/points/latest/logs-merged"
 	pack "$work/points/latest" "$release/points.tar.gz"
 fi
+if [ -e "$work/source/docs/REPLICAS.md" ]; then # earlier releases have none of these claims
+	"$here/claims.sh" "$work/programs" "$work/claims"
+	pack "$work/claims" "$release/claims.tar.gz"
+fi
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
 go test ./harness/compat -vet=off -count=1 -run "$tests" -record "$commit=$work/programs"

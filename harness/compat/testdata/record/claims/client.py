@@ -1,0 +1,52 @@
+#!/usr/bin/env python3
+"""A client with all optional functions. The store is one SQLite file in the working directory.
+
+A file named after a defect turns that on. A request that lacks a documented field ends the client.
+"""
+import json, os, sqlite3, sys, time, zlib
+
+hello = json.loads(sys.stdin.readline())
+can = ["get", "put", "delete", "get-local", "owners", "scan", "put-ttl"]
+print(json.dumps({"protocol": 1, "can": can}), flush=True)
+db = sqlite3.connect("store.db", timeout=20, isolation_level=None)
+db.execute("pragma synchronous=off")
+db.execute("create table if not exists kv(key primary key, value, expires)")
+defect = os.path.exists
+
+
+def owners(key):
+    nodes = sorted(hello["nodes"])
+    nodes.pop(zlib.crc32(key.encode()) % len(nodes))
+    return nodes
+
+
+def read(key):
+    rows = db.execute("select value from kv where key=? and expires>?", (key, time.time()))
+    return [{"value": value + "?" if defect("garbles") else value} for value, in rows.fetchall()]
+
+
+def do(op):
+    f, key = op["f"], op["key"]
+    if f == "get":
+        return {"siblings": read(key)}
+    if f == "get-local":
+        holders = owners(key)[:1] if defect("keeps-one-copy") else owners(key)
+        return {"siblings": read(key) if hello["node"] in holders else []}
+    if f == "owners":
+        return {"owners": owners(key)}
+    if f == "scan":
+        rows = db.execute("select key from kv where instr(key,?)=1 and key>? and expires>? "
+                          "order by key limit ?", (key, op["after"], time.time(), op["limit"]))
+        keys = [k for k, in rows.fetchall()]
+        return {"keys": sorted(keys, reverse=defect("lists-backwards")),
+                "next": keys[-1] if len(keys) == op["limit"] else None}
+    if f == "delete":
+        db.execute("delete from kv where key=?", (key,))
+        return {}
+    ttl = op["ttl"] if f == "put-ttl" and not defect("never-expires") else 1e9
+    db.execute("replace into kv values(?,?,?)", (key, op.get("value", ""), time.time() + ttl))
+    return {}
+
+
+for line in sys.stdin:
+    print(json.dumps({"kind": "ok", **do(json.loads(line))}), flush=True)
