@@ -123,6 +123,7 @@ var layers = map[string][]string{
 	"internal/report/logs":     {"internal/cluster/monitor"},
 	"harness/runner": {
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
+		"internal/checker/cause", "harness/checker/timeline",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
@@ -314,7 +315,9 @@ var layers = map[string][]string{
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
 		"internal/search/campaign", "internal/engine/runflags", "internal/text/secret",
 	},
-	"internal/search/failure": {"harness", "internal/text/yamlfile"},
+	"internal/search/failure": {
+		"harness", "internal/text/yamlfile", "internal/checker/cause", "workloads/together",
+	},
 	"internal/search/repro": {
 		"harness", "harness/checker/story", "harness/runner", "internal/engine",
 		"internal/search/failure", "nemesis/schedule",
@@ -324,11 +327,11 @@ var layers = map[string][]string{
 		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
 		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
 		"harness/report", "harness/runner", "internal/engine/...", "internal/report/label",
-		"internal/search/failure", "internal/search/repro",
+		"internal/search/failure", "internal/search/repro", "harness/target",
 	},
 	"internal/search/realnodes": {
 		"harness/...", "nemesis/...", "workloads/kv", "workloads/together", "internal/engine/...",
-		"internal/search/...", "internal/checker/uptime",
+		"internal/search/...", "internal/checker/uptime", "internal/report/label",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",

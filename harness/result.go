@@ -24,6 +24,9 @@ type Result struct {
 	Started time.Time     `json:"started"`
 	Phases  []PhaseRecord `json:"phases"`
 	Dir     string        `json:"-"` // results folder
+	// of an invalid run: what would make it unknown without its violations, apart from undecided
+	// checkers and from what Thin stands for
+	Doubts []string `json:"doubts,omitempty"`
 	// preliminary findings of a run that has not finished; not a verdict
 	SoFar string `json:"so_far,omitempty"`
 }

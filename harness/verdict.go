@@ -78,6 +78,10 @@ type Anomaly struct {
 	// ids of the faults that were active during one of Ops, or between a write and its loss; nil if
 	// the run had none, or if that is not known
 	Faults []string `json:"faults,omitzero"`
+	// ids of the likeliest causes: Faults, and those from which the store may have been recovering
+	Near []string `json:"near,omitempty"`
+	// ids of the faults that cannot be the cause, because they began after the anomaly was proved
+	Later []string `json:"later,omitempty"`
 	// of a crash: the place in the store's code, or what else tells it from other crashes
 	Site string `json:"site,omitempty"`
 	// the transactions that must each precede the next, if the anomaly is such a cycle

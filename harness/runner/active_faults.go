@@ -2,63 +2,80 @@ package runner
 
 import (
 	"slices"
-	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/report/label"
 )
 
-// noteActiveFaults sets [harness.Anomaly.Faults] for the anomalies of a run with faults, unless
-// their checker has: it knows better which faults came too late to matter.
+// noteActiveFaults relates the anomalies of a run to its faults. It keeps the
+// [harness.Anomaly.Faults] that a checker has set: that knows better which came too late to matter.
 func noteActiveFaults(res harness.Result, h []harness.Op) {
 	if res.Plan.ThirdParty() {
 		explainMissedWrites(res.Findings, h)
 	}
-	var anomalies []*harness.Anomaly
-	// invocation and completion time, by the index of either line
-	spans := map[int][2]time.Duration{}
-	for _, f := range res.Findings {
-		for i, a := range f.Anomalies {
-			for _, op := range a.Ops {
-				spans[op] = [2]time.Duration{-1, -1}
-			}
-			if len(a.Ops) > 0 && a.Faults == nil {
-				anomalies = append(anomalies, &f.Anomalies[i])
-			}
-		}
-	}
-	if len(anomalies) == 0 || len(res.Faults) == 0 {
+	found := func(f harness.Finding) bool { return len(f.Anomalies) > 0 }
+	if len(res.Faults) == 0 || !slices.ContainsFunc(res.Findings, found) {
 		return
 	}
+	byLine, faults := spansOf(h), timeline.Attempts(h)
+	for _, f := range res.Findings {
+		for i := range f.Anomalies {
+			a := &f.Anomalies[i]
+			var spans []cause.Span
+			for _, line := range a.Ops {
+				if s, ok := byLine[line]; ok {
+					spans = append(spans, s)
+				}
+			}
+			if len(a.Ops) > 0 && a.Faults == nil {
+				a.Faults = activeDuring(spans, res.Faults)
+			}
+			proved := cause.Certain(a.Kind) || f.Checker == crash.Name
+			cause.Place(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
+		}
+	}
+}
+
+// spansOf returns the times of all operations, by the index of either line.
+func spansOf(h []harness.Op) map[int]cause.Span {
+	spans := make(map[int]cause.Span, len(h))
 	for _, p := range history.Pairs(h) {
 		invoke, completion := h[p.Invoke], h[max(p.Invoke, p.Completion)]
-		for _, op := range []int{invoke.Index, completion.Index} {
-			if _, wanted := spans[op]; wanted {
-				spans[op] = [2]time.Duration{invoke.Time, completion.Time}
-			}
+		s := cause.Span{From: invoke.Time, To: completion.Time, Final: invoke.Phase == harness.Final}
+		spans[invoke.Index], spans[completion.Index] = s, s
+	}
+	incidents, _ := crash.Incidents(h) // the checker of crashes reports the error
+	for _, in := range incidents {     // their lines are written at the end
+		spans[in.Index] = cause.Span{From: in.At - in.Lag, To: in.At}
+	}
+	return spans
+}
+
+// activeDuring returns the ids of the faults that were active during one of the spans.
+func activeDuring(spans []cause.Span, faults []harness.FaultRecord) []string {
+	ids := []string{}
+	for _, f := range faults {
+		from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if it was never healed
+		endsAfter := func(s cause.Span) bool { return s.To >= from }
+		beginsBefore := func(s cause.Span) bool { return to == 0 || s.From <= to }
+		active := slices.ContainsFunc(spans, func(s cause.Span) bool {
+			return endsAfter(s) && beginsBefore(s)
+		})
+		if f.Fault.Does(harness.KillsNodes) || f.Fault.LeavesDamage() {
+			// Such a fault also counts if it happened between the operations.
+			active = slices.ContainsFunc(spans, endsAfter) && slices.ContainsFunc(spans, beginsBefore)
+		}
+		if f.Evidence.Injected > 0 && active {
+			ids = append(ids, f.Fault.ID)
 		}
 	}
-	for _, a := range anomalies {
-		a.Faults = []string{}
-		for _, f := range res.Faults {
-			from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if it was never healed
-			endsAfter := func(op int) bool { return spans[op][1] >= from }
-			beginsBefore := func(op int) bool { return to == 0 || spans[op][0] <= to }
-			active := slices.ContainsFunc(a.Ops, func(op int) bool {
-				return endsAfter(op) && beginsBefore(op)
-			})
-			if f.Fault.Does(harness.KillsNodes) || f.Fault.LeavesDamage() {
-				// Such a fault also counts if it happened between the operations.
-				active = slices.ContainsFunc(a.Ops, endsAfter) &&
-					slices.ContainsFunc(a.Ops, beginsBefore)
-			}
-			if f.Evidence.Injected > 0 && active {
-				a.Faults = append(a.Faults, f.Fault.ID)
-			}
-		}
-	}
+	return ids
 }
 
 // explainMissedWrites adds what checkers of linearizability do not know: faults and final states.

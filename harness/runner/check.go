@@ -199,8 +199,11 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
 	res.Reasons = slices.Concat(res.Reasons, mixed, untested)
-	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 &&
-		len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)
+	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)
+	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
+	if res.Verdict == harness.Invalid && !thin {
+		res.Doubts = doubts
+	}
 	return res
 }
 

@@ -22,10 +22,12 @@ type Collector struct {
 	terms Terms
 	empty bool
 	best  map[string][]example
+	first map[string]example // see [Collector.AddAt]
 }
 
 type example struct {
 	rank int // lower ranks make better examples
+	line int // at which the history has proved it; 0: not known
 	tell func() harness.Anomaly
 }
 
@@ -33,18 +35,28 @@ type example struct {
 func Collect(t Terms, kinds ...string) *Collector {
 	return &Collector{
 		kinds: kinds, terms: t, Counts: make(map[string]int),
-		best: make(map[string][]example),
+		best: make(map[string][]example), first: make(map[string]example),
 	}
 }
 
 // Add counts an anomaly. The [ExamplesMax] anomalies of each kind with the lowest rank become
 // examples, and tell is called only for those.
 func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
+	c.AddAt(kind, rank, 0, tell)
+}
+
+// AddAt is like Add, for an anomaly that the history proves at a line. The earliest of each kind is
+// always an example, because it rules out the most faults as its cause.
+func (c *Collector) AddAt(kind string, rank, line int, tell func() harness.Anomaly) {
 	c.Counts[kind]++
 	if c.Mute {
 		return
 	}
-	best := append(c.best[kind], example{rank, tell})
+	e := example{rank, line, tell}
+	if first, ok := c.first[kind]; !ok || line < first.line {
+		c.first[kind] = e
+	}
+	best := append(c.best[kind], e)
 	slices.SortStableFunc(best, func(a, b example) int { return cmp.Compare(a.rank, b.rank) })
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
 }
@@ -74,7 +86,12 @@ func (c *Collector) anomalies() []harness.Anomaly {
 		if c.Mute || !c.terms.breaks(kind) {
 			continue
 		}
-		for _, e := range c.best[kind] {
+		best, first := c.best[kind], c.first[kind]
+		isFirst := func(e example) bool { return e.line == first.line }
+		if len(best) > 0 && !slices.ContainsFunc(best, isFirst) {
+			best[len(best)-1] = first
+		}
+		for _, e := range best {
 			a := e.tell()
 			a.Kind = kind
 			slices.Sort(a.Ops)

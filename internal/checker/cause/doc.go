@@ -1,5 +1,6 @@
-// Package cause says which faults lie between a write and its loss.
+// Package cause says which faults may have led to an anomaly, and which came too late for that.
 //
-// Its sentences give only the order of events that the history shows. They name no fault that began
-// after a read had missed the write, and do not claim that a fault has caused the loss.
+// Its sentences about a lost write give only the order of events that the history shows. They name
+// no fault that began after a read had missed the write, and do not claim that a fault has caused
+// the loss.
 package cause

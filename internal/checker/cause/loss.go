@@ -35,6 +35,10 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 			return o.From > l.Acked && o.To >= l.Seen && o.Fault.Kind == w.Fault.Kind &&
 				!slices.ContainsFunc(w.Fault.Nodes, further)
 		}
+		destroys := w.Fault.Does(harness.DropsUnsynced) || w.Fault.LeavesDamage()
+		if destroys && onset(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
+			a.Near = append(a.Near, w.Fault.ID) // even if the story has no room for it
+		}
 		held, since := holds(w)
 		switch {
 		case onset(w) > l.Missed:

@@ -29,24 +29,6 @@ func Linearizable(t Type, quick harness.Checker) harness.Checker {
 	return FirstViolation(stages...)
 }
 
-// FirstViolation runs checkers in order until one finds a violation. It takes the first checker's
-// name, and returns that checker's finding if all are valid.
-func FirstViolation(stages ...harness.Checker) harness.Checker {
-	return finding.NewChecker(stages[0].Name(), func(ctx context.Context, h []harness.Op,
-	) (worst harness.Finding) {
-		for i, stage := range stages {
-			f := stage.Check(ctx, h)
-			if f.Verdict == harness.Invalid {
-				return f
-			}
-			if i == 0 || worst.Verdict == harness.Valid && f.Verdict != harness.Valid {
-				worst = f
-			}
-		}
-		return worst
-	})
-}
-
 // searchOrders asks Porcupine for a linearization of each key. Workloads keep keys small enough.
 func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, notLinearizable)

@@ -51,7 +51,7 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 			if kind == "" {
 				continue
 			}
-			found.Add(kind, len(r.shown), func() harness.Anomaly {
+			found.AddAt(kind, len(r.shown), r.done.Index, func() harness.Anomaly {
 				a := harness.Anomaly{Key: k.name, Element: value, Ops: lines(r), Story: []string{
 					fmt.Sprintf("%s of key %s showed %s at %s, %s.", story.Subject(*r.inv), k.name,
 						story.Value(value), story.Time(r.end), why),

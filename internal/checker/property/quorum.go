@@ -31,14 +31,15 @@ func (q Quorum) Recency() harness.Checker {
 	return OnIntactDisks(newChecker("recency", q.Type, q.check))
 }
 
-// Regular checks [NoPhantoms] and then [NoStaleReads], and groups the history only once.
+// Regular checks [NoPhantoms] and [NoStaleReads], and groups the history only once.
 func (q Quorum) Regular() harness.Checker {
 	return OnIntactDisks(newChecker("quorum", q.Type,
 		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
-			if f := phantomsOf(q.Type, false).check(ctx, keys, h); f.Verdict != harness.Valid {
-				return f
+			phantoms := phantomsOf(q.Type, false).check(ctx, keys, h)
+			if phantoms.Verdict == harness.Valid {
+				return q.check(ctx, keys, h)
 			}
-			return q.check(ctx, keys, h)
+			return withViolations(phantoms, q.check(ctx, keys, h))
 		}))
 }
 
@@ -137,7 +138,8 @@ func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.
 			}
 			if w := acked.missedBy(r); w != nil {
 				ages = append(ages, r.inv.Time-w.end)
-				found.Add(causality.Stale, r.inv.Index-w.inv.Index, func() harness.Anomaly {
+				distance := r.inv.Index - w.inv.Index
+				found.AddAt(causality.Stale, distance, r.done.Index, func() harness.Anomaly {
 					return acked.explain(r, w, faults)
 				})
 			}

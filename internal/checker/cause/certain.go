@@ -1,0 +1,22 @@
+package cause
+
+import (
+	"slices"
+	"strings"
+)
+
+// certain lists the kinds of anomalies that a few completed operations prove. Most others are about
+// what is still missing at the end.
+var certain = strings.Fields(`
+	phantom failed-visible future stale-read own-write-unread read-went-back
+	false-sibling duplicate-sibling siblings-in-register not-linearizable
+	phantom-element future-element twice-element stale-set stale-list two-orders
+	count-behind impossible-count
+	listed-phantom-key listed-twice unordered-listing overfull-page
+	G0 G1a G1b G1c G-single G-nonadjacent G2-item garbage-read duplicate-elements future-read
+	incompatible-order lost-update internal`)
+
+// Certain reports whether an anomaly of this kind is a violation as soon as its last operation has
+// ended. Nothing later can excuse it or have caused it. It may still get a more exact kind, as when
+// a stale read turns out to be a lost write.
+func Certain(kind string) bool { return slices.Contains(certain, kind) }

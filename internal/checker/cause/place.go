@@ -1,0 +1,48 @@
+package cause
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+)
+
+// A Span is the time of one of the operations or incidents that show an anomaly.
+type Span struct {
+	From, To time.Duration
+	Final    bool // a read after the load, whose time says nothing about the cause
+}
+
+// Place sets [harness.Anomaly.Near] and [harness.Anomaly.Later]. A store may need the time recovery
+// after a fault. proved says that the anomaly was a violation by the end of its last span.
+func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window,
+	recovery time.Duration,
+) {
+	if len(spans) == 0 {
+		return
+	}
+	first, last := spans[0].From, spans[0].To
+	for _, s := range spans {
+		first = min(first, s.From)
+		last = max(last, s.To)
+	}
+	var near, before []string
+	for _, w := range faults {
+		id := w.Fault.ID
+		affects := func(s Span) bool { return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To }
+		switch {
+		case slices.Contains(a.Faults, id), slices.Contains(a.Near, id),
+			slices.ContainsFunc(spans, affects):
+			near = append(near, id)
+		case proved && w.Begun > last:
+			a.Later = append(a.Later, id)
+		case w.Begun <= first:
+			before = []string{id}
+		}
+	}
+	a.Near = near
+	if near == nil { // effects such as a second primary can outlast a fault for long
+		a.Near = before
+	}
+}

@@ -1,0 +1,42 @@
+package cause
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+)
+
+func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
+	var faults []timeline.Window
+	for i, id := range []string{"f1", "f2", "f3"} { // 10 s to 12 s, 30 s to 32 s, 50 s to 52 s
+		from := time.Duration(10+20*i) * time.Second
+		faults = append(faults, timeline.Window{
+			Fault: harness.Fault{ID: id}, Begun: from, To: from + 2*time.Second,
+		})
+	}
+	for _, c := range []struct {
+		at     time.Duration
+		proved bool
+		want   string
+	}{
+		{1, true, "[] [f1 f2 f3]"},
+		{1, false, "[] []"},
+		{31, true, "[f2] [f3]"},
+		{36, true, "[f2] [f3]"},
+		{45, true, "[f2] [f3]"},
+		{51, false, "[f3] []"},
+	} {
+		var a harness.Anomaly
+		spans := []Span{{From: c.at * time.Second, To: c.at * time.Second}}
+		if !c.proved {
+			spans = append(spans, Span{From: 53 * time.Second, To: 53 * time.Second, Final: true})
+		}
+		Place(&a, spans, c.proved, faults, 5*time.Second)
+		if got := fmt.Sprint(a.Near, a.Later); got != c.want {
+			t.Errorf("%+v: near and later are %s", c, got)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package property
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+)
+
+// FirstViolation runs checkers in order, and reports for each key what the first of them finds
+// there. Later checkers would describe the same violation less exactly, but a violation on one key
+// must not hide another on the next. It takes the first checker's name, and returns that checker's
+// finding if all are valid.
+func FirstViolation(stages ...harness.Checker) harness.Checker {
+	return finding.NewChecker(stages[0].Name(), func(ctx context.Context, h []harness.Op,
+	) (worst harness.Finding) {
+		for i, stage := range stages {
+			f := stage.Check(ctx, h)
+			if i == 0 || worst.Verdict == harness.Valid && f.Verdict != harness.Valid {
+				worst = f
+			} else {
+				worst = withViolations(worst, f)
+			}
+			if f.Verdict == harness.Invalid && i < len(stages)-1 {
+				h = withoutViolatedKeys(ctx, stage, h)
+			}
+		}
+		return worst
+	})
+}
+
+// withViolations returns a finding with the violations of another one, if that has any.
+func withViolations(f, more harness.Finding) harness.Finding {
+	if more.Verdict != harness.Invalid {
+		return f
+	}
+	if f.Verdict != harness.Invalid {
+		return more
+	}
+	f.Summary += "; " + more.Summary
+	f.Anomalies = slices.Concat(f.Anomalies, more.Anomalies)
+	counts := map[string]int{}
+	maps.Copy(counts, f.Counts)
+	for kind, n := range more.Counts {
+		counts[kind] += n
+	}
+	f.Counts = counts
+	return f
+}
+
+// withoutViolatedKeys removes the keys on which a checker finds a violation. A finding has only a
+// few examples, so each key is checked alone, with the lines that belong to none.
+func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op) []harness.Op {
+	byKey := map[string][]harness.Op{}
+	for _, op := range h {
+		byKey[op.Key] = append(byKey[op.Key], op)
+	}
+	violated := map[string]bool{}
+	for key, ops := range byKey {
+		if ctx.Err() != nil {
+			return nil
+		}
+		if key != "" {
+			ops = append(ops, byKey[""]...)
+			slices.SortStableFunc(ops, func(a, b harness.Op) int { return a.Index - b.Index })
+		}
+		violated[key] = c.Check(ctx, ops).Verdict == harness.Invalid
+	}
+	return slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool {
+		return violated[op.Key] && (op.Key != "" || op.Process >= 0)
+	})
+}

@@ -1,0 +1,76 @@
+package property_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+// sequential is a history of operations that do not overlap.
+type sequential []harness.Op
+
+// do adds a successful operation. Reads return the value.
+func (h *sequential) do(f, key, value string) {
+	op := harness.Op{F: f, Key: key, Node: "n1", Phase: harness.Load}
+	if f == harness.ReplicaRead {
+		op.Process, op.Phase = harness.FinalProcess, harness.Final
+	}
+	if f == harness.Put {
+		op.Value = value
+	}
+	for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
+		op.Kind, op.Index, op.Time = kind, len(*h), time.Duration(len(*h))*time.Second
+		if kind == harness.OK && f != harness.Put && value != "" {
+			op.Siblings = []harness.Sibling{{Value: value}}
+		}
+		*h = append(*h, op)
+	}
+}
+
+func TestAViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
+	var h sequential
+	var keys []string
+	for i := range 5 { // more than a finding has examples
+		keys = append(keys, fmt.Sprint("undead", i))
+		h.do(harness.Put, keys[i], "v")
+		h.do(harness.Delete, keys[i], "")
+		h.do(harness.Get, keys[i], "v")
+	}
+	h.do(harness.Put, "garbled", "v")
+	h.do(harness.Get, "garbled", "junk")
+	h.do(harness.Put, "stale", "v")
+	h.do(harness.Get, "stale", "")
+	for _, key := range append(keys, "garbled", "stale") {
+		h.do(harness.ReplicaRead, key, "v")
+	}
+	f := property.LinearizableDeletes(0).Check(t.Context(), h)
+	if got := fmt.Sprint(f.Counts); got != "map[not-linearizable:1 phantom:1 resurrected:5]" {
+		t.Errorf("linearizable: %s: %s", got, f.Summary)
+	}
+	f = property.Quorum{Type: property.Register}.Regular().Check(t.Context(), h)
+	if f.Counts["phantom"] != 1 || f.Counts["stale-read"] == 0 {
+		t.Errorf("quorum: %v", f.Counts)
+	}
+}
+
+func TestTheEarliestStaleReadIsAnExample(t *testing.T) {
+	var h sequential
+	h.do(harness.Put, "z", "v")
+	h.do(harness.Put, "other", "v") // makes it the worst example
+	h.do(harness.Get, "z", "")
+	for _, key := range []string{"a", "b", "c", "d"} {
+		h.do(harness.Put, key, "v")
+		h.do(harness.Get, key, "")
+	}
+	var keys []string
+	for _, a := range (property.Quorum{}).Recency().Check(t.Context(), h).Anomalies {
+		keys = append(keys, a.Key)
+	}
+	if !slices.Equal(keys, []string{"a", "b", "z"}) {
+		t.Errorf("the examples have the keys %q", keys)
+	}
+}
