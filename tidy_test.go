@@ -32,12 +32,12 @@ var layers = map[string][]string{
 
 	"internal/text/plaintext":         {},
 	"internal/text/storeerror":        {},
-	"internal/checker/uptime":         {"harness", "harness/checker/...", "harness/history"},
+	"internal/checker/claim":          {"harness", "harness/checker/story", "internal/report/label"},
 	"internal/text/secret":            {},
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
 	"internal/search/campaign":        {},
-	"internal/report/junit":           {"internal/report/label", "harness"},
+	"internal/report/junit":           {"internal/report/label", "internal/checker/claim", "harness"},
 	"internal/report/label":           {"harness"},
 	"internal/report/progress":        {"harness", "harness/runner", "harness/screen"},
 
@@ -123,7 +123,7 @@ var layers = map[string][]string{
 	"internal/report/logs":     {"internal/cluster/monitor"},
 	"harness/runner": {
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
-		"internal/checker/cause", "harness/checker/timeline",
+		"internal/checker/cause", "internal/checker/claim", "harness/checker/timeline",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
@@ -140,6 +140,9 @@ var layers = map[string][]string{
 	"harness/checker/causality": {
 		"harness", "harness/checker/finding", "harness/checker/index", "harness/checker/pbs",
 		"harness/checker/story",
+	},
+	"internal/checker/uptime": {
+		"harness", "harness/checker/...", "harness/history", "internal/checker/claim",
 	},
 	"internal/checker/cause": {"harness", "harness/checker/story", "harness/checker/timeline"},
 	"harness/checker/replica": {
@@ -254,6 +257,7 @@ var layers = map[string][]string{
 		"internal/checker/crash", "internal/report/logs", "internal/search/failure",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
+		"internal/checker/claim",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
@@ -262,7 +266,7 @@ var layers = map[string][]string{
 	},
 	"harness/hunt": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/campaign",
-		"harness/shrink", "internal/report/label",
+		"harness/shrink", "internal/report/label", "internal/checker/claim",
 	},
 	"harness/screen": {},
 	"harness/shrink": {"harness", "harness/checker/story"},
@@ -353,6 +357,7 @@ var layers = map[string][]string{
 		"internal/checker/crash", "internal/text/storeerror", "workloads/together", "internal/target/role",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
+		"internal/checker/claim",
 		"internal/text/plaintext",
 	},
 	"internal/workload/custom": {

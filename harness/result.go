@@ -16,8 +16,9 @@ type Result struct {
 	Events   []EventRecord `json:"events"`
 	Logged   []LoggedEvent `json:"logged,omitempty"`
 	Missing  []string      `json:"missing,omitempty"` // required events that did not happen
-	// the verdict is unknown only because required events are missing, or faults had nothing to
-	// affect
+	Claims   []ClaimResult `json:"claims,omitempty"`  // empty in runs of earlier releases
+	// the verdict is unknown only because required events are missing, claims were not checked, or
+	// faults had nothing to affect
 	Thin    bool          `json:"thin,omitempty"`
 	Stats   Stats         `json:"stats"`
 	Latency Latency       `json:"latency,omitzero"`

@@ -55,6 +55,9 @@ type Finding struct {
 	Unsatisfied bool `json:"unsatisfied,omitempty"`
 	// the properties of the store's consistency model that the checker verifies
 	Properties []string `json:"properties,omitempty"`
+	// The claims that the checker decides, for [Result.Claims]. It need not set their Workload and
+	// Checker. Nil stands for one claim with the finding's own result, and empty for none.
+	Claims []ClaimResult `json:"-"`
 	// what the user should know, although it does not change the verdict
 	Warnings []string `json:"warnings,omitempty"`
 	// worst first, and only a few of each kind

@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/counterexample"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/crash"
 )
 
@@ -179,6 +180,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	} else {
 		res.Findings = findings(ctx, briefed(w.Checkers, p), h, budget)
 		noteActiveFaults(res, h)
+		res.Claims = claim.List(p.Workload, res.Findings)
 	}
 	if len(w.Checkers) == 0 {
 		doubts = append(doubts, "nothing was checked")

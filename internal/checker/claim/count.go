@@ -1,0 +1,93 @@
+package claim
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+)
+
+// A claim is not checked unless at least one case in checkedOneIn could have violated it.
+const checkedOneIn = 20
+
+// A Count counts the cases of one claim, such as the writes whose copies were read.
+type Count struct {
+	Name      string // see [harness.ClaimResult]
+	One, Many string // what a case is: "write", "writes"
+
+	checked, violated int
+	exempt            map[string]int
+}
+
+// Pass counts a case that could have violated the claim, and did not.
+func (c *Count) Pass() { c.checked++ }
+
+// Violate counts a case that violated the claim.
+func (c *Count) Violate() {
+	c.checked++
+	c.violated++
+}
+
+// Exempt counts a case that could not have violated the claim. The reason follows a number, as in
+// "12 after the loss of a disk", and must be the same text for all cases that it applies to.
+func (c *Count) Exempt(reason string) {
+	if c.exempt == nil {
+		c.exempt = make(map[string]int)
+	}
+	c.exempt[reason]++
+}
+
+// Result returns the result of the claim. advice says what to do if it was not checked. The caller
+// sets Unexercised if the run's own flags are the cause of that.
+func (c *Count) Result(advice string) harness.ClaimResult {
+	r := harness.ClaimResult{Name: c.Name, Checked: c.checked, Exempt: c.exempt}
+	total := c.checked
+	for _, n := range c.exempt {
+		total += n
+	}
+	checked := story.Count(c.checked, c.One, c.Many)
+	exempt := story.With("; exempt: ", reasons(c.exempt))
+	switch {
+	case c.violated > 0:
+		r.Outcome = harness.ClaimViolated
+		r.Detail = fmt.Sprintf("by %d of %s%s", c.violated, checked, exempt)
+	case total == 0:
+		r.Outcome = harness.ClaimNotChecked
+		r.Detail = "there were no " + c.Many + story.With("; ", advice)
+	case c.checked*checkedOneIn < total:
+		r.Outcome = harness.ClaimNotChecked
+		r.Detail = fmt.Sprintf("%d of %s could be checked%s%s", c.checked,
+			story.Count(total, c.One, c.Many), exempt, story.With("; ", advice))
+	default:
+		r.Outcome = harness.ClaimHeld
+		r.Detail = "checked " + checked + exempt
+	}
+	return r
+}
+
+// reasons lists exemptions, the most frequent first.
+func reasons(exempt map[string]int) string {
+	list := slices.Sorted(maps.Keys(exempt))
+	slices.SortStableFunc(list, func(a, b string) int { return cmp.Compare(exempt[b], exempt[a]) })
+	for i, reason := range list {
+		list[i] = fmt.Sprint(exempt[reason], " ", reason)
+	}
+	return strings.Join(list, ", ")
+}
+
+// NotChecked returns the result of a claim that the run should have checked. why also says what to
+// do about it.
+func NotChecked(name, why string) harness.ClaimResult {
+	return harness.ClaimResult{Name: name, Outcome: harness.ClaimNotChecked, Detail: why}
+}
+
+// Unexercised returns the result of a claim that the run's own flags do not exercise.
+func Unexercised(name, why string) harness.ClaimResult {
+	r := NotChecked(name, why)
+	r.Unexercised = true
+	return r
+}
