@@ -94,7 +94,7 @@ func main() {
 		err = out.Encode(map[string]any{"protocol": 1, "can": can})
 	}
 	// a transport of its own uses no proxy
-	store := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}
+	store := &http.Client{Timeout: 2500 * time.Millisecond, Transport: &http.Transport{}}
 	for err == nil { // until the input ends
 		var op operation
 		if err = in.Decode(&op); err == nil {

@@ -16,7 +16,7 @@ tell() { # kind, reason
 send() { # method, further arguments of curl; sets status, returns curl's exit code
 	method=$1
 	shift
-	status=$(curl -s --noproxy '*' -m 5 -X "$method" -o "$content" -w '%{http_code}' "$@" "$url")
+	status=$(curl -s --noproxy '*' -m 2.5 -X "$method" -o "$content" -w '%{http_code}' "$@" "$url")
 }
 
 read -r hello

@@ -31,7 +31,7 @@ print(json.dumps({"protocol": 1, "can": ["get", "enqueue", "dequeue", "peek"]}),
 redis = None
 for line in sys.stdin:
     try:
-        redis = redis or socket.create_connection((host, port)).makefile("rw")
+        redis = redis or socket.create_connection((host, port), 2.5).makefile("rw")
         answer = do(redis, json.loads(line))
     except RuntimeError as e:  # Redis refused, for example because this node is a replica
         answer = {"kind": "fail", "error": str(e)}

@@ -13,7 +13,7 @@ import grpc
 import kv_pb2
 import kv_pb2_grpc
 
-TIMEOUT = 5  # seconds
+TIMEOUT = 2.5  # seconds, less than the harness's timeout
 
 
 def read(kv, key):

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -47,6 +48,24 @@ func perform(ctx context.Context, c *bridge.Client, op harness.Op) harness.Op {
 }
 
 var put = harness.Op{F: harness.Put, Key: "k", Value: "v"}
+
+// A timeout ends the process, so what is known of a program must outlast it.
+func TestOnlyAProgramThatHasNeverAnsweredIsToldToFlush(t *testing.T) {
+	o := shell(greet + `while read -r op; do case $op in *put*) echo '{"kind":"ok"}';; esac; done`)
+	o.Answered = new(atomic.Bool)
+	timeOut := func() string {
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		return perform(ctx, open(t, o), harness.Op{F: harness.Get, Key: "k"}).Error
+	}
+	if said := timeOut(); !strings.Contains(said, "flushed") || strings.Contains(said, "Python") {
+		t.Errorf("before its first answer: %s", said)
+	}
+	perform(t.Context(), open(t, o), put)
+	if said := timeOut(); strings.Contains(said, "flush") || !strings.Contains(said, "may hang") {
+		t.Errorf("after its first answer: %s", said)
+	}
+}
 
 // However a client misbehaves in one operation, the outcome is classified correctly, and the next
 // operation succeeds.

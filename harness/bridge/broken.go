@@ -65,6 +65,6 @@ const (
 		`write log messages to standard error, in Python print(..., file=sys.stderr)`
 	greetingAdvice = `print {"protocol":1,"can":["get","put"]} first, with a newline, ` +
 		`and flush it, in Python print(..., flush=True)`
-	answerAdvice = `a late operation times out; an answer counts only when its line ` +
-		`has ended and is flushed, in Python print(..., flush=True)`
+	answerAdvice = `an answer counts only when its line has ended and is flushed`
+	hangAdvice   = `it has answered before, so the store may hang or be slow`
 )

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -36,6 +37,10 @@ type Options struct {
 	Greeting time.Duration // limit for the first answer; default 10s
 	// how long a client may run after its input has ended; then it is killed; default 1s
 	Farewell time.Duration
+
+	// Answered is set once a client has answered an operation; optional. The clients that share it
+	// then blame a timeout on the store, and not on output that was not flushed.
+	Answered *atomic.Bool
 }
 
 // Hello is the first message to a client.

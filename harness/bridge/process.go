@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,6 +32,7 @@ type process struct {
 	once   sync.Once
 
 	farewell time.Duration // see [Options]
+	answered *atomic.Bool  // likewise; never nil
 }
 
 // defaultEnv has default environment variables for clients. The harness's own environment and
@@ -48,6 +50,7 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 		return nil, harness.NotDone(err)
 	}
 	p := &process{gone: make(chan struct{}), farewell: cmp.Or(o.Farewell, farewellDefault)}
+	p.answered = cmp.Or(o.Answered, new(atomic.Bool))
 	p.cmd = &exec.Cmd{
 		Path:        path,
 		Args:        o.Command,
@@ -110,7 +113,11 @@ func (p *process) ask(ctx context.Context, request []byte) (string, error) {
 	if err := p.out.checkIdle(); err != nil {
 		return "", harness.NotDone(err)
 	}
-	return p.exchange(ctx, request)
+	text, err := p.exchange(ctx, request)
+	if err == nil {
+		p.answered.Store(true)
+	}
+	return text, err
 }
 
 // exchange writes a line and reads one.
@@ -144,6 +151,8 @@ func (p *process) explain(err error, rule string, after time.Duration) error {
 		b.Problem = fmt.Sprintf("the client gave no answer in %v", after.Round(time.Millisecond))
 		if p.out.rest != "" {
 			b.Problem += fmt.Sprintf(", only %s without the end of its line", quote(p.out.rest))
+		} else if rule == Answers && p.answered.Load() {
+			b.Remedy = hangAdvice
 		}
 	case errors.Is(err, errEnded):
 		p.end(p.farewell)

@@ -49,7 +49,7 @@ def do(store, op):
 
 hello = json.loads(sys.stdin.readline())
 print(json.dumps({"protocol": 1, "can": CAN}), flush=True)
-store = http.client.HTTPConnection(hello["address"], timeout=5)
+store = http.client.HTTPConnection(hello["address"], timeout=2.5)
 for line in sys.stdin:
     try:
         answer = do(store, json.loads(line))
