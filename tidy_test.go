@@ -33,6 +33,7 @@ var layers = map[string][]string{
 	"internal/text/plaintext":         {},
 	"internal/text/storeerror":        {},
 	"internal/checker/claim":          {"harness", "harness/checker/story", "internal/report/label"},
+	"internal/checker/nodestate":      {"harness", "harness/checker/..."},
 	"internal/text/secret":            {},
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
@@ -117,13 +118,14 @@ var layers = map[string][]string{
 	"harness/counterexample":    {"harness", "harness/history"},
 	"internal/checker/crash": {
 		"harness", "harness/checker/finding", "harness/checker/story", "harness/checker/timeline",
-		"internal/checker/cause", "internal/report/label",
+		"internal/checker/cause", "internal/checker/nodestate", "internal/report/label",
 	},
 	"internal/cluster/monitor": {"harness", "internal/checker/crash"},
 	"internal/report/logs":     {"internal/cluster/monitor"},
 	"harness/runner": {
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
 		"internal/checker/cause", "internal/checker/claim", "harness/checker/timeline",
+		"internal/checker/nodestate",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
@@ -358,7 +360,7 @@ var layers = map[string][]string{
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
 		"internal/checker/claim",
-		"internal/text/plaintext",
+		"internal/text/plaintext", "internal/checker/nodestate",
 	},
 	"internal/workload/custom": {
 		"harness", "harness/bridge", "harness/checker/...", "harness/generator", "harness/runner",

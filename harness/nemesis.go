@@ -83,6 +83,21 @@ type Evidence struct {
 	Untested []string `json:"untested,omitempty"`
 	// for a fault with a [Trigger]: the node that met the condition; empty if none did in time
 	TriggeredBy NodeID `json:"triggered_by,omitempty"`
+	// for a membership fault of a third-party store: the changes that made it and undid it
+	Changes []MemberChange `json:"changes,omitempty"`
+}
+
+// A MemberChange is one change that a store was asked to make to its members.
+type MemberChange struct {
+	Name  string        `json:"name"` // "join", "leave" or "replace"
+	Node  NodeID        `json:"node"` // the one that joins or leaves
+	Began time.Duration `json:"began"`
+	Ended time.Duration `json:"ended,omitempty"` // when the harness stopped waiting for it
+
+	Completed bool `json:"completed,omitempty"` // all members know of it, and have no data to move
+	Pending   bool `json:"pending,omitempty"`   // it neither completed nor was refused in time
+	// of a pending change: the longest that the same change took on these nodes before, if known
+	TookBefore time.Duration `json:"took_before,omitempty"`
 }
 
 // Proven reports whether the fault was verified: it was injected, stayed active until it was

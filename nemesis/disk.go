@@ -251,7 +251,9 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 		}
 		reg.endExits(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
-			err = reg.retryStart(ctx, func() error { return d.renew(ctx, killer, n) })
+			_, err = reg.retryStart(ctx, killer, []harness.NodeID{n}, func(harness.NodeID) error {
+				return d.renew(ctx, killer, n)
+			})
 		}
 		if err != nil {
 			pr.problem("%s was not healed: %v", n, err)

@@ -114,7 +114,7 @@ func (d *Disk) healDamage(ctx context.Context, e proof, c harness.Cluster, f har
 			return errors.Join(k.Kill(ctx, n), cl.Undisturb(ctx, n))
 		}))
 		if held := unmark(reg.dead, n, f.ID); err == nil && !held {
-			err = reg.retryStart(ctx, func() error { return k.Restart(ctx, n) })
+			err = startAgain(ctx, reg, k, n, f.ID)
 		}
 		if err != nil {
 			e.problem("%s was not healed: %v", n, err)

@@ -14,12 +14,15 @@ import (
 // A third-party store may exit when its disk fails or its files are damaged. That is correct, so
 // the registry lists such a node as dead, and other faults leave it alone.
 
-// damagedFiles is the registry's pseudo fault ID for all permanent damage.
-const damagedFiles = "damaged files"
+// The registry's pseudo fault IDs for nodes that no fault keeps dead.
+const (
+	damagedFiles = "damaged files"  // all permanent damage
+	doesNotStart = "does not start" // see [registry.retryStart]
+)
 
 // exits tracks the nodes that are allowed to exit by themselves.
 type exits struct {
-	causes map[harness.NodeID][]string // fault IDs or damagedFiles; an exit counts for the last
+	causes map[harness.NodeID][]string // fault IDs; an exit counts for the last
 	killer harness.Killer              // to check whether a node has exited
 }
 
@@ -70,16 +73,43 @@ func (reg *registry) restart(ctx context.Context, k harness.Killer, n harness.No
 	return err
 }
 
-// retryStart is [registry.retry] for starting nodes, within the runner's policy if there is one.
-func (reg *registry) retryStart(ctx context.Context, start func() error) error {
+// retryStart calls start for each node until it succeeds, within the runner's policy if there is
+// one. It tries each before it retries any, because a node may exit for lack of its peers. After an
+// error, down has the nodes that did not start.
+//
+// A node that exits at each start until the policy gives up is no error: the fault is gone, and the
+// checkers decide what it means that the store does not run.
+func (reg *registry) retryStart(ctx context.Context, k harness.Killer, nodes []harness.NodeID,
+	start func(harness.NodeID) error,
+) (down []harness.NodeID, err error) {
+	down = slices.Clone(nodes)
+	failures := make(map[harness.NodeID]error)
+	startAll := func() (all error) {
+		down = slices.DeleteFunc(down, func(n harness.NodeID) bool {
+			failures[n] = start(n)
+			all = errors.Join(all, failures[n])
+			return failures[n] == nil
+		})
+		return all
+	}
 	policy, ok := restart.From(ctx)
 	if !ok {
-		return reg.retry(ctx, start)
+		err = reg.retry(ctx, startAll)
+		return down, err
 	}
-	return policy.Retry(start, func(pause time.Duration) bool {
+	err = policy.Retry(startAll, func(pause time.Duration) bool {
 		return reg.unlocked(ctx, func() error {
 			wait(ctx, pause)
 			return ctx.Err()
 		}) == nil
 	})
+	other := func(n harness.NodeID) bool { return !errors.Is(failures[n], harness.ErrEnded) }
+	if ctx.Err() != nil || policy.Interrupted() || slices.ContainsFunc(down, other) {
+		return down, err
+	}
+	for _, n := range down {
+		reg.tolerateExit(n, doesNotStart, k)
+		reg.markExited(n)
+	}
+	return nil, nil
 }

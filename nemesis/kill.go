@@ -304,27 +304,21 @@ func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.
 	return err
 }
 
-// startAll restarts dead nodes, except those that another fault keeps dead. It tries each before it
-// retries any, because a node may exit for lack of its peers. The registry lists a node as dead
-// until it has started. After an error, down has the nodes that did not.
+// startAll restarts dead nodes, except those that another fault keeps dead. The registry lists a
+// node as dead until it has started. After an error, down has the nodes that did not.
 func startAll(ctx context.Context, reg *registry, c harness.Killer, nodes []harness.NodeID,
 	fault string,
 ) (down []harness.NodeID, err error) {
-	down = slices.Clone(nodes)
-	err = reg.retryStart(ctx, func() (failures error) {
-		down = slices.DeleteFunc(down, func(n harness.NodeID) bool {
-			if !slices.ContainsFunc(reg.dead[n], func(by string) bool { return by != fault }) {
-				if err := reg.restart(ctx, c, n); err != nil {
-					failures = errors.Join(failures, err)
-					return false
-				}
+	down, err = reg.retryStart(ctx, c, nodes, func(n harness.NodeID) error {
+		if !slices.ContainsFunc(reg.dead[n], func(by string) bool { return by != fault }) {
+			if err := reg.restart(ctx, c, n); err != nil {
+				return err
 			}
-			unmark(reg.dead, n, fault)
-			return true
-		})
-		return failures
+		}
+		unmark(reg.dead, n, fault)
+		return nil
 	})
-	for _, n := range down {
+	for _, n := range nodes {
 		unmark(reg.dead, n, fault)
 	}
 	return down, err

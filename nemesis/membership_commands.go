@@ -88,16 +88,18 @@ const changedFor = 2 * time.Second
 // inject makes the change. It verifies that a majority of the members reported the old membership
 // before, and that a majority of the new members reports the new one afterwards.
 func (ch commandedChange) inject(ctx context.Context) error {
-	if err := ch.expect(ctx, before, ch.membersWithout()); err != nil {
+	if err := ch.expectBefore(ctx); err != nil {
 		return err
 	}
 	began := ch.now()
 	defer ch.reg.running.Delete(MembershipKind)
-	if err := ch.make(ctx); err != nil {
-		ch.problem("the members were not changed: %v", err)
-		return err
+	err := ch.make(ctx)
+	if err == nil {
+		err = ch.await(ctx, ch.membersWith(), false)
+		ch.probeMembers(during, ch.membersWith(), err)
 	}
-	if err := ch.expect(ctx, during, ch.membersWith()); err != nil {
+	if err != nil {
+		ch.problem("the members were not changed: %v", ch.conclude(ctx, err))
 		return err
 	}
 	ch.Injected = began
@@ -131,7 +133,7 @@ func (ch commandedChange) make(ctx context.Context) error {
 func (ch commandedChange) heal(ctx context.Context) error {
 	defer ch.reg.running.Delete(MembershipKind)
 	if err := ch.revert(ctx); err != nil {
-		ch.problem("the members were not restored: %v", err)
+		ch.problem("the members were not restored: %v", ch.conclude(ctx, err))
 		return err
 	}
 	ch.Healed = ch.now()
@@ -141,7 +143,7 @@ func (ch commandedChange) heal(ctx context.Context) error {
 func (ch commandedChange) revert(ctx context.Context) error {
 	f := ch.fault
 	if ch.Injected > 0 {
-		if err := ch.await(ctx, ch.membersWith(), true); err != nil {
+		if err := ch.awaitSettled(ctx, ch.membersWith()); err != nil {
 			return err
 		}
 	}
@@ -156,7 +158,7 @@ func (ch commandedChange) revert(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := ch.await(ctx, ch.membersWithout(), true); err != nil {
+	if err := ch.awaitSettled(ctx, ch.membersWithout()); err != nil {
 		return err
 	}
 	ch.reg.running.Delete(MembershipKind)
@@ -211,6 +213,7 @@ func (ch commandedChange) bringBack(ctx context.Context, n harness.NodeID) error
 // dismiss removes a running member. The node keeps running with its data, unless it exits by
 // itself.
 func (ch commandedChange) dismiss(ctx context.Context, n harness.NodeID) error {
+	ch.begin("leave", n)
 	ch.reg.tolerateExit(n, ch.fault.ID, ch.Killer)
 	return ch.ask(ctx, func() error {
 		if store, ok := ch.commands.(withdrawer); ok { // aimed faults count from the command
@@ -228,6 +231,11 @@ type withdrawer interface {
 
 // enroll makes a node with an empty disk a member. If gone is set, the node replaces that member.
 func (ch commandedChange) enroll(ctx context.Context, n, gone harness.NodeID) error {
+	if gone == "" {
+		ch.begin("join", n)
+	} else {
+		ch.begin("replace", n)
+	}
 	if err := ch.ask(ctx, func() error {
 		return ch.commands.Admit(ctx, ch.cluster, n, gone)
 	}); err != nil {
@@ -267,14 +275,57 @@ func (ch commandedChange) ask(ctx context.Context, do func() error) error {
 	return ch.retry(ctx, func() error { return ch.reg.unlocked(ctx, do) })
 }
 
-// expect records whether a majority of the members reports this membership.
-func (ch commandedChange) expect(ctx context.Context, when string, members []harness.NodeID) error {
-	err := ch.await(ctx, members, false)
-	ch.probe(when, fmt.Sprintf("members %v known to a majority", members), true, err == nil)
+// expectBefore records whether a majority of the members reports the old membership.
+func (ch commandedChange) expectBefore(ctx context.Context) error {
+	err := ch.await(ctx, ch.membersWithout(), false)
+	ch.probeMembers(before, ch.membersWithout(), err)
 	if err != nil {
-		ch.problem("%s: %v", when, err)
+		ch.problem("%s: %v", before, err)
 	}
 	return err
+}
+
+func (ch commandedChange) probeMembers(when string, members []harness.NodeID, err error) {
+	ch.probe(when, fmt.Sprintf("members %v known to a majority", members), true, err == nil)
+}
+
+// begin records that the store is asked for a change.
+func (ch commandedChange) begin(name string, n harness.NodeID) {
+	ch.Changes = append(ch.Changes, harness.MemberChange{Name: name, Node: n, Began: ch.now()})
+}
+
+// changing reports whether the harness is waiting for a change.
+func (ch commandedChange) changing() bool {
+	return len(ch.Changes) > 0 && ch.Changes[len(ch.Changes)-1].Ended == 0
+}
+
+// conclude records how the wait for the changes has ended. It returns err, which then says if the
+// last change ran out of time without a refusal.
+func (ch commandedChange) conclude(ctx context.Context, err error) error {
+	if !ch.changing() {
+		return err
+	}
+	for i := range ch.Changes {
+		if c := &ch.Changes[i]; c.Ended == 0 {
+			c.Ended, c.Completed = ch.now(), err == nil
+		}
+	}
+	last := &ch.Changes[len(ch.Changes)-1]
+	last.Pending = errors.Is(ctx.Err(), context.DeadlineExceeded) &&
+		(errors.Is(err, harness.ErrPending) || errors.Is(err, context.DeadlineExceeded))
+	if !last.Pending {
+		return err
+	}
+	return fmt.Errorf("the %s of %s neither ended nor was refused in %v: %w", last.Name, last.Node,
+		(last.Ended - last.Began).Round(time.Second), err)
+}
+
+// awaitSettled waits until the changes have completed with this membership.
+func (ch commandedChange) awaitSettled(ctx context.Context, members []harness.NodeID) error {
+	if err := ch.await(ctx, members, true); err != nil {
+		return err
+	}
+	return ch.conclude(ctx, nil)
 }
 
 // await waits until a majority of the members reports this membership. If settled is set, all
@@ -305,6 +356,9 @@ func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, s
 				busy, err = []harness.NodeID{n}, errMoving(n, v)
 			case answered && err == nil:
 				err = fmt.Errorf("%s prints the members %v, not %v", n, v.Members, members)
+				if ch.changing() { // the store has accepted the command
+					err = fmt.Errorf("%w: %w", err, harness.ErrPending)
+				}
 			}
 		}
 		if !settled && 2*agreed > len(members) {

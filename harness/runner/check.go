@@ -200,6 +200,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = append(doubts, eventDoubts...)
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
+	nameRefusing(&res, h)
 	res.Reasons = slices.Concat(res.Reasons, mixed, untested)
 	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin

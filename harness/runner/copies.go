@@ -139,12 +139,12 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 			defer done()
 			c.ownersFailures = 0
 			var errs []string // in a row
-			skip := func(harness.Op) harness.Op {
-				return harness.Op{Kind: harness.Fail, Error: "not sent after failures: " + errs[0]}
-			}
 			for j, key := range keys {
 				op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
-				if len(errs) >= failuresMax {
+				if err := f.skipped(n, errs); err != nil {
+					skip := func(harness.Op) harness.Op {
+						return harness.Op{Kind: harness.Fail, Error: err.Error()}
+					}
 					lines[i] = append(lines[i], c.record(op, skip)...)
 					continue
 				}

@@ -57,7 +57,7 @@ func (r *run) earlierLimit() time.Duration { return r.o.FinalLimit + 2*r.o.Conve
 // and snapshots have had time to touch them. It returns only journal errors.
 func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) error {
 	s := r.o.Series
-	if s == nil || len(s.earlier) == 0 || r.o.Connect == nil {
+	if s == nil || len(s.earlier) == 0 || r.o.Connect == nil || r.lacksAnswers() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.earlierLimit())
@@ -90,7 +90,7 @@ func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID
 	}
 	reader, ok := target.(harness.ReplicaReader)
 	left := e.puts
-	if !slices.ContainsFunc(r.rec.Plan.Schedule, harness.Fault.LeavesDamage) {
+	if !slices.ContainsFunc(nodes, r.damaged) {
 		left = slices.Concat(left, e.deleted) // a damaged or old disk may lack a tombstone
 	}
 	for ok {
@@ -98,7 +98,7 @@ func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID
 		for _, put := range left {
 			shown := false
 			for _, n := range nodes {
-				if failures[n] >= failuresMax {
+				if failures[n] >= failuresMax || r.isSilent(n) {
 					continue
 				}
 				op := harness.Op{

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // statsOf counts completions of client operations.
@@ -133,7 +134,11 @@ func incomplete(h []harness.Op) []string {
 		}
 		switch {
 		case op.F == SettleOp && op.Kind == harness.Info:
-			doubts = append(doubts, "the cluster did not become quiescent: "+op.Error)
+			// Nodes may keep work for one that is rightly down, such as hints. The store has had
+			// its time, and the final reads show whether that was enough.
+			if len(nodestate.Of(h).Refusing()) == 0 {
+				doubts = append(doubts, "the cluster did not become quiescent: "+op.Error)
+			}
 		case op.F == EndOp:
 			ended = true
 			if op.Kind == harness.Info {

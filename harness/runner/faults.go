@@ -57,6 +57,9 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	r.restarts.active.Add(1)
 	undone := sync.OnceFunc(func() { r.restarts.active.Add(-1) })
 	defer undone()
+	r.restarts.underway.Add(1)
+	ended := sync.OnceFunc(func() { r.restarts.underway.Add(-1) })
+	defer ended()
 	r.pending.Add(1)
 	proven := sync.OnceFunc(func() { r.pending.Add(-1) })
 	defer proven()
@@ -85,7 +88,6 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		r.reached.Store(f.ID, f.Point)
 	}
 	r.board.injected(f)
-	r.noteDamage(f, evidence)
 	stop := f.Stop + delay
 	if evidence.Injected > 0 {
 		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMax))
@@ -110,6 +112,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		}
 		return err
 	})
+	ended()
 	r.healed(f, evidence)
 	if restart != nil {
 		restart.healed.Store(true)
@@ -120,7 +123,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 // enough reports whether a fault that would begin at a time is to be skipped, see
 // [Options.FaultsUntil] and [Options.OpsUntil].
 func (r *run) enough(start time.Duration) bool {
-	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full() || r.restarts.givenUp.Load()
+	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full() || r.restarts.endsLoad()
 }
 
 // full reports whether the load has had its operations. Each has two lines.
@@ -225,6 +228,7 @@ func (r *run) act(f harness.Fault, action string, evidence *harness.Evidence, do
 	for i := problems; i < len(evidence.Problems) && r.o.Mask != nil; i++ {
 		evidence.Problems[i] = r.o.Mask(evidence.Problems[i])
 	}
+	r.o.Series.compareChanges(evidence.Changes)
 	seen := *evidence
 	if seen.Reached != nil {
 		aimed := f
@@ -240,7 +244,9 @@ func (r *run) act(f harness.Fault, action string, evidence *harness.Evidence, do
 // append writes a nemesis line to the journal. It only logs an error, because the next client line
 // or closing the journal returns it again.
 func (r *run) append(op harness.Op) {
-	if _, err := r.journal.Append(op); err != nil {
+	line, err := r.journal.Append(op)
+	if err != nil {
 		r.o.Logger.Error("journal line was lost", "f", op.F, "err", err)
 	}
+	r.damage.add(line)
 }

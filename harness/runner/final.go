@@ -41,7 +41,9 @@ func (r *run) final(ctx context.Context) error {
 			return err
 		}
 	}
+	reports := r.examine(ctx)
 	r.recordIncidents(ctx, harness.Final)
+	r.recordReports(ctx, reports)
 	end.Kind = harness.OK
 	r.mu.Lock()
 	if len(r.problems) > 0 {

@@ -18,8 +18,8 @@ const (
 	slowAfter = 30 * time.Second
 )
 
-// heal undoes a fault, even if the run was interrupted. If a node cannot be started, the fault is
-// not verified and the run cannot be valid any more, so it is marked to end.
+// heal undoes a fault, even if the run was interrupted. If a node cannot be started, the run cannot
+// be valid any more, so it is marked to end.
 func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, delay time.Duration,
 ) error {
 	// Healing may have to wait for other faults to end.
@@ -29,17 +29,14 @@ func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, de
 	}
 	if !harness.Simulated(r.rec.Plan.World) { // virtual time costs nothing
 		policy := retry.Policy{Limit: r.retryLimit(f), Stop: ctx.Done()}
+		policy.GivenUp = func() { r.endEarly("a node does not start after " + f.ID) }
 		if healing = retry.With(healing, policy); restartsNodes(f) {
 			limit += policy.Limit
 		}
 	}
 	healing, cancel := context.WithTimeout(healing, limit)
 	defer cancel()
-	err := guarded(func() error { return r.o.Nemesis.Heal(healing, r.o.Cluster, f, e, r.now) })
-	if errors.Is(err, retry.ErrGivenUp) {
-		r.endEarly("a node does not start after " + f.ID)
-	}
-	return err
+	return guarded(func() error { return r.o.Nemesis.Heal(healing, r.o.Cluster, f, e, r.now) })
 }
 
 // endEarly skips the remaining faults and waits of a run that cannot be valid any more.
@@ -81,7 +78,7 @@ func (r *run) healed(f harness.Fault, e harness.Evidence) {
 	outcome := "healed"
 	down := func(n harness.NodeID) bool {
 		_, overdue := r.restarts.overdue.Load(n)
-		return overdue || r.restarts.givenUp.Load() && !e.Proven()
+		return overdue || r.restarts.givenUp.Load()
 	}
 	if restartsNodes(f) && slices.ContainsFunc(f.Nodes, down) {
 		outcome = "ended, but a node does not serve"

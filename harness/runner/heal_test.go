@@ -47,6 +47,9 @@ func (m mortal) Ready(ctx context.Context, _ harness.Cluster, n harness.NodeID) 
 
 func (m mortal) Open(ctx context.Context, _ harness.Cluster, n harness.NodeID,
 ) (harness.Client, error) {
+	if err := m.Ready(ctx, nil, n); err != nil {
+		return nil, err
+	}
 	return m.Target.Open(ctx, m.nodes.Cluster, n)
 }
 
@@ -85,7 +88,7 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 		res, h, err := d.run(t)
 		if took := h[len(h)-1].Time; err != nil || took > 40*time.Second || c.starts > 12 ||
 			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid ||
-			!strings.Contains(reasons(res), "n1 was not started: gave up") {
+			!res.Faults[0].Evidence.Proven() {
 			t.Errorf("%v: %d starts in %v: %s", err, c.starts, took, reasons(res))
 		}
 	})

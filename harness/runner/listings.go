@@ -21,7 +21,7 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 	round := func(ctx context.Context, _ []string) (prefixes []string, err error) {
 		failures := make(map[harness.NodeID]int)
 		for _, scan := range scans {
-			if failures[scan.Node] >= failuresMax || ctx.Err() != nil {
+			if failures[scan.Node] >= failuresMax || f.isSilent(scan.Node) || ctx.Err() != nil {
 				continue
 			}
 			if h, err = f.list(ctx, scan, h); err != nil {

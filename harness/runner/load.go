@@ -42,7 +42,9 @@ func (r *run) load(ctx context.Context) error {
 	if _, slow := gen.(io.Closer); slow || r.clientStartLimit() > 0 {
 		r.begin() // starting a user's program is not part of the load
 	}
-	defer r.measureOverload(ctx)()
+	stopMeasuring := r.measureOverload(ctx)
+	defer func() { r.overload = stopMeasuring() }()
+	defer r.watchOutage(ctx)()
 	r.board.enter(harness.Load, r.o.Time, "load began")
 	over := make(chan struct{})
 	stopSampling := r.startSampling(ctx)
@@ -158,7 +160,7 @@ func (s *scheduler) end() time.Duration {
 		planned = min(planned, end)
 	}
 	switch {
-	case s.restarts.givenUp.Load():
+	case s.restarts.endsLoad():
 		return 0
 	case !final:
 		return max(planned, now+pendingEvery)
@@ -312,6 +314,7 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 	if err != nil && s.err == nil {
 		s.err = err
 	}
+	s.noteTimeout(*th.op, op)
 	th.op = nil
 	s.rest(th, op)
 	if op.Kind == harness.Info {

@@ -21,16 +21,17 @@ const (
 	queueBusy, queueSevere = 2, 8
 )
 
-// An overload lists the times in which this machine was short of CPU during the load.
+// An overload lists the times in which this machine was short of CPU.
 type overload []uptime.Overload
 
-// measureOverload samples the machine's load until stop is called. It does nothing in virtual
-// time.
-func (r *run) measureOverload(ctx context.Context) (stop func()) {
+// measureOverload samples the machine's load until stop is called, which may happen twice. It does
+// nothing in virtual time.
+func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
 	if r.o.StallAfter == 0 || r.o.Recovery != Observed {
-		return func() {}
+		return func() overload { return nil }
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	var all overload
 	var sampling sync.WaitGroup
 	sampling.Go(func() {
 		for cores := machineCores(); ctx.Err() == nil; {
@@ -41,13 +42,27 @@ func (r *run) measureOverload(ctx context.Context) (stop func()) {
 				queue, lag = queue+runnable(), max(lag, time.Since(began)-overloadEvery)
 			}
 			if queue /= overloadSamples * cores; lag >= lagBusy || queue >= queueBusy {
-				r.overload.add(uptime.Overload{
+				all.add(uptime.Overload{
 					From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere,
 				})
 			}
 		}
 	})
-	return func() { cancel(); sampling.Wait() }
+	return func() overload {
+		cancel()
+		sampling.Wait()
+		return all
+	}
+}
+
+// severeFor returns for how long the overload was severe.
+func (all overload) severeFor() (sum time.Duration) {
+	for _, o := range all {
+		if o.Severe {
+			sum += o.To - o.From
+		}
+	}
+	return sum
 }
 
 func (all *overload) add(o uptime.Overload) {

@@ -42,7 +42,7 @@ func (r *run) ask(ctx context.Context, reader harness.ReplicaReader, n harness.N
 func (f *finalReads) readAhead(ctx context.Context, keys []string) {
 	f.ahead = nil
 	target, able := f.reader.(interface{ ConcurrentReads() int })
-	if !able || f.o.Workload.FinalRead != nil || len(f.failed) > 0 {
+	if !able || f.o.Workload.FinalRead != nil {
 		return
 	}
 	f.ahead = make(map[keyOnNode]answer)
@@ -54,6 +54,9 @@ func (f *finalReads) readAhead(ctx context.Context, keys []string) {
 		for _, n := range f.damagedLast(nodes) {
 			if f.damaged(n) {
 				break
+			}
+			if f.skipped(n, f.failed[n]) != nil {
+				continue
 			}
 			a := f.ask(ctx, f.reader, n, key)
 			if a.err != nil {

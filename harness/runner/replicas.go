@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/nodestate"
 )
 
 const (
@@ -85,6 +86,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	if r.o.Recovery == Observed {
 		deadline = r.loadEnd + r.o.ConvergeLimit
 	}
+	f.awaitReads(ctx, false, func(n harness.NodeID) int { return len(r.timeouts[n].reads) })
 	copiesLeft, copiesProgressing, err := f.awaitCopies(ctx, deadline)
 	if err != nil {
 		return nil, err
@@ -109,6 +111,8 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 		"raise --settle to wait longer", (r.now() - r.loadEnd).Round(time.Second), left)
 	if r.restarts.givenUp.Load() {
 		what = "the run did not wait for keys to converge, because a node does not run"
+	} else if r.lacksAnswers() {
+		what = "keys could not converge, because a node does not answer"
 	}
 	r.problem("%s", what)
 	return []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: what}}, err
@@ -145,7 +149,7 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 		} else if len(keys) < before {
 			progress = now
 		}
-		if f.nodeEnded(ctx) {
+		if f.lacksAnswers() || f.nodeEnded(ctx) {
 			return len(keys), true, nil
 		}
 		if f.hopeless(ctx, first) {
@@ -287,10 +291,10 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	if _, err := f.record(op); err != nil {
 		return op, err
 	}
-	if errs := f.failed[n]; len(errs) >= failuresMax && f.o.Recovery == Observed {
-		return f.record(harness.Complete(op, fmt.Errorf("not sent after %d failures: %s",
-			len(errs), errs[len(errs)-1])))
+	if err := f.skipped(n, f.failed[n]); err != nil && f.o.Recovery == Observed {
+		return f.record(harness.Complete(op, err))
 	}
+	sent := f.now()
 	if f.o.Workload.FinalRead != nil {
 		done := f.invoke(ctx, n, custom)
 		op.Kind, op.Error = done.Kind, done.Error
@@ -308,7 +312,25 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	} else {
 		f.failed[n] = append(f.failed[n], op.Error)
 	}
-	return f.record(op)
+	timedOut := nodestate.TimedOut(op, f.now()-sent)
+	op, err := f.record(op)
+	if timedOut && len(f.failed[n]) == 1 { // the others may hang, too
+		f.awaitReads(ctx, true, func(m harness.NodeID) int { return len(f.failed[m]) })
+	}
+	return op, err
+}
+
+// skipped returns the error of a final read that is not worth sending, given the node's latest
+// errors in a row. Otherwise it returns nil.
+func (r *run) skipped(n harness.NodeID, errs []string) error {
+	const format = "not sent after %d failures: %s"
+	switch {
+	case r.isSilent(n):
+		return fmt.Errorf(format, failuresMax, r.silent[n].Error)
+	case len(errs) >= failuresMax:
+		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
+	}
+	return nil
 }
 
 // invoke does an operation of the workload through a node, and returns its completion.

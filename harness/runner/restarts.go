@@ -22,6 +22,10 @@ type restarts struct {
 	givenUp atomic.Bool  // a node will not run again, see [run.endEarly]
 	long    atomic.Int32 // recoveries for which clients slow down
 
+	underway atomic.Int32 // faults that are active, or whose nodes are restarting
+	deserted atomic.Bool  // no node has served for too long, see [run.watchOutage]
+	failed   atomic.Int64 // time of the last operation that did not succeed
+
 	read, wrote atomic.Int64 // time of the last successful read and write
 	answered    sync.Map     // by node: the time of its last successful operation
 	missed      atomic.Int64 // when the store last failed to recover in time
@@ -51,9 +55,19 @@ func (s *restarts) expect(p harness.Plan, all bool) {
 	}
 }
 
+// endsLoad reports whether further load and faults would be wasted.
+func (s *restarts) endsLoad() bool { return s.givenUp.Load() || s.deserted.Load() }
+
+// restartsNodes reports whether a fault or its heal may start processes, which then need time to
+// serve.
+func restartsNodes(f harness.Fault) bool {
+	return f.EndsProcesses() || f.Disk != nil && f.Disk.Fails()
+}
+
 // observe notes a client's completed operation.
 func (s *restarts) observe(op harness.Op) {
 	if op.Kind != harness.OK {
+		s.failed.Store(int64(op.Time))
 		return
 	}
 	s.answered.Store(op.Node, op.Time)
@@ -175,7 +189,7 @@ func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Eviden
 				}
 			}
 			probes[i] = harness.Probe{
-				When: "after", What: servesProbe(n), Want: true, Got: err == nil,
+				When: "after", What: string(n) + " serves", Want: true, Got: err == nil,
 				Time: r.now(),
 			}
 		})

@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/text/secret"
 )
@@ -89,6 +90,8 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 		nodes: o.Cluster.Nodes(),
 		keys:  make(map[string]bool),
 
+		timeouts:  make(map[harness.NodeID]timeouts),
+		silent:    make(map[harness.NodeID]nodestate.Report),
 		concludes: concludes,
 	}
 	r.restarts.expect(r.rec.Plan, o.Recovery == Observed)
@@ -152,9 +155,12 @@ type run struct {
 	rereads   rereads
 	overload  overload
 
-	starting     sync.Map // by *worker: since when it has been starting a program
-	copyReaders  sync.Map // by node: its *copyReader
-	damagedNodes sync.Map // see [run.damaged]
+	starting    sync.Map // by *worker: since when it has been starting a program
+	copyReaders sync.Map // by node: its *copyReader
+
+	damage   damageLog
+	timeouts map[harness.NodeID]timeouts         // only the scheduler writes it
+	silent   map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]
 
 	created    atomic.Bool                     // the cluster's Start has returned
 	concludes  bool                            // see [record]

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -22,6 +23,29 @@ type Series struct {
 	observed time.Time // up to when the nodes' logs and processes have been checked
 	earlier  []*earlierRun
 	impaired bool
+
+	mu      sync.Mutex               // guards changes, which the faults of a run use
+	changes map[string]time.Duration // the longest that each membership change took to complete
+}
+
+// compareChanges remembers the membership changes that have completed, and notes in the others how
+// long the same change took before. The series may be nil.
+func (s *Series) compareChanges(changes []harness.MemberChange) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.changes == nil {
+		s.changes = make(map[string]time.Duration)
+	}
+	for i, c := range changes {
+		if c.Completed {
+			s.changes[c.Name] = max(s.changes[c.Name], c.Ended-c.Began)
+		} else if c.Pending {
+			changes[i].TookBefore = s.changes[c.Name]
+		}
+	}
 }
 
 // Cluster returns the running cluster that the next run must use, or nil if there is none.
@@ -50,7 +74,7 @@ func (r *run) noteImpaired() {
 // [ErrNotCleanedUp].
 func (s *Series) Stop(ctx context.Context) error {
 	c := s.cluster
-	*s = Series{Keep: s.Keep, WriteOnce: s.WriteOnce}
+	*s = Series{Keep: s.Keep, WriteOnce: s.WriteOnce, changes: s.changes}
 	if c == nil {
 		return nil
 	}

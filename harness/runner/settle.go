@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // settle waits until the store is quiescent, if the target can report that.
@@ -33,7 +34,7 @@ func (r *run) settle(ctx context.Context) error {
 	busy, ok := r.o.Target.(interface{ NeverRests() bool })
 	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
 		!(ok && busy.NeverRests())
-	if reason != "" && op.Action == harness.AskQuiescent && !r.restarts.givenUp.Load() {
+	if reason != "" && op.Action == harness.AskQuiescent && !r.restarts.endsLoad() {
 		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.o.SettleLimit)
 	}
 	if reason != "" {
@@ -83,7 +84,7 @@ func (r *run) quiet(ctx context.Context) (last string, told bool) {
 	for {
 		// A command of a third-party store may be slow.
 		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.o.ConvergeLimit))
-		reason, err := q.Quiet(attempt, r.o.Cluster)
+		reason, err := q.Quiet(nodestate.With(attempt, r.nodeStates()), r.o.Cluster)
 		cancel()
 		switch {
 		case err == nil && reason == "":

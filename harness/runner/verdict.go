@@ -64,7 +64,7 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	if n := len(res.Plan.Schedule); n > 0 {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
-	return verdict, []string{why + withoutDamaged(res.Faults)}
+	return verdict, []string{why}
 }
 
 // storeName returns the subject of a headline.

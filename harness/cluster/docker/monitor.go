@@ -27,7 +27,7 @@ import (
 func (c *Cluster) Monitor() monitor.Sources {
 	return monitor.Sources{
 		Stamped: c.stampedLogs, Ahead: c.ahead, File: c.readFile, Events: c.events(time.Now()),
-		Data: c.data, SeesRestarts: true,
+		Data: c.data, Threads: c.threads, SeesRestarts: true,
 	}
 }
 
@@ -40,7 +40,7 @@ func (c *customized) Monitor() monitor.Sources {
 // Monitor returns the sources from which the runner detects crashes of the nodes.
 func (a *Attached) Monitor() monitor.Sources {
 	s := a.guests.withWrappers(a.guests.Monitor())
-	s.Stamped, s.Data = a.guests.stampedLogs, nil
+	s.Stamped, s.Data, s.Threads = a.guests.stampedLogs, nil, nil
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // Name is that of the checker.
@@ -48,7 +49,7 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
-	t := record{timeline.Attempts(h), incidents}
+	t := record{timeline.Attempts(h), incidents, nodestate.Of(h)}
 	var violations, warnings []event
 	explained := 0
 	for _, e := range t.events() {

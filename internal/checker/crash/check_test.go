@@ -18,6 +18,9 @@ func historyOf(f harness.Fault, incidents ...Incident) (h []harness.Op) {
 			Action: []string{"inject", "heal"}[i/2],
 			Kind:   []harness.Kind{harness.Invoke, harness.OK}[i%2],
 		})
+		if i%2 == 1 {
+			h[i].Evidence = &harness.Evidence{Injected: 11 * time.Second}
+		}
 	}
 	h = append(h, Lines("n1", Watch{Lines: 9, Processes: true}, incidents)...)
 	for i := range h {

@@ -86,7 +86,8 @@ func (t record) anomaly(g group) harness.Anomaly {
 	restarted := ""
 	for _, w := range t.faults {
 		f := w.Fault
-		if f.Does(harness.KillsNodes) && slices.Contains(f.Nodes, e.Node) &&
+		restarts := f.Does(harness.KillsNodes) || f.FailsDiskIO()
+		if restarts && slices.Contains(f.Nodes, e.Node) &&
 			e.within(healing(w), healed(w)+aftermath) {
 			restarted = fmt.Sprintf("That was within %.1f s of its restart after %s, in which %s.",
 				max(0.1, (e.At-healing(w)).Seconds()), f.ID, cause.Event(w))

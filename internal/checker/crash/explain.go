@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/nodestate"
 )
 
 const (
@@ -48,6 +49,7 @@ type excuse struct {
 type record struct {
 	faults    []timeline.Window
 	incidents []Incident
+	nodes     nodestate.States
 }
 
 // has reports whether the node of an incident has one of a type that satisfies ok.
@@ -65,14 +67,15 @@ func (t record) excuse(in Incident) (found excuse) {
 	for _, w := range t.faults {
 		f := w.Fault
 		hit, until := slices.Contains(f.Nodes, in.Node), healed(w)+aftermath
-		if f.Disk != nil && f.Disk.Damages() {
+		if t.nodes[in.Node].DamagedBy == f.ID {
 			until = forever
 		}
 		switch {
 		case hit && f.Does(harness.KillsNodes) && t.stops(w, in):
 			return excuse{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
-		case hit && f.Disk != nil && f.Disk.Fails() && in.within(w.Begun, until):
+		case hit && f.Disk != nil && f.Disk.Fails() && in.within(w.Begun, until) &&
+			!t.neverRecovers(w, in):
 			return excuse{why: "on the faulty disk of " + f.ID}
 		case f.Does(harness.ChangesMembers) && (hit && in.within(w.Begun, until) ||
 			f.Spare == in.Node && in.within(w.Begun, forever)):
@@ -88,6 +91,14 @@ func (t record) excuse(in Incident) (found excuse) {
 		return excuse{why: "as it had announced"}
 	}
 	return found
+}
+
+// neverRecovers reports whether an incident is of a process that was started on the healed disk,
+// on a node that has not run since. Such a process has met no error of that disk.
+func (t record) neverRecovers(w timeline.Window, in Incident) bool {
+	return t.nodes.Lost(in.Node) && !w.HealFailed && t.has(in, Start, func(s Incident) bool {
+		return healing(w) <= s.At && s.At <= in.At
+	})
 }
 
 // stops reports whether a kill was ending the process. A crash after the restart is the store's

@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // A disturbance is a fault from the start of its injection to the end of its healing. Unlike a
@@ -29,6 +30,7 @@ type move struct {
 }
 
 func (s *samples) noteFaults(h []harness.Op) {
+	s.states = nodestate.Of(h)
 	faults, moves := make(map[string]int), make(map[string]int) // positions, by ID
 	for i := range h {
 		op := &h[i]

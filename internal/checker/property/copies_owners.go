@@ -55,11 +55,10 @@ func (s *samples) place(k *sampledKey) (p placement) {
 	want, elsewhere := min(s.terms.Replication.N, len(k.quiet)), false
 	for _, n := range slices.Sorted(maps.Keys(k.quiet)) {
 		read := k.quiet[n]
-		damaged := func(d disturbance) bool { return d.LeavesDamage() && d.affects(n) }
 		switch {
 		case s.mayHaveExpired(k, read.done.Time):
 			return placement{}
-		case slices.ContainsFunc(s.faults, damaged): // it may need an operator
+		case s.states.MayBeDown(n): // it may need an operator
 			want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
 			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
@@ -118,7 +117,8 @@ func (c *replicasCheck) compareOwners(h []harness.Op) {
 		}
 		switch {
 		case p.kind == "":
-		case claimed && (!waited || p.unread != nil): // repair may need the node that is missing
+		// Repair may need the node that is missing.
+		case claimed && (!waited || p.unread != nil || len(c.states.Refusing()) > 0):
 			late++
 		default:
 			c.report(p.kind, claimed, len(k.ops), func() harness.Anomaly {

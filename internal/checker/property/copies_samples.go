@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // samples are the reads of local copies in a history, with all that is needed to interpret them.
@@ -21,6 +22,7 @@ type samples struct {
 	keys   []*sampledKey
 	nodes  []harness.NodeID // all that were ever asked or added
 	faults []disturbance
+	states nodestate.States
 	moves  []move
 	causal map[int]*index.Write // by the index of the invocation, if contexts order writes
 

@@ -36,15 +36,20 @@ func UnsettledCopies(h []harness.Op) (names []string) {
 }
 
 // keepOwners drops the reads of nodes that are known not to own their key. A former owner may keep
-// an old copy.
+// an old copy. It also drops those of a node that may be down, if it has refused the last.
 func keepOwners(keys []*key, h []harness.Op) {
 	s, owners := samplesOf(harness.Terms{}, h), make(map[string][]harness.NodeID)
 	for _, k := range s.keys {
 		owners[k.name] = s.finalOwners(k, timeline.Forever)
 	}
 	for _, k := range keys {
+		refused := make(map[harness.NodeID]bool)
+		for _, r := range k.locals {
+			refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDown(r.inv.Node)
+		}
 		k.locals = slices.DeleteFunc(k.locals, func(r *operation) bool {
-			return owners[k.name] != nil && !slices.Contains(owners[k.name], r.inv.Node)
+			return refused[r.inv.Node] ||
+				owners[k.name] != nil && !slices.Contains(owners[k.name], r.inv.Node)
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // Kinds of anomalies that [Listings] finds.
@@ -80,8 +81,12 @@ func (c listingCheck) check(ctx context.Context, keys []*key, h []harness.Op) ha
 		}
 		c.report(l, wrong)
 	}
+	doubts := listingDoubts(final, unsettled)
+	if len(final) == 0 && len(all) > 0 && c.fresh && len(nodestate.Of(h).Refusing()) > 0 {
+		doubts = nil // the listings of the load have tested this claim
+	}
 	f := c.found.Finding(fmt.Sprintf("%s, %d of them with several pages",
-		story.Count(len(all), "listing", "listings"), paged), listingDoubts(final, unsettled),
+		story.Count(len(all), "listing", "listings"), paged), doubts,
 		map[string]float64{"listings": float64(len(all)), "stale_listings": float64(stale)})
 	if stale > 0 {
 		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", stale)

@@ -1,9 +1,9 @@
 package property
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,8 +12,6 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/uptime"
-	"cartwheel/internal/text/plaintext"
-	"cartwheel/internal/text/storeerror"
 )
 
 // Kinds of anomalies that [Liveness] finds.
@@ -23,6 +21,10 @@ const (
 	// PermanentError means that no node served again, and all return the same non-retryable error.
 	// Usually the store has lost its data.
 	PermanentError = "permanent-error"
+	// Hang is a node that runs, but whose reads or writes all time out for good.
+	Hang = "hang"
+	// StuckChange is a membership change that neither ended nor was refused.
+	StuckChange = "stuck-membership-change"
 )
 
 // Liveness checks that the store served enough requests to be tested. A store that serves nothing
@@ -32,16 +34,23 @@ const (
 //   - a fault was injected while the store was already down, or
 //   - a key could not be read through every node at the end.
 //
-// It is invalid if a node never served again after the last fault was healed. A store may reject
-// any request during a fault and shortly after.
+// It is invalid if a node never served again after the last fault was healed, if a node hangs, or
+// if a membership change is stuck. A store may reject any request during a fault and shortly after.
 func Liveness() harness.Checker { return liveness{} }
 
-type liveness struct{ pace harness.Pace }
+type liveness struct {
+	pace  harness.Pace
+	claim uptime.Claim
+	nodes int
+}
 
 func (liveness) Name() string { return "liveness" }
 
-// Brief tells the checker how slow the store may be.
-func (liveness) Brief(p harness.Plan) harness.Checker { return liveness{p.Terms.Pace} }
+// Brief tells the checker how slow the store may be, and how many nodes it can do without.
+func (liveness) Brief(p harness.Plan) harness.Checker {
+	claim, _ := uptime.Parse(p.Terms.Availability) // the checker of availability reports an error
+	return liveness{p.Terms.Pace, claim, len(p.Nodes)}
+}
 
 func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return finding.NewChecker(l.Name(), l.check).Check(ctx, h)
@@ -61,8 +70,6 @@ var classes = []class{{"read", false, 0.5}, {"write", true, 0.25}}
 const (
 	// sampleMin is the fewest requests from which a share is computed.
 	sampleMin = 10
-	// errorMax is how many characters of an error a headline quotes.
-	errorMax = 120
 	// downMin is how long an outage must have lasted for the store to count as down.
 	downMin = time.Second
 )
@@ -95,19 +102,13 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 		}
 	}
 	doubts = append(doubts, wastedFaults(faults, wasted)...)
-	found := finding.Collect(finding.Terms{}, PermanentError, Unrecovered)
-	dead, common, unread := finalService(found, h, requests, faults, wasted)
-	f := found.Finding(fmt.Sprintf("that the store made progress; its longest outage took %s",
-		seconds(longest)), append(doubts, unread...),
+	e := l.endingOf(h, requests, faults)
+	e.downBefore = len(faults) > 0 && wasted[faults[0].id] != span{}
+	summary := e.check()
+	f := e.found.Finding(fmt.Sprintf("that the store made progress; its longest outage took %s",
+		seconds(longest)), append(doubts, e.doubts...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})
-	if common != "" {
-		f.Summary = fmt.Sprintf("every node still answers %q, %s after all faults were healed",
-			plaintext.Clip(common, errorMax), seconds(h[len(h)-1].Time-lastHealed(faults)))
-	} else if len(dead) > 0 {
-		f.Summary = fmt.Sprintf("%s never served again in the %s after all faults were healed "+
-			"(if the store needs longer, raise --settle, or --startup for restarts)",
-			story.Nodes(dead), seconds(h[len(h)-1].Time-lastHealed(faults)))
-	}
+	f.Summary = cmp.Or(summary, f.Summary)
 	return f
 }
 
@@ -176,84 +177,4 @@ func wastedFaults(faults []fault, wasted map[string]span) []string {
 		"%d of %s (%s) hit a store that was already down, from %s to %s, and tested nothing",
 		len(ids), story.Count(len(faults), "fault", "faults"), strings.Join(ids, ", "),
 		story.Time(first.from), story.Time(first.to))}
-}
-
-func lastHealed(faults []fault) (at time.Duration) {
-	for _, f := range faults {
-		at = max(at, f.to)
-	}
-	return at
-}
-
-// finalService checks the final reads. It records and returns the nodes that never recovered, and
-// their common permanent error if no node recovered. It returns doubts for other nodes that failed
-// some final reads.
-func finalService(found *finding.Collector, h []harness.Op, requests []request, faults []fault,
-	wasted map[string]span,
-) (dead []harness.NodeID, common string, doubts []string) {
-	// Blame the faults only if the store worked before them, and all were verifiably healed.
-	blame := len(faults) > 0 && wasted[faults[0].id] == span{} &&
-		!slices.ContainsFunc(faults, func(f fault) bool { return !f.verified })
-	healed := lastHealed(faults)
-	served := make(map[harness.NodeID]bool)
-	for _, r := range requests {
-		served[r.node] = served[r.node] || r.served && r.from >= healed
-	}
-	unread := make(map[harness.NodeID]map[string]bool)
-	failure := make(map[harness.NodeID]harness.Op)
-	for _, op := range h {
-		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
-			continue
-		}
-		if unread[op.Node] == nil {
-			unread[op.Node] = make(map[string]bool)
-		}
-		if op.Kind == harness.OK {
-			served[op.Node] = true
-			delete(unread[op.Node], op.Key)
-		} else {
-			unread[op.Node][op.Key], failure[op.Node] = true, op
-		}
-	}
-	hasKey := func(op harness.Op) bool { return op.Process >= 0 && len(op.AllKeys()) > 0 }
-	if len(unread) == 0 && slices.ContainsFunc(h, hasKey) {
-		return nil, "", []string{"no key was read at the end"}
-	}
-	down := func(n harness.NodeID) bool {
-		return blame && !served[n] && !strings.Contains(failure[n].Error, storeerror.NoClient)
-	}
-	var errs []string
-	for _, n := range slices.Sorted(maps.Keys(unread)) {
-		if down(n) {
-			errs = append(errs, failure[n].Error)
-		}
-	}
-	kind := Unrecovered
-	if common = storeerror.Permanent(errs...); common != "" && len(errs) == len(unread) {
-		kind = PermanentError
-	} else {
-		common = ""
-	}
-	for _, n := range slices.Sorted(maps.Keys(unread)) {
-		op := failure[n]
-		switch {
-		case len(unread[n]) == 0:
-		case down(n) && common == "" && uptime.Starved(h, healed):
-			doubts = append(doubts, fmt.Sprintf("%s did not serve again, but the machine was "+
-				"overloaded (%q)", n, op.Error))
-		case down(n):
-			dead = append(dead, n)
-			found.Add(kind, 0, func() harness.Anomaly {
-				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{
-					fmt.Sprintf("The last fault was healed at %s, and %s has served no request since.",
-						story.Time(healed), n),
-					fmt.Sprintf("At %s it still failed with %q.", story.Time(op.Time), op.Error),
-				}}
-			})
-		default:
-			doubts = append(doubts, fmt.Sprintf("%s did not answer the final reads of %s (%q)", n,
-				story.Count(len(unread[n]), "key", "keys"), op.Error))
-		}
-	}
-	return dead, common, doubts
 }

@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // A span is a stretch of time.
@@ -20,6 +21,8 @@ type request struct {
 	node          harness.NodeID
 	write, served bool
 	err           string
+	timedOut      bool
+	line          int // the index of its completion
 }
 
 // requestsOf returns the requests of a history in the order of their completions.
@@ -34,7 +37,7 @@ func requestsOf(h []harness.Op) (all []request) {
 		all = append(all, request{
 			span{inv.Time, done.Time},
 			inv.Node, inv.Changes(), done.Kind == harness.OK || mismatch,
-			done.Error,
+			done.Error, nodestate.TimedOut(*done, done.Time-inv.Time), done.Index,
 		})
 	}
 	return all
@@ -80,9 +83,10 @@ func outages(requests []request, writes bool) (all []span) {
 // A fault is the span from the start of an injection to the end of its healing.
 type fault struct {
 	span
-	id       string
-	verified bool
-	held     time.Duration // the time at which healing began
+	id     string
+	undone bool          // it was verifiably healed
+	skews  bool          // it made clocks wrong
+	held   time.Duration // the time at which healing began
 }
 
 // faultsOf returns the faults that were injected, in order.
@@ -95,13 +99,40 @@ func faultsOf(h []harness.Op) (all []fault) {
 	}
 	for _, w := range timeline.Windows(h) {
 		f := fault{span: span{w.Begun, w.To}, id: w.Fault.ID, held: w.HeldTill}
+		f.skews = w.Fault.Does(harness.SkewsClocks)
 		if op, ok := healed[f.id]; ok {
-			f.to, f.verified = op.Time, op.Evidence.Proven()
+			f.to, f.undone = op.Time, undone(*op.Evidence)
 		}
 		all = append(all, f)
 	}
 	slices.SortStableFunc(all, func(a, b fault) int { return int(a.from - b.from) })
 	return all
+}
+
+// undone reports whether a fault was verifiably healed, or had nothing to affect.
+func undone(e harness.Evidence) bool { return e.Proven() || e.Missed && len(e.Problems) == 1 }
+
+// allUndone reports whether all faults are gone, also those whose injection has failed.
+func allUndone(h []harness.Op) bool {
+	return !slices.ContainsFunc(lastEvidence(h), func(op harness.Op) bool {
+		return !undone(*op.Evidence)
+	})
+}
+
+// lastEvidence returns the last line with evidence of each fault, in the order of their first ones.
+func lastEvidence(h []harness.Op) (lines []harness.Op) {
+	at := make(map[string]int)
+	for _, op := range h {
+		if op.Fault == nil || op.Evidence == nil {
+			continue
+		}
+		if _, known := at[op.Fault.ID]; !known {
+			at[op.Fault.ID] = len(lines)
+			lines = append(lines, op)
+		}
+		lines[at[op.Fault.ID]] = op
+	}
+	return lines
 }
 
 // faultFree returns the periods of the load outside of all faults and their recovery times.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/internal/text/storeerror"
 )
 
@@ -26,10 +25,9 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
 	for text, want := range map[string]int{"connection refused": 1, storeerror.NoClient: 0} {
 		h := []harness.Op{{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Error: text}}
-		dead, _, doubts := finalService(finding.Collect(finding.Terms{}, Unrecovered), h, nil,
-			[]fault{{verified: true}}, nil)
-		if len(dead) != want || len(doubts) != 1-want {
-			t.Errorf("%s: blamed %v, with the doubts %q", text, dead, doubts)
+		e := liveness{}.endingOf(h, nil, []fault{{undone: true}})
+		if summary := e.check(); e.found.Total() != want || len(e.doubts) != 1-want {
+			t.Errorf("%s: found %q, with the doubts %q", text, summary, e.doubts)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // A listing is the consecutive pages that a client got for a prefix, from the first one on.
@@ -75,7 +76,26 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 			}
 		}
 	}
+	excuseListings(final, h)
 	return all, final
+}
+
+// excuseListings removes the final listings that are missing because scans through their node have
+// failed, if that node may be down or another one rightly is. A scan may need every node.
+func excuseListings(final map[listed]*listing, h []harness.Op) {
+	nodes := nodestate.Of(h)
+	anyDown := len(nodes.Refusing()) > 0
+	excused := make(map[harness.NodeID]bool)
+	for _, op := range h {
+		if op.Process == harness.FinalProcess && op.Page != nil && op.Error != "" {
+			excused[op.Node] = anyDown || nodes.MayBeDown(op.Node)
+		}
+	}
+	for at, l := range final {
+		if excused[at.node] && (l == nil || !l.complete()) {
+			delete(final, at)
+		}
+	}
 }
 
 // PageLimits are the limits of listings. Most are small, so that a listing has several pages.

@@ -206,12 +206,12 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 		},
 		{name: "recovers late", pauses: three, rejects: down(23*s, 33*s), want: harness.Valid},
 		{
-			name: "recovers only for the final reads", pauses: three, rejects: down(3*s, 70*s),
-			want: harness.Unknown, says: "2 of 3 faults (f2, f3) hit a store that was already down",
+			name: "recovers only for the final reads", pauses: three, rejects: down(3*s, 50*s),
+			want: harness.Unknown, says: "the load ended early, because no node served a request for 30s",
 		},
 		{
 			name: "dead before the first fault", pauses: three, rejects: down(s/2, time.Hour),
-			want: harness.Unknown, says: "3 of 3 faults",
+			want: harness.Unknown, says: "1 of 1 fault (f1) hit a store that was already down",
 		},
 	})
 }

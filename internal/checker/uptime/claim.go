@@ -72,6 +72,9 @@ func Parse(text string) (c Claim, err error) {
 // Claims reports whether any node must serve.
 func (c Claim) Claims() bool { return c.live || c.majority || c.limited }
 
+// Tolerates reports whether the other nodes must serve while so many of a cluster are down.
+func (c Claim) Tolerates(nodes, down int) bool { return c.Claims() && nodes-down >= c.need(nodes) }
+
 // need returns how many nodes, itself included, a node must reach before it has to serve.
 func (c Claim) need(nodes int) int {
 	need := 1

@@ -32,7 +32,11 @@ type Sources struct {
 	Children func(ctx context.Context, n harness.NodeID, report func(Event)) error
 
 	// Data writes a node's data directory as a tar archive. Only nodes of the run's own have it.
-	Data  Fetch
+	Data Fetch
+	// Threads makes a node dump its threads, and writes the dump. That may end the process, so only
+	// nodes of the run's own have it.
+	Threads Fetch
+
 	Close func() // frees what the others have used
 }
 
@@ -64,6 +68,14 @@ type Process struct {
 type Monitored interface {
 	// Monitor returns the sources for one run. The cluster has been started.
 	Monitor() Sources
+}
+
+// DumpThreads returns a dump of a node's threads, without secrets. It needs [Sources.Threads]. Call
+// it after [Monitor.Finish], so that neither the dump nor the exit after it counts as a crash.
+func (m *Monitor) DumpThreads(ctx context.Context, n harness.NodeID) (string, error) {
+	var dump bytes.Buffer
+	err := m.Threads(ctx, n, &dump)
+	return m.mask(dump.String()), err
 }
 
 // SourcesOf returns the sources of any cluster.

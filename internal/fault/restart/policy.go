@@ -19,6 +19,18 @@ const (
 type Policy struct {
 	Limit time.Duration   // from the first failure until the last try
 	Stop  <-chan struct{} // closed if the run is interrupted; optional
+
+	GivenUp func() // called when a node has had its tries; optional
+}
+
+// Interrupted reports whether the run was interrupted, so that nodes get less than the Limit.
+func (p Policy) Interrupted() bool {
+	select {
+	case <-p.Stop:
+		return true
+	default:
+		return false
+	}
 }
 
 type key struct{}
@@ -39,12 +51,13 @@ func (p Policy) Retry(start func() error, wait func(time.Duration) bool) error {
 	deadline := time.Now().Add(p.Limit)
 	for tries, pause := 1, pauseFirst; err != nil; tries, pause = tries+1, min(2*pause, pauseMax) {
 		left := time.Until(deadline)
-		select {
-		case <-p.Stop:
+		if p.Interrupted() {
 			left = 0
-		default:
 		}
 		if left <= 0 && tries >= triesMin || !wait(max(pauseFirst, min(pause, left))) {
+			if p.GivenUp != nil {
+				p.GivenUp()
+			}
 			return fmt.Errorf("%w after %d tries: %w", ErrGivenUp, tries, err)
 		}
 		err = start()

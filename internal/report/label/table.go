@@ -160,6 +160,7 @@ var kinds = map[string]string{
 	"acked-short":     "acknowledgement(s) without a quorum",
 	"blamed":          "wrongly rejected request(s)",
 	"detour":          "needlessly delayed or rerouted request(s)",
+	"hang":            "hung node(s)",
 	"misrouted":       "misrouted request(s)",
 	"out-of-service":  "node(s) out of service",
 	"outage":          "outage(s)",
@@ -167,6 +168,8 @@ var kinds = map[string]string{
 	"slow-request":    "slow request(s)",
 	"unavailable":     "unserved request(s)",
 	"unrecovered":     "failure(s) to recover",
+
+	"stuck-membership-change": "stuck membership change(s)",
 
 	// Invariants of the reference store.
 	"amnesia":          "forgotten version histor(y|ies)",

@@ -1,0 +1,105 @@
+package docker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"regexp"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// quitScript sends SIGQUIT to the processes that answer it with a dump of their threads, and prints
+// their IDs. Others would only exit, or write a core file. A JVM has a thread of a known name. A Go
+// program is known by catching SIGQUIT, SIGURG and SIGPROF, which are bits 2, 22 and 26.
+const quitScript = `for p in /proc/[0-9]*; do
+	caught=0
+	while read -r name value; do [[ $name != SigCgt: ]] || caught=0x$value; done <$p/status
+	if (( (caught & 0x4400004) == 0x4400004 )) || grep -qsx 'VM Thread' $p/task/*/comm; then
+		kill -QUIT ${p#/proc/} && echo ${p#/proc/}
+	fi
+done 2>/dev/null
+true`
+
+// dumpStart matches the first line of a dump by Go or by the JVM.
+var dumpStart = regexp.MustCompile(`(?m)^.*(SIGQUIT: quit|Full thread dump)`)
+
+const (
+	dumpEvery = 500 * time.Millisecond // the dump is complete once it has not grown for so long
+	dumpPolls = 20
+)
+
+// threads implements [monitor.Sources.Threads] for stores in Go or on the JVM. Their images may
+// have no shell, so the signal comes from a sidecar in the node's PID namespace.
+func (c *Cluster) threads(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	before, err := c.output(ctx, n)
+	if err != nil {
+		return err
+	}
+	if err := c.quit(ctx, n); err != nil {
+		return err
+	}
+	var dump []byte
+	for range dumpPolls {
+		if err := pause(ctx, dumpEvery); err != nil {
+			return err
+		}
+		log, err := c.output(ctx, n)
+		if err != nil {
+			return err
+		}
+		added := log[min(len(before), len(log)):]
+		start := dumpStart.FindIndex(added)
+		if start == nil {
+			continue
+		}
+		if len(added)-start[0] == len(dump) {
+			break
+		}
+		dump = added[start[0]:]
+	}
+	if dump == nil {
+		return errors.New("its output shows none after SIGQUIT")
+	}
+	_, err = w.Write(dump)
+	return err
+}
+
+// output returns all that a node has printed.
+func (c *Cluster) output(ctx context.Context, n harness.NodeID) ([]byte, error) {
+	var log bytes.Buffer
+	err := c.stampedLogs(ctx, n, monitor.Unstamped(&log))
+	return log.Bytes(), err
+}
+
+// quit runs [quitScript] among the processes of a node.
+func (c *Cluster) quit(ctx context.Context, n harness.NodeID) error {
+	r, p, err := c.pod(n)
+	if err != nil {
+		return err
+	}
+	state, err := r.cli.ContainerInspect(ctx, p.store())
+	if err != nil {
+		return err
+	}
+	if state.HostConfig.PidMode != "" {
+		return errors.New("it shares its processes with others")
+	}
+	sidecar := r.plan.toolbox("none")
+	sidecar.host.PidMode, sidecar.host.Init = pidsOf(p.store()), nil
+	sidecar.host.CapAdd = []string{"KILL"}
+	id, err := r.plan.startAside(ctx, n, "threads", sidecar)
+	if err != nil {
+		return err
+	}
+	defer discard(ctx, r.cli, id)
+	// The script ends with the node's first process, so an error does not mean that it has failed.
+	signaled, err := execute(ctx, r.cli, id, "", "bash", "-c", quitScript)
+	if err == nil && signaled == "" {
+		return errors.New("it runs neither a Go program nor a JVM")
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package property
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/storeerror"
+)
+
+// errorMax is how many characters of an error a headline quotes.
+const errorMax = 120
+
+// An ending is how the nodes serve after the last fault. It is a part of [Liveness].
+type ending struct {
+	h        []harness.Op
+	requests []request
+	faults   []fault
+	nodes    nodestate.States
+	recovery time.Duration // see [uptime.RecoveryTime]
+	healed   time.Duration // when the last fault was healed
+
+	downBefore bool // the store was down before the first fault
+	spare      bool // the store claims to serve without the nodes that are rightly down
+
+	served  map[harness.NodeID]bool            // since the last fault was healed
+	unread  map[harness.NodeID]map[string]bool // the keys whose last final read has failed
+	failure map[harness.NodeID]harness.Op      // the last such read
+
+	found  *finding.Collector
+	doubts []string
+}
+
+func (l liveness) endingOf(h []harness.Op, requests []request, faults []fault) *ending {
+	e := &ending{
+		h: h, requests: requests, faults: faults, nodes: nodestate.Of(h),
+		recovery: uptime.RecoveryTime(l.pace),
+		served:   make(map[harness.NodeID]bool),
+		unread:   make(map[harness.NodeID]map[string]bool),
+		failure:  make(map[harness.NodeID]harness.Op),
+		found:    finding.Collect(finding.Terms{}, PermanentError, Unrecovered, Hang, StuckChange),
+	}
+	e.spare = l.claim.Tolerates(l.nodes, len(e.nodes.Refusing()))
+	for _, f := range faults {
+		e.healed = max(e.healed, f.to)
+	}
+	for _, r := range requests {
+		e.served[r.node] = e.served[r.node] || r.served && r.from >= e.healed
+	}
+	for _, op := range h {
+		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
+			continue
+		}
+		if e.unread[op.Node] == nil {
+			e.unread[op.Node] = make(map[string]bool)
+		}
+		if op.Kind == harness.OK {
+			e.served[op.Node] = true
+			delete(e.unread[op.Node], op.Key)
+		} else {
+			e.unread[op.Node][op.Key] = true
+			e.failure[op.Node] = op
+		}
+	}
+	return e
+}
+
+// check records the anomalies and the doubts. It returns the headline, if there is an anomaly.
+func (e *ending) check() (summary string) {
+	stuck := e.checkChanges()
+	hasKey := func(op harness.Op) bool { return op.Process >= 0 && len(op.AllKeys()) > 0 }
+	if len(e.unread) == 0 && slices.ContainsFunc(e.h, hasKey) {
+		e.doubts = append(e.doubts, "no key was read at the end")
+		return stuck
+	}
+	hung := e.checkHangs()
+	failing := slices.DeleteFunc(e.failing(), func(n harness.NodeID) bool {
+		return slices.ContainsFunc(hung, func(g hang) bool { return g.node == n })
+	})
+	summary = e.checkRecovery(failing)
+	if summary == "" && len(hung) > 0 {
+		summary = hangSummary(hung)
+	}
+	return cmp.Or(summary, stuck)
+}
+
+// failing returns the nodes that must serve, and through which a key could not be read.
+func (e *ending) failing() []harness.NodeID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.unread)), func(n harness.NodeID) bool {
+		return len(e.unread[n]) == 0 || e.nodes.MayBeDown(n)
+	})
+}
+
+// lacksNodes reports whether nodes are rightly down without which the others need not serve.
+func (e *ending) lacksNodes() bool { return len(e.nodes.Refusing()) > 0 && !e.spare }
+
+// unrecovered reports whether a node has served nothing since the faults. They are to blame only if
+// the store worked before them, and all were verifiably healed.
+func (e *ending) unrecovered(n harness.NodeID) bool {
+	return len(e.faults) > 0 && !e.downBefore && !e.served[n] &&
+		!slices.ContainsFunc(e.faults, func(f fault) bool { return !f.undone }) &&
+		!strings.Contains(e.failure[n].Error, storeerror.NoClient)
+}
+
+// checkRecovery records those of the failing nodes that never recovered, and returns their
+// headline. The others are doubts.
+func (e *ending) checkRecovery(failing []harness.NodeID) (summary string) {
+	var errs []string
+	for _, n := range failing {
+		if e.unrecovered(n) {
+			errs = append(errs, e.failure[n].Error)
+		}
+	}
+	kind, common := Unrecovered, storeerror.Permanent(errs...)
+	if common != "" && len(errs) == len(e.unread) {
+		kind = PermanentError
+	}
+	var dead []harness.NodeID
+	for _, n := range failing {
+		doubt := func(format string, args ...any) {
+			e.doubts = append(e.doubts,
+				fmt.Sprintf("%s %s (%q)", n, fmt.Sprintf(format, args...), e.failure[n].Error))
+		}
+		switch {
+		case !e.unrecovered(n):
+			doubt("did not answer the final reads of %s", story.Count(len(e.unread[n]), "key", "keys"))
+		case e.lacksNodes() && !e.nodes.Lost(n):
+			doubt("did not serve again, but it may need %s", story.Nodes(e.nodes.Refusing()))
+		case kind == Unrecovered && !e.nodes.Lost(n) && uptime.Starved(e.h, e.healed):
+			doubt("did not serve again, but the machine was overloaded")
+		default:
+			dead = append(dead, n)
+			e.found.Add(kind, 0, func() harness.Anomaly { return e.explainUnrecovered(n) })
+		}
+	}
+	waited := seconds(e.h[len(e.h)-1].Time - e.healed)
+	switch {
+	case len(dead) == 0:
+		return ""
+	case kind == PermanentError:
+		return fmt.Sprintf("every node still answers %q, %s after all faults were healed",
+			plaintext.Clip(common, errorMax), waited)
+	case !slices.ContainsFunc(dead, func(n harness.NodeID) bool { return !e.nodes.Lost(n) }):
+		return story.Nodes(dead) + " did not run again, although all faults were healed"
+	}
+	return fmt.Sprintf("%s never served again in the %s after all faults were healed (if the store "+
+		"needs longer, raise --settle, or --startup for restarts)", story.Nodes(dead), waited)
+}
+
+func (e *ending) explainUnrecovered(n harness.NodeID) harness.Anomaly {
+	op := e.failure[n]
+	a := harness.Anomaly{Ops: []int{op.Index}, Story: []string{
+		fmt.Sprintf("The last fault was healed at %s, and %s has served no request since.",
+			story.Time(e.healed), n),
+		fmt.Sprintf("At %s it still failed with %q.", story.Time(op.Time), op.Error),
+	}}
+	if e.nodes.Lost(n) {
+		a.Story = append(a.Story, "Its process has exited, and no fault had damaged its files.")
+	}
+	a.Story = append(a.Story, threadsOf(e.nodes[n])...)
+	return a
+}
