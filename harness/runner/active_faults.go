@@ -47,7 +47,8 @@ func spansOf(h []harness.Op) map[int]cause.Span {
 	spans := make(map[int]cause.Span, len(h))
 	for _, p := range history.Pairs(h) {
 		invoke, completion := h[p.Invoke], h[max(p.Invoke, p.Completion)]
-		s := cause.Span{From: invoke.Time, To: completion.Time, Final: invoke.Phase == harness.Final}
+		final := invoke.Phase == harness.Final
+		s := cause.Span{From: invoke.Time, To: completion.Time, Final: final}
 		spans[invoke.Index], spans[completion.Index] = s, s
 	}
 	incidents, _ := crash.Incidents(h) // the checker of crashes reports the error
@@ -69,7 +70,8 @@ func activeDuring(spans []cause.Span, faults []harness.FaultRecord) []string {
 		})
 		if f.Fault.Does(harness.KillsNodes) || f.Fault.LeavesDamage() {
 			// Such a fault also counts if it happened between the operations.
-			active = slices.ContainsFunc(spans, endsAfter) && slices.ContainsFunc(spans, beginsBefore)
+			active = slices.ContainsFunc(spans, endsAfter) &&
+				slices.ContainsFunc(spans, beginsBefore)
 		}
 		if f.Evidence.Injected > 0 && active {
 			ids = append(ids, f.Fault.ID)

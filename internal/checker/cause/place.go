@@ -30,7 +30,9 @@ func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Wind
 	var near, before []string
 	for _, w := range faults {
 		id := w.Fault.ID
-		affects := func(s Span) bool { return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To }
+		affects := func(s Span) bool {
+			return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To
+		}
 		switch {
 		case slices.Contains(a.Faults, id), slices.Contains(a.Near, id),
 			slices.ContainsFunc(spans, affects):

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/replica"
 )
 
 // FirstViolation runs checkers in order, and reports for each key what the first of them finds
@@ -25,6 +26,10 @@ func FirstViolation(stages ...harness.Checker) harness.Checker {
 			}
 			if f.Verdict == harness.Invalid && i < len(stages)-1 {
 				h = withoutViolatedKeys(ctx, stage, h)
+			}
+			n := f.Counts
+			if n[replica.LostWrite]+n[replica.Resurrected]+n[replica.BuriedWrite] > 0 {
+				h = withoutCoveredLosses(h)
 			}
 		}
 		return worst
@@ -68,7 +73,30 @@ func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op)
 		}
 		violated[key] = c.Check(ctx, ops).Verdict == harness.Invalid
 	}
+	return withoutKeys(h, violated)
+}
+
+// withoutCoveredLosses removes the registers that have lost a write, although a later one hides
+// that in the final state. Beside a loss that shows there, they are the same violation.
+func withoutCoveredLosses(h []harness.Op) []harness.Op {
+	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
+	lost := map[string]bool{}
+	for _, k := range keys {
+		acked, missed := k.acknowledged(false), map[*operation]bool{}
+		for r := range k.reads() {
+			if w := acked.missedBy(r); w != nil {
+				missed[w] = true
+			} else if w, _ := k.newestShown(r); w != nil {
+				delete(missed, w) // the earlier read was only stale
+			}
+		}
+		lost[k.name] = len(missed) > 0
+	}
+	return withoutKeys(h, lost)
+}
+
+func withoutKeys(h []harness.Op, keys map[string]bool) []harness.Op {
 	return slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool {
-		return violated[op.Key] && (op.Key != "" || op.Process >= 0)
+		return keys[op.Key] && (op.Key != "" || op.Process >= 0)
 	})
 }

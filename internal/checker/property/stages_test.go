@@ -44,7 +44,11 @@ func TestAViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 	h.do(harness.Get, "garbled", "junk")
 	h.do(harness.Put, "stale", "v")
 	h.do(harness.Get, "stale", "")
-	for _, key := range append(keys, "garbled", "stale") {
+	h.do(harness.Put, "covered", "old") // it is resurrected like the first keys
+	h.do(harness.Delete, "covered", "")
+	h.do(harness.Get, "covered", "old")
+	h.do(harness.Put, "covered", "v")
+	for _, key := range append(keys, "garbled", "stale", "covered") {
 		h.do(harness.ReplicaRead, key, "v")
 	}
 	f := property.LinearizableDeletes(0).Check(t.Context(), h)
