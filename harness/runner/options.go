@@ -139,6 +139,8 @@ type Progress struct {
 	Active       []harness.Fault // active faults, sorted by ID
 	Note         string          // what has just happened; may be empty
 	SoFar        string          // see [harness.Result]
+	// Violation is set if Note announces an anomaly that makes the run invalid, whatever follows.
+	Violation *harness.Anomaly
 }
 
 // These scale the default timeouts of the final phases and of membership changes. They take longer

@@ -2,7 +2,7 @@ package runner
 
 import (
 	"context"
-	"maps"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +11,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/report/label"
 )
 
 const (
@@ -30,9 +32,10 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var looking sync.WaitGroup
 	looking.Go(func() {
+		announced := map[string]bool{}
 		for pause := r.o.PreviewEvery; sleep(ctx, pause) && r.journal.Len() <= previewLinesMax; {
 			began := time.Now()
-			if err := r.previewOnce(ctx); err != nil {
+			if err := r.previewOnce(ctx, announced); err != nil {
 				r.o.Logger.Warn("the history so far was not checked", "err", err)
 			}
 			pause = max(r.o.PreviewEvery, previewPause*time.Since(began))
@@ -42,8 +45,8 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 }
 
 // previewOnce checks the history so far, and writes the result to the progress and the run's
-// folder.
-func (r *run) previewOnce(ctx context.Context) error {
+// folder. It announces the kinds of violations that are certain, each only once.
+func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error {
 	until := r.now().Round(time.Second).String()
 	h, _, err := history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
 	if err != nil {
@@ -52,31 +55,60 @@ func (r *run) previewOnce(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.o.PreviewEvery)
 	defer cancel()
 	res := r.unfinished()
-	switch kinds := suspected(ctx, briefed(r.o.Workload.Checkers, r.rec.Plan), h); {
+	var certain []harness.Anomaly
+	var kinds []string
+	for _, f := range violated(ctx, briefed(r.o.Workload.Checkers, r.rec.Plan), h) {
+		for _, a := range f.Anomalies {
+			kinds = append(kinds, a.Kind)
+			if cause.Certain(a.Kind) {
+				certain = append(certain, a)
+			}
+		}
+	}
+	slices.Sort(kinds)
+	switch {
+	case len(certain) > 0:
+		res.SoFar = "violated up to " + until + ": " + strings.Join(slices.Compact(kinds), ", ")
 	case len(kinds) > 0:
-		res.SoFar = "suspected up to " + until + ": " + strings.Join(kinds, ", ")
+		res.SoFar = "suspected up to " + until + ": " + strings.Join(slices.Compact(kinds), ", ")
 	case ctx.Err() == nil:
 		res.SoFar = "nothing found up to " + until
 	default:
 		return nil // not all checkers have finished
 	}
 	r.board.change(func() { r.board.soFar = res.SoFar })
-	return saveJSON(filepath.Join(r.rec.Dir, verdictFile), res)
+	err = saveJSON(filepath.Join(r.rec.Dir, verdictFile), res)
+	for _, a := range certain {
+		if !announced[a.Kind] && !r.rec.Plan.MustFind() {
+			announced[a.Kind] = true
+			r.announce(a)
+		}
+	}
+	return err
 }
 
-// suspected returns the kinds of anomalies in a partial history. They are not a verdict: a missing
+// announce tells the user of a violation while the run goes on. The history in its folder has the
+// proof, even if the harness is killed.
+func (r *run) announce(a harness.Anomaly) {
+	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.rec.Dir)
+	r.board.change(func() {
+		p := r.board.now()
+		p.Note, p.Violation = note, &a
+		r.board.notes = append(r.board.notes, p)
+	})
+}
+
+// violated returns the invalid findings for a partial history. They are not a verdict: a missing
 // element may still reappear, and lost writes show only in the final reads.
-func suspected(ctx context.Context, checkers []harness.Checker, h []harness.Op) []string {
-	kinds := map[string]bool{}
+func violated(ctx context.Context, checkers []harness.Checker, h []harness.Op,
+) (invalid []harness.Finding) {
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.
 		_ = guarded(func() error { f = c.Check(ctx, h); return nil })
 		if f.Verdict == harness.Invalid {
-			for _, a := range f.Anomalies {
-				kinds[a.Kind] = true
-			}
+			invalid = append(invalid, f)
 		}
 	}
-	return slices.Sorted(maps.Keys(kinds))
+	return invalid
 }

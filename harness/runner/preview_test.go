@@ -47,3 +47,31 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 		}
 	})
 }
+
+func TestACertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
+	phantom := judgeBy(func(_ context.Context, h []harness.Op) harness.Finding {
+		if h[len(h)-1].Time < 6*time.Second {
+			return harness.Finding{Verdict: harness.Valid}
+		}
+		return harness.Finding{Verdict: harness.Invalid, Anomalies: []harness.Anomaly{
+			{Kind: "lost-write"}, {Kind: "phantom", Story: []string{"Nobody wrote it."}},
+		}}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		d := newBed(bugs{}, 7)
+		o := &d.options
+		o.Workload, o.Nemesis, o.Dir = tags(phantom), nil, t.TempDir()
+		o.Time, o.PreviewEvery = 30*time.Second, 5*time.Second
+		var told []string
+		o.Progress = func(p runner.Progress) {
+			if p.Violation != nil {
+				told = append(told, p.Elapsed.String()+" "+p.Note)
+			}
+		}
+		res, _, err := d.run(t)
+		want := []string{"10s found phantom: Nobody wrote it. (" + res.Dir + ")"}
+		if err != nil || !slices.Equal(told, want) {
+			t.Errorf("told %q, want %q; %v", told, want, err)
+		}
+	})
+}

@@ -212,9 +212,7 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 		return r.Env.Store.Connect(s)
 	}
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
-	if o.Monitor = r.monitor; o.Series != nil {
-		o.PreviewEvery = 0 // the run is short, and nobody watches it
-	}
+	o.Monitor = r.monitor
 	res, err := runner.Run(running, o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {
