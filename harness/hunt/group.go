@@ -57,8 +57,10 @@ type Group struct {
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that its part had used when the first seed was counted.
 	After time.Duration `json:"after,omitempty"`
-	// Replays have not shown that the failure needs all the kinds of fault in its name.
+	// The kind of fault in its name is only the likeliest of several.
 	Unsure bool `json:"unsure,omitempty"`
+	// The name of another failure that probably has the same cause.
+	Beside string `json:"beside,omitempty"`
 }
 
 // An Example is a seed and the command that repeats it.
@@ -129,6 +131,7 @@ func join(groups *[]Group, more Group) *Group {
 		same := g.Kind == more.Kind || g.Name != "" && g.Name == more.Name
 		if same || g.Kind == others && alike >= groupsMax && more.Name == "" {
 			g.Unsure = g.Unsure && more.Unsure
+			g.Beside = cmp.Or(g.Beside, more.Beside)
 			g.Count += more.Count
 			g.Samples = append(g.Samples, more.Samples...)
 			return g
@@ -181,4 +184,21 @@ func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	}
 	first := func(g Group) bool { return g.Name == failures[0].Name }
 	return &p.Groups[slices.IndexFunc(p.Groups, first)]
+}
+
+// rename gives the groups the names that shrinking has found.
+func (p *Part) rename() {
+	names := map[string]string{}
+	for _, g := range p.Groups {
+		for _, s := range g.Samples {
+			names[g.Name] = cmp.Or(names[g.Name], s.Rename)
+		}
+	}
+	groups := p.Groups
+	p.Groups = nil
+	for _, g := range groups {
+		g.Name = cmp.Or(names[g.Name], g.Name)
+		g.Beside = cmp.Or(names[g.Beside], g.Beside)
+		join(&p.Groups, g)
+	}
 }

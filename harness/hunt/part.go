@@ -13,8 +13,8 @@ var (
 	ErrOther   = campaign.ErrOther
 )
 
-// A Part holds the results so far for one range of a hunt's seeds. They cover the first
-// Tally.Seeds seeds of the range.
+// A Part holds the results so far for one range of a hunt's seeds. They cover
+// Tally.Seeds seeds: the first of the range, and those in Ahead.
 type Part struct {
 	Plan   Plan          `json:"plan"`
 	Build  string        `json:"build"`  // identifies the binary that runs the part
@@ -24,6 +24,8 @@ type Part struct {
 	Took   time.Duration `json:"took"` // total real time spent running and shrinking seeds
 	// The search has ended, because another run would not fit into the budget.
 	Stopped bool `json:"stopped,omitempty"`
+	// On real nodes: the seeds that were counted while a lower one was still running.
+	Ahead []uint64 `json:"ahead,omitempty"`
 }
 
 // Left returns how many seeds are still to be run.
@@ -59,7 +61,7 @@ func (p Part) Validate() error {
 	if p.Number < 0 || p.Number >= p.Plan.Parts {
 		return fmt.Errorf("--part %d: want 0 to %d", p.Number, p.Plan.Parts-1)
 	}
-	if p.Tally.Seeds < 0 || p.Left() < 0 {
+	if p.Tally.Seeds < len(p.Ahead) || p.Left() < 0 {
 		return fmt.Errorf("part %d: invalid seed count %d", p.Number, p.Tally.Seeds)
 	}
 	return nil

@@ -38,6 +38,8 @@ type Plan struct {
 	// The reasons of known failures, by Kind.Name, and the file that lists them.
 	Known     map[string]string `json:"known,omitempty"`
 	KnownFile string            `json:"known_file,omitempty"`
+	// For each further name of a known failure, its name in Known.
+	Also map[string]string `json:"also,omitempty"`
 	// The failures of earlier hunts, by name. Parts may differ in these.
 	Earlier map[string]Seen `json:"earlier,omitempty"`
 }
@@ -97,6 +99,9 @@ func (p Plan) identity() []string {
 	args := p.Args()
 	for _, name := range slices.Sorted(maps.Keys(p.Known)) {
 		args = append(args, "(known: "+name+")")
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Also)) {
+		args = append(args, "(also: "+name+")")
 	}
 	return args
 }

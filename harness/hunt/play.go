@@ -2,6 +2,7 @@ package hunt
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -35,7 +36,7 @@ func Play(ctx context.Context, p *Part, o Options) error {
 		return nil
 	}
 	o.Say("  shrinking %d of the failures", len(open))
-	return campaign.Campaign[uint64, seeds.Outcome]{
+	err := campaign.Campaign[uint64, seeds.Outcome]{
 		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
 		Tally: func(out seeds.Outcome) bool {
@@ -46,27 +47,46 @@ func Play(ctx context.Context, p *Part, o Options) error {
 		},
 		Save: func() error { return o.Save(*p) },
 	}.Run(ctx)
+	if p.Plan.Target == "" {
+		return err
+	}
+	p.rename()
+	return errors.Join(err, o.Save(*p))
 }
 
 // search returns the campaign over the seeds that are left.
 func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 	first, count := p.Plan.Share(p.Number)
-	next := first + uint64(p.Tally.Seeds)
-	// Seeds are counted in order, so outcomes that arrive early are buffered. The time limit per
-	// seed bounds the buffer.
+	next := first + uint64(p.Tally.Seeds-len(p.Ahead))
+	// Simulated seeds are counted in order, so that the result does not depend on the workers.
+	// Outcomes that arrive early are buffered; the time limit per seed bounds the buffer. A run on
+	// real nodes may never fail again, so it is counted at once.
 	early := map[uint64]seeds.Outcome{}
+	add := func(out seeds.Outcome) {
+		if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
+			o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind, g.First.Repeat)
+		}
+		p.Ahead = append(p.Ahead, out.Seed)
+		for slices.Contains(p.Ahead, next) {
+			p.Ahead = slices.DeleteFunc(p.Ahead, func(seed uint64) bool { return seed == next })
+			next++
+		}
+		if len(p.Ahead) == 0 {
+			p.Ahead = nil // as after decoding
+		}
+	}
 	c := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: From(next, p.Left()),
+		Tests: without(From(next, p.Left()+len(p.Ahead)), slices.Clone(p.Ahead), p.Left()),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Play),
 		Tally: func(out seeds.Outcome) bool {
-			early[out.Seed] = out
+			if p.Plan.Target != "" {
+				add(out)
+			} else {
+				early[out.Seed] = out
+			}
 			for out, ok := early[next]; ok; out, ok = early[next] {
 				delete(early, next)
-				next++
-				if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
-					o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind,
-						g.First.Repeat)
-				}
+				add(out)
 			}
 			return !p.spent()
 		},
@@ -84,3 +104,19 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 
 // From yields count consecutive seeds, starting at first.
 func From(first uint64, count int) iter.Seq[uint64] { return campaign.Range(first, count) }
+
+// without yields the first seeds that are not among those done, up to a count.
+func without(all iter.Seq[uint64], done []uint64, count int) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		left := count
+		for seed := range all {
+			if slices.Contains(done, seed) {
+				continue
+			}
+			if left == 0 || !yield(seed) {
+				return
+			}
+			left--
+		}
+	}
+}

@@ -154,3 +154,48 @@ func TestAFailureCountsThoughItCannotBeShrunk(t *testing.T) {
 		t.Errorf("got %+v", g)
 	}
 }
+
+func TestAFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
+	p, o := Part{Plan: Plan{Seeds: 6, Parts: 1, Target: "store"}}, testOptions(0, passing)
+	var saved []byte
+	var ran []uint64
+	o.Save = func(p Part) error { saved = p.Encode(); return nil }
+	o.Play = func(_ context.Context, _ iter.Seq[uint64], done func(seeds.Outcome) bool) error {
+		done(passing(0))
+		done(buggy(3))
+		return context.Canceled
+	}
+	err := Play(t.Context(), &p, o)
+	p, unread := Decode(saved)
+	if !errors.Is(err, context.Canceled) || unread != nil || p.Tally.Failures != 1 {
+		t.Fatalf("got %+v, %v, %v", p, err, unread)
+	}
+	o.Play = func(_ context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool) error {
+		for seed := range all {
+			ran = append(ran, seed)
+			done(passing(seed))
+		}
+		return nil
+	}
+	err = Play(t.Context(), &p, o)
+	if err != nil || !slices.Equal(ran, []uint64{1, 2, 4, 5}) || !p.Done() || p.Ahead != nil ||
+		p.Tally.Failures != 1 {
+		t.Errorf("resumed with the seeds %v: %+v, %v", ran, p, err)
+	}
+}
+
+func TestShrinkingRenamesAFailure(t *testing.T) {
+	names := []string{"lost under pause", "lost under kill"}
+	o := testOptions(0, func(seed uint64) seeds.Outcome {
+		g := Group{Kind: Kind{Name: names[seed]}, First: Example{Seed: seed}}
+		return reporting(seed, seeds.Failed, Finding{Verdict: harness.Invalid, Failures: []Group{g}})
+	})
+	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
+		data, _ := json.Marshal(Smallest{Shape: "kill", Rename: []string{names[1], ""}[seed]})
+		return seeds.Outcome{Seed: seed, Report: seeds.Report{Data: data}}
+	}).Play
+	p := runPart(t, Part{Plan: Plan{Seeds: 2, Parts: 1, Shrink: 1, Target: "store"}}, o)
+	if len(p.Groups) != 1 || p.Groups[0].Name != names[1] || p.Groups[0].Count != 2 || !p.Done() {
+		t.Errorf("got %+v", p)
+	}
+}

@@ -22,6 +22,8 @@ type Smallest struct {
 	Size  string `json:"size,omitempty"`
 	// the shrunk run's folder, relative to the hunt's, if it was kept
 	Shrunk string `json:"shrunk,omitempty"`
+	// On real nodes: the failure's name from now on, if that run shows that its first was wrong.
+	Rename string `json:"rename,omitempty"`
 }
 
 // SmallestOf describes a shrunk run. Its shape lists the kinds of operations and faults that

@@ -70,6 +70,9 @@ func (t *Tally) Add(o seeds.Outcome) {
 		for _, e := range f.Seen {
 			increment(&t.Seen, e, 1)
 		}
+		for _, e := range f.Missing {
+			increment(&t.Missing, e, 1)
+		}
 	case o.End == seeds.Passed:
 		t.passed(f)
 	case o.End == seeds.Diverged:

@@ -36,8 +36,7 @@ func (l *live) simplifyLoad(ctx context.Context, c shrink.Case) (err error) {
 		}
 		return ok
 	}
-	name, _ := failure.Split(l.found.Failure)
-	symptom, _ := failure.Find(l.shown, name)
+	symptom, _ := failure.Find(l.shown, failure.Parse(l.found.Failure).Symptom)
 	if owner := together.Owner(symptom.Key); len(parts) > 1 && slices.Contains(parts, owner) {
 		keeps([]string{owner})
 	}
@@ -48,6 +47,27 @@ func (l *live) simplifyLoad(ctx context.Context, c shrink.Case) (err error) {
 		shows(func(t *engine.Test) { t.UnusualKeys = false })
 	}
 	return err
+}
+
+// simplifyFaults tries a case without faults, and then with only the kind that the evidence points
+// at. That mostly saves a search through all the others.
+func (l *live) simplifyFaults(ctx context.Context, c shrink.Case) (shrink.Case, error) {
+	for _, kinds := range [][]string{nil, failure.Parse(l.found.Failure).Kinds} {
+		fewer := c
+		fewer.Schedule = l.found.Only(kinds).Faults
+		if len(fewer.Schedule) == len(c.Schedule) {
+			break
+		}
+		shows, err := l.judge(ctx, fewer)
+		if shows {
+			return fewer, nil
+		}
+		if err != nil {
+			return c, err
+		}
+		l.s.NeedsFault = true
+	}
+	return c, nil
 }
 
 // workloads returns the workloads that the job runs at once.

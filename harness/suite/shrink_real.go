@@ -66,7 +66,7 @@ func (s Shrinking) live(ctx context.Context, stored harness.Result, symptom stri
 	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
 		out.Checker, out.Kind, out.From)
 	l := &live{s: s, job: k, attemptsMax: runsMax}
-	if l.found, err = repro.CaseOf(stored, k.Test, symptom); err != nil {
+	if l.found, err = repro.CaseOf(stored, k.Test, symptom, s.Anomaly); err != nil {
 		return out, err
 	}
 	if l.gap = gapLive; k.FaultTime > 0 && k.FaultTime < gapLive {
@@ -112,7 +112,11 @@ func (l *live) search(ctx context.Context, c shrink.Case) (shrink.Outcome, strin
 	}
 	limited, cancel := context.WithTimeout(ctx, l.s.Budget)
 	defer cancel()
-	if err := l.simplifyLoad(limited, c); err != nil {
+	err = l.simplifyLoad(limited, c)
+	if err == nil {
+		c, err = l.simplifyFaults(limited, c)
+	}
+	if err != nil {
 		l.s.note("%v: the search ends here", err)
 		return shrink.Outcome{Case: c}, r.String(), nil
 	}

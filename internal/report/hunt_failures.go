@@ -71,7 +71,8 @@ func (p huntPage) Named() (all []namedFailure) {
 	}
 	names := slices.AppendSeq(slices.Sorted(maps.Keys(p.Plan.Earlier)), maps.Keys(p.Plan.Known))
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		if !slices.ContainsFunc(all, func(f namedFailure) bool { return f.Name == name }) {
+		listed := func(f namedFailure) bool { return f.Name == name }
+		if !slices.ContainsFunc(all, listed) && (p.Plan.Also[name] == "" || p.Plan.Known[name] != "") {
 			status := "not seen" + story.With(" since ", p.Plan.Earlier[name].Last)
 			all = append(all, namedFailure{
 				Name: name, Status: status, Reason: p.Plan.Known[name], Untried: p.untried(name),
@@ -83,7 +84,7 @@ func (p huntPage) Named() (all []namedFailure) {
 
 // untried says which of the faults that a failure needs the hunt has not injected, or returns "".
 func (p huntPage) untried(name string) string {
-	_, kinds := failure.Split(name)
+	kinds := failure.Parse(name).Kinds
 	for row := range p.Tally.Tried {
 		var f harness.Fault
 		f.Kind, f.Name, _ = strings.Cut(strings.TrimPrefix(row, hunt.FaultRow("")), "=")
@@ -110,12 +111,15 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 	}
 	f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	if g.Unsure {
-		f.Notes = []string{"replays have not shown that it needs these faults"}
+		f.Notes = []string{"other kinds of fault came before it, too; this one is the likeliest cause"}
+	}
+	if resembles := p.resembles(g); resembles != "" {
+		f.Notes = append(f.Notes, resembles)
 	}
 	for _, s := range g.Shapes() {
 		f.Notes, f.Shrunk = append(f.Notes, s.Shape+": "+s.Size), cmp.Or(f.Shrunk, s.Shrunk)
 	}
-	symptom, _ := failure.Split(g.Name)
+	symptom := failure.Parse(g.Name).Symptom
 	run := cmp.Or(f.Shrunk, f.Run)
 	f.Commands = [][2]string{
 		{"repeat", p.Command("replay", run)},
@@ -123,6 +127,20 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		{"bug report", p.Command("export --issue", run)},
 	}
 	return f
+}
+
+// resembles says which other failure a new one is most like, or returns "".
+func (p huntPage) resembles(g hunt.Group) string {
+	if g.Beside != "" {
+		return "its run ties it to " + g.Beside + ", which may be the same bug"
+	}
+	known := failure.Known{Failures: p.Plan.Known, Also: p.Plan.Also}
+	for _, name := range known.Names() {
+		if failure.Parse(name).Symptom == failure.Parse(g.Name).Symptom {
+			return "it resembles the known " + known.EntryOf(name) + ", but its evidence does not fit"
+		}
+	}
+	return ""
 }
 
 // Command returns a command for a run of the hunt, as typed where the hunt was started.
@@ -159,10 +177,42 @@ func (p huntPage) newNames() (names []string) {
 	return names
 }
 
+// entries groups the names of the new failures by their probable bug.
+func (p huntPage) entries() (entries [][]string) {
+	isNew := p.newNames()
+	for _, g := range p.Groups {
+		if !slices.Contains(isNew, g.Name) {
+			continue
+		}
+		names := []string{g.Name}
+		for _, name := range failure.Implied(g.Name) {
+			if slices.Contains(p.Plan.Offered, hunt.FaultRow(failure.Parse(name).Kinds[0])) {
+				names = append(names, name)
+			}
+		}
+		related := func(other string) bool {
+			return other == g.Beside || slices.Contains(names, other)
+		}
+		i := slices.IndexFunc(entries, func(entry []string) bool {
+			return slices.ContainsFunc(entry, related)
+		})
+		if i < 0 {
+			i = len(entries)
+			entries = append(entries, nil)
+		}
+		for _, name := range names {
+			if !slices.Contains(entries[i], name) && p.Plan.Known[name]+p.Plan.Also[name] == "" {
+				entries[i] = append(entries[i], name)
+			}
+		}
+	}
+	return slices.DeleteFunc(entries, func(names []string) bool { return len(names) == 0 })
+}
+
 // Paste returns the lines that make the new failures known.
 func (p huntPage) Paste() (lines string) {
-	for _, name := range p.newNames() {
-		lines += failure.Entry(name)
+	for _, names := range p.entries() {
+		lines += failure.Entry(names[0], names[1:]...)
 	}
 	if lines == "" {
 		return ""

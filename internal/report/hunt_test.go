@@ -2,6 +2,7 @@ package report
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -89,5 +90,30 @@ func TestOnlyAHuntWithoutNewFailuresLeadsWithWhatItLeftOut(t *testing.T) {
 	if !strings.HasSuffix(passed, omitted) || strings.Contains(p.Headline(), omitted) ||
 		!strings.Contains(text, omitted) || !strings.Contains(text, "limit: 1 MB") {
 		t.Errorf("got %s\n%s", passed, text)
+	}
+}
+
+func TestPastedEntriesMergeTheNamesOfOneBug(t *testing.T) {
+	named := func(name, beside string) hunt.Group {
+		return hunt.Group{Kind: hunt.Kind{Name: name}, Beside: beside}
+	}
+	p := huntPage{hunt.Result{
+		Plan: hunt.Plan{
+			Offered: []string{"fault kill", "fault power"},
+			Known:   map[string]string{"phantom under pause": "r"},
+		},
+		Groups: []hunt.Group{
+			named("stale-read under kill", ""), named("phantom under pause", ""),
+			named("crash in f", ""), named("unrecovered without faults", "crash in f"),
+			named("stale-read under power", ""), named("phantom under power", ""),
+		},
+	}}
+	const want = `[["stale-read under kill" "stale-read under power"] ` +
+		`["crash in f" "unrecovered without faults"] ["phantom under power"]]`
+	if got := fmt.Sprintf("%q", p.entries()); got != want {
+		t.Errorf("got %s", got)
+	}
+	if got := p.resembles(p.Groups[5]); !strings.Contains(got, "known phantom under pause") {
+		t.Errorf("got %q", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/repro"
@@ -52,7 +53,7 @@ func (r Regress) run(ctx context.Context, c repro.Case) (harness.Result, error) 
 // Save writes the regression test for an anomaly of a stored run into a folder. The verdict is
 // unknown if the working tree does not show the failure.
 func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness.Verdict, error) {
-	c, err := storedCase(run, anomaly)
+	c, err := r.storedCase(run, anomaly)
 	if err != nil {
 		return "", engine.Invalidf("%w", err)
 	}
@@ -65,7 +66,7 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 	if err != nil && found.Case.Shown == 0 {
 		return harness.Unknown, err
 	}
-	file, unsaved := create(folder, found.Case)
+	file, unsaved := create(folder, found.Case.FoundBy(found.Result))
 	if unsaved != nil {
 		return "", errors.Join(err, unsaved)
 	}
@@ -80,7 +81,7 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 	return harness.Valid, err
 }
 
-func storedCase(dir, anomaly string) (c repro.Case, err error) {
+func (r Regress) storedCase(dir, anomaly string) (c repro.Case, err error) {
 	res, err := runner.Stored(dir)
 	if err != nil {
 		return c, err
@@ -97,8 +98,23 @@ func storedCase(dir, anomaly string) (c repro.Case, err error) {
 	if err != nil {
 		return c, err
 	}
-	c, err = repro.CaseOf(res, t, symptom.String())
+	c, err = repro.CaseOf(res, t, symptom.String(), append(r.known(t).Names(), anomaly)...)
 	return c.Portable(), err
+}
+
+// known returns the known failures of a test's store, as a hunt has them: those of its target file,
+// and the user's. If that file cannot be used, the runs report it.
+func (r Regress) known(t engine.Test) (all failure.Known) {
+	if store, err := target.Named(t.Target); err == nil && store.Known != nil {
+		settings := target.Defaults(store.Settings)
+		for _, setting := range t.Settings {
+			name, value, _ := strings.Cut(setting, "=")
+			settings[name] = value
+		}
+		all, _ = store.Known(settings)
+	}
+	all.Include(r.Known)
+	return all
 }
 
 var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
@@ -171,7 +187,7 @@ func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Ver
 	for _, t := range tests {
 		runs := cmp.Or(r.Count, t.Runs())
 		r.Say("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
-		v, err := repro.Runner(r.run).Verify(ctx, t.Case, runs, r.Known)
+		v, err := repro.Runner(r.run).Verify(ctx, t.Case, runs, r.known(t.Test))
 		if errors.Is(err, repro.ErrInconclusive) {
 			v.Why = err.Error()
 		} else if err != nil {
@@ -181,6 +197,13 @@ func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Ver
 		r.Print("%s: %s: %s", cmp.Or(words[v.Verdict], "UNKNOWN"), t.Failure, v.Why)
 		if v.Dir != "" {
 			r.Print("  report: %s", filepath.Join(v.Dir, report.IndexFile))
+		}
+		for _, o := range v.Others {
+			if o.Known {
+				r.Print("  also seen: %s, known", o.Name)
+			} else {
+				r.Print("  also seen: %s, new: %s", o.Name, filepath.Join(o.Dir, report.IndexFile))
+			}
 		}
 		if ctx.Err() != nil || errors.Is(err, runner.ErrNotCleanedUp) {
 			return harness.Worst(worst, harness.Unknown), errs

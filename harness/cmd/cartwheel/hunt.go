@@ -189,6 +189,10 @@ func (a *app) huntHere(ctx context.Context, h huntOptions) error {
 
 func (a *app) partEnded(ctx context.Context, h huntOptions, p hunt.Part, err error) error {
 	if err := a.huntEnded(ctx, err); err != nil {
+		// An error must not hide the failures before it.
+		if len(p.Groups) > 0 && !h.split && !errors.Is(err, errUsage) {
+			err = errors.Join(err, a.merge(h.Folder, h.UnknownOK))
+		}
 		return err
 	}
 	if h.Folder == "" { // it was interrupted before it began

@@ -30,7 +30,7 @@ func (a *app) regressCommand() *cobra.Command {
 		Short: "Save a failure as a regression test, or run those tests",
 		Long: `Runs regression tests against the store in the working directory, by default all in
 ` + search.RegressionsFolder + `. A rare failure gets more runs. The exit code is 0 if all are fixed,
-1 if one is back, and 2 if that is not known.
+1 if one is back, and 2 if that is not known. Other failures are listed, and do not change it.
 
 With --save it writes such a test for a failed run, which may come from another machine. It replays
 the run to measure how often it fails, so save it before you fix the bug.`,
@@ -50,12 +50,13 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 			case saves && (bisect || known != "" || len(paths) > 1):
 				return fmt.Errorf("%w: --save writes into one folder, and takes neither --bisect "+
 					"nor --known", errUsage)
-			case saves:
-				a.verdict, err = r.Save(c.Context(), save, anomaly, paths[0])
-				return err
 			}
 			if r.Known, err = failure.ReadKnown(known); err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
+			}
+			if c.Flags().Changed("save") {
+				a.verdict, err = r.Save(c.Context(), save, anomaly, paths[0])
+				return err
 			}
 			tests, err := search.ReadRegressions(paths)
 			if err != nil {

@@ -17,7 +17,8 @@ const KnownFile = "cartwheel-known.yaml"
 
 // Known is what a store's maintainers have accepted, each with their reason.
 type Known struct {
-	Failures map[string]string // by name
+	Failures map[string]string // by the first name of an entry
+	Also     map[string]string // for each further name of an entry, its first
 	Faults   map[string]string // that the store need not survive, as KIND or KIND=NAME
 }
 
@@ -42,6 +43,8 @@ type Item struct {
 	Failure string `yaml:"failure"`
 	Fault   string `yaml:"fault"`
 	Reason  string `yaml:"reason"`
+
+	Also []string `yaml:"also"` // further names of the failure
 }
 
 func parseKnown(data []byte) (k Known, err error) {
@@ -64,23 +67,44 @@ func parseKnown(data []byte) (k Known, err error) {
 // Add checks an entry, and adds it.
 func (k *Known) Add(e Item) error {
 	reason := strings.Join(strings.Fields(e.Reason), " ")
-	symptom, kinds := Split(strings.Trim(strings.Join(strings.Fields(e.Failure), " "), "“”"))
 	switch {
 	case (e.Failure == "") == (e.Fault == ""):
 		return errors.New(`an entry has either "failure" or "fault"`)
 	case reason == "":
 		return errors.New(`add a "reason", such as a link to the bug; quote one that begins with #`)
+	case e.Fault != "" && len(e.Also) > 0:
+		return errors.New(`"also" lists further names of a "failure"; give each fault its own entry`)
 	case e.Fault != "":
 		k.Include(Known{Faults: map[string]string{strings.TrimSpace(e.Fault): reason}})
-	case symptom == "":
-		return fmt.Errorf("%q is not a name as a hunt prints it, such as %q", e.Failure,
-			"lost-write under power")
-	case slices.ContainsFunc(kinds, isVariant):
-		return fmt.Errorf(`%q would never match: a name has kinds of fault, without "="`, e.Failure)
-	default:
-		k.Include(Known{Failures: map[string]string{Name(symptom, kinds): reason}})
+		return nil
 	}
+	first, err := normalized(e.Failure)
+	if err != nil {
+		return err
+	}
+	entry := Known{Failures: map[string]string{first: reason}, Also: map[string]string{}}
+	for _, text := range e.Also {
+		name, err := normalized(text)
+		if err != nil {
+			return err
+		}
+		entry.Also[name] = first
+	}
+	k.Include(entry)
 	return nil
+}
+
+// normalized returns a name that a user has written, as a hunt prints it.
+func normalized(text string) (string, error) {
+	s := Parse(strings.Trim(strings.Join(strings.Fields(text), " "), "“”"))
+	switch {
+	case s.Symptom == "":
+		return "", fmt.Errorf("%q is not a name as a hunt prints it, such as %q", text,
+			"lost-write under power")
+	case slices.ContainsFunc(s.Kinds, isVariant):
+		return "", fmt.Errorf(`%q would never match: a name has kinds of fault, without "="`, text)
+	}
+	return s.String(), nil
 }
 
 // Include adds the entries of another list, whose reasons take precedence.
@@ -93,23 +117,41 @@ func (k *Known) Include(other Known) {
 		}
 	}
 	include(&k.Failures, other.Failures)
+	include(&k.Also, other.Also)
 	include(&k.Faults, other.Faults)
 }
 
 // isVariant reports whether a text is KIND=NAME, and not a kind or the path of a script.
 func isVariant(s string) bool { return strings.Contains(s, "=") && !strings.Contains(s, "/") }
 
-// Mentions reports whether a symptom is known under any faults.
-func (k Known) Mentions(symptom string) bool {
-	for name := range k.Failures {
-		if s, _ := Split(name); s == symptom {
-			return true
-		}
-	}
-	return false
+// Names returns all names of all entries, sorted.
+func (k Known) Names() []string {
+	return Union(slices.Collect(maps.Keys(k.Failures)), slices.Collect(maps.Keys(k.Also)))
 }
 
-// Entry returns the lines that add a failure to a list.
-func Entry(name string) string {
-	return fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
+// EntryOf returns the first name of the entry that has a name.
+func (k Known) EntryOf(name string) string {
+	if k.Failures[name] != "" {
+		return name
+	}
+	return k.Also[name]
+}
+
+// Mentions reports whether a symptom is known under any faults.
+func (k Known) Mentions(symptom string) bool {
+	return slices.ContainsFunc(k.Names(), func(name string) bool {
+		return Parse(name).Symptom == symptom
+	})
+}
+
+// Entry returns the lines that add a failure to a list, with any further names.
+func Entry(name string, also ...string) string {
+	text := fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
+	if len(also) > 0 {
+		text += "  also:  # probably the same bug\n"
+	}
+	for _, name := range also {
+		text += fmt.Sprintf("    - %q\n", name)
+	}
+	return text
 }

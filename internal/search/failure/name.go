@@ -1,85 +1,73 @@
 package failure
 
 import (
-	"fmt"
-	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/text/plaintext"
 )
 
-const under, withoutFaults = " under ", " without faults"
+const under, withoutFaults, in = " under ", " without faults", " in "
 
-// A Symptom is a kind of anomaly in a run, with its first example.
-type Symptom struct {
-	Checker string
-	harness.Anomaly
+var (
+	// located matches the symptoms that say where the store has failed, and so are whole names.
+	located      = regexp.MustCompile(`^(crash|sanitizer-report) (in \S+|\(.*\))$`)
+	workloadName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+)
+
+// A Signature is a name in its parts.
+type Signature struct {
+	Symptom  string
+	Kinds    []string // of the faults that it needs
+	Workload string   // empty: any
 }
 
-// String returns the kind, and for a crash its site. Checkers overlap, so it has none.
-func (s Symptom) String() string {
-	text := s.Kind
-	if strings.Contains(s.Site, " ") {
-		text += " (" + s.Site + ")"
-	} else if s.Site != "" {
-		text += " in " + s.Site
+// String returns the name.
+func (s Signature) String() string {
+	name := s.Symptom + withoutFaults
+	if len(s.Kinds) > 0 {
+		name = s.Symptom + under + strings.Join(slices.Sorted(slices.Values(s.Kinds)), ",")
 	}
-	return plaintext.Line(strings.Join(strings.Fields(text), " "))
+	switch {
+	case s.Workload != "":
+		return name + in + s.Workload
+	case len(s.Kinds) == 0 && located.MatchString(s.Symptom):
+		return s.Symptom
+	}
+	return name
 }
 
-// Symptoms returns the distinct symptoms of a run, in the order of its report.
-func Symptoms(res harness.Result) (all []Symptom) {
-	for _, f := range res.Findings {
-		if f.Verdict != harness.Invalid {
-			continue
-		}
-		found := slices.Clone(f.Anomalies)
-		for _, kind := range slices.Sorted(maps.Keys(f.Counts)) { // not every kind has an example
-			ofKind := func(a harness.Anomaly) bool { return a.Kind == kind }
-			if f.Counts[kind] > 0 && !slices.ContainsFunc(found, ofKind) {
-				found = append(found, harness.Anomaly{Kind: kind, Story: []string{f.Summary}})
-			}
-		}
-		if len(found) == 0 {
-			found = []harness.Anomaly{{Kind: f.Checker, Story: []string{f.Summary}}}
-		}
-		for _, a := range found {
-			s := Symptom{f.Checker, a}
-			if !slices.ContainsFunc(all, func(o Symptom) bool { return o.String() == s.String() }) {
-				all = append(all, s)
-			}
-		}
+// Parse is the reverse of [Signature.String]. The symptom is empty if the text is no name.
+func Parse(name string) Signature {
+	if located.MatchString(name) {
+		return Signature{Symptom: name}
 	}
-	return all
+	if i := strings.LastIndex(name, in); i >= 0 && workloadName.MatchString(name[i+len(in):]) {
+		s := Parse(name[:i])
+		s.Workload = name[i+len(in):]
+		return s
+	}
+	if symptom, ok := strings.CutSuffix(name, withoutFaults); ok {
+		return Signature{Symptom: symptom}
+	}
+	i := strings.LastIndex(name, under)
+	if i < 0 {
+		return Signature{}
+	}
+	s := Signature{Symptom: name[:i]}
+	for kind := range strings.SplitSeq(name[i+len(under):], ",") {
+		s.Kinds = append(s.Kinds, strings.TrimSpace(kind))
+	}
+	if slices.Contains(s.Kinds, "") {
+		return Signature{}
+	}
+	return s
 }
 
-// Find returns a symptom of a run, given as text.
-func Find(res harness.Result, symptom string) (Symptom, bool) {
-	for _, s := range Symptoms(res) {
-		if s.String() == symptom {
-			return s, true
-		}
-	}
-	return Symptom{}, false
-}
-
-// Choose returns the symptom that a user has named, perhaps only by its kind, or else the first.
-func Choose(res harness.Result, wanted string) (Symptom, error) {
-	var others []string
-	named, _ := Split(wanted)
-	for _, s := range Symptoms(res) {
-		if wanted == "" || wanted == s.Kind || wanted == s.String() || named == s.String() {
-			return s, nil
-		}
-		others = append(others, s.String())
-	}
-	if len(others) > 0 {
-		return Symptom{}, fmt.Errorf("the run has no anomaly %q, only %s", wanted,
-			strings.Join(others, ", "))
-	}
-	return Symptom{}, fmt.Errorf("the run has no anomaly to keep: it is %s", res.Verdict)
+// Name names a symptom under some kinds of fault, in any workload.
+func Name(symptom string, kinds []string) string {
+	return Signature{Symptom: symptom, Kinds: kinds}.String()
 }
 
 // Kind returns the kind of a fault as names have it. Each script is a kind, a power loss at a crash
@@ -101,7 +89,12 @@ func Kinds(faults []harness.Fault) (kinds []string) {
 	for _, f := range faults {
 		kinds = append(kinds, Kind(f))
 	}
-	return slices.Compact(slices.Sorted(slices.Values(kinds)))
+	return Union(kinds)
+}
+
+// Union returns the kinds or names of some lists, sorted and each once.
+func Union(lists ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
 // Under returns the sorted kinds of the faults that a run has begun.
@@ -111,30 +104,4 @@ func Under(res harness.Result) []string {
 		begun = append(begun, r.Fault)
 	}
 	return Kinds(begun)
-}
-
-// Name names a symptom under some kinds of fault.
-func Name(symptom string, kinds []string) string {
-	if len(kinds) == 0 {
-		return symptom + withoutFaults
-	}
-	return symptom + under + strings.Join(slices.Sorted(slices.Values(kinds)), ",")
-}
-
-// Split is the reverse of [Name]. The symptom is empty if the text is no name.
-func Split(name string) (symptom string, kinds []string) {
-	if symptom, ok := strings.CutSuffix(name, withoutFaults); ok {
-		return symptom, nil
-	}
-	i := strings.LastIndex(name, under)
-	if i < 0 {
-		return "", nil
-	}
-	for kind := range strings.SplitSeq(name[i+len(under):], ",") {
-		kinds = append(kinds, strings.TrimSpace(kind))
-	}
-	if slices.Contains(kinds, "") {
-		return "", nil
-	}
-	return name[:i], kinds
 }

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/repro"
 )
 
@@ -30,15 +31,16 @@ const (
 // A cluster is the nodes of consecutive rounds.
 type cluster struct {
 	suite.Rounds
-	shape string      // its size and settings
+	shape string      // its size, settings and first version
 	seeds []uint64    // of its rounds so far
 	runs  []repro.Run // the same, for replays
+	kinds []string    // of the faults that its nodes have had
 	bytes int
 	stuck time.Time // when the running round counts as stuck
 	seen  *observer // of the running round
 }
 
-func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings) }
+func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings, " ", r.UpgradeFrom) }
 
 // clusters are those of a hunt.
 type clusters struct {
@@ -49,6 +51,7 @@ type clusters struct {
 	capacity   capacity
 	idle, busy []*cluster
 	points     map[string]int // faults by crash point, in this hunt and earlier ones
+	kinds      []string       // of the faults of nodes that the hunt cannot replace
 }
 
 // limit returns how many clusters may be in use. The caller holds the lock.
@@ -89,6 +92,7 @@ func (all *clusters) take(ctx context.Context, r round, seen *observer) (*cluste
 	}
 	all.mu.Lock()
 	c.Points = maps.Clone(all.points)
+	c.kinds = slices.Clone(all.kinds)
 	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
 	suits := func(o *cluster) bool { return o.shape == c.shape }
 	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
@@ -124,6 +128,10 @@ func (all *clusters) release(ctx context.Context, c *cluster, r round, res harne
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	c.kinds = failure.Union(c.kinds, failure.Under(res))
+	if !all.offer.Own {
+		all.kinds = c.kinds
+	}
 	addCounts(all.points, hunt.RunFinding(res).Points.Calls)
 	all.busy = slices.DeleteFunc(all.busy, func(o *cluster) bool { return o == c })
 	if keep {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,6 +25,10 @@ type fakeStore struct {
 	custom    []string  // functions that its client lists, and that always fail
 	undeletes string    // a restart brings back the deleted keys that contain this
 	hangsAt   time.Time // from then on it serves nothing
+	// drops decides whether it acknowledges a put and forgets it
+	drops    func(key string) bool
+	restarts atomic.Int32
+	pauses   atomic.Int32
 
 	mu              sync.Mutex
 	values, deleted map[string]string
@@ -37,7 +42,13 @@ func (s *fakeStore) Restart(ctx context.Context, n harness.NodeID) error {
 	s.mu.Lock()
 	maps.Copy(s.values, s.deleted)
 	s.mu.Unlock()
+	s.restarts.Add(1)
 	return s.Cluster.Restart(ctx, n)
+}
+
+func (s *fakeStore) Pause(ctx context.Context, n harness.NodeID) error {
+	s.pauses.Add(1)
+	return s.Cluster.Pause(ctx, n)
 }
 
 type fakeClient struct {
@@ -74,6 +85,9 @@ func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
 func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return harness.Reading{}, c.serve(ctx, func() {
+		if c.drops != nil && c.drops(key) {
+			return
+		}
 		c.values[key] = value
 		delete(c.deleted, key)
 	})
@@ -105,15 +119,32 @@ func (s *fakeStore) describe() *target.Store {
 // hunt runs a hunt of the store, and returns its result and its output.
 func (s *fakeStore) hunt(t *testing.T, h *Hunt, nemesis string, seeds int) (hunt.Result, string) {
 	t.Helper()
+	r, out, err := s.huntUntil(t.Context(), t, h, nemesis, seeds, "")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return r, out
+}
+
+// huntUntil is like hunt, but interrupts the hunt when it prints a text, unless that is empty.
+func (s *fakeStore) huntUntil(ctx context.Context, t *testing.T, h *Hunt, nemesis string, seeds int,
+	text string,
+) (hunt.Result, string, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	h.Knobs = suite.Knobs{There: s, Nemesis: nemesis, Rate: 30, Store: s.describe()}
 	var out strings.Builder
-	h.Say = func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	h.Workloads = append(h.Workloads, "all")
-	h.Seeds, h.Parts, h.Folder = seeds, 1, t.TempDir()
-	_, err := h.RunPart(t.Context())
-	r, unread := hunt.Merge(h.Folder, false)
-	if err := errors.Join(err, unread); err != nil {
-		t.Fatalf("%v\n%s", err, &out)
+	h.Say = func(format string, args ...any) {
+		fmt.Fprintf(&out, format+"\n", args...)
+		if text != "" && strings.Contains(out.String(), text) {
+			cancel()
+		}
 	}
-	return r, out.String()
+	if h.Workloads == nil {
+		h.Workloads = []string{"all"}
+	}
+	h.Seeds, h.Parts, h.Folder = seeds, 1, t.TempDir()
+	_, err := h.RunPart(ctx)
+	r, unread := hunt.Merge(h.Folder, false)
+	return r, out.String(), errors.Join(err, unread)
 }

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -42,11 +40,10 @@ type Hunt struct {
 	failed   atomic.Bool // a round had a new failure
 	running  sync.Map    // for each attempt, the func() that cuts it off
 	known    failure.Known
-	// the results of experiments: from the name of a failure under all faults of its run to its own
-	settled sync.Map
 
 	mu        sync.Mutex // guards the fields below
 	planner   *planner
+	triage    failure.Triage
 	supported []string // see [Hunt.dropUnsupported]
 	aborts    int
 	lengths   []time.Duration // of the rounds, sorted
@@ -84,7 +81,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := h.addKnownOfTarget(); err != nil {
 		return p, err
 	}
-	p.Plan.Known, p.Plan.KnownFile = h.known.Failures, h.KnownFile
+	p.Plan.Known, p.Plan.Also, p.Plan.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
 	if err := h.exclude(); err != nil {
 		return p, err
 	}
@@ -109,8 +106,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if ran {
 		_ = relist(filepath.Join(h.Folder, runsFolder)) // there may have been no run
 	}
-	if ran && err == nil && h.StateFile != "" {
-		h.saveState(p)
+	if ran && h.StateFile != "" {
+		h.saveState(p, err == nil)
 	}
 	return p, err
 }
@@ -119,13 +116,17 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 func (h *Hunt) plan(earlier state) {
 	first, _ := h.part.Plan.Share(h.Part)
 	h.planner = newPlanner(h.offer, h.Knobs, h.Budget, first, earlier)
-	for _, name := range slices.Sorted(maps.Keys(h.known.Failures)) {
-		h.planner.noteFailure(name)
+	h.triage = failure.Triage{Known: h.known, Workloads: len(h.offer.Workloads) > 1}
+	for _, g := range h.part.Groups {
+		if h.isNew(g) {
+			h.triage.New = append(h.triage.New, g.Name)
+		}
 	}
+	h.planner.avoid(h.names())
 	if h.Part == 0 {
 		h.planner.old = h.oldRounds(earlier)
 	}
-	for seed := range hunt.From(first, h.part.Tally.Seeds) {
+	for seed := range hunt.From(first, h.part.Tally.Seeds-len(h.part.Ahead)) {
 		h.planner.next(seed)
 	}
 }

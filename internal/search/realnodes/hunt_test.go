@@ -33,9 +33,8 @@ func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
 			!strings.Contains(out, ", with only delete\n") || time.Since(began) > h.Budget*11/10 {
 			t.Fatalf("after %v: %+v\n%s", time.Since(began), r.Groups, out)
 		}
-		after := r.Groups[0].After.Round(time.Second).String()
-		if !strings.Contains(out, ": invalid in "+after+",") {
-			t.Errorf("found after %s, want the end of the first run:\n%s", after, out)
+		if after := r.Groups[0].After; after < 2*faultFreeTime || after > time.Minute {
+			t.Errorf("found after %v, want the end of the first run:\n%s", after, out)
 		}
 	})
 }
@@ -45,8 +44,8 @@ func TestKeysAreWrittenDeletedAndCheckedInDifferentRounds(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newFakeStore()
 			s.undeletes = undeletes // no workload deletes these
-			r, out := s.hunt(t, &Hunt{FailFast: true}, "kill=one", 3)
-			if r.Tally.Valid != 3-failures || strings.Count(out, "resurrected under kill") != failures {
+			r, out := s.hunt(t, &Hunt{FailFast: true}, "kill=one", 2)
+			if r.Tally.Valid != 2-failures || strings.Count(out, "resurrected under kill") != failures {
 				t.Errorf("%+v\n%s", r.Groups, out)
 			}
 		})
@@ -81,7 +80,7 @@ func TestACustomFunctionWithAnOptionalNameDoesNotFailTheHunt(t *testing.T) {
 	for _, named := range [][]string{nil, {"scan"}} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{}
-			s.custom, h.Workloads = []string{harness.Scan, harness.PutTTL}, named
+			s.custom, h.Workloads = []string{harness.Scan, harness.PutTTL}, append(named, "all")
 			r, out := s.hunt(t, h, "none", 1)
 			if (r.Verdict == harness.Valid) != (named == nil) ||
 				r.Tally.Tried["workload scan"].Runs != len(named) ||

@@ -32,22 +32,20 @@ func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
 	}
 }
 
-func TestTheFaultsOfAKnownFailureAreRareAndAlone(t *testing.T) {
-	for _, kinds := range [][]string{{"kill"}, {"kill", "membership"}} {
-		p, count := newPlanner(offer(true), suite.Knobs{}, 0, 0, state{}), 0
-		p.noteFailure(failure.Name("a", kinds))
-		for seed := range uint64(200) {
-			list := p.next(seed).Nemesis
-			if engine.Includes(list, kinds[0]) && engine.Includes(list, kinds[len(kinds)-1]) {
-				count++
-				if strings.Count(list, ",") >= len(kinds) {
-					t.Errorf("seed %d has %s", seed, list)
-				}
-			}
-		}
-		if count != 200/knownEvery {
-			t.Errorf("%d rounds have %s", count, kinds)
-		}
+func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
+	p := newPlanner(offer(true), suite.Knobs{}, 0, 0, state{})
+	p.avoid([]string{"a under kill", "a under pause", "b under partition", "c without faults"})
+	count := map[string]int{}
+	for seed := range uint64(200) {
+		list := p.next(seed).Nemesis
+		hasA := engine.Includes(list, "kill") || engine.Includes(list, "pause")
+		hasB := engine.Includes(list, "partition")
+		count[fmt.Sprint(seed%2 == 1, hasA, hasB)]++
+	}
+	// Each symptom's faults are searched for the other, and ordinary rounds keep them all.
+	if count["true true true"] > 0 || count["true false true"] < 10 || count["true true false"] < 10 ||
+		count["false true true"] < 10 {
+		t.Errorf("rounds by whether they are controls, and have the faults of a and b: %v", count)
 	}
 }
 

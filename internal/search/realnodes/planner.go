@@ -12,13 +12,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/workloads/kv"
 )
-
-// Faults with a known failure have the third round, and then every tenth.
-const knownFirst, knownEvery = 3, 10
 
 // A planner chooses the rounds of a hunt: old failures, an opening with every kind of fault, and
 // then cycles. It varies only what the user's knobs leave open. It is not safe for concurrent use.
@@ -28,9 +24,11 @@ type planner struct {
 	rand    *rand.Rand
 	longest time.Duration  // of a load with several turns; 0: no limit
 	tried   map[string]int // see [state]; the planner adds its own choices
-	// The kinds of fault that known failures need. Each set is rare and stays alone: with other
-	// kinds, every failure would need experiments.
-	known [][]string
+
+	faultFree  []string     // the rows of the workloads that have run without faults
+	avoided    [][][]string // for each symptom, the kinds of fault that each of its names needs
+	controlDue bool         // the next round leaves out those of one symptom
+	controls   uint64       // decides whose turn it is, and continues from night to night
 
 	old     []round
 	queue   []outline
@@ -46,22 +44,11 @@ func newPlanner(o suite.Offer, k suite.Knobs, budget time.Duration, first uint64
 		offer: o, knobs: k, rand: rand.New(rand.NewPCG(first, s.Rounds)),
 		longest: cmp.Or(k.Time, budget/2), tried: map[string]int{}, rateMax: saturatingRate,
 	}
+	p.controls = first + s.Rounds
 	maps.Copy(p.tried, s.Tried)
 	p.queue = p.opening()
 	p.varyCluster()
 	return p
-}
-
-// noteFailure keeps the faults that a named failure needs from using up the budget.
-func (p *planner) noteFailure(name string) {
-	_, kinds := failure.Split(name)
-	if p.knobs.UpgradeFrom != "" { // every round has it
-		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return kind == "upgrade" })
-	}
-	same := func(other []string) bool { return slices.Equal(kinds, other) }
-	if len(kinds) > 0 && hasAll(p.offer.Faults, kinds) && !slices.ContainsFunc(p.known, same) {
-		p.known = append(p.known, kinds)
-	}
 }
 
 // next returns the next round.
@@ -69,6 +56,7 @@ func (p *planner) next(seed uint64) (r round) {
 	if len(p.old) > 0 {
 		r, p.old = p.old[0], p.old[1:]
 		r.Seed = seed
+		p.controlDue = true
 		return r
 	}
 	p.drawn++
@@ -95,44 +83,22 @@ func (p *planner) noteResult(r round, res harness.Result) {
 }
 
 func (p *planner) nextOutline() (o outline) {
-	due := p.drawn%knownEvery == knownFirst || len(p.withoutKnown(p.offer.Faults)) == 0
-	if len(p.known) > 0 && due {
-		kinds := p.known[0]
-		p.known = append(p.known[1:], kinds)
-		o.faults, _ = split(p.offer.Faults, kinds...)
-		if len(kinds) == 1 {
-			o.faults = p.some(o.faults, 1)
-			o.rapid = does(o.faults[0], harness.KillsNodes)
-		} else if p.offer.Own {
-			o.overlap = engine.OverlapWindows
-		}
-		return o
-	}
+	avoided := p.nextAvoided()
+	var postponed []outline
 	for len(o.faults) == 0 {
 		if len(p.queue) == 0 {
 			p.queue = p.cycle()
 		}
 		o, p.queue = p.queue[0], p.queue[1:]
-		o.faults = p.withoutKnown(o.faults)
-	}
-	return o
-}
-
-// withoutKnown removes one of the kinds that each known failure needs.
-func (p *planner) withoutKnown(faults []suite.FaultChoice) []suite.FaultChoice {
-	for _, kinds := range p.known {
-		if hasAll(faults, kinds) {
-			_, faults = split(faults, kinds[p.rand.IntN(len(kinds))])
+		rest := o
+		rest.faults, o.faults = split(o.faults, avoided...)
+		// Accepted failures do not end the testing of their faults.
+		if len(rest.faults) > 0 && (o.opening || len(o.faults) == 0) && len(postponed) == 0 {
+			postponed = append(postponed, rest)
 		}
 	}
-	return faults
-}
-
-func hasAll(faults []suite.FaultChoice, kinds []string) bool {
-	return !slices.ContainsFunc(kinds, func(kind string) bool {
-		given, _ := split(faults, kind)
-		return len(given) == 0
-	})
+	p.queue = append(postponed, p.queue...)
+	return o
 }
 
 // workloads returns those of a round: mostly all that can be mixed.
@@ -155,7 +121,7 @@ func (p *planner) workloads(o outline) []string {
 		return []string{kv.Unique} // it shows every write that a crash loses
 	case o.single, o.rapid, len(mixed) == 0:
 		return one(p.offer.Workloads)
-	case len(apart) > 0 && !o.opening && p.drawn%2 == 1:
+	case len(apart) > 0 && !o.opening && (p.drawn-1)/2%2 == 1: // a control and another round
 		return one(apart)
 	}
 	return mixed

@@ -42,7 +42,7 @@ func (p *planner) acceptable(r round, err error) round {
 // gentler returns a round to repeat, if a run has no verdict and the hunt or the machine may be the
 // cause. Otherwise the cause is empty. Later rounds stay below a load that has spoiled one.
 func (p *planner) gentler(r round, a attempt) (again round, cause string) {
-	if a.Verdict != harness.Unknown || a.Thin || a.cut || a.err != nil {
+	if len(a.doubts()) == 0 || a.err != nil {
 		return r, ""
 	}
 	several := strings.Contains(r.Nemesis, ",") && r.Schedule == ""

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
-	unknown := harness.Result{Verdict: harness.Unknown}
+	unknown := harness.Result{Verdict: harness.Unknown, Reasons: []string{"why"}}
 	aborted := unknown
 	aborted.Faults = []harness.FaultRecord{{Fault: harness.Fault{Kind: "membership"}}}
 	const large = "value-size=500KB"
@@ -57,4 +57,16 @@ func TestAChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
 			t.Errorf("got %q, %v, cut off: %t, limits: %q", again.Verdict, again.err, again.cut, limits)
 		}
 	})
+}
+
+func TestAnUnknownRunCountsIfTheBudgetLeavesNoTimeToRepeatIt(t *testing.T) {
+	h := &Hunt{planner: newPlanner(offer(true), suite.Knobs{}, 0, 0, state{})}
+	a := attempt{serving: true, overloaded: true, Result: harness.Result{
+		Verdict: harness.Unknown, Reasons: []string{"3 keys were still converging"},
+	}}
+	spent, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got, _ := h.repeatIfSpoiled(t.Context(), spent, &round{}, a); got.cut || len(got.Reasons) != 1 {
+		t.Errorf("got %+v", got)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -15,6 +16,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
 )
 
 // abortsMax is the number of consecutive aborted runs after which the hunt stops.
@@ -29,6 +31,7 @@ type attempt struct {
 	interrupted         bool // by the budget or by [Hunt.fail]
 	cut                 bool // interrupted before it had a verdict
 	serving, overloaded bool // see [observer]
+	failures            []hunt.Group
 }
 
 // attempt runs a round on a cluster. It takes back what the store or the cluster refuses.
@@ -40,14 +43,15 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	c, err := h.clusters.take(running, *r, seen)
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
-		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), suite.Hooks{Journal: seen})
+		hooks := suite.Hooks{Journal: seen, Progress: h.announce(r.Seed)}
+		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), hooks)
 	}
 	h.running.Delete(seen)
 	a.interrupted = running.Err() != nil
 	supported := h.dropUnsupported(*r, a.Result, seen)
 	dropped := supported.Workload != r.Workload
-	if h.isNew(a.Result) && !dropped { // before the cluster is stopped, which takes a while
-		h.fail()
+	if a.Verdict == harness.Invalid && !dropped { // first, because stopping nodes takes a while
+		h.judge(*r, &a, c.kinds)
 	}
 	a.cut = a.interrupted && a.Verdict == harness.Unknown && !a.Thin
 	a.err = errors.Join(err, h.clusters.release(running, c, *r, a.Result))
@@ -59,7 +63,7 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	h.mu.Lock()
 	again := h.planner.acceptable(supported, a.err)
 	h.mu.Unlock()
-	if !dropped && again.Flags == r.Flags && again.Nemesis == r.Nemesis &&
+	if len(a.failures) > 0 || !dropped && again.Flags == r.Flags && again.Nemesis == r.Nemesis &&
 		shapeOf(again) == shapeOf(*r) {
 		return a
 	}
@@ -78,13 +82,16 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 // that counts, and what the user should know of the other.
 func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 ) (attempt, []string) {
+	if slices.ContainsFunc(a.failures, h.isNew) {
+		return a, nil
+	}
 	h.mu.Lock()
 	gentle, cause := h.planner.gentler(*r, a)
 	h.mu.Unlock()
 	if cause == "" || h.FailFast && h.failed.Load() {
 		return a, nil
 	}
-	limit := fmt.Sprintf("seed %d had no verdict, with %s: %s (%s)", r.Seed, cause, a.Reasons[0],
+	limit := fmt.Sprintf("seed %d had no verdict, with %s: %s (%s)", r.Seed, cause, a.doubts()[0],
 		h.relative(a.Dir))
 	if slices.ContainsFunc(a.Faults, unfinished) { // only a whole repeat shows that it can finish
 		budget = ctx
@@ -94,12 +101,13 @@ func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 		h.Say("  %s; repeating it more gently", limit)
 		again = h.attempt(ctx, budget, &gentle)
 	}
-	if again.cut && !a.serving { // nothing shows that the store does not hang
+	if again.cut { // nothing has shown that the store is not to blame
 		_ = discard(again.Dir) // a folder that stays does no harm
 		return a, nil
 	}
 	gentle.Seed = r.Seed
 	*r = gentle
+	again.failures = append(a.failures, again.failures...)
 	return again, []string{limit}
 }
 
@@ -107,6 +115,19 @@ func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error {
 	limited, cancel := h.inBudget(ctx)
 	defer cancel()
+	control := h.control(ctx, limited, &r)
+	aborted := control.err != nil && !control.cut && !refused(control.err)
+	if aborted || h.FailFast && h.failed.Load() && control.Dir != "" {
+		r.Nemesis = engine.NoNemesis
+		return h.conclude(ctx, r, control, nil, done)
+	}
+	if control.Dir != "" {
+		h.Say("  seed %d, control run without faults: %s in %v", r.Seed, control.Word(),
+			control.took.Round(time.Second))
+	}
+	if len(control.failures) == 0 {
+		_ = discard(control.Dir) // a folder that stays does no harm
+	}
 	budget := limited
 	if first, _ := h.part.Plan.Share(h.Part); r.Seed == first {
 		h.warnOfOverrun(r)
@@ -115,8 +136,22 @@ func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error
 	a := h.attempt(ctx, budget, &r)
 	h.noteLength(a.took)
 	a, limits := h.repeatIfSpoiled(ctx, limited, &r, a)
-	if ctx.Err() != nil || a.Dir == "" && !refused(a.err) && !a.cut {
-		return errors.Join(context.Cause(ctx), a.err, discard(a.Dir))
+	a.failures = append(control.failures, a.failures...)
+	return h.conclude(ctx, r, a, limits, done)
+}
+
+// conclude passes the outcome of a round to done. A new failure always counts, even if the hunt was
+// interrupted or has met an error since.
+func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string,
+	done func(seeds.Outcome),
+) error {
+	fatal := context.Cause(ctx)
+	if fatal != nil || a.Dir == "" && !refused(a.err) && !a.cut {
+		fatal = errors.Join(fatal, a.err)
+	}
+	isNew := slices.ContainsFunc(a.failures, h.isNew)
+	if fatal != nil && !isNew {
+		return errors.Join(fatal, discard(a.Dir))
 	}
 	h.mu.Lock()
 	h.planner.noteResult(r, a.Result)
@@ -125,21 +160,35 @@ func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error
 	f, err := h.finding(r, a)
 	f.Limits, f.After = limits, ended
 	out := seeds.Outcome{Seed: r.Seed, End: seeds.Passed}
-	if a.Verdict == harness.Invalid {
-		if errors.Is(err, runner.ErrNotCleanedUp) {
-			cancel() // no experiments on these nodes
-		}
-		out.End, err = seeds.Failed, errors.Join(err, h.nameFailures(limited, r, a.Result, &f))
-		f.Failures = append(f.Failures,
-			undecided(a, hunt.Example{Seed: r.Seed, Repeat: f.Repeat, Run: f.Run})...)
+	if len(a.failures) > 0 && (isNew || !f.Cut) {
+		out.End = seeds.Failed
+		f.Cut, f.Known = false, !isNew
+		f.Failures = distinct(a.failures)
 	}
-	if (f.Known || a.cut) && !errors.Is(err, runner.ErrNotCleanedUp) {
+	if doubts := a.doubts(); f.Known && len(doubts) > 0 {
+		f.Failures = append(f.Failures, hunt.Group{
+			Kind:  hunt.Kind{End: string(harness.Unknown), What: "undecided beside a known failure"},
+			First: h.example(r, a), Says: strings.Join(doubts, "; "),
+		})
+	}
+	accepted := f.Known && a.Verdict == harness.Invalid
+	if (accepted || a.cut) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		err = nil // no reason to stop the hunt
 	}
 	out.Report.Data, _ = json.Marshal(f) // strings and numbers always marshal
 	out.Took = h.count()
 	done(out)
-	return h.mustStop(err)
+	return cmp.Or(fatal, h.mustStop(err))
+}
+
+// distinct returns the first failure of each name.
+func distinct(failures []hunt.Group) (all []hunt.Group) {
+	for _, f := range failures {
+		if !slices.ContainsFunc(all, func(g hunt.Group) bool { return g.Name == f.Name }) {
+			all = append(all, f)
+		}
+	}
+	return all
 }
 
 // finding summarizes and prints an attempt. It removes the folder if nobody needs it.

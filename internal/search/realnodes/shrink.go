@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/hunt"
@@ -16,6 +17,7 @@ import (
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/repro"
 )
 
 const (
@@ -39,8 +41,7 @@ func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 	}
 	for _, g := range h.part.Groups {
 		if slices.Contains(g.Samples, *open[seed]) {
-			symptom, kinds := failure.Split(g.Name)
-			s.Anomaly, s.NeedsFault = symptom, len(kinds) > 0 && !g.Unsure
+			s.Anomaly = g.Name
 		}
 	}
 	data, _ := json.Marshal(h.smallest(ctx, s)) // strings always marshal
@@ -67,6 +68,7 @@ func (h *Hunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
 		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1) +
 			story.With(", with only ", out.Workload)
 		small.Shrunk = h.relative(out.Result.Dir)
+		small.Rename = h.rename(s.Anomaly, out.Result)
 	case errors.Is(err, shrink.ErrNotShown):
 		small.Size = "no replay failed"
 	case err != nil && ctx.Err() == nil:
@@ -76,4 +78,18 @@ func (h *Hunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
 		small.Shape = out.Replays + "; " + small.Shape
 	}
 	return small
+}
+
+// rename returns a better name for a failure, if its smallest run lacks the faults of its name. A
+// name on the list is none: shrinking must not make a new failure known.
+func (h *Hunt) rename(name string, smallest harness.Result) string {
+	instances, err := repro.Instances(smallest, failure.Parse(name).Symptom)
+	if err != nil {
+		return ""
+	}
+	t := failure.Triage{Known: h.known, New: []string{name}, Workloads: h.triage.Workloads}
+	if failures := t.Sort(instances); len(failures) == 1 && len(t.New) == 2 {
+		return failures[0].Name
+	}
+	return ""
 }

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/repro"
 )
 
@@ -61,7 +62,12 @@ func readState(file, store string) (state, error) {
 	s.Rounds = read.Rounds
 	maps.Copy(s.Tried, read.Tried)
 	maps.Copy(s.Points, read.Points)
-	maps.Copy(s.Failures, read.Failures)
+	for name, f := range read.Failures { // crashes were once named "crash in f without faults"
+		if parsed := failure.Parse(name); parsed.Symptom != "" {
+			name = parsed.String()
+		}
+		s.Failures[name] = f
+	}
 	return s, nil
 }
 
@@ -93,8 +99,8 @@ func updateState(file, store string, change func(*state)) (err error) {
 	return errors.Join(c.Save(s), c.Close())
 }
 
-// add notes a finished part, whose runs are in a folder.
-func (s *state) add(p hunt.Part, folder string, now time.Time) {
+// addTried notes what a finished part has tried.
+func (s *state) addTried(p hunt.Part) {
 	s.Rounds += uint64(p.Tally.Seeds - p.Tally.Cut)
 	for name, row := range p.Tally.Tried {
 		if script, ok := strings.CutPrefix(name, hunt.FaultRow("script=")); ok {
@@ -103,6 +109,10 @@ func (s *state) add(p hunt.Part, folder string, now time.Time) {
 		s.Tried[name] += row.Runs
 	}
 	addCounts(s.Points, p.Tally.Points.Calls)
+}
+
+// addFailures notes the failures of a part, whose runs are in a folder.
+func (s *state) addFailures(p hunt.Part, folder string, now time.Time) {
 	today := now.Format(time.DateOnly)
 	for _, g := range p.Groups {
 		if g.Name == "" {
@@ -147,9 +157,15 @@ func (h *Hunt) loadState(p *hunt.Plan) state {
 	return s
 }
 
-// saveState adds the part to the state. A failure to do so does not change the hunt's result.
-func (h *Hunt) saveState(p hunt.Part) {
-	add := func(s *state) { s.add(p, h.Folder, time.Now().UTC()) }
+// saveState adds the part to the state. A failure to do so does not change the hunt's result. Of a
+// part that may be resumed it keeps only the failures, so that no run is counted twice.
+func (h *Hunt) saveState(p hunt.Part, finished bool) {
+	add := func(s *state) {
+		s.addFailures(p, h.Folder, time.Now().UTC())
+		if finished {
+			s.addTried(p)
+		}
+	}
 	if err := updateState(h.StateFile, h.storeName(), add); err != nil {
 		h.Say("the state was not saved in %s: %v", h.StateFile, err)
 	}

@@ -53,9 +53,11 @@ func TestTheStateDatesFailuresAndForgetsOldOnes(t *testing.T) {
 	}
 	p.Tally.Points.Calls = map[string]int{"before syncing wal": 2}
 	day := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	s.add(p, t.TempDir(), day)
+	s.addFailures(p, t.TempDir(), day)
+	s.addTried(p)
 	p.Groups = p.Groups[:1]
-	s.add(p, t.TempDir(), day.AddDate(0, 2, 0))
+	s.addFailures(p, t.TempDir(), day.AddDate(0, 2, 0))
+	s.addTried(p)
 	if len(s.Failures) != 2 || s.Failures["listed"].Last != "2026-01-01" ||
 		s.Points["before syncing wal"] != 4 ||
 		s.Failures["again"].Seen != (hunt.Seen{First: "2026-01-01", Last: "2026-03-01"}) {

@@ -40,6 +40,11 @@ type Case struct {
 	// how many replays showed the failure while the store had the bug
 	Shown int `json:"shown"`
 	Tries int `json:"tries"`
+	// Of the last of those: the checker that reported it, the claims that this found violated, and
+	// the successful operations. Files of earlier releases have none of them.
+	Checker    string   `json:"checker,omitempty"`
+	Claims     []string `json:"claims,omitempty"`
+	Operations int      `json:"operations,omitempty"`
 	Run
 	Earlier []Run `json:"earlier,omitempty"` // they run first, on the same nodes
 }
@@ -62,18 +67,67 @@ func SaveEarlier(dir string, runs []Run) error {
 	return os.WriteFile(filepath.Join(dir, earlierFile), data, 0o644)
 }
 
-// CaseOf returns the case for a symptom of a stored run with this test.
-func CaseOf(res harness.Result, t engine.Test, symptom string) (Case, error) {
-	c := Case{Failure: failure.Name(symptom, failure.Under(res)), Run: Run{t, res.Plan.Schedule}}
-	file := filepath.Join(res.Dir, earlierFile)
+// readEarlier is the reverse of [SaveEarlier].
+func readEarlier(dir string) (runs []Run, err error) {
+	file := filepath.Join(dir, earlierFile)
 	data, err := os.ReadFile(file)
 	if err == nil {
-		err = json.Unmarshal(data, &c.Earlier)
+		err = json.Unmarshal(data, &runs)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return c, engine.Invalidf("%s: %w", file, err)
+		return nil, engine.Invalidf("%s: %w", file, err)
 	}
-	return c, nil
+	return runs, nil
+}
+
+// Instances returns the anomalies of a stored run that have a symptom, with their evidence.
+func Instances(res harness.Result, symptom string) ([]failure.Instance, error) {
+	earlier, err := readEarlier(res.Dir)
+	return Case{Failure: failure.Name(symptom, nil), Earlier: earlier}.instances(res), err
+}
+
+// instances returns the anomalies of a run of the case that have its symptom.
+func (c Case) instances(res harness.Result) []failure.Instance {
+	all := failure.Instances(res, c.earlierKinds())
+	return slices.DeleteFunc(all, func(in failure.Instance) bool {
+		return in.String() != c.symptom()
+	})
+}
+
+// earlierKinds returns the kinds of fault of the earlier runs.
+func (c Case) earlierKinds() []string {
+	var faults []harness.Fault
+	for _, r := range c.Earlier {
+		faults = append(faults, r.Faults...)
+	}
+	return failure.Kinds(faults)
+}
+
+// CaseOf returns the case for a symptom of a stored run with this test. It gets one of the given
+// names if one matches, and otherwise the name that a hunt would propose.
+func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
+) (c Case, err error) {
+	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, res.Plan.Schedule}}
+	c.Earlier, err = readEarlier(res.Dir)
+	// The earlier runs may turn out to be needless, so the name has only faults of this one.
+	triage := failure.Triage{New: names}
+	if failures := triage.Sort(Case{Failure: c.Failure}.instances(res)); len(failures) > 0 {
+		c.Failure = failures[0].Name
+	}
+	return c, err
+}
+
+// FoundBy returns the case with what a run must check before it counts as passed, given one that
+// has shown the failure.
+func (c Case) FoundBy(res harness.Result) Case {
+	s, _ := failure.Find(res, c.symptom())
+	c.Checker, c.Claims, c.Operations = s.Checker, nil, res.Stats.OK
+	for _, claim := range res.Claims {
+		if claim.Checker == s.Checker && claim.Outcome == harness.ClaimViolated {
+			c.Claims = append(c.Claims, claim.Name)
+		}
+	}
+	return c
 }
 
 // Portable returns the case without references to the machine on which it ran.
@@ -147,8 +201,7 @@ func (c Case) CanFail() error {
 	if c.Test.Time <= 0 {
 		return engine.Invalidf(`it has no "test" with a "time"`)
 	}
-	_, kinds := failure.Split(c.Failure)
-	for _, kind := range kinds {
+	for _, kind := range c.kinds() {
 		if !slices.Contains(failure.Kinds(c.Faults), kind) {
 			return engine.Invalidf(`its "faults" have no %s, which %q needs`, kind, c.Failure)
 		}
@@ -156,10 +209,10 @@ func (c Case) CanFail() error {
 	return nil
 }
 
-func (c Case) symptom() string {
-	symptom, _ := failure.Split(c.Failure)
-	return symptom
-}
+func (c Case) symptom() string { return failure.Parse(c.Failure).Symptom }
+
+// kinds returns the kinds of fault in the name.
+func (c Case) kinds() []string { return failure.Parse(c.Failure).Kinds }
 
 // Only returns the run with the faults of some kinds.
 func (r Run) Only(kinds []string) Run {

@@ -3,6 +3,7 @@ package repro
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -41,44 +42,11 @@ func lostIf(lost bool) string { return map[bool]string{true: "lost"}[lost] }
 
 func caseUnder(kinds ...string) Case {
 	c := Case{Failure: failure.Name("lost", kinds), Run: Run{Test: engine.Test{Time: time.Second}}}
+	c.Shown, c.Tries = 3, 3
 	for _, kind := range kinds {
 		c.Faults = append(c.Faults, harness.Fault{Kind: kind})
 	}
 	return c
-}
-
-func TestExperimentsFindTheFaultsThatAFailureNeeds(t *testing.T) {
-	for _, row := range []struct {
-		bugs          []string // each has the kinds that it needs
-		unknown, want string
-	}{
-		{[]string{""}, "", "lost without faults"},
-		{[]string{"b"}, "", "lost under b"},
-		{[]string{"a", "c"}, "", "lost under a; lost under c"},
-		{[]string{"ac"}, "", "lost under a,c"},
-		{[]string{"a", "bc"}, "", "lost under a; lost under b,c"},
-		{nil, "", "lost under a,b,c?"},
-		{[]string{"a"}, "b", "lost under a; lost under a,b,c?"},
-	} {
-		run := fake(func(c Case, _ int) string {
-			has := strings.Join(failure.Kinds(c.Faults), "")
-			if strings.ContainsAny(has, row.unknown) {
-				return "?"
-			}
-			return lostIf(slices.ContainsFunc(row.bugs, func(needs string) bool {
-				return strings.Trim(needs, has) == ""
-			}))
-		})
-		r := caseUnder("a", "b", "c").Run
-		names, err := run.Isolate(t.Context(), r, result(r, "lost"), []string{"lost"})
-		var got []string
-		for _, n := range names {
-			got = append(got, n.Name+map[bool]string{true: "?"}[n.Unsure])
-		}
-		if err != nil || strings.Join(got, "; ") != row.want {
-			t.Errorf("%+v: got %q, %v", row, got, err)
-		}
-	}
 }
 
 func TestReproducingTriesLongerAndEarlierRuns(t *testing.T) {
@@ -111,12 +79,73 @@ func TestARareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 	known := failure.Known{Failures: map[string]string{"old under kill": "r", "lost under kill": "r"}}
 	for last, want := range map[string]harness.Verdict{
 		"": harness.Valid, "old": harness.Valid, "lost": harness.Invalid, "?": harness.Unknown,
-		"other": harness.Unknown,
+		"other": harness.Valid,
 	} {
 		run := fake(func(_ Case, n int) string { return map[bool]string{true: last}[n >= 5] })
 		got, err := run.Verify(t.Context(), caseUnder("kill"), 5, known)
-		if got.Verdict != want || errors.Is(err, ErrInconclusive) != (last == "?") {
+		others := map[string]string{
+			"old": "{old under kill true }", "other": "{other under kill false }",
+		}
+		if got.Verdict != want || fmt.Sprint(got.Others) != "["+others[last]+"]" ||
+			errors.Is(err, ErrInconclusive) != (last == "?") {
 			t.Errorf("%q: got %+v, %v", last, got, err)
+		}
+	}
+}
+
+func TestAKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
+	for _, row := range []struct {
+		listed string
+		causes []string // of the store's bugs; "" needs no fault
+		want   harness.Verdict
+	}{
+		{"lost without faults", []string{""}, harness.Unknown},
+		{"lost without faults", []string{"a"}, harness.Invalid},
+		{"lost without faults", nil, harness.Valid},
+		{"lost under b", []string{"b"}, harness.Unknown},
+		{"lost under b", []string{"a", "b"}, harness.Invalid},
+		{"lost under a", []string{"a"}, harness.Invalid},
+	} {
+		run := fake(func(c Case, _ int) string {
+			return lostIf(slices.ContainsFunc(row.causes, func(kind string) bool {
+				return kind == "" || slices.Contains(failure.Kinds(c.Faults), kind)
+			}))
+		})
+		c := caseUnder("a", "b")
+		c.Failure = "lost under a"
+		known := failure.Known{Failures: map[string]string{row.listed: "r"}}
+		if got, err := run.Verify(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
+			t.Errorf("%+v: got %+v, %v", row, got, err)
+		}
+	}
+}
+
+func TestFixedNeedsProofThatTheFailureWasLookedFor(t *testing.T) {
+	for want, change := range map[string]func(*Case, *harness.Result){
+		"not seen in 1 run;":     func(*Case, *harness.Result) {},
+		"no replay has ever":     func(c *Case, _ *harness.Result) { c.Shown = 0 },
+		"did not run":            func(_ *Case, r *harness.Result) { r.Findings = r.Findings[:2] },
+		"decided nothing: empty": func(_ *Case, r *harness.Result) { r.Findings[2].Unchecked = true },
+		`"W = 2", which was violated`: func(_ *Case, r *harness.Result) {
+			r.Claims[0].Outcome = harness.ClaimNotChecked
+		},
+		"only 9 operations":       func(_ *Case, r *harness.Result) { r.Stats.OK = 9 },
+		"kill was verified":       func(_ *Case, r *harness.Result) { r.Faults[0].Evidence.Probes = nil },
+		`"other" decided nothing`: func(c *Case, _ *harness.Result) { c.Checker, c.Claims = "", nil },
+	} {
+		c := caseUnder("kill")
+		c.Checker, c.Claims, c.Operations = "copies", []string{"W = 2"}, 100
+		res := result(c.Run, "another")
+		res.Stats.OK = 60
+		res.Claims = []harness.ClaimResult{{Name: "W = 2", Checker: "copies", Outcome: harness.ClaimHeld}}
+		res.Findings = append(res.Findings, harness.Finding{Checker: "other", Verdict: harness.Unknown},
+			harness.Finding{Checker: "copies", Verdict: harness.Valid, Summary: "empty"})
+		change(&c, &res)
+		run := Runner(func(context.Context, Case) (harness.Result, error) { return res, nil })
+		got, err := run.Verify(t.Context(), c, 1, failure.Known{})
+		fixed := strings.HasPrefix(want, "not seen")
+		if !strings.Contains(fmt.Sprint(got.Why, err), want) || (got.Verdict == harness.Valid) != fixed {
+			t.Errorf("want %q, got %+v, %v", want, got, err)
 		}
 	}
 }
@@ -139,7 +168,7 @@ func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	for _, bad := range []string{
 		text + "}", "{,",
 		"", "{}", text + text, text[:len(text)/2], strings.Replace(text, "seed", "sed", 1),
-		strings.Replace(text, " under ", "", 1), strings.Replace(text, `"shown": 0`, `"shown": 1`, 1),
+		strings.Replace(text, " under ", "", 1), strings.Replace(text, `"shown": 3`, `"shown": 4`, 1),
 	} {
 		if _, err := Decode([]byte(bad)); !errors.Is(err, engine.ErrInvalid) {
 			t.Errorf("got %v for %s", err, bad)

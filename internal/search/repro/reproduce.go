@@ -1,6 +1,7 @@
 package repro
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,20 +24,52 @@ var ErrInconclusive = errors.New("inconclusive")
 // A Runner runs a case once, on new nodes if it starts them.
 type Runner func(context.Context, Case) (harness.Result, error)
 
-// tested reports whether a run would have shown a failure that occurred: it ended, all checkers
-// decided, and each kind of fault took effect.
-func tested(res harness.Result) bool {
-	var verified []harness.Fault
-	for _, r := range res.Faults {
-		if r.Evidence.Proven() {
-			verified = append(verified, r.Fault)
+// untested says why a run would not have shown the case's failure, or returns "". Other failures
+// are no reason, as long as they have left its check, its faults and its load alone.
+func (c Case) untested(res harness.Result) string {
+	switch {
+	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
+		return cmp.Or(res.Trouble, strings.Join(res.Reasons, "; "), "a run had no verdict")
+	case res.Verdict != harness.Valid && res.Stats.OK < c.Operations/2:
+		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK,
+			c.Operations)
+	}
+	for _, kind := range failure.Kinds(res.Plan.Schedule) {
+		needed := slices.Contains(c.kinds(), kind) || res.Verdict != harness.Invalid
+		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool {
+			return failure.Kind(r.Fault) == kind &&
+				(r.Evidence.Proven() || !needed && r.Evidence.Injected > 0)
+		}) {
+			return "no fault of the kind " + kind + " was verified"
 		}
 	}
-	undecided := func(f harness.Finding) bool { return f.Verdict == harness.Unknown }
-	return res.Verdict == harness.Valid ||
-		(res.Verdict == harness.Invalid || res.Thin) && res.Trouble == "" &&
-			!slices.ContainsFunc(res.Findings, undecided) &&
-			slices.Equal(failure.Kinds(verified), failure.Kinds(res.Plan.Schedule))
+	return c.unchecked(res)
+}
+
+// unchecked says why a run lacks the check that found the case's failure, or returns "".
+func (c Case) unchecked(res harness.Result) string {
+	for _, name := range c.Claims {
+		if !slices.ContainsFunc(res.Claims, func(claim harness.ClaimResult) bool {
+			return claim.Name == name && claim.Checker == c.Checker &&
+				claim.Outcome != harness.ClaimNotChecked
+		}) {
+			return fmt.Sprintf("the claim %q, which was violated, was not checked", name)
+		}
+	}
+	ran := c.Checker == ""
+	for _, f := range res.Findings {
+		if c.Checker != "" && f.Checker != c.Checker {
+			continue
+		}
+		if f.Verdict == harness.Unknown || f.Unchecked && c.Checker != "" {
+			return fmt.Sprintf("the checker %q decided nothing: %s", f.Checker, f.Summary)
+		}
+		ran = true
+	}
+	if !ran {
+		return fmt.Sprintf("the checker %q, which found the failure, did not run", c.Checker)
+	}
+	return ""
 }
 
 // shownBy reports whether a run has the case's failure. One of its earlier runs may have the same
@@ -61,13 +94,13 @@ func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bo
 			errors.Is(err, runner.ErrNotCleanedUp):
 			return res, false, err
 		case ctx.Err() != nil:
-		case shows || err == nil && tested(res):
+		case shows || err == nil && c.untested(res) == "":
 			return res, shows, nil
 		case err != nil && res.Dir == "": // as when the store does not build
 			return res, false, err
 		case n == unknownMax:
 			return res, false, fmt.Errorf("%d runs in a row were %w: %s", n, ErrInconclusive,
-				strings.Join(res.Reasons, "; "))
+				cmp.Or(c.untested(res), strings.Join(res.Reasons, "; ")))
 		}
 		Discard(res)
 	}

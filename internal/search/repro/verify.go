@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
@@ -42,47 +43,169 @@ type Verdict struct {
 	harness.Verdict
 	Why string
 	Dir string // of the run that did not pass
+	// Others has the other failures of its runs. Only the runs of new ones are kept.
+	Others []Other
 }
 
-// Verify runs a case until it fails, at most runs times. Another failure may hide this one, or be
-// this one under a new name, so it makes the verdict unknown unless it is a known one.
+// An Other is a failure that a regression test is not about.
+type Other struct {
+	Name  string
+	Known bool
+	Dir   string
+}
+
+// A verification is the state of one regression test.
+type verification struct {
+	Verdict
+	run    Runner
+	c      Case
+	triage failure.Triage
+
+	rival    string // a known failure that a run may have shown in place of the case's
+	hits     int    // such runs
+	controls int    // runs without faults that have passed
+}
+
+// Verify runs a case until it fails, at most runs times. It answers only for the case's failure.
 func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Known,
 ) (Verdict, error) {
-	other := Verdict{}
+	v := verification{run: run, c: c, triage: failure.Triage{Known: known}}
 	for n := 1; n <= runs; n++ {
-		res, shows, err := run.Try(ctx, c)
+		decided, err := v.try(ctx, n)
 		if err != nil {
-			return Verdict{harness.Unknown, "it could not be tested", res.Dir}, err
+			return v.conclude(harness.Unknown, "it could not be tested"), err
 		}
-		if shows {
-			return Verdict{harness.Invalid, fmt.Sprintf("it failed in run %d", n), res.Dir}, nil
+		if decided {
+			return v.Verdict, nil
 		}
-		if name := unlisted(res, known); name != "" && other.Why == "" {
-			other = Verdict{harness.Unknown, "a run had another failure, " + name, res.Dir}
-		} else {
-			Discard(res)
-		}
-	}
-	if other.Why != "" {
-		return other, nil
 	}
 	why := "not seen in " + story.Count(runs, "run", "runs")
-	if c.Shown == 0 {
-		why += ", but no replay has ever shown it, so this says little"
-	} else {
-		why += fmt.Sprintf("; the bug showed in %d of %d, so it would pass with a chance of "+
-			"about %.0f%%", c.Shown, c.Tries, math.Ceil(100*c.missChance(runs)))
+	switch {
+	case v.rival != "":
+		return v.conclude(harness.Unknown, "it cannot be told from the known "+v.rival), nil
+	case c.Shown == 0:
+		return v.conclude(harness.Unknown, why+", but no replay has ever shown it: save it again "+
+			"from a checkout that has the bug"), nil
 	}
-	return Verdict{Verdict: harness.Valid, Why: why}, nil
+	why += fmt.Sprintf("; the bug showed in %d of %d, so it would pass with a chance of about %.0f%%",
+		c.Shown, c.Tries, math.Ceil(100*c.missChance(runs)))
+	return v.conclude(harness.Valid, why), nil
 }
 
-// unlisted returns the first failure of a run that is not known, or "".
-func unlisted(res harness.Result, known failure.Known) string {
-	for _, s := range failure.Symptoms(res) {
-		name := failure.Name(s.String(), failure.Under(res))
-		if known.Failures[name] == "" && known.Failures[failure.Name(s.String(), nil)] == "" {
-			return name
+func (v *verification) conclude(verdict harness.Verdict, why string) Verdict {
+	v.Verdict.Verdict, v.Why = verdict, why
+	return v.Verdict
+}
+
+// try makes the n-th run, and reports whether that decides the test.
+func (v *verification) try(ctx context.Context, n int) (decided bool, err error) {
+	res, shows, err := v.run.Try(ctx, v.c)
+	keep := v.noteOthers(res, shows)
+	own, rival := v.c.attribute(res, v.triage.Known)
+	switch {
+	case err != nil:
+		v.Dir = res.Dir
+		return false, err
+	case shows && own:
+		v.Dir = res.Dir
+		v.conclude(harness.Invalid, fmt.Sprintf("it failed in run %d", n))
+		return true, nil
+	case shows && rival != "":
+		v.Dir, v.rival = res.Dir, rival
+		v.hits++
+		return v.compare(ctx, n)
+	case !keep:
+		Discard(res)
+	}
+	return false, nil
+}
+
+// noteOthers adds the other failures of a run, and reports whether one is new.
+func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
+	for _, f := range v.triage.Sort(failure.Instances(res, v.c.earlierKinds())) {
+		noted := slices.ContainsFunc(v.Others, func(o Other) bool { return o.Name == f.Name })
+		if noted || shows && f.String() == v.c.symptom() {
+			continue
+		}
+		other := Other{Name: f.Name, Known: f.Known}
+		if !f.Known {
+			other.Dir = res.Dir
+			isNew = true
+		}
+		v.Others = append(v.Others, other)
+	}
+	return isNew
+}
+
+// attribute looks at the anomalies of a run that have the case's symptom. own is set if no other
+// known failure explains one of them. Otherwise rival is one that does, for the case's own checker.
+func (c Case) attribute(res harness.Result, known failure.Known) (own bool, rival string) {
+	others := slices.DeleteFunc(known.Names(), func(name string) bool {
+		return c.isListedAs(name, known)
+	})
+	for _, in := range c.instances(res) {
+		name := in.Among(others)
+		if name == "" {
+			return true, ""
+		}
+		if c.Checker == "" || c.Checker == in.Checker {
+			rival = name
 		}
 	}
-	return ""
+	return false, rival
+}
+
+// isListedAs reports whether a name on a list, with the case's symptom, is the case's own failure.
+// Earlier releases named a case after all its faults, and a hunt after some of them.
+func (c Case) isListedAs(name string, known failure.Known) bool {
+	kinds := failure.Parse(name).Kinds
+	foreign := func(kind string) bool { return !slices.Contains(c.kinds(), kind) }
+	return c.Failure == c.symptom() || // a crash is identified by its site
+		known.EntryOf(name) == known.EntryOf(c.Failure) ||
+		!slices.ContainsFunc(kinds, foreign) && (len(kinds) > 0 || len(c.kinds()) == 0)
+}
+
+// compare makes control runs after the n-th run has shown the case's failure or its rival, and
+// reports whether they decide the test.
+func (v *verification) compare(ctx context.Context, n int) (decided bool, err error) {
+	control := v.c
+	control.Earlier = nil
+	if len(failure.Parse(v.rival).Kinds) > 0 { // the rival cannot occur without its faults
+		control.Run = v.c.Only(v.c.kinds())
+		res, shows, err := v.run.Try(ctx, control)
+		if own, _ := control.attribute(res, v.triage.Known); shows && own {
+			v.Dir = res.Dir
+			v.conclude(harness.Invalid, "it failed without the faults of the known "+v.rival)
+			return true, nil
+		}
+		Discard(res)
+		return false, err
+	}
+	control.Run = v.c.Only(nil)
+	for ; v.controls < n; v.controls++ {
+		res, shows, err := v.run.Try(ctx, control)
+		Discard(res)
+		if shows || err != nil {
+			v.conclude(harness.Unknown, "it cannot be told from the known "+v.rival+
+				", which a control run has shown")
+			return true, err
+		}
+	}
+	if onlyByChance(v.hits, n) > missMax {
+		return false, nil
+	}
+	v.conclude(harness.Invalid, fmt.Sprintf("it failed in %d of %d runs, and in none without faults",
+		v.hits, n))
+	return true, nil
+}
+
+// onlyByChance returns the chance that all hits are in the first of two groups of n runs, although
+// both fail equally often (Fisher's exact test).
+func onlyByChance(hits, n int) float64 {
+	ways, all := 1.0, 1.0
+	for i := range hits {
+		ways *= float64(n - i)
+		all *= float64(2*n - i)
+	}
+	return ways / all
 }

@@ -1,0 +1,88 @@
+package failure
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/text/plaintext"
+)
+
+// A Symptom is a kind of anomaly in a run, with an example.
+type Symptom struct {
+	Checker string
+	harness.Anomaly
+}
+
+// String returns the kind, and for a crash its site. Checkers overlap, so it has none.
+func (s Symptom) String() string {
+	text := s.Kind
+	if strings.Contains(s.Site, " ") {
+		text += " (" + s.Site + ")"
+	} else if s.Site != "" {
+		text += " in " + s.Site
+	}
+	return plaintext.Line(strings.Join(strings.Fields(text), " "))
+}
+
+// Symptoms returns the distinct symptoms of a run, in the order of its report.
+func Symptoms(res harness.Result) (all []Symptom) {
+	for _, s := range examples(res) {
+		if !slices.ContainsFunc(all, func(o Symptom) bool { return o.String() == s.String() }) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// examples returns all anomalies of a run, and at least one of each kind that was counted.
+func examples(res harness.Result) (all []Symptom) {
+	for _, f := range res.Findings {
+		if f.Verdict != harness.Invalid {
+			continue
+		}
+		found := slices.Clone(f.Anomalies)
+		for _, kind := range slices.Sorted(maps.Keys(f.Counts)) { // not every kind has an example
+			ofKind := func(a harness.Anomaly) bool { return a.Kind == kind }
+			if f.Counts[kind] > 0 && !slices.ContainsFunc(found, ofKind) {
+				found = append(found, harness.Anomaly{Kind: kind, Story: []string{f.Summary}})
+			}
+		}
+		if len(found) == 0 {
+			found = []harness.Anomaly{{Kind: f.Checker, Story: []string{f.Summary}}}
+		}
+		for _, a := range found {
+			all = append(all, Symptom{f.Checker, a})
+		}
+	}
+	return all
+}
+
+// Find returns a symptom of a run, given as text.
+func Find(res harness.Result, symptom string) (Symptom, bool) {
+	for _, s := range Symptoms(res) {
+		if s.String() == symptom {
+			return s, true
+		}
+	}
+	return Symptom{}, false
+}
+
+// Choose returns the symptom that a user has named, perhaps only by its kind, or else the first.
+func Choose(res harness.Result, wanted string) (Symptom, error) {
+	var others []string
+	named := Parse(wanted).Symptom
+	for _, s := range Symptoms(res) {
+		if wanted == "" || wanted == s.Kind || wanted == s.String() || named == s.String() {
+			return s, nil
+		}
+		others = append(others, s.String())
+	}
+	if len(others) > 0 {
+		return Symptom{}, fmt.Errorf("the run has no anomaly %q, only %s", wanted,
+			strings.Join(others, ", "))
+	}
+	return Symptom{}, fmt.Errorf("the run has no anomaly to keep: it is %s", res.Verdict)
+}

@@ -1,0 +1,135 @@
+package failure
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+// failed returns a mixed run with faults, whose ids are their kinds.
+func failed(kinds string, findings ...harness.Finding) harness.Result {
+	res := harness.Result{Plan: harness.Plan{Workload: "register+unique"}, Findings: findings}
+	for kind := range strings.FieldsSeq(kinds) {
+		res.Faults = append(res.Faults, harness.FaultRecord{Fault: harness.Fault{ID: kind, Kind: kind}})
+	}
+	return res
+}
+
+// shows returns a finding with an anomaly, and the faults that were near it and that came later.
+func shows(checker, kind, near, later string) harness.Finding {
+	a := harness.Anomaly{Near: strings.Fields(near), Later: strings.Fields(later)}
+	a.Kind, a.Site, _ = strings.Cut(kind, " in ")
+	return harness.Finding{Checker: checker, Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a}}
+}
+
+func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
+	const register, unique, stale = "register recency", "unique recency", "stale-read"
+	for _, c := range []struct {
+		listed, earlier string
+		run             harness.Result
+		want            string
+	}{
+		{"", "", failed("kill", shows(register, stale, "", "kill")), "stale-read without faults in register"},
+		{"", "pause", failed("kill", shows(register, stale, "", "kill")), "stale-read under pause"},
+		{
+			"", "", failed("", shows(register, stale, "", ""), shows(unique, stale, "", "")),
+			"stale-read without faults",
+		},
+		{"", "", failed("kill pause power", shows(register, stale, "kill", "power")), "stale-read under kill?"},
+		{
+			"", "", failed("kill pause", shows(register, stale, "kill pause", ""), shows(unique, stale, "kill", "")),
+			"stale-read under kill?",
+		},
+		{"", "", failed("kill power", shows(unique, "lost-write", "kill power", "")), "lost-write under power?"},
+		{"", "", failed("kill", shows("crashes", "crash in f", "kill", "")), "crash in f"},
+		{
+			"crash in f without faults", "", failed("kill", shows("crashes", "crash in f", "kill", "")),
+			"known crash in f",
+		},
+		{
+			"stale-read under kill", "", failed("kill pause", shows(register, stale, "pause", "")),
+			"known stale-read under kill",
+		},
+		{
+			"stale-read under kill", "pause",
+			failed("pause kill", shows(unique, stale, "kill", ""), shows(register, stale, "pause", "kill")),
+			"known stale-read under kill; stale-read under pause",
+		},
+		{
+			"stale-read under kill,pause", "kill", failed("pause", shows(register, stale, "pause", "")),
+			"stale-read under pause",
+		},
+		{
+			"lost-write under kill", "kill", failed("pause", shows("earlier", "lost-write", "", "")),
+			"known lost-write under kill",
+		},
+		{
+			"stale-read without faults in register", "",
+			failed("kill", shows(register, stale, "kill", ""), shows(unique, stale, "kill", "")),
+			"known stale-read without faults in register; stale-read under kill",
+		},
+	} {
+		triage := Triage{Workloads: true}
+		if c.listed != "" {
+			if err := triage.Known.Add(Item{Failure: c.listed, Reason: "r"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		instances := Instances(c.run, strings.Fields(c.earlier))
+		var got []string
+		for _, f := range triage.Sort(instances) {
+			got = append(got, map[bool]string{true: "known "}[f.Known]+f.Name+
+				map[bool]string{true: "?"}[f.Unsure])
+		}
+		if strings.Join(got, "; ") != c.want {
+			t.Errorf("with %q listed: got %q, want %q", c.listed, got, c.want)
+		}
+		// The printed names make the same run known.
+		for _, name := range triage.New {
+			pasted, err := parseKnown([]byte(Entry(name)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			triage.Known.Include(pasted)
+		}
+		next := Triage{Known: triage.Known}
+		if next.Sort(instances); len(next.New) > 0 {
+			t.Errorf("after accepting %q, %q is new", triage.New, next.New)
+		}
+	}
+}
+
+func TestAnEntryHasSeveralNames(t *testing.T) {
+	known, err := parseKnown([]byte(Entry("stale-read under kill", "phantom under power")))
+	triage := Triage{Known: known}
+	got := triage.Sort(Instances(failed("power", shows("sanity", "phantom", "", "")), nil))
+	if err != nil || len(got) != 1 || !got[0].Known || got[0].Name != "stale-read under kill" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	for _, bad := range []string{
+		"- {failure: a under b, also: [c], reason: r}", "- {fault: b, also: [a under b], reason: r}",
+	} {
+		if _, err := parseKnown([]byte(bad)); err == nil {
+			t.Errorf("%s was accepted", bad)
+		}
+	}
+}
+
+func TestOnlyTheSameWriteOrACrashTiesFailuresTogether(t *testing.T) {
+	about := func(kind, key string) harness.Finding {
+		f := shows("c", kind, "kill", "")
+		f.Anomalies[0].Key, f.Anomalies[0].Element = key, "v1"
+		return f
+	}
+	res := failed("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
+		shows("crashes", "crash in f", "", ""), shows("liveness", "unrecovered", "", ""))
+	var beside []string
+	for _, f := range new(Triage).Sort(Instances(res, nil)) {
+		beside = append(beside, f.Beside)
+	}
+	if got := fmt.Sprintf("%q", beside); got != `["" "lost-write under kill" "" "" "crash in f"]` {
+		t.Errorf("got %s", got)
+	}
+}

@@ -1,0 +1,97 @@
+package realnodes
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
+)
+
+// faultFreeTime is the longest load of a control run without faults.
+const faultFreeTime = 10 * time.Second
+
+// withoutFaults returns the control run that precedes a round, if one of its workloads has not run
+// without faults yet. A failure that needs no fault would otherwise be blamed on one, or pass for a
+// known failure. Final reads come after all faults, so their evidence cannot show this.
+func (p *planner) withoutFaults(r round) (control round, due bool) {
+	for _, row := range hunt.WorkloadRows(r.Workload) {
+		if !slices.Contains(p.faultFree, row) {
+			p.faultFree = append(p.faultFree, row)
+			due = r.Nemesis != engine.NoNemesis || r.UpgradeFrom != ""
+		}
+	}
+	r.Nemesis, r.Schedule, r.UpgradeFrom = engine.NoNemesis, "", ""
+	r.Time = min(cmp.Or(r.Time, faultFreeTime), faultFreeTime)
+	for _, flag := range []string{"overlap", "fault-time", "gap-time"} {
+		r.reset(flag, suite.Knobs{})
+	}
+	return r, due
+}
+
+// control makes the run of [planner.withoutFaults], if it is due. Only its failures count: it is
+// too short for some checks. The round loses the workloads that turn out to be unsupported.
+func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt) {
+	h.mu.Lock()
+	control, due := h.planner.withoutFaults(*r)
+	h.mu.Unlock()
+	if !due || budget.Err() != nil {
+		return a
+	}
+	a = h.attempt(ctx, budget, &control)
+	r.Workload = control.Workload
+	return a
+}
+
+// avoid sets the faults that control runs leave out, given the names of all failures. Another bug
+// with the same symptom shows as new only in a run that has none of their faults.
+func (p *planner) avoid(names []string) {
+	bySymptom := map[string][][]string{}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		s := failure.Parse(name)
+		if p.knobs.UpgradeFrom != "" { // every round has it
+			s.Kinds = slices.DeleteFunc(s.Kinds, func(kind string) bool { return kind == "upgrade" })
+		}
+		if len(s.Kinds) > 0 && hasAll(p.offer.Faults, s.Kinds) {
+			bySymptom[s.Symptom] = append(bySymptom[s.Symptom], s.Kinds)
+		}
+	}
+	distinct := map[string][][]string{}
+	for _, needs := range bySymptom {
+		distinct[strings.Join(slices.Concat(needs...), ",")] = needs
+	}
+	p.avoided = nil
+	for _, key := range slices.Sorted(maps.Keys(distinct)) {
+		p.avoided = append(p.avoided, distinct[key])
+	}
+}
+
+// nextAvoided returns the kinds of fault that the next round leaves out. Every second round is a
+// control. Symptoms take turns, or the faults of one would never be searched for another.
+func (p *planner) nextAvoided() (kinds []string) {
+	p.controlDue = !p.controlDue
+	if p.controlDue || len(p.avoided) == 0 {
+		return nil
+	}
+	p.controls++
+	for _, needs := range p.avoided[p.controls%uint64(len(p.avoided))] {
+		kinds = append(kinds, needs[p.rand.IntN(len(needs))])
+	}
+	if _, left := split(p.offer.Faults, kinds...); len(left) == 0 {
+		return nil // the run without faults is the only control
+	}
+	return kinds
+}
+
+func hasAll(faults []suite.FaultChoice, kinds []string) bool {
+	return !slices.ContainsFunc(kinds, func(kind string) bool {
+		given, _ := split(faults, kind)
+		return len(given) == 0
+	})
+}

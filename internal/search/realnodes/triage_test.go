@@ -1,0 +1,97 @@
+package realnodes
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/failure"
+)
+
+// accepting returns a hunt of the workload unique with a list of known failures.
+func accepting(t *testing.T, names ...string) *Hunt {
+	h := &Hunt{KnownFile: filepath.Join(t.TempDir(), "known.yaml")}
+	h.Workloads = []string{"unique"}
+	text := ""
+	for _, name := range names {
+		text += failure.Entry(name)
+	}
+	if err := os.WriteFile(h.KnownFile, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func newNames(r hunt.Result) (names []string) {
+	for _, g := range r.Groups {
+		if g.Name != "" && r.Plan.Known[g.Name] == "" {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
+func TestAnAcceptedFailureHidesNoOtherWithItsSymptom(t *testing.T) {
+	const accepted = "not-linearizable under kill"
+	after := func(faults *atomic.Int32) bool { return faults.Swap(0) > 0 }
+	for want, second := range map[string]func(*fakeStore, string) bool{
+		"":                                func(*fakeStore, string) bool { return false },
+		"not-linearizable under pause":    func(s *fakeStore, _ string) bool { return after(&s.pauses) },
+		"not-linearizable without faults": func(_ *fakeStore, key string) bool { return strings.HasSuffix(key, "7") },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newFakeStore()
+			s.drops = func(key string) bool { return after(&s.restarts) || second(s, key) }
+			r, out := s.hunt(t, accepting(t, accepted), "kill=one,pause=one", 4)
+			if strings.Join(newNames(r), "; ") != want || (r.Verdict == harness.Valid) != (want == "") {
+				t.Errorf("want %q, got %s: %+v\n%s", want, r.Verdict, r.Groups, out)
+			}
+		})
+	}
+}
+
+func TestAnInterruptionLosesNoFailure(t *testing.T) {
+	for _, at := range []string{"found not-linearizable", ", new\n"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := newFakeStore(), &Hunt{StateFile: filepath.Join(t.TempDir(), "state.json")}
+			h.Workloads = []string{"register"}
+			s.drops = func(string) bool { return s.restarts.Load() > 0 }
+			r, out, err := s.huntUntil(t.Context(), t, h, "kill=one", 5, at)
+			state, _ := readState(h.StateFile, "fake")
+			if !errors.Is(err, context.Canceled) || r.Verdict != harness.Invalid || r.Tally.Seeds != 1 ||
+				len(state.Failures) == 0 || state.Rounds != 0 {
+				t.Fatalf("at %q: %s, %v, %+v\n%s", at, r.Verdict, err, state, out)
+			}
+			if _, err := os.Stat(filepath.Join(h.Folder, r.Groups[0].First.Run, "index.html")); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestAKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
+	run := func(failed string, doubts ...string) attempt {
+		return attempt{Result: harness.Result{
+			Verdict: harness.Invalid, Doubts: doubts, Findings: []harness.Finding{
+				{Checker: "own", Verdict: harness.Unknown, Summary: "idle"},
+				{Checker: failed, Verdict: harness.Invalid},
+			},
+		}}
+	}
+	if got := run("sanity", "f1").doubts(); !slices.Equal(got, []string{"f1", "own: idle"}) {
+		t.Errorf("got %q", got)
+	}
+	cut := run("sanity", "f1")
+	cut.interrupted = true
+	if got := append(run("crashes", "f1").doubts(), cut.doubts()...); got != nil {
+		t.Errorf("beside a crash, or in a run that was cut off: got %q", got)
+	}
+}
