@@ -163,6 +163,7 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 	for i, n := range nodes {
 		failed[n] = last[i]
 	}
+	f.awaitReads(ctx, false, func(n harness.NodeID) int { return len(failed[n]) })
 	return failed
 }
 

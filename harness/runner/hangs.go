@@ -43,7 +43,7 @@ func (s *scheduler) noteTimeout(op, done harness.Op) {
 
 // awaitReads waits until all members answer reads, if only with an error. Those that still time out
 // when the time to settle has passed get no further final reads. known returns how many reads of a
-// node have just timed out; a node without any is asked, too, if all is set.
+// node have just failed; a node without any is asked, too, if all is set.
 func (f *finalReads) awaitReads(ctx context.Context, all bool, known func(harness.NodeID) int) {
 	keys := slices.Sorted(maps.Keys(f.keys))
 	if f.o.Recovery != Observed || len(keys) == 0 {

@@ -43,6 +43,7 @@ func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, de
 func (r *run) endEarly(reason string) {
 	if !r.restarts.givenUp.Swap(true) {
 		r.board.note("the run ends early, because " + reason)
+		r.problem("the run ended early, because %s", reason)
 	}
 }
 

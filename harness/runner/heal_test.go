@@ -94,6 +94,20 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 	})
 }
 
+// The fault is verified, and a target without final reads shows nothing of the node.
+func TestRunWithoutANodeIsNeverValid(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, c := killedTwice()
+		c.exits = func() bool { return true }
+		d.options.Target = struct{ harness.Target }{d.options.Target}
+		res, _, err := d.run(t)
+		if err != nil || res.Verdict != harness.Unknown ||
+			!strings.Contains(reasons(res), "a node does not start after f1") {
+			t.Errorf("%v: %s: %s", err, res.Verdict, reasons(res))
+		}
+	})
+}
+
 // n1 needs n2, which is killed with it, and n3, which is paused for longer than the startup limit.
 func TestNodeMayExitUntilItsPeersAreBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
