@@ -32,13 +32,13 @@ var layers = map[string][]string{
 
 	"internal/text/plaintext":         {},
 	"internal/text/storeerror":        {},
-	"internal/checker/claim":          {"harness", "harness/checker/story", "internal/report/label"},
+	"internal/checker/claim":          {"harness", "harness/checker/story"},
 	"internal/checker/nodestate":      {"harness", "harness/checker/..."},
 	"internal/text/secret":            {},
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
 	"internal/search/campaign":        {},
-	"internal/report/junit":           {"internal/report/label", "internal/checker/claim", "harness"},
+	"internal/report/junit":           {"internal/report/label", "harness"},
 	"internal/report/label":           {"harness"},
 	"internal/report/progress":        {"harness", "harness/runner", "harness/screen"},
 
@@ -259,7 +259,6 @@ var layers = map[string][]string{
 		"internal/checker/crash", "internal/report/logs", "internal/search/failure",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
-		"internal/checker/claim",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
@@ -268,7 +267,7 @@ var layers = map[string][]string{
 	},
 	"harness/hunt": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/campaign",
-		"harness/shrink", "internal/report/label", "internal/checker/claim",
+		"harness/shrink", "internal/report/label",
 	},
 	"harness/screen": {},
 	"harness/shrink": {"harness", "harness/checker/story"},
@@ -337,7 +336,7 @@ var layers = map[string][]string{
 	},
 	"internal/search/realnodes": {
 		"harness/...", "nemesis/...", "workloads/kv", "workloads/together", "internal/engine/...",
-		"internal/search/...", "internal/checker/uptime", "internal/report/label",
+		"internal/search/...", "internal/checker/uptime", "internal/checker/claim", "internal/report/label",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",

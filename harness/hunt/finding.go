@@ -36,6 +36,7 @@ type Finding struct {
 	Operations int      `json:"operations,omitempty"`
 	Faults     int      `json:"faults,omitempty"`
 
+	Claims []harness.ClaimResult `json:"claims,omitempty"`
 	Logged []harness.LoggedEvent `json:"logged,omitempty"`
 	Points Points                `json:"points,omitzero"`
 	Limits []string              `json:"limits,omitempty"` // see Tally

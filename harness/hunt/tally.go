@@ -16,7 +16,7 @@ type Tally struct {
 	Seeds   int `json:"seeds"`
 	Valid   int `json:"valid"` // in simulation, includes seeds that only lack required events
 	Unknown int `json:"unknown"`
-	// unknown runs on real nodes whose only defect is a missing required event or a fault without
+	// unknown runs on real nodes that lack only a required event, a claim's check or a fault's
 	// effect. Other runs can cover those, so they do not make the verdict unknown.
 	Thin     int `json:"thin,omitempty"`
 	Failures int `json:"failures"` // invalid, crashed, hung or diverged
@@ -36,6 +36,7 @@ type Tally struct {
 	Tried      map[string]Row `json:"tried,omitempty"`
 	Operations int            `json:"operations,omitempty"`
 	Faults     int            `json:"faults,omitempty"`
+	Claims     []ClaimRow     `json:"claims,omitempty"`
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"` // of all runs together
 	Points Points                `json:"points,omitzero"`
@@ -167,7 +168,8 @@ func (t Tally) Verdict(r Rules, whole bool) harness.Verdict {
 	case t.Found > 0:
 		return harness.Invalid
 	case !whole, t.Diverged > 0, t.Valid+t.Known == 0, len(t.Never(r)) > 0,
-		t.Unknown > t.Thin && !r.UnknownOK:
+		t.Unknown > t.Thin && !r.UnknownOK,
+		slices.ContainsFunc(t.ClaimResults(), harness.ClaimResult.Missed) && !r.UnknownOK:
 		return harness.Unknown
 	}
 	return harness.Valid

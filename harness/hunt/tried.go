@@ -34,11 +34,20 @@ func WorkloadRows(name string) (rows []string) {
 // FaultRow names the row of a kind of fault, or of a fault as in "partition=halves".
 func FaultRow(name string) string { return "fault " + name }
 
+// faultRows names the rows of a fault and its kind. Each script is a kind of its own.
+func faultRows(f harness.Fault) []string {
+	if f.Kind == "script" {
+		return []string{FaultRow(f.Name)}
+	}
+	return []string{FaultRow(f.Kind), FaultRow(f.Kind + "=" + f.Name)}
+}
+
 // RunFinding summarizes a run on real nodes, including its workload and its verified faults.
 func RunFinding(res harness.Result) Finding {
 	f := FindingOf(res, 0)
 	f.Repeat, f.Operations = res.Plan.Repeat, res.Stats.OK
 	f.Logged = res.Logged
+	f.Claims = res.Claims
 	if res.Plan.Workload != "" {
 		f.Tried = WorkloadRows(res.Plan.Workload)
 	}
@@ -46,11 +55,7 @@ func RunFinding(res harness.Result) Finding {
 		if r.Evidence.Proven() {
 			f.Points.note(r.Evidence)
 			f.Faults++
-		}
-		// A fault from which the store has not recovered cannot be verified.
-		if r.Evidence.Proven() || r.Evidence.Injected > 0 && res.Verdict == harness.Invalid {
-			f.Tried = append(f.Tried, FaultRow(r.Fault.Kind),
-				FaultRow(r.Fault.Kind+"="+r.Fault.Name))
+			f.Tried = append(f.Tried, faultRows(r.Fault)...)
 		}
 	}
 	f.Tried = slices.Compact(slices.Sorted(slices.Values(f.Tried)))
@@ -73,6 +78,9 @@ func (t *Tally) addTried(f Finding) {
 	for _, name := range f.Tried {
 		run.Tried[name] = row
 	}
+	for _, c := range f.Claims {
+		run.addClaim(claimRowOf(c))
+	}
 	t.mergeTried(run)
 }
 
@@ -82,6 +90,9 @@ func (t *Tally) mergeTried(u Tally) {
 	t.Logged = addLogged(t.Logged, u.Logged)
 	t.Points.merge(u.Points)
 	t.Limits = append(t.Limits, u.Limits...)
+	for _, row := range u.Claims {
+		t.addClaim(row)
+	}
 	for name, more := range u.Tried {
 		if t.Tried == nil {
 			t.Tried = make(map[string]Row)

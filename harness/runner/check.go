@@ -19,7 +19,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/counterexample"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/crash"
 )
 
@@ -78,7 +77,8 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 // unless a checker runs out of time.
 //
 // A run is Valid only if all checkers find it valid, it finished, some operations succeeded, every
-// planned fault was verified, and every required event occurred.
+// planned fault was verified, every required event occurred, and every claim that it exercises was
+// checked.
 func Judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
 	budget time.Duration,
 ) harness.Result {
@@ -180,7 +180,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	} else {
 		res.Findings = findings(ctx, briefed(w.Checkers, p), h, budget)
 		noteActiveFaults(res, h)
-		res.Claims = claim.List(p.Workload, res.Findings)
+		res.Claims = claimsOf(res, h)
 	}
 	if len(w.Checkers) == 0 {
 		doubts = append(doubts, "nothing was checked")
@@ -197,12 +197,14 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = slices.Concat(doubts, unmixed, unaimed)
 	var eventDoubts []string
 	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
-	doubts = append(doubts, eventDoubts...)
+	unchecked := missedClaims(res)
+	doubts = slices.Concat(doubts, eventDoubts, unchecked)
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
 	nameRefusing(&res, h)
 	res.Reasons = slices.Concat(res.Reasons, mixed, untested)
-	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)
+	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)+
+		len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
 	if res.Verdict == harness.Invalid && !thin {
 		res.Doubts = doubts

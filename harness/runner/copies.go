@@ -101,7 +101,8 @@ func (r *run) members() []harness.NodeID {
 const unclaimedKeys = 1000
 
 // awaitCopies reads the local copies before the final reads can repair them. If the store claims
-// that they converge without reads, it waits for that as [finalReads.converge] does.
+// that they converge without reads, it waits for that as [finalReads.converge] does. If it claims
+// only their number, it waits until some keys have that many.
 func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (left int,
 	progressing bool, err error,
 ) {
@@ -109,20 +110,24 @@ func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (l
 	if _, direct := f.o.Target.(copySource); direct || !w.CrashReads && !w.LocalReads {
 		return 0, false, nil // the final reads of a copySource are local, too
 	}
-	if !w.Terms.Replication.Converges {
-		if !w.LocalReads && w.Terms.Replication == (harness.Replication{}) {
-			draw := Stream(f.o.Seed, "copies")
-			draw.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
-			keys = keys[:min(len(keys), unclaimedKeys)]
-		}
-		f.readCopies(ctx, keys)
-		return 0, false, nil
-	}
-	return f.converge(ctx, deadline, func(ctx context.Context, keys []string) ([]string, error) {
+	round := func(ctx context.Context, keys []string) ([]string, error) {
 		f.failed = f.readCopies(ctx, keys)
 		unsettled := property.UnsettledOwners(w.Terms, f.linesOf(keys, true))
 		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), nil
-	})
+	}
+	switch claimed := w.Terms.Replication; {
+	case claimed.Converges:
+		return f.converge(ctx, deadline, round)
+	case claimed.N > 0:
+		_, _, err = f.converge(ctx, deadline, round)
+		return 0, false, err
+	case !w.LocalReads && claimed == harness.Replication{}:
+		draw := Stream(f.o.Seed, "copies")
+		draw.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+		keys = keys[:min(len(keys), unclaimedKeys)]
+	}
+	f.readCopies(ctx, keys)
+	return 0, false, nil
 }
 
 // readCopies reads the local copies of keys after the load, on all nodes at the same time. One
@@ -167,9 +172,11 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 	return failed
 }
 
-// withReplicas adds the check of local copies, if the run has sampled them.
+// withReplicas adds the check of local copies, if the run has sampled them or a claim needs that.
 func withReplicas(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
-	if !w.CrashReads && !property.Sampled(h) {
+	r := p.Terms.Replication
+	claimed := p.ThirdParty() && (r.N > 0 || r.W > 0 || r.Converges)
+	if !claimed && !w.CrashReads && !property.Sampled(h) {
 		return w.Checkers
 	}
 	return append(slices.Clip(w.Checkers), property.Replicas(p.Terms))

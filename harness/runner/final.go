@@ -45,6 +45,7 @@ func (r *run) final(ctx context.Context) error {
 	r.recordIncidents(ctx, harness.Final)
 	r.recordReports(ctx, reports)
 	end.Kind = harness.OK
+	end.Result = targetClaims(r.o.Target)
 	r.mu.Lock()
 	if len(r.problems) > 0 {
 		end.Kind, end.Error = harness.Info, strings.Join(r.problems, "; ")

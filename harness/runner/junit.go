@@ -46,6 +46,7 @@ func JUnit(w io.Writer, res harness.Result) error {
 			add(f.Checker, f.Verdict, f.Summary, lines)
 		}
 	}
+	s.AddClaims(label.StatedClaims(res))
 	headline := ""
 	if len(res.Reasons) > 0 {
 		headline = res.Reasons[0]

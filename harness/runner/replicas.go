@@ -76,7 +76,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 		}
 		r.closeCopyReaders()
 	}()
-	if r.o.Workload.Unsettled != nil || r.o.Workload.Terms.Replication.Converges {
+	if r.o.Workload.Unsettled != nil || r.o.Workload.Terms.Replication != (harness.Replication{}) {
 		var err error
 		if f.load, err = r.readBack(); err != nil {
 			return nil, err

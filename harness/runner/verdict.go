@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -13,23 +14,14 @@ import (
 // valid run into an unknown one; see unverified, incomplete, idle and eventsOf for their sources.
 func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	store, model := storeName(res.Plan), res.Plan.Terms.Says
-	var broken, unsure, checked []string
-	passed := 0
+	var broken, unsure []string
 	verdicts := make([]harness.Verdict, 0, len(res.Findings)+1)
 	for _, f := range res.Findings {
 		verdicts = append(verdicts, f.Verdict)
 		what := label.Violation(f)
 		reason := label.Checker(f.Checker) + ": " + what
 		switch {
-		case label.Outcome(f) != string(f.Verdict): // it has verified nothing
 		case f.Verdict == harness.Valid:
-			passed++
-			for _, p := range f.Properties {
-				// Skip a property that has the model's own name.
-				if !slices.Contains(checked, p) && !strings.HasPrefix(model, p) {
-					checked = append(checked, p)
-				}
-			}
 		case f.Verdict != harness.Invalid:
 			unsure = append(unsure, reason)
 		case len(broken) > 0:
@@ -53,18 +45,65 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		// A problem with the run is often why a checker is unsure, so it comes first.
 		return verdict, slices.Concat(broken, doubts, unsure)
 	}
-	why := story.Count(passed, "checker", "checkers") + " found nothing wrong"
-	if model != "" {
-		why = store + " satisfied " + model
+	return verdict, []string{passed(res)}
+}
+
+// passed returns the headline of a valid run: what has held, on how much evidence, and which of
+// the claims of a third-party store were not checked.
+func passed(res harness.Result) string {
+	model := res.Plan.Terms.Says
+	var held, unchecked []string
+	checkers, whole := 0, true
+	byChecker := make(map[string]harness.Finding)
+	for _, f := range res.Findings {
+		byChecker[f.Checker] = f
+		if label.Outcome(f) == string(harness.Valid) {
+			checkers++
+		}
 	}
-	if len(checked) > 0 {
-		why += " (" + strings.Join(checked, ", ") + ")"
+	for _, c := range res.Claims {
+		f, ofChecker := byChecker[c.Checker]
+		names := f.Properties // none for what no store needs to claim, such as crash freedom
+		if f.Claims != nil {
+			names = []string{c.Name}
+		}
+		if c.Outcome == harness.ClaimHeld {
+			held = append(held, names...)
+		} else if len(names) > 0 || !ofChecker {
+			unchecked = append(unchecked, label.Claim(c))
+			whole = whole && len(f.Properties) == 0
+		}
+	}
+	var named []string
+	for _, name := range held {
+		if !slices.Contains(named, name) && !strings.HasPrefix(model, name) {
+			named = append(named, name)
+		}
+	}
+	why := story.Count(checkers, "checker", "checkers") + " found nothing wrong"
+	switch {
+	case model != "" && whole:
+		why = storeName(res.Plan) + " satisfied " + model
+	case model != "":
+		why = storeName(res.Plan) + " satisfied a part of " + model
+	}
+	if len(named) > 0 {
+		why += " (" + strings.Join(named, ", ") + ")"
 	}
 	why += " in " + story.Count(res.Stats.OK, "successful operation", "successful operations")
 	if n := len(res.Plan.Schedule); n > 0 {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
-	return verdict, []string{why}
+	return why + story.With("; not checked: ", listed(unchecked))
+}
+
+// listed joins the first few names, to keep a headline short.
+func listed(names []string) string {
+	const most = 4
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most-1], ", "), len(names)-most+1)
+	}
+	return strings.Join(names, ", ")
 }
 
 // storeName returns the subject of a headline.

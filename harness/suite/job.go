@@ -91,9 +91,9 @@ func (j job) describe() (s target.Store, err error) {
 			return s, err
 		}
 	}
-	// A user's file keeps its usual settings under --nodes-at, as in all releases.
+	// A user's file keeps its usual settings under --nodes-at and --compose, as in all releases.
 	builtin := j.Target != "" && !j.byFile()
-	if len(j.Attach) > 0 || j.SSH != "" || j.NodesAt != "" && builtin {
+	if len(j.Attach) > 0 || j.SSH != "" || builtin && (j.NodesAt != "" || len(j.Compose) > 0) {
 		s = s.Attached()
 	}
 	if s, err = j.composed(s); err != nil {

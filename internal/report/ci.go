@@ -30,6 +30,7 @@ func JUnit(w io.Writer, results []harness.Result) error {
 				verdict = string(harness.Valid) // the checker's test has failed already
 			}
 		}
+		s.AddClaims(label.StatedClaims(res))
 		s.Add("run", verdict, strings.Join(res.Reasons, "; "), "")
 		suites = append(suites, s)
 	}
@@ -52,6 +53,7 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		})
 		s.Add(strings.Join(ids, ": "), class, p.Since(g), g.Says)
 	}
+	s.AddClaims(r.Tally.ClaimResults())
 	s.Add("all seeds", p.Class(), p.Headline(), HuntText(r))
 	return junit.WriteAll(w, s)
 }

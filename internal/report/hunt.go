@@ -153,9 +153,15 @@ func rowNames(names []string) string {
 	return strings.Join(parts, " and ")
 }
 
-// Remarks returns the problems of the hunt, and the limits of the store that it has met.
+// Remarks returns the problems of the hunt, the claims that it has not checked, and the limits of
+// the store that it has met.
 func (p huntPage) Remarks() []string {
 	remarks := slices.Clone(p.Problems)
+	for _, c := range p.Tally.ClaimResults() {
+		if c.Outcome == harness.ClaimNotChecked {
+			remarks = append(remarks, "not checked in any run: "+label.Claim(c)+": "+c.Detail)
+		}
+	}
 	for _, limit := range p.Tally.Limits {
 		remarks = append(remarks, "limit: "+limit)
 	}

@@ -239,7 +239,7 @@ func (p huntPage) targetHeadline() string {
 	add(t.Failures, "failed")
 	add(t.Known, "with known failures")
 	add(t.Unknown-t.Thin, "unknown")
-	add(t.Thin, "in which a fault had no effect or an event did not occur")
+	add(t.Thin, "that lacked a check, an event or the effect of a fault")
 	add(t.Cut, "cut off")
 	text := fmt.Sprintf("%s%s, %s in %v: %s", lead, p.Plan.Target, story.Count(t.Seeds, "run", "runs"),
 		p.Took.Round(time.Second), strings.Join(counts, ", "))

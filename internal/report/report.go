@@ -18,7 +18,7 @@ const IndexFile = "index.html"
 // historyFile is the run's history, in the same folder as the page.
 const historyFile = "history.jsonl"
 
-//go:embed hunt.html logged.html page.html runs.html store.html style.css play.js runs.js
+//go:embed *.html style.css play.js runs.js
 var files embed.FS
 
 // Write writes index.html into a run's folder, along with the checkers' visualizations and the

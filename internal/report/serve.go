@@ -145,7 +145,8 @@ func parse(name string) (*layout, error) {
 		"kind":      label.Kind,
 
 		"loggedRows": loggedRows,
-	}).ParseFS(files, name, "logged.html")
+		"claimClass": claimClass,
+	}).ParseFS(files, name, "logged.html", "claims.html")
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)
 	}

@@ -27,6 +27,9 @@ func Text(w io.Writer, res harness.Result) error {
 	for _, f := range res.Findings {
 		t.finding(res, f)
 	}
+	for _, c := range label.StatedClaims(res) {
+		t.line("%-8s claim %s: %s", strings.ToUpper(string(c.Outcome)), label.Claim(c), c.Detail)
+	}
 	t.events(res.Events)
 	if text := loggedText(res.Logged); text != "" {
 		t.line("%s", text)

@@ -27,6 +27,17 @@ func findingClass(res harness.Result, f harness.Finding) string {
 	return class(res, harness.Verdict(label.Outcome(f)))
 }
 
+// claimClass is [class] for a claim.
+func claimClass(c harness.ClaimResult) harness.Verdict {
+	switch c.Outcome {
+	case harness.ClaimHeld:
+		return harness.Valid
+	case harness.ClaimViolated:
+		return harness.Invalid
+	}
+	return harness.Unknown
+}
+
 // classWord returns how a class is shown to people.
 func classWord(class string) string {
 	if class == "found" {

@@ -45,10 +45,11 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 	// A linearizable store may have stale replicas, as long as no read shows them.
 	if slices.Contains(t.Can, harness.GetLocal) && t.Promise != harness.Linearizable {
 		p.LocalReads = true
-		p.Checks = append(p.Checks, property.Verifies(property.LocalCopies(), property.Convergence))
+		p.Checks = append(p.Checks,
+			property.Verifies(property.LocalCopies(t), property.Convergence))
 		unsettled := p.Unsettled
 		p.Unsettled = func(ctx context.Context, h []harness.Op) []string {
-			return append(unsettled(ctx, h), property.UnsettledCopies(h)...)
+			return append(unsettled(ctx, h), property.UnsettledCopies(t, h)...)
 		}
 	}
 	return p, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 )
@@ -21,7 +22,7 @@ func Mixable(w harness.Workload) bool { return thirdParty(w) && w.FinalRead == n
 // forThirdParty adds to w what the run of a third-party store needs. The parts share the rate.
 func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
 	w.Terms, w.Adjustable = parts[0].Terms, slices.Clone(parts[0].Adjustable)
-	w.Terms.Says = w.Terms.Promise.Says(fmt.Sprintf("%d workloads at once", len(parts)))
+	w.Terms.Says = says(parts)
 	for _, p := range parts {
 		if !Mixable(p) {
 			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrApart)
@@ -42,6 +43,30 @@ func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Worklo
 		return generator(s)
 	}
 	return w, nil
+}
+
+// says names what the parts check: the store's model, and the invariants of those that check no
+// more than that.
+func says(parts []harness.Workload) string {
+	model := parts[0].Terms.Promise
+	var invariants []string
+	var checking []harness.Workload
+	for _, p := range parts {
+		if strings.HasPrefix(p.Terms.Says, model.Says("")) {
+			checking = append(checking, p)
+		} else {
+			invariants = append(invariants, p.Terms.Says)
+		}
+	}
+	switch len(checking) {
+	case 0:
+	case 1:
+		invariants = slices.Insert(invariants, 0, checking[0].Terms.Says)
+	default:
+		things := fmt.Sprintf("%d workloads at once", len(checking))
+		invariants = slices.Insert(invariants, 0, model.Says(things))
+	}
+	return strings.Join(invariants, " and ")
 }
 
 // events returns the required events of a part. One is that it has written at all, because

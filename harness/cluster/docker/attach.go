@@ -125,6 +125,16 @@ func find(ctx context.Context, cli *client.Client, a Attachment) (all, nodes []g
 	return all, nodes, err
 }
 
+// HostNames returns the names of the node's container and of its compose service.
+func (a *Attached) HostNames(n harness.NodeID) []string {
+	i := slices.Index(a.guests.nodes, n)
+	if i < 0 {
+		return nil
+	}
+	found := a.guests.found[i]
+	return []string{found.name, found.labels[labelService]}
+}
+
 // Inside returns the host:port at which other nodes reach the node.
 func (a *Attached) Inside(n harness.NodeID) string {
 	i := slices.Index(a.guests.nodes, n)

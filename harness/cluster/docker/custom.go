@@ -155,6 +155,14 @@ func (c *customized) Inside(n harness.NodeID) string {
 	return r.reached()[n]
 }
 
+// HostNames returns the names that a compose file gives the node.
+func (c *customized) HostNames(n harness.NodeID) []string {
+	if s := c.cluster.opts.Project.node(n); s != nil {
+		return s.Aliases
+	}
+	return nil
+}
+
 // Terminate sends the stop signal and kills the store after a timeout, like "docker stop". A
 // third-party store may wait forever for peers that it cannot reach.
 func (c *customized) Terminate(ctx context.Context, n harness.NodeID) error {

@@ -6,8 +6,10 @@ promises: >-
   {{else if eq .Settings.level "one"}} eventual
   {{else}} quorum {{end}}
 replication: # hints do not count towards a level, and only an operator starts a full repair
-  n: 3
-  w: '{{if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}'
+  n: '{{if eq .Settings.local_reads "on"}}3{{end}}'
+  w: >-
+    {{if eq .Settings.local_reads "off"}}
+    {{else if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}
 listings: # in the order of tokens
   promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
 # a quorum of the three replicas, or at level one any of them

@@ -2,7 +2,11 @@ name: riak
 about: Riak KV, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
 availability: majority,away=1 # a quorum of the three replicas, with or without fallbacks
-replication: {n: 3, w: 2, sloppy: '{{eq .Settings.quorum "sloppy"}}', converges: true}
+replication:
+  n: '{{if eq .Settings.local_reads "on"}}3{{end}}'
+  w: '{{if eq .Settings.local_reads "on"}}2{{end}}'
+  sloppy: '{{eq .Settings.quorum "sloppy"}}'
+  converges: '{{.Settings.local_reads}}'
 durable-replicas: '{{eq .Settings.sync "o_sync"}}' # on_write skips handoff and repair
 tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source, with a simpler start script; not the official image basho/riak-kv
 image: basho/riak-kv

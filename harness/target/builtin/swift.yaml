@@ -2,7 +2,11 @@ name: swift
 about: OpenStack Swift, an object store with a ring, quorums, handoff nodes and tombstones
 promises: eventual
 availability: majority,away=1 # writes need a quorum of the three replicas
-replication: {n: 3, w: 2, sloppy: true, converges: true} # handoff nodes count towards a quorum
+replication:
+  n: '{{if eq .Settings.local_reads "on"}}3{{end}}'
+  w: '{{if eq .Settings.local_reads "on"}}2{{end}}'
+  sloppy: true # handoff nodes count towards a quorum
+  converges: '{{.Settings.local_reads}}'
 listings: {promises: eventual, ordered: true}
 tried: 2.30.1 of Debian 12
 packages: [python3-swift, memcached, rsync]
@@ -266,7 +270,11 @@ vary:
 settings:
   reclaim_age: ["604800", "2", ...]
   reads: [any, newest]
+  local_reads: ["on", "off"]
+attached:
+  local_reads: "off"
 meanings:
+  local_reads: checks the replication, which needs a route that only this file adds to the proxy
   reclaim_age: for how many seconds a node keeps the tombstone of a deleted object
   reads: the first replica that has the object answers, or the newest of all (X-Newest)
 published:

@@ -3,9 +3,11 @@ about: a vector database whose objects are replicated without a leader
 # See "Consistency" and "Async Replication" at docs.weaviate.io.
 promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
 replication:
-  n: 3
-  w: '{{if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}'
-  converges: true
+  n: '{{if eq .Settings.local_reads "on"}}3{{end}}'
+  w: >-
+    {{if eq .Settings.local_reads "off"}}
+    {{else if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}
+  converges: '{{.Settings.local_reads}}'
 listings: {promises: eventual, ordered: true} # a search asks one replica, at any level
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
@@ -94,10 +96,13 @@ known:
 settings:
   level: [quorum, one, all]
   queries: ["on", "off"]
+  local_reads: ["on", "off"]
 attached:
   queries: "off"
+  local_reads: "off"
 meanings:
   queries: enables scan, which needs the property "key", and owners, which needs REPLICA_MOVEMENT_ENABLED
+  local_reads: checks the replication, which needs each node's name in the run as its CLUSTER_HOSTNAME
   level: how many of an object's three replicas must answer a read or a write
 published:
   - id: lost-write

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/claim"
 )
 
 // Kinds of anomalies that only [Replicas] finds.
@@ -46,7 +47,9 @@ type replicasCheck struct {
 	doubts    []string
 
 	compared, acrossCrashes int // pairs of successive reads of a copy
-	counted                 int // writes whose copies were counted
+
+	// The cases of each claim, see [replicasCheck.claims].
+	replicated, written, converged, named, monotonic, durable claim.Count
 
 	readAcrossCrash bool // even on a node that happened to own none of the keys
 }
@@ -84,6 +87,7 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 		samples: samplesOf(terms, h), found: finding.Collect(finding.Terms{}, kinds...),
 		unclaimed: make(map[string]int),
 	}
+	c.nameClaims()
 	if c.held > 0 { // otherwise the client may not support this data type
 		c.linkContexts(ctx, h)
 		for _, k := range c.keys {
@@ -97,16 +101,18 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 		}
 		c.compareOwners(h)
 	}
-	crashed := func(f disturbance) bool {
-		intact := func(n harness.NodeID) bool { return !c.mayLose(n, f.from, f.to) }
-		return f.Does(harness.KillsNodes) && !c.changesMembers() &&
-			slices.ContainsFunc(f.Nodes, intact)
-	}
-	if c.userClaims() && terms.DurableReplicas && !c.readAcrossCrash &&
-		slices.ContainsFunc(c.faults, crashed) {
+	if c.userClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.crashed() {
 		c.doubts = append(c.doubts, "no copy could be read both before a crash and after it")
 	}
 	return c.conclude()
+}
+
+// crashed reports whether a fault killed a node that then had to keep its copies.
+func (s *samples) crashed() bool {
+	return !s.changesMembers() && slices.ContainsFunc(s.faults, func(f disturbance) bool {
+		intact := func(n harness.NodeID) bool { return !s.mayLose(n, f.from, f.to) }
+		return f.Does(harness.KillsNodes) && slices.ContainsFunc(f.Nodes, intact)
+	})
 }
 
 // userClaims reports whether the user states the claims, and so expects to hear what they miss.
@@ -117,19 +123,20 @@ func (c *replicasCheck) conclude() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
 		story.Count(c.read, "local copy", "local copies"), story.Count(len(c.keys), "key", "keys"),
 		c.compared, c.acrossCrashes)
-	if claim := c.terms.Replication; claim.W > 0 && !claim.Sloppy {
-		checked += fmt.Sprintf(", and W = %d for %s", claim.W,
-			story.Count(c.counted, "write", "writes"))
+	counted := c.written.Result("").Checked
+	if claimed := c.terms.Replication; claimed.W > 0 && !claimed.Sloppy {
+		checked += fmt.Sprintf(", and W = %d for %s", claimed.W,
+			story.Count(counted, "write", "writes"))
 	}
 	if c.held == 0 {
-		checked = "no local copy: " + cmp.Or(c.failure, "get-local never showed a value")
+		checked = "no local copy: " + c.withoutCopies()
 	}
 	f := c.found.Finding(checked, c.doubts, map[string]float64{
-		"copies": float64(c.read), "compared": float64(c.compared), "writes": float64(c.counted),
+		"copies": float64(c.read), "compared": float64(c.compared), "writes": float64(counted),
 	})
 	f.Unchecked = c.held == 0
-	if f.Unchecked && c.claimsReplication() && c.userClaims() {
-		f.Warnings = []string{"replication is claimed, but the run checked " + checked}
+	if c.userClaims() {
+		f.Claims = c.claims()
 	}
 	var violated, allowed []string
 	for _, a := range copyAnomalies {

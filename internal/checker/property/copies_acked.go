@@ -5,10 +5,28 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 )
+
+// promptRead is how soon after an acknowledgement a read of a copy must begin to count as evidence
+// for W. By the time of a later one, replication in the background may have made up for it.
+const promptRead = time.Second
+
+// A quorum is what the reads of copies say about one write at the time of its acknowledgement.
+type quorum struct {
+	owners  []harness.NodeID // nil if they are not known
+	holders []harness.NodeID // the nodes that may have had it
+	most    int              // how many of them can be owners
+	without []*operation     // reads that lack it
+	down    []*disturbance   // the faults that kept nodes from having it
+	absent  []string         // the same, in words
+
+	confirmed int    // prompt reads that show it
+	doubt     string // why a holder is not confirmed
+}
 
 // countCopies finds the writes of a key that were acknowledged with fewer than W copies.
 //
@@ -17,63 +35,97 @@ import (
 // Every node counts as a copy until it is ruled out. Under sloppy quorums none can be, because any
 // node may have held a hint, which get-local need not show.
 func (c *replicasCheck) countCopies(k *sampledKey) {
-	claim := c.terms.Replication
-	if claim.W == 0 || claim.Sloppy {
+	claimed := c.terms.Replication
+	if claimed.W == 0 || claimed.Sloppy {
 		return
 	}
+	need := min(claimed.W, len(c.nodes))
 	for _, w := range k.acked {
-		_, owners := c.ownersAt(k, w.end)
-		if len(c.movesIn(w.inv.Time, w.end)) > 0 || owners == nil && c.changesMembers() {
-			continue
+		q := c.quorumOf(k, w)
+		switch {
+		case q.most < need:
+			c.written.Violate()
+			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
+				return q.explain(k, w, claimed.W)
+			})
+		case !k.sampledSoonAfter(w):
+		case q.confirmed >= need:
+			c.written.Pass()
+		default:
+			c.written.Exempt(q.doubt)
 		}
-		// Owners that are not part of the run cannot be ruled out.
-		holders := slices.DeleteFunc(slices.Clone(owners), func(n harness.NodeID) bool {
-			return slices.Contains(c.nodes, n)
-		})
-		var without []*operation
-		var down, faults []string
-		observed := false
-		for _, n := range c.nodes {
-			read := c.readAfter(k, n, w)
-			observed = observed || read != nil
-			outside := owners != nil && !slices.Contains(owners, n)
-			switch kill := c.dead(n, w.inv.Time, w.end); {
-			case outside && (read == nil || isEmptyCopy(read)):
-			case kill != nil:
-				down = append(down, fmt.Sprintf("%s was down (%s)", n, kill.ID))
-				faults = append(faults, kill.ID)
-			case read != nil && c.lacks(k, read, w):
-				without = append(without, read)
-			default:
-				holders = append(holders, n)
-			}
-		}
-		if observed {
-			c.counted++
-		}
-		if len(holders) >= min(claim.W, len(c.nodes)) {
-			continue
-		}
-		c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
-			for _, read := range without {
-				down = append(down, k.tell(read))
-			}
-			had := "no node"
-			if len(holders) > 0 {
-				had = "only " + story.Nodes(holders)
-			}
-			return harness.Anomaly{
-				Key: k.name, Element: w.value, Ops: lines(append(without, w)...), Faults: faults,
-				Story: []string{
-					fmt.Sprintf("%s of key %s was acknowledged at %s, when %s can have had it.",
-						story.Subject(*w.inv), k.name, story.Time(w.end), had),
-					fmt.Sprintf("The store claims W = %d%s%s.", claim.W,
-						story.With(" of the owners ", story.Nodes(owners)),
-						story.With(", but ", strings.Join(down, ", and "))),
-				},
-			}
-		})
 	}
+}
+
+func (k *sampledKey) sampledSoonAfter(w *operation) bool {
+	i, _ := slices.BinarySearch(k.asked, w.end)
+	return i < len(k.asked) && k.asked[i] <= w.end+promptRead
+}
+
+func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
+	_, q.owners = s.ownersAt(k, w.end)
+	if len(s.movesIn(w.inv.Time, w.end)) > 0 || q.owners == nil && s.changesMembers() {
+		return quorum{most: len(s.nodes), doubt: "whose owners may have changed"}
+	}
+	// Owners that are not part of the run cannot be ruled out.
+	q.holders = slices.DeleteFunc(slices.Clone(q.owners), func(n harness.NodeID) bool {
+		return slices.Contains(s.nodes, n)
+	})
+	q.doubt = "whose copies were not read in time, or only across a fault"
+	for _, n := range s.nodes {
+		read := s.readAfter(k, n, w)
+		outside := q.owners != nil && !slices.Contains(q.owners, n)
+		kill := s.dead(n, w.inv.Time, w.end)
+		switch {
+		case outside && (read == nil || isEmptyCopy(read)):
+			continue
+		case kill != nil:
+			q.down = append(q.down, kill)
+			q.absent = append(q.absent, fmt.Sprintf("%s was down (%s)", n, kill.ID))
+			continue
+		case read == nil:
+		case s.lacks(k, read, w):
+			q.without = append(q.without, read)
+			continue
+		case !k.holds(read, w):
+			q.doubt = "that may have expired, or lost to an earlier or indeterminate write"
+		case read.inv.Time <= w.end+promptRead:
+			q.confirmed++
+		}
+		q.holders = append(q.holders, n)
+	}
+	q.most = len(q.holders)
+	// A node that is no owner looks as if it had every delete. But those with the old value are
+	// owners, and there are only N.
+	if n := s.terms.Replication.N; n > 0 && w.isDelete() && q.owners == nil && !s.spareCopies {
+		q.most = min(q.most, max(0, n-len(q.without)))
+	}
+	return q
+}
+
+func (q quorum) explain(k *sampledKey, w *operation, claimed int) harness.Anomaly {
+	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(append(q.without, w)...)}
+	for _, kill := range q.down {
+		a.Faults = append(a.Faults, kill.ID)
+	}
+	absent := slices.Clone(q.absent)
+	for _, read := range q.without {
+		absent = append(absent, k.tell(read))
+	}
+	had := "no node"
+	if q.most < len(q.holders) {
+		had = "at most " + story.Count(q.most, "owner", "owners")
+	} else if len(q.holders) > 0 {
+		had = "only " + story.Nodes(q.holders)
+	}
+	a.Story = []string{
+		fmt.Sprintf("%s of key %s was acknowledged at %s, when %s can have had it.",
+			story.Subject(*w.inv), k.name, story.Time(w.end), had),
+		fmt.Sprintf("The store claims W = %d%s%s.", claimed,
+			story.With(" of the owners ", story.Nodes(q.owners)),
+			story.With(", but ", strings.Join(absent, ", and "))),
+	}
+	return a
 }
 
 // readAfter returns a node's first read of its copy that began after a write was acknowledged. It

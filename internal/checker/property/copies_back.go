@@ -53,20 +53,29 @@ func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[st
 	n := now.inv.Node
 	restart := c.restart(n, held.end, now.end)
 	c.readAcrossCrash = c.readAcrossCrash || restart != nil
-	if c.mayLose(n, held.inv.Time, now.end) || !c.staysOwner(k, held, now, restart != nil) {
+	kind, claimed, count := replica.CopyWentBack, c.claimsReplication(), &c.monotonic
+	if restart != nil {
+		kind, claimed, count = ForgottenWrite, c.terms.DurableReplicas, &c.durable
+	}
+	switch {
+	case c.mayLose(n, held.inv.Time, now.end):
+		count.Exempt("across a fault script, a change of members or damage to a disk")
+		return false
+	case !c.staysOwner(k, held, now, restart != nil):
+		count.Exempt("on a node that is not known to own the key")
 		return false
 	}
-	kind, claimed := replica.CopyWentBack, c.claimsReplication()
 	c.compared++
 	if restart != nil {
-		kind, claimed = ForgottenWrite, c.terms.DurableReplicas
 		c.acrossCrashes++
 	}
 	earlier := c.returned(k, held, now, seen)
 	w := c.dropped(k, held, now, earlier != nil)
 	if w == nil {
+		count.Pass()
 		return true
 	}
+	count.Violate()
 	c.report(kind, claimed, now.inv.Index, func() harness.Anomaly {
 		a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, held, now)}
 		cause := "No fault stopped the node or touched its disk in between."
@@ -119,7 +128,7 @@ func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]
 			source.end < held.inv.Time
 	})
 	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
-	if i < 0 || s.terms.Doubles || len(k.expiring) > 0 ||
+	if i < 0 || s.terms.Doubles || s.mayHaveExpired(k, nil, now.end) ||
 		slices.ContainsFunc(k.deletes, collected) {
 		return nil
 	}

@@ -117,7 +117,17 @@ M eventual converges put:a quiet OWNERS n1=a n2=a n3= n4=a
 M eventual converges put:a quiet OWNERS n1= n2= n3= n4=a
 . eventual converges put:a quiet OWNERS n1=a n2=a n3= n4= n3=a
 . eventual converges put:a +disk:n3 -disk:n3 quiet OWNERS n1=a n2=a n3= n4=
-D eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a
+D eventual converges put:a put:b quiet n1=b n2=b n3=a n4=
+? eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a
+M eventual converges put:a quiet owners:n1 n1=a n2= n3= n4=
+M eventual converges put:a quiet owners:n1,n1,n1 n1=a n2= n3= n4=
+. eventual converges put:a quiet owners:n1 n1=a n2=a n3=a n4=
+W lww w put:a put:b OWNERS n1=b n2=a n3=a n2=b n3=b
+. lww w put:a put:b OWNERS n1=b n2=a n3=a n1=a
+W lww w put:a delete OWNERS n1= n2=a n3=a n2= n3=
+W eventual w +script:n1 -script:n1 put:a put:b OWNERS n1=b n2=a n3=a
+. eventual w +script:n1 put:a -script:n1 put:b OWNERS n1=b n2=a n3=a
+W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 . eventual converges put:a put:b quiet OWNERS n1=b n2=b n3=b n4=a
 . eventual converges put:a +membership/join:n3 put:b quiet n1=b n2=b n3=b n4=a
 . eventual converges,sloppy put:a delete quiet n1= n2= n3= n4=a
@@ -129,6 +139,8 @@ D eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a
 		got := replicaMarks.Replace(strings.Join(slices.Sorted(maps.Keys(f.Counts)), ""))
 		if f.Verdict == harness.Valid && !f.Unchecked {
 			got = "."
+		} else if f.Verdict == harness.Unknown {
+			got = "?"
 		}
 		if got != row[0] {
 			t.Errorf("%sgot %q: %s", line, got, told(f))

@@ -117,9 +117,18 @@ func (s *samples) dead(n harness.NodeID, from, to time.Duration) *disturbance {
 	return nil
 }
 
-// skewed reports whether clocks may have been wrong before a time.
+// skewed reports whether a fault has set a clock before a time. Logical clocks and timestamps that
+// lie in the future keep its effect after it is healed.
 func (s *samples) skewed(at time.Duration) bool {
 	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
-		return d.from <= at && d.Does(harness.SkewsClocks|harness.RunsUserCode)
+		return d.from <= at && d.Does(harness.SkewsClocks)
+	})
+}
+
+// scripted reports whether a user's own fault was active in an interval. It may have done anything
+// in that time, such as setting a clock.
+func (s *samples) scripted(from, to time.Duration) bool {
+	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
+		return d.from <= to && from <= d.to && d.Does(harness.RunsUserCode)
 	})
 }

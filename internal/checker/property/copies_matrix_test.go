@@ -25,12 +25,12 @@ import (
 //	misses  n3 has no copy until a final read repairs it
 //	stuck   n3 keeps the first write until then
 //
-// Each cell has the anomalies of [replicaMarks].
+// Each cell has the anomalies of [replicaMarks], or "?" if no key ever had its N copies.
 const replicaMatrix = `
 #                                          slow early drops misses stuck
 register     eventual      w,converges,owners  .    W     B     M     D
 register     eventual      w,converges         .    W     .     M     D
-register     eventual      w,sloppy,owners     .    .     B     .     .
+register     eventual      w,sloppy,owners     .    .     B     ?     .
 register     eventual      converges,sloppy    .    .     .     M     D
 register     eventual      owners              .    .     .     .     .
 register     lww           w,converges,owners  .    W     B     M     D
@@ -175,8 +175,11 @@ func TestReplicaMatrix(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					res := runReplicated(t, row, defect)
 					got := replicaMarks.Replace(strings.Join(slices.Sorted(slices.Values(kindsOf(res))), ""))
-					if res.Verdict == harness.Valid {
+					switch res.Verdict {
+					case harness.Valid:
 						got = "."
+					case harness.Unknown:
+						got = "?"
 					}
 					if got != row[3+i] {
 						t.Errorf("got %q, want %s: %q", got, row[3+i], res.Reasons)

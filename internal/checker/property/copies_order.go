@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"slices"
+	"sort"
 	"time"
 
 	"cartwheel/harness"
@@ -44,7 +45,8 @@ func (s *samples) mayReplace(by, w *operation, at time.Duration) bool {
 	case by.inv.Time > at:
 		return false
 	case !s.keepsSiblings(), by.isDelete() && len(by.inv.Context) == 0:
-		return by.end >= w.inv.Time || s.anyWinner(at)
+		return by.end >= w.inv.Time || s.anyWinner(at) ||
+			s.scripted(by.inv.Time, by.end) || s.scripted(w.inv.Time, w.end)
 	}
 	if past := s.causal[by.inv.Index]; past == nil || past.Incomplete {
 		return by.inv.Time >= w.inv.Time
@@ -57,25 +59,50 @@ func (s *samples) supersedes(by, w *operation) bool {
 	return later != nil && earlier != nil && later.Supersedes(earlier)
 }
 
+// mayBeOlderThan reports whether the store may take a write for older than an age, by a time.
+func (s *samples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
+	return at >= w.inv.Time+age || s.skewed(at) || s.scripted(w.inv.Time, at)
+}
+
 // mayBeCollected reports whether the tombstone of a delete may be gone by a time.
 func (s *samples) mayBeCollected(del *operation, at time.Duration) bool {
 	if lifetime := s.terms.Pace.Tombstones; lifetime > 0 {
-		return at >= del.inv.Time+lifetime-time.Second || s.skewed(at) // stores count whole seconds
+		return s.mayBeOlderThan(del, lifetime-time.Second, at) // stores count whole seconds
 	}
 	return s.terms.Collects
 }
 
-// mayHaveExpired reports whether a value of the key may have expired by a time. Each replica then
-// drops it when it likes, so its copies prove nothing any more.
-func (s *samples) mayHaveExpired(k *sampledKey, at time.Duration) bool {
-	return slices.ContainsFunc(k.expiring, func(w *operation) bool {
-		return at >= w.inv.Time+w.inv.TTL-s.terms.TTLGranularity || s.skewed(at)
+// mayHaveExpired reports whether w, or a write that may have replaced it, may have expired by a
+// time. Each replica then drops it when it likes. A nil w stands for any write of the key.
+func (s *samples) mayHaveExpired(k *sampledKey, w *operation, at time.Duration) bool {
+	return slices.ContainsFunc(k.expiring, func(put *operation) bool {
+		current := w == nil || put == w || s.mayReplace(put, w, at)
+		return current && s.mayBeOlderThan(put, put.inv.TTL-s.terms.TTLGranularity, at)
+	})
+}
+
+// holds reports whether a copy shows a write, or one that had not ended when that write began. A
+// copy for which neither this nor [samples.lacks] is true proves nothing.
+func (k *sampledKey) holds(read, w *operation) bool {
+	recent := func(other *operation) bool {
+		return other != nil && other.done.Time >= w.inv.Time && other.inv.Time <= read.end
+	}
+	switch {
+	case k.typ == Counter:
+		return read.number >= w.number
+	case k.typ != Register:
+		return slices.Contains(read.shown, w.value)
+	case isEmptyCopy(read):
+		return slices.ContainsFunc(k.deletes, recent)
+	}
+	return slices.ContainsFunc(read.shown, func(value string) bool {
+		return recent(k.byValue[value])
 	})
 }
 
 // lacks reports whether a copy certainly holds neither a write nor one that has replaced it.
 func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
-	if s.mayHaveExpired(k, read.end) {
+	if s.mayHaveExpired(k, w, read.end) {
 		return false
 	}
 	deleted := isEmptyCopy(read) || s.keepsSiblings() && !w.isDelete() ||
@@ -89,7 +116,7 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 		}
 	}
 	switch {
-	case s.anyWinner(read.end):
+	case k.typ != Register && s.anyWinner(read.end):
 		return isEmptyCopy(read)
 	case k.typ == Counter:
 		return read.number < w.number
@@ -103,6 +130,40 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 	}
 	return !slices.ContainsFunc(read.shown, func(value string) bool {
 		source := k.byValue[value] // nil: nothing is known about this value
-		return source == nil || source == w || s.mayReplace(source, w, read.end)
+		if source == nil || source == w {
+			return true
+		}
+		overtaken := source.end < w.inv.Time && s.winsLater(k, read, w)
+		return s.mayReplace(source, w, read.end) && !overtaken
 	})
+}
+
+// winsLater reports whether w replaces, on the same node, what a read of a register has shown.
+// Whatever the timestamps are, w is then the winner, and the node did not have it before.
+func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
+	n := read.inv.Node
+	reads := k.copies[n]
+	first := sort.Search(len(reads), func(i int) bool {
+		return reads[i].inv.Index > read.inv.Index
+	})
+	i := slices.IndexFunc(reads[first:], func(r *operation) bool { return !same(r, read) })
+	if i < 0 || s.keepsSiblings() || s.terms.Doubles {
+		return false
+	}
+	next := reads[first+i]
+	if s.mayLose(n, read.inv.Time, next.end) || s.restart(n, read.inv.Time, next.end) != nil ||
+		s.mayHaveExpired(k, nil, next.end) {
+		return false
+	}
+	// Another delete may have emptied the copy, or made room for w once its tombstone was gone.
+	interferes := func(d *operation) bool {
+		return d != w && d.inv.Time <= next.end && (w.isDelete() || s.mayBeCollected(d, next.end))
+	}
+	if slices.ContainsFunc(k.deletes, interferes) {
+		return false
+	}
+	if w.isDelete() {
+		return isEmptyCopy(next)
+	}
+	return slices.Equal(next.shown, []string{w.value})
 }

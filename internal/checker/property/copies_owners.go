@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/claim"
 )
 
 // A placement is where a key is after the load, before the final reads can repair it.
@@ -20,21 +21,34 @@ type placement struct {
 	copies []*operation     // of the owners, or else of all nodes
 	unread *operation       // a failed read of such a copy
 	kind   string           // the anomaly, if any
+	exempt string           // why the copies may differ
+	spare  bool             // the anomaly may be only that of a spare copy
+
+	held, want int // copies that have a value, and how many should
 }
 
-// UnsettledOwners returns the keys whose owners do not have equal copies yet, by their last reads.
+// UnsettledOwners returns the keys whose copies are worth waiting for, by their last reads. If the
+// store claims that copies converge, these are all whose owners differ. Otherwise it is enough if
+// some keys show that the store keeps N copies.
 func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	s, names := samplesOf(terms, h), make(map[string]bool)
+	var replicated claim.Count
 	for _, k := range s.keys {
-		if p := s.place(k); p.kind != "" || p.unread != nil && s.read > 0 {
+		p := s.place(k)
+		p.countCopies(&replicated)
+		if p.kind != "" || p.unread != nil && s.read > 0 {
 			names[k.name] = true
 		}
+	}
+	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld {
+		return nil
 	}
 	return names
 }
 
 // finalOwners returns the owners on which the nodes' last answers agree, among those that were
-// given after the load and until a time. It is nil if there are no such answers.
+// given after the load and until a time. It is nil if there are no such answers, or if they agree
+// on fewer than N.
 func (s *samples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
 	last := make(map[harness.NodeID]*operation)
 	for _, v := range k.views {
@@ -43,6 +57,9 @@ func (s *samples) finalOwners(k *sampledKey, until time.Duration) []harness.Node
 		}
 	}
 	owners, _ := s.ownersIn(slices.Collect(maps.Values(last)))
+	if len(owners) < max(1, min(s.terms.Replication.N, len(k.quiet))) {
+		return nil
+	}
 	return owners
 }
 
@@ -51,41 +68,67 @@ func (s *samples) place(k *sampledKey) (p placement) {
 	if len(k.finals) > 0 {
 		until = k.finals[0].inv.Time
 	}
+	var last *operation
+	if len(k.acked) > 0 {
+		last = k.acked[len(k.acked)-1]
+	}
 	p.owners = s.finalOwners(k, until)
-	want, elsewhere := min(s.terms.Replication.N, len(k.quiet)), false
+	p.want = min(s.terms.Replication.N, len(k.quiet))
+	elsewhere := false
 	for _, n := range slices.Sorted(maps.Keys(k.quiet)) {
 		read := k.quiet[n]
 		switch {
-		case s.mayHaveExpired(k, read.done.Time):
-			return placement{}
+		case s.mayHaveExpired(k, last, read.done.Time):
+			return placement{owners: p.owners, exempt: "that may have expired"}
 		case s.states.MayBeDown(n): // it may need an operator
-			want--
+			p.want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
 			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
 		case read.outcome != harness.OK:
 			p.unread = read
-			want--
+			p.want--
 		default:
 			p.copies = append(p.copies, read)
 		}
 	}
+	if p.owners != nil {
+		p.want = len(p.copies)
+	}
 	held := slices.DeleteFunc(slices.Clone(p.copies), isEmptyCopy)
+	p.held = len(held)
 	empty, equal := len(p.copies)-len(held), mostEqual(held)
 	mustExist := len(k.acked) > 0 && len(k.deletes) == 0
-	// Fallback nodes and former owners may keep old copies.
-	leftovers := p.owners == nil && (s.terms.Replication.Sloppy || s.changesMembers())
-	if p.owners != nil {
-		want = len(p.copies)
-	}
+	enough := p.owners == nil && (equal >= p.want || !mustExist && empty >= p.want)
 	switch {
-	case len(held) == 0 && !(mustExist && elsewhere): // if it is lost, other checkers say so
-	case leftovers && (equal >= want || !mustExist && empty >= want):
-	case len(held) < want && len(k.deletes) == 0:
+	case len(p.copies) < min(2, s.terms.Replication.N, len(k.quiet)) || len(p.copies) == 0:
+		p.exempt = "whose nodes were damaged or did not answer"
+	case len(held) == 0 && !mustExist:
+	case len(held) == 0 && !elsewhere: // if it is lost, other checkers say so
+		p.exempt = "of which no node showed a copy"
+	case equal >= max(p.want, len(held)):
+	case enough && s.hasLeftovers():
+		p.exempt = "whose odd copy may be on a node that is no owner"
+	case len(held) < p.want && len(k.deletes) == 0:
 		p.kind = replica.MissingReplica
-	case equal < max(want, len(held)):
+	default:
 		p.kind = replica.Divergent
+		p.spare = enough && s.spareCopies
 	}
 	return p
+}
+
+// countCopies counts the key as a case of the claim of N, unless it has no value.
+func (p placement) countCopies(replicated *claim.Count) {
+	switch {
+	case p.unread != nil:
+		replicated.Exempt("with a copy that could not be read")
+	case p.held > 0 && p.held >= p.want:
+		replicated.Pass()
+	case p.exempt != "":
+		replicated.Exempt(p.exempt)
+	case p.kind != "":
+		replicated.Exempt("with fewer copies")
+	}
 }
 
 // mostEqual returns the size of the largest group of equal copies.
@@ -105,30 +148,58 @@ func mostEqual(copies []*operation) (most int) {
 // compareOwners finds the keys that their owners lack or differ in. If the store claims that they
 // converge, the runner has read such keys again until its deadline.
 func (c *replicasCheck) compareOwners(h []harness.Op) {
-	claimed, unread, late, failure := c.terms.Replication.Converges, 0, 0, ""
+	claimed := c.terms.Replication.Converges
+	var unread, late, spare int
+	var failure string
 	// The wait is over only if the final reads have begun.
 	waited := !slices.ContainsFunc(h, stillConverging) &&
 		slices.ContainsFunc(c.keys, func(k *sampledKey) bool { return len(k.finals) > 0 })
 	for _, k := range c.keys {
+		if len(k.quiet) == 0 { // it was only sampled during the load
+			continue
+		}
 		p := c.place(k)
 		if p.unread != nil {
 			unread++
 			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", p.unread.inv.Node, p.unread.done.Error))
 		}
+		if p.owners != nil {
+			c.named.Pass()
+		} else {
+			c.named.Exempt("whose owners are not known")
+		}
+		reported := false
 		switch {
+		case p.kind == "" && p.exempt == "" && p.unread == nil:
+			c.converged.Pass()
 		case p.kind == "":
+			c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
 		// Repair may need the node that is missing.
 		case claimed && (!waited || p.unread != nil || len(c.states.Refusing()) > 0):
 			late++
+			c.converged.Exempt("that the store had not finished")
+		case claimed && p.spare:
+			spare++
+			c.converged.Exempt("whose odd copy may be a spare one")
 		default:
+			c.converged.Violate()
+			reported = claimed
 			c.report(p.kind, claimed, len(k.ops), func() harness.Anomaly {
 				return c.explainPlacement(k, p, endOfLoad(h))
 			})
+		}
+		if reported && p.kind == replica.MissingReplica {
+			c.replicated.Violate()
+		} else {
+			p.countCopies(&c.replicated)
 		}
 	}
 	if late > 0 {
 		c.doubts = append(c.doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
 			"finished", story.Count(late, "key", "keys")))
+	}
+	if spare > 0 {
+		c.doubts = append(c.doubts, spareDoubt(spare))
 	}
 	if claimed && unread > 0 {
 		c.doubts = append(c.doubts, fmt.Sprintf("a local copy of %s could not be read (%s)",

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/text/storeerror"
 )
 
 // samples are the reads of local copies in a history, with all that is needed to interpret them.
@@ -28,6 +29,10 @@ type samples struct {
 
 	read, held int    // successful reads, and those that showed a value
 	failure    string // the first error of a read
+
+	ownersProblem string // why an answer to [harness.Owners] could not be used
+	otherNames    bool   // the store has other names for the nodes, so no answer can be used
+	spareCopies   bool   // more than N nodes had a copy of some key
 }
 
 // A sampledKey has only the writes and the final reads in its key.
@@ -35,7 +40,8 @@ type sampledKey struct {
 	*key
 	copies   map[harness.NodeID][]*operation // successful reads, in order
 	quiet    map[harness.NodeID]*operation   // the last attempt before the key's final reads
-	views    []*operation                    // answers that name the owners
+	asked    []time.Duration                 // when reads of copies began, also failed ones
+	views    []*operation                    // answers that name all owners
 	deletes  []*operation                    // that may have taken effect
 	expiring []*operation                    // puts with a TTL, likewise
 }
@@ -64,6 +70,14 @@ func samplesOf(terms harness.Terms, h []harness.Op) *samples {
 	for _, name := range slices.Sorted(maps.Keys(byKey)) {
 		if t, known := typeOfKey(byKey[name]); known {
 			s.addKey(name, t, byKey[name])
+		}
+	}
+	for _, k := range s.keys {
+		if s.otherNames {
+			k.views = nil
+		}
+		if n := terms.Replication.N; n > 0 && k.holders() > n {
+			s.spareCopies = true
 		}
 	}
 	return s
@@ -118,12 +132,13 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 }
 
 func (s *samples) addSample(k *sampledKey, o *operation) {
-	if o.outcome == harness.OK && len(o.done.Owners) > 0 {
-		k.views = append(k.views, o)
+	if o.inv.F == harness.Owners || len(o.done.Owners) > 0 {
+		s.addView(k, o)
 	}
 	if o.inv.F != harness.GetLocal {
 		return
 	}
+	k.asked = append(k.asked, o.inv.Time)
 	n, problem := o.inv.Node, o.done.Error
 	if o.inv.Phase == harness.Final && len(k.finals) == 0 {
 		k.quiet[n] = o
@@ -143,6 +158,47 @@ func (s *samples) addSample(k *sampledKey, o *operation) {
 	if !isEmptyCopy(o) {
 		s.held++
 	}
+}
+
+// addView keeps an answer that names the owners of a key. What the store says must not weaken the
+// claim of N, so an answer with fewer owners counts as none.
+func (s *samples) addView(k *sampledKey, o *operation) {
+	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
+	unknown := strings.Contains(o.done.Error, storeerror.UnknownNode)
+	switch {
+	case unknown && len(s.movesIn(0, o.done.Time)) == 0:
+		// In other answers the store's names may fit ours by accident. After a change of members,
+		// the unknown node may just be a former one.
+		s.otherNames = true
+		s.ownersProblem = o.done.Error
+	case o.outcome != harness.OK:
+		s.ownersProblem = cmp.Or(s.ownersProblem,
+			fmt.Sprintf("%s answered %q", o.inv.Node, o.done.Error))
+	case len(named) < max(1, min(s.terms.Replication.N, len(s.nodes))):
+		s.ownersProblem = cmp.Or(s.ownersProblem, fmt.Sprintf("%s named only %s for key %s",
+			o.inv.Node, story.Count(len(named), "owner", "owners"), k.name))
+	default:
+		k.views = append(k.views, o)
+	}
+}
+
+// holders counts the nodes that showed a value of the key at any time.
+func (k *sampledKey) holders() (n int) {
+	for _, reads := range k.copies {
+		if slices.ContainsFunc(reads, func(r *operation) bool { return !isEmptyCopy(r) }) {
+			n++
+		}
+	}
+	return n
+}
+
+// hasLeftovers reports whether fallback nodes or former owners may have old copies.
+func (s *samples) hasLeftovers() bool { return s.terms.Replication.Sloppy || s.changesMembers() }
+
+// spareDoubt is for keys whose odd copy may be either a defect or a spare one.
+func spareDoubt(keys int) string {
+	return fmt.Sprintf("one copy of %s is old, but the store keeps more than N, and it is not known "+
+		"whether that node is an owner: have the client answer owners", story.Count(keys, "key", "keys"))
 }
 
 func isEmptyCopy(read *operation) bool { return len(read.shown) == 0 && read.number == 0 }

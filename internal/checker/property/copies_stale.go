@@ -20,38 +20,63 @@ import (
 //
 // A copy is checked only if it holds a value, because the node may not be a replica of the key.
 // Only the last round of reads counts, so a store may rely on read repair.
-func LocalCopies() harness.Checker { return newChecker("local-copies", Register, checkCopies) }
+func LocalCopies(terms harness.Terms) harness.Checker {
+	return newChecker("local-copies", Register,
+		func(_ context.Context, keys []*key, h []harness.Op) harness.Finding {
+			s := samplesOf(terms, h)
+			return s.checkCopies(keys, s.keepOwners(keys))
+		})
+}
 
 // UnsettledCopies returns the keys for which [LocalCopies] would report an anomaly or a doubt.
-func UnsettledCopies(h []harness.Op) (names []string) {
+func UnsettledCopies(terms harness.Terms, h []harness.Op) (names []string) {
 	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-	keepOwners(keys, h)
+	s := samplesOf(terms, h)
+	enough := s.keepOwners(keys)
 	supported := slices.ContainsFunc(keys, (*key).anyCopyRead)
 	for _, k := range keys {
-		if _, odd := k.staleCopies(); len(odd) > 0 || supported && k.unreadCopy() != nil {
+		_, odd := k.staleCopies()
+		leftover := enough[k] && s.hasLeftovers()
+		if len(odd) > 0 && !leftover || supported && k.unreadCopy() != nil {
 			names = append(names, k.name)
 		}
 	}
 	return names
 }
 
-// keepOwners drops the reads of nodes that are known not to own their key. A former owner may keep
-// an old copy. It also drops those of a node that may be down, if it has refused the last.
-func keepOwners(keys []*key, h []harness.Op) {
-	s, owners := samplesOf(harness.Terms{}, h), make(map[string][]harness.NodeID)
+// keepOwners drops the reads of nodes that are known not to own their key, since those may keep an
+// old copy, and of nodes that may be down and have refused the last. It returns the keys with
+// unknown owners that have N current copies, so that an old one may be on another node.
+func (s *samples) keepOwners(keys []*key) (enough map[*key]bool) {
+	owners := make(map[string][]harness.NodeID)
 	for _, k := range s.keys {
 		owners[k.name] = s.finalOwners(k, timeline.Forever)
 	}
+	enough = make(map[*key]bool)
 	for _, k := range keys {
 		refused := make(map[harness.NodeID]bool)
 		for _, r := range k.locals {
 			refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDown(r.inv.Node)
 		}
+		named := owners[k.name]
 		k.locals = slices.DeleteFunc(k.locals, func(r *operation) bool {
-			return refused[r.inv.Node] ||
-				owners[k.name] != nil && !slices.Contains(owners[k.name], r.inv.Node)
+			return refused[r.inv.Node] || named != nil && !slices.Contains(named, r.inv.Node)
 		})
+		enough[k] = named == nil && k.currentCopies() >= max(1, s.terms.Replication.N)
 	}
+	return enough
+}
+
+// currentCopies counts the nodes whose last copy is what the last final reads show.
+func (k *key) currentCopies() (n int) {
+	s := FinalState{Type: Register}.last(k)
+	_, last := k.copies()
+	for _, local := range last {
+		if s.whole && same(local, s.reads[0]) {
+			n++
+		}
+	}
+	return n
 }
 
 func (k *key) anyCopyRead() bool {
@@ -102,10 +127,10 @@ func beyond(copies []*operation, read *operation) []*operation {
 	})
 }
 
-func checkCopies(_ context.Context, keys []*key, h []harness.Op) harness.Finding {
-	keepOwners(keys, h)
+func (s *samples) checkCopies(keys []*key, enough map[*key]bool) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica)
-	read, late, unread, failure := 0, 0, 0, ""
+	var read, late, unread, exempt, spare int
+	var failure string
 	for _, k := range keys {
 		first, last := k.copies()
 		read += len(last)
@@ -113,17 +138,25 @@ func checkCopies(_ context.Context, keys []*key, h []harness.Op) harness.Finding
 			unread++
 			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", r.inv.Node, r.done.Error))
 		}
-		s, odd := k.staleCopies()
+		final, odd := k.staleCopies()
 		if len(odd) == 0 {
-			if s.whole && !s.differ {
-				late += len(beyond(first, s.reads[0]))
+			if final.whole && !final.differ {
+				late += len(beyond(first, final.reads[0]))
 			}
 			continue
 		}
+		if enough[k] && s.hasLeftovers() {
+			exempt++
+			continue
+		}
+		if enough[k] && s.spareCopies {
+			spare++
+			continue
+		}
 		found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
-			a := harness.Anomaly{Key: k.name, Ops: append(lines(odd...), lines(s.reads...)...)}
+			a := harness.Anomaly{Key: k.name, Ops: append(lines(odd...), lines(final.reads...)...)}
 			a.Story = []string{fmt.Sprintf("At the end reads of key %s show %s, "+
-				"but the local copy on %s still holds %s (op %d).", k.name, k.describe(s.reads[0]),
+				"but the local copy on %s still holds %s (op %d).", k.name, k.describe(final.reads[0]),
 				odd[0].inv.Node, k.describe(odd[0]), odd[0].inv.Index)}
 			if _, del := k.resurrected(odd[:1]); del != nil {
 				a.Ops = append(a.Ops, lines(del)...)
@@ -145,6 +178,13 @@ func checkCopies(_ context.Context, keys []*key, h []harness.Op) harness.Finding
 	}
 	if late > 0 {
 		checked += fmt.Sprintf(", %d of them stale until the final reads had begun", late)
+	}
+	if spare > 0 {
+		doubts = append(doubts, spareDoubt(spare))
+	}
+	if exempt > 0 {
+		checked += fmt.Sprintf("; exempt: %s whose old copy may be on a node that is no owner",
+			story.Count(exempt, "key", "keys"))
 	}
 	f := conclude(found, checked, doubts,
 		map[string]float64{"copies": float64(read), "repaired_late": float64(late)},

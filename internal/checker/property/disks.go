@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/claim"
 )
 
 // diskLosses are the periods in which faults destroyed, damaged or rolled back a disk.
@@ -42,9 +43,13 @@ func (d diskLosses) between(written, read time.Duration) bool {
 
 // OnIntactDisks hides from a checker of stale reads what happens to a key after a disk that may
 // have held it was lost. Keys that are first written later are checked in full.
-func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisks{c} }
+func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisks{Checker: c} }
 
-type intactDisks struct{ harness.Checker }
+type intactDisks struct {
+	harness.Checker
+	// Each write replaces the whole value, so a key is checked again once it has been rewritten.
+	overwrites bool
+}
 
 func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	losses := diskLossesOf(h)
@@ -52,22 +57,43 @@ func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 		return c.Checker.Check(ctx, h)
 	}
 	h = slices.Clone(h)
-	written, skipped := make(map[string]time.Duration), 0
+	reads := claim.Count{Name: string(NoStaleReads), One: "read", Many: "reads"}
+	writes, skipped := make(map[string][]operation), 0
 	for _, p := range history.Pairs(h) {
-		inv := &h[p.Invoke]
-		first, known := written[inv.Key]
+		o := operationOf(h, p)
+		earlier := writes[o.inv.Key]
 		switch {
-		case !known && inv.Changes():
-			written[inv.Key] = inv.Time
-		case !known || p.Completion < 0 || inv.F != harness.Get && inv.F != harness.ReplicaRead:
-		case h[p.Completion].Kind == harness.OK && losses.between(first, h[p.Completion].Time):
-			h[p.Completion].Kind = harness.Fail
+		case o.inv.Changes():
+			writes[o.inv.Key] = append(earlier, o)
+		case len(earlier) == 0 || o.outcome != harness.OK:
+		case o.inv.F != harness.Get && o.inv.F != harness.ReplicaRead:
+		case losses.between(c.oldestNeeded(earlier, o), o.end):
+			o.done.Kind = harness.Fail
+			reads.Exempt("after the loss of a disk")
 			skipped++
+		default:
+			reads.Pass()
 		}
 	}
 	f := c.Checker.Check(ctx, h)
-	if skipped > 0 {
-		f.Summary += "; skipped " + story.Count(skipped, "read", "reads") + " after the loss of a disk"
+	if skipped == 0 {
+		return f
+	}
+	f.Summary += "; skipped " + story.Count(skipped, "read", "reads") + " after the loss of a disk"
+	if f.Verdict == harness.Valid {
+		result := reads.Result("leave out the faults that lose or damage disks")
+		result.Unexercised = result.Outcome == harness.ClaimNotChecked
+		f.Claims = []harness.ClaimResult{result}
 	}
 	return f
+}
+
+// oldestNeeded returns when the oldest write began that a read may have to show.
+func (c intactDisks) oldestNeeded(writes []operation, read operation) time.Duration {
+	for i := len(writes) - 1; i > 0 && c.overwrites; i-- {
+		if writes[i].end < read.inv.Time {
+			return writes[i].inv.Time
+		}
+	}
+	return writes[0].inv.Time
 }

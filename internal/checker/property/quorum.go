@@ -28,7 +28,7 @@ type Quorum struct {
 
 // Recency returns the checker of stale reads.
 func (q Quorum) Recency() harness.Checker {
-	return OnIntactDisks(newChecker("recency", q.Type, q.check))
+	return intactDisks{newChecker("recency", q.Type, q.check), q.Type == Register}
 }
 
 // Regular checks [NoPhantoms] and [NoStaleReads], and groups the history only once.

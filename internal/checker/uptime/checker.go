@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/claim"
 )
 
 // Kinds of anomalies.
@@ -34,16 +35,20 @@ func (c checker) Brief(p harness.Plan) harness.Checker { return checker{c.Checke
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	counted, requests := c.Checker.Check(ctx, h), requestsOf(h)
-	claim, err := Parse(c.plan.Terms.Availability)
+	claimed, err := Parse(c.plan.Terms.Availability)
 	switch {
 	case err != nil:
 		counted.Verdict, counted.Summary = harness.Unknown, "the claim is not valid: "+err.Error()
 		return counted
-	case counted.Verdict != harness.Valid, claim.none, len(requests) == 0:
+	case counted.Verdict != harness.Valid:
 		return counted
 	}
-	run := newCheck(c.plan, claim, h, requests)
-	if !claim.Claims() {
+	counted.Claims = []harness.ClaimResult{}
+	if claimed.none || len(requests) == 0 {
+		return counted
+	}
+	run := newCheck(c.plan, claimed, h, requests)
+	if !claimed.Claims() {
 		counted.Warnings = run.warnings()
 		return counted
 	}
@@ -73,9 +78,9 @@ type check struct {
 	servedAt  map[stream][]time.Duration // when the requests that succeeded began
 }
 
-func newCheck(p harness.Plan, claim Claim, h []harness.Op, requests []request) *check {
+func newCheck(p harness.Plan, claimed Claim, h []harness.Op, requests []request) *check {
 	c := &check{
-		plan: p, claim: claim, requests: requests, faults: timeline.Windows(h),
+		plan: p, claim: claimed, requests: requests, faults: timeline.Windows(h),
 		periods: periodsOf(p, h, requests, RecoveryTime(p.Terms.Pace)), overloads: overloadsOf(h),
 		reliable: map[string]bool{}, servedAt: map[stream][]time.Duration{},
 	}
@@ -104,7 +109,7 @@ func newCheck(p harness.Plan, claim Claim, h []harness.Op, requests []request) *
 // warnings reports the first total outage under a fault that left a majority connected.
 func (c *check) warnings() []string {
 	for _, s := range c.periods {
-		if len(s.faults) == 0 || c.overloads.during(s.from, s.to, true) {
+		if len(s.faults) == 0 || s.after != nil || c.overloads.during(s.from, s.to, true) {
 			continue
 		}
 		owed := s.owed(c.requests, Claim{majority: true}.need(len(c.plan.Nodes)))
@@ -121,28 +126,42 @@ func (c *check) warnings() []string {
 // verify checks the claim.
 func (c *check) verify() harness.Finding {
 	var outages []outage
-	var owed []request
-	underFaults, brief := 0, 0
+	var owed, timed []request
+	var underFaults, clean, brief int // clean: of those periods, the ones before any lasting fault
+	checked := make(map[string]bool)  // the faults under which nodes had to serve
 	for _, s := range c.periods {
 		own := s.owed(c.requests, c.claim.need(len(c.plan.Nodes)))
 		if owed = append(owed, own...); len(own) > 0 && len(s.faults) > 0 {
 			underFaults++
+			if s.after == nil {
+				clean++
+			}
+			for _, w := range s.faults {
+				checked[w.Fault.ID] = true
+			}
+		}
+		if s.after == nil {
+			timed = append(timed, own...)
 		}
 		if o, found := c.outageIn(s, own); found {
-			if outages = append(outages, o); len(s.faults) > 0 {
+			if outages = append(outages, o); len(s.faults) > 0 && s.after == nil {
 				brief++
 			}
 		}
 	}
-	recurs := brief >= 2 && 3*brief >= underFaults
+	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
-	var doubts, warnings []string
+	var doubts, warnings, unexplained []string
 	summary := ""
 	for _, o := range outages {
 		switch {
 		case !recurs && !o.sustained(c.plan.Terms.Pace.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
 				"a slow failover: raise --time for more faults")
+		case o.after != nil:
+			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s "+
+				"%s): run again without that kind of fault", o.summary(), o.after.ID, o.after.Kind,
+				o.after.Name))
 		case c.overloads.during(o.from-RecoveryTime(c.plan.Terms.Pace), o.to, true):
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:
@@ -155,21 +174,52 @@ func (c *check) verify() harness.Finding {
 	if n := found.Counts[Outage]; n > 1 {
 		summary += ", and " + story.Count(n-1, "more outage", "more outages")
 	}
-	if slow, doubt := c.checkLatency(owed, found); summary == "" {
+	if slow, doubt := c.checkLatency(timed, found); summary == "" {
 		summary, doubts = slow, append(doubts, doubt...)
 	}
 	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults", c.claim,
 		story.Count(len(owed), "request", "requests"), story.Count(underFaults, "period", "periods")),
 		doubts, map[string]float64{"owed": float64(len(owed))})
-	f.Unchecked = len(owed) == 0
 	f.Warnings = warnings[:min(len(warnings), 1)]
+	result := c.coverage(checked)
 	switch {
 	case f.Verdict == harness.Invalid:
 		f.Summary = fmt.Sprintf("%s (the claim is %s)", summary, c.claim)
-	case underFaults > 0 && len(warnings) == 0:
-		f.Properties = []string{"availability"}
+		result = harness.ClaimResult{Name: name, Outcome: harness.ClaimViolated, Detail: f.Summary}
+	case len(unexplained) > 0:
+		result = claim.NotChecked(name, unexplained[0])
+	case len(warnings) > 0:
+		result = claim.Unexercised(name, warnings[0])
+	case result.Outcome == harness.ClaimHeld:
+		f.Properties = []string{name}
 	}
+	f.Unchecked = f.Verdict == harness.Valid && result.Outcome == harness.ClaimNotChecked
+	f.Claims = []harness.ClaimResult{result}
 	return f
+}
+
+// name is that of the claim in a run's list.
+const name = "availability"
+
+// coverage returns the result of the claim if there was no outage. Which faults put it to the test
+// depends only on their kinds and lengths, and so on the run's flags.
+func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
+	faults := claim.Count{Name: name, One: "fault", Many: "faults"}
+	for _, w := range c.faults {
+		switch {
+		case checked[w.Fault.ID]:
+			faults.Pass()
+		case !hasClearReach(w.Fault):
+			faults.Exempt("of a kind that the claim does not cover")
+		case w.HeldTill <= w.From+c.plan.Terms.Pace.Notice:
+			faults.Exempt("no longer than notice")
+		default:
+			faults.Exempt("under which no request had to be served")
+		}
+	}
+	result := faults.Result("partition, pause or kill a minority for longer than notice")
+	result.Unexercised = result.Outcome == harness.ClaimNotChecked
+	return result
 }
 
 // checkLatency collects the slow requests if there are more than the percentile allows. Chance

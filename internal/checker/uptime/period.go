@@ -52,6 +52,24 @@ type period struct {
 	from, to time.Duration
 	faults   []timeline.Window
 	reach    *timeline.Reach
+
+	// An earlier fault whose effects outlast it, or nil. It may explain an outage.
+	after *harness.Fault
+	away  []harness.NodeID // nodes that such faults may have taken out of service
+}
+
+// noteEarlier notes the lasting effects of a fault that was healed before the period.
+func (s *period) noteEarlier(f harness.Fault) {
+	removes := f.Does(harness.ChangesMembers) || f.LeavesDamage() ||
+		f.DiskLoss() != harness.NoDiskLoss
+	if removes || f.Does(harness.SkewsClocks) {
+		s.after = &f
+	}
+	for _, n := range f.Nodes {
+		if removes && !slices.Contains(s.away, n) {
+			s.away = append(s.away, n)
+		}
+	}
 }
 
 // warmUp is how long clients may take to start and connect.
@@ -65,13 +83,8 @@ func periodsOf(p harness.Plan, h []harness.Op, requests []request, recovery time
 	changes := []time.Duration{0}
 	for _, w := range t.Windows {
 		changes = append(changes, w.From, w.To)
-		// The effects of these faults outlast them, so nothing after them is checked.
-		if w.Fault.Does(harness.SkewsClocks|harness.ChangesMembers) || w.Fault.LeavesDamage() ||
-			w.Fault.DiskLoss() != harness.NoDiskLoss {
-			end = min(end, w.Begun)
-		}
 	}
-	for _, op := range h { // nor is anything after a fault that went wrong
+	for _, op := range h { // nothing is checked after a fault that went wrong
 		if op.Evidence != nil && len(op.Evidence.Problems) > 0 && !op.Evidence.Missed {
 			end = min(end, op.Fault.Start)
 		}
@@ -82,6 +95,7 @@ func periodsOf(p harness.Plan, h []harness.Op, requests []request, recovery time
 		for _, w := range t.Windows {
 			switch {
 			case w.To <= change:
+				s.noteEarlier(w.Fault)
 				if !allServed(requests, p.Nodes, w.To, change) {
 					s.from = max(s.from, w.To+recovery)
 				}
@@ -141,7 +155,7 @@ func (s period) owed(requests []request, need int) []request {
 	return slices.DeleteFunc(all, func(r request) bool {
 		n := r.inv.Node
 		if _, known := must[n]; !known {
-			must[n] = s.reach.MustServe(n, need, false)
+			must[n] = !slices.Contains(s.away, n) && s.reach.MustServe(n, need+len(s.away), false)
 		}
 		return !must[n]
 	})

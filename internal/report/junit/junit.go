@@ -62,6 +62,19 @@ func (s *Suite) Add(name, verdict, message, details string) {
 	s.AddTestcase(c)
 }
 
+// AddClaims adds a test case for each claim that was not checked. It is an error if the run should
+// have checked it. The tests of the checkers already show the claims that held or were violated.
+func (s *Suite) AddClaims(claims []harness.ClaimResult) {
+	for _, c := range claims {
+		switch name := "claim: " + label.Claim(c); {
+		case c.Missed():
+			s.Add(name, string(harness.Unknown), label.NotChecked+": "+c.Detail, "")
+		case c.Outcome == harness.ClaimNotChecked:
+			s.Add(name, label.NotChecked, c.Detail, "")
+		}
+	}
+}
+
 // Write writes a document whose root is the suite.
 func (s *Suite) Write(w io.Writer) error { return write(w, "testsuite", s.Testsuite) }
 

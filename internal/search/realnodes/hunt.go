@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
@@ -41,10 +43,13 @@ type Hunt struct {
 	running  sync.Map    // for each attempt, the func() that cuts it off
 	known    failure.Known
 
+	triedBefore map[string]int // by earlier hunts, see [state]
+
 	mu        sync.Mutex // guards the fields below
 	planner   *planner
 	triage    failure.Triage
-	supported []string // see [Hunt.dropUnsupported]
+	supported []string              // see [Hunt.dropUnsupported]
+	dropped   []harness.ClaimResult // the same
 	aborts    int
 	lengths   []time.Duration // of the rounds, sorted
 	counted   time.Time       // when the last round ended
@@ -115,6 +120,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 // plan sets up the planner, at the round where the part has stopped.
 func (h *Hunt) plan(earlier state) {
 	first, _ := h.part.Plan.Share(h.Part)
+	h.triedBefore = maps.Clone(earlier.Tried)
 	h.planner = newPlanner(h.offer, h.Knobs, h.Budget, first, earlier)
 	h.triage = failure.Triage{Known: h.known, Workloads: len(h.offer.Workloads) > 1}
 	for _, g := range h.part.Groups {

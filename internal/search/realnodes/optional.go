@@ -4,14 +4,16 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/internal/checker/claim"
 	"cartwheel/workloads/together"
 )
 
 // dropUnsupported leaves out the workloads that the user has not named, and whose optional function
-// has never succeeded. An older client may have a custom function of the same name. It returns the
-// round to repeat, or the same one.
+// has never succeeded. It returns the round to repeat, or the same one.
 func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -25,8 +27,14 @@ func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) roun
 			slices.Contains(h.Workloads, r.Workload) || res.Stats.OK == 0 || len(*offered) == 1 {
 			continue
 		}
-		h.Say("  left out: workload %s: every call of the client's function for it has failed; "+
-			"\"cartwheel client check\" shows why", name)
+		const why = "every call of the client's function for it has failed; " +
+			"\"cartwheel client check\" shows why"
+		h.Say("  left out: workload %s: %s", name, why)
+		// An older client may have a custom function of the same name, which is no defect.
+		missed := claim.NotChecked("workload "+name, why)
+		worked := h.triedBefore[hunt.WorkloadRow(name)] > 0
+		missed.Unexercised = !worked && !isClaimed(name, res.Plan.Terms)
+		h.dropped = append(h.dropped, missed)
 		is := func(w string) bool { return w == name }
 		*offered = slices.DeleteFunc(slices.Clone(*offered), is)
 		parts = slices.DeleteFunc(parts, is)
@@ -39,4 +47,20 @@ func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) roun
 	}
 	r.Workload = cmp.Or(strings.Join(parts, together.Separator), (*offered)[0])
 	return r
+}
+
+// isClaimed reports whether the target file states a claim that only this workload checks.
+func isClaimed(workload string, t harness.Terms) bool {
+	const usual = time.Second
+	return workload == "scan" && t.Listings != harness.Listings{} ||
+		workload == "ttl" && t.TTLGranularity != usual
+}
+
+// takeDropped returns a claim for each workload that was left out since the last call.
+func (h *Hunt) takeDropped() []harness.ClaimResult {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	dropped := h.dropped
+	h.dropped = nil
+	return dropped
 }

@@ -206,8 +206,9 @@ func (h *Hunt) finding(r round, a attempt) (hunt.Finding, error) {
 				story.Count(len(a.earlier), "seed", "seeds"), a.earlier))
 		}
 	}
+	f.Claims = append(f.Claims, h.takeDropped()...)
 	if a.Thin {
-		word += " (no anomaly, but a fault had no effect or a required event did not occur)"
+		word += " (no anomaly, but " + a.Reasons[0] + ")"
 	}
 	faults, aimed := story.Count(f.Faults, "fault", "faults"), 0
 	for _, fault := range a.Faults {

@@ -103,9 +103,6 @@ func updateState(file, store string, change func(*state)) (err error) {
 func (s *state) addTried(p hunt.Part) {
 	s.Rounds += uint64(p.Tally.Seeds - p.Tally.Cut)
 	for name, row := range p.Tally.Tried {
-		if script, ok := strings.CutPrefix(name, hunt.FaultRow("script=")); ok {
-			name = hunt.FaultRow(script)
-		}
 		s.Tried[name] += row.Runs
 	}
 	addCounts(s.Points, p.Tally.Points.Calls)

@@ -42,3 +42,6 @@ func Permanent(texts ...string) (common string) {
 
 // NoClient is in the error of a request that never reached the store, for lack of a client.
 const NoClient = "the client program did not start"
+
+// UnknownNode is in the error for an answer that has a name of its own for a node.
+const UnknownNode = "is not the name or address of one of the nodes"

@@ -1,0 +1,80 @@
+package hunt
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+)
+
+// A ClaimRow counts the runs of a hunt by what they found out about one claim.
+type ClaimRow struct {
+	Name     string `json:"name"`
+	Workload string `json:"workload,omitempty"`
+	Held     int    `json:"held,omitempty"`
+	Violated int    `json:"violated,omitempty"`
+	// Runs that should have checked it, and runs that did not exercise it.
+	Missed      int    `json:"missed,omitempty"`
+	Unexercised int    `json:"unexercised,omitempty"`
+	Why         string `json:"why,omitempty"` // it was not checked, in one of those runs
+}
+
+func claimRowOf(c harness.ClaimResult) ClaimRow {
+	row := ClaimRow{Name: c.Name, Workload: c.Workload}
+	switch {
+	case c.Outcome == harness.ClaimHeld:
+		row.Held = 1
+	case c.Outcome == harness.ClaimViolated:
+		row.Violated = 1
+	case c.Missed():
+		row.Missed = 1
+		row.Why = c.Detail
+	default:
+		row.Unexercised = 1
+		row.Why = c.Detail
+	}
+	return row
+}
+
+func (t *Tally) addClaim(more ClaimRow) {
+	i := slices.IndexFunc(t.Claims, func(r ClaimRow) bool {
+		return r.Name == more.Name && r.Workload == more.Workload
+	})
+	if i < 0 {
+		t.Claims = append(t.Claims, more)
+		return
+	}
+	row := &t.Claims[i]
+	if row.Missed == 0 { // the reason of a miss is the one to act on
+		row.Why = cmp.Or(more.Why, row.Why)
+	}
+	row.Held += more.Held
+	row.Violated += more.Violated
+	row.Missed += more.Missed
+	row.Unexercised += more.Unexercised
+}
+
+// ClaimResults returns the result of each claim over all runs. One run that has checked it makes
+// up for all that have not.
+func (t Tally) ClaimResults() (all []harness.ClaimResult) {
+	for _, row := range t.Claims {
+		c := harness.ClaimResult{Name: row.Name, Workload: row.Workload}
+		runs := story.Count(row.Held+row.Violated+row.Missed+row.Unexercised, "run", "runs")
+		switch {
+		case row.Violated > 0:
+			c.Outcome = harness.ClaimViolated
+			c.Detail = fmt.Sprintf("in %d of %s", row.Violated, runs)
+		case row.Held > 0:
+			c.Outcome = harness.ClaimHeld
+			c.Detail = fmt.Sprintf("checked in %d of %s", row.Held, runs)
+		default:
+			c.Outcome = harness.ClaimNotChecked
+			c.Detail = row.Why
+			c.Unexercised = row.Missed == 0
+		}
+		all = append(all, c)
+	}
+	return all
+}

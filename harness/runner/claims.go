@@ -1,0 +1,151 @@
+package runner
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/report/label"
+)
+
+// A claimSource is a target that knows the results of some claims, such as the forms of keys that
+// it has used. The last line of the history records them.
+type claimSource interface {
+	Claims() []harness.ClaimResult
+}
+
+// targetClaims returns the Result of the line that ends the history.
+func targetClaims(t harness.Target) json.RawMessage {
+	source, ok := t.(claimSource)
+	if !ok {
+		return nil
+	}
+	claims := source.Claims()
+	if len(claims) == 0 {
+		return nil
+	}
+	data, _ := json.Marshal(claims) // strings and numbers always marshal
+	return data
+}
+
+// claimsOf returns the claims of a run: those of its findings, and those that its target recorded.
+func claimsOf(res harness.Result, h []harness.Op) []harness.ClaimResult {
+	var recorded []harness.ClaimResult
+	for _, op := range h {
+		if op.Process == harness.FinalProcess && op.F == EndOp && len(op.Result) > 0 {
+			_ = json.Unmarshal(op.Result, &recorded) // other tools may put anything there
+		}
+	}
+	// The target knows only that something was used. It has held if no checker objects.
+	objects := func(f harness.Finding) bool { return f.Verdict != harness.Valid }
+	for i, c := range recorded {
+		if c.Outcome == harness.ClaimHeld && slices.ContainsFunc(res.Findings, objects) {
+			recorded[i] = claim.Unexercised(c.Name, c.Detail+", but not all checkers passed")
+		}
+	}
+	return append(findingClaims(res.Plan.Workload, res.Findings), recorded...)
+}
+
+// wholeRun are the checkers whose claims belong to no single workload.
+var wholeRun = []string{"availability", "crashes", "earlier", "liveness", "replicas"}
+
+// findingClaims returns the claims of a run's findings. workload is that of the run.
+func findingClaims(workload string, findings []harness.Finding) (all []harness.ClaimResult) {
+	for _, f := range findings {
+		for _, c := range claimsOfOne(f, findings) {
+			c.Checker = f.Checker
+			c.Workload = partOf(f)
+			if !slices.Contains(wholeRun, f.Checker) {
+				c.Workload = cmp.Or(c.Workload, workload)
+			}
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// partOf returns the workload of a finding in a run that has several, or else "".
+func partOf(f harness.Finding) string {
+	return f.Checker[:max(0, strings.LastIndexByte(f.Checker, ' '))]
+}
+
+// claimsOfOne returns the claims of one among all findings.
+func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult {
+	if f.Claims != nil {
+		return listedClaims(f)
+	}
+	c := harness.ClaimResult{
+		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.Guarantee(f.Checker)),
+		Outcome: harness.ClaimNotChecked,
+		Detail:  label.Summary(f),
+	}
+	switch {
+	case f.Verdict == harness.Invalid:
+		c.Outcome = harness.ClaimViolated
+	case f.Verdict != harness.Valid:
+	case !f.Unchecked:
+		c.Outcome = harness.ClaimHeld
+	case len(f.Properties) == 0: // it is no part of the consistency model
+		c.Unexercised = true
+	case verifiedByOthers(f, all):
+		return nil
+	}
+	return []harness.ClaimResult{c}
+}
+
+// listedClaims returns the claims that a checker has listed itself. One that is undecided has
+// neither confirmed nor refuted them, unless it says which it has missed.
+func listedClaims(f harness.Finding) []harness.ClaimResult {
+	claims := slices.Clone(f.Claims)
+	if f.Verdict != harness.Unknown {
+		return claims
+	}
+	explained := slices.ContainsFunc(claims, harness.ClaimResult.Missed)
+	for i, c := range claims {
+		if c.Outcome == harness.ClaimViolated || c.Outcome == harness.ClaimHeld && !explained {
+			claims[i] = claim.NotChecked(c.Name, label.Summary(f))
+		}
+	}
+	return claims
+}
+
+// verifiedByOthers reports whether other checkers of the same workload have checked all properties
+// of a finding.
+func verifiedByOthers(f harness.Finding, all []harness.Finding) bool {
+	for _, property := range f.Properties {
+		verifies := func(other harness.Finding) bool {
+			return partOf(other) == partOf(f) && !other.Unchecked &&
+				slices.Contains(other.Properties, property)
+		}
+		if !slices.ContainsFunc(all, verifies) {
+			return false
+		}
+	}
+	return true
+}
+
+// missedClaims returns a doubt for each reason why claims that the run should have checked were
+// not. It omits those of undecided checkers, which give their own reason.
+func missedClaims(res harness.Result) (doubts []string) {
+	var reasons []string
+	titles := make(map[string][]string)
+	for _, c := range res.Claims {
+		undecided := func(f harness.Finding) bool {
+			return f.Checker == c.Checker && f.Verdict == harness.Unknown
+		}
+		if !c.Missed() || slices.ContainsFunc(res.Findings, undecided) {
+			continue
+		}
+		if titles[c.Detail] == nil {
+			reasons = append(reasons, c.Detail)
+		}
+		titles[c.Detail] = append(titles[c.Detail], label.Claim(c))
+	}
+	for _, why := range reasons {
+		doubts = append(doubts, "not checked: "+strings.Join(titles[why], ", ")+": "+why)
+	}
+	return doubts
+}

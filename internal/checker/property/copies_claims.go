@@ -1,0 +1,93 @@
+package property
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/claim"
+)
+
+func (c *replicasCheck) nameClaims() {
+	keys := func(name string) claim.Count { return claim.Count{Name: name, One: "key", Many: "keys"} }
+	copies := func(name string) claim.Count {
+		return claim.Count{Name: name, One: "pair of reads", Many: "pairs of reads"}
+	}
+	claimed := c.terms.Replication
+	c.replicated = keys(fmt.Sprint("N = ", claimed.N))
+	c.written = claim.Count{Name: fmt.Sprint("W = ", claimed.W), One: "write", Many: "writes"}
+	c.converged = keys("convergence without reads")
+	c.named = keys("known owners")
+	c.monotonic = copies("no replica rollbacks")
+	c.durable = copies("durable replicas")
+}
+
+// claims returns the results of the claims in the terms, and of the optional functions that the
+// client offers for them.
+func (c *replicasCheck) claims() []harness.ClaimResult {
+	claimed := c.terms.Replication
+	all := []harness.ClaimResult{}
+	// add lists a claim. exercised is false if the run's flags may be why it was not checked.
+	add := func(count claim.Count, exercised bool, advice string) {
+		r := count.Result(advice)
+		if c.held == 0 {
+			r.Detail = c.withoutCopies()
+		}
+		sampled := len(c.keys) > 0 || !c.terms.Has(harness.GetLocal)
+		r.Unexercised = r.Outcome == harness.ClaimNotChecked && !(exercised && sampled)
+		all = append(all, r)
+	}
+	failure := story.With("get-local failed: ", c.failure)
+	// After such faults a correct store's copies may prove nothing, but its get-local still works.
+	intact := c.held == 0 || !c.losesCopies()
+	if claimed.N > 0 {
+		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"))
+	}
+	switch {
+	case claimed.W > 0 && claimed.Sloppy:
+		all = append(all, claim.Unexercised(c.written.Name,
+			"hints count towards a sloppy quorum, and get-local need not show them"))
+	case claimed.W > 0:
+		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"))
+	}
+	if claimed.Converges {
+		add(c.converged, intact, failure)
+	}
+	if c.claimsReplication() && c.held > 0 {
+		add(c.monotonic, false, "")
+	}
+	if c.terms.DurableReplicas {
+		add(c.durable, false, "add a fault that kills nodes, such as --nemesis power")
+	}
+	if c.terms.Has(harness.Owners) && c.held > 0 {
+		add(c.named, claimed.N > 0 || claimed.W > 0,
+			cmp.Or(c.ownersProblem, "the nodes named different owners"))
+	}
+	if len(all) == 0 && c.held == 0 {
+		all = append(all, claim.Unexercised("local copies", c.withoutCopies()))
+	}
+	return all
+}
+
+// losesCopies reports whether a fault of the run changed members, set a clock or damaged a disk.
+func (s *samples) losesCopies() bool {
+	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
+		return d.Does(harness.ChangesMembers|harness.SkewsClocks) ||
+			d.DiskLoss() != harness.NoDiskLoss
+	})
+}
+
+// withoutCopies says why no read of a local copy has shown a value.
+func (s *samples) withoutCopies() string {
+	switch {
+	case s.terms.Promise != "" && !s.terms.Has(harness.GetLocal):
+		return "the client has no get-local: add it, or remove replication from the target file"
+	case len(s.keys) == 0:
+		return "this workload reads no local copies"
+	case s.failure != "":
+		return "get-local failed: " + s.failure
+	}
+	return "get-local never showed a value"
+}

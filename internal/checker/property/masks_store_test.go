@@ -1,0 +1,180 @@
+package property_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A ringStore keeps three copies of each key on four nodes. Without any of the words of
+// [ringDefects] and [masks] it is linearizable, and writes all copies at once.
+type ringStore struct {
+	words []string
+
+	mu           sync.Mutex
+	log          map[string][]ringWrite
+	writes, gets int
+}
+
+// A ringWrite is a put or a delete.
+type ringWrite struct {
+	value    string // empty for a delete
+	expires  time.Time
+	readable time.Time
+	arrives  map[harness.NodeID]time.Time
+	listed   bool
+}
+
+var ringNodes = []harness.NodeID{"n1", "n2", "n3", "n4"}
+
+func (r *ringStore) has(word string) bool { return slices.Contains(r.words, word) }
+
+// preference returns all nodes, beginning with the three owners.
+func preference(key string) []harness.NodeID {
+	at := crc32.ChecksumIEEE([]byte(key)) % 4
+	return slices.Concat(ringNodes[at:], ringNodes[:at])
+}
+
+func (r *ringStore) do(n harness.NodeID, op harness.Op) (harness.Reading, error) {
+	time.Sleep(time.Millisecond)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	switch {
+	case r.has(op.F + "-fails"):
+		return harness.Reading{}, harness.NotDone(errors.New("no such route"))
+	case op.Page != nil:
+		return harness.Reading{Listing: r.scan(*op.Page)}, nil
+	case op.F == harness.Owners:
+		return harness.Reading{Owners: r.owners(op.Key)}, nil
+	case op.F == harness.GetLocal:
+		return r.read(op.Key, func(w ringWrite) bool {
+			at, sent := w.arrives[n]
+			return sent && !now.Before(at)
+		}), nil
+	case op.F != harness.Get:
+		return harness.Reading{}, r.write(op)
+	}
+	got := r.read(op.Key, func(w ringWrite) bool { return !now.Before(w.readable) })
+	if r.gets++; r.has("garbage") && r.gets%20 == 0 && len(got.Siblings) > 0 {
+		got.Siblings[0].Value = "garbage"
+	}
+	return got, nil
+}
+
+func (r *ringStore) owners(key string) []harness.NodeID {
+	owners := preference(key)[:3]
+	switch {
+	case r.has("names-one-owner"):
+		return owners[:1]
+	case r.has("names-from-zero"):
+		for i, n := range owners {
+			owners[i] = harness.NodeID(fmt.Sprint("n", n[1]-'1'))
+		}
+	}
+	return owners
+}
+
+func (r *ringStore) read(key string, has func(ringWrite) bool) (got harness.Reading) {
+	for _, w := range slices.Backward(r.log[key]) {
+		if has(w) {
+			if w.value != "" && time.Now().Before(w.expires) {
+				got.Siblings = []harness.Sibling{{Value: w.value}}
+			}
+			break
+		}
+	}
+	return got
+}
+
+func (r *ringStore) write(op harness.Op) error {
+	r.writes++
+	now, deletes, nodes := time.Now(), op.F == harness.Delete, preference(op.Key)
+	late := now.Add(400 * time.Millisecond)
+	w := ringWrite{
+		value: op.Value, expires: now.Add(1000 * time.Hour), readable: now,
+		arrives: map[harness.NodeID]time.Time{nodes[0]: now, nodes[1]: now, nodes[2]: now},
+		listed:  !deletes || r.has("lists-deleted"),
+	}
+	if op.TTL > 0 && !r.has("never-expires") {
+		w.expires = now.Add(op.TTL)
+	}
+	if op.TTL > 0 && r.has("expires-at-once") {
+		w.expires = now.Add(op.TTL / 100)
+	}
+	if r.has("stale-reads") {
+		w.readable = late
+	}
+	overwrites := !deletes && len(r.log[op.Key]) > 0
+	if r.has("lazy-overwrites") && overwrites || r.has("lazy-deletes") && deletes {
+		w.arrives[nodes[1]], w.arrives[nodes[2]] = late, late
+	}
+	if r.has("spare-copy") && len(r.log[op.Key]) == 0 {
+		w.arrives[nodes[3]] = now
+	}
+	if r.has("one-copy") {
+		delete(w.arrives, nodes[1])
+	}
+	if r.has("one-copy") || r.has("skips-an-owner") ||
+		r.has("skips-for-hash") && strings.Contains(op.Key, "#") {
+		delete(w.arrives, nodes[2])
+	}
+	timesOut := r.has("timeouts") && r.writes%5 == 0 && !strings.Contains(op.Key, "probe")
+	if lost := timesOut && r.writes%2 == 0 || r.has("ignores-deletes") && deletes; !lost {
+		r.log[op.Key] = append(r.log[op.Key], w)
+	}
+	if timesOut {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+func (r *ringStore) scan(p harness.Page) *harness.Listing {
+	page := new(harness.Listing)
+	for _, key := range slices.Sorted(maps.Keys(r.log)) {
+		last := r.log[key][len(r.log[key])-1]
+		if !strings.HasPrefix(key, p.Prefix) || key <= p.After || !last.listed ||
+			!time.Now().Before(last.expires) {
+			continue
+		}
+		if len(page.Keys) == p.Limit {
+			page.Next = page.Keys[p.Limit-1]
+			break
+		}
+		page.Keys = append(page.Keys, key)
+	}
+	return page
+}
+
+type ringClient struct {
+	store *ringStore
+	node  harness.NodeID
+}
+
+func (c ringClient) Do(_ context.Context, op harness.Op) (harness.Reading, error) {
+	return c.store.do(c.node, op)
+}
+
+func (c ringClient) Get(_ context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
+	return c.store.do(c.node, harness.Op{F: harness.Get, Key: key})
+}
+
+func (c ringClient) Put(_ context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
+	return c.store.do(c.node, harness.Op{F: harness.Put, Key: key, Value: value})
+}
+
+func (c ringClient) Delete(_ context.Context, key string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
+	return c.store.do(c.node, harness.Op{F: harness.Delete, Key: key})
+}
+
+func (ringClient) Close() error { return nil }

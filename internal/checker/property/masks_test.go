@@ -1,0 +1,236 @@
+package property_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/target"
+	"cartwheel/nemesis"
+	"cartwheel/workloads/kv"
+	"cartwheel/workloads/together"
+)
+
+// A ringDefect is a defect of a [ringStore], with the workload that shows it.
+type ringDefect struct {
+	name, workload string
+	// Masks under which no claim forbids it, or no history can show it.
+	legalWith []string
+}
+
+var ringDefects = []ringDefect{
+	{"one-copy", "unique", nil},
+	// The spare copy makes up the number, and nothing says that its node is no owner.
+	{"skips-an-owner", "unique", []string{"spare-copy no-owners"}},
+	{"skips-for-hash", "unique", []string{"spare-copy no-owners"}},
+	{"lazy-overwrites", "register", nil},
+	{"lazy-deletes", "delete", nil},
+	{"stale-reads", "unique", nil},
+	{"garbage", "register", nil},
+	{"ignores-deletes", "delete", []string{"lww"}}, // the put may be the winner
+	{"lists-deleted", "scan", nil},
+	{"never-expires", "ttl", nil},
+	{"expires-at-once", "ttl", nil},
+}
+
+// masks are what may hide a defect, with the verdict for a correct store.
+var masks = []struct {
+	name    string
+	correct harness.Verdict
+}{
+	{"timeouts", harness.Valid},
+	{"idle-script", harness.Valid},
+	{"mixed", harness.Valid},
+	{"lww", harness.Valid},
+	{"unusual-keys", harness.Valid},
+	{"spare-copy", harness.Valid},
+	{"no-owners", harness.Valid},
+	{"owners-fails", harness.Unknown},
+	{"names-one-owner", harness.Unknown},
+	{"names-from-zero", harness.Unknown},
+	{"no-get-local", harness.Unknown},
+	{"get-local-fails", harness.Unknown},
+}
+
+// idleScript is a user's fault script that does nothing.
+type idleScript struct{ nemesis.Pause }
+
+func (*idleScript) Inject(_ context.Context, _ harness.Cluster, _ harness.Fault,
+	now func() time.Duration,
+) (harness.Evidence, error) {
+	return harness.Evidence{
+		Injected: now(), Probes: []harness.Probe{{When: "during", Want: true, Got: true, Time: now()}},
+	}, nil
+}
+
+func (*idleScript) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence,
+	now func() time.Duration,
+) error {
+	e.Healed = now()
+	return nil
+}
+
+func (r *ringStore) terms() harness.Terms {
+	terms := harness.Terms{
+		Promise: harness.Quorum, TTLGranularity: s,
+		Replication: harness.Replication{N: 3, W: 2, Converges: true},
+		Traffic:     harness.Traffic{UnusualKeys: r.has("unusual-keys") || r.has("skips-for-hash")},
+	}
+	if r.has("lww") {
+		terms.Promise = harness.QuorumLWW
+	}
+	for _, f := range strings.Fields("get put delete scan put-ttl get-local owners") {
+		if !r.has("no-" + f) {
+			terms.Can = append(terms.Can, f)
+		}
+	}
+	return terms
+}
+
+// runRing runs a workload on a store with defects and masks, in virtual time.
+func runRing(t *testing.T, seed uint64, workload string, words ...string) (res harness.Result) {
+	store := &ringStore{words: words, log: map[string][]ringWrite{}}
+	w, err := kv.New(workload, store.terms())
+	rate := 30.0
+	if store.has("mixed") && err == nil {
+		other, _ := kv.New("set", store.terms())
+		w, err = together.Workload(w, other)
+		rate *= 2
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	described := target.Store{Name: "ring", Protocol: target.Clients(w.Terms.Abilities,
+		func(_ context.Context, h target.Hello) (harness.Client, error) {
+			return ringClient{store, h.Node}, nil
+		})}
+	synctest.Test(t, func(t *testing.T) {
+		o := runner.Options{
+			Seed: seed, Workload: w, Rate: rate, Time: 14 * s, ConvergeLimit: 2 * s, Cluster: fake.New(4),
+			Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		}
+		for i := 0; i < 4 && store.has("idle-script"); i++ {
+			at := s/10 + time.Duration(i)*3*s
+			o.Nemesis = new(idleScript)
+			o.Schedule = append(o.Schedule, harness.Fault{
+				ID: fmt.Sprint("f", i), Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1],
+				Start: at, Stop: at + s/2,
+			})
+		}
+		if res, err = runner.Run(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return res
+}
+
+// checkMasked applies the rule: a mask may turn invalid into unknown, with its cause, but never
+// into valid.
+func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
+	for _, legal := range d.legalWith {
+		if !slices.ContainsFunc(strings.Fields(legal), func(w string) bool { return !slices.Contains(words, w) }) {
+			return
+		}
+	}
+	res := runRing(t, seed, d.workload, append(words, d.name)...)
+	switch {
+	case res.Verdict == harness.Valid, len(words) == 0 && res.Verdict != harness.Invalid:
+		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
+	case res.Verdict == harness.Unknown && !slices.ContainsFunc(res.Claims, harness.ClaimResult.Missed):
+		t.Errorf("unknown, but all claims were checked: %q", res.Reasons)
+	}
+}
+
+func TestNoMaskHidesADefect(t *testing.T) {
+	for _, d := range ringDefects {
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			checkMasked(t, 1, d)
+			for _, m := range masks {
+				t.Run(m.name, func(t *testing.T) { checkMasked(t, 1, d, m.name) })
+			}
+		})
+	}
+}
+
+func TestNoMaskBlamesACorrectStore(t *testing.T) {
+	for _, workload := range strings.Fields("unique register delete scan ttl") {
+		t.Run(workload, func(t *testing.T) {
+			t.Parallel()
+			for _, m := range masks {
+				if res := runRing(t, 1, workload, m.name); res.Verdict != m.correct {
+					t.Errorf("%s: got %s, want %s: %q", m.name, res.Verdict, m.correct, res.Reasons)
+				}
+			}
+		})
+	}
+}
+
+// Each seed draws two to four masks, and sometimes a second defect.
+func TestCombinedMasks(t *testing.T) {
+	seeds := uint64(400)
+	if testing.Short() {
+		seeds = 40
+	}
+	for seed := range seeds {
+		draw := rand.New(rand.NewPCG(seed, 0))
+		d := ringDefects[draw.IntN(len(ringDefects))]
+		var words []string
+		for _, i := range draw.Perm(len(masks))[:2+draw.IntN(3)] {
+			words = append(words, masks[i].name)
+		}
+		t.Run(fmt.Sprint(seed, d.name, words), func(t *testing.T) {
+			t.Parallel()
+			if res := runRing(t, seed, d.workload, words...); res.Verdict == harness.Invalid {
+				t.Errorf("a correct store is invalid: %q", res.Reasons)
+			}
+			if draw.IntN(3) == 0 {
+				words = append(words, ringDefects[draw.IntN(len(ringDefects))].name)
+			}
+			checkMasked(t, seed, d, words...)
+		})
+	}
+}
+
+func TestTheVerdictNamesWhatWasNotChecked(t *testing.T) {
+	for _, c := range []struct{ words, says string }{
+		{"no-get-local", "not checked: N = 3, W = 2, convergence without reads: the client has no get-local"},
+		{"get-local-fails", `get-local failed: n`},
+		{"owners-fails", `not checked: known owners: 0 of`},
+		{"names-from-zero", `the owner "n0" is not the name or address`},
+		{"names-one-owner", "named only 1 owner"},
+		{"spare-copy no-owners", "have the client answer owners"},
+	} {
+		res := runRing(t, 1, "delete", strings.Fields(c.words)...)
+		if res.Verdict != harness.Unknown || !strings.Contains(res.Reasons[0], c.says) {
+			t.Errorf("%s: got %s, want unknown with %q: %q", c.words, res.Verdict, c.says, res.Reasons)
+		}
+	}
+}
+
+func TestEachFormOfKeysHasAResult(t *testing.T) {
+	outcomes := func(res harness.Result) (held, unused int) {
+		for _, c := range res.Claims {
+			if c.Checker == "" && c.Outcome == harness.ClaimHeld {
+				held++
+			} else if c.Checker == "" && c.Unexercised {
+				unused++
+			}
+		}
+		return held, unused
+	}
+	if held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy")); held != 11 || unused != 0 {
+		t.Errorf("got %d forms that held and %d unused, want all 11", held, unused)
+	}
+	if held, unused := outcomes(runRing(t, 1, "unique")); held+unused != 0 {
+		t.Errorf("got %d forms without --unusual-keys", held+unused)
+	}
+}

@@ -1,0 +1,25 @@
+package label
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// Claim names a claim in a list: "no lost writes in register".
+func Claim(c harness.ClaimResult) string {
+	if c.Workload == "" {
+		return c.Name
+	}
+	return c.Name + " in " + c.Workload
+}
+
+// StatedClaims returns the claims of a run that add to the summaries of its findings: those that
+// a checker has listed itself, and those of the target.
+func StatedClaims(res harness.Result) []harness.ClaimResult {
+	return slices.DeleteFunc(slices.Clone(res.Claims), func(c harness.ClaimResult) bool {
+		return slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+			return f.Checker == c.Checker && Summary(f) == c.Detail
+		})
+	})
+}
