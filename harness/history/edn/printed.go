@@ -17,32 +17,42 @@ import (
 var printed = regexp.MustCompile(
 	`^(?:.*?(?: -|\w:)\s+(?:jepsen\.\S+\s+)?)?(\d+|:[\w-]+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)`)
 
-// isPrinted reports whether one of the first lines matches printed.
-func isPrinted(text []byte) bool {
-	for line := range bytes.Lines(text[:min(len(text), HeadBytes)]) {
-		line = bytes.TrimSpace(line)
-		if printed.Match(line) {
-			return true
-		}
-		if bytes.HasPrefix(line, []byte("{")) || bytes.HasPrefix(line, []byte("[")) {
-			return false
-		}
-	}
-	return false
-}
+// data matches the beginning of maps in EDN or JSON: the brackets around them and any comments, then
+// a map or a tag. A log may begin with a bracket too, as in "[main] INFO".
+var data = regexp.MustCompile(`^(?:[\s,\[(]|[;#].*\n)*(?:[{\])]|#_|#\S+\s*[{\[(]|;.*$|$)`)
 
-// printedRecords returns a record for each line that matches printed, and skips all others.
+// logged matches an invocation after the name of one of Jepsen's loggers.
+var logged = regexp.MustCompile(`jepsen\.\S+[ -]+\d+\s+:invoke\s`)
+
+// isPrinted reports whether a file is a history.txt or a log, if it is a history at all. A log's
+// first operation follows the test's map and the set-up, so it may be far from the beginning.
+func isPrinted(head []byte) bool { return !data.Match(head) || logged.Match(head) }
+
+// testBegins is what Jepsen logs before the map of each test.
+var testBegins = regexp.MustCompile(`jepsen\.core\W+Running test:`)
+
+// printedRecords returns a record for each line that matches printed, and skips all others. It
+// fails if there is none, or if a log has several tests, each of which began with an empty store.
 func printedRecords(r io.Reader) (all *packed, notes []string, err error) {
 	all = new(packed)
 	in := history.NewLines(r)
+	var noHistory error
 	for last := false; !last; {
 		line, err := in.Next()
 		if last = errors.Is(err, io.EOF); err != nil && !last {
 			return nil, nil, fmt.Errorf("line %d: %w", in.Number(), err)
 		}
 		line = bytes.TrimSpace(line)
+		if noHistory == nil && len(line) > 0 {
+			noHistory = fmt.Errorf("line %d: neither JSON nor EDN nor a log with Jepsen's operations, "+
+				"which docs/HISTORY.md describes, but %.40q; a table has to be converted first",
+				in.Number(), line)
+		}
 		m := printed.FindSubmatch(line[:min(len(line), HeadBytes)])
-		if m == nil {
+		if m == nil && all.count > 0 && testBegins.Match(line) {
+			return nil, nil, fmt.Errorf("line %d: another test begins; split the log there", in.Number())
+		}
+		if m == nil || string(m[1]) == ":type" { // a line of a map that the log shows
 			continue
 		}
 		rec := record{line: in.Number(), process: m[1], kind: m[2], f: m[3]}
@@ -62,6 +72,9 @@ func printedRecords(r io.Reader) (all *packed, notes []string, err error) {
 			rec.reason = []byte(quoted(string(rest.text[rest.at:])))
 		}
 		all.add(&rec)
+	}
+	if all.count == 0 {
+		return nil, nil, noHistory
 	}
 	return all, nil, nil
 }

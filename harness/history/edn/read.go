@@ -26,17 +26,21 @@ type Options struct {
 	// Sessions matters for transactions without invocations. It keeps the order of each process's
 	// transactions; otherwise all of them count as concurrent.
 	Sessions bool
+	// Indexed, unless it is nil, is set to true if the operations have kept their :index.
+	Indexed *bool
 }
 
-// HeadBytes is how much of a file [Is] and [IsJSON] need. A log may begin with many other lines.
+// HeadBytes is how much of a file [Is] and [IsJSON] need.
 const HeadBytes = 64 << 10
 
 // Is reports whether the beginning of a file looks like one of Jepsen's histories rather than JSON
-// lines.
+// lines. [Read] also reads a log whose first operation comes later.
 func Is(head []byte) bool {
 	head = bytes.TrimPrefix(head, []byte(history.ByteOrderMark))
 	if isPrinted(head) {
-		return true
+		return slices.ContainsFunc(bytes.Split(head, []byte("\n")), func(line []byte) bool {
+			return printed.Match(bytes.TrimSpace(line))
+		})
 	}
 	head = bytes.TrimLeft(head, " \t\r\n,[(")
 	return bytes.HasPrefix(head, []byte("#")) || bytes.HasPrefix(head, []byte(";")) ||
@@ -289,10 +293,14 @@ func (p *parser) process(r record) (int, error) {
 
 // number sets the indices to the file's own, if all operations have one.
 func (p *parser) number() {
-	if len(p.indices) == len(p.ops) {
-		for i := range p.ops {
-			p.ops[i].Index = p.indices[i]
-		}
+	if len(p.indices) != len(p.ops) {
+		return
+	}
+	for i := range p.ops {
+		p.ops[i].Index = p.indices[i]
+	}
+	if p.options.Indexed != nil {
+		*p.options.Indexed = true
 	}
 }
 

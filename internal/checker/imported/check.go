@@ -64,16 +64,16 @@ func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []har
 		res, err := c.checkStream(ctx, s, name)
 		return res, nil, err
 	}
-	h, notes, err := c.read(name, shapeOf(c.model))
-	if err == nil && len(h) == 0 {
+	f, err := c.read(name, shapeOf(c.model))
+	if err == nil && len(f.ops) == 0 {
 		err = errNoOperations
 	}
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
-	m := c.modelFor(h)
+	m := c.modelFor(f.ops)
 	back := c.newReadBack(m)
-	h, changes, err := c.normalize(m, h, back)
+	h, changes, err := c.normalize(m, f, back)
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
@@ -81,6 +81,6 @@ func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []har
 	if !isTransactional(m) { // the checkers of transactions look for evidence themselves
 		back.apply(&res)
 	}
-	res.Reasons = slices.Concat(res.Reasons, notes, changes, c.hints(m, res, h))
+	res.Reasons = slices.Concat(res.Reasons, f.notes, changes, c.hints(m, res, h))
 	return res, h, nil
 }

@@ -13,15 +13,16 @@ import (
 
 // normalize puts the operations in order, and gives them increasing times and our function names.
 // It passes each operation to back, and returns notes on what it changed.
-func (o Options) normalize(m checker.Model, h []harness.Op, back *readBack,
+func (o Options) normalize(m checker.Model, f file, back *readBack,
 ) (_ []harness.Op, notes []string, err error) {
-	sorted, err := o.sortByTime(h)
+	sorted, err := o.sortByTime(f)
 	if err != nil {
 		return nil, nil, err
 	}
 	if sorted != "" {
 		notes = append(notes, sorted)
 	}
+	h := f.ops
 	for i := range h {
 		if err := translate(m, &h[i]); err != nil {
 			return nil, nil, err

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -21,54 +22,57 @@ import (
 	"cartwheel/internal/checker/isolation"
 )
 
+// A file is a history as it was read.
+type file struct {
+	ops   []harness.Op
+	notes []string
+	// indexed is set if Jepsen has numbered the operations in this order, so they are of one log.
+	indexed bool
+}
+
 // read reads a history. It recognises the format by the content, not by the name.
-func (o Options) read(name string, shape edn.Shape) (h []harness.Op, notes []string, err error) {
+func (o Options) read(name string, shape edn.Shape) (f file, err error) {
 	in, closeFile, err := openHistory(name)
 	if err != nil {
-		return nil, nil, err
+		return f, err
 	}
 	defer func() { err = errors.Join(err, closeFile()) }()
 	head, err := in.Peek(edn.HeadBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, nil, err
+		return f, err
 	}
 	options := edn.Options{
-		Independent: o.Independent, Shape: shape,
+		Independent: o.Independent, Shape: shape, Indexed: &f.indexed,
 		Sessions: isolation.IsSession(harness.Promise(o.Isolation)),
 	}
 	switch {
-	case edn.Is(head):
-		return edn.Read(in, options)
+	case !beginsLikeJSON.Match(head), edn.Is(head):
+		f.ops, f.notes, err = edn.Read(in, options)
 	case edn.IsJSON(head):
-		return edn.ReadJSON(in, options)
+		f.ops, f.notes, err = edn.ReadJSON(in, options)
 	case o.Independent:
-		return nil, nil, errors.New("--independent is for EDN: JSON lines have a \"key\" field")
-	case !isJSON(head):
-		text := bytes.TrimSpace(head)
-		line := 1 + bytes.Count(head[:bytes.Index(head, text)], []byte("\n"))
-		return nil, nil, fmt.Errorf("line %d: neither JSON nor EDN, which docs/HISTORY.md describes, "+
-			"but %.40q; a table has to be converted first", line, text)
+		err = errors.New("--independent is for EDN: JSON lines have a \"key\" field")
 	case !history.OnLines(head):
-		h, err = history.ReadValues(in)
-		notes, err = history.CutShort(err, len(h))
-		return h, notes, err
+		f.ops, err = history.ReadValues(in)
+		f.notes, err = history.CutShort(err, len(f.ops))
+	default:
+		var size int64
+		if info, err := os.Stat(name); err == nil {
+			size = info.Size()
+		}
+		f.ops, f.notes, err = history.ReadSized(in, size)
 	}
-	var size int64
-	if info, err := os.Stat(name); err == nil {
-		size = info.Size()
-	}
-	return history.ReadSized(in, size)
+	return f, err
 }
 
-// isJSON reports whether a file is empty or begins like JSON.
-func isJSON(head []byte) bool {
-	head = bytes.TrimSpace(head)
-	return len(head) == 0 || head[0] == '{' || head[0] == '['
-}
+// beginsLikeJSON matches objects and arrays of them, and an empty file.
+var beginsLikeJSON = regexp.MustCompile(`^[\s\[]*(?:[{\]]|$)`)
 
 // historyNames are the files that may hold the history in a folder of cartwheel or Jepsen, in order
 // of preference.
-var historyNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json"}
+var historyNames = []string{
+	"history.jsonl", "history.edn", "history.txt", "history.json", "jepsen.log",
+}
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
 // and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.

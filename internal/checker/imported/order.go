@@ -18,7 +18,8 @@ const (
 )
 
 // sortByTime sorts a history by time if Order requires it. It returns a note if it has sorted.
-func (o Options) sortByTime(h []harness.Op) (note string, err error) {
+func (o Options) sortByTime(f file) (note string, err error) {
+	h := f.ops
 	var clock history.Clock
 	for _, op := range h {
 		clock.Set(&op)
@@ -32,7 +33,7 @@ func (o Options) sortByTime(h []harness.Op) (note string, err error) {
 	case o.Order == OrderTime && back >= 0:
 		return "", fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
 			"cannot be used", h[back].Line, h[back].Process)
-	case o.Order != OrderTime && (back >= 0 || !concatenated(h)):
+	case o.Order != OrderTime && (back >= 0 || f.indexed || !concatenated(h)):
 		return "", nil
 	}
 	slices.SortStableFunc(h, func(a, b harness.Op) int { return cmp.Compare(a.Time, b.Time) })
