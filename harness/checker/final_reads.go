@@ -36,14 +36,24 @@ func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		return s.Checker.Check(ctx, h)
 	}
 	out := make([]harness.Op, 0, len(h))
+	open := make(map[string]int) // the process of each node's latest read of each key
+	busy := 0                    // reads that have not ended
 	for i, op := range h {
 		switch {
 		case op.F == harness.ReplicaRead:
 			if s.last && last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] != i {
 				continue
 			}
-			// The final reads are sequential, so they can all belong to one new process.
-			op.F, op.Process, op.State = harness.Get, client, ""
+			// The final reads belong to one new process, and to further ones where they overlap.
+			read := string(op.Node) + "\x00" + op.Key
+			if op.Kind == harness.Invoke {
+				client += min(busy, 1)
+				open[read] = client
+				busy++
+			} else {
+				busy--
+			}
+			op.F, op.Process, op.State = harness.Get, open[read], ""
 			if op.Kind == harness.Info {
 				op.Kind = harness.Fail // a read has no effect, so indeterminate equals failed
 			}

@@ -62,7 +62,7 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if t.unread > 0 {
 		doubts = append(doubts, story.Count(t.unread, "acknowledged add", "acknowledged adds")+
-			" to carts that were not read on every replica at the end")
+			" to carts that were not read everywhere at the end")
 	}
 	if moving > 0 {
 		doubts = append(doubts, story.Count(moving, "element", "elements")+
@@ -261,7 +261,7 @@ func (c *cart) explainLost(e string, add int) harness.Anomaly {
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(
-			"%s of key %s was acknowledged at %s, but no final copy holds %s and no client removed it.",
+			"%s of key %s was acknowledged at %s, but no final read shows %s and no client removed it.",
 			story.Subject(inv),
 			c.Name,
 			story.Time(c.Lines[w.Done].Time),

@@ -65,7 +65,7 @@ func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if t.unread > 0 {
 		doubts = append(doubts, story.Count(t.unread, "counter", "counters")+
-			" not read on every replica at the end")
+			" not read everywhere at the end")
 	}
 	if t.moving > 0 {
 		doubts = append(doubts, story.Count(t.moving, "counter", "counters")+
@@ -254,7 +254,7 @@ func (n *siblingCounter) explainFinal(
 	a := &n.Answers[r.Answer]
 	out := harness.Anomaly{Key: n.Name, Ops: []int{n.Lines[a.Inv].Index, n.Lines[a.Done].Index}}
 	out.Story = []string{fmt.Sprintf(
-		"At the end, the copy of counter %s at %s shows %d (op %d); %s.", n.Name, r.Node, s.total(),
+		"The final read of counter %s at %s shows %d (op %d); %s.", n.Name, r.Node, s.total(),
 		n.Lines[a.Inv].Index, b)}
 	n.listMissing(&out, a.Covered, func(i int32) bool {
 		v, ok := sumsOf(n.Changes[i].Value)

@@ -31,7 +31,7 @@ func Convergence() harness.Checker { return index.NewChecker("convergence", conv
 
 func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Divergent, MissingReplica, StaleReplica)
-	copies, compared, unread, partial, moving, half := 0, 0, 0, 0, 0, 0
+	copies, compared, unread, partial, moving, half, late := 0, 0, 0, 0, 0, 0, 0
 	agreed := make(map[string]time.Duration)
 	for _, k := range x.Keys {
 		if ctx.Err() != nil {
@@ -42,9 +42,7 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 			unread++
 			continue
 		}
-		read := slices.DeleteFunc(slices.Clone(last), func(r index.CopyRead) bool {
-			return r.Answer == index.None
-		})
+		read := answered(last)
 		if len(read) < len(last) {
 			partial++
 		}
@@ -62,7 +60,10 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 		case x.Terms.Uncompared && x.NodesFailed() && k.DifferByUnfinished(x, read):
 			half++
 		default:
-			if kind := difference(k, x, read, odd); kind != "" {
+			kind := difference(k, x, read, odd)
+			if kind == Divergent && x.Terms.ThroughNodes && changedByLateWrites(k) {
+				late++
+			} else if kind != "" {
 				c.Add(kind, len(read), func() harness.Anomaly {
 					return explainDivergent(k, x, read)
 				})
@@ -75,14 +76,16 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 			doubts = append(doubts, story.Count(n, "key", "keys")+" "+why)
 		}
 	}
-	doubt(unread, "not read on the replicas at the end")
-	doubt(partial, "not read on every replica at the end")
+	words := wordsFor(x)
+	doubt(unread, "not read at the end")
+	doubt(partial, "not read "+words.onEvery+" at the end")
+	doubt(late, "changed between the last final reads, perhaps by an indeterminate write")
 	doubt(moving, "still changing when the run ended: "+x.Unrest)
 	if compared == 0 {
-		doubts = append(doubts, "no key was read on two replicas at the end")
+		doubts = append(doubts, "no key was read "+words.onSeveral+" at the end")
 	}
 	figures := convergenceFigures(agreed, copies, len(x.Keys))
-	checked := fmt.Sprintf("%s of %s", story.Count(copies, "final copy", "final copies"),
+	checked := fmt.Sprintf("%s of %s", story.Count(copies, words.final, words.finals),
 		story.Count(len(x.Keys), "key", "keys"))
 	if x.Terms.ThroughNodes && len(agreed) == len(x.Keys) {
 		checked += story.Converged(settledLate(x))
@@ -119,6 +122,46 @@ func difference(k *index.Key, x *index.Index, read []index.CopyRead, odd int) st
 		return StaleReplica
 	}
 	return Divergent
+}
+
+// changedByLateWrites reports whether the last two rounds of final reads differ only as the reads of
+// a single copy would, if indeterminate writes took effect between them. Nodes that really differ
+// show that in a second round, where the answers go back to an earlier one.
+func changedByLateWrites(k *index.Key) bool {
+	reads := answered(slices.Concat(k.Rounds[max(0, len(k.Rounds)-2):]...))
+	for i := 1; i < len(reads); i++ {
+		if firstDifferent(reads[i-1:i+1]) != index.None &&
+			!lateWriteBetween(k, &k.Answers[reads[i-1].Answer], &k.Answers[reads[i].Answer]) {
+			return false
+		}
+	}
+	return true
+}
+
+// lateWriteBetween reports whether an indeterminate write may have turned one answer into another.
+// It does not count if a response had shown it before the first answer was asked for.
+func lateWriteBetween(k *index.Key, before, after *index.Answer) (late bool) {
+	for i := range k.Writes {
+		w := &k.Writes[i]
+		shownEarlier := func(a index.Answer) bool { return a.Done < before.Inv && a.Holds(w) }
+		switch {
+		case before.Holds(w) == after.Holds(w):
+		case before.Holds(w) && !k.Deleted(w, false):
+			return false
+		case before.Holds(w): // a delete has removed it, and left no tombstone
+			late = true
+		case !w.Acked() && !slices.ContainsFunc(k.Answers, shownEarlier):
+			late = true
+		}
+	}
+	return late
+}
+
+// answered returns the reads that succeeded.
+func answered(reads []index.CopyRead) []index.CopyRead {
+	return slices.DeleteFunc(slices.Clone(reads), func(r index.CopyRead) bool {
+		return r.Answer == index.None
+	})
 }
 
 // convergedAfter returns the time from the last heal, or from the key's last write if that is
@@ -199,15 +242,7 @@ func explainDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harne
 		byState[s] = append(byState[s], r.Node)
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
 	}
-	a.Story = append(
-		a.Story,
-		fmt.Sprintf(
-			"After everything was healed, the %d replicas of key %s hold %d different copies.",
-			len(read),
-			k.Name,
-			len(states),
-		),
-	)
+	a.Story = append(a.Story, fmt.Sprintf(wordsFor(x).differ, len(read), k.Name, len(states)))
 	for _, s := range states {
 		i := slices.IndexFunc(read, func(r index.CopyRead) bool { return r.Node == byState[s][0] })
 		done := k.Lines[read[i].Done]
@@ -215,8 +250,13 @@ func explainDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harne
 			story.Siblings(done.Siblings), k.Lines[read[i].Inv].Index,
 			story.With(", state ", done.State)))
 	}
+	for _, r := range k.FinalReads() {
+		if r.Answer == index.None {
+			a.Story = append(a.Story, tellUnanswered(k, r))
+		}
+	}
 	if n := len(k.Rounds); n > 1 {
-		a.Story = append(a.Story, fmt.Sprintf("The replicas were read %d times, over %.1f s.", n,
+		a.Story = append(a.Story, fmt.Sprintf("The key was read in %d rounds, over %.1f s.", n,
 			(k.Lines[read[len(read)-1].Done].Time-k.Lines[k.Rounds[0][0].Inv].Time).Seconds()))
 	}
 	if x.Unrest != "" {

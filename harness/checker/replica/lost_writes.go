@@ -40,13 +40,7 @@ type Loss struct {
 
 // partial reports whether some node still shows the write.
 func (l Loss) partial(k *index.Key) bool {
-	answered := 0
-	for _, r := range k.FinalReads() {
-		if r.Answer != index.None {
-			answered++
-		}
-	}
-	return len(l.Absent) < answered && l.Returned == index.None
+	return len(l.Absent) < len(answered(k.FinalReads())) && l.Returned == index.None
 }
 
 // buried reports whether the write is a put after an acknowledged delete, and the key ends empty.
@@ -150,7 +144,7 @@ func (t lossCounts) doubts(x *index.Index) []string {
 	if t.acked == 0 {
 		doubts = append(doubts, "no write was acknowledged")
 	}
-	doubt(t.unread, "of keys that were not read on every replica at the end")
+	doubt(t.unread, "of keys that were not read "+wordsFor(x).onEvery+" at the end")
 	doubt(
 		t.open,
 		"may have been superseded by a context of unknown origin, or by a tombstone of an unknown delete",

@@ -17,7 +17,7 @@ const (
 	storySuccessorsMax = 2 // maximum number of surviving writes that are explained
 )
 
-// TellLoss explains a lost write: which nodes stored it, what every replica holds at the end, why
+// TellLoss explains a lost write: which nodes stored it, what every final read returned, why
 // that is wrong, when the write was last seen and first missed, and which faults were active in
 // between.
 func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
@@ -29,13 +29,8 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		Ops:     []int{inv.Index, done.Index},
 	}
 	last := k.FinalReads()
-	where := fmt.Sprintf("none of the %d replicas shows it", len(last))
-	if len(last) == 1 {
-		where = "the one replica does not show it"
-	}
-	if len(l.Absent) < len(last) {
-		where = fmt.Sprintf("%d of %d replicas do not show it", len(l.Absent), len(last))
-	}
+	words := wordsFor(x)
+	where := words.lacking(len(l.Absent), last)
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(
@@ -60,12 +55,11 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	for _, r := range last {
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index)
 		if r.Answer == index.None {
-			a.Story = append(a.Story, fmt.Sprintf("%s could not be read at the end (op %d).",
-				r.Node, k.Lines[r.Inv].Index))
+			a.Story = append(a.Story, tellUnanswered(k, r))
 			continue
 		}
 		a.Ops = append(a.Ops, k.Lines[r.Done].Index)
-		a.Story = append(a.Story, fmt.Sprintf("%s holds %s at the end (op %d).", r.Node,
+		a.Story = append(a.Story, fmt.Sprintf(words.shows+" (op %d).", r.Node,
 			story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
 	}
 	explainSuccessors(k, &a, l)

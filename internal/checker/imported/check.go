@@ -71,6 +71,10 @@ func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []har
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
+	return c.checkLoaded(ctx, f)
+}
+
+func (c *Checker) checkLoaded(ctx context.Context, f file) (harness.Result, []harness.Op, error) {
 	m := c.modelFor(f.ops)
 	back := c.newReadBack(m)
 	h, changes, err := c.normalize(m, f, back)

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/property"
 )
 
 // normalize puts the operations in order, and gives them increasing times and our function names.
@@ -23,6 +24,9 @@ func (o Options) normalize(m checker.Model, f file, back *readBack,
 		notes = append(notes, sorted)
 	}
 	h := f.ops
+	if !m.Unique {
+		h = withoutEarlierReplicaReads(h)
+	}
 	for i := range h {
 		if err := translate(m, &h[i]); err != nil {
 			return nil, nil, err
@@ -49,6 +53,24 @@ func (o Options) normalize(m checker.Model, f file, back *readBack,
 		processes.Set(&h[i])
 	}
 	return h, slices.Concat(notes, o.clockNotes(&clock), processes.Notes()), nil
+}
+
+// withoutEarlierReplicaReads keeps only each node's last replica-read of a key. The others may
+// show a replica that had not caught up yet, and tell nothing about what clients could read.
+func withoutEarlierReplicaReads(h []harness.Op) []harness.Op {
+	last := make(map[reader]int) // the position of its invocation
+	for i, op := range h {
+		if op.F == harness.ReplicaRead && op.Kind == harness.Invoke {
+			last[reader{op.Process, op.Key, op.Node}] = i
+		}
+	}
+	kept := h[:0]
+	for i, op := range h {
+		if op.F != harness.ReplicaRead || i >= last[reader{op.Process, op.Key, op.Node}] {
+			kept = append(kept, op)
+		}
+	}
+	return kept
 }
 
 // synonyms maps other tools' function names to ours.
@@ -88,7 +110,7 @@ func initialPuts(h []harness.Op, value string) (puts []harness.Op) {
 	process := 0
 	for _, op := range h {
 		process = max(process, op.Process+1)
-		if op.Process >= 0 && !known[op.Key] {
+		if (op.Process >= 0 || op.F == harness.ReplicaRead) && !known[op.Key] {
 			known[op.Key] = true
 			keys = append(keys, op.Key)
 		}
@@ -97,6 +119,7 @@ func initialPuts(h []harness.Op, value string) (puts []harness.Op) {
 		put := harness.Op{
 			Index: h[0].Index - 2*(len(keys)-i), Time: h[0].Time, Process: process,
 			Kind: harness.Invoke, F: harness.Put, Key: k, Value: value, Phase: h[0].Phase,
+			Action: property.Initial,
 		}
 		done := put
 		done.Index, done.Kind = put.Index+1, harness.OK

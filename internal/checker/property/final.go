@@ -26,6 +26,7 @@ type FinalState struct {
 // A state classifies a key after one round of final reads.
 type state struct {
 	reads  []*operation // the reads that succeeded
+	failed []*operation // the others
 	whole  bool         // every node answered
 	lost   []*operation // acknowledged writes that no node shows
 	behind []*operation // reads that lack an acknowledged write
@@ -78,6 +79,7 @@ func (f FinalState) classify(k *key, round []*operation) (s state) {
 	lacking := make(map[*operation]int)
 	for _, r := range round {
 		if r.outcome != harness.OK {
+			s.failed = append(s.failed, r)
 			continue
 		}
 		s.reads = append(s.reads, r)
@@ -133,7 +135,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
 	var took []time.Duration // convergence times of the keys that were not converged at first
-	compared, converged, loadEnd := 0, 0, endOfLoad(h)
+	compared, converged, changing, loadEnd := 0, 0, 0, endOfLoad(h)
 	for _, k := range keys {
 		s := f.last(k)
 		if s.whole {
@@ -158,6 +160,8 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 				f.addFaults(&a, k, w, timeline.Windows(h))
 				return a
 			})
+		case k.changedByLateWrites():
+			changing++
 		default:
 			found.Add(replica.Divergent, len(k.ops), func() harness.Anomaly {
 				return k.explainFinal(nil, s, "")
@@ -167,6 +171,10 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 	var doubts []string
 	if compared == 0 {
 		doubts = append(doubts, "no key was read through every node at the end")
+	}
+	if changing > 0 {
+		doubts = append(doubts, story.Count(changing, "key", "keys")+
+			" changed between the last final reads, perhaps by an indeterminate write")
 	}
 	all := story.Count(len(keys), "key", "keys")
 	checked := all
@@ -234,6 +242,10 @@ func (k *key) explainFinal(w *operation, s state, fate string) harness.Anomaly {
 		left = slices.DeleteFunc(left, func(r *operation) bool { return same(r, first) })
 		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d at %s).", story.Nodes(nodesOf(equal)),
 			k.describe(first), first.inv.Index, story.Time(first.end)))
+	}
+	if len(s.failed) > 0 {
+		a.Ops = append(a.Ops, lines(s.failed...)...)
+		a.Story = append(a.Story, story.Nodes(nodesOf(s.failed))+" did not answer.")
 	}
 	k.explainCopies(&a)
 	return a

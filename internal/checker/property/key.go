@@ -31,6 +31,10 @@ const (
 	Counter              // positive numbers are added
 )
 
+// Initial is the action of a put that no client sent. It stands for the value that a register had
+// before the history, so every write replaces it, also under last-write-wins.
+const Initial = "initial"
+
 // An operation is an invocation with its outcome.
 type operation struct {
 	inv, done *harness.Op   // done is inv if the operation never completed
@@ -91,7 +95,8 @@ func (k *key) reads() iter.Seq[*operation] {
 	}
 }
 
-// keysOf groups a history by key. It fails if a response is not a value of the data type.
+// keysOf groups a history by key. It fails if a response is not a value of the data type, or if an
+// element may be in a list twice: a read does not say which of its appends it shows.
 func keysOf(t Type, h []harness.Op) ([]*key, error) {
 	keys := make(map[string]*key)
 	pairs := history.Pairs(h)
@@ -113,11 +118,23 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 			k = &key{name: o.inv.Key, typ: t, byValue: make(map[string]*operation)}
 			keys[k.name] = k
 		}
+		if other := k.repeatedAppend(o); other != nil {
+			return nil, fmt.Errorf("ops %d and %d both append %s to key %q: elements must be unique",
+				other.inv.Index, o.inv.Index, story.Value(o.value), k.name)
+		}
 		k.add(o)
 	}
 	return slices.SortedFunc(maps.Values(keys), func(a, b *key) int {
 		return strings.Compare(a.name, b.name)
 	}), nil
+}
+
+// repeatedAppend returns an earlier append of the element that o appends, unless either has failed.
+func (k *key) repeatedAppend(o *operation) *operation {
+	if k.typ != List || !o.isWrite() || o.outcome == harness.Fail {
+		return nil
+	}
+	return k.source(o.value, o.inv.Time)
 }
 
 func (k *key) add(o *operation) {

@@ -65,6 +65,9 @@ func (l *losses) addKey(k *key, s state) {
 			earlier = k.byValue[shown[0]]
 		}
 		l.add(l.kind, k, w, earlier, func() harness.Anomaly {
+			if !s.whole {
+				return k.explainFinal(w, s, "no node that answered shows it")
+			}
 			return k.explainFinal(w, s, "no node shows it")
 		})
 	}

@@ -87,6 +87,9 @@ func (a *acknowledged) before(t time.Duration) []*operation {
 // successor returns the first write that replaced w and was acknowledged before a time, or nil. A
 // nil w stands for the initial state.
 func (a *acknowledged) successor(w *operation, t time.Duration) *operation {
+	if w != nil && w.inv.Action == Initial {
+		return firstOf(a.before(t), func(i int) bool { return a.writes[i] != w })
+	}
 	return firstOf(a.before(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
 }
 
@@ -174,7 +177,10 @@ func (a *acknowledged) explain(r, w *operation, faults []timeline.Window) harnes
 		out.Story = append(out.Story, fmt.Sprintf("The adds acknowledged by then sum to %d.",
 			sum(a.before(r.inv.Time))))
 	}
-	if old, _ := a.newestShown(r); old != nil && (a.typ == Register || a.anyWinner) {
+	if old, _ := a.newestShown(r); old != nil && old.inv.Action == Initial {
+		out.Ops = append(out.Ops, lines(old)...)
+		out.Story = append(out.Story, "That is the initial value.")
+	} else if old != nil && (a.typ == Register || a.anyWinner) {
 		out.Ops = append(out.Ops, lines(old)...)
 		out.Story = append(out.Story, fmt.Sprintf("That is from %s, which had ended at %s.",
 			story.Op(*old.inv), story.Time(old.end)))

@@ -1,0 +1,61 @@
+package property
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// changedByLateWrites reports whether the last two rounds of final reads differ only as the reads
+// of a single copy would, if indeterminate writes took effect between them. Nodes that really differ
+// show that in a second round, where the answers go back to an earlier one.
+func (k *key) changedByLateWrites() bool {
+	rounds := k.rounds()
+	reads := slices.DeleteFunc(slices.Concat(rounds[max(0, len(rounds)-2):]...),
+		func(r *operation) bool { return r.outcome != harness.OK })
+	pending := make(map[string]int) // indeterminate writes, by value
+	amount := 0                     // their sum, in a counter
+	for _, w := range k.ops {
+		if w.isWrite() && w.outcome == harness.Info {
+			pending[w.value]++
+			amount += w.number
+		}
+	}
+	for i := 1; i < len(reads); i++ {
+		before, after := reads[i-1], reads[i]
+		if same(before, after) {
+			continue
+		}
+		written, possible := k.writtenBetween(before, after)
+		amount -= after.number - before.number
+		if !possible || amount < 0 {
+			return false
+		}
+		for _, value := range written {
+			pending[value]--
+			if pending[value] < 0 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// writtenBetween returns the values whose writes turn one answer into another, if any writes can.
+// For a counter it returns none.
+func (k *key) writtenBetween(before, after *operation) (values []string, possible bool) {
+	switch {
+	case k.typ == Counter:
+		return nil, after.number > before.number
+	case k.typ == Register && len(after.shown) == 0:
+		return []string{""}, true
+	case k.typ == Register:
+		return after.shown, len(after.shown) == 1
+	case k.typ == List:
+		n := min(len(before.shown), len(after.shown))
+		return after.shown[n:], slices.Equal(before.shown, after.shown[:n])
+	}
+	had := setOf(before.shown)
+	values = slices.DeleteFunc(slices.Clone(after.shown), func(v string) bool { return had[v] })
+	return values, len(after.shown)-len(values) == len(before.shown)
+}
