@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/report/label"
 )
 
@@ -48,6 +51,8 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 // folder. It announces the kinds of violations that are certain, each only once.
 func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error {
 	until := r.now().Round(time.Second).String()
+	// The exits come first, so that the history has every fault that may explain one.
+	exits, watched := r.exitsSoFar()
 	h, _, err := history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
 	if err != nil {
 		return err
@@ -63,6 +68,12 @@ func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error 
 			if cause.Certain(a.Kind) {
 				certain = append(certain, a)
 			}
+		}
+	}
+	if watched && !announced[crash.Name] {
+		for _, a := range crashes(ctx, exits, h) {
+			announced[crash.Name] = true // or each preview would fetch the logs
+			r.announce(a)
 		}
 	}
 	slices.Sort(kinds)
@@ -87,8 +98,40 @@ func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error 
 	return err
 }
 
-// announce tells the user of a violation while the run goes on. The history in its folder has the
-// proof, even if the harness is killed.
+func (r *run) exitsSoFar() (monitor.Snapshot, bool) {
+	if m := r.monitor.Load(); m != nil {
+		return m.SoFar(*r.epoch.Load())
+	}
+	return monitor.Snapshot{}, false
+}
+
+// crashes returns the crashes and exits that no fault of a partial history explains. It reads the
+// logs only after such an exit.
+func crashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harness.Anomaly {
+	for _, w := range timeline.Attempts(h) {
+		if w.From == 0 && w.Healed == timeline.Forever { // its nodes may not be known yet
+			return nil
+		}
+	}
+	var f harness.Finding
+	for _, logs := range []bool{false, true} {
+		all := slices.Concat(h, exits.Lines(ctx, logs))
+		for i := range all {
+			all[i].Index = i
+		}
+		f = crash.Checker().Check(ctx, all)
+		if f.Verdict != harness.Invalid || ctx.Err() != nil {
+			return nil
+		}
+	}
+	// An exit during a fault may still be excused, if the node comes back.
+	return slices.DeleteFunc(f.Anomalies, func(a harness.Anomaly) bool {
+		return a.Kind == crash.UnexplainedExit && len(a.Faults) > 0
+	})
+}
+
+// announce tells the user of a violation while the run goes on. The run's folder keeps the proof if
+// it is interrupted.
 func (r *run) announce(a harness.Anomaly) {
 	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.rec.Dir)
 	r.board.change(func() {

@@ -2,13 +2,18 @@ package runner_test
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
 )
 
 func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
@@ -74,4 +79,52 @@ func TestACertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
 			t.Errorf("told %q, want %q; %v", told, want, err)
 		}
 	})
+}
+
+// A dying cluster reports that n1 has exited three seconds after the start, with a line in its log.
+type dying struct {
+	*fake.Cluster
+	lastLine string
+}
+
+func (d dying) Monitor() monitor.Sources {
+	at := time.Now().Add(3 * time.Second)
+	return monitor.Sources{
+		Events: func(ctx context.Context, report func(monitor.Event)) error {
+			time.Sleep(time.Until(at))
+			report(monitor.Event{Node: "n1", Type: crash.Exit, Time: at, Status: "status 2"})
+			<-ctx.Done()
+			return nil
+		},
+		Stamped: func(_ context.Context, n harness.NodeID, w io.Writer) (err error) {
+			if n == "n1" {
+				_, err = fmt.Fprintln(w, at.Format(time.RFC3339Nano), d.lastLine)
+			}
+			return err
+		},
+	}
+}
+
+func TestACrashIsAnnouncedDuringTheLoadUnlessItIsExcused(t *testing.T) {
+	for line, want := range map[string]string{
+		"panic: broken index": "5s crash", "bye": "5s unexplained-exit", "fencing myself": "",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newBed(bugs{}, 7)
+			o := &d.options
+			o.Cluster, o.Nemesis, o.Dir = dying{d.cluster, line}, nil, t.TempDir()
+			o.Time, o.PreviewEvery = 20*time.Second, 5*time.Second
+			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
+			got := ""
+			o.Progress = func(p runner.Progress) {
+				if p.Violation != nil {
+					got += p.Elapsed.String() + " " + p.Violation.Kind
+				}
+			}
+			res, _, err := d.run(t)
+			if err != nil || got != want || (res.Verdict == harness.Invalid) != (want != "") {
+				t.Errorf("after %q: announced %q; %s %q, %v", line, got, res.Verdict, res.Reasons, err)
+			}
+		})
+	}
 }

@@ -1,0 +1,51 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
+)
+
+// logLag is how long after an exit its last output is expected to be in the log.
+const logLag = time.Second
+
+// A Snapshot has the exits and starts that a monitor has seen so far.
+type Snapshot struct {
+	seen  *Monitor
+	epoch time.Time
+}
+
+// SoFar returns a snapshot, or false if only [Monitor.Finish] can tell exits and read the logs.
+// epoch is the zero of the run's clock.
+func (m *Monitor) SoFar(epoch time.Time) (Snapshot, bool) {
+	if m.Events == nil || m.Stamped == nil || len(m.rules.Logs) > 0 {
+		return Snapshot{}, false
+	}
+	recent := func(e Event) bool {
+		return e.Type != crash.Start && time.Since(e.Time.Add(-m.ahead)) < logLag
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return Snapshot{epoch: epoch, seen: &Monitor{
+		Sources: m.Sources, rules: m.rules, mask: m.mask, began: m.began, ahead: m.ahead,
+		nodes:  m.nodes,
+		events: slices.DeleteFunc(slices.Concat(m.events, m.children), recent),
+	}}, true
+}
+
+// Lines returns the lines for the history, as [Monitor.Finish] does. Without logs it costs nothing,
+// but all exits lack the reports and announcements that explain them.
+func (s Snapshot) Lines(ctx context.Context, logs bool) (lines []harness.Op) {
+	stamped := s.seen.Stamped
+	if !logs {
+		s.seen.Stamped = nil
+		defer func() { s.seen.Stamped = stamped }()
+	}
+	for _, n := range s.seen.nodes {
+		lines = append(lines, s.seen.finish(ctx, n, "", s.epoch)...)
+	}
+	return lines
+}
