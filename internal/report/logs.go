@@ -29,6 +29,42 @@ func writeLogs(dir string, res harness.Result, h []harness.Op) (bool, error) {
 	})
 }
 
+// excerptMargin is how much of the logs is shown before and after the operations of an anomaly.
+const excerptMargin = time.Second
+
+// addExcerpts shows beside the first example of each kind of anomaly what the nodes have logged
+// about its key, and their errors and restarts, from its first operation to its last.
+func (p *page) addExcerpts(dir string, res harness.Result, h []harness.Op) error {
+	var views []*anomalyView
+	var excerpts []*logs.Excerpt
+	for _, f := range p.Findings {
+		for _, g := range f.Groups {
+			if len(g.Examples) == 0 || g.Examples[0].Key == "" {
+				continue
+			}
+			view := &g.Examples[0]
+			if ops := proofLines(view.Anomaly, h); len(ops) > 0 {
+				views = append(views, view)
+				excerpts = append(excerpts, &logs.Excerpt{
+					Key:  res.Plan.Terms.Prefix + view.Key,
+					From: ops[0].Time - excerptMargin, To: ops[len(ops)-1].Time + excerptMargin,
+				})
+			}
+		}
+	}
+	if len(views) == 0 || !p.Logs {
+		return nil
+	}
+	err := logs.Collect(dir, excerpts)
+	restarts := slices.DeleteFunc(marks(res, h), func(m logs.Mark) bool {
+		return m.Class != "process"
+	})
+	for i, view := range views {
+		view.Logged = excerpts[i].Lines(restarts)
+	}
+	return err
+}
+
 // marks returns what the page of the logs shows between their lines.
 func marks(res harness.Result, h []harness.Op) []logs.Mark {
 	all := []logs.Mark{{Class: "phase", Text: "the load begins"}}
@@ -82,15 +118,25 @@ func marks(res harness.Result, h []harness.Op) []logs.Mark {
 // lastOf returns the history line that dates an anomaly. That is its last operation during the
 // load, if it has one, because a final read only reveals what went wrong earlier.
 func lastOf(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
+	for _, op := range proofLines(an, h) {
+		if !ok || op.Process != harness.FinalProcess {
+			last, ok = op, true
+		}
+	}
+	return last, ok
+}
+
+// proofLines returns the history lines that show an anomaly, in order.
+func proofLines(an harness.Anomaly, h []harness.Op) (ops []harness.Op) {
 	for _, index := range slices.Sorted(slices.Values(an.Ops)) {
 		i, found := slices.BinarySearchFunc(h, index, func(op harness.Op, index int) int {
 			return cmp.Compare(op.Index, index)
 		})
-		if found && (!ok || h[i].Process != harness.FinalProcess) {
-			last, ok = h[i], true
+		if found {
+			ops = append(ops, h[i])
 		}
 	}
-	return last, ok
+	return ops
 }
 
 // moment returns the link to an anomaly in the logs; empty if it has no time.

@@ -99,6 +99,7 @@ type anomalyView struct {
 	Core    *coreView
 	Log     []string // the lines of its story that quote a log
 	Moment  string   // the link to it in the logs
+	Logged  []string // see addExcerpts
 }
 
 // A picture is an HTML page that a checker drew.

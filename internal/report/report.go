@@ -54,6 +54,7 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 	}
 	var logsErr error
 	p.Logs, logsErr = writeLogs(dir, res, h)
+	logsErr = errors.Join(logsErr, p.addExcerpts(dir, res, h))
 	p.Data = archives(dir)
 	var buf bytes.Buffer
 	if err := p.render(&buf); err != nil {
