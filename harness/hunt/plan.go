@@ -42,6 +42,9 @@ type Plan struct {
 	Also map[string]string `json:"also,omitempty"`
 	// The failures of earlier hunts, by name. Parts may differ in these.
 	Earlier map[string]Seen `json:"earlier,omitempty"`
+	// What identifies the store's image, in this hunt and in the last. Either may be unknown.
+	Image        string `json:"image,omitempty"`
+	EarlierImage string `json:"earlier_image,omitempty"`
 }
 
 // Seen has the days on which a failure first and last occurred, as in "2026-01-31".

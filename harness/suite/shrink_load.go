@@ -52,7 +52,11 @@ func (l *live) simplifyLoad(ctx context.Context, c shrink.Case) (err error) {
 // simplifyFaults tries a case without faults, and then with only the kind that the evidence points
 // at. That mostly saves a search through all the others.
 func (l *live) simplifyFaults(ctx context.Context, c shrink.Case) (shrink.Case, error) {
-	for _, kinds := range [][]string{nil, failure.Parse(l.found.Failure).Kinds} {
+	tries := [][]string{nil}
+	if kinds := failure.Parse(l.found.Failure).Kinds; len(kinds) > 0 {
+		tries = append(tries, kinds)
+	}
+	for _, kinds := range tries {
 		fewer := c
 		fewer.Schedule = l.found.Only(kinds).Faults
 		if len(fewer.Schedule) == len(c.Schedule) {

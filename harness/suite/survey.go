@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
@@ -22,6 +23,7 @@ import (
 // An Offer lists the workloads and faults that a search can choose from on one target.
 type Offer struct {
 	Store     string   // its name and version
+	Build     string   // identifies its image; empty if runs do not start one
 	Arguments []string // describe the target and the search, with references in place of secrets
 	Workloads []string
 	Faults    []FaultChoice
@@ -108,6 +110,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	o.Own = !j.external() && !j.namesReference()
 	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
+		o.Build = p.build(ctx)
 	}
 	if p.store.Known != nil {
 		if o.Known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {
@@ -115,6 +118,16 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 		}
 	}
 	return o, nil
+}
+
+// build identifies the store's image. It is only a hint for the user, so there is no error.
+func (p prepared) build(ctx context.Context) string {
+	image := p.Test.Image
+	if image == "" {
+		image, _ = p.storeImage(ctx)
+	}
+	contents, _ := docker.ImageContents(ctx, image)
+	return contents
 }
 
 // hidden returns the job with the workloads as one list, and references in place of its secrets.

@@ -107,14 +107,19 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		g.After.Round(time.Second)) + story.With("; first seen ", p.Plan.Earlier[g.Name].First)
 	if f.Reason != "" {
 		f.Status = statusKnown
+		if p.lacksControl(g.Name) {
+			f.Notes = []string{"no run had only other faults, so it may have hidden a new failure"}
+		}
 		return f
 	}
 	f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	if g.Unsure {
 		f.Notes = []string{"other kinds of fault came before it, too; this one is the likeliest cause"}
 	}
-	if resembles := p.resembles(g); resembles != "" {
-		f.Notes = append(f.Notes, resembles)
+	for _, note := range []string{p.resembles(g), p.novelty(g)} {
+		if note != "" {
+			f.Notes = append(f.Notes, note)
+		}
 	}
 	for _, s := range g.Shapes() {
 		f.Notes, f.Shrunk = append(f.Notes, s.Shape+": "+s.Size), cmp.Or(f.Shrunk, s.Shrunk)
@@ -129,6 +134,22 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 	return f
 }
 
+// lacksControl reports whether all runs had the faults that a failure needs, although the hunt has
+// others.
+func (p huntPage) lacksControl(name string) bool {
+	kinds := failure.Parse(name).Kinds
+	controlled := func(kind string) bool {
+		runs := p.Tally.Tried[hunt.FaultRow(kind)].Runs
+		return runs < p.Tally.Seeds-p.Tally.Cut
+	}
+	other := func(row string) bool {
+		kind, isFault := strings.CutPrefix(row, hunt.FaultRow(""))
+		return isFault && !slices.Contains(kinds, kind)
+	}
+	return len(kinds) > 0 && !slices.ContainsFunc(kinds, controlled) &&
+		slices.ContainsFunc(p.Plan.Offered, other)
+}
+
 // resembles says which other failure a new one is most like, or returns "".
 func (p huntPage) resembles(g hunt.Group) string {
 	if g.Beside != "" {
@@ -141,6 +162,17 @@ func (p huntPage) resembles(g hunt.Group) string {
 		}
 	}
 	return ""
+}
+
+// novelty says whether a failure that no earlier hunt has seen may be a regression, or returns "".
+func (p huntPage) novelty(g hunt.Group) string {
+	switch _, seen := p.Plan.Earlier[g.Name]; {
+	case seen, p.Plan.Image == "", p.Plan.EarlierImage == "":
+		return ""
+	case p.Plan.Image == p.Plan.EarlierImage:
+		return "the last hunt had the same image of the store, so this is a late discovery"
+	}
+	return "the store's image has changed since the last hunt, so this may be a regression"
 }
 
 // Command returns a command for a run of the hunt, as typed where the hunt was started.

@@ -117,3 +117,27 @@ func TestPastedEntriesMergeTheNamesOfOneBug(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestANewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
+	for earlier, want := range map[string]string{"a": "late discovery", "b": "regression", "": ""} {
+		p := huntPage{hunt.Result{Plan: hunt.Plan{Image: "a", EarlierImage: earlier}}}
+		got := strings.Join(p.named(hunt.Group{Kind: hunt.Kind{Name: "crash in f"}}).Notes, "")
+		if !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+			t.Errorf("after %q: got %q", earlier, got)
+		}
+	}
+}
+
+func TestAKnownFailureSaysIfItHadNoControl(t *testing.T) {
+	for seeds, notes := range map[int]int{1: 1, 2: 0} {
+		p := huntPage{hunt.Result{
+			Plan: hunt.Plan{
+				Offered: []string{"fault kill", "fault pause"}, Known: map[string]string{"a under kill": "r"},
+			},
+			Tally: hunt.Tally{Seeds: seeds, Tried: map[string]hunt.Row{"fault kill": {Runs: 1}}},
+		}}
+		if got := p.named(hunt.Group{Kind: hunt.Kind{Name: "a under kill"}}).Notes; len(got) != notes {
+			t.Errorf("after %d runs: got %q", seeds, got)
+		}
+	}
+}

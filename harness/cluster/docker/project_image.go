@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 	"time"
@@ -75,4 +76,20 @@ func ImageConfig(ctx context.Context, ref string) (c container.Config, err error
 		}
 	}
 	return c, nil
+}
+
+// ImageContents returns a short hash of the files of an image that is present. Unlike its ID, that
+// does not depend on when the image was built.
+func ImageContents(ctx context.Context, ref string) (string, error) {
+	cli, err := connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = cli.Close() }()
+	found, err := cli.ImageInspect(ctx, ref)
+	if err != nil {
+		return "", fmt.Errorf("image %s: %w", ref, err)
+	}
+	sum := sha256.Sum256([]byte(strings.Join(found.RootFS.Layers, " ")))
+	return fmt.Sprintf("%x", sum[:6]), nil
 }

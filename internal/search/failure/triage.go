@@ -7,6 +7,8 @@ import (
 	"cartwheel/internal/checker/cause"
 )
 
+const unrecovered = "unrecovered"
+
 // A Failure is an instance that stands for all those of a run with the same name.
 type Failure struct {
 	Instance
@@ -32,6 +34,13 @@ type Triage struct {
 
 // Sort returns the failures of a run, in the order of its report.
 func (t *Triage) Sort(instances []Instance) (failures []Failure) {
+	crashed := func(in Instance) bool { return located.MatchString(in.String()) }
+	if slices.ContainsFunc(instances, crashed) {
+		// A node that has crashed stays down, under any faults. That is no other failure.
+		instances = slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
+			return in.Kind == unrecovered
+		})
+	}
 	known := t.Known.Names()
 	for {
 		open := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
@@ -63,10 +72,10 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 }
 
 // follows reports whether the evidence ties a failure to another: both are about the same write, or
-// a node did not recover from a crash. The same kind of fault is no such evidence.
+// a node did not recover from an exit. The same kind of fault is no such evidence.
 func (f Failure) follows(other Failure) bool {
 	sameWrite := f.Key != "" && f.Element != "" && f.Key == other.Key && f.Element == other.Element
-	return sameWrite || f.Kind == "unrecovered" && other.Checker == "crashes"
+	return sameWrite || f.Kind == unrecovered && other.Checker == "crashes"
 }
 
 // propose returns a name for the first symptom of some instances. It matches the one that rules out

@@ -43,7 +43,10 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 			"stale-read under kill?",
 		},
 		{"", "", failed("kill power", shows(unique, "lost-write", "kill power", "")), "lost-write under power?"},
-		{"", "", failed("kill", shows("crashes", "crash in f", "kill", "")), "crash in f"},
+		{
+			"", "", failed("kill", shows("crashes", "crash in f", "kill", ""), shows("liveness", "unrecovered", "", "")),
+			"crash in f",
+		},
 		{
 			"crash in f without faults", "", failed("kill", shows("crashes", "crash in f", "kill", "")),
 			"known crash in f",
@@ -117,19 +120,19 @@ func TestAnEntryHasSeveralNames(t *testing.T) {
 	}
 }
 
-func TestOnlyTheSameWriteOrACrashTiesFailuresTogether(t *testing.T) {
+func TestOnlyTheSameWriteOrAnExitTiesFailuresTogether(t *testing.T) {
 	about := func(kind, key string) harness.Finding {
 		f := shows("c", kind, "kill", "")
 		f.Anomalies[0].Key, f.Anomalies[0].Element = key, "v1"
 		return f
 	}
 	res := failed("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
-		shows("crashes", "crash in f", "", ""), shows("liveness", "unrecovered", "", ""))
+		shows("crashes", "oom-kill", "", ""), shows("liveness", "unrecovered", "", ""))
 	var beside []string
 	for _, f := range new(Triage).Sort(Instances(res, nil)) {
 		beside = append(beside, f.Beside)
 	}
-	if got := fmt.Sprintf("%q", beside); got != `["" "lost-write under kill" "" "" "crash in f"]` {
+	if got := fmt.Sprintf("%q", beside); got != `["" "lost-write under kill" "" "" "oom-kill under kill"]` {
 		t.Errorf("got %s", got)
 	}
 }

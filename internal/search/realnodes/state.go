@@ -25,7 +25,8 @@ const forgetDays = 30
 
 // A state is what the hunts of one store pass on to the next.
 type state struct {
-	Store    string                `json:"store"` // without its version
+	Store    string                `json:"store"`           // without its version
+	Image    string                `json:"image,omitempty"` // of the last finished hunt, see hunt.Plan
 	Rounds   uint64                `json:"rounds"`
 	Tried    map[string]int        `json:"tried"`  // runs, see hunt.Row
 	Points   map[string]int        `json:"points"` // faults, by crash point
@@ -59,7 +60,7 @@ func readState(file, store string) (state, error) {
 	if err != nil {
 		return s, err
 	}
-	s.Rounds = read.Rounds
+	s.Image, s.Rounds = read.Image, read.Rounds
 	maps.Copy(s.Tried, read.Tried)
 	maps.Copy(s.Points, read.Points)
 	for name, f := range read.Failures { // crashes were once named "crash in f without faults"
@@ -101,6 +102,7 @@ func updateState(file, store string, change func(*state)) (err error) {
 
 // addTried notes what a finished part has tried.
 func (s *state) addTried(p hunt.Part) {
+	s.Image = p.Plan.Image
 	s.Rounds += uint64(p.Tally.Seeds - p.Tally.Cut)
 	for name, row := range p.Tally.Tried {
 		s.Tried[name] += row.Runs
@@ -147,6 +149,7 @@ func (h *Hunt) loadState(p *hunt.Plan) state {
 	if err != nil {
 		h.Say("ignoring the state in %s: %v", h.StateFile, err)
 	}
+	p.Image, p.EarlierImage = h.offer.Build, s.Image
 	p.Earlier = map[string]hunt.Seen{}
 	for name, f := range s.Failures {
 		p.Earlier[name] = f.Seen

@@ -100,8 +100,8 @@ func (v *verification) conclude(verdict harness.Verdict, why string) Verdict {
 // try makes the n-th run, and reports whether that decides the test.
 func (v *verification) try(ctx context.Context, n int) (decided bool, err error) {
 	res, shows, err := v.run.Try(ctx, v.c)
-	keep := v.noteOthers(res, shows)
 	own, rival := v.c.attribute(res, v.triage.Known)
+	keep := v.noteOthers(res, own || rival != "")
 	switch {
 	case err != nil:
 		v.Dir = res.Dir
@@ -170,6 +170,7 @@ func (c Case) isListedAs(name string, known failure.Known) bool {
 func (v *verification) compare(ctx context.Context, n int) (decided bool, err error) {
 	control := v.c
 	control.Earlier = nil
+	control.Claims = nil // some are checked only under the faults that it lacks
 	if len(failure.Parse(v.rival).Kinds) > 0 { // the rival cannot occur without its faults
 		control.Run = v.c.Only(v.c.kinds())
 		res, shows, err := v.run.Try(ctx, control)
