@@ -27,6 +27,9 @@ func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) roun
 			slices.Contains(h.Workloads, r.Workload) || res.Stats.OK == 0 || len(*offered) == 1 {
 			continue
 		}
+		if nodesFailed(res) { // that explains the failed calls
+			continue
+		}
 		const why = "every call of the client's function for it has failed; " +
 			"\"cartwheel client check\" shows why"
 		h.Say("  left out: workload %s: %s", name, why)

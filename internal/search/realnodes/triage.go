@@ -79,7 +79,7 @@ func (a attempt) doubts() []string {
 	if a.Verdict == harness.Unknown && !a.Thin && !a.cut {
 		return a.Reasons
 	}
-	if a.Verdict != harness.Invalid || a.interrupted {
+	if a.Verdict != harness.Invalid || a.interrupted || nodesFailed(a.Result) {
 		return nil
 	}
 	doubts := slices.Clone(a.Doubts)
@@ -87,12 +87,16 @@ func (a attempt) doubts() []string {
 		doubts = append(doubts, a.Trouble)
 	}
 	for _, f := range a.Findings {
-		if f.Verdict == harness.Invalid && (f.Checker == "crashes" || f.Checker == "liveness") {
-			return nil
-		}
 		if f.Verdict == harness.Unknown {
 			doubts = append(doubts, label.Checker(f.Checker)+": "+f.Summary)
 		}
 	}
 	return doubts
+}
+
+// nodesFailed reports whether nodes of a run have crashed, or did not serve.
+func nodesFailed(res harness.Result) bool {
+	return slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+		return f.Verdict == harness.Invalid && (f.Checker == "crashes" || f.Checker == "liveness")
+	})
 }

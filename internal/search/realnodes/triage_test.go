@@ -95,3 +95,17 @@ func TestAKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
 		t.Errorf("beside a crash, or in a run that was cut off: got %q", got)
 	}
 }
+
+func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
+	for checker, left := range map[string]int{"crashes": 2, "availability": 1} {
+		h := &Hunt{planner: &planner{}}
+		h.Say = t.Logf
+		h.planner.offer.Workloads = []string{"scan", "set"}
+		res := harness.Result{Findings: []harness.Finding{{Checker: checker, Verdict: harness.Invalid}}}
+		res.Stats.OK = 1
+		h.dropUnsupported(round{}, res, &observer{optional: map[string]bool{"scan": false}})
+		if got := h.planner.offer.Workloads; len(got) != left {
+			t.Errorf("beside %s: %q are left", checker, got)
+		}
+	}
+}
