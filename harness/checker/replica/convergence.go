@@ -124,9 +124,9 @@ func difference(k *index.Key, x *index.Index, read []index.CopyRead, odd int) st
 	return Divergent
 }
 
-// changedByLateWrites reports whether the last two rounds of final reads differ only as the reads of
-// a single copy would, if indeterminate writes took effect between them. Nodes that really differ
-// show that in a second round, where the answers go back to an earlier one.
+// changedByLateWrites reports whether the last two rounds of final reads differ only as the reads
+// of a single copy would, if indeterminate writes took effect between them. Nodes that really
+// differ show that in a second round, where the answers go back to an earlier one.
 func changedByLateWrites(k *index.Key) bool {
 	reads := answered(slices.Concat(k.Rounds[max(0, len(k.Rounds)-2):]...))
 	for i := 1; i < len(reads); i++ {

@@ -17,8 +17,8 @@ import (
 var printed = regexp.MustCompile(
 	`^(?:.*?(?: -|\w:)\s+(?:jepsen\.\S+\s+)?)?(\d+|:[\w-]+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)`)
 
-// data matches the beginning of maps in EDN or JSON: the brackets around them and any comments, then
-// a map or a tag. A log may begin with a bracket too, as in "[main] INFO".
+// data matches the beginning of maps in EDN or JSON: the brackets around them and any comments,
+// then a map or a tag. A log may begin with a bracket too, as in "[main] INFO".
 var data = regexp.MustCompile(`^(?:[\s,\[(]|[;#].*\n)*(?:[{\])]|#_|#\S+\s*[{\[(]|;.*$|$)`)
 
 // logged matches an invocation after the name of one of Jepsen's loggers.

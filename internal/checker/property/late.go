@@ -7,8 +7,8 @@ import (
 )
 
 // changedByLateWrites reports whether the last two rounds of final reads differ only as the reads
-// of a single copy would, if indeterminate writes took effect between them. Nodes that really differ
-// show that in a second round, where the answers go back to an earlier one.
+// of a single copy would, if indeterminate writes took effect between them. Nodes that really
+// differ show that in a second round, where the answers go back to an earlier one.
 func (k *key) changedByLateWrites() bool {
 	rounds := k.rounds()
 	reads := slices.DeleteFunc(slices.Concat(rounds[max(0, len(rounds)-2):]...),
