@@ -88,7 +88,7 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 			q.without = append(q.without, read)
 			continue
 		case !k.holds(read, w):
-			q.doubt = "that may have expired, or lost to an earlier or indeterminate write"
+			q.doubt = "of which a copy shows a value that proves nothing"
 		case read.inv.Time <= w.end+promptRead:
 			q.confirmed++
 		}
