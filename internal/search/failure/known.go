@@ -43,12 +43,18 @@ type Item struct {
 	Failure string `yaml:"failure"`
 	Fault   string `yaml:"fault"`
 	Reason  string `yaml:"reason"`
+}
 
-	Also []string `yaml:"also"` // further names of the failure
+// A userItem is an entry of the user's own list, whose failure may have further names.
+type userItem struct {
+	Failure string   `yaml:"failure"`
+	Fault   string   `yaml:"fault"`
+	Reason  string   `yaml:"reason"`
+	Also    []string `yaml:"also"`
 }
 
 func parseKnown(data []byte) (k Known, err error) {
-	var entries []Item
+	var entries []userItem
 	doc, err := yamlfile.Parse(data)
 	if err == nil {
 		err = doc.Decode(&entries)
@@ -57,7 +63,7 @@ func parseKnown(data []byte) (k Known, err error) {
 		return k, err
 	}
 	for i, e := range entries {
-		if err := k.Add(e); err != nil {
+		if err := k.add(e); err != nil {
 			return k, fmt.Errorf("line %d: %w", doc.Items[i].Line, err)
 		}
 	}
@@ -66,6 +72,10 @@ func parseKnown(data []byte) (k Known, err error) {
 
 // Add checks an entry, and adds it.
 func (k *Known) Add(e Item) error {
+	return k.add(userItem{Failure: e.Failure, Fault: e.Fault, Reason: e.Reason})
+}
+
+func (k *Known) add(e userItem) error {
 	reason := strings.Join(strings.Fields(e.Reason), " ")
 	switch {
 	case (e.Failure == "") == (e.Fault == ""):
