@@ -51,3 +51,49 @@ func TestARealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
 		t.Errorf("one valid and one unknown run are counted as %+v", all)
 	}
 }
+
+func TestAHuntJudgesAClaimOverAllRuns(t *testing.T) {
+	var (
+		held        = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimHeld}
+		missed      = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimNotChecked, Detail: "why"}
+		unexercised = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimNotChecked, Unexercised: true}
+	)
+	for _, c := range []struct {
+		runs []harness.ClaimResult
+		want harness.Verdict
+	}{
+		{[]harness.ClaimResult{missed, held}, harness.Valid},
+		{[]harness.ClaimResult{unexercised, unexercised}, harness.Valid},
+		{[]harness.ClaimResult{unexercised, missed, unexercised}, harness.Unknown},
+	} {
+		var all Tally
+		for _, claim := range c.runs {
+			res := harness.Result{
+				Verdict: harness.Valid, Plan: harness.Plan{Workload: "set"}, Claims: []harness.ClaimResult{claim},
+			}
+			if claim.Missed() {
+				res.Verdict, res.Thin = harness.Unknown, true
+			}
+			var part Tally
+			part.Add(reporting(0, seeds.Passed, RunFinding(res)))
+			all.merge(part)
+		}
+		got := all.ClaimResults()
+		if v := all.Verdict(Rules{}, true); v != c.want || len(got) != 1 ||
+			c.want == harness.Unknown && got[0].Detail != "why" {
+			t.Errorf("%v: got %s with %+v, want %s", c.runs, v, got, c.want)
+		}
+	}
+}
+
+func TestOnlyVerifiedFaultsCountAsTried(t *testing.T) {
+	verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
+	f := RunFinding(harness.Result{Verdict: harness.Invalid, Faults: []harness.FaultRecord{
+		{Fault: harness.Fault{Kind: "script", Name: "./a.sh"}, Evidence: verified},
+		{Fault: harness.Fault{Kind: "pause", Name: "one"}, Evidence: verified},
+		{Fault: harness.Fault{Kind: "kill", Name: "one"}, Evidence: harness.Evidence{Injected: 1}},
+	}})
+	if want := []string{"fault ./a.sh", "fault pause", "fault pause=one"}; !slices.Equal(f.Tried, want) {
+		t.Errorf("got %q, want %q", f.Tried, want)
+	}
+}

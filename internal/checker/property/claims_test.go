@@ -212,3 +212,35 @@ func TestAnOutageOnAnOverloadedMachineIsUnknown(t *testing.T) {
 		}
 	})
 }
+
+// The first of the two faults becomes one whose effects last.
+func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
+	for _, c := range []struct {
+		weak       weakness
+		kind, name string
+		claim      string
+		want       harness.Verdict
+		outcome    harness.ClaimOutcome
+	}{
+		{sound, "clock", "bump", "majority", harness.Valid, harness.ClaimHeld},
+		{stops, "clock", "bump", "majority", harness.Unknown, harness.ClaimNotChecked},
+		{sound, "membership", "replace", "majority", harness.Valid, harness.ClaimHeld},
+		{stops, "membership", "replace", "away=1", harness.Valid, harness.ClaimNotChecked},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			res, h := runWeak(t, harness.Linearizable, c.claim, c.weak)
+			for _, op := range h {
+				if op.Fault != nil && op.Fault.ID == "f1" {
+					op.Fault.Kind, op.Fault.Name = c.kind, c.name
+				}
+			}
+			res.Plan.Terms.Pace.Notice = 0 // so that one outage is long enough to count
+			w, _ := kv.New("register", res.Plan.Terms)
+			res = runner.Judge(t.Context(), res.Plan, w, h, time.Hour)
+			i := slices.IndexFunc(res.Claims, func(c harness.ClaimResult) bool { return c.Name == "availability" })
+			if res.Verdict != c.want || res.Claims[i].Outcome != c.outcome {
+				t.Errorf("%v: got %s and %+v: %q", c, res.Verdict, res.Claims[i], res.Reasons)
+			}
+		})
+	}
+}

@@ -71,6 +71,9 @@ func (r *ringStore) do(n harness.NodeID, op harness.Op) (harness.Reading, error)
 }
 
 func (r *ringStore) owners(key string) []harness.NodeID {
+	if r.has("owners-cuts-at-hash") {
+		key, _, _ = strings.Cut(key, "#")
+	}
 	owners := preference(key)[:3]
 	switch {
 	case r.has("names-one-owner"):

@@ -234,3 +234,10 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 		t.Errorf("got %d forms without --unusual-keys", held+unused)
 	}
 }
+
+func TestAClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
+	res := runRing(t, 1, "unique", "unusual-keys", "owners-cuts-at-hash")
+	if res.Verdict != harness.Valid || !strings.HasSuffix(res.Reasons[0], "not checked: keys with #") {
+		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
+	}
+}

@@ -180,6 +180,7 @@ func TestStaleReadsUnderWrongClocksAndLostDisks(t *testing.T) {
 		{puts + wiped + "1 get x ok", ".", "."},
 		{puts + old + wiped, "X", "."},
 		{wiped + puts + old, "X", "."},
+		{"0 put x a ok; " + wiped + "0 put x b ok; " + old, "X", "."}, // b is on intact disks
 		{puts + "fault f1 inject kill one nodes=n1; fault f1 heal; " + old, "X", "."},
 	} {
 		for lww, want := range map[bool]string{false: c.plain, true: c.lww} {

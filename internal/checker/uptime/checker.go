@@ -154,8 +154,9 @@ func (c *check) verify() harness.Finding {
 	var doubts, warnings, unexplained []string
 	summary := ""
 	for _, o := range outages {
+		repeated := recurs || o.after != nil && len(outages) > 1
 		switch {
-		case !recurs && !o.sustained(c.plan.Terms.Pace.Notice):
+		case !repeated && !o.sustained(c.plan.Terms.Pace.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
 				"a slow failover: raise --time for more faults")
 		case o.after != nil:

@@ -1,0 +1,31 @@
+package realnodes
+
+import (
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+)
+
+func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
+	for _, c := range []struct {
+		before int
+		listed harness.Listings
+		missed bool
+	}{
+		{0, harness.Listings{}, false},
+		{3, harness.Listings{}, true},
+		{0, harness.Listings{Ordered: true}, true},
+	} {
+		h := &Hunt{planner: new(planner), triedBefore: map[string]int{hunt.WorkloadRow("scan"): c.before}}
+		h.Say = func(string, ...any) {}
+		h.planner.offer.Workloads = []string{"register", "scan"}
+		res := harness.Result{Stats: harness.Stats{OK: 1}}
+		res.Plan.Terms.Listings = c.listed
+		h.dropUnsupported(round{}, res, &observer{optional: map[string]bool{"scan": false}})
+		got := h.takeDropped()
+		if len(got) != 1 || got[0].Name != "workload scan" || got[0].Missed() != c.missed {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
