@@ -192,7 +192,10 @@ var layers = map[string][]string{
 	"internal/fault/procfs":     {},
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
-	"harness/bridge/rules":      {"harness", "harness/bridge", "internal/workload/txn"},
+	"harness/bridge/rules": {
+		"harness", "harness/bridge", "internal/workload/txn", "internal/checker/property",
+		"internal/target/thirdparty",
+	},
 	"harness/trace":             {"harness"},
 	"harness/cluster/sim": {
 		"harness", "harness/cluster/...", "harness/runner",
@@ -358,7 +361,7 @@ var layers = map[string][]string{
 		"internal/checker/crash", "internal/text/storeerror", "workloads/together", "internal/target/role",
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
-		"internal/checker/claim",
+		"internal/checker/claim", "internal/checker/property",
 		"internal/text/plaintext", "internal/checker/nodestate",
 	},
 	"internal/workload/custom": {

@@ -74,6 +74,11 @@ type Replication struct {
 type Listings struct {
 	Promise Promise `json:"promise,omitempty"` // empty: [EventuallyOne]
 	Ordered bool    `json:"ordered,omitempty"` // keys ascend in byte order, also across pages
+
+	// What a store may do by design, although it is a defect in most.
+	Repeats      bool `json:"repeats,omitempty"`       // a listing has a key more than once
+	ExceedsLimit bool `json:"exceeds_limit,omitempty"` // a page has more keys than its limit
+	ShowsExpired bool `json:"shows_expired,omitempty"` // a key stays after its value has expired
 }
 
 // Traffic adjusts the operations of a workload. A zero field means the workload's default.

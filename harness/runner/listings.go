@@ -17,7 +17,7 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 	if err != nil {
 		return 0, false, err
 	}
-	scans := property.UnsettledListings(h)
+	scans := property.UnsettledListings(f.o.Workload.Terms, h)
 	round := func(ctx context.Context, _ []string) (prefixes []string, err error) {
 		failures := make(map[harness.NodeID]int)
 		for _, scan := range scans {
@@ -27,11 +27,12 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 			if h, err = f.list(ctx, scan, h); err != nil {
 				return nil, err
 			}
-			if h[len(h)-1].Kind != harness.OK {
+			last := h[len(h)-1]
+			if last.Kind != harness.OK || last.Listing != nil && last.Listing.Next != "" {
 				failures[scan.Node]++
 			}
 		}
-		scans = property.UnsettledListings(h)
+		scans = property.UnsettledListings(f.o.Workload.Terms, h)
 		for _, scan := range scans {
 			prefixes = append(prefixes, scan.Page.Prefix)
 		}
@@ -56,7 +57,8 @@ func (f *finalReads) list(ctx context.Context, scan harness.Op, h []harness.Op,
 		if err != nil {
 			return h, err
 		}
-		h, more = append(h, inv, done), pager.Advance(done)
+		h = append(h, inv, done)
+		more = pager.Advance(done)
 	}
 	return h, nil
 }

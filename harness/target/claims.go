@@ -20,6 +20,10 @@ type (
 	listings struct {
 		Promises string `yaml:"promises"`
 		Ordered  string `yaml:"ordered"`
+
+		Repeats      string `yaml:"repeats"`
+		ExceedsLimit string `yaml:"exceeds-limit"`
+		ShowsExpired string `yaml:"shows-expired"`
 	}
 )
 
@@ -56,6 +60,10 @@ func (f *file) parseClaims(settings map[string]string) (Claims, problems) {
 		Listings: harness.Listings{
 			Promise: p.model("listings.promises", f.Listings.Promises),
 			Ordered: p.flag("listings.ordered", f.Listings.Ordered),
+
+			Repeats:      p.flag("listings.repeats", f.Listings.Repeats),
+			ExceedsLimit: p.flag("listings.exceeds-limit", f.Listings.ExceedsLimit),
+			ShowsExpired: p.flag("listings.shows-expired", f.Listings.ShowsExpired),
 		},
 	}
 	if strings.Contains(f.Promises, "{{") {

@@ -151,6 +151,8 @@ func newDeleter(t harness.Terms, s harness.Setup, name func(int) string) deleter
 	return deleter{name: name, plans: plans, pace: t.Pace, load: s.Time}
 }
 
+func (g deleter) keyCount() int { return g.keys }
+
 // ready returns a copy of the deleter with a visit for each thread. The caller may modify the
 // visits.
 func (g deleter) ready(c harness.GenContext) deleter {

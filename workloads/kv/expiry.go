@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"cartwheel/harness"
@@ -21,8 +20,13 @@ var ttlWorkload = workload.Definition{
 	For: ttlParts,
 }
 
-// opsPerKey is how many operations pass between two new keys. Most of them are reads.
-const opsPerKey = 12
+const (
+	opsPerKey    = 12 // operations between two new keys; most of them are reads
+	listTTLOneIn = 30 // so that about a fifth of the operations are scans
+
+	// deleted stands for a delete among the TTLs of a key's writes.
+	deleted time.Duration = -1
+)
 
 func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 	if slices.Contains(isolation.Models(), t.Promise) {
@@ -31,98 +35,164 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 	if err := workload.Needs(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
 		return p, err
 	}
-	expiry := property.Expiry{Model: t.Promise, Granularity: cmp.Or(t.TTLGranularity, time.Second)}
-	brief := max(3*expiry.Granularity, 3*time.Second).Round(time.Second)
-	// A lasting value outlives most runs, but not if the store takes seconds for milliseconds.
-	longer, lasting := 2*brief, max(time.Hour, 10*brief)
-	g := expirer{watch: longer + brief, plans: [][]time.Duration{
-		{brief},
-		{lasting},
-		{0, brief},
-		{brief, 0},
-		{longer},
-		{brief, lasting},
-		{lasting, longer},
-		{longer, 0},
-	}}
-	p.Generator = func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
-	}
-	p.Invariant, p.Unsettled, p.Rest = "the expiry of values", expiry.Unsettled, longer
+	expiry, g := property.ExpiryOf(t), newExpirer(t)
+	p.Invariant = "the expiry of values"
+	p.Unsettled = expiry.Unsettled
+	p.Rest = 2 * g.brief
 	p.Checkers = []harness.Checker{
-		expiry.Checker(), property.Phantoms(property.Register, t.Doubles),
+		expiry.Checker(),
+		property.Verifies(property.Phantoms(property.Register, t.Doubles), property.NoPhantoms),
+	}
+	if t.Promise == harness.SessionOrder || t.Promise == harness.Linearizable {
+		g.readsBack = true
+		p.Checkers = append(p.Checkers,
+			property.Verifies(expiry.Sessions(), property.ReadYourWrites, property.MonotonicReads))
+	}
+	var operations harness.Generator = g
+	// The scan workload reports a claim about listings that cannot be checked.
+	if listings, err := property.ExpiringListings(t); err == nil && t.Has(harness.Scan) {
+		operations = newLister(g, "t", listTTLOneIn)
+		p.Checkers = append(p.Checkers, listings)
+	}
+	p.Generator = func(s harness.Setup) harness.Generator {
+		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, operations)
 	}
 	p.Adjustable = []string{harness.AdjustValueSize}
 	p.CrashReads = t.Has(harness.GetLocal)
 	return p, nil
 }
 
-// An expirer generates the ttl workload. It puts each key once or twice, and reads it at random
-// times through random nodes. It is immutable: slices are copied before they change.
+// An expirer generates the ttl workload. It writes each key up to three times, and reads it at
+// random times through random nodes. It is immutable: slices are copied before they change.
 type expirer struct {
-	plans     [][]time.Duration // the TTLs of a key's puts, 0 for none; assigned in rotation
-	watch     time.Duration     // most reads are of keys that are younger
+	plans [][]time.Duration // the TTLs of a key's writes, 0 for none; assigned in rotation
+	brief time.Duration     // the shortest TTL
+	watch time.Duration     // most reads are of keys that are younger
+	// readsBack makes clients read what they have just written, which tests sessions.
+	readsBack bool
+
+	written   harness.Op // the write to read back, if it has a key
 	rewrites  []rewrite
 	ops, keys int
 }
 
-// A rewrite is the second put of a key. It follows a read, whose context it carries.
-type rewrite struct {
-	put         harness.Op
-	due         time.Duration
-	asked, read bool
+func newExpirer(t harness.Terms) expirer {
+	brief := property.ShortestTTL(t.TTLGranularity)
+	longer := 2 * brief
+	// A lasting value outlives most runs, but not if the store takes seconds for milliseconds.
+	lasting := max(time.Hour, 10*brief)
+	plans := [][]time.Duration{
+		{brief},
+		{brief, deleted, 0},
+		{lasting},
+		{0, brief},
+		{brief, 0},
+		{longer},
+		{longer, deleted, lasting},
+		{brief, lasting},
+		{lasting, longer},
+		{longer, 0},
+		{lasting, deleted},
+	}
+	if !t.Has(harness.Delete) {
+		plans = slices.DeleteFunc(plans, func(p []time.Duration) bool {
+			return slices.Contains(p, deleted)
+		})
+	}
+	return expirer{plans: plans, brief: brief, watch: longer + brief}
 }
 
+// A rewrite is a later write of a key. It follows a read, whose context it carries.
+type rewrite struct {
+	key, step   int // numbers of the key, and of the write in the key's plan
+	due         time.Duration
+	asked, read bool
+	context     []byte
+}
+
+func (g expirer) keyCount() int { return g.keys }
+
+func (g expirer) planOf(key int) []time.Duration { return g.plans[key%len(g.plans)] }
+
+func expiringKey(n int) string { return listedKey("t", n) }
+
 func (g expirer) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	op := harness.Op{F: harness.Get, Process: g.written.Process, Key: g.written.Key}
+	g.written = harness.Op{}
+	if op.Key != "" && slices.Contains(c.Free, op.Process) {
+		return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
+	}
 	g.rewrites = slices.DeleteFunc(slices.Clone(g.rewrites), func(r rewrite) bool {
 		return r.due+g.watch < c.Time
 	})
 	i := slices.IndexFunc(g.rewrites, func(r rewrite) bool {
 		return r.read || !r.asked && r.due <= c.Time
 	})
-	op := harness.Op{F: harness.Get}
 	switch {
 	case g.ops%opsPerKey == 0:
-		op = g.newKey(c)
+		op = g.write(c, rewrite{key: g.keys})
+		g.keys++
 	case i < 0:
 		young := float64(g.keys) * g.watch.Seconds() / max(g.watch, c.Time).Seconds()
-		op.Key = "t" + strconv.Itoa(recent(c, g.keys, int(young)+1))
+		op.Key = expiringKey(recent(c, g.keys, int(young)+1))
 	case g.rewrites[i].read:
-		op = g.rewrites[i].put
+		op = g.write(c, g.rewrites[i])
 		g.rewrites = slices.Delete(g.rewrites, i, i+1)
 	default:
-		op.Key, g.rewrites[i].asked = g.rewrites[i].put.Key, true
+		op.Key = expiringKey(g.rewrites[i].key)
+		g.rewrites[i].asked = true
 	}
 	g.ops++
 	op.Process = c.Free[c.Rand.IntN(len(c.Free))]
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-// newKey returns the first put of a key, and plans the second. That may come around the time at
-// which the first expires, or on the other side of a fault's start.
-func (g *expirer) newKey(c harness.GenContext) harness.Op {
-	n, plan := strconv.Itoa(g.keys), g.plans[g.keys%len(g.plans)]
-	g.keys++
-	if len(plan) > 1 {
-		g.rewrites = append(g.rewrites, rewrite{
-			put: harness.Op{F: harness.Put, Key: "t" + n, Value: "w" + n, TTL: plan[1]},
-			due: c.Time + time.Duration(c.Rand.Int64N(int64(g.watch/2))),
-		})
+// write returns a write of a key, and plans the next. That may come around the time at which the
+// value expires, or on the other side of a fault's start. A delete and the put after it come
+// sooner, so that both precede the time at which the deleted value would have expired.
+func (g *expirer) write(c harness.GenContext, r rewrite) harness.Op {
+	plan := g.planOf(r.key)
+	if r.step+1 < len(plan) {
+		within := g.watch / 2
+		if slices.Contains(plan, deleted) {
+			within = g.brief / 2
+		}
+		due := c.Time + time.Duration(c.Rand.Int64N(int64(within)))
+		g.rewrites = append(g.rewrites, rewrite{key: r.key, step: r.step + 1, due: due})
 	}
-	return harness.Op{F: harness.Put, Key: "t" + n, Value: "v" + n, TTL: plan[0]}
+	op := harness.Op{F: harness.Delete, Key: expiringKey(r.key), Context: r.context}
+	if plan[r.step] != deleted {
+		op.F = harness.Put
+		op.Value = fmt.Sprintf("%c%d", 'v'+r.step, r.key)
+		op.TTL = plan[r.step]
+	}
+	return op
 }
 
 func (g expirer) Update(c harness.GenContext, op harness.Op) harness.Generator {
-	if op.Process < 0 || op.F != harness.Get || op.Kind != harness.OK {
+	if op.Process < 0 || op.Kind != harness.OK {
+		return g
+	}
+	if op.F != harness.Get {
+		if g.readsBack {
+			g.written = op
+		}
 		return g
 	}
 	i := slices.IndexFunc(g.rewrites, func(r rewrite) bool {
-		return r.asked && r.put.Key == op.Key
+		return r.asked && expiringKey(r.key) == op.Key
 	})
-	// Unless its context covers the first value, a put that expires leaves that as its sibling.
-	if i >= 0 && (g.rewrites[i].put.TTL == 0 || len(index.Live(op.Siblings)) > 0) {
+	if i < 0 {
+		return g
+	}
+	// Unless its context covers the first value, a delete or a put that expires leaves that value
+	// as its sibling.
+	r := g.rewrites[i]
+	if r.step > 1 || g.planOf(r.key)[r.step] == 0 || len(index.Live(op.Siblings)) > 0 {
+		r.read = true
+		r.context = op.Token
 		g.rewrites = slices.Clone(g.rewrites)
-		g.rewrites[i].read, g.rewrites[i].put.Context = true, op.Token
+		g.rewrites[i] = r
 	}
 	return g
 }

@@ -2,8 +2,8 @@ package kv
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
+	"strconv"
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
@@ -33,36 +33,56 @@ func scanParts(t harness.Terms) (p workload.Parts, err error) {
 	listings, err := property.Listings(t)
 	p.Checkers = append(p.Checkers, listings)
 	p.Generator = func(s harness.Setup) harness.Generator {
-		// New keys fall between older ones, and some are prefixes of others.
-		writes := newDeleter(t, s, func(n int) string {
-			return fmt.Sprintf("p%d-%d", n/keysPerPrefix, n*7%keysPerPrefix)
-		})
-		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed,
-			lister{writes, map[int]property.Pager{}})
+		writes := newDeleter(t, s, func(n int) string { return listedKey("p", n) })
+		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, newLister(writes, "p", listOneIn))
 	}
 	return p, err
 }
 
-// A lister adds listings to the operations of a deleter. It is immutable.
+// listedKey names the keys of a workload that lists them, from 0. New keys fall between older ones,
+// and some are prefixes of others.
+func listedKey(stem string, n int) string {
+	return listedPrefix(stem, n/keysPerPrefix) + strconv.Itoa(n*7%keysPerPrefix)
+}
+
+func listedPrefix(stem string, n int) string { return stem + strconv.Itoa(n) + "-" }
+
+// A keyWriter is a generator whose keys are named by [listedKey].
+type keyWriter interface {
+	harness.Generator
+	keyCount() int
+}
+
+// A lister adds listings to the operations of another generator. It is immutable.
 type lister struct {
-	writes deleter
+	writes keyWriter
+	stem   string                 // of the keys
+	oneIn  int                    // a listing begins in place of one in so many operations
 	pagers map[int]property.Pager // the listings in progress, by thread
+}
+
+func newLister(writes keyWriter, stem string, oneIn int) lister {
+	return lister{writes, stem, oneIn, map[int]property.Pager{}}
 }
 
 func (g lister) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	pager, listing := g.pagers[c.Thread(process)]
-	if !listing && c.Rand.IntN(listOneIn) > 0 {
+	// Long listings must leave threads for the writes.
+	crowded := 2*len(g.pagers) >= len(c.All)
+	if !listing && (crowded || c.Rand.IntN(g.oneIn) > 0) {
 		draw, writes := g.writes.Next(c)
-		return draw, lister{writes.(deleter), g.pagers}
+		g.writes = writes.(keyWriter)
+		return draw, g
 	}
 	if !listing {
+		prefixes := g.writes.keyCount()/keysPerPrefix + 1
 		pager.Page = harness.Page{
-			Prefix: fmt.Sprintf("p%d-", recent(c, g.writes.keys/keysPerPrefix+1, recentPrefixes)),
+			Prefix: listedPrefix(g.stem, recent(c, prefixes, recentPrefixes)),
 			Limit:  property.PageLimits[c.Rand.IntN(len(property.PageLimits))],
 		}
-		if c.Rand.IntN(10) == 0 {
-			pager.Page.Prefix += "1" // a prefix that is a key itself
+		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
+			pager.Page.Prefix += strconv.Itoa(1 + c.Rand.IntN(2))
 		}
 		g.pagers = maps.Clone(g.pagers)
 		g.pagers[c.Thread(process)] = pager
@@ -82,7 +102,7 @@ func recent(c harness.GenContext, n, few int) int {
 func (g lister) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	switch {
 	case op.Page == nil:
-		g.writes = g.writes.Update(c, op).(deleter)
+		g.writes = g.writes.Update(c, op).(keyWriter)
 	case op.Process >= 0 && op.Kind != harness.Invoke:
 		thread := c.Thread(op.Process)
 		pager := g.pagers[thread]

@@ -7,7 +7,7 @@ replication:
   w: '{{if eq .Settings.local_reads "on"}}2{{end}}'
   sloppy: true # handoff nodes count towards a quorum
   converges: '{{.Settings.local_reads}}'
-listings: {promises: eventual, ordered: true}
+listings: {promises: eventual, ordered: true, shows-expired: true} # no object expirer runs
 tried: 2.30.1 of Debian 12
 packages: [python3-swift, memcached, rsync]
 command: [python3, /etc/swift/node.py]

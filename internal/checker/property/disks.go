@@ -41,6 +41,18 @@ func (d diskLosses) between(written, read time.Duration) bool {
 	return false
 }
 
+// onIntactDisks returns those of the writes that no lost disk can have held by a time.
+func (a *acknowledged) onIntactDisks(losses diskLosses, by time.Duration) *acknowledged {
+	if len(losses) == 0 {
+		return a
+	}
+	intact := *a.key
+	intact.acked = slices.DeleteFunc(slices.Clone(a.acked), func(w *operation) bool {
+		return losses.between(w.inv.Time, by)
+	})
+	return intact.acknowledged(a.anyWinner)
+}
+
 // OnIntactDisks hides from a checker of stale reads what happens to a key after a disk that may
 // have held it was lost. Keys that are first written later are checked in full.
 func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisks{Checker: c} }

@@ -3,7 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/claim"
 )
 
 // Kinds of anomalies that [Expiry] finds.
@@ -27,165 +28,301 @@ const (
 // chance that lagging replicas cause this is below 2^-vanishedMin.
 const vanishedMin = 16
 
-// Expiry checks registers whose puts have a TTL. A value expires at some time between its call plus
-// the TTL and its acknowledgement plus the TTL, give or take the granularity and the injected clock
-// skew. From then on its put counts as a delete.
+// Reasons for which a value or a key of a listing is exempt.
+const (
+	clocksMoved   = "where a fault may have moved a clock"
+	diskLost      = "after the loss of a disk"
+	indeterminate = "with an indeterminate write"
+	mayBeStale    = "where the model allows stale reads"
+	notAgreed     = "whose final reads failed or differ"
+	expiring      = "with a value that may have been expiring"
+)
+
+// Expiry checks registers whose puts have a TTL, see [lifetimes].
 //
-// No read may show a value after that period. A read that misses a write is a violation if the
-// model forbids stale reads, or if it is one of the last final reads; but see vanishedMin.
+// No read may show a value that has expired. A read that misses a write is a violation if the model
+// forbids stale reads, or if it is one of the last final reads; but see vanishedMin.
 type Expiry struct {
 	Model       harness.Promise
-	Granularity time.Duration
+	Granularity time.Duration // default 1s
+	Doubles     bool          // an indeterminate write may take effect twice
+}
 
-	faults []timeline.Window
+// ExpiryOf returns the check of a store's claims.
+func ExpiryOf(t harness.Terms) Expiry {
+	return Expiry{Model: t.Promise, Granularity: t.TTLGranularity, Doubles: t.Doubles}
 }
 
 // Checker returns the checker.
 func (e Expiry) Checker() harness.Checker { return newChecker("expiry", Register, e.check) }
 
-// Unsettled returns the keys whose final reads failed or miss a write, see [harness.Workload].
-// Nodes need not agree, since a value may expire between two reads.
+// Sessions is like the function [Sessions], but leaves out the reads that an expiry explains.
+func (e Expiry) Sessions() harness.Checker {
+	return newChecker("steady", Register,
+		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
+			t := lifetimesOf(e.Granularity, h)
+			for _, k := range keys {
+				k.ops = t.withoutExpiredReads(k)
+			}
+			return checkSessions(ctx, keys, h)
+		})
+}
+
+// withoutExpiredReads returns the operations of a key without the empty reads that may follow an
+// expiry. It keeps those whose client knows of a write that came after all that may have expired.
+func (t lifetimes) withoutExpiredReads(k *key) (ops []*operation) {
+	known := make(map[int]time.Duration) // by process: when the newest write that it knows began
+	for _, o := range k.ops {
+		process := o.inv.Process
+		switch {
+		case o.isWrite() && o.outcome == harness.OK:
+			known[process] = o.inv.Time
+		case o.isWrite():
+		case len(o.shown) > 0:
+			if w, _ := k.newestShown(o); w != nil {
+				known[process] = max(known[process], w.inv.Time)
+			}
+		case t.mayFollowExpiry(k, o) && known[process] <= t.emptiedBy(k.ops, o.end).end:
+			continue
+		}
+		ops = append(ops, o)
+	}
+	return ops
+}
+
+// Unsettled returns the keys whose final reads failed, differ or miss a write, see
+// [harness.Workload].
 func (e Expiry) Unsettled(_ context.Context, h []harness.Op) (names []string) {
 	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-	e.faults = timeline.Windows(h)
+	c := e.prepare(keys, h)
 	for _, k := range keys {
-		s, acked := FinalState{}.last(k), e.acknowledged(k)
-		misses := func(r *operation) bool { return e.missedBy(acked, r) != nil }
-		if !s.whole || slices.ContainsFunc(s.reads, misses) {
+		s, acked := FinalState{}.last(k), c.writesOf(k)
+		misses := func(r *operation) bool { return c.missedBy(acked, r) != nil }
+		if !s.whole || slices.ContainsFunc(s.reads, misses) || s.differ && !c.expiresAmong(k, s) {
 			names = append(names, k.name)
 		}
 	}
 	return names
 }
 
-func (e Expiry) acknowledged(k *key) *acknowledged {
-	return k.acknowledged(e.Model.Base() == harness.LastWriteWins)
-}
-
-// margin is how much earlier or later than its TTL a value may expire, as seen by a read. The skew
-// of any node counts. A hybrid logical clock stays ahead after the fault, until time has caught up.
-func (e Expiry) margin(w, r *operation) time.Duration {
-	margin := e.Granularity
-	for _, v := range e.faults {
-		if skew := v.Fault.Skew; skew != nil && v.Begun <= r.end {
-			drift := math.Abs(skew.Drift) * float64(min(v.To, r.end)-v.Begun)
-			if most := skew.Offset.Abs() + time.Duration(drift); w.inv.Time-most <= v.To {
-				margin += most
-			}
-		}
-	}
-	return margin
-}
-
-func (e Expiry) mayHaveExpired(w, r *operation) bool {
-	return w.inv.TTL > 0 && w.inv.Time+w.inv.TTL-e.margin(w, r) <= r.end
-}
-
-func (e Expiry) hasExpired(w, r *operation) bool {
-	return w.inv.TTL > 0 && w.end < r.inv.Time-w.inv.TTL-e.margin(w, r)
-}
-
-// missedBy returns an acknowledged write that a read does not reflect, or nil.
-func (e Expiry) missedBy(acked *acknowledged, r *operation) *operation {
-	shown, known := acked.newestShown(r)
-	for _, w := range acked.puts(r.end) {
-		if len(r.shown) == 0 && e.mayHaveExpired(w, r) {
-			shown = later(shown, w)
-		}
-	}
-	if !known || shown != nil && e.Model == harness.LastWriteWins { // any write may win
-		return nil
-	}
-	return acked.successor(shown, r.inv.Time)
-}
-
 // expiryCheck is the state of one check.
 type expiryCheck struct {
-	Expiry
+	lifetimes
+	model      harness.Promise
 	found      *finding.Collector
+	faults     []timeline.Window
 	losses     diskLosses
 	converging bool // the run stopped waiting too early
 
-	// Values with a TTL that were shown, that were read after their time, and after the skew too.
-	shown, due, expired int
-	unsettled           int // keys
+	early, late         claim.Count // of the values with a TTL that were shown
+	kept, fresh, agreed claim.Count // of the keys
+	shown, due          int         // values with a TTL, and those that were read after their time
+	unsettled           int         // keys
 	// Where stale reads are allowed: values that were shown, and then missed before their time.
 	vanished []func() harness.Anomaly // for good
 	returned int                      // only for a while
 }
 
-func (e Expiry) check(_ context.Context, keys []*key, h []harness.Op) harness.Finding {
-	e.faults = timeline.Windows(h)
-	c := expiryCheck{
-		Expiry: e, losses: diskLossesOf(h), converging: slices.ContainsFunc(h, stillConverging),
+func (e Expiry) prepare(keys []*key, h []harness.Op) *expiryCheck {
+	c := &expiryCheck{
+		lifetimes: lifetimesOf(e.Granularity, h), model: e.Model, faults: timeline.Windows(h),
+		losses: diskLossesOf(h), converging: slices.ContainsFunc(h, stillConverging),
 		found: finding.Collect(finding.Terms{}, OutlivedTTL, UncoveredValue, ExpiredEarly,
-			replica.LostWrite, causality.Stale),
+			replica.LostWrite, replica.Resurrected, causality.Stale, replica.Divergent),
 	}
+	c.early = claim.Count{Name: "no early expiry", One: "value", Many: "values"}
+	c.late = claim.Count{Name: "no late expiry", One: "value", Many: "values"}
+	c.kept = claim.Count{Name: string(NoLostWrites), One: "key", Many: "keys"}
+	c.fresh = claim.Count{Name: string(NoStaleReads), One: "key", Many: "keys"}
+	c.agreed = claim.Count{Name: string(Convergence), One: "key", Many: "keys"}
+	if e.Model.Base() == harness.LastWriteWins {
+		c.kept.Name = string(NoLostKeys)
+	}
+	if !e.Doubles {
+		for _, k := range keys {
+			c.observe(k, e.Model)
+		}
+	}
+	return c
+}
+
+func (e Expiry) check(_ context.Context, keys []*key, h []harness.Op) harness.Finding {
+	c := e.prepare(keys, h)
 	for _, k := range keys {
 		reads := slices.Collect(k.reads())
-		for _, w := range k.acked {
-			if w.inv.TTL > 0 {
-				c.checkEnd(k, w, reads)
+		for _, w := range k.puts(timeline.Forever) {
+			if first := slices.IndexFunc(reads, w.isShownBy); first >= 0 && w.inv.TTL > 0 {
+				c.shown++
+				c.countLife(k, w, reads[first:])
+				c.checkEnd(k, w, reads[first:])
 			}
 		}
-		c.checkMissed(k, reads)
+		if !c.checkMissed(k, reads) {
+			c.checkFinal(k)
+		}
 	}
 	checked := fmt.Sprintf("%s with a TTL, %d of them also after their time",
-		story.Count(c.shown, "value", "values"), c.expired)
-	if c.due > c.expired {
-		checked += fmt.Sprintf(" (and %d more, but clock skew excuses them)", c.due-c.expired)
-	}
+		story.Count(c.shown, "value", "values"), c.due)
 	if c.returned == 0 && len(c.vanished) >= vanishedMin {
 		for _, explain := range c.vanished {
-			c.found.Add(ExpiredEarly, 0, explain)
+			c.add(ExpiredEarly, 0, explain)
 		}
 	} else if len(c.vanished) > 0 {
 		checked += fmt.Sprintf("; %d were gone early, which only --promises quorum can tell from "+
 			"stale reads", len(c.vanished))
 	}
-	f := c.found.Finding(checked, c.doubts(), map[string]float64{
-		"shown": float64(c.shown), "expired": float64(c.expired),
+	refused := refusedTTLs(keys)
+	f := c.found.Finding(checked, c.doubts(refused), map[string]float64{
+		"shown": float64(c.shown), "expired": float64(c.due),
 	})
-	f.Unchecked = f.Verdict == harness.Valid && c.expired == 0
+	f.Claims = c.claims()
+	if f.Verdict != harness.Valid {
+		return f
+	}
+	for _, held := range f.Claims {
+		if held.Outcome == harness.ClaimHeld {
+			f.Properties = append(f.Properties, held.Name)
+		}
+	}
+	f.Unchecked = slices.ContainsFunc(f.Claims, harness.ClaimResult.Missed)
+	if refused != "" {
+		f.Warnings = []string{refused}
+	}
 	return f
 }
 
-func (c *expiryCheck) doubts() (doubts []string) {
-	if c.shown == 0 {
+// add counts an anomaly, and the violation of its claim.
+func (c *expiryCheck) add(kind string, rank int, explain func() harness.Anomaly) {
+	c.found.Add(kind, rank, explain)
+	switch {
+	case kind == OutlivedTTL, kind == UncoveredValue:
+		c.late.Violate()
+	case kind == ExpiredEarly:
+		c.early.Violate()
+	case kind == replica.LostWrite, kind == replica.Resurrected:
+		c.kept.Violate()
+	case kind == causality.Stale && isFresh(c.model):
+		c.fresh.Violate()
+	default:
+		c.agreed.Violate()
+	}
+}
+
+func (c *expiryCheck) claims() []harness.ClaimResult {
+	const advice = "leave more time between faults with --gap-time"
+	early := c.early.Result(advice + ", or use --promises quorum if R + W > N")
+	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
+	all := []harness.ClaimResult{early, c.late.Result(advice), c.kept.Result(""), c.agreed.Result("")}
+	if isFresh(c.model) {
+		all = append(all, c.fresh.Result(advice))
+	}
+	return all
+}
+
+func (c *expiryCheck) doubts(refused string) (doubts []string) {
+	switch {
+	case c.due > 0:
+	case refused != "":
+		doubts = append(doubts, refused)
+	case c.shown == 0:
 		doubts = append(doubts, "no read showed a value with a TTL")
-	} else if c.due == 0 {
-		doubts = append(doubts, "no value was read both before and after its expiry: raise --time")
+	default:
+		doubts = append(doubts, fmt.Sprintf("no value was read both before and after its expiry: "+
+			"raise --time to %v or more", 2*ShortestTTL(c.granularity)))
 	}
 	if c.unsettled > 0 {
 		doubts = append(doubts, story.Count(c.unsettled, "key", "keys")+
-			" missed a write at the end, but the store had not finished")
+			" had not converged at the end, but the store had not finished")
 	}
 	return doubts
 }
 
-// isShownBy reports whether a read shows the value of a put.
-func (o *operation) isShownBy(r *operation) bool { return slices.Contains(r.shown, o.value) }
+// refusedTTLs describes the shortest TTL that the store has never taken, or returns "".
+func refusedTTLs(keys []*key) string {
+	const triesMin = 2
+	failed := make(map[time.Duration][]*operation)
+	taken := make(map[time.Duration]bool)
+	for _, k := range keys {
+		for _, w := range k.ops {
+			if w.effectiveBy() < timeline.Forever {
+				taken[w.inv.TTL] = true
+			} else if w.inv.TTL > 0 {
+				failed[w.inv.TTL] = append(failed[w.inv.TTL], w)
+			}
+		}
+	}
+	for _, ttl := range slices.Sorted(maps.Keys(failed)) {
+		if puts := failed[ttl]; !taken[ttl] && len(puts) >= triesMin {
+			return fmt.Sprintf("all %d puts with a TTL of %v failed, one with %q. If the store has a "+
+				"minimum TTL, state a third of it as ttl-granularity in the target file", len(puts), ttl,
+				puts[0].done.Error)
+		}
+	}
+	return ""
+}
 
-// checkEnd reports the first read that shows a value after its time.
-func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
-	first := slices.IndexFunc(reads, w.isShownBy)
-	if first < 0 {
-		return
+func (c *expiryCheck) writesOf(k *key) *acknowledged {
+	return c.acknowledged(k, c.model.Base() == harness.LastWriteWins)
+}
+
+// missedBy returns an acknowledged write that a read does not reflect, or nil.
+func (c *expiryCheck) missedBy(acked *acknowledged, r *operation) *operation {
+	shown, known := acked.newestShown(r)
+	if len(r.shown) == 0 {
+		shown = c.emptiedBy(acked.ops, r.end)
 	}
-	c.shown++
-	last := reads[len(reads)-1]
-	if (Expiry{Granularity: c.Granularity}).hasExpired(w, last) {
-		c.due++
+	if !known || shown != nil && c.model == harness.LastWriteWins { // any write may win
+		return nil
 	}
-	if slices.ContainsFunc(reads, func(r *operation) bool { return c.hasExpired(w, r) }) {
-		c.expired++
+	return acked.successor(shown, r.inv.Time)
+}
+
+// countLife counts whether a value has shown that values do not expire early. checkMissed reports
+// one that vanished, unless it is exempt. The reads begin with the first that shows the value.
+func (c *expiryCheck) countLife(k *key, w *operation, reads []*operation) {
+	last := len(reads) - 1
+	for !w.isShownBy(reads[last]) {
+		last--
 	}
 	var gone *operation
-	for _, r := range reads[first:] {
-		if !w.isShownBy(r) {
+	if last+1 < len(reads) {
+		gone = reads[last+1]
+	}
+	replaces := func(o *operation) bool {
+		return o.isWrite() && o.outcome != harness.Fail && o.inv.Time > w.inv.Time &&
+			o.inv.Time <= gone.end
+	}
+	switch {
+	case gone == nil, c.withRightClocks().mayHaveExpired(w, gone.end),
+		slices.ContainsFunc(k.ops, replaces):
+		if reads[last].inv.Time >= w.inv.Time+w.inv.TTL/2 {
+			c.early.Pass()
+		}
+	case c.mayHaveExpired(w, gone.end):
+		c.early.Exempt(clocksMoved)
+	case c.losses.between(w.inv.Time, gone.end):
+		c.early.Exempt(diskLost)
+	case w.outcome != harness.OK:
+		c.early.Exempt(indeterminate)
+	case !isFresh(c.model):
+		c.early.Exempt(mayBeStale)
+	}
+}
+
+// checkEnd reports the first read that shows a value after its time. The reads begin with the first
+// that shows the value.
+func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
+	var gone *operation
+	due, excused := false, false
+	for _, r := range reads {
+		late := c.withRightClocks().hasExpired(w, r.period())
+		due = due || late
+		switch {
+		case !w.isShownBy(r):
 			gone = r
-		} else if c.hasExpired(w, r) {
-			c.found.Add(OutlivedTTL, len(k.acked), func() harness.Anomaly {
+		case c.hasExpired(w, r.period()):
+			c.due++
+			c.add(OutlivedTTL, len(k.acked), func() harness.Anomaly {
 				a := c.explain(k, w, r)
 				if gone != nil {
 					a.Ops = append(a.Ops, lines(gone)...)
@@ -195,40 +332,52 @@ func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
 				return a
 			})
 			return
+		case late:
+			excused = true
 		}
+	}
+	if due {
+		c.due++
+	}
+	switch {
+	case w.effectiveBy() == timeline.Forever:
+		c.late.Exempt(indeterminate)
+	case excused:
+		c.late.Exempt(clocksMoved)
+	case due:
+		c.late.Pass()
 	}
 }
 
-// checkMissed reports the first read of a key that must not have missed a write.
-func (c *expiryCheck) checkMissed(k *key, reads []*operation) {
-	acked, final := c.acknowledged(k), FinalState{}.last(k).reads
+// checkMissed reports the first read of a key that must not have missed a write. It returns whether
+// there is one.
+func (c *expiryCheck) checkMissed(k *key, reads []*operation) bool {
+	acked, final := c.writesOf(k), FinalState{}.last(k).reads
 	var vanished func() harness.Anomaly
+	excused := false
 	for i, r := range reads {
+		isFinal := slices.Contains(final, r)
 		w := c.missedBy(acked, r)
+		if w != nil && !isFinal {
+			w = c.missedBy(acked.onIntactDisks(c.losses, r.end), r)
+			excused = excused || w == nil
+		}
 		if w == nil {
 			continue
 		}
-		returns := slices.ContainsFunc(reads[i:], w.isShownBy)
-		kind := causality.Stale
-		switch {
-		case len(r.shown) > 0 && c.mayHaveExpired(w, r):
-			kind = UncoveredValue
-		case returns:
-		case len(r.shown) == 0 && w.inv.TTL+k.acked[0].inv.TTL > 0:
-			kind = ExpiredEarly
-		default:
-			kind = replica.LostWrite
-		}
+		returns := slices.ContainsFunc(reads[i:], func(later *operation) bool {
+			return w.isShownBy(later) || w.isDelete() && len(later.shown) == 0
+		})
+		kind := c.kindOfMiss(k, w, r, returns)
 		explain := func() harness.Anomaly { return c.explain(k, w, r) }
-		isFinal, intact := slices.Contains(final, r), !c.losses.between(w.inv.Time, r.end)
 		switch {
-		case isFresh(c.Model) && intact, isFinal && !c.converging:
-			c.found.Add(kind, len(k.acked), explain)
-			return
+		case isFresh(c.model) && !c.losses.between(w.inv.Time, r.end), isFinal && !c.converging:
+			c.add(kind, len(k.acked), explain)
+			return true
 		case isFinal:
 			c.unsettled++
-			return
-		case !intact || !slices.ContainsFunc(reads[:i], w.isShownBy):
+			return true
+		case !slices.ContainsFunc(reads[:i], w.isShownBy):
 		case returns:
 			c.returned++
 		case kind == ExpiredEarly && vanished == nil:
@@ -238,31 +387,79 @@ func (c *expiryCheck) checkMissed(k *key, reads []*operation) {
 	if vanished != nil {
 		c.vanished = append(c.vanished, vanished)
 	}
+	if excused {
+		c.fresh.Exempt(diskLost)
+	} else if len(k.acked) > 0 && len(reads) > 0 {
+		c.fresh.Pass()
+	}
+	return false
 }
 
-// explain describes a read that is wrong about a put.
-func (e Expiry) explain(k *key, w, r *operation) harness.Anomaly {
-	ttl := func(w *operation) string {
-		if w.inv.TTL == 0 {
-			return "no TTL"
-		}
-		return fmt.Sprint("a TTL of ", w.inv.TTL)
+// kindOfMiss names the anomaly of a read that misses a write, which a later read may reflect again.
+func (c *expiryCheck) kindOfMiss(k *key, w, r *operation, returns bool) string {
+	switch {
+	case len(r.shown) > 0 && c.mayHaveExpired(w, r.end):
+		return UncoveredValue
+	case returns:
+		return causality.Stale
+	case w.isDelete():
+		return replica.Resurrected
+	case len(r.shown) == 0 && w.inv.TTL+k.acked[0].inv.TTL > 0:
+		return ExpiredEarly
 	}
-	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, r), Story: []string{
-		fmt.Sprintf("%s of key %s had %s, but %s after its acknowledgement %s showed %s.",
-			story.Subject(*w.inv), k.name, ttl(w), seconds(r.inv.Time-w.end), story.Op(*r.inv),
+	return replica.LostWrite
+}
+
+// expiresAmong reports whether the expiry of a value may explain that final reads differ.
+func (c *expiryCheck) expiresAmong(k *key, s state) bool {
+	return slices.ContainsFunc(k.ops, func(w *operation) bool {
+		return slices.ContainsFunc(s.reads, w.isShownBy) &&
+			c.mayHaveExpired(w, s.reads[len(s.reads)-1].end)
+	})
+}
+
+// checkFinal reports a key on whose final value the nodes differ, although none misses a write.
+func (c *expiryCheck) checkFinal(k *key) {
+	s := FinalState{}.last(k)
+	if len(k.acked) > 0 && len(s.reads) > 0 {
+		c.kept.Pass()
+	}
+	switch {
+	case !s.whole:
+		c.agreed.Exempt(notAgreed)
+	case !s.differ:
+		c.agreed.Pass()
+	case c.expiresAmong(k, s):
+		c.agreed.Exempt(expiring)
+	case c.converging:
+		c.unsettled++
+	default:
+		c.add(replica.Divergent, len(k.ops), func() harness.Anomaly {
+			return k.explainFinal(nil, s, "")
+		})
+	}
+}
+
+// explain describes a read that is wrong about a write.
+func (c *expiryCheck) explain(k *key, w, r *operation) harness.Anomaly {
+	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: evidence(w, r), Story: []string{
+		fmt.Sprintf("%s of key %s%s %s, but %s later %s showed %s.", story.Subject(*w.inv), k.name,
+			w.withTTL(), w.effect(), seconds(r.inv.Time-w.effectiveBy()), story.Op(*r.inv),
 			k.describe(r)),
 	}}
-	if old := k.acked[0]; old != w {
-		a.Ops = append(a.Ops, lines(old)...)
-		a.Story = append(a.Story, fmt.Sprintf("It had replaced %s, acknowledged at %s with %s.",
-			story.Op(*old.inv), story.Time(old.end), ttl(old)))
-		if cause := skewCause(old, w, e.faults); cause != "" && !w.isShownBy(r) {
+	for _, old := range k.acked {
+		if old.end >= w.inv.Time {
+			continue
+		}
+		a.Ops = append(a.Ops, evidence(old)...)
+		a.Story = append(a.Story, fmt.Sprintf("Before it, %s%s %s.", story.Op(*old.inv),
+			old.withTTL(), old.effect()))
+		if cause := skewCause(old, w, c.faults); cause != "" && !w.isShownBy(r) {
 			a.Story = append(a.Story, cause)
 		}
 	}
 	a.Story = append(a.Story, fmt.Sprintf("The check allowed %s for ttl-granularity and clock skew.",
-		seconds(e.margin(w, r))))
-	addFaultsBetween(&a, e.faults, w.inv.Time, r.end)
+		seconds(c.margin(w, r.end))))
+	addFaultsBetween(&a, c.faults, w.inv.Time, r.end)
 	return a
 }

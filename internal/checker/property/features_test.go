@@ -1,19 +1,16 @@
 package property_test
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
@@ -22,161 +19,95 @@ import (
 )
 
 // featureMatrix is the defect matrix of listings and expiry. Its columns are the models of both
-// gets and listings, and only the first two claim an order. An invalid run must find the anomaly.
+// gets and listings, and only the first two claim an order. Under session, listings are eventual. An
+// invalid run must find the anomaly, and an unknown one must say the text. A store may have several
+// traits, and those that begin with "may-" are claims.
 const featureMatrix = `
-#                  linearizable quorum quorum+lww eventual lww
-scan none                     .    .    .    .    .   -
-scan short-pages              .    .    .    .    .   -
-scan snapshots                .    .    .    .    .   -
-scan lagging-replica          X    X    X    .    .   unlisted-key
-scan lagging-index            X    X    X    .    .   unlisted-key
-scan descends                 X    X    .    .    .   unordered-listing
-scan skips-between-pages      X    X    X    X    X   unlisted-key
-scan repeats-between-pages    X    X    X    X    X   listed-twice
-scan never-advances           X    X    X    X    X   listed-twice
-scan limit-counts-tombstones  X    X    -    -    -   truncated-listing
-scan limit-counts-tombstones  -    -    X    X    X   unlisted-key
-scan lists-tombstones         X    X    X    X    X   listed-deleted-key
-scan passes-prefix            X    X    X    X    X   listed-phantom-key
-scan omits-prefix-itself      X    X    X    X    X   unlisted-key
-scan ignores-limit            X    X    X    X    X   overfull-page
-scan rejects-scans            ?    ?    ?    ?    ?   -
-ttl  none                     .    .    .    .    .   -
-ttl  rounds-down              .    .    .    .    .   -
-ttl  rounds-up                .    .    .    .    .   -
-ttl  lagging-replica          X    X    X    .    .   stale-read
-ttl  never-expires            X    X    X    X    X   outlived-ttl
-ttl  repair-renews            X    X    X    X    X   outlived-ttl
-ttl  third-of-ttl             X    X    X    X    X   expired-early
-ttl  milliseconds             X    X    X    X    X   expired-early
-ttl  keeps-old-ttl            X    X    X    X    .   expired-early
-ttl  uncovers                 X    X    X    X    .   uncovered-value
+#                       linearizable quorum quorum+lww eventual lww session
+scan none                          .    .    .    .    .    .   -
+scan short-pages                   .    .    .    .    .    -   -
+scan snapshots                     .    .    .    .    .    -   -
+scan cursor                        .    .    .    .    .    -   -
+scan examines-others               .    .    .    .    .    -   -
+scan cursor,examines-others        .    .    .    .    .    -   -
+scan caps-limit                    -    -    -    ?    -    -   less other data
+scan repeats,may-repeat            .    .    .    .    .    -   -
+scan ignores-limit,may-exceed      .    .    .    .    .    -   -
+scan timeouts                      .    .    .    .    .    -   -
+scan lagging-replica               X    X    X    .    .    -   unlisted-key
+scan lagging-index                 X    X    X    .    .    -   unlisted-key
+scan descends                      X    X    .    .    .    -   unordered-listing
+scan descends,repeats,may-repeat   X    X    -    -    -    -   unordered-listing
+scan skips-between-pages           X    X    X    X    X    -   unlisted-key
+scan skips-between-pages,timeouts  X    X    X    X    X    -   unlisted-key
+scan repeats                       X    X    X    X    X    -   listed-twice
+scan row-per-put                   X    X    X    X    X    -   listed-twice
+scan never-advances                X    -    -    X    -    -   listed-twice
+scan never-advances,may-repeat     -    -    -    ?    -    -   did not end
+scan limit-counts-tombstones       X    X    -    -    -    -   truncated-listing
+scan limit-counts-tombstones       -    -    X    X    X    -   unlisted-key
+scan lists-tombstones              X    X    X    X    X    -   listed-deleted-key
+scan lists-tombstones,timeouts     X    X    X    X    X    -   listed-deleted-key
+scan timeout-skips-index           X    X    X    X    X    -   listed-deleted-key
+scan passes-prefix                 X    X    X    X    X    -   listed-phantom-key
+scan omits-prefix-itself           X    X    X    X    X    -   unlisted-key
+scan ignores-limit                 X    X    X    X    X    -   overfull-page
+scan ignores-limit,may-repeat      X    X    X    X    X    -   overfull-page
+scan rejects-scans                 ?    ?    ?    ?    ?    -   no scan
+ttl  none                          .    .    .    .    .    .   -
+ttl  rounds-down                   .    .    .    .    .    .   -
+ttl  rounds-up                     .    .    .    .    .    .   -
+ttl  timeouts                      .    .    .    .    .    .   -
+ttl  repeats,ignores-limit         .    .    .    .    .    .   -
+ttl  lists-expired,may-show-expired .   .    .    .    .    .   -
+ttl  lagging-index                 X    X    X    .    .    .   unlisted-key
+ttl  lagging-replica               X    X    X    .    .    -   stale-read
+ttl  lagging-replica               -    -    -    -    -    X   own-write-unread
+ttl  never-expires                 X    X    X    X    X    X   outlived-ttl
+ttl  timeout-never-expires         X    X    X    X    X    X   outlived-ttl
+ttl  repair-renews                 X    X    X    X    X    X   outlived-ttl
+ttl  third-of-ttl                  X    X    X    X    X    X   expired-early
+ttl  milliseconds                  X    X    X    X    X    X   expired-early
+ttl  keeps-old-ttl                 X    X    X    X    .    X   expired-early
+ttl  delete-keeps-timer            X    X    X    X    .    X   expired-early
+ttl  delete-keeps-timer,timeouts   X    -    -    -    -    -   expired-early
+ttl  ignores-deletes               X    X    .    X    .    X   resurrected
+ttl  uncovers                      X    X    X    X    .    X   uncovered-value
+ttl  diverges                      -    -    -    -    X    -   divergent
+ttl  lists-expired                 X    X    X    X    X    X   listed-expired-key
+ttl  lists-tombstones,may-show-expired X X   X    X    X    X   listed-deleted-key
+ttl  minimum-ttl                   ?    ?    ?    ?    ?    ?   10 s or more
 `
 
-// A featureStore is a linearizable store with scans and TTLs, unless it has a defect. It is its own
-// client.
-type featureStore struct {
-	directClient // for Close
-	defect       string
+// unminimized spares a checker the search for small counterexamples, which takes most of a run.
+type unminimized struct{ harness.Checker }
 
-	mu   sync.Mutex
-	rand *rand.Rand
-	logs map[string][]entry
-}
+func (unminimized) ExplainsMinimally() {}
 
-type entry struct {
-	value       string // empty: a delete
-	at, expires time.Time
-}
-
-func (f *featureStore) Get(ctx context.Context, key string, _ harness.ReadOptions,
-) (harness.Reading, error) {
-	return f.Do(ctx, harness.Op{F: harness.Get, Key: key})
-}
-
-func (f *featureStore) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
-	return f.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value})
-}
-
-func (f *featureStore) Delete(ctx context.Context, key string, _ []byte, o harness.WriteOptions,
-) (harness.Reading, error) {
-	return f.Put(ctx, key, "", nil, o)
-}
-
-func (f *featureStore) Do(_ context.Context, op harness.Op) (r harness.Reading, err error) {
-	time.Sleep(5 * time.Millisecond) // virtual time, so that operations overlap
-	defer time.Sleep(5 * time.Millisecond)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	asOf := time.Now()
-	if f.defect == "lagging-replica" && f.rand.IntN(3) == 0 ||
-		f.defect == "lagging-index" && op.Page != nil {
-		asOf = asOf.Add(-3 * s)
+func runFeature(t *testing.T, workload string, store *featureStore, model harness.Promise,
+	ordered bool,
+) harness.Result {
+	terms := harness.Terms{Promise: model, Listings: harness.Listings{
+		Promise: model, Ordered: ordered, Repeats: store.has("may-repeat"),
+		ExceedsLimit: store.has("may-exceed"), ShowsExpired: store.has("may-show-expired"),
+	}}
+	if model == harness.SessionOrder {
+		terms.Listings.Promise = harness.EventuallyOne
 	}
-	switch {
-	case op.Page != nil && f.defect == "rejects-scans":
-		err = context.DeadlineExceeded
-	case op.Page != nil:
-		r.Listing = f.scan(*op.Page, asOf)
-	case op.F != harness.Get:
-		f.logs[op.Key] = append(f.logs[op.Key], entry{op.Value, time.Now(), f.expiry(op)})
-		if f.rand.IntN(30) == 0 {
-			err = context.DeadlineExceeded
-		}
-	case f.value(op.Key, asOf) != "":
-		r.Siblings = []harness.Sibling{{Value: f.value(op.Key, asOf)}}
-	}
-	return r, err
-}
-
-func (f *featureStore) expiry(put harness.Op) time.Time {
-	if old := f.logs[put.Key]; f.defect == "keeps-old-ttl" && put.TTL == 0 && len(old) > 0 {
-		return old[0].expires
-	}
-	fraction := time.Duration(time.Now().Nanosecond())
-	ttl := cmp.Or(put.TTL, 10000*time.Hour)
-	return time.Now().Add(cmp.Or(map[string]time.Duration{
-		"rounds-down": ttl - fraction, "rounds-up": ttl - fraction + s, "never-expires": time.Hour,
-		"third-of-ttl": ttl / 3, "milliseconds": ttl / 1000,
-	}[f.defect], ttl))
-}
-
-func (f *featureStore) value(key string, asOf time.Time) string {
-	for _, e := range slices.Backward(f.logs[key]) {
-		switch over := time.Since(e.expires); {
-		case e.at.After(asOf):
-		case over < 0, f.defect == "repair-renews" && over > 2*s && over < 5*s:
-			return e.value
-		case f.defect != "uncovers":
-			return ""
-		}
-	}
-	return ""
-}
-
-// scan uses the first key of the next page as the token, with the time of the first page.
-func (f *featureStore) scan(p harness.Page, asOf time.Time) *harness.Listing {
-	from, began, _ := strings.Cut(p.After, " ")
-	if f.defect == "snapshots" && began != "" {
-		asOf, _ = time.Parse(time.RFC3339Nano, began)
-	}
-	deleted := func(key string) bool { return f.value(key, asOf) == "" && f.defect != "lists-tombstones" }
-	filtersLate := f.defect == "short-pages" || f.defect == "limit-counts-tombstones"
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(f.logs)), func(key string) bool {
-		passed := map[string]bool{
-			"descends": from != "" && key > from, "skips-between-pages": key == from,
-			"omits-prefix-itself": key == p.Prefix,
-		}[f.defect] || key < from && f.defect != "descends" && f.defect != "never-advances"
-		return !strings.HasPrefix(key, p.Prefix) && (f.defect != "passes-prefix" || key < p.Prefix) ||
-			passed || deleted(key) && !filtersLate
-	})
-	if f.defect == "descends" {
-		slices.Reverse(keys)
-	}
-	l := &harness.Listing{Keys: keys}
-	if len(keys) > p.Limit && f.defect != "ignores-limit" {
-		l.Keys, l.Next = keys[:p.Limit], keys[p.Limit]+" "+asOf.Format(time.RFC3339Nano)
-		if f.defect == "repeats-between-pages" {
-			l.Next = keys[p.Limit-1]
-		}
-	}
-	l.Keys = slices.DeleteFunc(l.Keys, deleted)
-	if f.defect == "limit-counts-tombstones" && len(l.Keys) < p.Limit {
-		l.Next = ""
-	}
-	return l
-}
-
-func runFeature(t *testing.T, workload, defect string, terms harness.Terms) harness.Result {
 	terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL}
 	w, err := kv.New(workload, terms)
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := &featureStore{defect: defect, rand: rand.New(rand.NewPCG(1, 2)), logs: map[string][]entry{}}
+	for i, c := range w.Checkers {
+		if _, briefed := c.(harness.Briefed); !briefed {
+			w.Checkers[i] = unminimized{c}
+		}
+	}
 	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-		func(context.Context, target.Hello) (harness.Client, error) { return store, nil })}
+		func(_ context.Context, h target.Hello) (harness.Client, error) {
+			return featureClient{featureStore: store, node: h.Node}, nil
+		})}
 	res, err := runner.Run(t.Context(), runner.Options{
 		Seed: 7, Workload: w, Time: 15 * s, ConvergeLimit: 8 * s, Cluster: fake.New(3),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
@@ -193,23 +124,27 @@ func TestFeatureMatrix(t *testing.T) {
 	models := strings.Fields(lines[0])[1:]
 	for n, line := range lines[1:] {
 		row := strings.Fields(line)
-		for i, model := range models {
-			if row[2+i] == "-" || testing.Short() && n%len(models) != i {
+		cells, finds := row[2:2+len(models)], strings.Join(row[2+len(models):], " ")
+		for step := range models {
+			i := (n + step) % len(models)
+			if cells[i] == "-" {
 				continue
 			}
-			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], model), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], models[i]), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					p := harness.Promise(model)
-					res := runFeature(t, row[0], row[1],
-						harness.Terms{Promise: p, Listings: harness.Listings{Promise: p, Ordered: i < 2}})
-					t.Log(strings.Join(res.Reasons, "\n"))
-					if res.Verdict != marks[row[2+i]] ||
-						res.Verdict == harness.Invalid && !slices.Contains(kindsOf(res), row[len(row)-1]) {
-						t.Errorf("got %s with %v", res.Verdict, kindsOf(res))
+					res := runFeature(t, row[0], newFeatureStore(row[1]), harness.Promise(models[i]), i < 2)
+					said := strings.Join(res.Reasons, "\n")
+					if res.Verdict != marks[cells[i]] ||
+						res.Verdict == harness.Invalid && !slices.Contains(kindsOf(res), finds) ||
+						res.Verdict == harness.Unknown && !strings.Contains(said, finds) {
+						t.Errorf("got %s with %v:\n%s", res.Verdict, kindsOf(res), said)
 					}
 				})
 			})
+			if testing.Short() {
+				break
+			}
 		}
 	}
 }
@@ -234,4 +169,62 @@ func TestExpiryAllowsForAsMuchSkewAsWasInjected(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A script may set clocks to any time while it runs, here from 5 s to 6 s. The TTL is 10 s.
+func TestAScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		put, read  time.Duration
+		shown      bool
+		claim      string
+		want       harness.ClaimOutcome
+		wantExempt int
+	}{
+		{"gone before it", 1 * s, 4 * s, false, "no early expiry", harness.ClaimViolated, 0},
+		{"gone after it", 1 * s, 8 * s, false, "no early expiry", harness.ClaimNotChecked, 1},
+		{"written after it", 7 * s, 9 * s, false, "no early expiry", harness.ClaimViolated, 0},
+		{"it had no effect", 1 * s, 8 * s, true, "no early expiry", harness.ClaimHeld, 0},
+		{"outlives it", 1 * s, 20 * s, true, "no late expiry", harness.ClaimViolated, 0},
+		{"written under it", 5500 * time.Millisecond, 20 * s, true, "no late expiry", harness.ClaimNotChecked, 1},
+	} {
+		h := historyOf(t, "0 put x a ok; 1 get x ok sees=a; 1 get x ok")
+		for i, at := range []time.Duration{c.put, c.put, c.put + 1, c.put + 1, c.read, c.read} {
+			h[i].Time = at
+		}
+		h[0].TTL = 10 * s
+		if c.shown {
+			h[5].Siblings = h[3].Siblings
+		}
+		script := harness.Op{
+			Process: harness.NemesisProcess, Fault: &harness.Fault{ID: "f1", Kind: "script"},
+			Kind: harness.OK, Time: 5 * s,
+		}
+		healed := script
+		healed.Action, healed.Time = timeline.Heal, 6*s
+		f := property.Expiry{Model: harness.Quorum}.Checker().Check(t.Context(), append(h, script, healed))
+		got := f.Claims[slices.IndexFunc(f.Claims, func(r harness.ClaimResult) bool { return r.Name == c.claim })]
+		if got.Outcome != c.want || len(got.Exempt) != c.wantExempt ||
+			(f.Verdict == harness.Invalid) != (c.want == harness.ClaimViolated) {
+			t.Errorf("%s: got %s, %+v", c.name, f.Verdict, got)
+		}
+	}
+}
+
+func TestExpiryNamesOnlyThePropertiesThatItChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		res := runFeature(t, "ttl", newFeatureStore("none"), harness.Linearizable, true)
+		for _, f := range res.Findings {
+			if slices.Contains(f.Properties, string(property.Linearizability)) {
+				t.Errorf("%s claims linearizability", f.Checker)
+			}
+		}
+		for _, name := range []string{"no early expiry", "no late expiry", "no stale reads", "no stale listings"} {
+			if !slices.ContainsFunc(res.Claims, func(c harness.ClaimResult) bool {
+				return c.Name == name && c.Outcome == harness.ClaimHeld && c.Checked > 20
+			}) {
+				t.Errorf("%s has not held: %+v", name, res.Claims)
+			}
+		}
+	})
 }

@@ -44,6 +44,8 @@ type operation struct {
 	value  string   // write: the value or element; empty for a delete
 	shown  []string // read: the values or elements; sorted, except in a list
 	number int      // counter: the amount that was added, or the count that was read
+
+	proof *operation // indeterminate write: the first read that showed it, see [lifetimes.observe]
 }
 
 // operationOf joins a call and its completion. One without a completion is indeterminate.

@@ -1,8 +1,10 @@
 package property
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/nodestate"
 )
 
@@ -19,6 +22,7 @@ const (
 	UnlistedKey      = "unlisted-key"       // a key with a value is missing
 	TruncatedListing = "truncated-listing"  // only keys after the last listed one are missing
 	ListedDeleted    = "listed-deleted-key" // a deleted key is there
+	ListedExpired    = "listed-expired-key" // a key whose value has expired is there
 	ListedPhantom    = "listed-phantom-key" // a key was never written, or lacks the prefix
 	ListedTwice      = "listed-twice"
 	UnorderedListing = "unordered-listing"
@@ -29,90 +33,191 @@ const (
 // each key at some time between the call of its first page and the answer of its last. If listings
 // claim a quorum model or linearizability, no such read may be stale. Otherwise only the last
 // listing through each node must agree with the final reads.
-func Listings(t harness.Terms) (harness.Checker, error) {
+func Listings(t harness.Terms) (harness.Checker, error) { return listingChecker(t, false) }
+
+// ExpiringListings is [Listings] for a workload that lists keys only to see when they expire. It
+// leaves the form of pages to the workload that is about listings, and passes without any scan.
+func ExpiringListings(t harness.Terms) (harness.Checker, error) {
+	t.Listings.Repeats = true
+	t.Listings.ExceedsLimit = true
+	return listingChecker(t, true)
+}
+
+func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 	p := t.Listings.Promise
-	c := listingCheck{
-		ordered: t.Listings.Ordered, fresh: isFresh(p),
-		anyWinner: p.Base() == harness.LastWriteWins || t.Promise.Base() == harness.LastWriteWins,
-	}
 	weak := []harness.Promise{"", harness.EventuallyOne, harness.SiblingsKept, harness.LastWriteWins}
-	if !c.fresh && !slices.Contains(weak, p) {
+	if !isFresh(p) && !slices.Contains(weak, p) {
 		return nil, fmt.Errorf("cannot check listings against %s: claim eventual or quorum", p)
 	}
-	return newChecker("listings", Register, c.check), nil
+	return newChecker("listings", Register,
+		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
+			c := newListingCheck(t, keys, h)
+			if optional && len(c.all) == 0 {
+				return c.withoutListings(h)
+			}
+			return c.check(ctx, h)
+		}), nil
+}
+
+// withoutListings is the finding of a run that needs no scan, and in which none has succeeded.
+func (c *listingCheck) withoutListings(h []harness.Op) harness.Finding {
+	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
+	f.Claims = []harness.ClaimResult{claim.Unexercised(c.shown.Name, f.Summary)}
+	for _, op := range h {
+		if op.Page != nil && op.Error != "" {
+			f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", op.Error)}
+		}
+	}
+	return f
 }
 
 // isFresh reports whether a model forbids stale reads.
 func isFresh(p harness.Promise) bool { return p.HasQuorum() || p == harness.Linearizable }
 
+// listingCheck is the state of one check.
 type listingCheck struct {
-	ordered, fresh, anyWinner bool
+	harness.Listings
+	lifetimes
+	keys       []*key
+	acked      map[*key]*acknowledged
+	all        []*listing
+	final      map[listed]*listing
+	faults     []timeline.Window
+	losses     diskLosses
+	converging bool // the run stopped waiting too early
 
-	found  *finding.Collector
-	faults []timeline.Window
-	losses diskLosses
+	found       *finding.Collector
+	shown       claim.Count // of the keys of listings
+	form, order claim.Count // of the listings
 }
 
-func (c listingCheck) check(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
-	c.found = finding.Collect(finding.Terms{}, UnlistedKey, TruncatedListing, ListedDeleted,
-		ListedPhantom, ListedTwice, UnorderedListing, OverfullPage)
-	c.faults, c.losses = timeline.Windows(h), diskLossesOf(h)
-	all, final := listingsOf(h)
-	converging := slices.ContainsFunc(h, stillConverging)
+func newListingCheck(t harness.Terms, keys []*key, h []harness.Op) *listingCheck {
+	c := &listingCheck{
+		Listings: t.Listings, lifetimes: lifetimesOf(t.TTLGranularity, h), keys: keys,
+		acked: make(map[*key]*acknowledged), faults: timeline.Windows(h), losses: diskLossesOf(h),
+		converging: slices.ContainsFunc(h, stillConverging),
+		found: finding.Collect(finding.Terms{}, UnlistedKey, TruncatedListing, ListedDeleted,
+			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
+	}
+	c.shown = claim.Count{Name: "convergent listings", One: "listed key", Many: "listed keys"}
+	c.form = claim.Count{Name: "well-formed listings", One: "listing", Many: "listings"}
+	c.order = claim.Count{Name: "ordered listings", One: "listing", Many: "listings"}
+	if isFresh(c.Promise) {
+		c.shown.Name = "no stale listings"
+	}
+	c.all, c.final = listingsOf(h)
+	anyWinner := c.Promise.Base() == harness.LastWriteWins || t.Promise.Base() == harness.LastWriteWins
+	model := t.Promise
+	if model == harness.Linearizable && c.Promise != harness.Linearizable {
+		model = harness.Quorum // an indeterminate write may reach listings later than gets
+	}
+	for _, k := range keys {
+		if !t.Doubles {
+			c.observe(k, model)
+		}
+		c.acked[k] = c.acknowledged(k, anyWinner)
+	}
+	return c
+}
+
+func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Finding {
+	fresh := isFresh(c.Promise)
 	paged, stale, unsettled := 0, 0, 0
-	for _, l := range all {
+	for _, l := range c.all {
 		if ctx.Err() != nil {
 			break
 		}
 		if len(l.lines) > 2 {
 			paged++
 		}
-		own := withPrefix(keys, l.first.Page.Prefix)
-		c.checkForm(l, own)
-		wrong := c.mismatches(l, own, func(k *key) *operation { return c.missedBy(l, k) })
-		if len(wrong) > 0 && !c.fresh {
-			stale, wrong = stale+1, nil
+		c.checkForm(l)
+		var wrong []*operation
+		if fresh {
+			wrong = c.mismatches(l, c.missedWrite, &c.shown)
+		} else if len(c.mismatches(l, c.missedWrite, new(claim.Count))) > 0 {
+			stale++
 		}
-		if len(wrong) == 0 && final[listed{l.first.Page.Prefix, l.first.Node}] == l {
-			wrong = c.mismatches(l, own, l.contradictedByFinalReads)
-			if len(wrong) > 0 && converging {
-				unsettled, wrong = unsettled+1, nil
+		if len(wrong) == 0 && c.isFinal(l) {
+			if c.converging && c.differs(l) {
+				unsettled++
+				continue
 			}
+			wrong = c.mismatches(l, c.contraryRead, &c.shown)
 		}
 		c.report(l, wrong)
 	}
-	doubts := listingDoubts(final, unsettled)
-	if len(final) == 0 && len(all) > 0 && c.fresh && len(nodestate.Of(h).Refusing()) > 0 {
+	doubts := listingDoubts(c.final, unsettled)
+	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).Refusing()) > 0 {
 		doubts = nil // the listings of the load have tested this claim
 	}
 	f := c.found.Finding(fmt.Sprintf("%s, %d of them with several pages",
-		story.Count(len(all), "listing", "listings"), paged), doubts,
-		map[string]float64{"listings": float64(len(all)), "stale_listings": float64(stale)})
+		story.Count(len(c.all), "listing", "listings"), paged), doubts,
+		map[string]float64{"listings": float64(len(c.all)), "stale_listings": float64(stale)})
 	if stale > 0 {
 		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", stale)
 	}
-	if f.Verdict == harness.Valid { // a violation is not one of the model of gets
-		f.Properties = []string{"convergent listings"}
-		if c.fresh {
-			f.Properties = []string{"no stale listings"}
-		}
+	f.Claims = []harness.ClaimResult{c.shown.Result("raise --time or --gap-time"), c.form.Result("")}
+	if c.Ordered {
+		f.Claims = append(f.Claims, c.order.Result("only those with several keys count: raise --time"))
+	}
+	// A violation is not one of the model of gets.
+	if f.Verdict == harness.Valid && f.Claims[0].Outcome == harness.ClaimHeld {
+		f.Properties = []string{c.shown.Name}
 	}
 	return f
 }
 
+// differs reports whether a listing contradicts the final reads.
+func (c *listingCheck) differs(l *listing) bool {
+	return len(c.mismatches(l, c.contraryRead, new(claim.Count))) > 0
+}
+
+func (c *listingCheck) isFinal(l *listing) bool {
+	return c.final[listed{l.first.Page.Prefix, l.first.Node}] == l
+}
+
+// UnsettledListings returns the first scan of each final listing that is missing or incomplete, or
+// that may be wrong only because the store is still converging.
+func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
+	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
+	c := newListingCheck(t, keys, h)
+	for i, at := range slices.SortedFunc(maps.Keys(c.final), func(a, b listed) int {
+		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.node, b.node))
+	}) {
+		l := c.final[at]
+		if l != nil && l.tooLong() { // so will the others be
+			return nil
+		}
+		if l == nil || !l.complete() || l.repeats() && !c.Repeats || c.differs(l) {
+			scans = append(scans, harness.Op{F: harness.Scan, Node: at.node, Page: &harness.Page{
+				Prefix: at.prefix, Limit: PageLimits[i%len(PageLimits)],
+			}})
+		}
+	}
+	return scans
+}
+
 func listingDoubts(final map[listed]*listing, unsettled int) (doubts []string) {
-	incomplete := 0
+	failed, endless := 0, 0
 	for _, l := range final {
-		if l == nil || !l.complete() {
-			incomplete++
+		switch {
+		case l != nil && l.complete():
+		case l != nil && l.tooLong():
+			endless++
+		default:
+			failed++
 		}
 	}
 	if len(final) == 0 {
 		doubts = append(doubts, "no scan or no final read succeeded")
 	}
-	if incomplete > 0 {
-		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed or did not end",
-			incomplete, len(final)))
+	if failed > 0 && endless == 0 {
+		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed or did not end: "+
+			"\"cartwheel client check\" may show why", failed, len(final)))
+	}
+	if endless > 0 {
+		doubts = append(doubts, fmt.Sprintf("a final listing had over %d pages: if the store "+
+			"examines all its keys for a prefix, test it with less other data", pagesMax))
 	}
 	if unsettled > 0 {
 		doubts = append(doubts, fmt.Sprintf("%d of %d final listings differ from the final reads, "+
@@ -130,100 +235,192 @@ func withPrefix(keys []*key, prefix string) []*key {
 }
 
 // checkForm reports the first defect of a listing that no stale replica explains.
-func (c listingCheck) checkForm(l *listing, own []*key) {
-	for i, name := range l.keys {
+func (c *listingCheck) checkForm(l *listing) {
+	times := make(map[string]int)
+	var previous string // of the keys that have come for the first time
+	for _, name := range l.keys {
 		var puts []*operation
-		if at := slices.IndexFunc(own, func(k *key) bool { return k.name == name }); at >= 0 {
-			puts = own[at].puts(l.last.Time)
+		if same := withPrefix(c.keys, name); len(same) > 0 && same[0].name == name {
+			puts = same[0].puts(l.last.Time)
 		}
+		times[name]++
 		var kind, why string
 		switch {
-		case !strings.HasPrefix(name, l.first.Page.Prefix):
-			kind, why = ListedPhantom, ", which lacks the prefix"
 		case len(puts) == 0:
 			kind, why = ListedPhantom, ", which no client had written"
-		// Without an order, a key that is written again may move to a later page.
-		case slices.Contains(l.keys[:i], name) && (c.ordered || len(puts) == 1):
-			kind, why = ListedTwice, " twice"
-		case c.ordered && i > 0 && name < l.keys[i-1]:
-			kind, why = UnorderedListing, " after "+story.Value(l.keys[i-1])
-		case l.overfull != nil && name == l.overfull.Listing.Keys[len(l.overfull.Listing.Keys)-1]:
-			kind, why = OverfullPage, " beyond the limit of its page"
+		case !strings.HasPrefix(name, l.first.Page.Prefix):
+			kind, why = ListedPhantom, ", which lacks the prefix"
+		case times[name] > 1 && !c.Repeats && times[name] > c.places(l, puts):
+			kind, why = ListedTwice, " twice"+byDesign("repeats")
+		case times[name] == 1 && c.Ordered && name < previous:
+			kind, why = UnorderedListing, " after "+story.Value(previous)
+		case !c.ExceedsLimit && l.overfull != nil &&
+			name == l.overfull.Listing.Keys[len(l.overfull.Listing.Keys)-1]:
+			kind, why = OverfullPage, " beyond the limit of its page"+byDesign("exceeds-limit")
 		default:
+			previous = max(previous, name)
 			continue
 		}
 		c.found.Add(kind, len(l.lines), func() harness.Anomaly {
 			return l.explain(name, "showed key "+story.Value(name)+why, puts...)
 		})
+		if kind == UnorderedListing {
+			c.order.Violate()
+		} else {
+			c.form.Violate()
+		}
 		return
+	}
+	c.form.Pass()
+	if len(times) > 1 {
+		c.order.Pass()
 	}
 }
 
-// missedBy returns an acknowledged write of a key that a listing does not reflect, or nil.
-func (c listingCheck) missedBy(l *listing, k *key) *operation {
-	if len(k.acked) == 0 || c.losses.between(k.acked[0].inv.Time, l.last.Time) {
-		return nil
+// byDesign names the field of a target file that allows an anomaly.
+func byDesign(field string) string {
+	return " (if that is by design, state `listings: {" + field + ": true}`)"
+}
+
+// places returns how often a listing may show a key with these puts. Without an order, a put may
+// move its key to a later page, if it reaches the listings while one is in progress.
+func (c *listingCheck) places(l *listing, puts []*operation) int {
+	if c.Ordered {
+		return 1
 	}
-	shown := k.source("", l.last.Time)
-	if slices.Contains(l.keys, k.name) {
-		shown = nil
-		for _, w := range k.puts(l.last.Time) {
+	lags := !isFresh(c.Promise) && (!c.isFinal(l) || c.converging)
+	places := 1
+	for _, w := range puts {
+		if lags || w.effectiveBy() >= l.first.Time {
+			places++
+		}
+	}
+	return min(places, len(puts))
+}
+
+// A keyRule returns the operation that contradicts what a listing says about a key, or else the
+// reason for which the key is exempt from a contradiction.
+type keyRule func(l *listing, k *key) (contrary *operation, exempt string)
+
+// missedWrite is the rule that a listing reflects all acknowledged writes.
+func (c *listingCheck) missedWrite(l *listing, k *key) (*operation, string) {
+	acked := c.acked[k]
+	explains := func(w *operation) bool {
+		return w.outcome == harness.Info && w.inv.Time <= l.last.Time && w.isDelete() != l.shows(k.name)
+	}
+	switch {
+	case c.missedAmong(acked, c.lifetimes, l) != nil:
+		if w := c.missedAmong(acked.onIntactDisks(c.losses, l.last.Time), c.lifetimes, l); w != nil {
+			return w, ""
+		}
+		return nil, diskLost
+	case c.missedAmong(acked, c.withRightClocks(), l) != nil:
+		return nil, clocksMoved
+	case slices.ContainsFunc(k.ops, explains):
+		return nil, indeterminate
+	}
+	return nil, ""
+}
+
+// missedAmong returns one of the writes that a listing does not reflect, or nil.
+func (c *listingCheck) missedAmong(acked *acknowledged, t lifetimes, l *listing) *operation {
+	if !l.shows(acked.name) {
+		return acked.successor(t.emptiedBy(acked.ops, l.last.Time), l.first.Time)
+	}
+	var shown, expired *operation
+	for _, w := range acked.puts(l.last.Time) {
+		if t.hasExpired(w, l.period()) && !c.ShowsExpired {
+			expired = w
+		} else {
 			shown = later(shown, w)
 		}
 	}
-	return k.acknowledged(c.anyWinner).successor(shown, l.first.Time)
-}
-
-// contradictedByFinalReads returns a final read of a key, if all nodes contradict the listing on
-// whether it has a value. An indeterminate write may reach the listing alone, or come in between.
-func (l *listing) contradictedByFinalReads(k *key) *operation {
-	s := FinalState{}.last(k)
-	if !s.whole || s.differ || slices.Contains(l.keys, k.name) == (len(s.reads[0].shown) > 0) ||
-		slices.ContainsFunc(k.ops, func(w *operation) bool { return w.outcome == harness.Info }) {
-		return nil
+	if shown == nil {
+		return expired
 	}
-	return s.reads[0]
+	return acked.successor(shown, l.first.Time)
 }
 
-// mismatches returns the operations that contradict a listing, in the order of their keys. It skips
-// the keys that an incomplete listing may not have reached.
-func (c listingCheck) mismatches(l *listing, own []*key, contradiction func(*key) *operation,
-) (wrong []*operation) {
-	for _, k := range own {
-		passed := l.complete() || c.ordered && !l.endsBefore(k.name)
-		if !passed && !slices.Contains(l.keys, k.name) {
+// contraryRead is the rule that a listing agrees with the final reads on whether a key has a value.
+func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
+	s, shows := FinalState{}.last(k), l.shows(k.name)
+	agrees := func(r *operation) bool { return shows == (len(r.shown) > 0) }
+	if !s.whole || s.differ && slices.ContainsFunc(s.reads, agrees) {
+		return nil, notAgreed
+	}
+	read := s.reads[0]
+	if agrees(read) {
+		return nil, ""
+	}
+	since := span{read.inv.Time, l.last.Time}
+	for _, w := range k.ops {
+		if !w.isWrite() || w.outcome == harness.Fail {
 			continue
 		}
-		if o := contradiction(k); o != nil {
-			wrong = append(wrong, o)
+		// A write that no read has shown may reach the listing alone, or come in between.
+		if w.effectiveBy() == timeline.Forever && (shows != w.isDelete() || w.inv.TTL > 0) {
+			return nil, indeterminate
+		}
+		lingers := shows && c.acked[k].successor(w, since.from) == nil &&
+			(c.ShowsExpired || !c.hasExpired(w, since))
+		if c.mayHaveExpired(w, since.to) && (lingers || w.isShownBy(read)) {
+			return nil, expiring
+		}
+	}
+	return read, ""
+}
+
+// mismatches returns the operations that contradict a listing, in the order of their keys. It counts
+// the keys that had been written.
+func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count,
+) (wrong []*operation) {
+	for _, k := range withPrefix(c.keys, l.first.Page.Prefix) {
+		if len(k.puts(l.last.Time)) == 0 {
+			continue
+		}
+		if !l.complete() && !l.shows(k.name) && (!c.Ordered || l.endsBefore(k.name)) {
+			count.Exempt("that an incomplete listing did not reach")
+			continue
+		}
+		switch contrary, exempt := rule(l, k); {
+		case contrary != nil:
+			count.Violate()
+			wrong = append(wrong, contrary)
+		case exempt != "":
+			count.Exempt(exempt)
+		default:
+			count.Pass()
 		}
 	}
 	return wrong
 }
 
-func (l *listing) endsBefore(key string) bool {
-	return len(l.keys) == 0 || slices.Max(l.keys) < key
-}
-
 // report counts a listing by the first operation that contradicts it, if there is one.
-func (c listingCheck) report(l *listing, wrong []*operation) {
+func (c *listingCheck) report(l *listing, wrong []*operation) {
 	if len(wrong) == 0 {
 		return
 	}
 	o, name := wrong[0], wrong[0].inv.Key
+	cause := o
+	if !o.isWrite() {
+		cause = c.emptiedBy(withPrefix(c.keys, name)[0].acked, o.end)
+	}
 	kind, what := UnlistedKey, "lacked key "+name
-	if slices.Contains(l.keys, name) {
+	switch {
+	case l.shows(name) && cause != nil && !cause.isDelete():
+		kind, what = ListedExpired, "showed the expired key "+name+byDesign("shows-expired")
+	case l.shows(name):
 		kind, what = ListedDeleted, "showed the deleted key "+name
-	} else if c.ordered && len(wrong) > 1 && l.endsBefore(name) {
+	case c.Ordered && len(wrong) > 1 && l.endsBefore(name):
 		kind = TruncatedListing
 		what = fmt.Sprintf("ended before key %s and %d more", name, len(wrong)-1)
 	}
 	c.found.Add(kind, len(l.lines), func() harness.Anomaly {
 		a := l.explain(name, what, o)
-		proof := fmt.Sprintf("%s was acknowledged at %s.", story.Subject(*o.inv), story.Time(o.end))
-		if !o.isWrite() {
-			proof = fmt.Sprintf("A get showed %s on every node at the end (op %d). If listings need "+
-				"longer to converge, raise --settle.", story.Siblings(o.done.Siblings), o.inv.Index)
+		proof := fmt.Sprintf("A get showed %s on every node at the end (op %d). If listings need "+
+			"longer to converge, raise --settle.", story.Siblings(o.done.Siblings), o.inv.Index)
+		if o.isWrite() {
+			proof = fmt.Sprintf("%s%s %s.", story.Subject(*o.inv), o.withTTL(), o.effect())
 		}
 		a.Story = slices.Insert(a.Story, 1, proof)
 		addFaultsBetween(&a, c.faults, o.inv.Time, l.last.Time)
@@ -231,7 +428,7 @@ func (c listingCheck) report(l *listing, wrong []*operation) {
 	})
 }
 
-func (l *listing) explain(key, what string, evidence ...*operation) harness.Anomaly {
+func (l *listing) explain(key, what string, ops ...*operation) harness.Anomaly {
 	var keys []string
 	for _, name := range l.keys[:min(len(l.keys), 4*shownMax)] {
 		keys = append(keys, story.Value(name))
@@ -239,7 +436,7 @@ func (l *listing) explain(key, what string, evidence ...*operation) harness.Anom
 	if len(keys) < len(l.keys) {
 		keys = append(keys, "…")
 	}
-	return harness.Anomaly{Key: key, Ops: append(lines(evidence...), l.lines...), Story: []string{
+	return harness.Anomaly{Key: key, Ops: append(evidence(ops...), l.lines...), Story: []string{
 		fmt.Sprintf("%s %s.", l, what), "The listing had [" + strings.Join(keys, ", ") + "].",
 	}}
 }

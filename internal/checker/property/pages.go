@@ -1,9 +1,7 @@
 package property
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -22,6 +20,19 @@ type listing struct {
 }
 
 func (l *listing) complete() bool { return l.last.Listing.Next == "" }
+
+// tooLong reports whether a [Pager] gave up on a listing that still advanced.
+func (l *listing) tooLong() bool { return !l.complete() && len(l.lines)/2 >= pagesMax }
+
+func (l *listing) period() span { return span{l.first.Time, l.last.Time} }
+
+func (l *listing) shows(key string) bool { return slices.Contains(l.keys, key) }
+
+func (l *listing) repeats() bool { return len(setOf(l.keys)) < len(l.keys) }
+
+func (l *listing) endsBefore(key string) bool {
+	return len(l.keys) == 0 || slices.Max(l.keys) < key
+}
 
 func (l *listing) String() string {
 	return fmt.Sprintf("The listing of prefix %s through %s (op %d, %s to %s, %s with limit %d)",
@@ -96,45 +107,6 @@ func excuseListings(final map[listed]*listing, h []harness.Op) {
 			delete(final, at)
 		}
 	}
-}
-
-// PageLimits are the limits of listings. Most are small, so that a listing has several pages.
-var PageLimits = []int{1, 2, 3, 5, 7, 10, 100}
-
-// A Pager follows the pages of one listing. It gives up on a listing that seems endless.
-type Pager struct {
-	Page        harness.Page // the next one to ask for
-	pages, keys int
-}
-
-// Advance takes the completion of a scan, and reports whether to ask for another page.
-func (p *Pager) Advance(done harness.Op) bool {
-	// No prefix has that many keys, but a store that filters may return many empty pages.
-	const keysMax, pagesMax = 100, 2000
-	if done.Kind != harness.OK || done.Listing == nil {
-		return false
-	}
-	p.Page.After, p.pages, p.keys = done.Listing.Next, p.pages+1, p.keys+len(done.Listing.Keys)
-	return p.Page.After != "" && p.keys < keysMax && p.pages < pagesMax
-}
-
-// UnsettledListings returns the first scan of each final listing that is missing or incomplete, or
-// that differs from the final reads.
-func UnsettledListings(h []harness.Op) (scans []harness.Op) {
-	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-	_, final := listingsOf(h)
-	for i, at := range slices.SortedFunc(maps.Keys(final), func(a, b listed) int {
-		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.node, b.node))
-	}) {
-		l := final[at]
-		differs := func(k *key) bool { return l.contradictedByFinalReads(k) != nil }
-		if l == nil || !l.complete() || slices.ContainsFunc(withPrefix(keys, at.prefix), differs) {
-			scans = append(scans, harness.Op{F: harness.Scan, Node: at.node, Page: &harness.Page{
-				Prefix: at.prefix, Limit: PageLimits[i%len(PageLimits)],
-			}})
-		}
-	}
-	return scans
 }
 
 // puts returns the puts that may have taken effect by a time.

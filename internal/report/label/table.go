@@ -111,6 +111,7 @@ var kinds = map[string]string{
 	// Listings and expiry.
 	"expired-early":      "value(s) that vanished early",
 	"listed-deleted-key": "listing(s) with a deleted key",
+	"listed-expired-key": "listing(s) with an expired key",
 	"listed-phantom-key": "listing(s) with a phantom key",
 	"listed-twice":       "listing(s) with a repeated key",
 	"outlived-ttl":       "value(s) shown after expiry",

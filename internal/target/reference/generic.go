@@ -9,9 +9,9 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-// generic maps the workloads of third-party stores that also run on the reference store to their
-// own checkers. They are not among [Workloads], because that would change what each seed runs.
-var generic = map[string]string{"scan": "listings", "ttl": "expiry"}
+// generic lists the workloads of third-party stores that also run on the reference store. They are
+// not among [Workloads], because that would change what each seed runs.
+var generic = []string{"scan", "ttl"}
 
 // genericWorkload returns one of them, with strict quorums.
 func genericWorkload(name string) (harness.Workload, error) {
@@ -23,7 +23,7 @@ func genericWorkload(name string) (harness.Workload, error) {
 		}},
 	})
 	own := slices.DeleteFunc(w.Checkers, func(c harness.Checker) bool {
-		return c.Name() != generic[name]
+		return c.Name() != "listings" && c.Name() != "expiry"
 	})
 	w = harness.Workload{
 		Name: name, Doc: w.Doc, Generator: w.Generator,

@@ -65,7 +65,7 @@ func Names(controls bool) (names []string) {
 // Workload looks up a workload by name, or a combination that runs concurrently: "cart+register".
 // A name may end with request options: "cart.r1.w3.strict.blocking".
 func Workload(name string) (harness.Workload, error) {
-	if generic[name] != "" {
+	if slices.Contains(generic, name) {
 		return genericWorkload(name)
 	}
 	if !strings.Contains(name, together.Separator) {

@@ -1,0 +1,53 @@
+package property
+
+import "cartwheel/harness"
+
+// PageLimits are the limits of listings. Most are small, so that a listing has several pages.
+var PageLimits = []int{1, 2, 3, 5, 7, 10, 100}
+
+// Limits of a [Pager].
+const (
+	// Some stores count the keys that they examined towards the limit, so other data in the store
+	// makes most pages empty. After emptyMax such pages in a row the limit grows, up to limitMax.
+	emptyMax = 3
+	limitMax = 1000
+	pagesMax = 2000
+
+	keysMax = 200 // no prefix has that many, even if some come twice
+	idleMax = 200 // pages in a row with neither a key nor a new token
+)
+
+// A Pager follows the pages of one listing. It gives up on a listing that seems endless. An equal
+// token alone is no sign of that, because it may name a cursor on the server.
+type Pager struct {
+	Page harness.Page // the next one to ask for
+
+	pages, keys int
+	empty, idle int // pages in a row
+}
+
+// Advance takes the completion of a scan, and reports whether to ask for another page.
+func (p *Pager) Advance(done harness.Op) bool {
+	page := done.Listing
+	if done.Kind != harness.OK || page == nil {
+		return false
+	}
+	p.pages++
+	p.keys += len(page.Keys)
+	p.empty++
+	p.idle++
+	if len(page.Keys) > 0 {
+		p.empty = 0
+	}
+	if len(page.Keys) > 0 || page.Next != p.Page.After {
+		p.idle = 0
+	}
+	if p.empty >= emptyMax {
+		p.Page.Limit = min(10*p.Page.Limit, limitMax)
+	}
+	p.Page.After = page.Next
+	return page.Next != "" && !p.Loops() && p.pages < pagesMax
+}
+
+// Loops reports whether the listing has stopped advancing.
+func (p *Pager) Loops() bool { return p.keys >= keysMax || p.idle >= idleMax }
