@@ -90,6 +90,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := h.exclude(); err != nil {
 		return p, err
 	}
+	h.dropSlowExpiry()
 	h.describe(&p.Plan)
 	earlier, ran := h.loadState(&p.Plan), false
 	if _, p.Build, err = search.BuildOf(""); err != nil {

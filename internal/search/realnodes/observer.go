@@ -16,12 +16,12 @@ import (
 
 // An observer reads the history of a round as it is written.
 type observer struct {
-	mu         sync.Mutex
-	partial    []byte                  // the beginning of a line
-	failing    map[harness.NodeID]bool // the nodes whose last request has failed
-	optional   map[string]bool         // see [observer.optionalCalls]
-	begun      atomic.Bool             // the nodes have started
-	overloaded atomic.Bool             // the machine was short of CPU for a quarter of the load
+	mu          sync.Mutex
+	partial     []byte                  // the beginning of a line
+	failing     map[harness.NodeID]bool // the nodes whose last request has failed
+	scans, ttls map[string]bool         // see [observer.optionalCalls]
+	begun       atomic.Bool             // the nodes have started
+	overloaded  atomic.Bool             // the machine was short of CPU for a quarter of the load
 }
 
 func (o *observer) Write(p []byte) (int, error) {
@@ -53,9 +53,9 @@ func (o *observer) read(line []byte) {
 	}
 	switch {
 	case op.Page != nil:
-		o.noteOptional(op.Page.Prefix, op.Kind)
+		o.scans = noteCall(o.scans, op.Page.Prefix, op.Kind)
 	case op.TTL > 0:
-		o.noteOptional(op.Key, op.Kind)
+		o.ttls = noteCall(o.ttls, op.Key, op.Kind)
 	case op.Process < 0 && op.F == runner.SettleOp:
 		var times []uptime.Overload
 		var total time.Duration
@@ -81,12 +81,14 @@ func (o *observer) serving() bool {
 	return len(o.failing) == 0
 }
 
-func (o *observer) noteOptional(key string, outcome harness.Kind) {
-	if o.optional == nil {
-		o.optional = map[string]bool{}
+// noteCall adds a call to those that have succeeded or not, by workload.
+func noteCall(calls map[string]bool, key string, outcome harness.Kind) map[string]bool {
+	if calls == nil {
+		calls = map[string]bool{}
 	}
 	owner := together.Owner(key)
-	o.optional[owner] = o.optional[owner] || outcome == harness.OK
+	calls[owner] = calls[owner] || outcome == harness.OK
+	return calls
 }
 
 // optionalCalls reports whether a scan or a put with a TTL has succeeded, for each workload that
@@ -94,5 +96,8 @@ func (o *observer) noteOptional(key string, outcome harness.Kind) {
 func (o *observer) optionalCalls() map[string]bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return maps.Clone(o.optional)
+	calls := map[string]bool{}
+	maps.Copy(calls, o.scans)
+	maps.Copy(calls, o.ttls) // a workload with TTLs can do without its scans
+	return calls
 }

@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,21 @@ import (
 	"cartwheel/internal/checker/claim"
 	"cartwheel/workloads/together"
 )
+
+// dropSlowExpiry leaves out the ttl workload if no value would expire within a round, unless the user
+// has named it.
+func (h *Hunt) dropSlowExpiry() {
+	const ttl = "ttl"
+	o := &h.offer
+	at, needs := slices.Index(o.Workloads, ttl), o.Traits[ttl].Rest
+	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Knobs.Time, restMax) {
+		return
+	}
+	o.Workloads = slices.Delete(o.Workloads, at, at+1)
+	o.Unfit = append(o.Unfit, ttl)
+	o.Skipped = append(o.Skipped, fmt.Sprintf("workload ttl: with its ttl-granularity, a load must "+
+		"last %v for values to expire; test it with --workload ttl --time %[1]v", needs))
+}
 
 // dropUnsupported leaves out the workloads that the user has not named, and whose optional function
 // has never succeeded. It returns the round to repeat, or the same one.
