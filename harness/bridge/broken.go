@@ -35,6 +35,9 @@ func broken(rule, problem, remedy string) *Broken {
 
 // Error returns the problem, the rule and the remedy in one sentence.
 func (b *Broken) Error() string {
+	if b.Rule == "" {
+		return b.Problem + ": " + b.Remedy
+	}
 	return fmt.Sprintf("%s; a client %s: %s", b.Problem, b.Rule, b.Remedy)
 }
 

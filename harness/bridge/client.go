@@ -81,6 +81,9 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	}
 	began := time.Now()
 	text, err := c.process.ask(ctx, request)
+	if trace := c.options.Trace; trace != nil {
+		trace(c.options.mask(string(request)), c.options.mask(text))
+	}
 	var a answer
 	if err == nil {
 		a, err = parseAnswer(text, c.options.mask)

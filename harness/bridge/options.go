@@ -33,6 +33,9 @@ type Options struct {
 	// Mask removes secrets from a client's output before that is shortened, logged or quoted in an
 	// error; optional.
 	Mask func(text string) string
+	// Trace gets each operation as it was sent, and the answer, which is empty if there was none.
+	// Both are masked. It is optional.
+	Trace func(request, answer string)
 
 	Greeting time.Duration // limit for the first answer; default 10s
 	// how long a client may run after its input has ended; then it is killed; default 1s

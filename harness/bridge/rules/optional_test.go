@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,7 +54,7 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 					t.Errorf("%+v", r)
 				}
 			}
-			if len(all) != 4+len(functions) || left != 0 {
+			if len(all) != 4+len(optionalRules()) || left != 0 {
 				t.Errorf("got %d rules, and %d keys left", len(all), left)
 			}
 		})
@@ -80,6 +81,54 @@ func TestMistakesInOptionalFunctions(t *testing.T) {
 			all, _ := results(t, immediate, nil, exampleWith(t, "client.py", []string{c.f}, c.old, c.new))
 			r := all[len(all)-1]
 			if r.OK || r.Skipped != (c.says == custom) || !strings.Contains(r.Problem, c.says) {
+				t.Errorf("got %+v", r)
+			}
+		})
+	}
+}
+
+// testdata/odd.py is a client with its own store, whose argument names an oddity.
+func TestOddStores(t *testing.T) {
+	t.Parallel()
+	const scans, special, ttl = "in pages", "lists keys with special", "expires"
+	repeats := Claims{Listings: harness.Listings{Repeats: true}}
+	exceeds := Claims{Listings: harness.Listings{ExceedsLimit: true}}
+	for _, c := range []struct {
+		oddity        string
+		claims        Claims
+		outcome, rule string // of the first rule that is not kept
+		says          string
+	}{
+		{oddity: "cursor"},
+		{oddity: "examines-others"},
+		{"caps-limit", Claims{}, "skipped", scans, "still advancing"},
+		{"endless", Claims{}, "broken", scans, "do not end"},
+		{"repeats", Claims{}, "broken", scans, "--listings repeats"},
+		{oddity: "repeats", claims: repeats},
+		{"exceeds", repeats, "broken", scans, "--listings exceeds-limit"},
+		{oddity: "exceeds", claims: exceeds},
+		{"plus-is-space", Claims{}, "broken", special, "keys with spaces and +"},
+		{"lowers-prefix", Claims{}, "broken", special, "keys with %"},
+		{"late", Claims{}, "broken", ttl, "--ttl-granularity"},
+		{oddity: "late", claims: Claims{TTLGranularity: time.Minute}},
+		{"late", Claims{TTLGranularity: time.Hour}, "skipped", ttl, "may need 1h"},
+		{"minimum-ttl", Claims{}, "skipped", ttl, "the TTL must be 10 s"},
+		{oddity: "obsolete-fail"},
+		{"obsolete-info", Claims{}, "skipped", blindPutRule, `"value":"b"}` + "\n" + `< {"kind": "info"`},
+		{"obsolete-applied", Claims{}, "broken", blindPutRule, "was answered fail"},
+	} {
+		t.Run(c.oddity+" "+c.outcome, func(t *testing.T) {
+			t.Parallel()
+			o := bridge.Options{Command: []string{"testdata/odd.py", c.oddity}, Env: []string{bridgetest.Python(t)}}
+			overwrites := slices.DeleteFunc(rules(), func(r rule) bool { return !strings.HasPrefix(r.name, "overwrites") })
+			all, _ := resultsWith(t, c.claims, immediate, overwrites, o)
+			var r Result
+			outcome := ""
+			if i := slices.IndexFunc(all, func(r Result) bool { return !r.OK }); i >= 0 {
+				r, outcome = all[i], map[bool]string{true: "skipped", false: "broken"}[all[i].Skipped]
+			}
+			if outcome != c.outcome || !strings.Contains(r.Rule, c.rule) ||
+				!strings.Contains(r.Problem+r.Remedy+r.Transcript, c.says) {
 				t.Errorf("got %+v", r)
 			}
 		})

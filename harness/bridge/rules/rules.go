@@ -3,7 +3,6 @@ package rules
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -24,6 +23,15 @@ type Result struct {
 	Skipped bool   // the rule could not be checked; Problem says why
 	Problem string // what the client did instead
 	Remedy  string // how to correct it
+	// Unless the rule was kept: its last requests (">") and answers ("<"), one on each line.
+	Transcript string
+}
+
+// Claims are what a store does by design, as in its target file. Without them it would count as
+// the client's mistake.
+type Claims struct {
+	Listings       harness.Listings
+	TTLGranularity time.Duration
 }
 
 // ErrNoStore means that nothing listens at the node's address.
@@ -81,23 +89,20 @@ func rules() []rule {
 // Try checks all rules and calls tell with each result. It returns an error if it cannot continue:
 // [ErrNoStore] if nothing listens at the node's address, or the error of the context.
 func Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result)) error {
-	return try(ctx, o, h, defaultLimits, rules(), tell)
+	return Claims{}.Try(ctx, o, h, tell)
 }
 
-func try(
-	ctx context.Context,
-	o bridge.Options,
-	h bridge.Hello,
-	l limits,
-	all []rule,
-	tell func(Result),
-) error {
-	t := &trial{options: o, hello: h, limits: l}
-	t.prefix = "check-" + strings.ToLower(rand.Text()[:8])
+// Try is like the function [Try], for a store with these claims.
+func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result)) error {
+	return newTrial(o, h, c, defaultLimits).try(ctx, rules(), tell)
+}
+
+func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
+	h := t.hello
 	if !t.greeting(ctx, tell) {
 		return ctx.Err()
 	}
-	conn, err := (&net.Dialer{Timeout: l.answer}).DialContext(ctx, "tcp", h.Address)
+	conn, err := (&net.Dialer{Timeout: t.limits.answer}).DialContext(ctx, "tcp", h.Address)
 	if err != nil {
 		return fmt.Errorf("%w: node %s, %s: %w", ErrNoStore, h.Node, h.Address, err)
 	}
@@ -106,6 +111,9 @@ func try(
 	all = slices.Concat(all, slices.DeleteFunc(optionalRules(), func(r rule) bool {
 		return len(t.lacks(r)) > 0
 	}))
+	if t.able.Contexts {
+		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPut})
+	}
 	if t.can(txn.Txn) {
 		all = slices.Concat(all, txnRules())
 	}
@@ -127,6 +135,9 @@ func try(
 			}
 		} else if err := r.try(ctx, t); err != nil {
 			res = resultOf(r.name, err)
+		}
+		if text := t.transcript.take(); !res.OK {
+			res.Transcript = text
 		}
 		if ctx.Err() == nil {
 			tell(res)

@@ -30,12 +30,18 @@ func TestMain(m *testing.M) {
 // number of keys that are left in the store.
 func results(t *testing.T, l limits, tried []rule, o bridge.Options) (all []Result, left int) {
 	t.Helper()
+	return resultsWith(t, Claims{}, l, tried, o)
+}
+
+func resultsWith(t *testing.T, c Claims, l limits, tried []rule, o bridge.Options,
+) (all []Result, left int) {
+	t.Helper()
 	store, address := bridgetest.Serve(t)
 	o.Farewell = 5 * time.Second // the machine may be busy
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	h := bridge.Hello{Node: "n1", Address: address, Nodes: map[harness.NodeID]string{"n1": address}}
-	err := try(ctx, o, h, l, tried, func(r Result) {
+	err := newTrial(o, h, c, l).try(ctx, tried, func(r Result) {
 		all = append(all, r)
 		if !r.OK && !r.Skipped {
 			stop()
@@ -58,6 +64,7 @@ func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) 
 		answer: 10 * time.Second, show: 5 * time.Second, silent: 7 * time.Second, many: time.Second,
 	}
 	all, left := results(t, patient, tried, o)
+	all = slices.DeleteFunc(all, func(r Result) bool { return r.OK && r.Rule == blindPutRule })
 	for _, r := range all {
 		switch {
 		case r.Skipped:

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,13 +20,23 @@ type trial struct {
 	options bridge.Options
 	hello   bridge.Hello
 	able    bridge.Able
+	claims  Claims
 	limits  limits
 	prefix  string // prefix of all keys
 	keys    []string
 	client  *bridge.Client // nil until needed
 
+	transcript transcript
+
 	other *trial         // runs in parallel, if there is one
 	tasks sync.WaitGroup // the goroutine of other
+}
+
+func newTrial(o bridge.Options, h bridge.Hello, c Claims, l limits) *trial {
+	t := &trial{options: o, hello: h, claims: c, limits: l}
+	t.prefix = "check-" + strings.ToLower(rand.Text()[:8])
+	t.options.Trace = t.transcript.add
+	return t
 }
 
 // inBackground starts the check of a rule with its own keys and clients. It returns a function
@@ -34,13 +45,15 @@ func (t *trial) inBackground(
 	ctx context.Context,
 	try func(context.Context, *trial) error,
 ) func(context.Context, *trial) error {
-	t.other = &trial{
-		options: t.options, hello: t.hello, able: t.able, limits: t.limits,
-		prefix: t.prefix + "-beside",
-	}
+	t.other = newTrial(t.options, t.hello, t.claims, t.limits)
+	t.other.able = t.able
 	outcome := make(chan error, 1)
 	t.tasks.Go(func() { outcome <- try(ctx, t.other) })
-	return func(context.Context, *trial) error { return <-outcome }
+	return func(context.Context, *trial) error {
+		err := <-outcome
+		t.transcript = t.other.transcript
+		return err
+	}
 }
 
 // skipped says why a rule cannot be checked.
@@ -112,6 +125,14 @@ type refusal struct {
 }
 
 func (r refusal) Unwrap() error { return r.error }
+
+// problemOf returns what went wrong, without the remedy.
+func problemOf(err error) string {
+	if b := (*bridge.Broken)(nil); errors.As(err, &b) {
+		return b.Problem
+	}
+	return err.Error()
+}
 
 func (t *trial) attempt(
 	ctx context.Context,
@@ -208,7 +229,7 @@ func (t *trial) clean(ctx context.Context) {
 		if err == nil && len(got.Siblings) > 0 {
 			_, err = t.do(ctx, harness.Op{F: harness.Delete, Key: key, Context: got.Token})
 		}
-		if err != nil {
+		if err != nil && !errors.As(err, &refusal{}) {
 			break // the rules have reported it already
 		}
 	}

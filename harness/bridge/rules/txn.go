@@ -39,7 +39,7 @@ func checkTransaction(write, want string) func(context.Context, *trial) error {
 		op := harness.Op{F: txn.Txn, Key: t.prefix, Keys: []string{key}, Args: args}
 		answer, err := t.do(ctx, op)
 		if r := (refusal{}); errors.As(err, &r) && r.definite {
-			return skipped(r.Error())
+			return skipped(problemOf(r))
 		} else if err != nil {
 			return err
 		}

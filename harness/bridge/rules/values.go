@@ -40,8 +40,7 @@ func checkPut(ctx context.Context, t *trial) error {
 	return err
 }
 
-// checkOverwrite checks a second put. With contexts, a put must replace the value that its context
-// covers, and must keep any other as a sibling.
+// checkOverwrite checks a second put. With contexts, it covers the first.
 func checkOverwrite(ctx context.Context, t *trial) error {
 	key, token, err := t.begin(ctx)
 	if err == nil {
@@ -50,20 +49,38 @@ func checkOverwrite(ctx context.Context, t *trial) error {
 	if err == nil {
 		_, err = t.awaitValues(ctx, key, "b")
 	}
-	if err != nil || !t.able.Contexts {
+	return err
+}
+
+const blindPutRule = "keeps a value that a put has not seen"
+
+// checkBlindPut checks a second put without a context. A store with contexts must keep the first
+// value as a sibling, or refuse the put as obsolete.
+func checkBlindPut(ctx context.Context, t *trial) error {
+	key, _, err := t.begin(ctx)
+	if err != nil {
 		return err
 	}
-	err = t.put(ctx, key, "c", nil)
-	if r := (refusal{}); errors.As(err, &r) && r.definite {
+	want := []string{"a", "b"}
+	err = t.put(ctx, key, "b", nil)
+	switch r := (refusal{}); {
+	case errors.As(err, &r) && r.definite:
+		want = []string{"a"}
+	case errors.As(err, &r):
+		return skipped("a put without a context was answered info. If the store has refused it as " +
+			"obsolete before any replica took it, answer fail")
+	case err != nil:
+		return err
+	}
+	if _, err = t.awaitValues(ctx, key, want...); err == nil {
 		return nil
-	} else if err != nil {
-		return err
 	}
-	if _, err := t.awaitValues(ctx, key, "b", "c"); err != nil {
-		return broken(`pass "context" to the store unchanged, and omit it if the request has none`,
-			"a put without a context replaced a value that it had not seen: %v", err)
+	if len(want) == 1 {
+		return broken("answer fail only if the put certainly has no effect",
+			"a put without a context was answered fail, but then %s", problemOf(err))
 	}
-	return nil
+	return broken(`pass "context" to the store unchanged, and omit it if the request has none`,
+		"a put without a context did not keep the value that it had not seen: %s", problemOf(err))
 }
 
 func checkDelete(ctx context.Context, t *trial) error {

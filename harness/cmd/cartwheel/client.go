@@ -28,7 +28,8 @@ func (a *app) clientCommand() *cobra.Command {
 }
 
 func (a *app) clientCheckCommand() *cobra.Command {
-	var at, set []string
+	var at, set, listings []string
+	var claims rules.Claims
 	var startup time.Duration
 	c := &cobra.Command{
 		Use:   "check COMMAND",
@@ -49,13 +50,20 @@ the address of the store.`,
 			if startup <= 0 {
 				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
 			}
+			if claims.TTLGranularity < 0 {
+				return fmt.Errorf("%w: --ttl-granularity %v: want a positive time", errUsage,
+					claims.TTLGranularity)
+			}
+			if claims.Listings, err = listingsOf(listings); err != nil {
+				return err
+			}
 			secrets := secret.Set{}
 			o, err := a.clientOptions(args[0], set, secrets)
 			if err != nil {
 				err = fmt.Errorf("%w: %w", errUsage, err)
 			} else {
 				o.Greeting = startup
-				err = a.checkClient(c.Context(), o, h)
+				err = a.checkClient(c.Context(), o, h, claims)
 			}
 			return secret.Error(err, secrets.Mask)
 		},
@@ -67,7 +75,26 @@ the address of the store.`,
 		StringArrayVar(&set, "set", nil,
 			"setting for the client, as NAME=VALUE; may be repeated")
 	c.Flags().DurationVar(&startup, "startup", 10*time.Second, "time for the client to start")
+	c.Flags().StringSliceVar(&listings, "listings", nil,
+		"what the store's scans do by design: repeats, exceeds-limit")
+	c.Flags().DurationVar(&claims.TTLGranularity, "ttl-granularity", 0,
+		"how late the store may remove a value that has expired")
 	return c
+}
+
+// listingsOf parses --listings.
+func listingsOf(fields []string) (l harness.Listings, err error) {
+	for _, field := range fields {
+		switch field {
+		case "repeats":
+			l.Repeats = true
+		case "exceeds-limit":
+			l.ExceedsLimit = true
+		default:
+			return l, fmt.Errorf("%w: --listings %s: want repeats or exceeds-limit", errUsage, field)
+		}
+	}
+	return l, nil
 }
 
 // clientOptions returns the options for starting a client program. It resolves references to
@@ -120,9 +147,11 @@ func helloOf(at []string) (bridge.Hello, error) {
 }
 
 // checkClient prints a line for each rule, and advice for those that are broken.
-func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello) error {
+func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello,
+	claims rules.Claims,
+) error {
 	kept, broken, skipped := 0, 0, 0
-	err := rules.Try(ctx, o, h, func(r rules.Result) {
+	err := claims.Try(ctx, o, h, func(r rules.Result) {
 		r.Problem = plaintext.Indent(o.Mask(r.Problem), "           ")
 		switch {
 		case r.Skipped:
@@ -134,6 +163,9 @@ func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello)
 		default:
 			broken++
 			a.print("BROKEN   %s\n           %s\n           %s", r.Rule, r.Problem, r.Remedy)
+		}
+		if r.Transcript != "" {
+			a.print("           %s", plaintext.Indent(r.Transcript, "           "))
 		}
 	})
 	if broken > 0 {

@@ -1,0 +1,60 @@
+package rules
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+// lateMax is the coarsest granularity for which the check waits until a value has expired.
+const lateMax = 2 * time.Minute
+
+func checkTTL(ctx context.Context, t *trial) error {
+	const remedy = `pass "ttl" to the store; it is in seconds`
+	late := t.claims.TTLGranularity
+	long := harness.Op{F: harness.PutTTL, Key: t.key(), Value: "a", TTL: 10*time.Minute + 3*late}
+	if _, err := t.first(ctx, long); err != nil {
+		return err
+	}
+	if late > lateMax {
+		return skipped(fmt.Sprintf("the store took a TTL, but may need %v to remove the value", late))
+	}
+	short, err := t.putBriefly(ctx)
+	if err != nil {
+		return err
+	}
+	pause(ctx, short.TTL)
+	if _, err := t.awaitValues(ctx, long.Key, "a"); err != nil {
+		return broken(remedy, "a value with a TTL of %v was gone after %v", long.TTL, short.TTL)
+	}
+	for deadline := time.Now().Add(late); ; {
+		last := !time.Now().Before(deadline)
+		_, err := t.awaitValues(ctx, short.Key)
+		if err == nil || errors.As(err, &refusal{}) || ctx.Err() != nil {
+			return err
+		}
+		if last {
+			return broken(remedy+". If the store is this late by design, pass --ttl-granularity, and "+
+				"state the same in the target file", "a value with a TTL of %v was not gone after %v",
+				short.TTL, short.TTL+late+t.limits.show)
+		}
+	}
+}
+
+// putBriefly puts a value with a TTL of a second or, if the store refuses that, with the shortest
+// TTL that runs use.
+func (t *trial) putBriefly(ctx context.Context) (op harness.Op, err error) {
+	shortest := property.ShortestTTL(t.claims.TTLGranularity)
+	for _, ttl := range []time.Duration{time.Second, shortest} {
+		op = harness.Op{F: harness.PutTTL, Key: t.key(), Value: "a", TTL: ttl}
+		if _, err = t.do(ctx, op); !errors.As(err, &refusal{}) {
+			return op, err
+		}
+	}
+	return op, skipped(fmt.Sprintf("with a TTL of %v, %s. If the store has a minimum TTL, pass a third "+
+		"of it as --ttl-granularity, and state the same in the target file", op.TTL, problemOf(err)))
+}

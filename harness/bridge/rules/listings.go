@@ -1,0 +1,137 @@
+package rules
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/target/thirdparty"
+)
+
+// beginScans returns a new key that no other begins with, after a first scan has worked.
+func (t *trial) beginScans(ctx context.Context) (stem string, err error) {
+	stem = t.key() + "-"
+	_, err = t.first(ctx, harness.Op{F: harness.Scan, Page: &harness.Page{Prefix: stem, Limit: 1}})
+	return stem, err
+}
+
+func checkScan(ctx context.Context, t *trial) error {
+	stem, err := t.beginScans(ctx)
+	if err != nil {
+		return err
+	}
+	var keys []string
+	for _, ending := range []string{"a", "m", "m1", "m10", "m2", "m3", "z"} {
+		keys = append(keys, stem+ending)
+	}
+	if err := t.putNumbered(ctx, keys); err != nil {
+		return err
+	}
+	return t.awaitListing(ctx, harness.Page{Prefix: stem + "m", Limit: 2}, keys)
+}
+
+// checkScanOfSpecialKeys lists both keys of each form that runs use, together and as prefixes. Pages
+// have one key, since tokens may contain keys. It leaves out the keys that gets do not tell apart.
+func checkScanOfSpecialKeys(ctx context.Context, t *trial) error {
+	if _, err := t.beginScans(ctx); err != nil {
+		return err
+	}
+	var unused []string
+	for name, endings := range thirdparty.KeyForms() {
+		stem := t.key() + "-"
+		keys := []string{stem + endings[0], stem + endings[1]}
+		err := t.putNumbered(ctx, keys)
+		for i := 0; i < len(keys) && err == nil; i++ {
+			_, err = t.awaitValues(ctx, keys[i], fmt.Sprint(i))
+		}
+		if err != nil {
+			unused = append(unused, name)
+			continue
+		}
+		for _, prefix := range append([]string{stem}, keys...) {
+			if err := t.awaitListing(ctx, harness.Page{Prefix: prefix, Limit: 1}, keys); err != nil {
+				return withExample(name, err)
+			}
+		}
+	}
+	if len(unused) > 0 {
+		return skipped("the store refused or changed " + strings.Join(unused, "; ") +
+			". All others were listed unchanged")
+	}
+	return nil
+}
+
+// putNumbered gives each new key its position as the value.
+func (t *trial) putNumbered(ctx context.Context, keys []string) error {
+	t.keys = append(t.keys, keys...)
+	for i, key := range keys {
+		if err := t.put(ctx, key, fmt.Sprint(i), nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitListing waits until a listing shows exactly those of the keys that have its prefix.
+func (t *trial) awaitListing(ctx context.Context, first harness.Page, keys []string) error {
+	want := slices.DeleteFunc(slices.Sorted(slices.Values(keys)), func(key string) bool {
+		return !strings.HasPrefix(key, first.Prefix)
+	})
+	for began := time.Now(); ; pause(ctx, 100*time.Millisecond) {
+		got, err := t.list(ctx, first)
+		if err != nil {
+			return err
+		}
+		distinct := slices.Compact(slices.Clone(got))
+		switch {
+		case slices.Equal(got, want), slices.Equal(distinct, want) && t.claims.Listings.Repeats:
+			return nil
+		case slices.Equal(distinct, want):
+			return broken(`continue after the last key of the page before. `+byDesign("repeats"),
+				"a scan of %q showed a key twice: %s", first.Prefix, words(got))
+		case time.Since(began) > t.limits.show:
+			return broken(`answer with the whole "keys" that begin with "key", and with "next" unless `+
+				"the page is the last", "a scan of %q showed %s, want %s", first.Prefix, words(got),
+				words(want))
+		}
+	}
+}
+
+func byDesign(field string) string {
+	return fmt.Sprintf("If the store does this by design, pass --listings %s, and state "+
+		"`listings: {%[1]s: true}` in the target file", field)
+}
+
+// list returns the keys of all pages, sorted.
+func (t *trial) list(ctx context.Context, first harness.Page) (keys []string, err error) {
+	pager := property.Pager{Page: first}
+	deadline := time.Now().Add(t.limits.answer * 4)
+	pages := 0
+	for more := true; more && time.Now().Before(deadline); pages++ {
+		got, err := t.do(ctx, harness.Op{F: harness.Scan, Page: &pager.Page})
+		if err != nil || got.Listing == nil {
+			slices.Sort(keys)
+			return keys, err
+		}
+		if n := len(got.Listing.Keys); n > pager.Page.Limit && !t.claims.Listings.ExceedsLimit {
+			return nil, broken(`pass "limit" to the store. `+byDesign("exceeds-limit"),
+				"a page has %d keys, and its limit was %d", n, pager.Page.Limit)
+		}
+		keys = append(keys, got.Listing.Keys...)
+		more = pager.Advance(harness.Op{Kind: harness.OK, Listing: got.Listing})
+	}
+	switch {
+	case pager.Page.After == "":
+		slices.Sort(keys)
+		return keys, nil
+	case pager.Loops():
+		return nil, broken(`continue at "after", and leave out "next" on the last page`,
+			"the pages of a scan do not end")
+	}
+	return nil, skipped(fmt.Sprintf("a scan was still advancing after %d pages. If the store "+
+		"examines all its keys for a prefix, test it with less other data", pages))
+}

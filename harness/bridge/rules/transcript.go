@@ -1,0 +1,43 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	exchangesMax = 3   // a wrong answer, and the writes that it should have shown
+	lineMax      = 300 // bytes
+)
+
+// A transcript has the last requests and answers of the rule that is being checked.
+type transcript struct{ exchanges []string }
+
+// add notes a request and its answer. A read that is repeated until it shows a write counts once.
+func (t *transcript) add(request, answer string) {
+	sent := "> " + shortened(request) + "\n< "
+	if last := len(t.exchanges) - 1; last >= 0 && strings.HasPrefix(t.exchanges[last], sent) {
+		t.exchanges = t.exchanges[:last]
+	}
+	if answer == "" {
+		answer = "(no answer)"
+	}
+	t.exchanges = append(t.exchanges, sent+shortened(answer))
+	t.exchanges = slices.Delete(t.exchanges, 0, max(0, len(t.exchanges)-exchangesMax))
+}
+
+// take returns the transcript, and empties it.
+func (t *transcript) take() string {
+	text := strings.Join(t.exchanges, "\n")
+	t.exchanges = nil
+	return text
+}
+
+func shortened(line string) string {
+	line = strings.TrimSpace(line)
+	if len(line) <= lineMax {
+		return line
+	}
+	return fmt.Sprintf("%s... (%d bytes)", strings.ToValidUTF8(line[:lineMax], ""), len(line))
+}
