@@ -194,7 +194,7 @@ var layers = map[string][]string{
 	"harness/bridge/bridgetest": {},
 	"harness/bridge/rules": {
 		"harness", "harness/bridge", "internal/workload/txn", "internal/checker/property",
-		"internal/target/thirdparty",
+		"internal/target/thirdparty", "harness/cluster/fixed",
 	},
 	"harness/trace":             {"harness"},
 	"harness/cluster/sim": {

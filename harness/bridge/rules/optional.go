@@ -10,6 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/cluster/fixed"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // optionalRules returns the rules of the optional functions. They are shown only for a client that
@@ -92,5 +94,12 @@ func checkOwners(ctx context.Context, t *trial) error {
 		return broken(remedy, "the owners were %q before a put, and %q after it", before.Owners,
 			after.Owners)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	// This is no violation, because the check need not be told about all nodes.
+	if err := thirdparty.CheckOwners(after.Owners, fixed.New(t.hello.Nodes)); err != nil {
+		return skipped(err.Error() + ". If --at names all nodes, no run will understand it either")
+	}
+	return nil
 }

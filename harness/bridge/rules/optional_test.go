@@ -113,6 +113,7 @@ func TestOddStores(t *testing.T) {
 		{oddity: "late", claims: Claims{TTLGranularity: time.Minute}},
 		{"late", Claims{TTLGranularity: time.Hour}, "skipped", ttl, "may need 1h"},
 		{"minimum-ttl", Claims{}, "skipped", ttl, "the TTL must be 10 s"},
+		{"other-names", Claims{}, "skipped", "owners", "7f3a"},
 		{oddity: "obsolete-fail"},
 		{"obsolete-info", Claims{}, "skipped", blindPutRule, `"value":"b"}` + "\n" + `< {"kind": "info"`},
 		{"obsolete-applied", Claims{}, "broken", blindPutRule, "was answered fail"},

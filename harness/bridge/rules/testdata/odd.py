@@ -9,6 +9,8 @@ OTHERS = {"examines-others": 2500, "caps-limit": 10**9}.get(ODD, 0)
 CAN = ["scan"]
 if CONTEXTS or ODD in ("late", "minimum-ttl"):
     CAN = [] if CONTEXTS else ["put-ttl"]
+if ODD == "other-names":
+    CAN = ["owners"]
 values, reads_left, cursor = {}, {}, 0
 
 
@@ -35,6 +37,8 @@ def do(op):
     key = op["key"]
     if op["f"] == "scan":
         return scan(key, op["limit"], op["after"])
+    if op["f"] == "owners":
+        return {"owners": ["n1", "7f3a"]}
     if op["f"] == "get":
         if key in reads_left:  # late: it is gone only after some reads
             reads_left[key] -= 1
