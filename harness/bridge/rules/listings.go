@@ -34,8 +34,8 @@ func checkScan(ctx context.Context, t *trial) error {
 	return t.awaitListing(ctx, harness.Page{Prefix: stem + "m", Limit: 2}, keys)
 }
 
-// checkScanOfSpecialKeys lists both keys of each form that runs use, together and as prefixes. Pages
-// have one key, since tokens may contain keys. It leaves out the keys that gets do not tell apart.
+// checkScanOfSpecialKeys lists both keys of each form that runs use, together and as prefixes.
+// Pages have one key, since tokens may contain keys. It leaves out keys that gets confuse.
 func checkScanOfSpecialKeys(ctx context.Context, t *trial) error {
 	if _, err := t.beginScans(ctx); err != nil {
 		return err
@@ -53,7 +53,8 @@ func checkScanOfSpecialKeys(ctx context.Context, t *trial) error {
 			continue
 		}
 		for _, prefix := range append([]string{stem}, keys...) {
-			if err := t.awaitListing(ctx, harness.Page{Prefix: prefix, Limit: 1}, keys); err != nil {
+			first := harness.Page{Prefix: prefix, Limit: 1}
+			if err := t.awaitListing(ctx, first, keys); err != nil {
 				return withExample(name, err)
 			}
 		}

@@ -93,7 +93,8 @@ func Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result
 }
 
 // Try is like the function [Try], for a store with these claims.
-func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result)) error {
+func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result),
+) error {
 	return newTrial(o, h, c, defaultLimits).try(ctx, rules(), tell)
 }
 

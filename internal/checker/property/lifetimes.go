@@ -19,8 +19,8 @@ func ShortestTTL(granularity time.Duration) time.Duration {
 }
 
 // lifetimes tells when values end. A value expires between its call plus the TTL and the time by
-// which it had taken effect plus the TTL, give or take the granularity and what faults did to clocks.
-// From then on its put counts as a delete.
+// which it had taken effect plus the TTL, give or take the granularity and what faults did to
+// clocks. From then on its put counts as a delete.
 type lifetimes struct {
 	granularity time.Duration
 	skews       []timeline.Window
@@ -85,15 +85,16 @@ func (t lifetimes) hasExpired(w *operation, read span) bool {
 // value by a time, or nil.
 func (t lifetimes) emptiedBy(ops []*operation, by time.Duration) (last *operation) {
 	for _, w := range ops {
-		if w.outcome != harness.Fail && w.inv.Time <= by && (w.isDelete() || t.mayHaveExpired(w, by)) {
+		empties := w.isDelete() || t.mayHaveExpired(w, by)
+		if empties && w.outcome != harness.Fail && w.inv.Time <= by {
 			last = later(last, w)
 		}
 	}
 	return last
 }
 
-// acknowledged returns the acknowledged writes of a key. With anyWinner, an empty read that an expiry
-// explains does not prove that a delete has won.
+// acknowledged returns the acknowledged writes of a key. With anyWinner, an empty read that an
+// expiry explains does not prove that a delete has won.
 func (t lifetimes) acknowledged(k *key, anyWinner bool) *acknowledged {
 	conclusive := *k
 	if anyWinner {

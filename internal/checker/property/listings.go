@@ -106,7 +106,8 @@ func newListingCheck(t harness.Terms, keys []*key, h []harness.Op) *listingCheck
 		c.shown.Name = "no stale listings"
 	}
 	c.all, c.final = listingsOf(h)
-	anyWinner := c.Promise.Base() == harness.LastWriteWins || t.Promise.Base() == harness.LastWriteWins
+	anyWinner := c.Promise.Base() == harness.LastWriteWins ||
+		t.Promise.Base() == harness.LastWriteWins
 	model := t.Promise
 	if model == harness.Linearizable && c.Promise != harness.Linearizable {
 		model = harness.Quorum // an indeterminate write may reach listings later than gets
@@ -306,11 +307,12 @@ type keyRule func(l *listing, k *key) (contrary *operation, exempt string)
 func (c *listingCheck) missedWrite(l *listing, k *key) (*operation, string) {
 	acked := c.acked[k]
 	explains := func(w *operation) bool {
-		return w.outcome == harness.Info && w.inv.Time <= l.last.Time && w.isDelete() != l.shows(k.name)
+		return w.isIndeterminate() && w.inv.Time <= l.last.Time && w.isDelete() != l.shows(k.name)
 	}
 	switch {
 	case c.missedAmong(acked, c.lifetimes, l) != nil:
-		if w := c.missedAmong(acked.onIntactDisks(c.losses, l.last.Time), c.lifetimes, l); w != nil {
+		intact := acked.onIntactDisks(c.losses, l.last.Time)
+		if w := c.missedAmong(intact, c.lifetimes, l); w != nil {
 			return w, ""
 		}
 		return nil, diskLost
@@ -370,8 +372,8 @@ func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
 	return read, ""
 }
 
-// mismatches returns the operations that contradict a listing, in the order of their keys. It counts
-// the keys that had been written.
+// mismatches returns the operations that contradict a listing, in the order of their keys. It
+// counts the keys that had been written.
 func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count,
 ) (wrong []*operation) {
 	for _, k := range withPrefix(c.keys, l.first.Page.Prefix) {

@@ -13,8 +13,8 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// dropSlowExpiry leaves out the ttl workload if no value would expire within a round, unless the user
-// has named it.
+// dropSlowExpiry leaves out the ttl workload if no value would expire within a round, unless the
+// user has named it.
 func (h *Hunt) dropSlowExpiry() {
 	const ttl = "ttl"
 	o := &h.offer

@@ -103,7 +103,7 @@ func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
 		h.planner.offer.Workloads = []string{"scan", "set"}
 		res := harness.Result{Findings: []harness.Finding{{Checker: checker, Verdict: harness.Invalid}}}
 		res.Stats.OK = 1
-		h.dropUnsupported(round{}, res, &observer{optional: map[string]bool{"scan": false}})
+		h.dropUnsupported(round{}, res, &observer{scans: map[string]bool{"scan": false}})
 		if got := h.planner.offer.Workloads; len(got) != left {
 			t.Errorf("beside %s: %q are left", checker, got)
 		}
