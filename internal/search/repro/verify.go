@@ -170,7 +170,8 @@ func (c Case) isListedAs(name string, known failure.Known) bool {
 func (v *verification) compare(ctx context.Context, n int) (decided bool, err error) {
 	control := v.c
 	control.Earlier = nil
-	control.Claims = nil                       // some are checked only under the faults that it lacks
+	control.Claims = nil // some are checked only under the faults that it lacks
+
 	if len(failure.Parse(v.rival).Kinds) > 0 { // the rival cannot occur without its faults
 		control.Run = v.c.Only(v.c.kinds())
 		res, shows, err := v.run.Try(ctx, control)
