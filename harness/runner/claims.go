@@ -61,6 +61,12 @@ func findingClaims(workload string, findings []harness.Finding) (all []harness.C
 			if !slices.Contains(wholeRun, f.Checker) {
 				c.Workload = cmp.Or(c.Workload, workload)
 			}
+			sameName := func(other harness.ClaimResult) bool {
+				return other.Name == c.Name && other.Workload == c.Workload
+			}
+			if slices.ContainsFunc(all, sameName) { // two checkers verify the same property
+				c.Name = label.Checker(strings.TrimPrefix(f.Checker, c.Workload+" "))
+			}
 			all = append(all, c)
 		}
 	}

@@ -8,7 +8,9 @@ replication:
     {{if eq .Settings.local_reads "off"}}
     {{else if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}
   converges: '{{.Settings.local_reads}}'
-listings: {promises: eventual, ordered: true} # a search asks one replica, at any level
+listings: # a search asks one replica, at any level
+  promises: '{{if eq .Settings.queries "on"}}eventual{{end}}'
+  ordered: '{{.Settings.queries}}'
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 1.35.2 and 1.39.3, built from its Go module

@@ -44,7 +44,9 @@ type replicasCheck struct {
 	*samples
 	found     *finding.Collector
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
-	doubts    []string
+
+	// Why the claims of converging and of durable replicas are undecided.
+	convergenceDoubts, durabilityDoubts []string
 
 	compared, acrossCrashes int // pairs of successive reads of a copy
 
@@ -99,10 +101,10 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 				c.followCopy(k, n)
 			}
 		}
-		c.compareOwners(h)
+		c.convergenceDoubts = c.compareOwners(h)
 	}
 	if c.userClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.crashed() {
-		c.doubts = append(c.doubts, "no copy could be read both before a crash and after it")
+		c.durabilityDoubts = []string{"no copy could be read both before a crash and after it"}
 	}
 	return c.conclude()
 }
@@ -131,7 +133,8 @@ func (c *replicasCheck) conclude() harness.Finding {
 	if c.held == 0 {
 		checked = "no local copy: " + c.withoutCopies()
 	}
-	f := c.found.Finding(checked, c.doubts, map[string]float64{
+	doubts := slices.Concat(c.convergenceDoubts, c.durabilityDoubts)
+	f := c.found.Finding(checked, doubts, map[string]float64{
 		"copies": float64(c.read), "compared": float64(c.compared), "writes": float64(counted),
 	})
 	f.Unchecked = c.held == 0

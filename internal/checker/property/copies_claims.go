@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
@@ -30,8 +31,12 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	claimed := c.terms.Replication
 	all := []harness.ClaimResult{}
 	// add lists a claim. exercised is false if the run's flags may be why it was not checked.
-	add := func(count claim.Count, exercised bool, advice string) {
+	add := func(count claim.Count, exercised bool, advice string, doubts ...string) {
 		r := count.Result(advice)
+		if len(doubts) > 0 && r.Outcome != harness.ClaimViolated {
+			all = append(all, claim.NotChecked(r.Name, strings.Join(doubts, "; ")))
+			return
+		}
 		if c.held == 0 {
 			r.Detail = c.withoutCopies()
 		}
@@ -53,13 +58,14 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"))
 	}
 	if claimed.Converges {
-		add(c.converged, intact, failure)
+		add(c.converged, intact, failure, c.convergenceDoubts...)
 	}
 	if c.claimsReplication() && c.held > 0 {
 		add(c.monotonic, false, "")
 	}
 	if c.terms.DurableReplicas {
-		add(c.durable, false, "add a fault that kills nodes, such as --nemesis power")
+		add(c.durable, false, "add a fault that kills nodes, such as --nemesis power",
+			c.durabilityDoubts...)
 	}
 	if c.terms.Has(harness.Owners) && c.held > 0 {
 		add(c.named, claimed.N > 0 || claimed.W > 0,

@@ -147,7 +147,7 @@ func mostEqual(copies []*operation) (most int) {
 
 // compareOwners finds the keys that their owners lack or differ in. If the store claims that they
 // converge, the runner has read such keys again until its deadline.
-func (c *replicasCheck) compareOwners(h []harness.Op) {
+func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 	claimed := c.terms.Replication.Converges
 	var unread, late, spare int
 	var failure string
@@ -195,16 +195,17 @@ func (c *replicasCheck) compareOwners(h []harness.Op) {
 		}
 	}
 	if late > 0 {
-		c.doubts = append(c.doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
+		doubts = append(doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
 			"finished", story.Count(late, "key", "keys")))
 	}
 	if spare > 0 {
-		c.doubts = append(c.doubts, spareDoubt(spare))
+		doubts = append(doubts, spareDoubt(spare))
 	}
 	if claimed && unread > 0 {
-		c.doubts = append(c.doubts, fmt.Sprintf("a local copy of %s could not be read (%s)",
+		doubts = append(doubts, fmt.Sprintf("a local copy of %s could not be read (%s)",
 			story.Count(unread, "key", "keys"), failure))
 	}
+	return doubts
 }
 
 func (s *samples) explainPlacement(k *sampledKey, p placement, loadEnd time.Duration,

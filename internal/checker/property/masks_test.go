@@ -241,3 +241,21 @@ func TestAClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
 		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
 	}
 }
+
+func TestEachClaimOfARunHasItsOwnNameAndResult(t *testing.T) {
+	got := make(map[string]harness.ClaimOutcome)
+	for _, c := range runRing(t, 1, "delete", "spare-copy", "no-owners").Claims {
+		if got[c.Name] != "" {
+			t.Errorf("%s is listed twice", c.Name)
+		}
+		got[c.Name] = c.Outcome
+	}
+	for name, want := range map[string]harness.ClaimOutcome{
+		"convergence": harness.ClaimHeld, "convergence (local copies)": harness.ClaimNotChecked,
+		"W = 2": harness.ClaimHeld, "convergence without reads": harness.ClaimNotChecked,
+	} {
+		if got[name] != want {
+			t.Errorf("%s: got %q, want %s", name, got[name], want)
+		}
+	}
+}

@@ -22,10 +22,21 @@ func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 		h.planner.offer.Workloads = []string{"register", "scan"}
 		res := harness.Result{Stats: harness.Stats{OK: 1}}
 		res.Plan.Terms.Listings = c.listed
-		h.dropUnsupported(round{}, res, &observer{optional: map[string]bool{"scan": false}})
-		got := h.takeDropped()
+		h.dropUnsupported(round{}, res, &observer{scans: map[string]bool{"scan": false}})
+		got := h.missedWorkloads(harness.Terms{})
 		if len(got) != 1 || got[0].Name != "workload scan" || got[0].Missed() != c.missed {
 			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
+func TestAHuntMissesClaimedListingsThatTheClientLacks(t *testing.T) {
+	terms := harness.Terms{Listings: harness.Listings{Ordered: true}}
+	for workload, want := range map[string]int{"all": 1, "register": 0} {
+		h := new(Hunt)
+		h.Workloads = []string{workload}
+		if got := h.missedWorkloads(terms); len(got) != want {
+			t.Errorf("--workload %s: got %+v", workload, got)
 		}
 	}
 }

@@ -75,11 +75,17 @@ func isClaimed(workload string, t harness.Terms) bool {
 		workload == "ttl" && t.TTLGranularity != usual
 }
 
-// takeDropped returns a claim for each workload that was left out since the last call.
-func (h *Hunt) takeDropped() []harness.ClaimResult {
+// missedWorkloads returns a claim for each workload that was left out since the last call, and one
+// for listings that are claimed although the client has none.
+func (h *Hunt) missedWorkloads(t harness.Terms) []harness.ClaimResult {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	dropped := h.dropped
 	h.dropped = nil
+	all := len(h.Workloads) == 0 || slices.Contains(h.Workloads, "all")
+	if all && isClaimed("scan", t) && !t.Has(harness.Scan) {
+		dropped = append(dropped, claim.NotChecked("workload scan",
+			"listings are claimed, but the client has no scan: add it, or remove the claim"))
+	}
 	return dropped
 }

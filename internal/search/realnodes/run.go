@@ -206,7 +206,7 @@ func (h *Hunt) finding(r round, a attempt) (hunt.Finding, error) {
 				story.Count(len(a.earlier), "seed", "seeds"), a.earlier))
 		}
 	}
-	f.Claims = append(f.Claims, h.takeDropped()...)
+	f.Claims = append(f.Claims, h.missedWorkloads(a.Plan.Terms)...)
 	if a.Thin {
 		word += " (no anomaly, but " + a.Reasons[0] + ")"
 	}
