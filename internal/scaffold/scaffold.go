@@ -2,7 +2,7 @@ package scaffold
 
 import (
 	"bytes"
-	"cmp"
+	"context"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -12,79 +12,136 @@ import (
 	"regexp"
 	"strings"
 	"text/template"
+
+	"cartwheel/internal/text/plaintext"
 )
 
 var (
 	//go:embed cartwheel.yaml
 	target string
 	//go:embed client.py
-	client []byte
+	client string
 	//go:embed workflow.yml
-	workflow []byte
+	workflow string
 )
 
-// Write creates the files in a directory, and calls done for each. A file that exists is kept.
-func Write(dir string, done func(path string, kept bool)) error {
-	text, err := targetFile(dir)
+// A Result says what is left for the user to do. Its paths begin as the directory's does.
+type Result struct {
+	Target  string
+	Client  string   // "" if a target file that was kept has another client
+	Guesses []string // lines of a new target file
+}
+
+// handshake matches the first answer of a client in Python, however much the user has changed it.
+var handshake = regexp.MustCompile(`["']protocol["']: *1\b`)
+
+// Write creates the files for the project in a directory, and calls done for each. The workflow
+// goes to the root of the repository. The files of an earlier call are kept, and if another file
+// has the usual name, the new one gets a different name.
+func Write(ctx context.Context, dir string, done func(path string, kept bool)) (Result, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return Result{}, err
+	}
+	p, err := readProject(dir)
+	if err != nil {
+		return Result{}, err
+	}
+	r := Result{Target: filepath.Join(dir, "cartwheel.yaml")}
+	r.Client = freeName(filepath.Join(dir, "client.py"), "cartwheel_client", func(text string) bool {
+		return handshake.MatchString(text) && strings.Contains(text, "stdin")
+	})
+	name := filepath.Base(r.Client)
+	var text string
+	if exists(r.Target) {
+		if !hasWord(contents(r.Target), name) && !hasWord(contents(r.Target), "./"+name) {
+			r.Client = ""
+		}
+	} else if text, r.Guesses, err = p.targetFile(ctx, name); err != nil {
+		return r, err
+	}
+	if err := create(r.Target, text, 0o666, done); err != nil {
+		return r, err
+	}
+	if r.Client != "" {
+		text := strings.ReplaceAll(client, "./client.py", "./"+name)
+		if err := create(r.Client, text, 0o777, done); err != nil {
+			return r, err
+		}
+	}
+	return r, writeWorkflow(p, dir, done)
+}
+
+// writeWorkflow writes to the root of the repository, the only place where GitHub looks.
+func writeWorkflow(p *project, dir string, done func(path string, kept bool)) error {
+	below, err := filepath.Rel(p.root, p.dir)
 	if err != nil {
 		return err
 	}
-	for _, f := range []struct {
-		name string
-		mode fs.FileMode
-		data []byte
-	}{
-		{"cartwheel.yaml", 0o666, text},
-		{"client.py", 0o777, client},
-		{".github/workflows/cartwheel.yml", 0o666, workflow},
-	} {
-		path := filepath.Join(dir, f.name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
-			return err
-		}
-		file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
-		if errors.Is(err, fs.ErrExist) {
-			done(path, true)
-			continue
-		} else if err != nil {
-			return err
-		}
-		_, err = file.Write(f.data)
-		if err := errors.Join(err, file.Close()); err != nil {
-			return errors.Join(err, os.Remove(path))
-		}
-		done(path, false)
+	if below != "." {
+		dir = p.root
 	}
+	file := filepath.ToSlash(filepath.Join(below, "cartwheel.yaml"))
+	arguments := "--target " + plaintext.ShellWord(file)
+	if arguments != "--target "+file {
+		arguments = scalar(arguments)
+	}
+	path := freeName(filepath.Join(dir, ".github/workflows/cartwheel.yml"), "cartwheel-"+p.name,
+		func(text string) bool {
+			return hasWord(text, file) || hasWord(text, "./"+file) || strings.Contains(text, arguments)
+		})
+	text, err := fill(workflow, map[string]string{
+		"Arguments": arguments,
+		"Name":      strings.TrimSuffix(filepath.Base(path), ".yml"),
+	})
+	if err != nil {
+		return err
+	}
+	return create(path, text, 0o666, done)
+}
+
+// freeName returns the usual path, unless a file that is not ours has it. It then tries another
+// name with the same directory and extension, and that name with numbers.
+func freeName(usual, other string, ours func(text string) bool) string {
+	path := usual
+	for n := 1; exists(path) && !ours(contents(path)); n++ {
+		name := other
+		if n > 1 {
+			name = fmt.Sprint(other, n)
+		}
+		path = filepath.Join(filepath.Dir(usual), name+filepath.Ext(usual))
+	}
+	return path
+}
+
+func hasWord(text, word string) bool {
+	return regexp.MustCompile(`[\s"'=,\[]` + regexp.QuoteMeta(word) + `\b`).MatchString(text)
+}
+
+func create(path, text string, mode fs.FileMode, done func(path string, kept bool)) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if errors.Is(err, fs.ErrExist) {
+		done(path, true)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text)
+	if err := errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	done(path, false)
 	return nil
 }
 
-var notInName = regexp.MustCompile(`[^A-Za-z0-9]+`)
-
-// targetFile returns a target file that suits what the directory has.
-func targetFile(dir string) ([]byte, error) {
-	dir, err := filepath.Abs(dir)
+func fill(text string, data any) (string, error) {
+	t, err := template.New("").Delims("[[", "]]").Parse(text)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	first := func(names ...string) string {
-		for _, name := range names {
-			if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-				return name
-			}
-		}
-		return ""
-	}
-	name := strings.Trim(notInName.ReplaceAllString(filepath.Base(dir), "-"), "-")
-	sources := map[string]string{"Dockerfile": "build", "go.mod": "module", "": "binary"}
-	t, err := template.New("").Delims("[[", "]]").Parse(target)
-	if err != nil {
-		return nil, err
-	}
-	var text bytes.Buffer
-	err = t.Execute(&text, map[string]string{
-		"Name":    fmt.Sprintf("%.48s", cmp.Or(name, "my-store")),
-		"Compose": first("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"),
-		"Source":  sources[first("Dockerfile", "go.mod")],
-	})
-	return text.Bytes(), err
+	var filled bytes.Buffer
+	err = t.Execute(&filled, data)
+	return filled.String(), err
 }

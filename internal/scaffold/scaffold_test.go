@@ -1,53 +1,126 @@
 package scaffold
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	stores "cartwheel/harness/target"
 )
 
-func TestWritesAValidTargetFileAndOverwritesNothing(t *testing.T) {
-	const text = "services: {db: {image: store}}"
-	for _, has := range []string{"client.py", "Dockerfile", "go.mod", "compose.yaml"} {
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, has), []byte(text), 0o600); err != nil {
+type files = map[string]string
+
+// repository returns the root of a new repository, called kv, with the files.
+func repository(t *testing.T, has files) string {
+	t.Helper()
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	root = filepath.Join(root, "kv")
+	if err := os.MkdirAll(filepath.Join(root, ".git"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range has {
+		if err := create(filepath.Join(root, name), text, 0o700, func(string, bool) {}); err != nil {
 			t.Fatal(err)
 		}
-		if err := Write(dir, func(string, bool) {}); err != nil {
-			t.Fatal(err)
+	}
+	return root
+}
+
+// write calls Write for a directory of a repository, and returns the files that it created.
+func write(t *testing.T, root, dir string) (r Result, created []string) {
+	t.Helper()
+	r, err := Write(t.Context(), filepath.Join(root, dir), func(path string, kept bool) {
+		if !kept {
+			created = append(created, strings.TrimPrefix(path, root+"/"))
 		}
-		if s, err := stores.Read(filepath.Join(dir, "cartwheel.yaml")); err != nil || s.Pods == nil {
-			t.Errorf("with %s: the store cannot be started: %v", has, err)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r, created
+}
+
+func TestOnlyFilesOfAnEarlierCallStandForNewOnes(t *testing.T) {
+	const usual = ".github/workflows/cartwheel.yml"
+	for name, c := range map[string]struct {
+		has     files
+		client  string
+		created []string
+	}{
+		"nothing": {nil, "client.py", []string{"cartwheel.yaml", "client.py", usual}},
+		"the store's own": {
+			files{"client.py": "import sys", "cartwheel_client.py": "", usual: "name: release"},
+			"cartwheel_client2.py",
+			[]string{"cartwheel.yaml", "cartwheel_client2.py", ".github/workflows/cartwheel-kv.yml"},
+		},
+		"a changed client": {
+			files{"client.py": client[strings.Index(client, "import "):]},
+			"client.py",
+			[]string{"cartwheel.yaml", usual},
+		},
+		"a target with another client": {
+			files{"cartwheel.yaml": "{name: kv, image: kv, port: 1, client: ./kv.sh}", "kv.sh": ""},
+			"kv.sh",
+			[]string{usual},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := repository(t, c.has)
+			r, created := write(t, root, ".")
+			if !slices.Equal(created, c.created) {
+				t.Errorf("created %q, want %q", created, c.created)
+			}
+			if text := contents(r.Target); !strings.Contains(text, "client: ./"+c.client) {
+				t.Errorf("the client is not %s:\n%s", c.client, text)
+			}
+			if _, again := write(t, root, "."); again != nil {
+				t.Errorf("a second call created %q", again)
+			}
+			for name, text := range c.has {
+				if contents(filepath.Join(root, name)) != text {
+					t.Errorf("%s has changed", name)
+				}
+			}
+		})
+	}
+}
+
+func TestEachTargetHasAWorkflowAtTheRoot(t *testing.T) {
+	root := repository(t, nil)
+	for _, c := range []struct{ dir, workflow, arguments string }{
+		{"docker", "cartwheel", "--target docker/cartwheel.yaml"},
+		{".", "cartwheel-kv", "--target cartwheel.yaml"},
+		{"a #b", "cartwheel-a-b", `"--target 'a #b/cartwheel.yaml'"`},
+	} {
+		write(t, root, c.dir)
+		text := contents(filepath.Join(root, ".github/workflows", c.workflow+".yml"))
+		if !strings.Contains(text, "arguments: "+c.arguments+"\n") ||
+			!strings.Contains(text, "artifact: "+c.workflow+"\n") {
+			t.Errorf("%s has the workflow:\n%s", c.dir, text)
 		}
-		if got, err := os.ReadFile(filepath.Join(dir, has)); string(got) != text {
-			t.Errorf("%s has changed: %v", has, err)
+		if _, again := write(t, root, c.dir); again != nil {
+			t.Errorf("a second call created %q", again)
 		}
 	}
 }
 
 func TestTargetFileIncludesTheOverrideFile(t *testing.T) {
-	dir := t.TempDir()
-	for name, text := range map[string]string{
+	r, _ := write(t, repository(t, files{
 		"compose.yaml":          "services: {db: {image: store}}",
 		"compose.override.yaml": "services: {db: {scale: 4}}",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := Write(dir, func(string, bool) {}); err != nil {
-		t.Fatal(err)
-	}
-	if s, err := stores.Read(filepath.Join(dir, "cartwheel.yaml")); err != nil || s.Nodes != 4 {
+	}), ".")
+	if s, err := stores.Read(r.Target); err != nil || s.Nodes != 4 {
 		t.Errorf("got %d nodes, want 4: %v", s.Nodes, err)
 	}
 }
 
 func TestTheClientIsThatOfTheManual(t *testing.T) {
-	if want, err := os.ReadFile("../../docs/examples/client.py"); !bytes.Equal(client, want) {
-		t.Errorf("copy docs/examples/client.py to this package: %v", err)
+	if client != contents("../../docs/examples/client.py") {
+		t.Error("copy docs/examples/client.py to this package")
 	}
 }

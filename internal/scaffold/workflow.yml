@@ -1,7 +1,7 @@
 # Searches the store for an hour each night, with all workloads and faults that it supports.
 # That takes over 1,800 runner minutes a month; GitHub's free plan has 2,000 for all private
 # repositories together. To use fewer, lower the budget, or run weekly: "17 2 * * 0".
-name: cartwheel
+name: [[.Name]]
 on:
   schedule:
     - cron: "17 2 * * *"
@@ -17,5 +17,6 @@ jobs:
       - uses: OWNER/cartwheel@main # change this to the location of cartwheel's repository
         with:
           start: cartwheel
-          arguments: --target cartwheel.yaml
+          arguments: [[.Arguments]]
+          artifact: [[.Name]]
           budget: 1h

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -15,11 +14,15 @@ func (a *app) initCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "init [DIRECTORY]",
 		Short: "Write a target file, a client and a nightly workflow for your store",
-		Long: `Writes cartwheel.yaml, client.py and .github/workflows/cartwheel.yml. The target file uses the
-directory's compose file, Dockerfile or Go module, if it has one. Files that exist are kept.`,
+		Long: `Writes cartwheel.yaml and client.py, and .github/workflows/cartwheel.yml at the root of the
+repository. The target file has what the project states in a compose file with several nodes, or
+else in a Dockerfile, a Go main package or Cargo.toml. Other values are marked as guesses.
+
+No file is overwritten. If one of the project's own has the name of the client or of the workflow,
+the new file gets another name.`,
 		Args: arguments(cobra.MaximumNArgs(1)),
-		RunE: func(_ *cobra.Command, args []string) error {
-			err := scaffold.Write(append(args, ".")[0], func(path string, kept bool) {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r, err := scaffold.Write(cmd.Context(), append(args, ".")[0], func(path string, kept bool) {
 				if kept {
 					a.print("kept %s, which exists", path)
 				} else {
@@ -29,11 +32,19 @@ directory's compose file, Dockerfile or Go module, if it has one. Files that exi
 			if err != nil {
 				return err
 			}
-			a.print("next: change do() in client.py so that it calls your store, check cartwheel.yaml,\n" +
-				"and add results to .gitignore and .dockerignore. Then run:")
-			file := filepath.Join(append(args, "cartwheel.yaml")...)
-			a.print("  %s test --target %s", cmp.Or(programName(os.Args[0]), "cartwheel"),
-				suite.Quoted(file))
+			a.print("next:")
+			if len(r.Guesses) > 0 {
+				a.print("- check the guesses in %s:", r.Target)
+			}
+			for _, line := range r.Guesses {
+				a.print("    %s", line)
+			}
+			if r.Client != "" {
+				a.print("- change do() in %s so that it calls your store", r.Client)
+			}
+			a.print("- add results to .gitignore and .dockerignore, and run:")
+			a.print("    %s test --target %s", cmp.Or(programName(os.Args[0]), "cartwheel"),
+				suite.Quoted(r.Target))
 			return nil
 		},
 	}

@@ -11,7 +11,9 @@ mkdir dockerfile module binary
 echo 'FROM scratch AS shop' >dockerfile/Dockerfile
 echo 'module shop' >module/go.mod
 for kind in compose dockerfile module binary; do
+	mkdir $kind/.git # or the workflow goes to the root of this repository
 	"$programs/cartwheel" init $kind
+	rmdir $kind/.git
 done
 for file in built.yaml composed.yaml ./*/cartwheel.yaml; do
 	"$programs/cartwheel" targets "./$file"

@@ -1,0 +1,34 @@
+package compose
+
+import (
+	"context"
+
+	"cartwheel/internal/text/secret"
+)
+
+// An Outline is what a project's files say about its likeliest nodes, without a trial.
+type Outline struct {
+	Nodes int    // containers
+	Ports []int  // that the first node publishes, or else exposes
+	Image string // of the first node, if the project does not build it
+}
+
+// ReadOutline reads a compose file, or those of a directory. Unlike [Load] it accepts a project
+// that needs options before it can run.
+func ReadOutline(ctx context.Context, name string) (Outline, error) {
+	f := &File{opts: Options{Files: []string{name}}}
+	secrets := secret.Set{}
+	if err := f.read(ctx, secrets); err != nil {
+		return Outline{}, secret.Error(err, secrets.Mask)
+	}
+	groups := f.groups()
+	if len(groups) == 0 {
+		return Outline{}, nil
+	}
+	first := f.project.Services[groups[0].names[0]]
+	o := Outline{Nodes: groups[0].containers, Ports: ports(first)}
+	if f.dockerfile(first) == nil {
+		o.Image = first.Image
+	}
+	return o, nil
+}

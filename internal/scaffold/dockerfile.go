@@ -1,0 +1,175 @@
+package scaffold
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// An image is what a Dockerfile states about its last stage.
+type image struct {
+	ports      []int // TCP
+	volumes    []string
+	entrypoint []string
+	command    []string
+	variables  map[string]string
+	sources    []string // that any stage copies from the build context
+}
+
+var (
+	dockerfileName = regexp.MustCompile(`(?i)^(.*\.)?(docker|container)file([-_.].*)?$`)
+	fromLine       = regexp.MustCompile(`(?im)^\s*FROM +(--\S+ +)*\S+( +AS +\S+)?\s*$`)
+	commentLine    = regexp.MustCompile(`(?m)^[ \t]*#.*\n?`)
+	continuation   = regexp.MustCompile(`\\[ \t]*\r?\n`)
+	instruction    = regexp.MustCompile(`^\s*(\w+)\s+(.*\S)`)
+	hereDocument   = regexp.MustCompile(`(?:^|\s)<<-?["']?([A-Za-z_]\w*)`)
+	assignment     = regexp.MustCompile(`(\w+)=("[^"]*"|'[^']*'|\S*)`)
+)
+
+// dockerfiles returns the project's Dockerfiles, and what the likeliest one states.
+func (p *project) dockerfiles() ([]string, image) {
+	names := slices.DeleteFunc(p.named(dockerfileName), func(name string) bool {
+		return !fromLine.MatchString(p.read(name)) // such as dockerfile.py
+	})
+	if len(names) == 0 {
+		return nil, image{}
+	}
+	return names, parseDockerfile(p.read(names[0]))
+}
+
+// parseDockerfile skips what it does not understand: "docker build" reports errors.
+func parseDockerfile(text string) image {
+	text = continuation.ReplaceAllString(commentLine.ReplaceAllString(text, ""), "")
+	im := image{variables: map[string]string{}}
+	stages := map[string]image{}
+	var stage, endOfDocument string
+	var sources []string
+	for line := range strings.Lines(text) {
+		if endOfDocument != "" {
+			if strings.TrimSpace(line) == endOfDocument {
+				endOfDocument = ""
+			}
+			continue
+		}
+		m := instruction.FindStringSubmatch(line)
+		if m == nil {
+			continue
+		}
+		name, rest := strings.ToUpper(m[1]), m[2]
+		if here := hereDocument.FindStringSubmatch(rest); here != nil {
+			endOfDocument = here[1]
+			continue
+		}
+		words := slices.DeleteFunc(im.words(rest), func(word string) bool {
+			return strings.HasPrefix(word, "--")
+		})
+		switch {
+		case name == "FROM" && len(words) > 0:
+			stages[stage] = im
+			// A stage may declare an earlier ARG again without its value.
+			variables := maps.Clone(im.variables)
+			im = stages["as "+strings.ToLower(words[0])]
+			im.variables = variables
+			stage = strings.ToLower(strings.Join(words[1:], " "))
+		case name == "COPY", name == "ADD":
+			if len(words) > 1 && !strings.Contains(rest, "--from") && !strings.Contains(rest, "://") {
+				sources = append(sources, words[:len(words)-1]...)
+			}
+		default:
+			im.apply(name, rest)
+		}
+	}
+	im.sources = sources
+	return im
+}
+
+func (im *image) apply(name, rest string) {
+	switch name {
+	case "ARG", "ENV":
+		if words := strings.Fields(rest); len(words) > 1 && !strings.Contains(words[0], "=") {
+			rest = words[0] + "=" + words[1]
+		}
+		for _, m := range assignment.FindAllStringSubmatch(rest, -1) {
+			im.variables[m[1]] = im.expand(strings.Trim(m[2], `"'`))
+		}
+	case "EXPOSE":
+		for _, word := range im.words(rest) {
+			first, _, _ := strings.Cut(strings.TrimSuffix(word, "/tcp"), "-")
+			port := portNumber(first)
+			if port != 0 && !strings.HasSuffix(word, "/udp") && !slices.Contains(im.ports, port) {
+				im.ports = append(im.ports, port)
+			}
+		}
+	case "VOLUME":
+		im.volumes = slices.Concat(im.volumes, im.words(rest))
+	case "ENTRYPOINT":
+		im.entrypoint = commandOf(rest)
+	case "CMD":
+		im.command = commandOf(rest)
+	}
+}
+
+// words returns the arguments of an instruction, with the values of variables.
+func (im *image) words(text string) []string {
+	text = im.expand(text)
+	var words []string
+	if json.Unmarshal([]byte(text), &words) == nil {
+		return words
+	}
+	return strings.Fields(strings.ReplaceAll(text, `"`, ""))
+}
+
+func (im *image) expand(text string) string {
+	return os.Expand(text, func(name string) string {
+		name, fallback, _ := strings.Cut(name, ":-")
+		if value := im.variables[name]; value != "" {
+			return value
+		}
+		return fallback
+	})
+}
+
+// commandOf reads the exec form or the shell form.
+func commandOf(text string) []string {
+	var words []string
+	if json.Unmarshal([]byte(text), &words) == nil {
+		return words
+	}
+	return []string{"/bin/sh", "-c", text}
+}
+
+// portNumber returns 0 if the text is not a port.
+func portNumber(text string) int {
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return 0
+	}
+	return int(port)
+}
+
+// buildContext returns the directory, from that of a Dockerfile up to the repository's root, that
+// has most of the files which it copies. If they are equal, as for "COPY . .", it is the project's.
+func (p *project) buildContext(dockerfile string, im image) string {
+	found := func(dir string) (n int) {
+		for _, source := range im.sources {
+			if matches, _ := filepath.Glob(filepath.Join(dir, source)); len(matches) > 0 {
+				n++
+			}
+		}
+		return n
+	}
+	best := p.dir
+	for dir := filepath.Dir(filepath.Join(p.dir, dockerfile)); ; dir = filepath.Dir(dir) {
+		if found(dir) > found(best) {
+			best = dir
+		}
+		if dir == p.root {
+			return best
+		}
+	}
+}

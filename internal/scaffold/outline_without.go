@@ -1,0 +1,19 @@
+//go:build nodrivers
+
+package scaffold
+
+import (
+	"context"
+	"errors"
+)
+
+type outline struct {
+	Nodes int
+	Ports []int
+	Image string
+}
+
+// readOutline fails: this build has no reader of compose files.
+func readOutline(context.Context, string) (outline, error) {
+	return outline{}, errors.ErrUnsupported
+}

@@ -1,0 +1,130 @@
+package scaffold
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	goFile      = regexp.MustCompile(`\.go$`)
+	packageMain = regexp.MustCompile(`(?m)^package main\b`)
+	funcMain    = regexp.MustCompile(`(?m)^func main\(\)`)
+	notBuilt    = regexp.MustCompile(`(?m)^//go:build (ignore|tools|mage)\b`)
+	// cargoName matches the kind and the name of a package or a program in Cargo.toml.
+	cargoName = regexp.MustCompile(`(?m)^\[+(package|bin)\]+\s(?:[^\[\n].*\n|\n)*?name *= *"(.+?)"`)
+)
+
+// mainPackages returns the directories of the project's Go programs, the likeliest server first.
+func (p *project) mainPackages() (dirs []string) {
+	for _, name := range p.named(goFile) {
+		text := p.read(name)
+		if packageMain.MatchString(text) && funcMain.MatchString(text) &&
+			!notBuilt.MatchString(text) && !slices.Contains(dirs, path.Dir(name)) {
+			dirs = append(dirs, path.Dir(name))
+		}
+	}
+	return dirs
+}
+
+// cargoPrograms returns the names of the project's Rust programs, the likeliest server first.
+func (p *project) cargoPrograms() (names []string) {
+	for _, manifest := range p.named(regexp.MustCompile(`^Cargo\.toml$`)) {
+		src := path.Join(path.Dir(manifest), "src")
+		var own []string
+		var crate string
+		for _, m := range cargoName.FindAllStringSubmatch(p.read(manifest), -1) {
+			if m[1] == "bin" {
+				own = append(own, m[2])
+			} else {
+				crate = m[2]
+			}
+		}
+		if len(own) == 0 { // Cargo then finds the programs by their places
+			for _, name := range p.files {
+				if name == src+"/main.rs" && crate != "" {
+					own = append(own, crate)
+				} else if path.Dir(name) == src+"/bin" {
+					own = append(own, strings.TrimSuffix(path.Base(name), ".rs"))
+				}
+			}
+		}
+		names = append(names, own...)
+	}
+	sortLikeliest(names)
+	return names
+}
+
+// A flag is one that a Go program defines with package flag or pflag.
+type flag struct {
+	name    string
+	numeric bool
+	preset  string // its default
+}
+
+var (
+	flagDefinition = regexp.MustCompile(`\.(String|Int|Uint)(?:Slice|\d+)?(?:Var)?(?:P\(` +
+		`(?:&[\w.]+,\s*)?"([\w-]+)",\s*"\w?"|\((?:&[\w.]+,\s*)?"([\w-]+)"),\s*"?([^",]*)"?,\s*"`)
+	idFlag     = regexp.MustCompile(`(?i)^(node|(node|server)?[-_]?(id|name))$`)
+	listenFlag = regexp.MustCompile(
+		`(?i)^(http|api|client|grpc|listen|bind)?[-_]?(port|addr|address|listen|http)$`)
+	peersFlag = regexp.MustCompile(`(?i)^(peers|seeds|join)$`)
+	dataFlag  = regexp.MustCompile(`(?i)^(dir|data|(data|db|storage)[-_]?(dir|path))$`)
+)
+
+type flags []flag
+
+// flagsOf returns the flags that the files of a Go package define.
+func (p *project) flagsOf(dir string) (all flags) {
+	for _, name := range p.named(goFile) {
+		if path.Dir(name) != dir || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		for _, m := range flagDefinition.FindAllStringSubmatch(p.read(name), -1) {
+			all = append(all, flag{name: m[2] + m[3], numeric: m[1] != "String", preset: m[4]})
+		}
+	}
+	return all
+}
+
+// ports returns the default ports of the flags that say where to listen.
+func (all flags) ports() (ports []int) {
+	for _, f := range all {
+		port := portNumber(f.preset[strings.LastIndex(f.preset, ":")+1:])
+		if listenFlag.MatchString(f.name) && port != 0 && !slices.Contains(ports, port) {
+			ports = append(ports, port)
+		}
+	}
+	return ports
+}
+
+// arguments returns a node's values for the flags whose names have a usual meaning.
+func (all flags) arguments(port int, data string) (words []string) {
+	listens := false
+	for _, f := range all {
+		own := flags{f}.ports()
+		var value any
+		switch {
+		case idFlag.MatchString(f.name) && f.numeric:
+			value = "{{.Number}}"
+		case idFlag.MatchString(f.name):
+			value = "{{.Node}}"
+		case peersFlag.MatchString(f.name):
+			value = fmt.Sprintf(`{{peers "ADDRESS:%d"}}`, port)
+		case dataFlag.MatchString(f.name):
+			value = data
+		case !listenFlag.MatchString(f.name), listens, len(own) > 0 && own[0] != port:
+			continue
+		case strings.HasSuffix(strings.ToLower(f.name), "port") && !strings.Contains(f.preset, ":"):
+			value = port
+			listens = true
+		default:
+			value = fmt.Sprintf("{{.Address}}:%d", port)
+			listens = true
+		}
+		words = append(words, fmt.Sprintf("--%s=%v", f.name, value))
+	}
+	return words
+}

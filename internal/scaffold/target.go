@@ -1,0 +1,214 @@
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// targetFile returns a target file that suits the project, and its lines that are guesses.
+func (p *project) targetFile(ctx context.Context, client string) (string, []string, error) {
+	fields, cluster := p.fromCompose(ctx)
+	composed := true
+	if source, found := p.fromSource(); fields == nil || found && !cluster {
+		if fields != nil {
+			source = append(source, stated("# compose", fields[0].value, "it has no cluster of the store"))
+		}
+		fields = source
+		composed = false
+	}
+	var guesses []string
+	for _, f := range fields {
+		if f.guess {
+			guesses = append(guesses, f.String())
+		}
+	}
+	text, err := fill(target, map[string]any{
+		"Name":     p.name,
+		"Client":   stated("client", "./"+client, "change its do() so that it calls the store"),
+		"Composed": composed,
+		"Fields":   fields,
+	})
+	return text, guesses, err
+}
+
+var (
+	composeName  = regexp.MustCompile(`(?i)^(.*[-_.])?compose([-_.].*)?\.ya?ml$`)
+	usualCompose = regexp.MustCompile(`^(docker-)?compose\.ya?ml$`)
+)
+
+// fromCompose returns the fields for the likeliest compose file, if there is any, and whether that
+// may have several nodes. Other files start one node, or only tools such as a tracer.
+func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool) {
+	var clusters, unreadable, others []string
+	for _, name := range p.named(composeName) {
+		if strings.Contains(path.Base(name), ".override.") {
+			continue
+		}
+		usual := usualCompose.MatchString(path.Base(name))
+		tool := toolWord.MatchString(name)
+		if usual {
+			name = path.Dir(name) // which includes the override file
+		}
+		switch o, err := readOutline(ctx, filepath.Join(p.dir, name)); {
+		case err != nil && usual && !tool: // it may only lack a file such as .env
+			unreadable = append(unreadable, name)
+		case o.Nodes > 1 && (!tool || o.Image == "" || p.isCalled(o.Image)): // not a rival's benchmark
+			clusters = append(clusters, name)
+		default:
+			others = append(others, name)
+		}
+	}
+	all := slices.Concat(clusters, unreadable, others)
+	if len(all) == 0 {
+		return nil, false
+	}
+	o, err := readOutline(ctx, filepath.Join(p.dir, all[0]))
+	file := guessed("compose", scalar(all[0]), "check that it has several nodes of the store")
+	if err != nil {
+		file.comment = `it cannot be read as it is: "cartwheel test" says why`
+	} else if len(clusters) > 0 {
+		file = chosen("compose", file.value, "it has "+strconv.Itoa(o.Nodes)+" nodes", clusters)
+	}
+	if o.Image != "" {
+		file.comment += "; runs do not build its image " + o.Image
+	}
+	// A run finds the only port and the data directory by itself.
+	port := stated("# port", "8001", "the port for clients, if the nodes have several")
+	if len(o.Ports) > 1 {
+		port, _ = p.port(o.Ports, "a port in the compose file")
+	} else if names, im := p.dockerfiles(); len(o.Ports) == 0 && len(im.ports) > 1 {
+		port, _ = p.port(im.ports, "EXPOSE in "+names[0])
+	}
+	data := stated("# data", "/data", "the data directory, if they have no volume or several")
+	return []field{file, port, data}, len(all) > len(others)
+}
+
+// fromSource returns the fields that build and start a node, and whether it found a program.
+func (p *project) fromSource() (fields []field, found bool) {
+	mains := p.mainPackages()
+	var known flags
+	if len(mains) > 0 {
+		known = p.flagsOf(mains[0])
+	}
+	names, im := p.dockerfiles()
+	name := append(names, "")[0]
+	port, number := p.port(im.ports, "EXPOSE in "+name)
+	if len(im.ports) == 0 {
+		port, number = p.port(known.ports(), "the default of a flag")
+	}
+	data, dir := dataDirectory(name, im)
+	arguments := known.arguments(number, dir)
+	if name != "" {
+		build := chosen("build", p.build(name, im), "a Dockerfile", names)
+		fields = append([]field{build}, commands(name, im, arguments)...)
+		return append(fields, port, data), true
+	}
+	const static = `build it first; unless it is static, add an "image" with its libraries`
+	program := guessed("binary", "./"+p.name, "an executable for Linux: "+static)
+	switch crates := p.cargoPrograms(); {
+	case len(mains) > 0:
+		local := strings.TrimSuffix("./"+mains[0], "/.")
+		program = chosen("module", scalar(local), "a main package", mains)
+		found = true
+	case len(crates) > 0:
+		program = chosen("binary", scalar("./target/release/"+crates[0]), static, crates)
+		found = true
+	case exists(filepath.Join(p.dir, "go.mod")):
+		program = guessed("module", ".", "no main package was found: name or write one")
+	}
+	command := guessed("command", list([]string{p.name}, arguments...), usualFlags)
+	if len(arguments) == 0 {
+		command.comment = "add the arguments that a node needs"
+	}
+	return []field{program, command, port, data}, found
+}
+
+const usualFlags = "the program's flags, with values that suit their names"
+
+// build returns the value of the field build for a Dockerfile.
+func (p *project) build(name string, im image) string {
+	dir := p.buildContext(name, im)
+	if dir == p.dir && name == "Dockerfile" {
+		return "."
+	}
+	// Neither call can fail, as all paths are absolute.
+	file, _ := filepath.Rel(dir, filepath.Join(p.dir, name))
+	dir, _ = filepath.Rel(p.dir, dir)
+	return "{context: " + scalar(dir) + ", dockerfile: " + scalar(file) + "}"
+}
+
+// commands returns what an image runs. Only a program without any arguments gets ours.
+func commands(dockerfile string, im image, arguments []string) (fields []field) {
+	if len(im.entrypoint) > 0 {
+		fields = append(fields, stated("entrypoint", list(im.entrypoint), "ENTRYPOINT in "+dockerfile))
+	}
+	command := stated("# command", "[]", "further arguments")
+	switch words := len(im.entrypoint) + len(im.command); {
+	case words == 0:
+		command.comment = dockerfile + " has no CMD, so that of its base image runs"
+	case words == 1 && len(arguments) > 0:
+		command = guessed("command", list(im.command, arguments...), usualFlags)
+	case len(im.command) > 0:
+		command = stated("command", list(im.command), "CMD in "+dockerfile)
+	}
+	return append(fields, command)
+}
+
+var localAddress = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|0\.0\.0\.0):(\d+)`)
+
+// port chooses the port for clients among those that a place states, or else among those of the
+// README. It prefers the one that the README uses most, and then one that is usual for HTTP.
+func (p *project) port(ports []int, place string) (field, int) {
+	uses := map[int]int{}
+	for _, m := range localAddress.FindAllStringSubmatch(p.read("README.md"), -1) {
+		uses[portNumber(m[1])]++
+	}
+	delete(uses, 0)
+	unusual := func(port int) int {
+		if port == 80 || port/1000 == 8 {
+			return 0
+		}
+		return 1
+	}
+	likelier := func(a, b int) int { return cmp.Or(uses[b]-uses[a], unusual(a)-unusual(b)) }
+	switch {
+	case len(ports) > 0:
+		ports = slices.SortedStableFunc(slices.Values(ports), likelier)
+		return chosen("port", strconv.Itoa(ports[0]), "for clients; "+place, ports), ports[0]
+	case len(uses) > 0:
+		port := slices.MinFunc(slices.Sorted(maps.Keys(uses)), likelier)
+		return guessed("port", strconv.Itoa(port), "for clients; README.md uses it"), port
+	}
+	return guessed("port", "8001", "for clients; the project names none"), 8001
+}
+
+var dataWord = regexp.MustCompile(`(?i)data|storage|db|/var/lib/`)
+
+// dataDirectory returns a volume of the image, or else a directory that a variable names.
+func dataDirectory(dockerfile string, im image) (field, string) {
+	var likely, others []string
+	for _, dir := range im.volumes {
+		if dataWord.MatchString(dir) {
+			likely = append(likely, path.Join("/", dir))
+		} else {
+			others = append(others, path.Join("/", dir))
+		}
+	}
+	if all := append(likely, others...); len(all) > 0 {
+		return chosen("data", scalar(all[0]), "VOLUME in "+dockerfile, all), all[0]
+	}
+	for _, name := range slices.Sorted(maps.Keys(im.variables)) {
+		dir := im.variables[name]
+		if dataWord.MatchString(name) && path.IsAbs(dir) && path.Ext(dir) == "" {
+			return guessed("data", scalar(dir), name+" in "+dockerfile), dir
+		}
+	}
+	return guessed("data", "/data", "a node must keep its files here for disk faults to act"), "/data"
+}
