@@ -74,7 +74,7 @@ func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool
 	if err != nil {
 		file.comment = `it cannot be read as it is: "cartwheel test" says why`
 	} else if len(clusters) > 0 {
-		file = chosen("compose", file.value, "it has "+strconv.Itoa(o.Nodes)+" nodes", clusters)
+		file = chosen("compose", file.value, "it has several nodes", clusters)
 	}
 	if o.Image != "" {
 		file.comment += "; runs do not build its image " + o.Image
