@@ -61,7 +61,8 @@ func use(t *testing.T, bin, elsewhere string, commit bool) {
 		}
 	}
 	cartwheel := filepath.Join(bin, "cartwheel")
-	output := command(t, elsewhere, nil, cartwheel, "sim", "--seeds", "5", "--time", "10s",
+	// Each required event must occur in some seed, and half of these short runs lack a read repair.
+	output := command(t, elsewhere, nil, cartwheel, "sim", "--seeds", "30", "--time", "10s",
 		"--allow-unknown")
 	t.Logf("cartwheel sim:\n%s", output)
 	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
