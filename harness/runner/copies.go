@@ -102,7 +102,7 @@ const unclaimedKeys = 1000
 
 // awaitCopies reads the local copies before the final reads can repair them. If the store claims
 // that they converge without reads, it waits for that as [finalReads.converge] does. If it claims
-// only their number, it waits until some keys have that many.
+// only their number, it waits until enough keys have that many.
 func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (left int,
 	progressing bool, err error,
 ) {

@@ -5,7 +5,8 @@ availability: majority # "What is failure tolerance?" in etcd's FAQ
 listings:
   promises: '{{if eq .Settings.reads "linearizable"}}linearizable{{else}}eventual{{end}}'
   ordered: true
-ttl-granularity: 2s # a lease lasts at least 2 s, and is revoked up to 0.5 s late (lessor.go)
+# a lease lasts at least 2 s, and is revoked up to 0.5 s late (lessor.go)
+ttl-granularity: '{{if eq .Settings.leases "on"}}2s{{else}}0s{{end}}'
 tried: 3.4.23 of Debian 12; 3.5.2 and 3.5.21, built from its Go module
 packages: [etcd-server, etcd-client]
 module: go.etcd.io/etcd/server/v3 # for versions that Debian lacks, from 3.5 on

@@ -244,3 +244,16 @@ func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeMustNotStopServingWithoutAFault(t *testing.T) {
+	for length, want := range map[time.Duration]harness.Verdict{2 * s: harness.Valid, 8 * s: harness.Invalid} {
+		synctest.Test(t, func(t *testing.T) {
+			res := scenario{rejects: func(now time.Duration, n harness.NodeID, _ harness.Op) bool {
+				return n == "n3" && 5*s <= now && now < 5*s+length
+			}, availability: "live"}.run(t, harness.EventuallyOne)
+			if res.Verdict != want {
+				t.Errorf("%v: got %s: %q", length, res.Verdict, res.Reasons)
+			}
+		})
+	}
+}

@@ -3,6 +3,7 @@ package property
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -48,14 +49,16 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	// After such faults a correct store's copies may prove nothing, but its get-local still works.
 	intact := c.held == 0 || !c.losesCopies()
 	if claimed.N > 0 {
-		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"))
+		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
+			c.mostlyShort()...)
 	}
 	switch {
 	case claimed.W > 0 && claimed.Sloppy:
 		all = append(all, claim.Unexercised(c.written.Name,
 			"hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
-		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"))
+		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
+			c.unsampled()...)
 	}
 	if claimed.Converges {
 		add(c.converged, intact, failure, c.convergenceDoubts...)
@@ -75,6 +78,64 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		all = append(all, claim.Unexercised("local copies", c.withoutCopies()))
 	}
 	return all
+}
+
+// byWorkload groups the keys by the workload that a mixed run puts before their names. The keys of
+// one workload are no evidence for those of another, which may have another data type.
+func (s *samples) byWorkload() map[string][]*sampledKey {
+	groups := make(map[string][]*sampledKey)
+	for _, k := range s.keys {
+		workload, _, mixed := strings.Cut(k.name, "--")
+		if !mixed {
+			workload = ""
+		}
+		groups[workload] = append(groups[workload], k)
+	}
+	return groups
+}
+
+// mostlyShort returns a doubt for each workload in which most keys have fewer than N copies,
+// although no fault can have kept a write from a node.
+func (s *samples) mostlyShort() (doubts []string) {
+	if len(s.faults) > 0 {
+		return nil
+	}
+	groups := s.byWorkload()
+	for _, workload := range slices.Sorted(maps.Keys(groups)) {
+		var short, stored int
+		for _, k := range groups[workload] {
+			if p := s.place(k); p.held > 0 && len(k.acked) > 0 {
+				stored++
+				if p.held < p.want {
+					short++
+				}
+			}
+		}
+		if 2*short > stored {
+			doubts = append(doubts, fmt.Sprintf("%d of %s%s had fewer copies, without any fault: if the "+
+				"store is slow to replicate, raise --settle", short, story.Count(stored, "key", "keys"),
+				story.With(" in ", workload)))
+		}
+	}
+	return doubts
+}
+
+// unsampled returns a doubt for each workload whose copies could never be read during the load.
+func (s *samples) unsampled() (doubts []string) {
+	const attemptsMin = 5 // fewer may all have met a fault
+	groups := s.byWorkload()
+	for _, workload := range slices.Sorted(maps.Keys(groups)) {
+		var failed, read int
+		for _, k := range groups[workload] {
+			failed += k.failedInLoad
+			read += k.readInLoad
+		}
+		if read == 0 && failed >= attemptsMin && s.held > 0 {
+			doubts = append(doubts, fmt.Sprintf("get-local failed throughout the load%s: %s",
+				story.With(" in ", workload), s.failure))
+		}
+	}
+	return doubts
 }
 
 // losesCopies reports whether a fault of the run changed members, set a clock or damaged a disk.

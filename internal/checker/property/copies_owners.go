@@ -29,7 +29,7 @@ type placement struct {
 
 // UnsettledOwners returns the keys whose copies are worth waiting for, by their last reads. If the
 // store claims that copies converge, these are all whose owners differ. Otherwise it is enough if
-// some keys show that the store keeps N copies.
+// enough keys show that the store keeps N copies.
 func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	s, names := samplesOf(terms, h), make(map[string]bool)
 	var replicated claim.Count
@@ -40,7 +40,8 @@ func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 			names[k.name] = true
 		}
 	}
-	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld {
+	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld &&
+		s.mostlyShort() == nil {
 		return nil
 	}
 	return names

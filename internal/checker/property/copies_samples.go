@@ -44,6 +44,8 @@ type sampledKey struct {
 	views    []*operation                    // answers that name all owners
 	deletes  []*operation                    // that may have taken effect
 	expiring []*operation                    // puts with a TTL, likewise
+
+	readInLoad, failedInLoad int // reads of copies
 }
 
 // Sampled reports whether a history has reads of local copies.
@@ -145,6 +147,11 @@ func (s *samples) addSample(k *sampledKey, o *operation) {
 	}
 	if err := o.decode(k.typ); err != nil {
 		o.outcome, problem = harness.Fail, err.Error()
+	}
+	if o.inv.Phase == harness.Load && o.outcome == harness.OK {
+		k.readInLoad++
+	} else if o.inv.Phase == harness.Load {
+		k.failedInLoad++
 	}
 	if o.outcome != harness.OK {
 		s.failure = cmp.Or(s.failure, fmt.Sprintf("%s answered %q", n, problem))

@@ -22,6 +22,7 @@ type ringStore struct {
 	mu           sync.Mutex
 	log          map[string][]ringWrite
 	writes, gets int
+	lastWrite    time.Time
 }
 
 // A ringWrite is a put or a delete.
@@ -49,7 +50,8 @@ func (r *ringStore) do(n harness.NodeID, op harness.Op) (harness.Reading, error)
 	defer r.mu.Unlock()
 	now := time.Now()
 	switch {
-	case r.has(op.F + "-fails"):
+	case r.has(op.F + "-fails"), r.has("set-unreadable") && op.F == harness.GetLocal &&
+		strings.HasPrefix(op.Key, "set--") && now.Sub(r.lastWrite) < time.Second/4:
 		return harness.Reading{}, harness.NotDone(errors.New("no such route"))
 	case op.Page != nil:
 		return harness.Reading{Listing: r.scan(*op.Page)}, nil
@@ -101,6 +103,7 @@ func (r *ringStore) read(key string, has func(ringWrite) bool) (got harness.Read
 func (r *ringStore) write(op harness.Op) error {
 	r.writes++
 	now, deletes, nodes := time.Now(), op.F == harness.Delete, preference(op.Key)
+	r.lastWrite = now
 	late := now.Add(400 * time.Millisecond)
 	w := ringWrite{
 		value: op.Value, expires: now.Add(1000 * time.Hour), readable: now,
@@ -127,6 +130,7 @@ func (r *ringStore) write(op harness.Op) error {
 		delete(w.arrives, nodes[1])
 	}
 	if r.has("one-copy") || r.has("skips-an-owner") ||
+		r.has("skips-for-sets") && strings.HasPrefix(op.Key, "set--") ||
 		r.has("skips-for-hash") && strings.Contains(op.Key, "#") {
 		delete(w.arrives, nodes[2])
 	}

@@ -81,7 +81,7 @@ func (*idleScript) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e
 func (r *ringStore) terms() harness.Terms {
 	terms := harness.Terms{
 		Promise: harness.Quorum, TTLGranularity: s,
-		Replication: harness.Replication{N: 3, W: 2, Converges: true},
+		Replication: harness.Replication{N: 3, W: 2, Converges: !r.has("no-converges")},
 		Traffic:     harness.Traffic{UnusualKeys: r.has("unusual-keys") || r.has("skips-for-hash")},
 	}
 	if r.has("lww") {
@@ -207,6 +207,8 @@ func TestTheVerdictNamesWhatWasNotChecked(t *testing.T) {
 		{"owners-fails", `not checked: known owners: 0 of`},
 		{"names-from-zero", `the owner "n0" is not the name or address`},
 		{"names-one-owner", "named only 1 owner"},
+		{"mixed set-unreadable", "W = 2: get-local failed throughout the load in set"},
+		{"mixed skips-for-sets no-converges", "keys in set had fewer copies"},
 		{"spare-copy no-owners", "have the client answer owners"},
 	} {
 		res := runRing(t, 1, "delete", strings.Fields(c.words)...)

@@ -32,6 +32,8 @@ type scenario struct {
 	quiescent time.Duration
 	firstHeal time.Duration // how long the first pause takes to heal
 
+	availability string // the claim
+
 	want  harness.Verdict
 	says  string // expected text in the verdict's reasons or a valid finding
 	finds string // the expected kind of anomaly
@@ -67,6 +69,7 @@ func (p slowHeal) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, 
 func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
 	start := time.Now()
 	store, terms := storeFor("register", model)
+	terms.Availability = c.availability
 	if c.rejects != nil {
 		store.rejects = func(n harness.NodeID, op harness.Op) bool {
 			return op.Key != "ready" && c.rejects(time.Since(start), n, op)

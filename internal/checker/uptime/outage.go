@@ -27,7 +27,7 @@ const (
 	sustainedMin = 3 * time.Second
 )
 
-// An outage is a period at whose end some nodes still failed requests that they had to serve.
+// An outage is a period in which some nodes kept failing requests that they had to serve.
 type outage struct {
 	period
 	class  string // "read", "write", or "request" for both
@@ -60,7 +60,10 @@ func (c *check) outageIn(s period, owed []request) (o outage, found bool) {
 		for _, class := range []string{"write", "read"} {
 			own := streams[stream{n, class}]
 			failed := failures(own)
-			if len(failed) == 0 || !c.stillFails(own, class) || !c.wasUp(stream{n, class}, s) {
+			if len(failed) == 0 || !c.wasUp(stream{n, class}, s) {
+				continue
+			}
+			if !c.stillFails(own, class) && (len(s.faults) > 0 || !c.stopsServing(own)) {
 				continue
 			}
 			if o.class != "" && o.class != class {
@@ -93,6 +96,22 @@ func (c *check) stillFails(own []request, class string) bool {
 	// Failures that only precede the first success are a late recovery, not a partial outage.
 	first := slices.IndexFunc(own, func(r request) bool { return r.served })
 	return first < 0 || len(failures(own[max(first, len(own)-partTail):])) >= partFailures
+}
+
+// stopsServing reports whether a stream that had served then failed for longer than a store may take
+// to recover. No failover explains that in a period without faults, even if it serves again.
+func (c *check) stopsServing(own []request) bool {
+	lastServed := -1
+	for i, r := range own {
+		switch {
+		case r.served:
+			lastServed = i
+		case lastServed < 0 || i-lastServed < refusalsMin:
+		case r.inv.Time-own[lastServed+1].inv.Time >= RecoveryTime(c.plan.Terms.Pace):
+			return true
+		}
+	}
+	return false
 }
 
 // wasUp reports whether a stream had served before a period, and since its node's last restart. A

@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"testing"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
@@ -30,9 +31,9 @@ func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 	}
 }
 
-func TestAHuntMissesClaimedListingsThatTheClientLacks(t *testing.T) {
-	terms := harness.Terms{Listings: harness.Listings{Ordered: true}}
-	for workload, want := range map[string]int{"all": 1, "register": 0} {
+func TestAHuntMissesClaimsWhoseFunctionsTheClientLacks(t *testing.T) {
+	terms := harness.Terms{Listings: harness.Listings{Ordered: true}, TTLGranularity: time.Second}
+	for workload, want := range map[string]int{"all": 2, "register": 0} {
 		h := new(Hunt)
 		h.Workloads = []string{workload}
 		if got := h.missedWorkloads(terms); len(got) != want {

@@ -70,22 +70,29 @@ func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) roun
 
 // isClaimed reports whether the target file states a claim that only this workload checks.
 func isClaimed(workload string, t harness.Terms) bool {
-	const usual = time.Second
+	var usual time.Duration
+	if t.Has(harness.PutTTL) {
+		usual = time.Second
+	}
 	return workload == "scan" && t.Listings != harness.Listings{} ||
 		workload == "ttl" && t.TTLGranularity != usual
 }
 
 // missedWorkloads returns a claim for each workload that was left out since the last call, and one
-// for listings that are claimed although the client has none.
+// for each that a claim needs and the client has no function for.
 func (h *Hunt) missedWorkloads(t harness.Terms) []harness.ClaimResult {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	dropped := h.dropped
 	h.dropped = nil
 	all := len(h.Workloads) == 0 || slices.Contains(h.Workloads, "all")
-	if all && isClaimed("scan", t) && !t.Has(harness.Scan) {
-		dropped = append(dropped, claim.NotChecked("workload scan",
-			"listings are claimed, but the client has no scan: add it, or remove the claim"))
+	for _, w := range []struct{ name, function string }{
+		{"scan", harness.Scan}, {"ttl", harness.PutTTL},
+	} {
+		if all && isClaimed(w.name, t) && !t.Has(w.function) {
+			dropped = append(dropped, claim.NotChecked("workload "+w.name, "the target file has a "+
+				"claim for it, but the client has no "+w.function+": add that, or remove the claim"))
+		}
 	}
 	return dropped
 }
