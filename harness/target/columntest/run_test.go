@@ -31,6 +31,11 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	if err != nil {
 		t.Fatal(err)
 	}
+	for i, s := range store.Settings {
+		if s.Name == "local_reads" { // the fake server has none
+			store.Settings[i].Values = []string{"off"}
+		}
+	}
 	o.Nodes, o.Scylla = suite.Nodes(store.Nodes), name == "scylladb"
 	if o.Schema == "" {
 		o.Schema = strings.Join(store.Prepare, "\n")

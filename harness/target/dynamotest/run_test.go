@@ -41,21 +41,33 @@ func open(name string, server *dynamotest.Store) target.Protocol {
 	})
 }
 
+// builtIn returns a built-in target with the settings that the fake server supports.
+func builtIn(t *testing.T, name string) target.Store {
+	store, err := target.Named(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, s := range store.Settings {
+		if s.Name == "local_reads" { // the fake server has none
+			store.Settings[i].Values = []string{"off"}
+		}
+	}
+	return store
+}
+
 // runSuite runs a whole test in virtual time, with a built-in target and a fake server as its
 // nodes.
 func runSuite(t *testing.T, name string, k suite.Knobs, mistake string) (res harness.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		store, err := target.Named(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		store := builtIn(t, name)
 		cluster := fake.New(len(nodes))
 		store.Protocol = open(name, dynamotest.New(dynamotest.Options{
 			Nodes: nodes, Send: cluster.Send, Notice: 2 * time.Second, Handoff: 20 * time.Second,
 			Mistake: mistake, Secret: k2v.Secret,
 		}))
 		k.Store, k.There = &store, cluster
+		var err error
 		if res, err = suite.Run(t.Context(), k, suite.Hooks{}); err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/suite"
-	"cartwheel/harness/target"
 	"cartwheel/harness/target/dynamotest"
 )
 
@@ -50,10 +49,7 @@ func TestSlowButCorrectRiakPasses(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, err := target.Named("riak")
-				if err != nil {
-					t.Fatal(err)
-				}
+				store := builtIn(t, "riak")
 				cluster := fake.New(len(nodes))
 				riak := dynamotest.New(dynamotest.Options{
 					Nodes: nodes, Send: cluster.Send, Notice: 12 * time.Second,

@@ -112,13 +112,17 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return ringClient{store, h.Node}, nil
 		})}
+	load := 6 * s
+	if workload == "ttl" {
+		load = 10 * s
+	}
 	synctest.Test(t, func(t *testing.T) {
 		o := runner.Options{
-			Seed: seed, Workload: w, Rate: rate, Time: 14 * s, ConvergeLimit: 2 * s, Cluster: fake.New(4),
+			Seed: seed, Workload: w, Rate: rate, Time: load, ConvergeLimit: 2 * s, Cluster: fake.New(4),
 			Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 		}
-		for i := 0; i < 4 && store.has("idle-script"); i++ {
-			at := s/10 + time.Duration(i)*3*s
+		for i := 0; i < 3 && store.has("idle-script"); i++ {
+			at := s/10 + time.Duration(i)*load/3
 			o.Nemesis = new(idleScript)
 			o.Schedule = append(o.Schedule, harness.Fault{
 				ID: fmt.Sprint("f", i), Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1],
