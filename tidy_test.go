@@ -196,7 +196,7 @@ var layers = map[string][]string{
 		"harness", "harness/bridge", "internal/workload/txn", "internal/checker/property",
 		"internal/target/thirdparty", "harness/cluster/fixed",
 	},
-	"harness/trace":             {"harness"},
+	"harness/trace": {"harness"},
 	"harness/cluster/sim": {
 		"harness", "harness/cluster/...", "harness/runner",
 		"harness/history", "harness/trace", "store/...",

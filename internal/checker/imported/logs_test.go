@@ -43,9 +43,12 @@ func TestOperationsAreFoundAnywhereInALog(t *testing.T) {
 func TestAGrowingIndexShowsThatAHistoryIsOneLog(t *testing.T) {
 	history := func(line string, indices ...int) (text string) {
 		for i, op := range [][]any{
-			{0, "invoke", "write", 1, 10}, {0, "ok", "write", 1, 20},
-			{0, "invoke", "write", 2, 50}, {0, "ok", "write", 2, 60},
-			{1, "invoke", "read", 0, 30}, {1, "ok", "read", 1, 70},
+			{0, "invoke", "write", 1, 10},
+			{0, "ok", "write", 1, 20},
+			{0, "invoke", "write", 2, 50},
+			{0, "ok", "write", 2, 60},
+			{1, "invoke", "read", 0, 30},
+			{1, "ok", "read", 1, 70},
 		} {
 			text += fmt.Sprintf(line+"\n", append(op, indices[i])...)
 		}

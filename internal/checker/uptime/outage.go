@@ -98,8 +98,8 @@ func (c *check) stillFails(own []request, class string) bool {
 	return first < 0 || len(failures(own[max(first, len(own)-partTail):])) >= partFailures
 }
 
-// stopsServing reports whether a stream that had served then failed for longer than a store may take
-// to recover. No failover explains that in a period without faults, even if it serves again.
+// stopsServing reports whether a stream that had served then failed for longer than a store may
+// take to recover. No failover explains that in a period without faults, even if it serves again.
 func (c *check) stopsServing(own []request) bool {
 	lastServed := -1
 	for i, r := range own {
