@@ -125,7 +125,7 @@ var layers = map[string][]string{
 	"harness/runner": {
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
 		"internal/checker/cause", "internal/checker/claim", "harness/checker/timeline",
-		"internal/checker/nodestate",
+		"internal/checker/nodestate", "internal/workload/field",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
@@ -194,7 +194,7 @@ var layers = map[string][]string{
 	"harness/bridge/bridgetest": {},
 	"harness/bridge/rules": {
 		"harness", "harness/bridge", "internal/workload/txn", "internal/checker/property",
-		"internal/target/thirdparty", "harness/cluster/fixed",
+		"internal/target/thirdparty", "harness/cluster/fixed", "internal/workload/field",
 	},
 	"harness/trace": {"harness"},
 	"harness/cluster/sim": {
@@ -362,8 +362,9 @@ var layers = map[string][]string{
 		"harness", "harness/bridge", "harness/runner", "workloads/kv", "internal/engine", "internal/text/secret",
 		"internal/workload/custom", "internal/checker/uptime", "internal/target/login", "harness/checker/story",
 		"internal/checker/claim", "internal/checker/property",
-		"internal/text/plaintext", "internal/checker/nodestate",
+		"internal/text/plaintext", "internal/checker/nodestate", "internal/workload/field",
 	},
+	"internal/workload/field": {},
 	"internal/workload/custom": {
 		"harness", "harness/bridge", "harness/checker/...", "harness/generator", "harness/runner",
 		"internal/checker/property", "internal/text/secret", "internal/workload",
@@ -388,7 +389,7 @@ var layers = map[string][]string{
 	"workloads/counter":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/kv": {
 		"internal/checker/isolation", "harness", "harness/generator", "harness/checker/...", "workloads/...",
-		"internal/checker/property", "internal/workload",
+		"internal/checker/property", "internal/workload", "internal/workload/field",
 	},
 	"workloads/library":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/register": {"harness", "harness/generator", "harness/checker", "internal/workload"},

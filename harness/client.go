@@ -89,6 +89,8 @@ type Reading struct {
 	Listing   *Listing // [Scan] only
 	Owners    []NodeID // [Owners] only
 	StoredKey string   // set by the harness, see [Op]
+
+	Fields map[string]string // the answer to a read with [Fields], without those that are empty
 }
 
 // A Target is the store under test: it opens clients to the nodes of a cluster. It is safe for

@@ -38,6 +38,9 @@ const (
 	// is how [Perform] passes a put with a TTL to a [Doer], so that no client can ignore the TTL.
 	// The history has a [Put]
 	PutTTL = "put-ttl"
+	// read and change some [Fields] of the row Key. The history has each field as a key
+	GetFields = "get-fields"
+	PutFields = "put-fields"
 )
 
 // A Trait is a property of a function. Traits can be combined with |.
@@ -72,6 +75,8 @@ var functions = []struct {
 	{Owners, Optional},
 	{Scan, Optional},
 	{PutTTL, Optional | Mutates | TakesValue},
+	{GetFields, Optional},
+	{PutFields, Optional | Mutates},
 	{Remove, reserved | Mutates | TakesElement | collects},
 	{ReplicaRead, reserved},
 	{Audit, reserved},
@@ -122,10 +127,11 @@ func (o Op) IsOfElement() bool { return collects.Of(o.F) }
 
 // IsCustom reports whether a client's operation has a function that its workload defines, such as
 // "transfer". The harness passes Keys, Args and Result on without interpreting them. A function
-// with the name of an [Optional] one is custom, unless the operation has a Page or a TTL or is the
-// harness's own.
+// with the name of an [Optional] one is custom, unless the operation has a Page, a TTL or Fields,
+// or is the harness's own.
 func (o Op) IsCustom() bool {
-	return o.Process >= 0 && o.F != "" && o.Page == nil && o.TTL == 0 && !(Basic | reserved).Of(o.F)
+	return o.Process >= 0 && o.F != "" && o.Page == nil && o.TTL == 0 && o.Fields == nil &&
+		!(Basic | reserved).Of(o.F)
 }
 
 // IsSample reports whether the operation is the harness's own [GetLocal] or [Owners].

@@ -79,6 +79,8 @@ type Op struct {
 	// put: the value expires after this time, in whole seconds; 0: never
 	TTL  time.Duration `json:"ttl,omitempty"`
 	Page *Page         `json:"page,omitempty"` // of a scan
+	// of a request to a [Doer] about a row; a history never has them
+	Fields *Fields `json:"-"`
 
 	// the keys of a custom function that has several; Key is then empty
 	Keys []string `json:"keys,omitempty"`
@@ -126,6 +128,13 @@ type Page struct {
 	Prefix string `json:"prefix"`
 	Limit  int    `json:"limit"`           // the most keys that the answer may have; at least 1
 	After  string `json:"after,omitempty"` // the Next of the page before; empty: the first page
+}
+
+// Fields are the request of a [GetFields], a [PutFields], or a [GetLocal] of a row.
+type Fields struct {
+	Names  []string           // to read
+	Values map[string]*string // to write; nil removes a field, and other fields stay as they are
+	Create bool               // this is the first write of the row
 }
 
 // A Listing is the answer to a [Scan]. Any page may be short or empty.

@@ -54,6 +54,8 @@ type Terms struct {
 	DurableReplicas bool        `json:"durable_replicas,omitempty"`
 	Replication     Replication `json:"replication,omitzero"`
 	Listings        Listings    `json:"listings,omitzero"`
+	// replicas merge a row field by field, and do not keep one version of all of it
+	MergesFields bool `json:"merges_fields,omitempty"`
 	// how much earlier or later than its TTL a value may expire, if clocks are right
 	TTLGranularity time.Duration `json:"ttl_granularity,omitempty"`
 
@@ -74,6 +76,7 @@ type Replication struct {
 type Listings struct {
 	Promise Promise `json:"promise,omitempty"` // empty: [EventuallyOne]
 	Ordered bool    `json:"ordered,omitempty"` // keys ascend in byte order, also across pages
+	Rows    bool    `json:"rows,omitempty"`    // they include the keys that [PutFields] has created
 
 	// What a store may do by design, although it is a defect in most.
 	Repeats      bool `json:"repeats,omitempty"`       // a listing has a key more than once

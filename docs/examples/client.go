@@ -27,11 +27,14 @@ type answer struct {
 	Owners   []string            `json:"owners,omitempty"` // names or addresses
 	Keys     []string            `json:"keys,omitempty"`
 	Next     string              `json:"next,omitempty"` // empty on the last page
+	Fields   json.RawMessage     `json:"fields,omitempty"`
 }
 
 type operation struct {
 	F, Key, Value, After string
 	Limit, TTL           int // TTL is in seconds
+	Names                []string
+	Fields               json.RawMessage
 }
 
 // Add the other functions of do that your store has: runs then check more.
@@ -39,11 +42,18 @@ var can = []string{"get", "put", "delete"}
 
 func do(store *http.Client, address string, op operation) answer {
 	f, method, path := op.F, "GET", "/kv/"+url.PathEscape(op.Key)
+	if op.Names != nil || op.Fields != nil { // rows are JSON objects
+		path = "/rows/" + url.PathEscape(op.Key)
+	}
 	switch f {
 	case "get", "put", "delete":
 		method = strings.ToUpper(f)
 	case "get-local": // this node's own copy, without any repair
 		f, path = "get", path+"?local=true"
+	case "get-fields":
+		f, path = "get", path+"?names="+strings.Join(op.Names, ",")
+	case "put-fields": // a patch changes only its own fields, and null removes one
+		method, op.Value = "PATCH", string(op.Fields)
 	case "owners":
 		path = "/owners/" + url.PathEscape(op.Key)
 	case "scan":
@@ -80,6 +90,8 @@ func do(store *http.Client, address string, op operation) answer {
 			return answer{Kind: "fail", Error: err.Error()}
 		}
 		return a
+	case op.Names != nil:
+		return answer{Kind: "ok", Fields: content}
 	case f == "get":
 		return answer{Kind: "ok", Siblings: []map[string]string{{"value": string(content)}}}
 	}

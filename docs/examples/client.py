@@ -19,6 +19,9 @@ REQUESTS = {
     # {"keys": ["a", "b"], "next": "b"}, without "next" on the last page
     "scan": ("GET", "/keys?prefix={key}&limit={limit}&after={after}"),
     "put-ttl": ("PUT", "/kv/{key}?ttl={ttl}"),  # in seconds
+    # Rows are JSON objects. A patch changes only its own fields, and null removes one.
+    "get-fields": ("GET", "/rows/{key}?names={names}"),
+    "put-fields": ("PATCH", "/rows/{key}"),
 }
 
 
@@ -31,17 +34,24 @@ def do(store, op):
         except OSError as e:  # nothing was sent yet, so nothing was done
             return {"kind": "fail", "error": str(e)}
     method, path = REQUESTS[op["f"]]
-    fields = {name: quote(str(op[name]), safe="") for name in op if name != "value"}
-    store.request(method, path.format(**fields), op["value"].encode() if "value" in op else None)
+    if "names" in op:
+        op["names"] = ",".join(op["names"])
+        if op["f"] == "get-local":  # of a row
+            path = "/rows/{key}?names={names}&local=true"
+    body = json.dumps(op["fields"]) if "fields" in op else op.get("value")
+    parts = {name: quote(str(op[name]), safe="") for name in op if name != "value"}
+    store.request(method, path.format(**parts), None if body is None else body.encode())
     response = store.getresponse()
     content = response.read()
-    if response.status == 404 and op["f"] in ("get", "get-local", "delete"):
+    if response.status == 404 and op["f"] in ("get", "get-local", "get-fields", "delete"):
         return {"kind": "ok"}  # no siblings: the key is not there
     if response.status >= 300:  # 4xx: the store refused; 5xx: it may have done it all the same
         kind = "fail" if response.status < 500 else "info"
         return {"kind": kind, "error": f"HTTP {response.status}"}
     if op["f"] in ("owners", "scan"):
         return {"kind": "ok", **json.loads(content)}
+    if "names" in op:
+        return {"kind": "ok", "fields": json.loads(content)}
     if op["f"] in ("get", "get-local"):
         return {"kind": "ok", "siblings": [{"value": content.decode()}]}
     return {"kind": "ok"}

@@ -27,16 +27,21 @@ echo '{"protocol":1,"can":["get","put","delete"]}'
 while read -r op; do
 	: >"$content"
 	eval "$(printf '%s' "$op" | jq -r '@sh "f=\(.f) key=\(.key | @uri) ttl=\(.ttl)",
-		@sh "limit=\(.limit) after=\(.after | @uri)"')"
+		@sh "limit=\(.limit) after=\(.after | @uri) names=\(.names // [] | join(","))"')"
 	url=http://$address/kv/$key
-	case $f in
+	case $f${names:+:row} in
 	get-local) f=get url="$url?local=true" ;; # this node's own copy, without any repair
 	put-ttl) f=put url="$url?ttl=$ttl" ;;     # in seconds
+	# Rows are JSON objects. A patch changes only its own fields, and null removes one.
+	put-fields) url=http://$address/rows/$key ;;
+	get-fields:row) url="http://$address/rows/$key?names=$names" ;;
+	get-local:row) f=get-fields url="http://$address/rows/$key?names=$names&local=true" ;;
 	owners) url=http://$address/owners/$key ;;
 	scan) url="http://$address/keys?prefix=$key&limit=$limit&after=$after" ;;
 	esac
 	case $f in
-	get | owners | scan) send GET ;;
+	get | get-fields | owners | scan) send GET ;;
+	put-fields) send PATCH --data-binary "$(printf '%s' "$op" | jq -c .fields)" ;;
 	put) printf '%s' "$op" | jq -j .value >"$content" && send PUT --data-binary "@$content" ;;
 	delete) send DELETE ;;
 	*) tell fail "this client does no $f" && continue ;;
@@ -45,8 +50,9 @@ while read -r op; do
 	case $trouble:$f:$status in
 	7:*) tell fail "no connection" ;;             # nothing was sent, so nothing was done
 	0:get:200) jq -Rsc '{kind: "ok", siblings: [{value: .}]}' "$content" ;;
+	0:get-fields:200) jq -c '{kind: "ok", fields: .}' "$content" ;;
 	0:owners:200 | 0:scan:200) jq -c '{kind: "ok", owners, keys, next}' "$content" ;;
-	0:*:2?? | 0:get:404 | 0:delete:404) echo '{"kind":"ok"}' ;; # no siblings: the key is not there
+	0:*:2?? | 0:get*:404 | 0:delete:404) echo '{"kind":"ok"}' ;; # no siblings: the key is not there
 	0:*:4??) tell fail "HTTP $status" ;;          # the store refused
 	*) tell info "curl $trouble, HTTP $status" ;; # nobody knows whether it was done
 	esac

@@ -24,7 +24,7 @@ type answer struct {
 // The fields that are allowed in a client's responses.
 var (
 	answerFields = []string{
-		"kind", "siblings", "token", "write", "error", "result", "keys", "next", "owners",
+		"kind", "siblings", "token", "write", "error", "result", "keys", "next", "owners", "fields",
 	}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
 	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects"}
@@ -61,12 +61,14 @@ func readAnswer(text string) (a answer, err error) {
 	var kind string
 	var siblings []json.RawMessage
 	var page harness.Listing
+	var fields map[string]*string
 	for _, err := range []error{
 		o.text("kind", &kind), o.read("siblings", "a list", &siblings),
 		o.bytes("token", &a.reading.Token),
 		o.text("write", &a.reading.Write), o.text("error", &a.error),
 		o.read("keys", "a list of texts", &page.Keys), o.text("next", &page.Next),
 		o.read("owners", "a list of texts", &a.reading.Owners),
+		o.read("fields", "an object of texts", &fields),
 	} {
 		if err != nil {
 			return a, err
@@ -75,6 +77,14 @@ func readAnswer(text string) (a answer, err error) {
 	a.kind, a.reading.Result = harness.Kind(kind), o["result"]
 	if len(page.Keys) > 0 || page.Next != "" {
 		a.reading.Listing = &page
+	}
+	if fields != nil {
+		a.reading.Fields = make(map[string]string)
+	}
+	for name, value := range fields {
+		if value != nil {
+			a.reading.Fields[name] = *value
+		}
 	}
 	for _, raw := range siblings {
 		v, err := siblingOf(raw)
@@ -110,14 +120,19 @@ func (a answer) fits(op harness.Op) error {
 	if op.Page != nil {
 		remedy = `write a page as "keys":["a","b"], with "next":"TOKEN" unless it is the last`
 	}
+	if op.Fields != nil {
+		remedy = `write the fields of a row as "fields":{"a":"1"}`
+	}
 	var field string
 	switch r := a.reading; {
 	case r.Result != nil && !op.IsCustom():
 		field = `a "result", which only custom functions have`
-	case r.Siblings != nil && op.Page != nil:
+	case r.Siblings != nil && (op.Page != nil || op.Fields != nil):
 		field = `"siblings"`
 	case r.Listing != nil && op.Page == nil:
 		field, remedy = `"keys" or "next", which only a scan has`, fieldAdvice["key"]
+	case len(r.Fields) > 0 && op.Fields == nil:
+		field = `"fields", which only a read of a row has`
 	case len(r.Owners) > 0 && op.F != harness.Owners:
 		field, remedy = `"owners"`, "only the function owners has this field"
 	default:

@@ -21,6 +21,10 @@ type request struct {
 	Limit int     `json:"limit,omitempty"`
 	After *string `json:"after,omitempty"`
 
+	Names  []string           `json:"names,omitempty"`
+	Fields map[string]*string `json:"fields,omitempty"`
+	Create bool               `json:"create,omitempty"`
+
 	Keys []string        `json:"keys,omitempty"`
 	Args json.RawMessage `json:"args,omitempty"`
 }
@@ -32,6 +36,11 @@ func requestOf(op harness.Op) request {
 	r.TTL = op.TTL.Seconds()
 	if p := op.Page; p != nil {
 		r.Key, r.Limit, r.After = p.Prefix, p.Limit, &p.After
+	}
+	if f := op.Fields; f != nil {
+		r.Names = f.Names
+		r.Fields = f.Values
+		r.Create = f.Create
 	}
 	if harness.TakesValue.Of(op.F) && !op.IsCustom() || op.Value != "" {
 		r.Value = &op.Value

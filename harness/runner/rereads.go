@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/workload/field"
 )
 
 const (
@@ -51,10 +52,11 @@ func (x *rereads) during(f harness.Fault, action string, now func() time.Duratio
 }
 
 // note remembers the key of a write that a replica may have missed. Reads repair, so it leaves half
-// of the keys to hints and anti-entropy.
+// of the rows to hints and anti-entropy.
 func (x *rereads) note(op harness.Op) {
+	_, row := field.Split(op.Key)
 	if op.Kind == harness.OK && op.Changes() && op.Key != "" && x.outages.Load() > 0 &&
-		crc32.ChecksumIEEE([]byte(op.Key))%2 == 0 && !slices.Contains(x.keys, op.Key) {
+		crc32.ChecksumIEEE([]byte(row))%2 == 0 && !slices.Contains(x.keys, op.Key) {
 		x.keys = append(x.keys[max(0, len(x.keys)-rereadKeys+1):], op.Key)
 	}
 }

@@ -20,6 +20,7 @@ type (
 	listings struct {
 		Promises string `yaml:"promises"`
 		Ordered  string `yaml:"ordered"`
+		Rows     string `yaml:"rows"`
 
 		Repeats      string `yaml:"repeats"`
 		ExceedsLimit string `yaml:"exceeds-limit"`
@@ -56,10 +57,12 @@ func (f *file) parseClaims(settings map[string]string) (Claims, problems) {
 	c := Claims{
 		Availability:    p.text("availability", f.Availability),
 		DurableReplicas: p.flag("durable-replicas", f.DurableReplicas),
+		MergesFields:    p.flag("merges-fields", f.MergesFields),
 		Replication:     r,
 		Listings: harness.Listings{
 			Promise: p.model("listings.promises", f.Listings.Promises),
 			Ordered: p.flag("listings.ordered", f.Listings.Ordered),
+			Rows:    p.flag("listings.rows", f.Listings.Rows),
 
 			Repeats:      p.flag("listings.repeats", f.Listings.Repeats),
 			ExceedsLimit: p.flag("listings.exceeds-limit", f.Listings.ExceedsLimit),

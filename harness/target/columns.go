@@ -23,7 +23,8 @@ func CQL(dial func(ctx context.Context, network, address string) (net.Conn, erro
 				Address: h.Address, Workload: h.Workload, Dial: dial, Login: l,
 				Level: h.Settings["level"], Rewrite: h.Settings["updates"] == "rewrite",
 			})
-		}, login.User, login.Password).offering("local_reads", harness.GetLocal)
+		}, login.User, login.Password).offering("local_reads", harness.GetLocal).
+		offering("fields", harness.GetFields, harness.PutFields)
 }
 
 // Alternator returns DynamoDB's API, as ScyllaDB serves it. The transport may be nil.

@@ -22,6 +22,7 @@ type file struct {
 	DurableReplicas string      `yaml:"durable-replicas"`
 	Replication     replication `yaml:"replication"`
 	Listings        listings    `yaml:"listings"`
+	MergesFields    string      `yaml:"merges-fields"`
 	TTLGranularity  string      `yaml:"ttl-granularity"`
 
 	Image       string            `yaml:"image"`

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -24,8 +25,7 @@ type secured struct {
 	open     opener
 	logins   sync.Map // by settings, so that clients share sessions and files are read once
 
-	optional  []string // functions
-	enabledBy string   // the setting that must be "on" for them
+	optional map[string][]string // functions, by the setting that must be "on" for them
 }
 
 func securable(able harness.Abilities, open opener, settings ...string) *secured {
@@ -34,7 +34,10 @@ func securable(able harness.Abilities, open opener, settings ...string) *secured
 
 // offering adds functions that clients have only if a setting is "on".
 func (s *secured) offering(setting string, functions ...string) *secured {
-	s.optional, s.enabledBy = functions, setting
+	if s.optional == nil {
+		s.optional = make(map[string][]string)
+	}
+	s.optional[setting] = functions
 	return s
 }
 
@@ -46,8 +49,10 @@ func (s *secured) LoginSettings() []string { return s.settings }
 func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
 	_, err := s.login(h)
 	able := s.able
-	if h.Settings[s.enabledBy] == "on" {
-		able.Can = append(slices.Clip(able.Can), s.optional...)
+	for _, setting := range slices.Sorted(maps.Keys(s.optional)) {
+		if h.Settings[setting] == "on" {
+			able.Can = append(slices.Clip(able.Can), s.optional[setting]...)
+		}
 	}
 	return able, err
 }

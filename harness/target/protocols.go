@@ -22,7 +22,8 @@ func protocols() map[string]Protocol {
 	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
 	all := harness.Abilities{Can: harness.Functions()}
 	riakProtocol := securable(riak.Abilities(), openRiak, user, password)
-	weaviateProtocol := securable(weaviate.Abilities(), openWeaviate, token)
+	weaviateProtocol := securable(weaviate.Abilities(), openWeaviate, token).
+		offering("fields", harness.GetFields, harness.PutFields)
 	etcdProtocol := securable(etcd.Abilities(), openEtcd, user, password, token)
 	return map[string]Protocol{
 		"alternator":    Alternator(nil),

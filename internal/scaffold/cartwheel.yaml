@@ -21,3 +21,4 @@ direct: true               # it may get a container's address in place of 127.0.
 # replication: {n: 3, w: 2, sloppy: false, converges: true}   # get-local, owners
 # listings: {promises: eventual, ordered: true}               # scan
 # ttl-granularity: 1s                                         # put-ttl
+# merges-fields: true                                         # get-fields, put-fields

@@ -17,6 +17,7 @@ var all = []workload.Definition{
 	deleteWorkload,
 	scanWorkload,
 	ttlWorkload,
+	fieldsWorkload,
 	setWorkload,
 	counterWorkload,
 	listWorkload,
@@ -30,9 +31,10 @@ var all = []workload.Definition{
 const Unique = "unique"
 
 // ForClients returns the name by which clients know a workload. To them, keys that are unique,
-// listed or expire are registers.
+// listed, expire or are rows are registers.
 func ForClients(name string) string {
-	if name == Unique || name == scanWorkload.Name || name == ttlWorkload.Name {
+	switch name {
+	case Unique, scanWorkload.Name, ttlWorkload.Name, fieldsWorkload.Name:
 		return registerWorkload.Name
 	}
 	return name

@@ -22,6 +22,7 @@ type Store struct {
 	expires  map[string]time.Time
 	items    map[string][]string
 	siblings map[string]siblings
+	rows     map[string]map[string]*string
 }
 
 // siblings are concurrent values of a key.
@@ -38,6 +39,7 @@ func Serve(t testing.TB) (s *Store, address string) {
 		expires:  map[string]time.Time{},
 		items:    map[string][]string{},
 		siblings: map[string]siblings{},
+		rows:     map[string]map[string]*string{},
 	}
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
@@ -48,7 +50,7 @@ func Serve(t testing.TB) (s *Store, address string) {
 func (s *Store) Keys() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.values) + len(s.items) + len(s.siblings)
+	return len(s.values) + len(s.items) + len(s.siblings) + len(s.rows)
 }
 
 // ServeHTTP serves these requests. KEY is escaped, so that it is one part of the path:
@@ -56,6 +58,7 @@ func (s *Store) Keys() int {
 //	GET, PUT, DELETE /kv/KEY         a register; 404: it is not there; ?ttl= of a put, in seconds
 //	GET              /keys           ?prefix=&limit=&after=, a page of registers
 //	GET              /owners/KEY     always n1
+//	GET, PATCH       /rows/KEY       an object; null removes a field; DELETE /kv/KEY removes all
 //	POST             /cas/KEY        {"old":"a","new":"b"}; 409: the value was another
 //	POST             /add/KEY        an element of a set; GET, DELETE /items/KEY
 //	POST             /append/KEY     an element of a list; the same
@@ -84,7 +87,18 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write(encode(s.page(query)))
 	case "owners":
 		_, _ = io.WriteString(w, `{"owners":["n1"]}`)
+	case "rows":
+		if row := s.rows[key]; r.Method != http.MethodPatch {
+			serve(w, r.Method, s.rows, key, nil, encode)
+		} else if err := json.Unmarshal(body, &row); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		} else {
+			s.rows[key] = row
+		}
 	case "kv":
+		if r.Method == http.MethodDelete {
+			delete(s.rows, key)
+		}
 		if ttl, err := time.ParseDuration(query.Get("ttl") + "s"); err == nil {
 			s.expires[key] = time.Now().Add(ttl)
 		} else if r.Method == http.MethodPut {

@@ -24,6 +24,10 @@ func optionalRules() []rule {
 		{"lists the keys of a prefix in pages", with(harness.Scan), checkScan},
 		{"lists keys with special characters", with(harness.Scan), checkScanOfSpecialKeys},
 		{"puts a value that expires after its TTL", with(harness.PutTTL), checkTTL},
+		{
+			"changes and reads single fields of a row",
+			append(with(harness.GetFields), harness.PutFields), checkFields,
+		},
 	}
 }
 
@@ -59,6 +63,11 @@ func checkLocal(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
+	return t.findCopy(ctx, op, "a", remedy)
+}
+
+// findCopy sends a get-local to each node, until one shows the value.
+func (t *trial) findCopy(ctx context.Context, op harness.Op, want, remedy string) error {
 	for _, n := range slices.Sorted(maps.Keys(t.hello.Nodes)) {
 		h := t.hello
 		h.Node, h.Address = n, h.Nodes[n]
@@ -66,12 +75,19 @@ func checkLocal(ctx context.Context, t *trial) error {
 		if err != nil {
 			return err
 		}
-		got, _ := t.doBy(ctx, c, op) // only the first node must be up
-		_ = c.Close()                // checkExit tests Close
-		if values := valuesOf(got); slices.Equal(values, []string{"a"}) {
+		got, err := t.doBy(ctx, c, op) // only the first node must be up
+		_ = c.Close()                  // checkExit tests Close
+		if b := (*bridge.Broken)(nil); errors.As(err, &b) && b.Rule == bridge.Words {
+			return err
+		}
+		values := valuesOf(got)
+		if op.Fields != nil && got.Fields[op.Fields.Names[0]] != "" {
+			values = []string{got.Fields[op.Fields.Names[0]]}
+		}
+		if slices.Equal(values, []string{want}) {
 			return nil
 		} else if len(values) > 0 {
-			return broken(remedy, `a get-local on %s showed %s, want "a"`, n, words(values))
+			return broken(remedy, "a get-local on %s showed %s, want %q", n, words(values), want)
 		}
 	}
 	return skipped("no node showed a copy of a new key: name all nodes with --at")

@@ -64,6 +64,7 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 func TestMistakesInOptionalFunctions(t *testing.T) {
 	t.Parallel()
 	const fields, custom = "**json.loads(content)", "is a custom function"
+	const rows = `get-fields","put-fields`
 	for _, c := range []struct{ f, old, new, says string }{
 		{harness.GetLocal, "/kv/{key}?local=true", "/owners/{key}", "of a missing key showed"},
 		{harness.Owners, fields, "", "the owners were []"},
@@ -75,6 +76,9 @@ func TestMistakesInOptionalFunctions(t *testing.T) {
 		{harness.Scan, "prefix={key}", "", `-z", want`},
 		{harness.PutTTL, "{ttl}", "{ttl}000", "was not gone"},
 		{harness.PutTTL, "{ttl}", "{ttl}m", "was gone"},
+		{rows, `"fields": json.loads(content)`, `"fields": {}`, `want map["a":"1"]`},
+		{rows, `json.dumps(op["fields"])`, `json.dumps({n: v or "" for n, v in op["fields"].items()})`, `"c":""`},
+		{rows + `","get-local`, `"fields": json.loads(content)}`, `"fields": json.loads(content)} if "local" not in path else {"kind": "ok", "siblings": [{"value": "1"}]}`, `with "siblings"`},
 	} {
 		t.Run(c.f+" "+c.says, func(t *testing.T) {
 			t.Parallel()

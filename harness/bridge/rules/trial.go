@@ -24,6 +24,7 @@ type trial struct {
 	limits  limits
 	prefix  string // prefix of all keys
 	keys    []string
+	row     string         // the key that has fields, which a get need not show
 	client  *bridge.Client // nil until needed
 
 	transcript transcript
@@ -226,7 +227,7 @@ func (t *trial) clean(ctx context.Context) {
 			break
 		}
 		got, err := t.do(ctx, harness.Op{F: harness.Get, Key: key})
-		if err == nil && len(got.Siblings) > 0 {
+		if err == nil && (len(got.Siblings) > 0 || key == t.row) {
 			_, err = t.do(ctx, harness.Op{F: harness.Delete, Key: key, Context: got.Token})
 		}
 		if err != nil && !errors.As(err, &refusal{}) {

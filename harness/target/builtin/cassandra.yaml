@@ -10,8 +10,10 @@ replication: # hints do not count towards a level, and only an operator starts a
   w: >-
     {{if eq .Settings.local_reads "off"}}
     {{else if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}
+merges-fields: "{{.Settings.fields}}" # each cell has its own timestamp
 listings: # in the order of tokens
   promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
+  rows: "{{.Settings.fields}}"
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 4.0.14 and 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
@@ -57,7 +59,8 @@ prepare:
       CREATE KEYSPACE IF NOT EXISTS cartwheel
         WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 3};
       CREATE TABLE IF NOT EXISTS cartwheel.cells
-        (k text PRIMARY KEY, v text, s set<text>, l list<text>, unused text);
+        (k text PRIMARY KEY, v text, s set<text>, l list<text>, unused text,
+         a text, b text, c text, d text);
       CREATE TABLE IF NOT EXISTS cartwheel.counts (k text PRIMARY KEY, n counter);"
 ready: [bash, -c, ": </dev/tcp/127.0.0.1/9042"]
 once:
@@ -128,10 +131,13 @@ settings:
   notice: [16s, ...]
   settle: [2m, ...]
   local_reads: ["on", "off"]
+  fields: ["on", "off"]
 attached:
   notice: 25s
   local_reads: "off"
+  fields: "off"
 meanings:
+  fields: enables the workload fields, which needs the columns a to d
   local_reads: get-local reads at the level NODE_LOCAL, which needs -Dcassandra.enable_nodelocal_queries=true
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"

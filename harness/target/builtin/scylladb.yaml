@@ -5,6 +5,7 @@ promises: linearizable
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
+merges-fields: "{{.Settings.fields}}" # each cell has its own timestamp
 image: scylladb/scylla:2025.3
 command:
   - --seeds={{.First}}
@@ -29,7 +30,8 @@ prepare:
     esac
     cqlsh --request-timeout 60 -e "
       CREATE TABLE IF NOT EXISTS cartwheel.cells
-        (k text PRIMARY KEY, v text, s set<text>, l list<text>, unused text);
+        (k text PRIMARY KEY, v text, s set<text>, l list<text>, unused text,
+         a text, b text, c text, d text);
       CREATE TABLE IF NOT EXISTS cartwheel.counts (k text PRIMARY KEY, n counter);"
 ready: [bash, -c, ": </dev/tcp/127.0.0.1/9042"]
 once:
@@ -76,7 +78,11 @@ settings:
   updates: [native, rewrite]
   commitlog: [batch, periodic]
   settle: [2m, ...]
+  fields: ["on", "off"]
+attached:
+  fields: "off"
 meanings:
+  fields: enables the workload fields, which needs the columns a to d
   level: the consistency level; at a serial one every write is a lightweight transaction
   updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
   commitlog: in "periodic" mode, ScyllaDB's default, a kill or a power loss loses up to 10 s of plain writes

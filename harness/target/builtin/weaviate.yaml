@@ -8,9 +8,10 @@ replication:
     {{if eq .Settings.local_reads "off"}}
     {{else if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}
   converges: '{{.Settings.local_reads}}'
-listings: # a search asks one replica, at any level
+listings: # one replica chooses the objects of a search, at any level
   promises: '{{if eq .Settings.queries "on"}}eventual{{end}}'
   ordered: '{{.Settings.queries}}'
+  rows: '{{if eq .Settings.queries "on"}}{{.Settings.fields}}{{end}}'
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 tried: 1.35.2 and 1.39.3, built from its Go module
@@ -62,6 +63,8 @@ prepare:
     curl -sSf localhost:8080/v1/schema -H 'Content-Type: application/json' -d '{
       "class": "Cartwheel", "vectorizer": "none", "vectorIndexConfig": {"skip": true},
       "properties": [{"name": "value", "dataType": ["text"]},
+        {"name": "a", "dataType": ["text"]}, {"name": "b", "dataType": ["text"]},
+        {"name": "c", "dataType": ["text"]}, {"name": "d", "dataType": ["text"]},
         {"name": "key", "dataType": ["text"], "tokenization": "field"}],
       "shardingConfig": {"desiredCount": 1},
       "replicationConfig": {"factor": 3, "asyncEnabled": true,
@@ -99,10 +102,13 @@ settings:
   level: [quorum, one, all]
   queries: ["on", "off"]
   local_reads: ["on", "off"]
+  fields: ["on", "off"]
 attached:
   queries: "off"
   local_reads: "off"
+  fields: "off"
 meanings:
+  fields: enables the workload fields, which needs the properties a to d; repair keeps whole objects
   queries: enables scan, which needs the property "key", and owners, which needs REPLICA_MOVEMENT_ENABLED
   local_reads: checks the replication, which needs each node's name in the run as its CLUSTER_HOSTNAME
   level: how many of an object's three replicas must answer a read or a write

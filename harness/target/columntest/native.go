@@ -155,7 +155,7 @@ func (c *connection) prepare(r *reader) (body, error) {
 	b := body{}.int(resultPrepared).string(id).int(oneTable).int(len(st.bound))
 	b = b.int(1).short(st.key).columns(st.table, st.bound)
 	if st.verb == "SELECT" {
-		return b.metadata(st.table, []column{st.column}, false), nil
+		return b.metadata(st.table, st.selected, false), nil
 	}
 	return b.metadata(st.table, nil, true), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
@@ -34,6 +35,13 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	for i, s := range store.Settings {
 		if s.Name == "local_reads" { // the fake server has none
 			store.Settings[i].Values = []string{"off"}
+		}
+	}
+	if claims := store.Claims; claims != nil {
+		store.Claims = func(settings map[string]string) (target.Claims, error) {
+			c, err := claims(settings)
+			c.Listings.Rows = false // nor has it range reads
+			return c, err
 		}
 	}
 	o.Nodes, o.Scylla = suite.Nodes(store.Nodes), name == "scylladb"
@@ -87,6 +95,9 @@ func TestRunsUnderPartitions(t *testing.T) {
 		// The remaining cases do not run with -short.
 		{"cassandra", "set", "updates=rewrite", "", ""},
 		{"cassandra", "counter", "", "", ""},
+		{"cassandra", "fields", "", "", ""},
+		{"cassandra", "fields", "level=quorum", "", ""},
+		{"cassandra", "fields", "level=one", "quorum", causality.Stale},
 		{"cassandra", "counter", "level=quorum", "eventual", ""},
 		{"cassandra", "counter", rewrites, "eventual", checker.LostCount},
 		{"cassandra", "register", "level=one", "eventual", ""},

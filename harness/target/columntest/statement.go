@@ -1,7 +1,6 @@
 package columntest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -33,7 +32,7 @@ type table struct {
 
 var (
 	creation = regexp.MustCompile(`CREATE TABLE (?:IF NOT EXISTS )?(\w+)\.(\w+)\s+\(([^)]*)\)`)
-	grammar  = regexp.MustCompile(`^(?:SELECT (\w+) FROM|DELETE FROM|UPDATE) (\w+\.\w+)` +
+	grammar  = regexp.MustCompile(`^(?:SELECT (\w+(?:, \w+)*) FROM|DELETE FROM|UPDATE) (\w+\.\w+)` +
 		`(?: SET (\w+) = (?:(\w+) \+ )?\?)? WHERE (\w+) = \?(?: IF (\w+) = (\?|null))?$`)
 )
 
@@ -58,7 +57,8 @@ func tablesOf(schema string) map[string]table {
 type statement struct {
 	verb      string
 	table     table
-	column    column   // the column that is read or changed
+	selected  []column // the columns that are read
+	column    column   // the column that is changed
 	adds      bool     // the statement adds to the column's value
 	condition column   // the column in the IF clause; zero if there is none
 	bound     []column // the column of each bind marker
@@ -76,12 +76,15 @@ func (s *Store) parse(text string) (st statement, err error) {
 		return st, fmt.Errorf("%w: %s", Syntax, text)
 	}
 	st.table, st.adds = s.tables[from], summand != ""
-	for _, name := range []string{key, read, set, compared} {
+	for _, name := range append(strings.Split(read, ", "), key, set, compared) {
 		if name != "" && typeIDs[st.table.columns[name].kind] == nil {
 			return st, fmt.Errorf("%w: there is no column %s in a table %s", Invalid, name, from)
 		}
 	}
-	st.column, st.condition = st.table.columns[cmp.Or(read, set)], st.table.columns[compared]
+	for name := range strings.SplitSeq(read, ", ") {
+		st.selected = append(st.selected, st.table.columns[name])
+	}
+	st.column, st.condition = st.table.columns[set], st.table.columns[compared]
 	switch {
 	case key != st.table.key || set == key || compared == key:
 		return st, fmt.Errorf("%w: the primary key belongs after WHERE, and only there", Invalid)
@@ -140,7 +143,7 @@ func (s *Store) execute(by harness.NodeID, st statement, p parameters) (body, er
 	key := fmt.Sprint(st.table.name, "/", p.values[st.key])
 	if st.verb == "SELECT" {
 		r, err := s.access(by, key, replicas, nil, nil)
-		return rows(st.table, []column{st.column}, p.skip, r), err
+		return rows(st.table, st.selected, p.skip, r), err
 	}
 	change := func(r row) { st.apply(r, p.values[0]) }
 	if st.condition == (column{}) {

@@ -126,10 +126,16 @@ const (
 const nodeLocal gocql.Consistency = 11
 
 func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err error) {
-	switch {
-	case op.F == harness.GetLocal:
+	if op.F == harness.GetLocal {
 		defer func(usual gocql.Consistency) { c.level = usual }(c.level)
 		c.level = nodeLocal
+	}
+	switch {
+	case op.Fields != nil && op.F == harness.PutFields:
+		return r, c.putFields(ctx, op.Key, op.Fields.Values)
+	case op.Fields != nil:
+		return c.getFields(ctx, op.Key, op.Fields.Names)
+	case op.F == harness.GetLocal:
 		return c.Get(ctx, op.Key, harness.ReadOptions{})
 	case op.F == harness.Owners:
 		r.Owners, err = c.owners(ctx, op.Key)

@@ -4,17 +4,29 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"strings"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"cartwheel/harness"
 )
 
-// read scans a key's value. If there is no row, it leaves value alone.
+// read scans a key's value. It selects an empty column first, at which ScyllaDB's digest of a row
+// once ended (https://github.com/scylladb/scylladb/issues/4567).
 func (c *client) read(ctx context.Context, key string, value any) error {
-	statement := "SELECT " + c.column.name + " FROM " + c.column.table + " WHERE k = ?"
+	if c.column == counters { // their table can have no other kind of column
+		return c.readColumns(ctx, counters.table, key, []string{counters.name}, []any{value})
+	}
+	return c.readColumns(ctx, c.column.table, key, []string{"unused", c.column.name},
+		[]any{new(string), value})
+}
+
+// readColumns scans columns of a row. If there is none, it leaves the values alone.
+func (c *client) readColumns(ctx context.Context, table, key string, names []string, values []any,
+) error {
+	statement := "SELECT " + strings.Join(names, ", ") + " FROM " + table + " WHERE k = ?"
 	return c.attempt(ctx, func(s *gocql.Session) error {
-		err := s.Query(statement, key).Consistency(c.level).ScanContext(ctx, value)
+		err := s.Query(statement, key).Consistency(c.level).ScanContext(ctx, values...)
 		if errors.Is(err, gocql.ErrNotFound) {
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -47,17 +48,20 @@ type Options struct {
 
 // Open is [NewNamed] with a login.
 func Open(o Options) harness.Client {
+	level := strings.ToUpper(cmp.Or(o.Level, "quorum"))
 	return &client{
+		level:  level,
 		node:   httpjson.New(o.Address, o.Login.HTTP(nil, login.Scheme{})),
 		name:   o.Name,
 		listed: o.Listed,
-		query:  "?consistency_level=" + url.QueryEscape(strings.ToUpper(cmp.Or(o.Level, "quorum"))),
+		query:  "?consistency_level=" + url.QueryEscape(level),
 	}
 }
 
 type client struct {
 	node    *httpjson.Node
 	name    harness.NodeID
+	level   string
 	query   string
 	listed  bool
 	checked bool // the class is known to exist
@@ -69,10 +73,8 @@ type object struct {
 	Properties properties `json:"properties"`
 }
 
-type properties struct {
-	Key   string `json:"key,omitempty"`
-	Value string `json:"value"`
-}
+// properties are "value", "key" and the fields of a row. Nil is null.
+type properties = map[string]*string
 
 func id(key string) string { return uuid.NewSHA1(uuid.Nil, []byte(key)).String() }
 
@@ -109,7 +111,15 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	switch {
 	case op.F == harness.GetLocal && c.name != "":
 		// This asks one replica and repairs nothing (NodeObject in usecases/replica/finder.go).
-		return c.read(ctx, path(op.Key)+"?node_name="+url.QueryEscape(string(c.name)))
+		local := path(op.Key) + "?node_name=" + url.QueryEscape(string(c.name))
+		if op.Fields != nil {
+			return c.getFields(ctx, local, op.Fields.Names)
+		}
+		return c.read(ctx, local)
+	case op.F == harness.GetFields && op.Fields != nil:
+		return c.getFields(ctx, path(op.Key)+c.query, op.Fields.Names)
+	case op.F == harness.PutFields && op.Fields != nil:
+		return harness.Reading{}, c.putFields(ctx, op.Key, *op.Fields)
 	case op.F == harness.Owners:
 		return c.owners(ctx)
 	case op.Page != nil:
@@ -118,24 +128,37 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 }
 
-func (c *client) read(ctx context.Context, path string) (r harness.Reading, err error) {
+// fetch returns an object, or nil if there is none.
+func (c *client) fetch(ctx context.Context, path string) (*object, error) {
 	var o object
-	err = c.call(ctx, httpjson.Request{Method: http.MethodGet, Path: path}, &o)
+	err := c.call(ctx, httpjson.Request{Method: http.MethodGet, Path: path}, &o)
 	if c.absent(err) {
-		return r, nil
+		return nil, nil
 	} else if err != nil {
-		return r, err
+		return nil, err
 	}
-	return harness.Reading{Siblings: []harness.Sibling{{Value: o.Properties.Value}}}, nil
+	return &o, nil
+}
+
+func (c *client) read(ctx context.Context, path string) (r harness.Reading, err error) {
+	o, err := c.fetch(ctx, path)
+	if o != nil { // an object that has lost its value shows the empty one
+		r.Siblings = []harness.Sibling{{Value: *cmp.Or(o.Properties["value"], new(""))}}
+	}
+	return r, err
 }
 
 func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
 	r harness.Reading, err error,
 ) {
-	o := object{Class: class, ID: id(key)}
-	o.Properties.Value = value
+	return r, c.replace(ctx, key, properties{"value": &value})
+}
+
+// replace creates or replaces an object.
+func (c *client) replace(ctx context.Context, key string, p properties) (err error) {
+	o := object{Class: class, ID: id(key), Properties: maps.Clone(p)}
 	if c.listed {
-		o.Properties.Key = hex.EncodeToString([]byte(key))
+		o.Properties["key"] = new(hex.EncodeToString([]byte(key)))
 	}
 	var answers []struct {
 		Result struct {
@@ -147,10 +170,10 @@ func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness
 		Method: http.MethodPost, Path: "/v1/batch/objects" + c.query,
 		Body: map[string][]object{"objects": {o}},
 	}, &answers); err != nil {
-		return r, classify(err)
+		return classify(err)
 	}
 	if len(answers) != 1 {
-		return r, fmt.Errorf("%d results for a batch of one object", len(answers))
+		return fmt.Errorf("%d results for a batch of one object", len(answers))
 	}
 	result := answers[0].Result
 	for _, e := range result.Errors.Error {
@@ -159,7 +182,7 @@ func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness
 	if err == nil && result.Status != "SUCCESS" {
 		err = fmt.Errorf("the object has the status %q", result.Status)
 	}
-	return r, classify(err)
+	return classify(err)
 }
 
 func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (

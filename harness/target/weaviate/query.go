@@ -31,9 +31,10 @@ func (c *client) owners(ctx context.Context) (r harness.Reading, err error) {
 }
 
 // scanQuery selects a range of keys. They are in hexadecimal, because the index trims spaces and
-// sorting ignores case. So "g" follows every digit.
-const scanQuery = `{Get {page: ` + class + `(limit: %d, sort: {path: "key", order: asc}, where: {
-	operator: And, operands: [
+// sorting ignores case. So "g" follows every digit. One replica chooses the objects, but above the
+// level ONE it compares them with the others and repairs them.
+const scanQuery = `{Get {page: ` + class + `(limit: %d, sort: {path: "key", order: asc},
+	consistencyLevel: %s, where: {operator: And, operands: [
 		{path: "key", operator: GreaterThanEqual, valueText: %q},
 		{path: "key", operator: LessThan, valueText: "%xg"}]}) {key}}}`
 
@@ -41,14 +42,14 @@ const scanQuery = `{Get {page: ` + class + `(limit: %d, sort: {path: "key", orde
 func (c *client) scan(ctx context.Context, p harness.Page) (r harness.Reading, err error) {
 	var answer struct {
 		Data struct {
-			Get struct{ Page []properties }
+			Get struct{ Page []struct{ Key string } }
 		}
 		Errors []struct{ Message string }
 	}
 	from := max("0", hex.EncodeToString([]byte(p.Prefix)), p.After)
 	if err := c.call(ctx, httpjson.Request{
 		Method: http.MethodPost, Path: "/v1/graphql",
-		Body: map[string]string{"query": fmt.Sprintf(scanQuery, p.Limit, from, p.Prefix)},
+		Body: map[string]string{"query": fmt.Sprintf(scanQuery, p.Limit, c.level, from, p.Prefix)},
 	}, &answer); err != nil {
 		return r, err
 	}

@@ -37,6 +37,7 @@ func TestOwnersAndListings(t *testing.T) {
 		"last page": {
 			scan("6b200"), `\"6b200\"`, `{"data":{"Get":{"page":[{"key":"6b41"}]}}}`, page("", "kA"),
 		},
+		"level":                 {scan(""), "consistencyLevel: QUORUM", `{}`, page("")},
 		"error with status 200": {scan(""), `\"6bg\"`, `{"errors":[{"message":"down"}]}`, failure},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -40,7 +40,8 @@ func (r *ringStore) has(word string) bool { return slices.Contains(r.words, word
 
 // preference returns all nodes, beginning with the three owners.
 func preference(key string) []harness.NodeID {
-	at := crc32.ChecksumIEEE([]byte(key)) % 4
+	row, _, _ := strings.Cut(key, fieldMark)
+	at := crc32.ChecksumIEEE([]byte(row)) % 4
 	return slices.Concat(ringNodes[at:], ringNodes[:at])
 }
 
@@ -48,6 +49,64 @@ func (r *ringStore) do(n harness.NodeID, op harness.Op) (harness.Reading, error)
 	time.Sleep(time.Millisecond)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if op.Fields != nil {
+		return r.doFields(n, op)
+	}
+	return r.doKey(n, op)
+}
+
+// fieldMark separates a row from a field in the keys of the log.
+const fieldMark = "\x00"
+
+func (r *ringStore) doFields(n harness.NodeID, op harness.Op) (harness.Reading, error) {
+	for name, value := range op.Fields.Values {
+		return harness.Reading{}, r.writeField(op.Key+fieldMark, name, value, op.Fields.Create)
+	}
+	got, afterEmpty := harness.Reading{Fields: map[string]string{}}, false
+	for _, name := range op.Fields.Names {
+		key := op.Key + fieldMark + name
+		read, err := r.doKey(n, harness.Op{F: strings.TrimSuffix(op.F, "-fields"), Key: key})
+		if err != nil {
+			return got, err
+		}
+		if r.has("stale-beside-empty") && afterEmpty && op.F == harness.GetFields {
+			read = r.read(key, func(w ringWrite) bool { return time.Since(w.readable) > time.Second })
+		}
+		for _, s := range read.Siblings {
+			got.Fields[name] = s.Value
+		}
+		afterEmpty = afterEmpty || read.Siblings == nil
+	}
+	return got, nil
+}
+
+func (r *ringStore) writeField(row, name string, value *string, creates bool) error {
+	// The write is applied to a version of the row that lacks the last change of another field.
+	other := row + map[string]string{"c": "d", "d": "c"}[name]
+	if log := r.log[other]; r.has("whole-rows") && len(log) > 0 {
+		r.log[other] = log[:len(log)-1]
+	}
+	if r.has("drops-field") && !creates && r.writes%4 == 0 {
+		delete(r.log, row+"a")
+	}
+	if value != nil {
+		return r.write(harness.Op{F: harness.Put, Key: row + name, Value: *value})
+	}
+	old := r.log[row+name]
+	err := r.write(harness.Op{F: harness.Delete, Key: row + name})
+	if r.has("field-returns") && len(old) > 0 { // repair brings the old value back, half a second later
+		back := old[len(old)-1]
+		back.readable = time.Now().Add(time.Second / 2)
+		back.arrives = maps.Clone(back.arrives)
+		for n := range back.arrives {
+			back.arrives[n] = back.readable
+		}
+		r.log[row+name] = append(r.log[row+name], back)
+	}
+	return err
+}
+
+func (r *ringStore) doKey(n harness.NodeID, op harness.Op) (harness.Reading, error) {
 	now := time.Now()
 	switch {
 	case r.has(op.F + "-fails"), r.has("set-unreadable") && op.F == harness.GetLocal &&
@@ -148,6 +207,10 @@ func (r *ringStore) scan(p harness.Page) *harness.Listing {
 	page := new(harness.Listing)
 	for _, key := range slices.Sorted(maps.Keys(r.log)) {
 		last := r.log[key][len(r.log[key])-1]
+		key, isRow := strings.CutSuffix(key, fieldMark+"a")
+		if strings.Contains(key, fieldMark) || isRow && r.has("unlisted-rows") {
+			continue
+		}
 		if !strings.HasPrefix(key, p.Prefix) || key <= p.After || !last.listed ||
 			!time.Now().Before(last.expires) {
 			continue

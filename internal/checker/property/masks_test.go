@@ -39,6 +39,12 @@ var ringDefects = []ringDefect{
 	{"lists-deleted", "scan", nil},
 	{"never-expires", "ttl", nil},
 	{"expires-at-once", "ttl", nil},
+	{"drops-field", "fields", nil},
+	{"field-returns", "fields", nil},
+	{"stale-beside-empty", "fields", nil},
+	{"whole-rows", "fields", []string{"no-merges-fields"}},
+	{"unlisted-rows", "fields", nil},
+	{"one-copy", "fields", nil},
 }
 
 // masks are what may hide a defect, with the verdict for a correct store.
@@ -53,6 +59,7 @@ var masks = []struct {
 	{"unusual-keys", harness.Valid},
 	{"spare-copy", harness.Valid},
 	{"no-owners", harness.Valid},
+	{"no-merges-fields", harness.Valid},
 	{"owners-fails", harness.Unknown},
 	{"names-one-owner", harness.Unknown},
 	{"names-from-zero", harness.Unknown},
@@ -78,7 +85,7 @@ func (*idleScript) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e
 	return nil
 }
 
-func (r *ringStore) terms() harness.Terms {
+func (r *ringStore) terms(workload string) harness.Terms {
 	terms := harness.Terms{
 		Promise: harness.Quorum, TTLGranularity: s,
 		Replication: harness.Replication{N: 3, W: 2, Converges: !r.has("no-converges")},
@@ -87,7 +94,16 @@ func (r *ringStore) terms() harness.Terms {
 	if r.has("lww") {
 		terms.Promise = harness.QuorumLWW
 	}
-	for _, f := range strings.Fields("get put delete scan put-ttl get-local owners") {
+	if workload == "fields" {
+		terms.MergesFields = !r.has("no-merges-fields")
+		terms.Listings.Rows = true
+	}
+	for _, word := range r.words {
+		if model, ok := strings.CutPrefix(word, "model="); ok {
+			terms.Promise = harness.Promise(model)
+		}
+	}
+	for _, f := range strings.Fields("get put delete scan put-ttl get-local owners get-fields put-fields") {
 		if !r.has("no-" + f) {
 			terms.Can = append(terms.Can, f)
 		}
@@ -98,10 +114,10 @@ func (r *ringStore) terms() harness.Terms {
 // runRing runs a workload on a store with defects and masks, in virtual time.
 func runRing(t *testing.T, seed uint64, workload string, words ...string) (res harness.Result) {
 	store := &ringStore{words: words, log: map[string][]ringWrite{}}
-	w, err := kv.New(workload, store.terms())
+	w, err := kv.New(workload, store.terms(workload))
 	rate := 30.0
 	if store.has("mixed") && err == nil {
-		other, _ := kv.New("set", store.terms())
+		other, _ := kv.New("set", store.terms(workload))
 		w, err = together.Workload(w, other)
 		rate *= 2
 	}
@@ -113,7 +129,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 			return ringClient{store, h.Node}, nil
 		})}
 	load := 6 * s
-	if workload == "ttl" {
+	if workload == "ttl" || workload == "fields" {
 		load = 10 * s
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -166,7 +182,7 @@ func TestNoMaskHidesADefect(t *testing.T) {
 }
 
 func TestNoMaskBlamesACorrectStore(t *testing.T) {
-	for _, workload := range strings.Fields("unique register delete scan ttl") {
+	for _, workload := range strings.Fields("unique register delete scan ttl fields") {
 		t.Run(workload, func(t *testing.T) {
 			t.Parallel()
 			for _, m := range masks {
@@ -218,6 +234,31 @@ func TestTheVerdictNamesWhatWasNotChecked(t *testing.T) {
 		res := runRing(t, 1, "delete", strings.Fields(c.words)...)
 		if res.Verdict != harness.Unknown || !strings.Contains(res.Reasons[0], c.says) {
 			t.Errorf("%s: got %s, want unknown with %q: %q", c.words, res.Verdict, c.says, res.Reasons)
+		}
+	}
+}
+
+func TestAStoreThatKeepsWholeRowsIsBlamedOnlyUnderTheClaim(t *testing.T) {
+	res := runRing(t, 1, "fields", "whole-rows", "no-merges-fields")
+	if res.Verdict != harness.Valid || !strings.Contains(res.Reasons[0], "merging by field") {
+		t.Errorf("without the claim: got %s: %q", res.Verdict, res.Reasons)
+	}
+	res = runRing(t, 1, "fields", "whole-rows")
+	if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+		return f.Verdict == harness.Invalid && strings.Contains(told(f), "remove merges-fields")
+	}) {
+		t.Errorf("with the claim: got %s: %q", res.Verdict, res.Reasons)
+	}
+}
+
+func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
+	for _, model := range strings.Fields("linearizable session eventual") {
+		for defect, want := range map[string]harness.Verdict{
+			"none": harness.Valid, "drops-field": harness.Invalid, "field-returns": harness.Invalid,
+		} {
+			if res := runRing(t, 1, "fields", "model="+model, defect); res.Verdict != want {
+				t.Errorf("%s, %s: got %s: %q", model, defect, res.Verdict, res.Reasons)
+			}
 		}
 	}
 }

@@ -1,0 +1,32 @@
+package field
+
+import "regexp"
+
+// Workload is the name of the only workload whose keys are fields.
+const Workload = "fields"
+
+// Created is the field whose put creates a row. It is never written again, so it stands for the row
+// in listings, and even under last-write-wins no delete can explain its loss.
+const Created = "a"
+
+// Names returns all fields of a row. The second is never written: a store may mishandle what
+// follows an empty field.
+func Names() []string { return append([]string{Created, "b"}, Changing()...) }
+
+// Changing returns the fields that are overwritten and removed.
+func Changing() []string { return []string{"c", "d"} }
+
+// A key of a mixed run begins with the name of its workload.
+var keyParts = regexp.MustCompile(`^(` + Workload + `--)?([a-d])-of-(.*)$`)
+
+// Key returns the key of a field of a row.
+func Key(name, row string) string { return name + "-of-" + row }
+
+// Split is the inverse of [Key]. Any other key is a row of its own, and has no name.
+func Split(key string) (name, row string) {
+	m := keyParts.FindStringSubmatch(key)
+	if m == nil {
+		return "", key
+	}
+	return m[2], m[1] + m[3]
+}

@@ -1,0 +1,176 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/generator"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/workload"
+	"cartwheel/internal/workload/field"
+)
+
+var fieldsWorkload = workload.Definition{
+	Name: field.Workload, Things: "fields of rows",
+	Doc: "single fields of rows are written and removed without a read; the others must stay",
+	For: fieldsParts,
+}
+
+const (
+	rowStem       = "row"
+	opsPerRow     = 12 // operations between two new rows
+	recentRows    = 30 // most reads are of these
+	lastOneIn     = 3  // one in so many writes of a field is its last
+	listRowsOneIn = 30
+)
+
+func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
+	needed := []string{harness.Get, harness.Put, harness.GetFields, harness.PutFields}
+	if err := workload.Needs(t, needed); err != nil {
+		return p, err
+	}
+	if t.Contexts || t.Promise.Base() == harness.SiblingsKept {
+		return p, errors.New("is for stores without siblings, because a context covers a whole row")
+	}
+	t.Can = append(slices.Clip(t.Can), harness.Delete) // put-fields also removes
+	if p, err = deleteParts(t); err != nil {
+		return p, err
+	}
+	p.Rest = 0
+	// Where the latest version of a whole row wins, a write of one field may undo that of another.
+	// With only one field that changes, the order of the rows is that of the field.
+	g := rowWriter{changing: field.Changing()[:1], pauseMax: shortMax + t.Pace.Notice}
+	why := "Only one field of the row changed after it had been created, so keeping the latest " +
+		"version of a whole row does not explain this, unless that version was incomplete."
+	if t.MergesFields {
+		g.changing = field.Changing()
+		why = "The store claims that replicas merge rows field by field. If they keep the latest " +
+			"version of a whole row by design, remove merges-fields from the target file."
+	}
+	for i, c := range p.Checks {
+		p.Checks[i].Checker = withRows(c.Checker, why)
+	}
+	var operations harness.Generator = g
+	if t.Listings.Rows && t.Has(harness.Scan) {
+		listings, err := property.Listings(t)
+		if err != nil {
+			return p, err
+		}
+		operations = newLister(g, field.Key(field.Created, rowStem), listRowsOneIn)
+		p.Checkers = append(p.Checkers, listings)
+	}
+	p.Generator = func(s harness.Setup) harness.Generator {
+		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, operations)
+	}
+	return p, nil
+}
+
+// withRows adds to each anomaly of a checker what its key stands for, and why the store is blamed.
+func withRows(c harness.Checker, why string) harness.Checker {
+	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
+		f := c.Check(ctx, h)
+		for i, a := range f.Anomalies {
+			if name, row := field.Split(a.Key); name != "" {
+				f.Anomalies[i].Story = append(a.Story,
+					fmt.Sprintf("The key is field %s of %s. %s", name, row, why))
+			}
+		}
+		return f
+	})
+}
+
+// A rowWriter generates the fields workload. It changes a row only once its creation has been
+// acknowledged, because that may replace the whole row. Reads repair, so no write waits for one,
+// and every second row is left to hints and anti-entropy. It is immutable: slices are copied before
+// they change.
+type rowWriter struct {
+	changing []string      // the fields that are overwritten and removed
+	pauseMax time.Duration // between two writes of a field
+
+	waiting   []plannedOp // sorted by due time
+	ops, rows int
+}
+
+type plannedOp struct {
+	f, key string
+	due    time.Duration
+	by     int // of a read: the process whose write it follows
+}
+
+func (g rowWriter) keyCount() int { return g.rows }
+
+func (g rowWriter) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	op := harness.Op{Process: c.Free[c.Rand.IntN(len(c.Free))]}
+	switch {
+	case g.ops%opsPerRow == 0:
+		op.F = harness.Put
+		op.Key = field.Key(field.Created, listedKey(rowStem, g.rows))
+		g.rows++
+	case len(g.waiting) > 0 && g.waiting[0].due <= c.Time:
+		next := g.waiting[0]
+		g.waiting = g.waiting[1:]
+		op.F = next.f
+		op.Key = next.key
+		if op.F == harness.Get && slices.Contains(c.Free, next.by) {
+			op.Process = next.by
+		}
+	default:
+		names := append([]string{field.Created}, g.changing...)
+		even := recent(c, g.rows, recentRows) &^ 1
+		op.F = harness.Get
+		op.Key = field.Key(names[c.Rand.IntN(len(names))], listedKey(rowStem, even))
+	}
+	g.ops++
+	if op.F == harness.Put {
+		op.Value = "v" + strconv.Itoa(g.ops)
+	}
+	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
+}
+
+func (g rowWriter) Update(c harness.GenContext, op harness.Op) harness.Generator {
+	if op.Process < 0 || op.Kind == harness.Invoke || !op.IsWrite() {
+		return g
+	}
+	name, row := field.Split(op.Key)
+	if op.Kind == harness.OK && isRead(row) && c.Rand.IntN(2) == 0 { // this tests sessions
+		g.plan(plannedOp{f: harness.Get, key: op.Key, by: op.Process})
+	}
+	switch {
+	case name == field.Created && op.Kind == harness.OK:
+		for _, name := range g.changing {
+			g.planWrite(c, harness.Put, field.Key(name, row))
+		}
+	case name == field.Created, c.Rand.IntN(lastOneIn) == 0:
+	case op.F == harness.Put && c.Rand.IntN(3) > 0:
+		g.planWrite(c, harness.Delete, op.Key)
+	default:
+		g.planWrite(c, harness.Put, op.Key)
+	}
+	return g
+}
+
+// isRead reports whether a row has an even number. [listedKey] preserves that in the last digit.
+func isRead(row string) bool { return (row[len(row)-1]-'0')%2 == 0 }
+
+// planWrite plans a write that either races with replication, or may fall on the other side of a
+// fault's start or end.
+func (g *rowWriter) planWrite(c harness.GenContext, f, key string) {
+	due := c.Time
+	if c.Rand.IntN(2) == 0 {
+		due += time.Duration(c.Rand.Int64N(int64(g.pauseMax)))
+	}
+	g.plan(plannedOp{f: f, key: key, due: due})
+}
+
+func (g *rowWriter) plan(op plannedOp) {
+	at := sort.Search(len(g.waiting), func(i int) bool { return g.waiting[i].due > op.due })
+	g.waiting = slices.Insert(slices.Clip(g.waiting), at, op)
+}
