@@ -94,18 +94,27 @@ func (p prepared) execute(ctx context.Context) (harness.Result, error) {
 // imageNoteAfter is longer than it takes to find that an image is up to date.
 const imageNoteAfter = 5 * time.Second
 
-// storeImage returns the store's image, and builds it if necessary. Only a long wait gets a note.
+// storeImage returns the store's image or the one that is given, and pulls or builds it if
+// necessary. Only a long wait gets a note.
 func (p prepared) storeImage(ctx context.Context) (string, error) {
+	given := p.Test.Image
 	noted := make(chan struct{})
 	timer := time.AfterFunc(imageNoteAfter, func() {
 		defer close(noted)
-		p.Notef("waiting for the store's image, which is built only once")
+		if given != "" {
+			p.Notef("pulling %s", given)
+		} else {
+			p.Notef("waiting for the store's image, which is pulled or built only once")
+		}
 	})
 	defer func() {
 		if !timer.Stop() {
 			<-noted
 		}
 	}()
+	if given != "" {
+		return given, docker.Pull(ctx, given)
+	}
 	return p.store.Pods.Image(ctx, docker.Build{Overlay: p.Test.Overlay, Logger: p.hooks.Logger})
 }
 
@@ -116,18 +125,14 @@ func (p prepared) hostImage(ctx context.Context) (string, error) {
 	return docker.HostImage(ctx, "", p.hooks.Logger)
 }
 
-// inDocker builds the store's image, unless one is given, and does the run in new containers.
+// inDocker gets the store's image, and does the run in new containers.
 func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	k, h := p.Test, p.hooks
-	image := k.Image
-	if image == "" {
-		var err error
-		if image, err = p.storeImage(ctx); err != nil {
-			return engine.Failed(secret.Error(err, p.Env.Secrets.Mask))
-		}
+	image, err := p.storeImage(ctx)
+	if err != nil {
+		return engine.Failed(secret.Error(err, p.Env.Secrets.Mask))
 	}
 	if version := p.store.Pods.Version; version != nil {
-		var err error
 		if p.Options.Workload.Terms.Version, err = version(ctx, image); err != nil {
 			return engine.Failed(err)
 		}

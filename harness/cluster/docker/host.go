@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/docker/docker/api/types/image"
@@ -21,13 +20,8 @@ import (
 // debianBase is the base image of host.Dockerfile.
 const debianBase = "debian:bookworm-slim"
 
-// Timeouts for obtaining the base image. An unreachable registry costs only registryTimeout; one
-// that responds gets pullTimeout.
-const (
-	registryTimeout = 15 * time.Second
-	pullTimeout     = 5 * time.Minute
-	baseTimeout     = 10 * time.Minute
-)
+// baseTimeout limits the making of a base image from Debian's packages.
+const baseTimeout = 10 * time.Minute
 
 // HostImage makes the image of the host containers, unless it is there, and returns its
 // name. It builds on Debian's base image if that is present or can be pulled, otherwise
@@ -106,38 +100,6 @@ func hostRef() (ref string, recipe []byte, err error) {
 		return "", nil, err
 	}
 	return "cartwheel-host:" + digest(recipe, script), recipe, nil
-}
-
-// obtain pulls an image unless it is present.
-func obtain(ctx context.Context, cli *client.Client, ref string) error {
-	if there, err := hasImage(ctx, cli, ref); there || err != nil {
-		return err
-	}
-	return pullImage(ctx, cli, ref, "")
-}
-
-func pullImage(ctx context.Context, cli *client.Client, ref, platform string) error {
-	login, noLogin := registryAuth(ref) // a public image needs none, so this error can wait
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
-	defer cancel()
-	var silent atomic.Bool
-	give := time.AfterFunc(registryTimeout, func() {
-		silent.Store(true)
-		cancel()
-	})
-	defer give.Stop()
-	progress, err := cli.ImagePull(ctx, ref,
-		image.PullOptions{RegistryAuth: login, Platform: platform})
-	if err == nil {
-		err = errors.Join(follow(progress, func() { give.Stop() }), progress.Close())
-	}
-	if err != nil && silent.Load() {
-		err = fmt.Errorf("no registry answered within %s: %w", registryTimeout, err)
-	}
-	if err != nil {
-		err = errors.Join(err, noLogin)
-	}
-	return wrap(err, "pull %s", ref)
 }
 
 // importBase makes an image from Debian's packages.

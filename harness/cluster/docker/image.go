@@ -239,14 +239,16 @@ func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files
 }
 
 // follow reads an engine's progress stream to its end. It returns the error that the stream
-// reports, with the last lines of output. It calls begun, if not nil, at the first message.
-func follow(r io.Reader, begun func()) error {
+// reports, with the last lines of output. It calls advanced, if not nil, at each sign of progress.
+func follow(r io.Reader, advanced func()) error {
 	var printed []string
+	layers := map[string]string{} // the latest state of each
 	for d := json.NewDecoder(r); ; {
 		// The API's type JSONMessage: error is deprecated in favour of errorDetail.
 		var line struct {
-			Stream, Error string
-			ErrorDetail   struct{ Message string }
+			ID, Status, Stream, Error string
+			ProgressDetail            struct{ Current int64 }
+			ErrorDetail               struct{ Message string }
 		}
 		err := d.Decode(&line)
 		if errors.Is(err, io.EOF) {
@@ -258,9 +260,11 @@ func follow(r io.Reader, begun func()) error {
 		if failed := cmp.Or(line.ErrorDetail.Message, line.Error); failed != "" {
 			return fmt.Errorf("%s\n%s", failed, strings.Join(printed, ""))
 		}
-		if begun != nil {
-			begun()
-			begun = nil
+		// An engine may repeat the state of a layer that has stalled.
+		state := fmt.Sprint(line.Status, line.ProgressDetail)
+		if advanced != nil && state != layers[line.ID] {
+			layers[line.ID] = state
+			advanced()
 		}
 		if line.Stream != "" {
 			printed = append(printed, line.Stream)

@@ -49,13 +49,3 @@ func PackageVersion(ctx context.Context, image, name string) (version string, er
 	})
 	return version, wrap(err, "version of %s", name)
 }
-
-// Pull pulls an image from its registry, unless it is present.
-func Pull(ctx context.Context, ref string) error {
-	cli, err := connect(ctx)
-	if err != nil {
-		return fmt.Errorf("image %s: %w", ref, err)
-	}
-	defer func() { _ = cli.Close() }()
-	return wrap(obtain(ctx, cli, ref), "image %s is not there", ref)
-}

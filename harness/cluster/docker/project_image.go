@@ -40,7 +40,7 @@ func (p PullPolicy) apply(ctx context.Context, cli *client.Client, ref string) e
 		(p.MaxAge == 0 || time.Since(has.Metadata.LastTagTime).Abs() < p.MaxAge) {
 		return err
 	}
-	return pullImage(ctx, cli, ref, p.Platform)
+	return pullImage(ctx, cli, ref, p.Platform, stallTimeout)
 }
 
 // parsePlatform reads OS/ARCH[/VARIANT]. It returns nil if there is no architecture.

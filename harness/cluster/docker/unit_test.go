@@ -266,21 +266,27 @@ func TestKillReleasesALease(t *testing.T) {
 	}
 }
 
+func TestFollowTakesNoRepeatedStateForProgress(t *testing.T) {
+	const stalled = `{"id":"a","status":"Downloading","progressDetail":{"current":1}}
+		{"id":"b","status":"Waiting"}`
+	report := stalled + stalled + `{"id":"a","status":"Downloading","progressDetail":{"current":2}}`
+	advances := 0
+	if err := follow(strings.NewReader(report), func() { advances++ }); err != nil || advances != 3 {
+		t.Errorf("got %d advances and %v, want 3", advances, err)
+	}
+}
+
 func TestFollowFindsTheErrorInAProgressReport(t *testing.T) {
 	for _, last := range []string{
 		`{"error":"exit status 1"}`,
 		`{"errorDetail":{"code":1,"message":"exit status 1"}}`,
 		`{"errorDetail":{"message":"exit status 1"},"error":"exit status 1"}`,
 	} {
-		begun := 0
 		report := `{"status":"Pulling from library/debian"}{"stream":"Step 1/2\n"}{"stream":"boom\n"}` + last
-		err := follow(strings.NewReader(report), func() { begun++ })
+		err := follow(strings.NewReader(report), nil)
 		if err == nil || !strings.Contains(err.Error(), "exit status 1") ||
 			!strings.Contains(err.Error(), "boom") {
 			t.Errorf("%s: got %v, want the error and what came before it", last, err)
-		}
-		if begun != 1 {
-			t.Errorf("begun: got %d calls, want 1", begun)
 		}
 	}
 	if err := follow(strings.NewReader(`{"stream":"Successfully built"}`), nil); err != nil {
