@@ -198,9 +198,6 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 		machine: machine(), lease: held.path,
 		since: time.Now(),
 	}.labels(c.opts.Run)}
-	if version, err := cli.ServerVersion(ctx); err == nil {
-		plan.ulimits = openFiles(version.Version)
-	}
 	plan.onLoop = c.loop.wanted.Load()
 	if plan.hostImage = c.opts.HostImage; plan.hostImage == "" {
 		if plan.hostImage, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
@@ -209,6 +206,9 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 	}
 	if _, err := cli.ImageInspect(ctx, plan.hostImage); err != nil {
 		return nil, fmt.Errorf("image %s: %w", plan.hostImage, err)
+	}
+	if plan.ulimits, err = openFiles(ctx, cli, plan.hostImage); err != nil {
+		c.opts.Logger.Warn("limit of open files not read", "err", err)
 	}
 	r = &running{cli: cli, lease: held, plan: plan}
 	r.tracers.image = func() string { return c.kernel().shaper }

@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/client"
 )
 
@@ -102,15 +99,4 @@ func otherSockets() []string {
 		}
 	}
 	return sockets
-}
-
-// openFiles returns the limit of open files for stores on an engine of a version. From 29 on,
-// containers get systemd's default of 1024, with a hard limit of 524288 (Docker's release notes for
-// 29.0.0), and stores such as Riak ask for 65536. Older engines give them more by themselves.
-func openFiles(version string) []*container.Ulimit {
-	major, _, _ := strings.Cut(version, ".")
-	if n, _ := strconv.Atoi(major); n < 29 {
-		return nil
-	}
-	return []*container.Ulimit{{Name: "nofile", Soft: 65536, Hard: 524288}}
 }

@@ -77,11 +77,3 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 		return nil
 	}))
 }
-
-func TestOnlyNewEnginesGetALimitOfOpenFiles(t *testing.T) {
-	for version, want := range map[string]int{"20.10.24+dfsg1": 0, "4.3.1": 0, "dev": 0, "29.0.1": 1} {
-		if got := openFiles(version); len(got) != want {
-			t.Errorf("%s: got %v", version, got)
-		}
-	}
-}

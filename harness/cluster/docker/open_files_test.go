@@ -1,0 +1,29 @@
+package docker
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestOnlyALowLimitOfOpenFilesIsRaised(t *testing.T) {
+	for limits, want := range map[string]string{
+		"1048576\n1048576\n": "[]",
+		"1024\n524288\n":     "[nofile=65536:524288]",
+		"1024\n4096\n":       "[nofile=4096:4096]",
+	} {
+		if got, err := raiseOpenFiles(limits); fmt.Sprint(got) != want || err != nil {
+			t.Errorf("%q: got %v, %v, want %s", limits, got, err, want)
+		}
+	}
+}
+
+func TestTheLimitOfOpenFilesIsReadInAContainer(t *testing.T) {
+	needEngine(t)
+	cli, err := connect(t.Context())
+	do(t, err)
+	defer func() { _ = cli.Close() }()
+	host, err := hostImage(t.Context(), cli, logger(t))
+	do(t, err)
+	_, err = openFiles(t.Context(), cli, host)
+	do(t, err)
+}
