@@ -1,17 +1,12 @@
 package docker
 
 import (
-	"archive/tar"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-
-	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
@@ -203,24 +198,9 @@ func (p *plan) copyFiles(ctx context.Context, self peer, id string) error {
 		return nil
 	}
 	files := p.opts.Custom.Files(self.node, p.reached())
-	if len(files) == 0 {
-		return nil
-	}
-	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	var errs []error
+	var copies []Copy
 	for _, path := range slices.Sorted(maps.Keys(files)) {
-		h := &tar.Header{
-			Name: strings.TrimPrefix(path, "/"), Mode: 0o666,
-			Size: int64(len(files[path])), Typeflag: tar.TypeReg,
-		}
-		errs = append(errs, w.WriteHeader(h))
-		_, err := w.Write([]byte(files[path]))
-		errs = append(errs, err)
+		copies = append(copies, Copy{Target: path, Content: files[path], Mode: 0o666})
 	}
-	if err := errors.Join(append(errs, w.Close())...); err != nil {
-		return err
-	}
-	return wrap(p.cli.CopyToContainer(ctx, id, "/", &archive, container.CopyToContainerOptions{}),
-		"copy files")
+	return p.copyInto(ctx, id, copies)
 }

@@ -88,20 +88,42 @@ func (p *plan) copyInto(ctx context.Context, id string, copies []Copy) error {
 	if err != nil {
 		return fmt.Errorf("copy files: %w", err)
 	}
+	for _, c := range copies {
+		if err := p.copyOne(ctx, id, c, to); err != nil {
+			return fmt.Errorf("copy files to %s: %w", c.Target, err)
+		}
+	}
+	return nil
+}
+
+// copyOne unpacks a copy in the nearest directory that exists. Some engines refuse an archive whose
+// names lead through an absolute link (moby/moby#53258).
+func (p *plan) copyOne(ctx context.Context, id string, c Copy, to recipient) error {
+	c.Target = path.Join("/", c.Target)
+	dir := path.Dir(c.Target)
+	for ; dir != "/"; dir = path.Dir(dir) {
+		if _, err := p.cli.ContainerStatPath(ctx, id, dir); err == nil {
+			c.Target = strings.TrimPrefix(c.Target, dir)
+			if hollow, below := strings.CutPrefix(c.Hollow, dir); below {
+				c.Hollow = hollow
+			} else {
+				c.Hollow = ""
+			}
+			break
+		}
+	}
 	r, w := io.Pipe()
 	var eg errgroup.Group
-	eg.Go(func() (err error) {
+	eg.Go(func() error {
 		archive := tar.NewWriter(w)
-		for i := 0; i < len(copies) && err == nil; i++ {
-			err = copies[i].write(archive, to)
-		}
+		err := c.write(archive, to)
 		if err == nil {
 			err = archive.Close()
 		}
 		return errors.Join(err, w.CloseWithError(err))
 	})
-	err = p.cli.CopyToContainer(ctx, id, "/", r, container.CopyToContainerOptions{})
-	return wrap(errors.Join(err, r.Close(), eg.Wait()), "copy files")
+	err := p.cli.CopyToContainer(ctx, id, dir, r, container.CopyToContainerOptions{})
+	return errors.Join(err, r.Close(), eg.Wait())
 }
 
 func (c Copy) write(w *tar.Writer, to recipient) error {
