@@ -26,6 +26,7 @@ const (
 	CertFile   = "cert-file"
 	KeyFile    = "key-file"
 	ServerName = "server-name"
+	TLSRSA     = "tls-rsa"
 
 	// Only NATS takes these.
 	CredsFile = "creds-file"
@@ -34,7 +35,9 @@ const (
 )
 
 // TLSSettings lists the settings that every client takes.
-func TLSSettings() []string { return []string{TLS, CAFile, CertFile, KeyFile, ServerName} }
+func TLSSettings() []string {
+	return []string{TLS, CAFile, CertFile, KeyFile, ServerName, TLSRSA}
+}
 
 // IsFile reports whether the value of a setting is a path.
 func IsFile(name string) bool {
@@ -71,12 +74,12 @@ func Parse(settings map[string]string) (l Login, err error) {
 			return l, fmt.Errorf("setting %s: %w", name, err)
 		}
 	}
-	switch first := settings[TLSFirst]; first {
-	case "on", "true":
-		l.TLSFirst = true
-	case "", "off", "false":
-	default:
-		return l, fmt.Errorf("setting %s: %q is neither on nor off", TLSFirst, first)
+	if l.TLSFirst, err = isOn(settings, TLSFirst); err != nil {
+		return l, err
+	}
+	rsa, err := isOn(settings, TLSRSA)
+	if err != nil {
+		return l, err
 	}
 	implied := settings[CAFile]+settings[CertFile]+settings[KeyFile]+settings[ServerName] != ""
 	mode := settings[TLS]
@@ -85,7 +88,7 @@ func Parse(settings map[string]string) (l Login, err error) {
 		l.Plain = true
 		return l, nil
 	case "":
-		if !implied && !l.TLSFirst {
+		if !implied && !l.TLSFirst && !rsa {
 			return l, nil
 		}
 	case "on", "true", "verify-ca", "unverified":
@@ -93,6 +96,9 @@ func Parse(settings map[string]string) (l Login, err error) {
 		return l, fmt.Errorf("setting %s: %q is none of on, verify-ca, unverified, off", TLS, mode)
 	}
 	l.tls = &tls.Config{ServerName: l.serverName}
+	if rsa {
+		l.tls.CipherSuites = suitesWithRSA()
+	}
 	if l.tls.RootCAs, err = authorities(settings[CAFile]); err != nil {
 		return l, fmt.Errorf("setting %s: %w", CAFile, err)
 	}
@@ -112,6 +118,26 @@ func Parse(settings map[string]string) (l Login, err error) {
 		l.tls.VerifyConnection = signedBy(l.tls.RootCAs)
 	}
 	return l, nil
+}
+
+// isOn reads a setting that is off by default.
+func isOn(settings map[string]string, name string) (bool, error) {
+	switch settings[name] {
+	case "on", "true":
+		return true, nil
+	case "", "off", "false":
+		return false, nil
+	}
+	return false, fmt.Errorf("setting %s: %q is neither on nor off", name, settings[name])
+}
+
+// suitesWithRSA returns Go's secure cipher suites, and those with RSA key exchange and AES.
+func suitesWithRSA() (ids []uint16) {
+	for _, s := range tls.CipherSuites() {
+		ids = append(ids, s.ID)
+	}
+	return append(ids, tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
+		tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA)
 }
 
 // For returns the login for one node. It replaces NODE and NUMBER in the server name by the node's

@@ -24,7 +24,7 @@ const (
 	certificateRemedy = "set cert-file and key-file to a client certificate that the node accepts"
 	// Go has not offered RSA key exchange by default since 1.22, see [tls.Config].CipherSuites.
 	cipherRemedy = "the node may share no cipher suite with the client: if it allows only " +
-		"TLS_RSA suites, set GODEBUG=tlsrsakex=1 in the environment"
+		"TLS_RSA suites, set tls-rsa=on"
 )
 
 // mismatches pairs the errors of TLS with their remedies. Some drivers keep only an error's text.

@@ -68,6 +68,8 @@ func TestHandshakesAndTheirRemedies(t *testing.T) {
 		{mutual, settings{CAFile: ca, CertFile: ca, KeyFile: key}, ""},
 		{mutual, settings{CAFile: ca}, "; " + certificateRemedy},
 		{rsa, settings{CAFile: ca}, cipherRemedy},
+		{rsa, settings{CAFile: ca, TLSRSA: "on"}, ""},
+		{usual, settings{CAFile: ca, TLSRSA: "on"}, ""},
 		{old, settings{CAFile: ca}, "TLS 1.2 or later on the node"},
 	} {
 		got, err := post(mustParse(t, c.settings).For("n1"), Scheme{}, c.node)
@@ -83,10 +85,6 @@ func TestHandshakesAndTheirRemedies(t *testing.T) {
 		if strings.Contains(err.Error(), "the node expects TLS") != want {
 			t.Errorf("%s: diagnosed %v", node.URL, err)
 		}
-	}
-	t.Setenv("GODEBUG", "tlsrsakex=1")
-	if _, err := post(mustParse(t, settings{CAFile: ca}), Scheme{}, rsa); err != nil {
-		t.Errorf("the remedy for RSA key exchange does not help: %v", err)
 	}
 }
 
