@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
@@ -23,18 +24,17 @@ type member struct {
 
 // owners returns the addresses of a key's replicas, by the ring in the node's system tables.
 func (c *client) owners(ctx context.Context, key string) ([]harness.NodeID, error) {
-	var token int64
+	var partitioner string
 	var replication map[string]string
 	var members []member
 	err := c.attempt(ctx, func(s *gocql.Session) error {
 		query := func(text string, values ...any) *gocql.Query {
 			return s.Query(text, values...).Consistency(gocql.One)
 		}
-		// system.local has a text as its key, too, so its tokens are the same.
 		var m member
-		err := query("SELECT token(?), broadcast_address, data_center, rack, tokens "+
-			"FROM system.local", key).
-			ScanContext(ctx, &token, &m.address, &m.datacenter, &m.rack, &m.tokens)
+		err := query("SELECT partitioner, broadcast_address, data_center, rack, tokens "+
+			"FROM system.local").
+			ScanContext(ctx, &partitioner, &m.address, &m.datacenter, &m.rack, &m.tokens)
 		if err != nil {
 			return err
 		}
@@ -51,12 +51,15 @@ func (c *client) owners(ctx context.Context, key string) ([]harness.NodeID, erro
 	if err != nil {
 		return nil, err
 	}
+	if !strings.HasSuffix(partitioner, "Murmur3Partitioner") {
+		return nil, fmt.Errorf("owners are not known with %s", partitioner)
+	}
 	factor := cmp.Or(replication[members[0].datacenter], replication["replication_factor"])
 	n, err := strconv.Atoi(factor)
 	if err != nil {
 		return nil, fmt.Errorf("no replication factor in %v", replication)
 	}
-	return successors(members, token, n)
+	return successors(members, tokenOf(key), n)
 }
 
 // successors returns the first n members from a token on, around the ring. Within one rack, both

@@ -2,7 +2,6 @@ package cql
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"strings"
 
@@ -32,29 +31,6 @@ func (c *client) readColumns(ctx context.Context, table, key string, names []str
 		}
 		return err
 	})
-}
-
-// scan lists a page of a range read, in token order. Its token is the node's paging state.
-func (c *client) scan(ctx context.Context, p harness.Page) (page *harness.Listing, err error) {
-	state, err := hex.DecodeString(p.After)
-	if err != nil {
-		return nil, err
-	}
-	_, level := c.levels() // range reads cannot be serial
-	err = c.attempt(ctx, func(s *gocql.Session) error {
-		rows := s.Query("SELECT k FROM cartwheel.cells WHERE k >= ? AND k < ? ALLOW FILTERING",
-			p.Prefix, p.Prefix+"\U0010FFFF").
-			Consistency(level).PageSize(p.Limit).PageState(state).IterContext(ctx)
-		page = &harness.Listing{Next: hex.EncodeToString(rows.PageState())}
-		for key := ""; rows.Scan(&key); {
-			page.Keys = append(page.Keys, key)
-		}
-		return rows.Close()
-	})
-	if err != nil {
-		return nil, err
-	}
-	return page, nil
 }
 
 // levels returns the levels of the two phases of a lightweight transaction.
