@@ -153,17 +153,30 @@ func TestScriptsOfOfficialImagesParse(t *testing.T) {
 func TestRecipesSyncEachWrite(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "192.0.2.1:1"}
 	for name, want := range map[string]string{
-		"riak": `"sync_on_write":"all"`, "tarantool": "wal_mode = 'fsync'",
-		"scylladb": "--commitlog-sync=batch", "alternator": "--commitlog-sync=batch",
+		"tarantool": "wal_mode = 'fsync'",
+		"scylladb":  "--commitlog-sync=batch", "alternator": "--commitlog-sync=batch",
 	} {
 		s := builtinStore(t, name)
 		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: Defaults(s.Settings)}})
 		got := fmt.Sprint(o.Command("n1", members), o.Custom.Files("n1", members))
-		for _, step := range o.Custom.Once {
-			got += fmt.Sprint(step("n1", members))
-		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s lacks %q: %s", name, want, got)
 		}
+	}
+}
+
+func TestRiaksDefaultsNeedNothingOfRiak3(t *testing.T) {
+	members := map[harness.NodeID]string{"n1": "192.0.2.1:1"}
+	s := builtinStore(t, "riak")
+	settings := Defaults(s.Settings)
+	for _, three := range []bool{false, true} {
+		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: settings}})
+		got := fmt.Sprint(o.Command("n1", members), o.Custom.Once[0]("n1", members))
+		for _, feature := range []string{"riak eval", `"sync_on_write":"all"`} {
+			if strings.Contains(got, feature) != three {
+				t.Errorf("with %v, want %s: %t; got %s", settings, feature, three, got)
+			}
+		}
+		settings["sync"] = "on_write"
 	}
 }

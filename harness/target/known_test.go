@@ -26,6 +26,21 @@ func TestKnownFailuresFollowSettings(t *testing.T) {
 	}
 }
 
+func TestStockNodesAreNotHeldToTheDurabilityOfARecipe(t *testing.T) {
+	for name, set := range map[string]map[string]string{
+		"cassandra": nil, "redis": nil, "riak": nil, "tarantool": nil,
+		"scylladb": {"level": "quorum"}, "alternator": {"isolation": "unsafe_rmw"},
+	} {
+		s := builtinStore(t, name).Attached()
+		settings := Defaults(s.Settings)
+		maps.Copy(settings, set)
+		k, err := s.Known(settings)
+		if _, known := k.Faults["power"]; err != nil || !known {
+			t.Errorf("%s: got %v, %v; want power among them", name, k.Faults, err)
+		}
+	}
+}
+
 func TestInvalidKnownFailuresAreRefused(t *testing.T) {
 	for entry, want := range map[string]string{
 		"{fault: clock}":                         `add a "reason"`,

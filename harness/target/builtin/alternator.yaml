@@ -5,6 +5,14 @@ availability: majority,away=1 # a quorum of the three replicas
 untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3
+# The image's supervisord would outlive a ScyllaDB that cannot run. So it gets no programs, neither
+# the check for new versions, and ScyllaDB becomes the container's main process.
+entrypoint: [bash, -c, '/docker-entrypoint.py "$@" && exec /opt/scylladb/supervisor/scylla-server.sh', scylla]
+files:
+  /etc/supervisord.conf: |
+    [supervisord]
+    logfile = /var/tmp/supervisord.log
+    pidfile = /var/tmp/supervisord.pid
 command:
   - --seeds={{.First}}
   - --listen-address={{.Address}}
@@ -34,14 +42,21 @@ port: 8000
 data: /var/lib/scylla
 protocol: alternator
 startup: 10m
-timeout: 6s # a read waits 5 s for replicas (read_request_timeout_in_ms)
+timeout: 11s # a request waits 10 s for replicas (alternator_timeout_in_ms)
 notice: 22s # failure_detector_timeout_in_ms is 20 s (db/config.cc), plus the time between echoes
 settle: "{{.Settings.settle}}"
+known:
+  - fault: '{{if and (eq .Settings.commitlog "periodic") (ne .Settings.isolation "always")}}power{{end}}'
+    reason: plain writes are acknowledged before they are synced
+  - fault: '{{if and (eq .Settings.commitlog "periodic") (ne .Settings.isolation "always")}}kill{{end}}'
+    reason: plain writes are acknowledged before they are in the commit log
 settings:
   isolation: [always, only_rmw_uses_lwt, unsafe_rmw]
   reads: [consistent, eventual]
   commitlog: [batch, periodic]
   settle: [2m, ...]
+attached:
+  commitlog: periodic
 meanings:
   isolation: which writes are lightweight transactions; nodes that run already keep their own choice
   reads: a quorum of replicas answers "consistent" reads, and one replica the others

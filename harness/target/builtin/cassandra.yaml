@@ -133,6 +133,7 @@ settings:
   local_reads: ["on", "off"]
   fields: ["on", "off"]
 attached:
+  commitlog: periodic
   notice: 25s
   local_reads: "off"
   fields: "off"

@@ -40,10 +40,14 @@ events:
   full resynchronization: Synchronization with replica .* succeeded
   partial resynchronization: Partial resynchronization request from .* accepted
   compaction: Background AOF rewrite finished successfully
+known:
+  - fault: '{{if ne .Settings.appendfsync "always"}}power{{end}}'
+    reason: writes are acknowledged before they are synced (redis/appendfsync)
 settings:
   appendfsync: [always, everysec, "no"]
   notice: [2s, ...]
 attached:
+  appendfsync: everysec
   notice: 31s
 meanings:
   appendfsync: when the append-only file is synced; only "always" keeps all writes through a power loss

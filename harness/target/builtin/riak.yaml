@@ -9,7 +9,7 @@ replication:
   converges: '{{.Settings.local_reads}}'
 durable-replicas: '{{eq .Settings.sync "o_sync"}}' # on_write skips handoff and repair
 tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source, with a simpler start script; not the official image basho/riak-kv
-image: basho/riak-kv
+image: basho/riak-kv:ubuntu-2.2.3 # the last official one
 nodes: 5
 command:
   - bash
@@ -22,7 +22,11 @@ command:
     rm -f /var/log/riak/console.log # or a restart would print its lines again
     riak start || { cat /var/log/riak/console.log; exit 1; }
     tail -n +1 -s 0.2 -F --pid "$(pgrep -o beam)" /var/log/riak/console.log &
+    {{- if or (eq .Settings.local_reads "on") (eq .Settings.sync "on_write")}}
     riak eval '{ok, M} = c:c("/etc/riak/replica", [{outdir, "/tmp"}]), M:add_routes().'
+    # Riak 2 has no eval, but exits with 0.
+    [ -e /tmp/replica.beam ] || { echo "local_reads=on and sync=on_write need Riak 3"; exit 1; }
+    {{- end}}
     {{if and (ne .Number 1) (not .Joining)}}
     while [ "$(riak-admin member-status | grep -c riak@)" -lt 2 ] && kill -0 $!; do
       riak-admin cluster join riak@{{.First}}
@@ -59,9 +63,7 @@ files:
       {forced_ownership_handoff, 64},
       {vnode_parallel_start, 16}
     ]},
-    % Before 3.0.8 the bucket property sync_on_write is unknown. It is ignored if it exists as an
-    % atom, and refused otherwise (riak_kv_wm_utils:erlify_bucket_prop).
-    {riak_kv, [{delete_mode, {{.Settings.delete_mode}} }, {atoms, [sync_on_write]}]},
+    {riak_kv, [{delete_mode, {{.Settings.delete_mode}} }]},
     % Idle schedulers would spin, and take the processors from the other nodes.
     {vm_args, [{'+sbwt', none}]}].
   # Riak's API cannot read one replica. This adds /replica/{owners,copy}/TYPE/BUCKET/KEY.
@@ -183,14 +185,13 @@ vary:
 settings:
   type: [siblings, default, ...]
   quorum: [sloppy, strict]
-  sync: [on_write, o_sync, none]
+  sync: [none, on_write, o_sync]
   notice: [13s, ...]
   settle: [10m, ...]
   delete_mode: [keep, "3000", ...]
   tree_expiry: [1m, 1w, ...]
-  local_reads: ["on", "off"]
+  local_reads: ["off", "on"]
 attached:
-  local_reads: "off"
   notice: 75s
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
@@ -210,7 +211,7 @@ published:
     source: https://github.com/basho/bitcask/pull/272
     version: 3.2.3
     manual: true
-    test: --set sync=o_sync --workload unique --nemesis power=all --rate 40 --time 10s --settle 3m
+    test: --set sync=o_sync,local_reads=on --workload unique --nemesis power=all --rate 40 --time 10s --settle 3m
     anomaly: lost-write
     passes: --set sync=on_write
     defect: true
@@ -220,7 +221,7 @@ published:
     source: https://github.com/basho/riak_kv/pull/765
     version: 3.2.3
     manual: true
-    test: --set tree_expiry=1w --workload unique --nemesis power=all --rate 20000 --concurrency 34 --writes 95 --time 10s --availability none --settle 3m
+    test: --set sync=on_write,local_reads=on,tree_expiry=1w --workload unique --nemesis power=all --rate 20000 --concurrency 34 --writes 95 --time 10s --availability none --settle 3m
     anomaly: missing-replica
     passes: --set tree_expiry=1m
   - what: where the last write wins, 71.7 % of acknowledged writes were lost without any fault

@@ -7,6 +7,14 @@ untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 merges-fields: "{{.Settings.fields}}" # each cell has its own timestamp
 image: scylladb/scylla:2025.3
+# The image's supervisord would outlive a ScyllaDB that cannot run. So it gets no programs, neither
+# the check for new versions, and ScyllaDB becomes the container's main process.
+entrypoint: [bash, -c, '/docker-entrypoint.py "$@" && exec /opt/scylladb/supervisor/scylla-server.sh', scylla]
+files:
+  /etc/supervisord.conf: |
+    [supervisord]
+    logfile = /var/tmp/supervisord.log
+    pidfile = /var/tmp/supervisord.pid
 command:
   - --seeds={{.First}}
   - --listen-address={{.Address}}
@@ -73,6 +81,11 @@ membership: # a new node joins by itself
       nodetool repair --in-hosts "$(echo $up | tr ' ' ,)" cartwheel || exit
       line=$(nodetool status | grep -F ' {{.Address}} ')
       nodetool removenode "$(echo "$line" | grep -oE '[0-9a-f]{8}-[0-9a-f-]{27}')"
+known:
+  - fault: '{{if and (eq .Settings.commitlog "periodic") (not (eq .Settings.level "serial" "local_serial"))}}power{{end}}'
+    reason: plain writes are acknowledged before they are synced
+  - fault: '{{if and (eq .Settings.commitlog "periodic") (not (eq .Settings.level "serial" "local_serial"))}}kill{{end}}'
+    reason: plain writes are acknowledged before they are in the commit log
 settings:
   level: [serial, quorum, one, all, local_serial, local_quorum]
   updates: [native, rewrite]
@@ -81,6 +94,7 @@ settings:
   fields: ["on", "off"]
 attached:
   fields: "off"
+  commitlog: periodic
 meanings:
   fields: enables the workload fields, which needs the columns a to d
   level: the consistency level; at a serial one every write is a lightweight transaction

@@ -29,8 +29,13 @@ port: 3301
 data: /data
 protocol: tarantool
 notice: 4s # a replica disconnects after 4 times replication_timeout (Tarantool's manual)
+known:
+  - fault: '{{if eq .Settings.wal "write"}}power{{end}}'
+    reason: writes are acknowledged before they are synced
 settings:
   wal: [fsync, write]
+attached:
+  wal: write
 meanings:
   wal: with "write", Tarantool's default wal_mode, a power loss loses acknowledged writes
 events:
