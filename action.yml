@@ -23,8 +23,11 @@ inputs:
     description: services that run once and must have succeeded before the test, separated by spaces
     default: ""
   artifact:
-    description: name under which the report and the state of a search are kept
+    description: name under which the report and the state of a search are kept; one for each store
     default: cartwheel
+  retention-days:
+    description: how long the report is kept
+    default: "14"
 runs:
   using: composite
   steps:
@@ -91,13 +94,14 @@ runs:
           if [[ " ${arguments[*]}" =~ \ --(target|compose)[\ =] ]]; then nodes=(); fi
           if [ -n "$SERVICE" ]; then nodes+=(--service "$SERVICE"); fi
         fi
+        # exec, because a cancellation signals only the step's own process
         if [ -z "$BUDGET" ]; then
-          cartwheel test "${nodes[@]}" --results results \
+          exec cartwheel test "${nodes[@]}" --results results \
             --junit results/junit.xml --summary "$GITHUB_STEP_SUMMARY" "${arguments[@]}"
         else
           # each run of the workflow tries new seeds
           arguments=(--first "${GITHUB_RUN_NUMBER}00000" --budget "$BUDGET" "${arguments[@]}")
-          cartwheel hunt "${nodes[@]}" --folder results --state "$STATE" \
+          exec cartwheel hunt "${nodes[@]}" --folder results --state "$STATE" \
             --junit results/junit.xml --summary "$GITHUB_STEP_SUMMARY" "${arguments[@]}"
         fi
     # A cache cannot be changed, so each run saves one under a new key, also after a failure.
@@ -119,4 +123,8 @@ runs:
       if: always()
       with:
         name: ${{ inputs.artifact }}
-        path: results/
+        retention-days: ${{ inputs.retention-days }}
+        # The upload would follow the links "latest", and store those runs twice.
+        path: |
+          results/
+          !results/**/latest

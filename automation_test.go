@@ -173,6 +173,15 @@ func TestActionExpandsNothingInItsArguments(t *testing.T) {
 	}
 }
 
+func TestActionLetsACancellationReachCartwheel(t *testing.T) {
+	for _, budget := range []string{"", "1h"} {
+		out, _ := runStep(t, "test the store", "cartwheel", "echo $PPID", "BUDGET="+budget)
+		if out != fmt.Sprintln(os.Getpid()) {
+			t.Errorf("budget %q: cartwheel is a child of process %s", budget, out)
+		}
+	}
+}
+
 func TestActionSearchesNewSeedsIfItHasABudget(t *testing.T) {
 	out, _ := runStep(t, "test the store", "cartwheel", `echo "$@"`, "BUDGET=1h",
 		"GITHUB_RUN_NUMBER=7", "ARGUMENTS=--target etcd")

@@ -10,7 +10,7 @@ permissions:
   contents: read
 jobs:
   docker:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
@@ -29,7 +29,7 @@ jobs:
           name: ${{ matrix.suite }}-${{ matrix.seed }}
           path: results/
   stores:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 120 # one run after the other; some stores are compiled first
     strategy:
       fail-fast: false
@@ -50,7 +50,7 @@ jobs:
           name: stores-${{ strategy.job-index }}
           path: results/
   official: # recipes on images from a registry; the experimental ones may need changes
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 150
     continue-on-error: true
     strategy:
@@ -75,7 +75,7 @@ jobs:
           name: official-${{ matrix.store }}
           path: results/
   full: # with the tests that are too slow for every commit
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
@@ -92,7 +92,7 @@ jobs:
           name: full
           path: results/
   findings: # docs/FINDINGS.md: each must still reproduce, and its control must pass
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 180
     strategy:
       fail-fast: false
@@ -111,7 +111,7 @@ jobs:
           name: findings-${{ strategy.job-index }}
           path: results/
   search: # how long blind hunts need for known bugs; only a false alarm fails the job
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 300
     strategy:
       fail-fast: false
@@ -129,7 +129,7 @@ jobs:
           name: search-${{ strategy.job-index }}
           path: results/
   harness:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 120
     strategy:
       fail-fast: false
@@ -148,7 +148,7 @@ jobs:
           path: results/
           if-no-files-found: ignore
   speed: # ratios to the last release; they are shown, and never fail the job
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
@@ -159,7 +159,7 @@ jobs:
           go-version-file: go.mod
       - run: make -s bench-release >>"$GITHUB_STEP_SUMMARY"
   kubernetes:
-    runs-on: ubuntu-latest # has kind and kubectl
+    runs-on: ubuntu-24.04 # has kind and kubectl
     timeout-minutes: 90
     strategy:
       fail-fast: false
@@ -184,7 +184,7 @@ jobs:
           path: results/
           if-no-files-found: ignore
   hunt:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
@@ -199,7 +199,7 @@ jobs:
           name: hunt
           path: results/hunt
   seeds:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 120
     strategy:
       fail-fast: false

@@ -170,6 +170,8 @@ func (w *workflow) night(code int, phrases ...string) string {
 		case uses == "actions/cache/save":
 			w.caches = append(w.caches, [2]string{expand(step.With["key"]), path})
 		case uses == "actions/upload-artifact":
+			path, excluded, _ := strings.Cut(strings.TrimSpace(path), "\n!")
+			job.shell(0, fmt.Sprintf("find %q -name %q -delete", path, filepath.Base(excluded)))
 			copyFolder(path, filepath.Join(w.repository.dir, "results"))
 		default:
 			for name, value := range step.Env {

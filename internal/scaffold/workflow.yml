@@ -1,6 +1,7 @@
 # Searches the store for an hour each night, with all workloads and faults that it supports.
 # That takes over 1,800 runner minutes a month; GitHub's free plan has 2,000 for all private
-# repositories together. To use fewer, lower the budget, or run weekly: "17 2 * * 0".
+# repositories together. To use fewer, lower the budget, or run twice a week: "17 2 * * 0,3".
+# GitHub removes the state of the search if it is not used for seven days.
 name: [[.Name]]
 on:
   schedule:
@@ -10,7 +11,7 @@ permissions:
   contents: read
 jobs:
   hunt:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7

@@ -11,7 +11,7 @@ import (
 
 // The commands in action.yml and docs/CI.md are not run here, but their flags must parse.
 func TestCommandsForCIParse(t *testing.T) {
-	command := regexp.MustCompile(`(?m)^[ -]*(cartwheel (?:.*\\\n)*.*)$`)
+	command := regexp.MustCompile(`(?m)^[ -]*(?:exec )?(cartwheel (?:.*\\\n)*.*)$`)
 	for _, file := range []string{"../../../action.yml", "../../../docs/CI.md"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
