@@ -93,7 +93,8 @@ files:
                 {mochijson2:encode(answer(What, Key, lists:sublist(Ordered, 3))), Req, What}
         end.
 
-    answer("owners", _, Owners) -> lists:usort([Node || {_, Node} <- Owners]);
+    answer("owners", _, Owners) -> % in the order of the preference list, each node once
+        lists:foldr(fun({_, Node}, Later) -> [Node | lists:delete(Node, Later)] end, [], Owners);
     answer("copy", Key, Owners) -> % asking a fallback would delay its handoff
         Copies = [copy(riak_kv_vnode:local_get(I, Key)) || {I, Node} <- Owners, Node == node()],
         case lists:append(Copies) of
