@@ -59,7 +59,7 @@ func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 			cmd.Args = append(cmd.Args, "--file", d.File)
 		}
 		cmd.Args = append(append(cmd.Args, d.Flags...), "--", d.Context)
-		// With containerd's image store, an attestation gives each build a new ID (moby/moby#48391).
+		// In containerd's image store an attestation changes each build's ID (moby/moby#48391).
 		cmd.Env = append(cmd.Environ(), "BUILDX_NO_DEFAULT_ATTESTATIONS=1")
 		if host := cli.DaemonHost(); strings.HasPrefix(host, "unix://") { // see [otherSockets]
 			cmd.Env = append(cmd.Env, "DOCKER_HOST="+host)

@@ -14,8 +14,8 @@ import (
 // The socket's owner gets ECONNABORTED, and its peer an RST (tcp_abort in net/ipv4/tcp.c).
 
 // CanReset reports whether the kernel can close a process's socket, which needs
-// CONFIG_INET_DIAG_DESTROY. It tries a UDP socket of its own, because bash cannot listen. The socket
-// must be gone afterwards: if the kernel lacks sock_diag, ss lists /proc/net and closes nothing.
+// CONFIG_INET_DIAG_DESTROY. It tries a UDP socket of its own, because bash cannot listen.
+// The socket must then be gone: without sock_diag, ss lists /proc/net and closes nothing.
 func CanReset(ctx context.Context, run RunFunc) bool {
 	const script = `exec 3<>/dev/udp/127.0.0.1/9 && ss -KHnu dst 127.0.0.1:9 &&
 		[ -z "$(ss -Hnu dst 127.0.0.1:9)" ]`
