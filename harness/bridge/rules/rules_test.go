@@ -91,17 +91,14 @@ func TestExampleClientsFollowAllRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	const skipped = 4 // cas, add, append
-	t.Run("client.py", func(t *testing.T) {
-		t.Parallel()
-		expectPass(
-			t,
-			bridge.Options{
-				Command: []string{filepath.Join(dir, "client.py")},
-				Env:     []string{bridgetest.Python(t)},
-			},
-			skipped,
-		)
-	})
+	for _, name := range []string{"client.py", "siblings_client.py"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			expectPass(t, bridge.Options{
+				Command: []string{filepath.Join(dir, name)}, Env: []string{bridgetest.Python(t)},
+			}, skipped)
+		})
+	}
 	t.Run("client.sh", func(t *testing.T) {
 		t.Parallel()
 		bridgetest.Need(t, "curl", "jq")
