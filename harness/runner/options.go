@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -99,6 +100,8 @@ type Options struct {
 
 	// Planned is called once before anything starts, for example to print the seed; optional.
 	Planned func(p harness.Plan, dir string)
+	// Inspect is called once the nodes serve; optional. Its error ends the run before the load.
+	Inspect func(context.Context, harness.Cluster) error
 	// Progress is called about twice a second and after each change, never concurrently; optional.
 	Progress func(Progress)
 	// Report writes the human-readable report into the run's folder; optional.

@@ -254,6 +254,11 @@ func (r *run) play(ctx context.Context) (err error) {
 	if err := r.ready(ctx); err != nil {
 		return err
 	}
+	if r.o.Inspect != nil {
+		if err := r.o.Inspect(ctx, r.o.Cluster); err != nil {
+			return err
+		}
+	}
 	r.begin()
 	stop := r.preview(ctx)
 	err = r.load(ctx)

@@ -113,6 +113,12 @@ func checkOwners(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
+	if c := t.claims.Cluster; c != nil {
+		if err := thirdparty.CheckOwners(after.Owners, c); err != nil {
+			return broken(remedy, "%v", err)
+		}
+		return nil
+	}
 	// This is no violation, because the check need not be told about all nodes.
 	if err := thirdparty.CheckOwners(after.Owners, fixed.New(t.hello.Nodes)); err != nil {
 		return skipped(err.Error() + ". If --at names all nodes, no run will understand it either")

@@ -32,6 +32,8 @@ type Result struct {
 type Claims struct {
 	Listings       harness.Listings
 	TTLGranularity time.Duration
+	// Cluster knows the addresses that the nodes have among themselves, for owners; optional.
+	Cluster harness.Cluster
 }
 
 // ErrNoStore means that nothing listens at the node's address.

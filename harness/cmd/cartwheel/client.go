@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
+	"cartwheel/harness/suite"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
 )
@@ -31,24 +33,45 @@ func (a *app) clientCheckCommand() *cobra.Command {
 	var at, set, listings []string
 	var claims rules.Claims
 	var startup time.Duration
+	var target string
 	c := &cobra.Command{
-		Use:   "check COMMAND",
+		Use:   "check [COMMAND]",
 		Short: "Check whether a client program follows the protocol",
 		Long: `Starts a client program several times, lets it work on a running store, and checks each rule
 of docs/CLIENTS.md. It uses new keys, and deletes them at the end.
 
+With --target it starts the store of a target file, and takes the client, the settings and the claims
+from that file. Otherwise start the store yourself, and give COMMAND and --at.
+
 Exit codes: 0 the client follows all rules, 1 it violates one, 254 wrong usage, or nothing listens at
 the address of the store.`,
-		Example: `  cartwheel client check ./client.py --at n1=127.0.0.1:6379
+		Example: `  cartwheel client check --target cartwheel.yaml
+  cartwheel client check ./client.py --at n1=127.0.0.1:6379
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
-		Args: arguments(cobra.ExactArgs(1)),
+		Args: arguments(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
+			if startup <= 0 {
+				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
+			}
+			if target != "" {
+				if len(at)+len(listings) > 0 || claims.TTLGranularity != 0 {
+					return fmt.Errorf("%w: --target replaces --at, --listings and --ttl-granularity",
+						errUsage)
+				}
+				k := suite.Knobs{
+					Target: target, Client: strings.Join(args, ""), Settings: strings.Join(set, ","),
+				}
+				if c.Flags().Changed("startup") {
+					k.Pace.Startup = startup
+				}
+				return a.checkClientOf(c.Context(), k)
+			}
+			if len(args) == 0 {
+				return fmt.Errorf("%w: check takes COMMAND, or --target FILE", errUsage)
+			}
 			h, err := helloOf(at)
 			if err != nil {
 				return err
-			}
-			if startup <= 0 {
-				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
 			}
 			if claims.TTLGranularity < 0 {
 				return fmt.Errorf("%w: --ttl-granularity %v: want a positive time", errUsage,
@@ -68,9 +91,10 @@ the address of the store.`,
 			return secret.Error(err, secrets.Mask)
 		},
 	}
+	c.Flags().StringVar(&target, "target", "", "target file whose store to start in Docker")
 	c.Flags().
 		StringSliceVar(&at, "at", nil,
-			"addresses of the store's nodes, as NODE=HOST:PORT; the first one is used (required)")
+			"addresses of the store's nodes, as NODE=HOST:PORT; the first one is used")
 	c.Flags().
 		StringArrayVar(&set, "set", nil,
 			"setting for the client, as NAME=VALUE; may be repeated")
@@ -141,9 +165,33 @@ func helloOf(at []string) (bridge.Hello, error) {
 		h.Nodes[node] = address
 	}
 	if h.Node == "" {
-		return h, fmt.Errorf("%w: say where the store is: --at n1=127.0.0.1:6379", errUsage)
+		return h, fmt.Errorf("%w: say where the store is: --at n1=127.0.0.1:6379, or --target FILE",
+			errUsage)
 	}
 	return h, nil
+}
+
+// checkClientOf starts a store, and checks its client. The logs are kept only if that goes wrong.
+func (a *app) checkClientOf(ctx context.Context, k suite.Knobs) (err error) {
+	if k.Results, err = os.MkdirTemp("", "cartwheel-client-"); err != nil {
+		return err
+	}
+	note := func(text string) { fmt.Fprintln(a.err, plaintext.Indent("  "+text, "  | ")) }
+	var dir string
+	hooks := suite.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
+		dir = folder
+		note("starting " + p.Target)
+	}}
+	err = suite.WithClient(ctx, k, hooks,
+		func(ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims) error {
+			o.Stderr = a.err
+			return a.checkClient(ctx, o, h, claims)
+		})
+	if dir != "" && (err != nil || a.verdict == harness.Invalid) {
+		note("the logs are in " + dir)
+		return err
+	}
+	return errors.Join(err, os.RemoveAll(k.Results))
 }
 
 // checkClient prints a line for each rule, and advice for those that are broken.

@@ -67,6 +67,8 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 			"twice",
 		},
 		{"no client", nil, exitUsage, "check takes COMMAND"},
+		{"a built-in client", []string{"--target", "etcd"}, exitUsage, "no client program"},
+		{"two stores", []string{"--target", "etcd", "--at", "n1=" + address}, exitUsage, "replaces --at"},
 		{"a pipe", []string{"a | b", "--at", "n1=" + address}, exitUsage, "sh -c"},
 		{
 			"no setting",

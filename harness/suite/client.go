@@ -1,0 +1,49 @@
+package suite
+
+import (
+	"context"
+	"errors"
+
+	"cartwheel/harness"
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/bridge/rules"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/target/thirdparty"
+)
+
+var errInspected = errors.New("the run only checked its client")
+
+// WithClient starts the store of a test, and stops it again after a call of try in place of the
+// load. try gets what package rules needs to check the store's client program at the first node.
+func WithClient(ctx context.Context, k Knobs, h Hooks,
+	try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
+) error {
+	k.Nemesis = engine.NoNemesis
+	p, err := k.job().prepare(ctx, h)
+	if err != nil {
+		return err
+	}
+	if !thirdparty.IsProgram(p.store.Protocol) {
+		return engine.Invalidf("%s has no client program to check", p.store.Name)
+	}
+	var tried error
+	p.Options.Inspect = func(ctx context.Context, c harness.Cluster) error {
+		first := c.Nodes()[0]
+		hello := bridge.Hello{
+			Node: first, Address: c.Address(first), Nodes: map[harness.NodeID]string{},
+		}
+		for _, n := range c.Nodes() {
+			hello.Nodes[n] = c.Address(n)
+		}
+		claims := rules.Claims{
+			Listings: p.Session.Terms.Listings, TTLGranularity: p.Session.Terms.TTLGranularity,
+			Cluster: c,
+		}
+		tried = try(ctx, thirdparty.ProgramOptions(p.store.Protocol, p.Session), hello, claims)
+		return errInspected
+	}
+	if _, err := p.execute(ctx); !errors.Is(err, errInspected) {
+		return err
+	}
+	return tried
+}
