@@ -4,7 +4,7 @@
 //
 // Copy it, change what do says to the store, and try it:
 //
-//	go build client.go && cartwheel client check ./client --at n1=127.0.0.1:8001
+//	cartwheel client check --target cartwheel.yaml
 package main
 
 import (
@@ -103,7 +103,7 @@ func main() {
 	var hello struct{ Address string }
 	err := in.Decode(&hello)
 	if err == nil {
-		err = out.Encode(map[string]any{"protocol": 1, "can": can})
+		err = out.Encode(map[string]interface{}{"protocol": 1, "can": can})
 	}
 	// a transport of its own uses no proxy
 	store := &http.Client{Timeout: 2500 * time.Millisecond, Transport: &http.Transport{}}

@@ -2,7 +2,7 @@
 """A client for cartwheel, of a store that speaks HTTP: GET, PUT and DELETE of /kv/KEY.
 
 Copy it, change what do() says to the store, and try it:
-    cartwheel client check ./client.py --at n1=127.0.0.1:8001
+    cartwheel client check --target cartwheel.yaml
 """
 import http.client
 import json

@@ -3,7 +3,8 @@
 name: [[.Name]]
 promises: eventual         # or quorum (R + W > N), linearizable, session, siblings, lww,
                            # or several, as in quorum+siblings
-[[.Client]]
+[[range .Client]][[.]]
+[[end -]]
 direct: true               # it may get a container's address in place of 127.0.0.1
 
 [[if .Composed -]]

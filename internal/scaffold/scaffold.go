@@ -19,8 +19,6 @@ import (
 var (
 	//go:embed cartwheel.yaml
 	target string
-	//go:embed client.py
-	client string
 	//go:embed workflow.yml
 	workflow string
 )
@@ -31,9 +29,6 @@ type Result struct {
 	Client  string   // "" if a target file that was kept has another client
 	Guesses []string // lines of a new target file
 }
-
-// handshake matches the first answer of a client in Python, however much the user has changed it.
-var handshake = regexp.MustCompile(`["']protocol["']: *1\b`)
 
 // Write creates the files for the project in a directory, and calls done for each. The workflow
 // goes to the root of the repository. The files of an earlier call are kept, and if another file
@@ -47,24 +42,22 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 		return Result{}, err
 	}
 	r := Result{Target: filepath.Join(dir, "cartwheel.yaml")}
-	r.Client = freeName(filepath.Join(dir, "client.py"), "cartwheel_client", func(text string) bool {
-		return handshake.MatchString(text) && strings.Contains(text, "stdin")
-	})
+	client := p.language()
+	r.Client = client.path(dir)
 	name := filepath.Base(r.Client)
 	var text string
 	if exists(r.Target) {
 		if !hasWord(contents(r.Target), name) && !hasWord(contents(r.Target), "./"+name) {
 			r.Client = ""
 		}
-	} else if text, r.Guesses, err = p.targetFile(ctx, name); err != nil {
+	} else if text, r.Guesses, err = p.targetFile(ctx, client.fields(name)); err != nil {
 		return r, err
 	}
 	if err := create(r.Target, text, 0o666, done); err != nil {
 		return r, err
 	}
 	if r.Client != "" {
-		text := strings.ReplaceAll(client, "./client.py", "./"+name)
-		if err := create(r.Client, text, 0o777, done); err != nil {
+		if err := create(r.Client, client.text, client.mode, done); err != nil {
 			return r, err
 		}
 	}

@@ -52,20 +52,30 @@ func TestOnlyFilesOfAnEarlierCallStandForNewOnes(t *testing.T) {
 		client  string
 		created []string
 	}{
-		"nothing": {nil, "client.py", []string{"cartwheel.yaml", "client.py", usual}},
+		"nothing": {nil, "./client.py", []string{"cartwheel.yaml", "client.py", usual}},
 		"the store's own": {
 			files{"client.py": "import sys", "cartwheel_client.py": "", usual: "name: release"},
-			"cartwheel_client2.py",
+			"./cartwheel_client2.py",
 			[]string{"cartwheel.yaml", "cartwheel_client2.py", ".github/workflows/cartwheel-kv.yml"},
 		},
 		"a changed client": {
-			files{"client.py": client[strings.Index(client, "import "):]},
-			"client.py",
+			files{"client.py": python.text[strings.Index(python.text, "import "):]},
+			"./client.py",
+			[]string{"cartwheel.yaml", usual},
+		},
+		"a Go module": {
+			files{"go.mod": "module kv", "client.go": "package kv"},
+			"go run ./cartwheel_client.go",
+			[]string{"cartwheel.yaml", "cartwheel_client.go", usual},
+		},
+		"a Go module with a client in Python": {
+			files{"go.mod": "module kv", "client.py": python.text},
+			"./client.py",
 			[]string{"cartwheel.yaml", usual},
 		},
 		"a target with another client": {
 			files{"cartwheel.yaml": "{name: kv, image: kv, port: 1, client: ./kv.sh}", "kv.sh": ""},
-			"kv.sh",
+			"./kv.sh",
 			[]string{usual},
 		},
 	} {
@@ -75,7 +85,7 @@ func TestOnlyFilesOfAnEarlierCallStandForNewOnes(t *testing.T) {
 			if !slices.Equal(created, c.created) {
 				t.Errorf("created %q, want %q", created, c.created)
 			}
-			if text := contents(r.Target); !strings.Contains(text, "client: ./"+c.client) {
+			if text := contents(r.Target); !strings.Contains(text, "client: "+c.client) {
 				t.Errorf("the client is not %s:\n%s", c.client, text)
 			}
 			if _, again := write(t, root, "."); again != nil {
@@ -119,8 +129,10 @@ func TestTargetFileIncludesTheOverrideFile(t *testing.T) {
 	}
 }
 
-func TestTheClientIsThatOfTheManual(t *testing.T) {
-	if client != contents("../../docs/examples/client.py") {
-		t.Error("copy docs/examples/client.py to this package")
+func TestTheClientsAreThoseOfTheManual(t *testing.T) {
+	for _, l := range []language{python, golang} {
+		if l.text != contents("../../docs/examples/"+l.file) {
+			t.Errorf("copy docs/examples/%s to this package", l.file)
+		}
 	}
 }

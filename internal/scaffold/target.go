@@ -13,7 +13,7 @@ import (
 )
 
 // targetFile returns a target file that suits the project, and its lines that are guesses.
-func (p *project) targetFile(ctx context.Context, client string) (string, []string, error) {
+func (p *project) targetFile(ctx context.Context, client []field) (string, []string, error) {
 	fields, cluster := p.fromCompose(ctx)
 	composed := true
 	if source, found := p.fromSource(); fields == nil || found && !cluster {
@@ -31,7 +31,7 @@ func (p *project) targetFile(ctx context.Context, client string) (string, []stri
 	}
 	text, err := fill(target, map[string]any{
 		"Name":     p.name,
-		"Client":   stated("client", "./"+client, "change its do() so that it calls the store"),
+		"Client":   client,
 		"Composed": composed,
 		"Fields":   fields,
 	})

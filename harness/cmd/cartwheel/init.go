@@ -14,9 +14,10 @@ func (a *app) initCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "init [DIRECTORY]",
 		Short: "Write a target file, a client and a nightly workflow for your store",
-		Long: `Writes cartwheel.yaml and client.py, and .github/workflows/cartwheel.yml at the root of the
-repository. The target file has what the project states in a compose file with several nodes, or
-else in a Dockerfile, a Go main package or Cargo.toml. Other values are marked as guesses.
+		Long: `Writes cartwheel.yaml, client.py or in a Go module client.go, and .github/workflows/cartwheel.yml
+at the root of the repository. The target file has what the project states in a compose file with
+several nodes, or else in a Dockerfile, a Go main package or Cargo.toml. Other values are marked as
+guesses.
 
 No file is overwritten. If one of the project's own has the name of the client or of the workflow,
 the new file gets another name.`,
@@ -39,12 +40,13 @@ the new file gets another name.`,
 			for _, line := range r.Guesses {
 				a.print("    %s", line)
 			}
+			program, target := cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(r.Target)
 			if r.Client != "" {
-				a.print("- change do() in %s so that it calls your store", r.Client)
+				a.print("- change do() in %s so that it calls your store, and check it:", r.Client)
+				a.print("    %s client check --target %s", program, target)
 			}
 			a.print("- add results to .gitignore and .dockerignore, and run:")
-			a.print("    %s test --target %s", cmp.Or(programName(os.Args[0]), "cartwheel"),
-				suite.Quoted(r.Target))
+			a.print("    %s test --target %s", program, target)
 			return nil
 		},
 	}
