@@ -41,6 +41,9 @@ type Workload struct {
 	// Rereads lets clients [Get] keys that were written during a fault, while it is healed and
 	// while members change. The generator does not see these reads.
 	Rereads bool
+	// KeepsRate lets a thread go on under a fault while its request hangs, if no other is free. The
+	// generator then gets an [Info], and the history gets the true outcome when it arrives.
+	KeepsRate bool
 	// Unsettled returns the keys of a history that have not converged by their last final reads.
 	// The runner reads these again until its deadline. Optional: the default is the keys on which
 	// the replicas disagree.

@@ -36,7 +36,7 @@ func (r *run) load(ctx context.Context) error {
 		roster:  r.roster(),
 	}
 	for t := range s.o.Concurrency {
-		s.threads = append(s.threads, thread{process: t, worker: s.hire(ctx, t)})
+		s.threads = append(s.threads, thread{process: t, request: request{worker: s.hire(ctx, t)}})
 	}
 	s.awaitStarted()
 	if _, slow := gen.(io.Closer); slow || r.clientStartLimit() > 0 {
@@ -81,6 +81,7 @@ type scheduler struct {
 	gen     harness.Generator
 	rand    *rand.Rand
 	threads []thread
+	slow    []request // in flight, but their threads have gone on, see [scheduler.relieve]
 	results chan outcome
 	begun   time.Duration // when the last operation began
 	workers sync.WaitGroup
@@ -90,13 +91,18 @@ type scheduler struct {
 	roster harness.Roster   // nil if the membership is fixed
 }
 
+// A request is a worker with its operation.
+type request struct {
+	worker *worker
+	op     *harness.Op   // the operation in flight, or nil
+	giveUp time.Duration // when op is abandoned
+}
+
 // A thread is one of the concurrent clients.
 type thread struct {
+	request
 	process int
-	worker  *worker
-	op      *harness.Op   // the operation in flight, or nil
-	giveUp  time.Duration // when op is abandoned
-	stale   bool          // the membership has changed since its worker started
+	stale   bool // the membership has changed since its worker started
 
 	rereading bool          // op is not from the generator, see [rereads]
 	failures  int           // consecutive operations that did not succeed
@@ -137,8 +143,8 @@ func (s *scheduler) serve(ctx context.Context) error {
 		// The calls were canceled, so wait for only the grace period.
 		if ctx.Err() != nil && !hurried {
 			hurried = true
-			for t := range s.threads {
-				s.threads[t].giveUp = min(s.threads[t].giveUp, s.now()+s.o.Grace)
+			for r := range s.inFlight {
+				r.giveUp = min(r.giveUp, s.now()+s.o.Grace)
 			}
 		}
 		s.wait(ctx, s.nextGiveUp())
@@ -181,7 +187,7 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 	s.followMembers()
 	c := s.context(now)
 	if len(c.Free) == 0 {
-		s.wait(ctx, min(s.nextGiveUp(), s.nextRested(now), s.end()))
+		s.wait(ctx, min(s.relieve(now), s.nextGiveUp(), s.nextRested(now), s.end()))
 		return false
 	}
 	if s.reread(c) {
@@ -271,16 +277,27 @@ func (s *scheduler) wait(ctx context.Context, until time.Duration) {
 			s.abandon(t)
 		}
 	}
+	for i := len(s.slow) - 1; i >= 0; i-- {
+		if r := s.slow[i]; s.now() >= r.giveUp {
+			s.finishSlow(i, s.abandoned(*r.op))
+		}
+	}
 }
 
-// complete writes a worker's result to the journal.
+// complete writes a worker's result to the journal, unless its operation was abandoned or it only
+// says that a program has started.
 func (s *scheduler) complete(out outcome) {
-	th := &s.threads[out.worker.thread]
 	out.worker.starting = out.starting
-	if th.worker != out.worker || th.op == nil {
-		return // the operation was already abandoned, or a program has started
+	if th := &s.threads[out.worker.thread]; th.worker == out.worker && th.op != nil {
+		s.finish(th, s.completion(*th.op, out))
 	}
-	op := *th.op
+	if i := slices.IndexFunc(s.slow, func(r request) bool { return r.worker == out.worker }); i >= 0 {
+		s.finishSlow(i, s.completion(*s.slow[i].op, out))
+	}
+}
+
+// completion returns the line for the outcome of an operation.
+func (s *scheduler) completion(op harness.Op, out outcome) harness.Op {
 	if diff := history.Differences(op, out.op); len(diff) > 0 {
 		out.problem = fmt.Sprintf("workload %s changed the operation it was to do: %s",
 			s.o.Workload.Name, strings.Join(diff, ", "))
@@ -294,37 +311,58 @@ func (s *scheduler) complete(out outcome) {
 		out.op.Kind, out.op.Error = harness.Info, out.problem
 	}
 	out.op.Phase = harness.Load
-	s.finish(th, out.op)
+	return out.op
 }
 
 // abandon gives up an operation whose client does not return, and gives the thread a new worker.
 // The old worker ends when its call returns.
 func (s *scheduler) abandon(t int) {
 	th := &s.threads[t]
-	op := *th.op
-	op.Kind = harness.Info
-	op.Error = fmt.Sprintf("the client did not return within %v of its deadline", s.o.Grace)
 	th.worker.dismiss()
 	th.worker = s.hire(th.worker.ctx, t)
-	s.finish(th, op)
+	s.finish(th, s.abandoned(*th.op))
+}
+
+func (s *scheduler) abandoned(op harness.Op) harness.Op {
+	op.Kind = harness.Info
+	op.Error = fmt.Sprintf("the client did not return within %v of its deadline", s.o.Grace)
+	return op
 }
 
 func (s *scheduler) finish(th *thread, op harness.Op) {
+	op = s.record(*th.op, op)
+	s.rest(th, op)
+	s.advance(th, op)
+}
+
+// finishSlow ends the i-th request that no thread waits for.
+func (s *scheduler) finishSlow(i int, op harness.Op) {
+	s.record(*s.slow[i].op, op)
+	s.slow[i].worker.dismiss()
+	s.slow = slices.Delete(s.slow, i, i+1)
+}
+
+// record writes the completion of an invocation to the journal, and returns its line.
+func (s *scheduler) record(invocation, op harness.Op) harness.Op {
 	op, err := s.journal.Append(op)
 	if err != nil && s.err == nil {
 		s.err = err
 	}
-	s.noteTimeout(*th.op, op)
-	th.op = nil
-	s.rest(th, op)
-	if op.Kind == harness.Info {
-		th.process += len(s.threads)
-	}
+	s.noteTimeout(invocation, op)
 	s.board.completed(op.Kind)
 	s.restarts.observe(op)
 	s.sampleWrite(op)
 	if s.o.Workload.Rereads {
 		s.rereads.note(op)
+	}
+	return op
+}
+
+// advance frees a thread, and tells the generator how its operation has ended.
+func (s *scheduler) advance(th *thread, op harness.Op) {
+	th.op = nil
+	if op.Kind == harness.Info {
+		th.process += len(s.threads)
 	}
 	s.update(th, op)
 	th.rereading = false
@@ -343,18 +381,33 @@ func (s *scheduler) update(th *thread, op harness.Op) {
 	}
 }
 
+// inFlight yields the requests that have not ended.
+func (s *scheduler) inFlight(yield func(*request) bool) {
+	for t := range s.threads {
+		if th := &s.threads[t]; th.op != nil && !yield(&th.request) {
+			return
+		}
+	}
+	for i := range s.slow {
+		if !yield(&s.slow[i]) {
+			return
+		}
+	}
+}
+
 func (s *scheduler) busy() bool {
-	return slices.ContainsFunc(s.threads, func(th thread) bool { return th.op != nil })
+	for range s.inFlight {
+		return true
+	}
+	return false
 }
 
 // nextGiveUp returns when the next operation becomes overdue, or a distant time if none is in
 // flight.
 func (s *scheduler) nextGiveUp() time.Duration {
 	next := s.now() + time.Hour
-	for _, th := range s.threads {
-		if th.op != nil {
-			next = min(next, th.giveUp)
-		}
+	for r := range s.inFlight {
+		next = min(next, r.giveUp)
 	}
 	return next
 }

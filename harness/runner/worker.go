@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"cartwheel/harness"
 )
@@ -22,6 +23,8 @@ type worker struct {
 	cancelStart context.CancelFunc
 	startErr    error // why its program did not start
 	starting    bool  // it takes no operation yet; only the scheduler uses this
+
+	retired atomic.Bool // its present operation is its last
 }
 
 // An outcome is an operation's completion.
@@ -61,6 +64,9 @@ func (w *worker) loop(ctx context.Context) {
 	for {
 		out := outcome{worker: w}
 		if w.needsStart() {
+			if w.retired.Load() {
+				return
+			}
 			w.run.starting.Store(w, w.run.now())
 			w.startClient(ctx)
 			w.run.starting.Delete(w)

@@ -10,8 +10,13 @@ import (
 	"cartwheel/harness"
 )
 
-// partRate is the default number of operations a second of each workload.
-const partRate = 30
+// partRates has the default numbers of operations a second. Together they make about 200 writes.
+// Most go to registers, because each new key costs a final read on every node.
+var partRates = map[string]float64{
+	"register": 260, "unique": 60, "delete": 50, "scan": 40, "ttl": 40,
+}
+
+const partRate = 30 // that of other workloads
 
 func thirdParty(w harness.Workload) bool { return w.Terms.Promise != "" }
 
@@ -23,10 +28,12 @@ func Mixable(w harness.Workload) bool { return thirdParty(w) && w.FinalRead == n
 func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
 	w.Terms, w.Adjustable = parts[0].Terms, slices.Clone(parts[0].Adjustable)
 	w.Terms.Says = says(parts)
+	w.KeepsRate = true
 	for _, p := range parts {
 		if !Mixable(p) {
 			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrApart)
 		}
+		w.KeepsRate = w.KeepsRate && p.KeepsRate
 		w.Rest, w.Rereads = max(w.Rest, p.Rest), w.Rereads || p.Rereads
 		w.LocalReads, w.CrashReads = w.LocalReads || p.LocalReads, w.CrashReads || p.CrashReads
 		w.Adjustable = slices.DeleteFunc(w.Adjustable, func(flag string) bool {
@@ -37,10 +44,12 @@ func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Worklo
 			w.Unsettled = unsettled(parts)
 		}
 	}
-	generator := w.Generator
 	w.Generator = func(s harness.Setup) harness.Generator {
-		s.Rate = cmp.Or(s.Rate/float64(len(parts)), partRate)
-		return generator(s)
+		return each(parts, func(p harness.Workload) harness.Generator {
+			own := s
+			own.Rate = cmp.Or(s.Rate/float64(len(parts)), partRates[p.Name], partRate)
+			return p.Generator(own)
+		})
 	}
 	return w, nil
 }
