@@ -151,6 +151,24 @@ func (o Op) AllKeys() []string {
 	return o.Keys
 }
 
+// Select returns a copy of the lines for which keep is true. It calls keep twice for each line,
+// because a slice of such large values that grows step by step wastes much memory.
+func Select(h []Op, keep func(*Op) bool) []Op {
+	count := 0
+	for i := range h {
+		if keep(&h[i]) {
+			count++
+		}
+	}
+	kept := make([]Op, 0, count)
+	for i := range h {
+		if keep(&h[i]) {
+			kept = append(kept, h[i])
+		}
+	}
+	return kept
+}
+
 // A Sibling is one version that a read showed.
 type Sibling struct {
 	Value     string `json:"value,omitempty"`

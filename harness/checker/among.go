@@ -47,12 +47,11 @@ func (s *section) of(h []harness.Op) []harness.Op {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.first != &h[0] || s.lines != len(h) {
-		s.first, s.lines, s.cut = &h[0], len(h), make([]harness.Op, 0, len(h))
-		for _, op := range h {
-			if key := op.KeyOrPrefix(); key == "" || s.keys(key) {
-				s.cut = append(s.cut, op)
-			}
-		}
+		s.first, s.lines = &h[0], len(h)
+		s.cut = harness.Select(h, func(op *harness.Op) bool {
+			key := op.KeyOrPrefix()
+			return key == "" || s.keys(key)
+		})
 	}
 	return s.cut
 }

@@ -44,32 +44,32 @@ func (r *run) closeCopyReaders() {
 }
 
 // read reads the copy of op.Key, and then asks for its owners if that is wanted. It returns the
-// lines that it has recorded, the second of which has the outcome of the read.
-func (c *copyReader) read(op harness.Op, owners bool) []harness.Op {
+// completion of the read.
+func (c *copyReader) read(op harness.Op, owners bool) harness.Op {
 	op.F = harness.GetLocal
-	lines := c.record(op, c.send)
-	if lines[1].Kind != harness.OK {
+	done := c.record(op, c.send)
+	if done.Kind != harness.OK {
 		c.closeClient() // many clients do not work any more once their node has restarted
 	} else if owners && c.run.o.Workload.Terms.Has(harness.Owners) &&
 		c.ownersFailures < failuresMax {
 		op.F, op.Action, op.Element = harness.Owners, "", ""
-		lines = append(lines, c.record(op, c.send)...)
 		c.ownersFailures++
-		if lines[3].Kind == harness.OK {
+		if c.record(op, c.send).Kind == harness.OK {
 			c.ownersFailures = 0
 		}
 	}
-	return lines
+	return done
 }
 
-// record writes the lines of a request. The journal returns an error again for its next line.
-func (c *copyReader) record(op harness.Op, send func(harness.Op) harness.Op) []harness.Op {
+// record writes the lines of a request, and returns the second. The journal returns an error again
+// for its next line.
+func (c *copyReader) record(op harness.Op, send func(harness.Op) harness.Op) harness.Op {
 	op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, c.node
-	inv, _ := c.run.journal.Append(op)
+	_, _ = c.run.journal.Append(op)
 	got := send(harness.Op{F: op.F, Key: op.Key, Node: c.node, ReadOnly: true})
 	op.Kind, op.Error, op.Siblings, op.Owners = got.Kind, got.Error, got.Siblings, got.Owners
 	done, _ := c.run.journal.Append(op)
-	return []harness.Op{inv, done}
+	return done
 }
 
 func (c *copyReader) send(op harness.Op) harness.Op {
@@ -112,7 +112,11 @@ func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (l
 	}
 	round := func(ctx context.Context, keys []string) ([]string, error) {
 		f.failed = f.readCopies(ctx, keys)
-		unsettled := property.UnsettledOwners(w.Terms, f.linesOf(keys, true))
+		h, err := f.linesOf(keys, true)
+		if err != nil {
+			return nil, err
+		}
+		unsettled := property.UnsettledOwners(w.Terms, h)
 		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), nil
 	}
 	switch claimed := w.Terms.Replication; {
@@ -136,7 +140,7 @@ func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (l
 func (f *finalReads) readCopies(ctx context.Context, keys []string,
 ) (failed map[harness.NodeID][]string) {
 	nodes := f.members()
-	lines, last := make([][]harness.Op, len(nodes)), make([][]string, len(nodes))
+	last := make([][]string, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
 		reading.Go(func() {
@@ -150,12 +154,12 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 					skip := func(harness.Op) harness.Op {
 						return harness.Op{Kind: harness.Fail, Error: err.Error()}
 					}
-					lines[i] = append(lines[i], c.record(op, skip)...)
+					c.record(op, skip)
 					continue
 				}
 				read := c.read(op, f.copyRounds == 1 || j%len(nodes) == i)
-				lines[i], errs = append(lines[i], read...), append(errs, read[1].Error)
-				if read[1].Kind == harness.OK {
+				errs = append(errs, read.Error)
+				if read.Kind == harness.OK {
 					errs = nil
 				}
 			}
@@ -163,7 +167,7 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 		})
 	}
 	reading.Wait()
-	f.load, failed = append(f.load, slices.Concat(lines...)...), make(map[harness.NodeID][]string)
+	failed = make(map[harness.NodeID][]string)
 	f.copyRounds++
 	for i, n := range nodes {
 		failed[n] = last[i]

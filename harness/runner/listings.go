@@ -24,13 +24,17 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 			if failures[scan.Node] >= failuresMax || f.isSilent(scan.Node) || ctx.Err() != nil {
 				continue
 			}
-			if h, err = f.list(ctx, scan, h); err != nil {
+			last, err := f.list(ctx, scan)
+			if err != nil {
 				return nil, err
 			}
-			last := h[len(h)-1]
 			if last.Kind != harness.OK || last.Listing != nil && last.Listing.Next != "" {
 				failures[scan.Node]++
 			}
+		}
+		h, err := f.readBack()
+		if err != nil {
+			return nil, err
 		}
 		scans = property.UnsettledListings(f.o.Workload.Terms, h)
 		for _, scan := range scans {
@@ -41,24 +45,19 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 	return f.converge(ctx, deadline, round)
 }
 
-// list reads the pages of one listing, and appends their lines to the journal and to h.
-func (f *finalReads) list(ctx context.Context, scan harness.Op, h []harness.Op,
-) ([]harness.Op, error) {
+// list reads the pages of one listing, and returns the completion of the last.
+func (f *finalReads) list(ctx context.Context, scan harness.Op) (done harness.Op, err error) {
 	scan.Process, scan.Kind, scan.Phase = harness.FinalProcess, harness.Invoke, harness.Final
 	pager := property.Pager{Page: *scan.Page}
-	for more := true; more; {
+	for more := true; more; more = pager.Advance(done) {
 		page := pager.Page
 		scan.Page = &page
-		inv, err := f.journal.Append(scan)
-		if err != nil {
-			return h, err
+		if _, err := f.journal.Append(scan); err != nil {
+			return done, err
 		}
-		done, err := f.journal.Append(f.invoke(ctx, scan.Node, scan))
-		if err != nil {
-			return h, err
+		if done, err = f.journal.Append(f.invoke(ctx, scan.Node, scan)); err != nil {
+			return done, err
 		}
-		h = append(h, inv, done)
-		more = pager.Advance(done)
 	}
-	return h, nil
+	return done, nil
 }

@@ -144,10 +144,10 @@ func (f *finalReads) recordAnswered(op harness.Op) (harness.Op, error) {
 	case harness.Invoke:
 		f.invocation = op
 	case harness.OK:
-		if _, err := f.write(f.invocation); err != nil {
+		if _, err := f.journal.Append(f.invocation); err != nil {
 			return op, err
 		}
-		return f.write(op)
+		return f.journal.Append(op)
 	default:
 		if !slices.Contains(f.excused, op.Node) {
 			f.excused = append(f.excused, op.Node)

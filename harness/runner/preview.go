@@ -11,7 +11,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
@@ -53,7 +52,7 @@ func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error 
 	until := r.now().Round(time.Second).String()
 	// The exits come first, so that the history has every fault that may explain one.
 	exits, watched := r.exitsSoFar()
-	h, _, err := history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
+	h, err := r.readBack()
 	if err != nil {
 		return err
 	}

@@ -27,10 +27,8 @@ const (
 // finalReads reads keys on their replicas, in rounds.
 type finalReads struct {
 	*run
-	reader harness.ReplicaReader
-	// the history before the final reads, if it is needed, and all later reads of local copies
-	load       []harness.Op
-	round      []harness.Op                // the lines of the current round
+	reader     harness.ReplicaReader
+	roundFrom  int                         // the index of the first line of the current round
 	failed     map[harness.NodeID][]string // each node's consecutive errors in this round
 	rounds     int                         // so far
 	copyRounds int                         // calls of [finalReads.readCopies]
@@ -76,12 +74,6 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 		}
 		r.closeCopyReaders()
 	}()
-	if r.o.Workload.Unsettled != nil || r.o.Workload.Terms.Replication != (harness.Replication{}) {
-		var err error
-		if f.load, err = r.readBack(); err != nil {
-			return nil, err
-		}
-	}
 	deadline := r.now() + r.o.EqualLimit
 	if r.o.Recovery == Observed {
 		deadline = r.loadEnd + r.o.ConvergeLimit
@@ -179,7 +171,8 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 
 // readRound reads keys on all their replicas, and returns those that have not converged.
 func (f *finalReads) readRound(ctx context.Context, keys []string) (left []string, err error) {
-	f.round, f.failed = f.round[:0], make(map[harness.NodeID][]string)
+	f.roundFrom = f.journal.Len()
+	f.failed = make(map[harness.NodeID][]string)
 	f.ahead = nil
 	f.rounds++
 	switch {
@@ -206,40 +199,46 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 		}
 	}
 	if f.o.Workload.Unsettled != nil {
-		left = f.unsettled(ctx, keys)
+		return f.unsettled(ctx, keys)
 	}
 	return left, nil
 }
 
-// linesOf returns the lines of f.load that are about the keys, and those of faults if wanted.
-func (f *finalReads) linesOf(keys []string, faults bool) (h []harness.Op) {
+// linesOf returns the lines that are about the keys, and those of faults if wanted. Of the reads
+// through nodes it has only the current round.
+func (f *finalReads) linesOf(keys []string, faults bool) ([]harness.Op, error) {
 	wanted := make(map[string]bool, len(keys))
 	for _, key := range keys {
 		wanted[key] = true
 	}
 	isWanted := func(key string) bool { return wanted[key] }
-	for _, op := range f.load {
-		about := wanted[op.Key] || slices.ContainsFunc(op.Keys, isWanted)
-		if about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "") ||
-			faults && op.Process == harness.NemesisProcess {
-			h = append(h, op)
+	h, err := f.readBack()
+	return harness.Select(h, func(op *harness.Op) bool {
+		if op.F == harness.ReplicaRead {
+			return op.Index >= f.roundFrom
 		}
-	}
-	return h
+		about := wanted[op.Key] || slices.ContainsFunc(op.Keys, isWanted)
+		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "") ||
+			faults && op.Process == harness.NemesisProcess
+	}), err
 }
 
 // unsettled returns those of the keys that the workload still waits for.
-func (f *finalReads) unsettled(ctx context.Context, keys []string) []string {
-	h, wanted := f.linesOf(keys, f.o.Workload.Terms.Has(harness.PutTTL)), make(map[string]bool)
+func (f *finalReads) unsettled(ctx context.Context, keys []string) ([]string, error) {
+	h, err := f.linesOf(keys, f.o.Workload.Terms.Has(harness.PutTTL))
+	if err != nil {
+		return nil, err
+	}
+	wanted := make(map[string]bool)
 	if err := guarded(func() error {
-		for _, key := range f.o.Workload.Unsettled(ctx, append(h, f.round...)) {
+		for _, key := range f.o.Workload.Unsettled(ctx, h) {
 			wanted[key] = true
 		}
 		return nil
 	}); err != nil {
 		f.problem("workload %s: %v", f.o.Workload.Name, err)
 	}
-	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] })
+	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] }), nil
 }
 
 // readKey reads a key on all its replicas. It reports whether no reread is needed: the replicas
@@ -356,14 +355,5 @@ func (f *finalReads) record(op harness.Op) (harness.Op, error) {
 	if f.damaged(op.Node) {
 		return f.recordAnswered(op)
 	}
-	return f.write(op)
-}
-
-// write appends a line to the journal and to the current round.
-func (f *finalReads) write(op harness.Op) (harness.Op, error) {
-	op, err := f.journal.Append(op)
-	if f.o.Workload.Unsettled != nil {
-		f.round = append(f.round, op)
-	}
-	return op, err
+	return f.journal.Append(op)
 }

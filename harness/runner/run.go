@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -110,6 +111,9 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 	r.rec.Epoch = *r.epoch.Load()
 	r.board.stop()
 	r.rec.History, err = r.readBack()
+	if r.parsed.close != nil {
+		err = errors.Join(err, r.parsed.close())
+	}
 	return r.rec, errors.Join(r.rec.Trouble, err)
 }
 
@@ -169,7 +173,7 @@ type run struct {
 	stoppedAt  atomic.Int64                    // when the history's clock was stopped; 0: it runs
 
 	journal *history.Writer // all lines of the history
-	memory  *bytes.Buffer   // the journal's contents, if there is no folder
+	parsed  journalReader
 
 	keys     map[string]bool // keys that clients used
 	keyCount atomic.Int64    // their number, once the load has ended
@@ -203,12 +207,13 @@ func (r *run) problem(format string, args ...any) {
 // killed later.
 func (r *run) open() error {
 	if r.o.Dir == "" {
-		r.memory = new(bytes.Buffer)
-		var dst io.Writer = r.memory
+		memory := new(bytes.Buffer)
+		var dst io.Writer = memory
 		if r.o.Journal != nil {
-			dst = io.MultiWriter(r.memory, r.o.Journal)
+			dst = io.MultiWriter(memory, r.o.Journal)
 		}
 		r.journal = history.NewWriter(dst, r.historyTime)
+		r.parsed.from = history.NewReader(memory)
 		return nil
 	}
 	var err error
@@ -225,9 +230,17 @@ func (r *run) open() error {
 	); err != nil {
 		return err
 	}
-	r.journal, err = history.Create(filepath.Join(r.rec.Dir, historyFile), r.o.Journal,
-		r.historyTime)
-	return err
+	path := filepath.Join(r.rec.Dir, historyFile)
+	if r.journal, err = history.Create(path, r.o.Journal, r.historyTime); err != nil {
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return errors.Join(err, r.journal.Close())
+	}
+	r.parsed.from = history.NewReader(file)
+	r.parsed.close = file.Close
+	return nil
 }
 
 // unfinished returns the provisional result that is stored until the run is checked.
@@ -343,17 +356,6 @@ func (r *run) stop(ctx context.Context, running bool) error {
 		return secret.Error(r.stopCluster(ctx, running), r.o.Mask)
 	}
 	return nil
-}
-
-// readBack reads the history from the journal, so that later checks of the stored run see the
-// same data.
-func (r *run) readBack() (h []harness.Op, err error) {
-	if r.memory != nil {
-		h, _, err = history.Read(bytes.NewReader(r.memory.Bytes()))
-	} else {
-		h, _, err = history.ReadFile(filepath.Join(r.rec.Dir, historyFile))
-	}
-	return h, err
 }
 
 // sleep waits. It returns false if ctx ended first.

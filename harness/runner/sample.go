@@ -95,7 +95,7 @@ func (r *run) sampleNode(ctx context.Context, n harness.NodeID, queue <-chan sam
 			op := harness.Op{Key: s.key, Phase: harness.Load, Action: sampled}
 			switch {
 			case r.now() < resume:
-			case c.read(op, s.owners)[1].Kind == harness.OK:
+			case c.read(op, s.owners).Kind == harness.OK:
 				pause = 0
 			default:
 				pause = max(samplePause, 2*pause)
@@ -228,5 +228,5 @@ func (r *run) readForCrash(ctx context.Context, crash crashOf, key, action strin
 	c, done := r.copyReader(ctx, crash.node)
 	defer done()
 	op := harness.Op{Key: key, Phase: harness.Load, Action: action, Element: crash.fault}
-	return c.read(op, action == harness.BeforeCrash)[1].Kind == harness.OK
+	return c.read(op, action == harness.BeforeCrash).Kind == harness.OK
 }

@@ -42,13 +42,11 @@ func (m marker) owns(key string) bool {
 }
 
 // lines returns a history without the operations of other workloads.
-func (m marker) lines(h []harness.Op) (own []harness.Op) {
-	for _, op := range h {
-		if key := op.KeyOrPrefix(); key == "" || m.owns(key) {
-			own = append(own, op)
-		}
-	}
-	return own
+func (m marker) lines(h []harness.Op) []harness.Op {
+	return harness.Select(h, func(op *harness.Op) bool {
+		key := op.KeyOrPrefix()
+		return key == "" || m.owns(key)
+	})
 }
 
 // renamed returns a copy of an operation with other keys.
