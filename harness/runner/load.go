@@ -81,12 +81,12 @@ type scheduler struct {
 	gen     harness.Generator
 	rand    *rand.Rand
 	threads []thread
-	slow    []request // in flight, but their threads have gone on, see [scheduler.relieve]
 	results chan outcome
 	begun   time.Duration // when the last operation began
 	workers sync.WaitGroup
 	err     error // the first error, which ends the load
 
+	relief
 	homes  []harness.NodeID // the nodes that clients use
 	roster harness.Roster   // nil if the membership is fixed
 }
@@ -152,6 +152,7 @@ func (s *scheduler) serve(ctx context.Context) error {
 	for t := range s.threads {
 		s.threads[t].worker.dismiss()
 	}
+	s.dismissIdle()
 	return s.err
 }
 
@@ -185,6 +186,7 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 		return false
 	}
 	s.followMembers()
+	s.dismissStale()
 	c := s.context(now)
 	if len(c.Free) == 0 {
 		s.wait(ctx, min(s.relieve(now), s.nextGiveUp(), s.nextRested(now), s.end()))
@@ -333,13 +335,6 @@ func (s *scheduler) finish(th *thread, op harness.Op) {
 	op = s.record(*th.op, op)
 	s.rest(th, op)
 	s.advance(th, op)
-}
-
-// finishSlow ends the i-th request that no thread waits for.
-func (s *scheduler) finishSlow(i int, op harness.Op) {
-	s.record(*s.slow[i].op, op)
-	s.slow[i].worker.dismiss()
-	s.slow = slices.Delete(s.slow, i, i+1)
 }
 
 // record writes the completion of an invocation to the journal, and returns its line.

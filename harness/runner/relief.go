@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -18,6 +19,15 @@ const (
 	slowDriverRequests  = 32
 	slowProgramRequests = 6
 )
+
+// relief is the scheduler's state for this.
+type relief struct {
+	slow []request // in flight, but their threads have gone on
+	// idle has the workers of slow requests that have ended. They replace those of the next, because
+	// starting a program costs as much as a hundred requests.
+	idle  []*worker
+	heals int32 // faults that had been healed when they became idle
+}
 
 // relieve frees the threads whose requests are slow. The caller has found no free thread. It
 // returns when to look again.
@@ -65,6 +75,47 @@ func (s *scheduler) leaveBehind(t int) {
 	unknown := *th.op
 	unknown.Kind = harness.Info
 	unknown.Time = s.now()
-	th.worker = s.hire(th.worker.ctx, t)
+	th.worker = s.replacement(th.worker)
 	s.advance(th, unknown)
+}
+
+// replacement returns an idle worker of the same node, or else a new one.
+func (s *scheduler) replacement(old *worker) *worker {
+	i := slices.IndexFunc(s.idle, func(w *worker) bool { return w.node == old.node })
+	if i < 0 {
+		return s.hire(old.ctx, old.thread)
+	}
+	w := s.idle[i]
+	s.idle = slices.Delete(s.idle, i, i+1)
+	w.thread = old.thread
+	w.retired.Store(false)
+	return w
+}
+
+// finishSlow ends the i-th request that no thread waits for.
+func (s *scheduler) finishSlow(i int, op harness.Op) {
+	r := s.slow[i]
+	s.slow = slices.Delete(s.slow, i, i+1)
+	s.record(*r.op, op)
+	if op.Kind == harness.Info || r.worker.starting {
+		r.worker.dismiss()
+		return
+	}
+	s.idle = append(s.idle, r.worker)
+}
+
+// dismissStale ends the idle workers once a fault has been healed. Their connections may be broken,
+// and the failures would count against the store under the next fault.
+func (s *scheduler) dismissStale() {
+	if heals := s.sampler.heals.Load(); heals != s.heals {
+		s.heals = heals
+		s.dismissIdle()
+	}
+}
+
+func (s *scheduler) dismissIdle() {
+	for _, w := range s.idle {
+		w.dismiss()
+	}
+	s.idle = nil
 }

@@ -37,6 +37,9 @@ func slowRun(t *testing.T, keepsRate bool, every uint64) (begun, openDuring, ope
 			t.Fatal(err, reasons(res))
 		}
 		open := 0
+		if d.store.opened > 10+5*32+res.Stats.Info {
+			t.Errorf("%d clients were opened", d.store.opened)
+		}
 		for _, op := range h {
 			switch {
 			case op.Process < 0:

@@ -24,7 +24,7 @@ type worker struct {
 	startErr    error // why its program did not start
 	starting    bool  // it takes no operation yet; only the scheduler uses this
 
-	retired atomic.Bool // its present operation is its last
+	retired atomic.Bool // no thread has it, so it starts no further program
 }
 
 // An outcome is an operation's completion.
