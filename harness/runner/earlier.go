@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -54,18 +55,18 @@ func (s *Series) remember(rec *Recording, w harness.Workload) {
 func (r *run) earlierLimit() time.Duration { return r.o.FinalLimit + 2*r.o.ConvergeLimit }
 
 // readEarlier reads the keys of the series' first run again, and those of another one. Compaction
-// and snapshots have had time to touch them. It returns only journal errors.
-func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) error {
+// and snapshots have had time to touch them.
+func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) {
 	s := r.o.Series
 	if s == nil || len(s.earlier) == 0 || r.o.Connect == nil || r.lacksAnswers() {
-		return nil
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.earlierLimit())
 	defer cancel()
 	nodes, err := current.Replicas(ctx, r.o.Cluster, "") // it knows of membership changes
 	if err != nil {
 		r.problem("the nodes that hold the keys of earlier runs are not known: %v", err)
-		return nil
+		return
 	}
 	runs := s.earlier[:1:1]
 	if others := s.earlier[1:]; len(others) > 0 {
@@ -73,17 +74,14 @@ func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) er
 	}
 	deadline := r.now() + r.o.ConvergeLimit
 	for _, e := range runs {
-		if err := r.readRun(ctx, e, nodes, deadline); err != nil {
-			return err
-		}
+		r.readRun(ctx, e, nodes, deadline)
 	}
-	return nil
 }
 
 // readRun reads the keys of an earlier run, and again those that no node shows, until a deadline.
 func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID,
 	deadline time.Duration,
-) error {
+) {
 	target := r.o.Connect(e.plan)
 	if c, ok := target.(io.Closer); ok {
 		defer func() { _ = guarded(c.Close) }() // nothing depends on it
@@ -94,42 +92,49 @@ func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID
 		left = slices.Concat(left, e.deleted) // a damaged or old disk may lack a tombstone
 	}
 	for ok {
-		failures, missing := map[harness.NodeID]int{}, []harness.Op(nil)
-		for _, put := range left {
-			shown := false
-			for _, n := range nodes {
-				if failures[n] >= failuresMax || r.isSilent(n) {
-					continue
-				}
-				op := harness.Op{
-					Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.EarlierRead,
-					Phase: harness.Final, Node: n, Key: e.plan.Terms.Prefix + put.Key,
-					Value: put.Value, Action: put.Action, Element: put.Element,
-				}
-				if _, err := r.journal.Append(op); err != nil {
-					return err
-				}
-				a := r.ask(ctx, reader, n, put.Key)
-				if op.Kind, op.Siblings = harness.OK, a.Siblings; a.err != nil {
-					op.Kind, op.Error = harness.Fail, a.err.Error()
-					failures[n]++
-				}
-				if _, err := r.journal.Append(op); err != nil {
-					return err
-				}
-				shown = shown || property.ShowsEarlier(op)
-			}
-			if !shown {
-				missing = append(missing, put)
-			}
+		var shown sync.Map // by key
+		var reading sync.WaitGroup
+		for _, n := range nodes {
+			reading.Go(func() { r.readEarlierThrough(ctx, reader, n, e.plan.Terms.Prefix, left, &shown) })
 		}
-		left = missing
+		reading.Wait()
+		left = slices.DeleteFunc(slices.Clone(left), func(put harness.Op) bool {
+			_, ok := shown.Load(put.Key)
+			return ok
+		})
 		ok = len(left) > 0 && r.now() < deadline && sleep(ctx, r.o.ConvergeLimit/6)
 	}
 	if reader != nil && len(left) == 0 {
 		r.deleteEarlier(ctx, e, target, reader, nodes)
 	}
-	return nil
+}
+
+// readEarlierThrough reads keys of an earlier run through one node, and adds those that are as
+// they should be to shown. The journal returns an error again for its next line.
+func (r *run) readEarlierThrough(ctx context.Context, reader harness.ReplicaReader,
+	n harness.NodeID, prefix string, puts []harness.Op, shown *sync.Map,
+) {
+	failures := 0
+	for _, put := range puts {
+		if failures >= failuresMax || r.isSilent(n) {
+			break
+		}
+		op := harness.Op{
+			Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.EarlierRead,
+			Phase: harness.Final, Node: n, Key: prefix + put.Key,
+			Value: put.Value, Action: put.Action, Element: put.Element,
+		}
+		_, _ = r.journal.Append(op)
+		a := r.ask(ctx, reader, n, put.Key)
+		if op.Kind, op.Siblings = harness.OK, a.Siblings; a.err != nil {
+			op.Kind, op.Error = harness.Fail, a.err.Error()
+			failures++
+		}
+		_, _ = r.journal.Append(op)
+		if property.ShowsEarlier(op) {
+			shown.Store(put.Key, true)
+		}
+	}
 }
 
 // withEarlier adds the checker of earlier runs' keys, if the history has reads of them.

@@ -23,7 +23,7 @@ func (r *run) final(ctx context.Context) error {
 	if reader, ok := r.o.Target.(harness.ReplicaReader); ok {
 		var err error
 		if end.Flaws, err = r.replicas(ctx, reader); err == nil {
-			err = r.readEarlier(ctx, reader)
+			r.readEarlier(ctx, reader)
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("final phase was interrupted: %w", context.Cause(ctx))

@@ -2,6 +2,8 @@ package suite
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -22,7 +24,8 @@ type Rounds struct {
 	Points map[string]int
 
 	series  runner.Series
-	version string // of the store in the running cluster
+	version string               // of the store in the running cluster
+	memos   map[string]*sync.Map // by all that they depend on, see [engine.WithMemo]
 }
 
 // A Round limits one run of [Rounds], see [runner.Options].
@@ -38,11 +41,24 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 	if j.onKubernetes() || j.namesReference() {
 		return j.run(ctx, h)
 	}
+	ctx = engine.WithMemo(ctx, r.memo(j.Test))
 	p, err := j.prepare(ctx, h)
 	if err != nil {
 		return engine.Failed(err)
 	}
 	return r.run(ctx, p)
+}
+
+// memo returns what earlier rounds have found out about the store of a test. It outlasts Stop.
+func (r *Rounds) memo(t engine.Test) *sync.Map {
+	key := fmt.Sprintf("%#v", []any{t.Where, t.Settings, t.Model, t.Image, t.UpgradeFrom})
+	if r.memos == nil {
+		r.memos = make(map[string]*sync.Map)
+	}
+	if r.memos[key] == nil {
+		r.memos[key] = new(sync.Map)
+	}
+	return r.memos[key]
 }
 
 func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
