@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	rereadKeys  = 100                     // the most keys that are remembered
+	rereadKeys  = 100                     // the latest keys, among which these reads choose
+	missedKeys  = 1000                    // the most keys that are remembered
 	rereadEvery = 5 * time.Millisecond    // the least time between two of their reads
 	rereadFor   = 1500 * time.Millisecond // after a fault has been healed
 	rereadsMax  = 600                     // for each heal or change, which may take minutes
@@ -25,10 +26,14 @@ type rereads struct {
 	open    atomic.Int32 // heals and membership changes in progress
 	until   atomic.Int64 // the end of the reads after the last of them
 	left    atomic.Int32 // reads that may still be sent
+	moved   atomic.Bool  // a membership change has ended, and no sweep has begun since
 
 	// Only the scheduler uses these.
 	keys []string // written during outages, oldest first
 	due  time.Duration
+	// A sweep reads all those keys once, before the store has time to repair a new owner.
+	sweep     []string         // those that are left
+	receivers []harness.NodeID // through which they are read; nil: any node
 }
 
 // during notes the start of the injection or the heal of a fault, and returns what notes its end.
@@ -48,6 +53,9 @@ func (x *rereads) during(f harness.Fault, action string, now func() time.Duratio
 		x.until.Store(int64(now() + rereadFor))
 		x.left.Store(rereadsMax)
 		x.open.Add(-1)
+		if moves {
+			x.moved.Store(true)
+		}
 	}
 }
 
@@ -57,24 +65,65 @@ func (x *rereads) note(op harness.Op) {
 	_, row := field.Split(op.Key)
 	if op.Kind == harness.OK && op.Changes() && op.Key != "" && x.outages.Load() > 0 &&
 		crc32.ChecksumIEEE([]byte(row))%2 == 0 && !slices.Contains(x.keys, op.Key) {
-		x.keys = append(x.keys[max(0, len(x.keys)-rereadKeys+1):], op.Key)
+		x.keys = append(x.keys[max(0, len(x.keys)-missedKeys+1):], op.Key)
 	}
+}
+
+// beginSweep starts to read all keys that a replica may have missed, oldest first.
+func (x *rereads) beginSweep(receivers []harness.NodeID) {
+	x.sweep = slices.Clone(x.keys)
+	x.receivers = receivers
 }
 
 // reread begins a read if one is due, and reports whether it has. Half of the clients stay free
 // for the workload.
 func (s *scheduler) reread(c harness.GenContext) bool {
 	x := &s.rereads
-	if len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) ||
-		x.open.Load() == 0 && int64(c.Time) > x.until.Load() || x.left.Add(-1) < 0 {
+	if len(x.sweep) == 0 && x.moved.Swap(false) {
+		x.beginSweep(nil)
+	}
+	if len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) {
 		return false
+	}
+	op, ok := s.nextOfSweep(c)
+	if !ok {
+		if x.open.Load() == 0 && int64(c.Time) > x.until.Load() || x.left.Add(-1) < 0 {
+			return false
+		}
+		latest := x.keys[max(0, len(x.keys)-rereadKeys):]
+		op.Process = c.Free[c.Rand.IntN(len(c.Free))]
+		op.Key = latest[c.Rand.IntN(len(latest))]
 	}
 	x.due = c.Time + rereadEvery
 	if s.o.Rate > 0 { // they at most double a given rate
 		x.due = max(x.due, c.Time+time.Duration(float64(time.Second)/s.o.Rate))
 	}
-	process := c.Free[c.Rand.IntN(len(c.Free))]
-	s.threads[c.Thread(process)].rereading = true
-	s.begin(harness.Op{Process: process, F: harness.Get, Key: x.keys[c.Rand.IntN(len(x.keys))]})
+	op.F = harness.Get
+	s.threads[c.Thread(op.Process)].rereading = true
+	s.begin(op)
 	return true
+}
+
+// nextOfSweep returns the process and the key of a sweep's next read, if a receiver has a free
+// client.
+func (s *scheduler) nextOfSweep(c harness.GenContext) (op harness.Op, ok bool) {
+	x := &s.rereads
+	if len(x.sweep) == 0 {
+		return op, false
+	}
+	if !slices.ContainsFunc(s.threads, func(th thread) bool {
+		return slices.Contains(x.receivers, s.homes[th.worker.thread%len(s.homes)])
+	}) {
+		x.receivers = nil // they have left again, or there are too few clients
+	}
+	free := slices.DeleteFunc(slices.Clone(c.Free), func(process int) bool {
+		n := s.threads[c.Thread(process)].worker.node
+		return x.receivers != nil && !slices.Contains(x.receivers, n)
+	})
+	if len(free) == 0 {
+		return op, false
+	}
+	op = harness.Op{Process: free[c.Rand.IntN(len(free))], Key: x.sweep[0]}
+	x.sweep = x.sweep[1:]
+	return op, true
 }

@@ -14,6 +14,12 @@ func (s *scheduler) followMembers() {
 	}
 	members := s.roster.Members(s.o.Cluster)
 	if len(members) > 0 && !slices.Equal(members, s.homes) {
+		joined := slices.DeleteFunc(slices.Clone(members), func(n harness.NodeID) bool {
+			return slices.Contains(s.homes, n)
+		})
+		if len(joined) > 0 {
+			s.rereads.beginSweep(joined)
+		}
 		s.homes = members
 		for t := range s.threads {
 			s.threads[t].stale = true

@@ -272,6 +272,7 @@ func (r *run) play(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	r.fill(ctx)
 	r.begin()
 	stop := r.preview(ctx)
 	err = r.load(ctx)

@@ -23,6 +23,7 @@ type Series struct {
 	observed time.Time // up to when the nodes' logs and processes have been checked
 	earlier  []*earlierRun
 	impaired bool
+	filled   int64 // keys, see [run.fill]
 
 	mu      sync.Mutex               // guards changes, which the faults of a run use
 	changes map[string]time.Duration // the longest that each membership change took to complete

@@ -114,7 +114,7 @@ func (r *run) watch(done chan error) error {
 func (r *run) silence(p harness.Phase) time.Duration {
 	switch p {
 	case Starting:
-		return 2 * r.o.StartLimit // once for starting, and once for readiness
+		return 2*r.o.StartLimit + fillFor // once for starting, and once for readiness
 	case harness.Load: // at its end, faults are healed and clients are waited for
 		return max(r.o.OpTimeout+r.o.Grace+r.o.FaultLimit+r.o.StopLimit, r.between()) +
 			time.Duration(min(1, len(r.restarts.all)))*r.o.StartLimit

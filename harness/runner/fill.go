@@ -1,0 +1,89 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A store with few keys moves them before a fault that is aimed at the transfer has begun. So such
+// a run first fills the cluster. These keys are not in the history: reading them all on every node
+// would take longer than the run.
+const (
+	fillKeys    = 8000 // in a cluster, over all runs of a [Series]
+	fillBytes   = 512  // of a value
+	fillFor     = 15 * time.Second
+	fillWriters = 3 // for each node
+)
+
+// aimsAtTransfer reports whether a fault waits for data to move between members.
+func aimsAtTransfer(f harness.Fault) bool {
+	return f.On != nil && harness.Fault{Kind: f.On.During}.Does(harness.ChangesMembers)
+}
+
+// fill writes keys until the cluster has enough, the time is up, or the store refuses them.
+func (r *run) fill(ctx context.Context) {
+	var filled int64
+	if r.o.Series != nil {
+		filled = r.o.Series.filled
+	}
+	w := r.o.Workload
+	if filled >= fillKeys || r.o.Connect == nil || w.FinalRead != nil || !w.Terms.Has(harness.Put) ||
+		!slices.ContainsFunc(r.rec.Plan.Schedule, aimsAtTransfer) {
+		return
+	}
+	plan := harness.Plan{Workload: "register"}
+	plan.Terms.Prefix = w.Terms.Prefix + "0fill-"
+	plan.Terms.Traffic.ValueBytes = fillBytes
+	target := r.o.Connect(plan)
+	if c, ok := target.(io.Closer); ok {
+		defer func() { _ = guarded(c.Close) }() // nothing depends on it
+	}
+	deadline := r.now() + min(fillFor, r.o.StartLimit)
+	var begun, written atomic.Int64
+	var writing sync.WaitGroup
+	for _, n := range slices.Repeat(r.nodes, fillWriters) {
+		writing.Go(func() {
+			_ = guarded(func() error { // the load will show what is wrong
+				return r.fillThrough(ctx, target, n, &written, func() (int64, bool) {
+					i := begun.Add(1)
+					return i, filled+i <= fillKeys && r.now() < deadline
+				})
+			})
+		})
+	}
+	writing.Wait()
+	filled += written.Load()
+	if r.o.Series != nil {
+		r.o.Series.filled = filled
+	}
+	r.board.note(fmt.Sprintf("the cluster has %d further keys, so that moving them takes time", filled))
+}
+
+// fillThrough writes the keys that next numbers through one client, until the first error.
+func (r *run) fillThrough(ctx context.Context, target harness.Target, n harness.NodeID,
+	written *atomic.Int64, next func() (i int64, more bool),
+) error {
+	ctx, cancel := context.WithTimeout(ctx, min(fillFor, r.o.StartLimit)+r.o.OpTimeout)
+	defer cancel()
+	client, err := target.Open(ctx, r.o.Cluster, n)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }() // nothing depends on it
+	for i, more := next(); more; i, more = next() {
+		key := strconv.FormatInt(i, 10)
+		if _, err := client.Put(ctx, key, "v"+key, nil, r.o.Workload.Write); err != nil {
+			return err
+		}
+		written.Add(1)
+	}
+	return nil
+}
