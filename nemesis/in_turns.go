@@ -19,6 +19,11 @@ type Turns struct {
 	// Windows adds faults that are aimed at moving data, see [harness.Trigger].
 	Windows bool
 	Events  []string // at which they can be aimed
+
+	// Outage is the length of the faults that test a claim of availability; 0: there are none. The
+	// claim must hold while Tolerated of the cluster's Nodes are away.
+	Outage           time.Duration
+	Tolerated, Nodes int
 }
 
 // tombstonesMax is the longest tombstone lifetime that a membership change outlasts.
@@ -57,12 +62,15 @@ func (t Turns) Length(title string) time.Duration {
 	case PartitionKind: // three
 		length += 2 * (timing.GapMax + timing.FaultMin + time.Second)
 	}
+	if t.Reserved(title) > 0 { // in place of one of them
+		length -= timing.FaultMin
+	}
 	for name := range strings.SplitSeq(names, "+") {
 		if IsSequence(kind, name) {
 			length = max(3*timing.FaultMin, sequenceMin) + sequenceGap
 		}
 	}
-	return length + t.afterWindow(kind)
+	return length + t.Reserved(title) + t.beforeWindow(kind) + t.afterWindow(kind)
 }
 
 // Of returns a nemesis whose parts take turns. n is one kind, or from [Compose] or [Possible].
@@ -89,10 +97,11 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 	}); i >= 0 {
 		parts = slices.Concat(parts[:i], parts[i+1:], parts[i:i+1])
 	}
-	var total time.Duration
+	var total time.Duration // of the turns that are not planned yet
+	weight := func(n harness.Nemesis) time.Duration { return t.Length(n.Name()) - t.Reserved(n.Name()) }
 	var samples, upgrades []harness.Fault
 	for _, n := range parts {
-		total += t.Length(n.Name())
+		total += weight(n)
 		samples = append(samples, n.Plan(r, nodes, 10*t.Length(n.Name()))...)
 	}
 	for _, f := range samples {
@@ -110,22 +119,48 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 		}
 		at += length
 	}
+	for _, n := range parts {
+		reserved := t.Reserved(n.Name())
+		if f, ok := t.long(r, n.Name(), samples); ok && reserved < left {
+			add([]harness.Fault{f}, reserved)
+			left -= reserved
+		}
+	}
 	for i, n := range parts {
 		for j := range upgrades { // so that the other kinds meet mixed versions
 			if j*len(parts)/len(upgrades) == i {
 				add(upgrades[j:j+1], span/50)
 			}
 		}
-		share := time.Duration(float64(left) * float64(t.Length(n.Name())) / float64(total))
-		kind, _, _ := strings.Cut(n.Name(), "=")
-		after := min(t.afterWindow(kind), share/3)
-		own := slices.DeleteFunc(n.Plan(r, nodes, share-after), func(f harness.Fault) bool {
-			return f.Upgrade
-		})
-		if after > 0 && len(own) > 0 {
-			own = append(own, t.aim(r, own[len(own)-1], samples, after)...)
-		}
-		add(own, share)
+		share := time.Duration(float64(left) * float64(weight(n)) / float64(total))
+		own, used := t.turn(r, n, nodes, share, samples)
+		add(own, used)
+		left -= used // later kinds get the time in which no further fault of this one fits
+		total -= weight(n)
 	}
 	return schedule.Merge(keepLinksOpen(plan, nodes))
+}
+
+// turn plans the faults of one kind, and returns how much of its share they take.
+func (t Turns) turn(r *rand.Rand, n harness.Nemesis, nodes []harness.NodeID, share time.Duration,
+	samples []harness.Fault,
+) (own []harness.Fault, used time.Duration) {
+	kind, _, _ := strings.Cut(n.Name(), "=")
+	before, after := min(t.beforeWindow(kind), share/4), min(t.afterWindow(kind), share/3)
+	own = slices.DeleteFunc(n.Plan(r, nodes, share-before-after), func(f harness.Fault) bool {
+		return f.Upgrade
+	})
+	if after > 0 && len(own) > 0 {
+		opener := &own[len(own)-1]
+		away := t.behind(r, *opener, nodes, samples, before)
+		if away != nil {
+			opener.Start += before
+			opener.Stop += before
+		}
+		own = append(own, t.aim(r, *opener, away, samples, after)...)
+	}
+	for _, f := range own {
+		used = max(used, f.Stop+t.Timing(kind).Tail)
+	}
+	return own, min(used, share)
 }

@@ -30,15 +30,20 @@ func TestEveryKindHasATurnAndOnlyAimedFaultsOverlapOthers(t *testing.T) {
 			if f.On != nil && f.Shape == nil {
 				aimed++
 			}
-			if overlaps != (f.On != nil) && (!turns.Windows || f.Shape == nil) {
+			change := turns.Windows && f.Kind == nemesis.MembershipKind // a member is away already
+			if overlaps != (f.On != nil) && !change && (!turns.Windows || f.Shape == nil) {
 				t.Fatalf("seed %d: overlaps: %t: %+v", seed, overlaps, f)
 			}
 		}
-		spans := slices.ContainsFunc(plan, func(f harness.Fault) bool {
-			return f.On != nil && f.On.Lasts > 0 && !f.On.SameNode && f.Shape == nil
+		behind := slices.ContainsFunc(plan, func(away harness.Fault) bool {
+			return away.On == nil && away.Shape == nil && len(away.Nodes) == 1 &&
+				slices.ContainsFunc(plan, func(f harness.Fault) bool {
+					return f.Kind == nemesis.MembershipKind && away.Start < f.Start &&
+						f.Start < away.Stop && !slices.Equal(f.Nodes, away.Nodes)
+				})
 		})
-		if spans != turns.Windows {
-			t.Errorf("seed %d: a member is away throughout a change: %t", seed, spans)
+		if behind != turns.Windows {
+			t.Errorf("seed %d: a member is behind when a change begins: %t", seed, behind)
 		}
 		if err := schedule.Validate(plan, nodes, span); err != nil || len(kinds) != len(parts) ||
 			turns.Windows != (aimed == 5) || plan[len(plan)-1].Kind != nemesis.DiskKind {

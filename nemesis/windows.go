@@ -28,21 +28,64 @@ func (t Turns) afterWindow(kind string) time.Duration {
 	return 0
 }
 
-// aim returns faults of some length for the windows that a fault opens. It chooses among samples,
-// so that a run has only the faults that were asked for.
-func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
-	length time.Duration,
+// beforeWindow returns how long before a kind's window a node is taken away, see [Turns.behind].
+func (t Turns) beforeWindow(kind string) time.Duration {
+	if t.Windows && kind == MembershipKind {
+		return t.Pace.Notice + 4*time.Second
+	}
+	return 0
+}
+
+// The faults that take one node away.
+var killOne, isolateOne = faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"}
+
+// spanning returns how long a fault lasts from the start of a membership change. Data may move
+// seconds after the command.
+func (t Turns) spanning(r *rand.Rand) time.Duration {
+	return t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second)
+}
+
+// behind returns a fault that keeps an old member away from some time before a change until its data
+// has moved, or nil. A new owner that lacks a key is outvoted, unless an old one has missed that key
+// as well. The caller delays the change by lead.
+func (t Turns) behind(r *rand.Rand, change harness.Fault, nodes []harness.NodeID,
+	samples []harness.Fault, lead time.Duration,
+) *harness.Fault {
+	const least = 4 // nodes; a smaller cluster would stop serving under the aimed fault
+	if lead == 0 || len(nodes) < least {
+		return nil
+	}
+	f, ok := chooseNamed(r, sparing(samples, change.Nodes), killOne, isolateOne)
+	if !ok {
+		return nil
+	}
+	f.Start = change.Start
+	f.Stop = lead + min(change.Start+t.spanning(r), change.Stop-windowAhead)
+	return &f
+}
+
+// sparing returns the samples that are not aimed at exactly these nodes.
+func sparing(samples []harness.Fault, nodes []harness.NodeID) []harness.Fault {
+	return slices.DeleteFunc(slices.Clone(samples), func(f harness.Fault) bool {
+		return len(nodes) > 0 && slices.Equal(f.Nodes, nodes)
+	})
+}
+
+// aim returns faults of some length for the windows that a fault opens, and behind if there is one.
+// It chooses among samples, so that a run has only the faults that were asked for.
+func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
+	samples []harness.Fault, length time.Duration,
 ) (aimed []harness.Fault) {
-	choose := func(names ...faultName) (f harness.Fault, ok bool) {
-		for _, i := range r.Perm(len(samples)) {
-			// A trigger chooses the node that joins or leaves, so the samples stand for the others.
-			moves := opener.Kind == MembershipKind && len(opener.Nodes) > 0 &&
-				slices.Equal(samples[i].Nodes, opener.Nodes)
-			if !moves && slices.Contains(names, faultName{samples[i].Kind, samples[i].Name}) {
-				return samples[i], true
-			}
-		}
-		return f, false
+	// A trigger chooses the node that joins or leaves, so the samples stand for the others.
+	if opener.Kind == MembershipKind {
+		samples = sparing(samples, opener.Nodes)
+	}
+	if behind != nil {
+		aimed = append(aimed, *behind)
+		samples = sparing(samples, behind.Nodes)
+	}
+	choose := func(names ...faultName) (harness.Fault, bool) {
+		return chooseNamed(r, samples, names...)
 	}
 	starts := []time.Duration{max(opener.Start, opener.Stop-windowAhead)}
 	switch opener.Kind {
@@ -61,23 +104,20 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, samples []harness.Fault,
 			aimed = append(aimed, slow)
 		}
 	}
-	kill, isolate := faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"}
-	// Data may move seconds after the command, so some faults span the change.
 	spanning := func(sameNode bool) *harness.Trigger {
 		return &harness.Trigger{
-			During: MembershipKind, Within: commandWithin, SameNode: sameNode,
-			Lasts: t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second),
+			During: MembershipKind, Within: commandWithin, SameNode: sameNode, Lasts: t.spanning(r),
 		}
 	}
 	away := r.IntN(len(starts))
 	for i, start := range starts {
-		f, ok := choose(kill, isolate, faultName{PacketKind, reset})
+		f, ok := choose(killOne, isolateOne, faultName{PacketKind, reset})
 		f.On = t.trigger(r, opener)
-		switch outage, possible := choose(kill, isolate); {
+		early := behind != nil && start == opener.Start // a member is away already
+		switch outage, possible := choose(killOne, isolateOne); {
 		case !ok:
 			continue
-		case possible && opener.Kind == MembershipKind && i == away:
-			// A new owner that lacks data is outvoted, unless an old one is behind as well.
+		case possible && opener.Kind == MembershipKind && i == away && !early:
 			f = outage
 			f.On = spanning(false)
 		case f.Shape != nil && f.On.During == MembershipKind:

@@ -38,7 +38,7 @@ func (t Test) nemesis(terms harness.Terms, events map[string]string) (harness.Ne
 	if !t.TakesTurns() {
 		return Nemesis(t.Nemesis, t.Dir, t.timing(terms))
 	}
-	turns := t.turns(terms.Pace, events)
+	turns := t.turns(terms, events)
 	n, err := timedNemesis(t.Nemesis, t.Dir, turns.Timing)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/uptime"
 	"cartwheel/nemesis"
 )
 
@@ -21,21 +22,45 @@ const (
 func (t Test) TakesTurns() bool { return t.Overlap == OverlapNone || t.Overlap == OverlapWindows }
 
 // turns returns the planner of a test that takes turns. events are those of the target file.
-func (t Test) turns(pace harness.Pace, events map[string]string) nemesis.Turns {
-	return nemesis.Turns{
-		Pace: pace, Given: t.timing(harness.Terms{}), Windows: t.Overlap == OverlapWindows,
+func (t Test) turns(terms harness.Terms, events map[string]string) nemesis.Turns {
+	turns := nemesis.Turns{
+		Pace: terms.Pace, Given: t.timing(harness.Terms{}), Windows: t.Overlap == OverlapWindows,
 		Events: slices.Sorted(maps.Keys(events)),
+		Outage: uptime.OutageTime(terms.Pace), Nodes: t.Nodes,
 	}
+	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
+	for turns.Tolerated+1 < t.Nodes && claim.Tolerates(t.Nodes, turns.Tolerated+1) {
+		turns.Tolerated++
+	}
+	return turns
 }
 
-// TimeForTurns returns the length of a load in which each of the test's kinds has a full turn.
+// TimeForTurns returns the length of a load in which each of the test's kinds has a full turn, if
+// the store does not claim to be available.
 func (t Test) TimeForTurns(pace harness.Pace, events map[string]string) time.Duration {
-	kinds, total := strings.Split(t.withUpgrade(), ","), 3*time.Second
+	full, _ := t.timesForTurns(harness.Terms{Pace: pace}, events)
+	return full
+}
+
+// shortTurn is the least time for each kind beside faults that must not be shortened.
+const shortTurn = 2 * time.Second
+
+// timesForTurns returns the length of a load with full turns, and the least in which the faults
+// that test availability last long enough. That is 0 if there are none.
+func (t Test) timesForTurns(terms harness.Terms, events map[string]string) (full,
+	least time.Duration,
+) {
+	const ends = 3 * time.Second // before the first turn and after the last
+	kinds, turns := strings.Split(t.withUpgrade(), ","), t.turns(terms, events)
 	if t.Nemesis == AllNemeses {
 		kinds = Kinds()
 	}
 	for _, kind := range kinds {
-		total += t.turns(pace, events).Length(kind)
+		full += turns.Length(kind)
+		least += turns.Reserved(kind)
 	}
-	return total.Round(time.Second)
+	if least > 0 {
+		least += ends + time.Duration(len(kinds))*shortTurn
+	}
+	return (ends + full).Round(time.Second), least.Round(time.Second)
 }

@@ -81,8 +81,12 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	if env.Running != nil { // their logs cannot be followed
 		events = nil
 	}
-	if chosenTime == 0 && t.TakesTurns() {
-		t.Time = max(t.Time, t.TimeForTurns(pace, events))
+	var full, least time.Duration
+	if t.TakesTurns() {
+		full, least = t.timesForTurns(w.Terms, events)
+	}
+	if chosenTime == 0 {
+		t.Time = max(t.Time, full)
 	}
 	if chosenTime == 0 && w.Rest <= restMax {
 		t.Time = max(t.Time, 2*w.Rest)
@@ -95,6 +99,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	default:
 		t.Nemesis = t.withUpgrade()
 		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
+		t.Time = max(t.Time, least)
 	}
 	nemesis, badNemesis := t.nemesis(w.Terms, events)
 	observed, badRules := t.monitorOptions(info)
@@ -106,7 +111,12 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	}
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
 	r := &Run{Test: t, Env: env, monitor: observed}
-	if chosenTime != 0 && t.Time != chosenTime {
+	switch {
+	case chosenTime == 0 || t.Time == chosenTime:
+	case t.Time == least:
+		r.Notef("the load takes %v, not %v: shorter faults cannot show an outage (--fault-time)",
+			t.Time, chosenTime)
+	default:
 		r.Notef("the load takes %v, not %v: %s detects a fault after up to %v (--notice)", t.Time,
 			chosenTime, info.Name, pace.Notice)
 	}

@@ -136,6 +136,17 @@ func (o outage) sustained(notice time.Duration) bool {
 	})
 }
 
+// OutageTime returns how long a fault must last for an outage under it to be a violation by itself.
+// A request must begin late enough and then time out, and clients whose requests hang begin the
+// next only after each timeout.
+func OutageTime(p harness.Pace) time.Duration {
+	late := p.Notice + max(sustainedMin, p.Notice)
+	if p.Timeout > 0 {
+		late = (late + p.Timeout - 1).Truncate(p.Timeout)
+	}
+	return late + p.Timeout + time.Second
+}
+
 // summary says in one clause who failed, and under which faults.
 func (o outage) summary() string {
 	return fmt.Sprintf("%s failed %d of %s %s", story.Nodes(o.nodes), len(o.failed),
