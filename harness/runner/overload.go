@@ -41,7 +41,9 @@ func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
 				sleep(ctx, overloadEvery)
 				queue, lag = queue+runnable(), max(lag, time.Since(began)-overloadEvery)
 			}
-			if queue /= overloadSamples * cores; lag >= lagBusy || queue >= queueBusy {
+			queue /= overloadSamples * cores
+			r.crowded.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
+			if lag >= lagBusy || queue >= queueBusy {
 				all.add(uptime.Overload{
 					From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere,
 				})

@@ -36,7 +36,8 @@ func (s *scheduler) relieve(now time.Duration) (next time.Duration) {
 		return now + time.Hour
 	}
 	next = now + slowRequest
-	if s.restarts.underway.Load() == 0 { // a store that is slow by itself needs no more load
+	// More load would not help a store that is slow by itself, or for lack of processor time.
+	if s.restarts.underway.Load() == 0 || s.crowded.Load() {
 		return next
 	}
 	for t := range s.threads {

@@ -158,6 +158,7 @@ type run struct {
 	sampler   sampler
 	rereads   rereads
 	overload  overload
+	crowded   atomic.Bool // the machine is halfway to a severe overload
 
 	starting    sync.Map // by *worker: since when it has been starting a program
 	copyReaders sync.Map // by node: its *copyReader
