@@ -28,6 +28,10 @@ const (
 	rewindsDisk    // a member runs on an old copy of its disk
 )
 
+// OwnCrash is the name of a kill that no nemesis has injected: its nodes have crashed by
+// themselves, and the run restarts them.
+const OwnCrash = "crashed"
+
 // declared maps each fault kind to the effects of all its faults, and KIND=NAME to the additional
 // effects of one fault. The table is here and not in package nemesis, because checkers need it for
 // stored histories.

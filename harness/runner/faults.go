@@ -50,6 +50,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	}
 	if due := r.now(); r.o.Recovery == Observed && f.On == nil {
 		r.restarts.awaitHealed()
+		r.restartCrashed(ctx)
 		if delay += r.now() - due; ctx.Err() != nil {
 			return
 		}
@@ -248,5 +249,5 @@ func (r *run) append(op harness.Op) {
 	if err != nil {
 		r.o.Logger.Error("journal line was lost", "f", op.F, "err", err)
 	}
-	r.damage.add(line)
+	r.faultLines.add(line)
 }

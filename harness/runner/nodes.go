@@ -9,28 +9,36 @@ import (
 	"cartwheel/internal/checker/nodestate"
 )
 
-// damageLog has the lines of the faults that leave damage, so that a run can tell at any time which
+// A faultLog has the history lines of the faults so far, so that a run can tell at any time which
 // nodes may be down.
-type damageLog struct {
+type faultLog struct {
 	mu     sync.Mutex
-	lines  []harness.Op
+	lines  []harness.Op     // only appended to
 	states nodestate.States // replaced, never changed
 }
 
-func (d *damageLog) add(op harness.Op) {
-	if op.Fault == nil || !op.Fault.LeavesDamage() {
+func (l *faultLog) add(op harness.Op) {
+	if op.Fault == nil {
 		return
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.lines = append(d.lines, op)
-	d.states = nodestate.Of(d.lines)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lines = append(l.lines, op)
+	if op.Fault.LeavesDamage() {
+		l.states = nodestate.Of(l.lines)
+	}
+}
+
+func (l *faultLog) all() []harness.Op {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clip(l.lines)
 }
 
 func (r *run) nodeStates() nodestate.States {
-	r.damage.mu.Lock()
-	defer r.damage.mu.Unlock()
-	return r.damage.states
+	r.faultLines.mu.Lock()
+	defer r.faultLines.mu.Unlock()
+	return r.faultLines.states
 }
 
 // damaged reports whether a node may be down. The run then continues without it, and checks any

@@ -163,7 +163,9 @@ type run struct {
 	starting    sync.Map // by *worker: since when it has been starting a program
 	copyReaders sync.Map // by node: its *copyReader
 
-	damage   damageLog
+	faultLines faultLog
+	supervisor supervisor
+
 	timeouts map[harness.NodeID]timeouts         // only the scheduler writes it
 	silent   map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]
 
@@ -276,7 +278,9 @@ func (r *run) play(ctx context.Context) (err error) {
 	r.fill(ctx)
 	r.begin()
 	stop := r.preview(ctx)
+	stopSupervising := r.supervise(ctx)
 	err = r.load(ctx)
+	stopSupervising()
 	stop()
 	if err != nil {
 		return err

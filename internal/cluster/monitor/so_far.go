@@ -14,6 +14,8 @@ const logLag = time.Second
 
 // A Snapshot has the exits and starts that a monitor has seen so far.
 type Snapshot struct {
+	Recent bool // it leaves out an exit whose last output may not be in the log yet
+
 	seen  *Monitor
 	epoch time.Time
 }
@@ -29,11 +31,29 @@ func (m *Monitor) SoFar(epoch time.Time) (Snapshot, bool) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return Snapshot{epoch: epoch, seen: &Monitor{
+	events := slices.Concat(m.events, m.children)
+	s := Snapshot{Recent: slices.ContainsFunc(events, recent), epoch: epoch}
+	s.seen = &Monitor{
 		Sources: m.Sources, rules: m.rules, mask: m.mask, began: m.began, ahead: m.ahead,
-		nodes:  m.nodes,
-		events: slices.DeleteFunc(slices.Concat(m.events, m.children), recent),
-	}}, true
+		nodes: m.nodes, events: slices.DeleteFunc(events, recent),
+	}
+	return s, true
+}
+
+// Count returns the number of exits and starts.
+func (s Snapshot) Count() int { return len(s.seen.events) }
+
+// Down returns the nodes that have exited, and have not been started since.
+func (s Snapshot) Down() []harness.NodeID {
+	exited := map[harness.NodeID]bool{}
+	for _, e := range s.seen.events {
+		if e.Type == crash.Exit || e.Type == crash.Start {
+			exited[e.Node] = e.Type == crash.Exit
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(s.seen.nodes), func(n harness.NodeID) bool {
+		return !exited[n]
+	})
 }
 
 // Lines returns the lines for the history, as [Monitor.Finish] does. Without logs it costs nothing,

@@ -1,0 +1,82 @@
+package runner_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// In a crashing cluster n1 ends three seconds after the start, with a line in its log.
+type crashing struct {
+	*fake.Cluster
+	lastLine string
+	own      bool // the run has started its nodes
+	started  chan time.Time
+}
+
+func (c crashing) Restart(ctx context.Context, n harness.NodeID) error {
+	c.started <- time.Now()
+	return c.Cluster.Restart(ctx, n)
+}
+
+func (c crashing) Monitor() monitor.Sources {
+	s := dying{c.Cluster, c.lastLine}.Monitor()
+	at := time.Now().Add(3 * time.Second)
+	s.Events = func(ctx context.Context, report func(monitor.Event)) error {
+		time.Sleep(time.Until(at))
+		err := c.Kill(ctx, "n1")
+		report(monitor.Event{Node: "n1", Type: crash.Exit, Time: at, Status: "status 2"})
+		select {
+		case at := <-c.started:
+			report(monitor.Event{Node: "n1", Type: crash.Start, Time: at})
+		case <-ctx.Done():
+		}
+		<-ctx.Done()
+		return err
+	}
+	if c.own {
+		s.Data = func(context.Context, harness.NodeID, io.Writer) error { return nil }
+	}
+	return s
+}
+
+func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
+	for _, c := range []struct {
+		line string
+		own  bool
+		want string
+	}{
+		{"panic: broken index", true, "[r1 kill [n1] true]"},
+		{"panic: broken index", false, "[]"},
+		{"fencing myself", true, "[]"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newBed(bugs{}, 7)
+			o := &d.options
+			o.Cluster = crashing{d.cluster, c.line, c.own, make(chan time.Time, 9)}
+			o.Nemesis, o.Dir, o.Time, o.Recovery = nil, t.TempDir(), 20*time.Second, runner.Observed
+			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
+			res, _, err := d.run(t)
+			restarts := []any{}
+			for _, f := range res.Faults {
+				restarts = append(restarts, f.Fault.ID, f.Fault.Kind, f.Fault.Nodes, f.Evidence.Proven())
+			}
+			crashed := false
+			for _, f := range res.Findings {
+				crashed = crashed || f.Counts[crash.Crash] > 0
+			}
+			if err != nil || fmt.Sprint(restarts) != c.want || crashed != (c.line[0] == 'p') {
+				t.Errorf("%+v: restarts %v; %s %q, %v", c, restarts, res.Verdict, res.Reasons, err)
+			}
+		})
+	}
+}
