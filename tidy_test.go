@@ -322,13 +322,15 @@ var layers = map[string][]string{
 	"internal/search/findings": {
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
 		"internal/search/campaign", "internal/engine/runflags", "internal/text/secret",
+		"harness/runner", "internal/search/repro",
 	},
 	"internal/search/failure": {
 		"harness", "internal/text/yamlfile", "internal/checker/cause", "workloads/together",
 	},
 	"internal/search/repro": {
 		"harness", "harness/checker/story", "harness/runner", "internal/engine",
-		"internal/search/failure", "nemesis/schedule",
+		"internal/search/failure", "nemesis/schedule", "harness/shrink", "workloads/kv",
+		"workloads/together",
 	},
 	"internal/search/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
 	"internal/search": {

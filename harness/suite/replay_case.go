@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/repro"
 	"cartwheel/nemesis/schedule"
@@ -51,9 +52,25 @@ func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
 	return nil
 }
 
-// runCase runs a case in place of the job's test. If an earlier run fails, that is the result.
-// repeat returns the command that repeats a run's folder.
+// runCase runs a case in place of the job's test, until its failure shows. repeat returns the
+// command that repeats a run's folder.
 func (j job) runCase(ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
+) (harness.Result, error) {
+	shown := h.Progress
+	return repro.UntilShown(ctx, c.Is, func(ctx context.Context, watch func(runner.Progress),
+	) (harness.Result, error) {
+		h.Progress = func(p runner.Progress) {
+			if shown != nil {
+				shown(p)
+			}
+			watch(p)
+		}
+		return j.runInOrder(ctx, c, h, repeat)
+	})
+}
+
+// runInOrder makes the runs of a case. If an earlier run fails, that is the result.
+func (j job) runInOrder(ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (res harness.Result, err error) {
 	prepare := func(r repro.Run) (prepared, error) {
 		j.Test, j.faults = r.Test, append([]harness.Fault{}, r.Faults...)

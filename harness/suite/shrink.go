@@ -47,6 +47,8 @@ type Shrunk struct {
 	Replays string         // on real nodes: how often the run failed again, as a phrase
 	// on real nodes: the workloads that are left, if some were dropped
 	Workload string
+	// on real nodes: runs without faults have passed too often for the rate of the anomaly
+	NeedsFault bool
 }
 
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
@@ -65,7 +67,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	}
 	out := Shrunk{Checker: symptom.Checker, Kind: symptom.Kind}
 	if !canSimulate(stored.Plan) {
-		return s.live(ctx, stored, symptom.String(), out)
+		return s.onRealNodes(ctx, stored, symptom.String(), out)
 	}
 	c, ok, err := trial.Load(stored.Dir)
 	if err == nil && !ok {

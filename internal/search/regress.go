@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
@@ -27,6 +28,9 @@ const RegressionsFolder = "cartwheel-regressions"
 
 // A failure that is saved is replayed until it has shown saveShown times, to measure its rate.
 const saveShown, saveTries = 3, 20
+
+// saveBudget is the time for making its test smaller before that.
+const saveBudget = 4 * time.Minute
 
 // Regress saves and runs regression tests.
 type Regress struct {
@@ -53,7 +57,7 @@ func (r Regress) run(ctx context.Context, c repro.Case) (harness.Result, error) 
 // Save writes the regression test for an anomaly of a stored run into a folder. The verdict is
 // unknown if the working tree does not show the failure.
 func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness.Verdict, error) {
-	c, err := r.storedCase(run, anomaly)
+	c, stored, err := r.storedCase(run, anomaly)
 	if err != nil {
 		return "", engine.Invalidf("%w", err)
 	}
@@ -61,6 +65,14 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 		return "", engine.Invalidf("%w", err)
 	}
 	defer relist(r.Results)()
+	if !c.Irreducible() && r.Count == 0 {
+		r.Say("removing the workloads and faults that %s does not need", c.Failure)
+		m := repro.Minimizer{Run: r.run, Budget: saveBudget, Coarse: true, Note: r.Say}
+		if best, err := m.Minimize(ctx, c, stored); err == nil { // or the replays below tell why
+			repro.Discard(best.Result)
+			c = best.Case
+		}
+	}
 	r.Say("replaying %s in the working tree, to measure how often it fails", c.Failure)
 	found, err := repro.Runner(r.run).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
 	if err != nil && found.Case.Shown == 0 {
@@ -81,25 +93,25 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 	return harness.Valid, err
 }
 
-func (r Regress) storedCase(dir, anomaly string) (c repro.Case, err error) {
-	res, err := runner.Stored(dir)
+func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Result, err error) {
+	res, err = runner.Stored(dir)
 	if err != nil {
-		return c, err
+		return c, res, err
 	}
 	if suite.Simulated(res.Plan.World) || res.Plan.Repeat == "" {
-		return c, errors.New("only a run of the command on real nodes can be saved; " +
+		return c, res, errors.New("only a run of the command on real nodes can be saved; " +
 			"other runs are repeated by their seed")
 	}
 	symptom, err := failure.Choose(res, anomaly)
 	if err != nil {
-		return c, err
+		return c, res, err
 	}
 	t, err := engine.Load(dir)
 	if err != nil {
-		return c, err
+		return c, res, err
 	}
 	c, err = repro.CaseOf(res, t, symptom.String(), append(r.known(t).Names(), anomaly)...)
-	return c.Portable(), err
+	return c.Portable(), res, err
 }
 
 // known returns the known failures of a test's store, as a hunt has them: those of its target file,

@@ -9,7 +9,7 @@ import (
 // what is still missing at the end.
 var certain = strings.Fields(`
 	phantom failed-visible future stale-read own-write-unread read-went-back
-	false-sibling duplicate-sibling siblings-in-register not-linearizable
+	false-sibling duplicate-sibling unequal-siblings siblings-in-register not-linearizable
 	phantom-element future-element twice-element stale-set stale-list two-orders
 	count-behind impossible-count
 	listed-phantom-key listed-twice unordered-listing overfull-page

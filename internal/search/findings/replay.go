@@ -11,8 +11,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/repro"
 	"cartwheel/internal/text/secret"
 )
 
@@ -77,11 +79,16 @@ func (r Replay) Run(ctx context.Context) error {
 
 // measure alternates between a finding and its control, with the same seeds.
 func (r Replay) measure(ctx context.Context, f Finding, tests []suite.Knobs) (row Row, err error) {
+	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
 	for seed := range campaign.Range(r.Seed, r.Count) {
 		for i, k := range tests {
 			k.Seed = seed
 			r.Say("  %s, seed %d: starting", k.Suite, seed)
-			res, err := suite.Run(ctx, k, suite.Hooks{})
+			res, err := repro.UntilShown(ctx, isFinding, func(ctx context.Context,
+				watch func(runner.Progress),
+			) (harness.Result, error) {
+				return suite.Run(ctx, k, suite.Hooks{Progress: watch})
+			})
 			if ctx.Err() != nil || err != nil && res.Verdict != harness.Invalid {
 				return row, errors.Join(context.Cause(ctx), err)
 			}

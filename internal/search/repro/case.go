@@ -18,7 +18,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
-	"cartwheel/nemesis/schedule"
 )
 
 // format is the version of a case's file.
@@ -26,12 +25,6 @@ const format = 1
 
 // earlierFile, in a run's folder, has the runs that its nodes had before.
 const earlierFile = "earlier.json"
-
-// A Run is a test with its faults.
-type Run struct {
-	Test   engine.Test     `json:"test"`
-	Faults []harness.Fault `json:"faults"`
-}
 
 // A Case is the runs that lead to a failure.
 type Case struct {
@@ -213,34 +206,3 @@ func (c Case) symptom() string { return failure.Parse(c.Failure).Symptom }
 
 // kinds returns the kinds of fault in the name.
 func (c Case) kinds() []string { return failure.Parse(c.Failure).Kinds }
-
-// Only returns the run with the faults of some kinds.
-func (r Run) Only(kinds []string) Run {
-	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
-		return !slices.Contains(kinds, failure.Kind(f))
-	})
-	return r
-}
-
-// Repeatable reports whether a run can have its faults twice: none changes the cluster for good.
-func (r Run) Repeatable() bool {
-	return !slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
-		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
-	})
-}
-
-// doubled returns a run of twice the length, with its faults twice if they are repeatable.
-func (r Run) doubled() Run {
-	again := slices.Clone(r.Faults)
-	for i := range again {
-		again[i].Start += r.Test.Time
-		again[i].Stop += r.Test.Time
-	}
-	if r.Repeatable() {
-		r.Faults = schedule.Merge(r.Faults, again)
-	}
-	r.Test.Time *= 2
-	r.Test.FaultsUntil *= 2
-	r.Test.OpsUntil *= 2
-	return r
-}

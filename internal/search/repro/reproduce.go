@@ -76,9 +76,35 @@ func (c Case) unchecked(res harness.Result) string {
 // symptom under other faults, which is another failure.
 func (c Case) shownBy(res harness.Result) bool {
 	_, found := failure.Find(res, c.symptom())
-	return found && !slices.ContainsFunc(failure.Under(res), func(kind string) bool {
+	return found && !slices.ContainsFunc(failure.Kinds(res.Plan.Schedule), func(kind string) bool {
 		return !slices.Contains(failure.Kinds(c.Faults), kind)
 	})
+}
+
+// errShown interrupts a run that has served its purpose.
+var errShown = errors.New("the failure has shown")
+
+// UntilShown makes a run, and interrupts it as soon as its progress reports a wanted anomaly. The
+// run must pass its progress to the function that it is given.
+func UntilShown(ctx context.Context, wanted func(harness.Anomaly) bool,
+	run func(context.Context, func(runner.Progress)) (harness.Result, error),
+) (harness.Result, error) {
+	ctx, interrupt := context.WithCancelCause(ctx)
+	defer interrupt(nil)
+	res, err := run(ctx, func(p runner.Progress) {
+		if p.Violation != nil && wanted(*p.Violation) {
+			interrupt(errShown)
+		}
+	})
+	if errors.Is(context.Cause(ctx), errShown) && !errors.Is(err, runner.ErrNotCleanedUp) {
+		err = nil
+	}
+	return res, err
+}
+
+// Is reports whether an anomaly has the case's symptom.
+func (c Case) Is(a harness.Anomaly) bool {
+	return failure.Symptom{Anomaly: a}.String() == c.symptom()
 }
 
 // Discard removes the folder of a run. One that stays does no harm, so there is no error.

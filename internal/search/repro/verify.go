@@ -29,9 +29,13 @@ func (c Case) missChance(n int) float64 {
 }
 
 // Runs returns how often the case must pass until its failure counts as fixed.
-func (c Case) Runs() int {
+func (c Case) Runs() int { return c.runsFor(missMax, verifyMax) }
+
+// runsFor returns the number of runs, up to a limit, that all miss the failure with at most the
+// given chance.
+func (c Case) runsFor(chance float64, most int) int {
 	n := 1
-	for n < verifyMax && c.missChance(n) > missMax {
+	for n < most && c.missChance(n) > chance {
 		n++
 	}
 	return n

@@ -1,0 +1,205 @@
+package repro
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/shrink"
+	"cartwheel/workloads/kv"
+)
+
+const (
+	// triesMax is the most runs of a smaller case. It gets as many as the failure's rate needs for
+	// a chance of at most rejectMax that all miss it.
+	triesMax, rejectMax = 5, 0.25
+	// reproduceMax is the most runs of the original case, if the budget lasts.
+	reproduceMax = 30
+	// gapUsual is the minimum length of a fault, or of a pause between faults, because real nodes
+	// take time to react. gapRapid replaces it for a run that had shorter faults.
+	gapUsual, gapRapid = time.Second, 50 * time.Millisecond
+)
+
+// A Minimizer looks for a small case that shows a failure.
+type Minimizer struct {
+	Run        Runner
+	Budget     time.Duration // 0: the case is only reproduced
+	NeedsFault bool          // no case without faults is tried
+	// Coarse removes only workloads, kinds of fault and the end of the load, and keeps the kinds in
+	// the failure's name. Removing more would make the failure rarer.
+	Coarse   bool
+	Note     func(format string, args ...any)
+	Progress func(shrink.Progress) // optional
+}
+
+// A Minimum is the smallest case that has shown the failure, or the original if none has.
+type Minimum struct {
+	Reproduction
+	Replays    string // how often the first case that failed did so
+	Chances    int    // runs that a smaller case got
+	Minimal    bool   // the search has ended by itself
+	NeedsFault bool   // runs without faults have passed too often for the failure's rate
+}
+
+// A minimization is the state of one search.
+type minimization struct {
+	Minimizer
+	best      Minimum
+	faultFree int // runs without faults that have passed
+}
+
+// Minimize reproduces a case, and then makes it smaller until the budget or ctx ends. origin is the
+// run that had the failure. An error means that it has not shown again.
+func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) (Minimum, error) {
+	if m.Budget > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, m.Budget)
+		defer cancel()
+	}
+	s := minimization{Minimizer: m}
+	s.best.NeedsFault = m.NeedsFault || m.Coarse && len(c.kinds()) > 0
+	if err := s.reproduce(ctx, c, origin); err != nil || m.Budget <= 0 {
+		return s.best, err
+	}
+	err := s.simplify(ctx)
+	if err == nil && !m.Coarse {
+		err = s.removeFaults(ctx, origin.Plan)
+	}
+	if err != nil && ctx.Err() == nil {
+		m.Note("%v: the search ends here", err)
+	}
+	return s.best, nil
+}
+
+// reproduce tries what the evidence points at before the whole case: the failing workload without
+// faults, and then with the faults of the failure's name.
+func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Result) error {
+	s.best.Case = Case{Failure: c.Failure, Run: c.Run}
+	s.best.Chances = 1
+	tries := triesMax
+	if s.Budget > 0 {
+		tries = reproduceMax
+		for _, guess := range []Run{c.Only(nil), c.Only(c.kinds())} {
+			guess = guess.with(c.workloadIn(origin))
+			if shows, err := s.try(ctx, guess); err != nil && ctx.Err() == nil {
+				return fmt.Errorf("repeat the run: %w", err)
+			} else if shows {
+				s.best.Replays = s.best.String()
+				return nil
+			}
+			if len(c.kinds()) == 0 {
+				break
+			}
+		}
+	}
+	var err error
+	s.best.Reproduction, err = s.Run.Reproduce(ctx, c, 1, tries)
+	if s.best.Tries > 0 {
+		s.best.Replays = s.best.String()
+	}
+	switch {
+	case s.best.Case.Shown > 0:
+		return nil
+	case err != nil && (s.best.Tries == 0 || !errors.Is(err, context.DeadlineExceeded)):
+		return fmt.Errorf("repeat the run: %w", err)
+	}
+	return fmt.Errorf("%w: %d runs with the same faults and operations do not show it; timing on "+
+		"real nodes is not reproducible", shrink.ErrNotShown, s.best.Tries)
+}
+
+// simplify removes whole parts of the case, those that save the most time first.
+func (s *minimization) simplify(ctx context.Context) (err error) {
+	c := &s.best.Case
+	rate := Case{Shown: 1, Tries: max(c.Tries, s.best.Tries)} // the other variants have missed it
+	s.best.Chances = rate.runsFor(rejectMax, triesMax)
+	shows := func(r Run) (ok bool) {
+		if err == nil {
+			ok, err = s.try(ctx, r)
+		}
+		return ok
+	}
+	shows(c.until(s.best.Result))
+	shows(c.with(c.workloadIn(s.best.Result)))
+	if slices.Contains(c.workloads(), kv.Unique) { // the simplest; a crash names no workload
+		shows(c.with([]string{kv.Unique}))
+	}
+	shows(c.Only(nil))
+	shows(c.Only(c.kinds()))
+	for fewer := true; fewer && !s.Coarse; {
+		all := c.workloads()
+		fewer = shows(c.with(all[:len(all)/2])) || shows(c.with(all[len(all)/2:]))
+	}
+	plain := c.Run
+	plain.Test.UnusualKeys = false
+	if !s.Coarse {
+		shows(plain)
+	}
+	return err
+}
+
+// removeFaults removes single faults and their nodes, and shortens the load.
+func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
+	o := shrink.Options{NodesMin: len(p.Nodes), GapMin: gapUsual, Progress: s.Progress}
+	if t := s.best.Case.Test.FaultTime; t > 0 && t < gapUsual {
+		o.GapMin = gapRapid
+	}
+	reproduced := true
+	o.Judge = func(ctx context.Context, c shrink.Case) (bool, error) {
+		if reproduced { // the search begins with the case that it was given
+			reproduced = false
+			return true, nil
+		}
+		smaller := s.best.Case.Run
+		smaller.Test.Time, smaller.Faults = c.Time, c.Schedule
+		return s.try(ctx, smaller)
+	}
+	out, err := shrink.Shrink(ctx, s.best.Case.Shrinkable(p), o)
+	s.best.Minimal = out.Minimal
+	return err
+}
+
+// try runs a smaller case until it shows the failure, and then makes it the best one.
+func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
+	c, faultFree := s.best.Case, len(r.Faults) == 0 && len(s.best.Case.Faults) > 0
+	if r.Equal(c.Run) || faultFree && s.best.NeedsFault {
+		return false, nil
+	}
+	c.Run, c.Tries = r, 0
+	for c.Tries < s.best.Chances && !(faultFree && s.best.NeedsFault) {
+		res, shows, err := s.Run.Try(ctx, c)
+		c.Tries++
+		if shows {
+			if r.Test.Workload != s.best.Case.Test.Workload {
+				s.Note("it fails with only %s", r.Test.Workload)
+			}
+			Discard(s.best.Result)
+			c.Shown = 1
+			s.best.Case, s.best.Result = c, res
+			return true, nil
+		}
+		Discard(res)
+		if errors.Is(err, ErrInconclusive) { // the case is too small to test anything
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+		if faultFree {
+			s.faultFree++
+			s.best.NeedsFault = s.best.Result.Verdict != "" && s.faultFree >= s.best.Chances
+		}
+	}
+	return false, nil
+}
+
+// workloadIn returns the workload in which a run has shown the case's failure, or none.
+func (c Case) workloadIn(res harness.Result) []string {
+	for _, in := range c.instances(res) {
+		if slices.Contains(c.workloads(), in.Workload) {
+			return []string{in.Workload}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package repro
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/search/failure"
+)
+
+// minimized minimizes a run with three workloads and three kinds of fault. It fails if fails says
+// so, which gets the kinds and the number of the run.
+func minimized(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool,
+) (Minimum, []string) {
+	c := caseUnder("kill", "pause", "partition")
+	c.Failure, c.Test.Workload, c.Test.Time = "lost under kill", "set+unique+ttl", time.Minute
+	for i := range c.Faults {
+		f := &c.Faults[i]
+		f.ID, f.Nodes = fmt.Sprint("f", i+1), []harness.NodeID{"n1"}
+		f.Start, f.Stop = time.Duration(2*i+1)*time.Second, time.Duration(2*i+2)*time.Second
+	}
+	run := func(c Case, failed bool) harness.Result {
+		res := result(c.Run, lostIf(failed))
+		res.Plan.Workload, res.Plan.Nodes = c.Test.Workload, []harness.NodeID{"n1"}
+		if failed {
+			res.Findings[0].Checker = "unique durability"
+		}
+		return res
+	}
+	var tried []string
+	m.Budget, m.Note = time.Hour, t.Logf
+	m.Run = func(_ context.Context, c Case) (harness.Result, error) {
+		kinds := failure.Kinds(c.Faults)
+		tried = append(tried, fmt.Sprint(c.Test.Workload, kinds))
+		return run(c, strings.Contains(c.Test.Workload, "unique") && fails(kinds, len(tried))), nil
+	}
+	best, err := m.Minimize(t.Context(), c, run(c, true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return best, tried
+}
+
+func TestMinimizingTriesTheFailingWorkloadWithoutFaultsFirst(t *testing.T) {
+	best, tried := minimized(t, Minimizer{}, func([]string, int) bool { return true })
+	if tried[0] != "unique[]" || !best.Case.Irreducible() || best.NeedsFault {
+		t.Errorf("got %+v after %q", best.Case, tried)
+	}
+}
+
+func TestARareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
+	for every, want := range map[int]int{1: 2, 5: 4} { // runs without faults
+		best, tried := minimized(t, Minimizer{}, func(kinds []string, n int) bool {
+			return slices.Contains(kinds, "pause") && n%every == 0
+		})
+		faultFree := slices.DeleteFunc(slices.Clone(tried), func(s string) bool {
+			return !strings.HasSuffix(s, "[]")
+		})
+		if len(faultFree) != want || !best.NeedsFault ||
+			every == 1 && fmt.Sprint(best.Case.Test.Workload, failure.Kinds(best.Case.Faults)) != "unique[pause]" {
+			t.Errorf("one run in %d fails: got %+v after %q", every, best.Case, tried)
+		}
+	}
+}
+
+func TestACoarseSearchKeepsTheFaultsOfTheName(t *testing.T) {
+	best, tried := minimized(t, Minimizer{Coarse: true}, func([]string, int) bool { return true })
+	if !slices.Equal(tried, []string{"unique[kill]"}) || best.Case.CanFail() != nil {
+		t.Errorf("got %+v after %q", best.Case, tried)
+	}
+}
+
+func TestAReplayEndsOnlyAtItsOwnFailure(t *testing.T) {
+	for kind, ends := range map[string]bool{"lost": true, "other": false} {
+		_, err := UntilShown(t.Context(), caseUnder("kill").Is,
+			func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
+				watch(runner.Progress{Violation: &harness.Anomaly{Kind: kind}})
+				if (ctx.Err() != nil) != ends {
+					t.Errorf("after %s: %v", kind, ctx.Err())
+				}
+				return harness.Result{}, errors.New("interrupted")
+			})
+		if (err == nil) != ends {
+			t.Errorf("after %s: got %v", kind, err)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package repro
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/shrink"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
+	"cartwheel/nemesis/schedule"
+	"cartwheel/workloads/together"
+)
+
+// loadMin is the shortest load that is left when its end is cut off.
+const loadMin = 10 * time.Second
+
+// A Run is a test with its faults.
+type Run struct {
+	Test   engine.Test     `json:"test"`
+	Faults []harness.Fault `json:"faults"`
+}
+
+// Equal reports whether two runs have the same test and the same faults.
+func (r Run) Equal(other Run) bool {
+	return reflect.DeepEqual(r.Test, other.Test) &&
+		(len(r.Faults)+len(other.Faults) == 0 || reflect.DeepEqual(r.Faults, other.Faults))
+}
+
+// Irreducible reports whether the run has neither a fault nor a workload to remove.
+func (r Run) Irreducible() bool { return len(r.Faults) == 0 && len(r.workloads()) == 1 }
+
+// Only returns the run with the faults of some kinds.
+func (r Run) Only(kinds []string) Run {
+	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
+		return !slices.Contains(kinds, failure.Kind(f))
+	})
+	return r
+}
+
+// Repeatable reports whether a run can have its faults twice: none changes the cluster for good.
+func (r Run) Repeatable() bool {
+	return !slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
+		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
+	})
+}
+
+// doubled returns a run of twice the length, with its faults twice if they are repeatable.
+func (r Run) doubled() Run {
+	again := slices.Clone(r.Faults)
+	for i := range again {
+		again[i].Start += r.Test.Time
+		again[i].Stop += r.Test.Time
+	}
+	if r.Repeatable() {
+		r.Faults = schedule.Merge(r.Faults, again)
+	}
+	r.Test.Time *= 2
+	r.Test.FaultsUntil *= 2
+	r.Test.OpsUntil *= 2
+	return r
+}
+
+// workloads returns those that run at once.
+func (r Run) workloads() []string {
+	if strings.ContainsAny(r.Test.Workload, "/ ") { // a command
+		return []string{r.Test.Workload}
+	}
+	return strings.Split(r.Test.Workload, together.Separator)
+}
+
+// with returns the run with only some of its workloads. None stands for all.
+func (r Run) with(workloads []string) Run {
+	if name := strings.Join(workloads, together.Separator); name != "" {
+		r.Test.Name = strings.Replace(r.Test.Name, r.Test.Workload, name, 1)
+		r.Test.Workload = name
+	}
+	return r
+}
+
+// until returns the run with twice the load that it had when it ended at its failure.
+func (r Run) until(ended harness.Result) Run {
+	i := slices.IndexFunc(ended.Phases, func(p harness.PhaseRecord) bool {
+		return p.Phase == harness.Load
+	})
+	if i < 0 {
+		return r
+	}
+	end := max(loadMin, 2*ended.Phases[i].End.Round(time.Second))
+	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
+		return f.Start >= end
+	})
+	for _, f := range r.Faults {
+		end = max(end, f.Stop+gapUsual)
+	}
+	r.Test.Time = min(r.Test.Time, end)
+	return r
+}
+
+// Shrinkable returns the run as package shrink takes it. It has one client as a placeholder, so
+// that none is removed.
+func (r Run) Shrinkable(p harness.Plan) shrink.Case {
+	return shrink.Case{
+		Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: r.Test.Time, Schedule: r.Faults,
+	}
+}
