@@ -60,6 +60,7 @@ type Finding struct {
 	Claims []ClaimResult `json:"-"`
 	// what the user should know, although it does not change the verdict
 	Warnings []string `json:"warnings,omitempty"`
+	Leads    []Lead   `json:"leads,omitempty"`
 	// worst first, and only a few of each kind
 	Anomalies []Anomaly          `json:"anomalies,omitempty"`
 	Counts    map[string]int     `json:"counts,omitempty"` // anomalies found, by kind

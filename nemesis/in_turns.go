@@ -62,7 +62,10 @@ func (t Turns) Length(title string) time.Duration {
 	case PartitionKind: // three
 		length += 2 * (timing.GapMax + timing.FaultMin + time.Second)
 	}
-	if t.Reserved(title) > 0 { // in place of one of them
+	if names != "" { // each of them once
+		more := time.Duration(strings.Count(names, "+"))
+		length = timing.Head + timing.FaultMax + more*(timing.GapMax+timing.FaultMax) + timing.Tail
+	} else if t.Reserved(title) > 0 { // in place of one of them
 		length -= timing.FaultMin
 	}
 	for name := range strings.SplitSeq(names, "+") {

@@ -40,6 +40,7 @@ type Finding struct {
 	Logged []harness.LoggedEvent `json:"logged,omitempty"`
 	Points Points                `json:"points,omitzero"`
 	Limits []string              `json:"limits,omitempty"` // see Tally
+	Record Record                `json:"record,omitzero"`
 
 	Failures []Group `json:"failures,omitempty"` // of an invalid run; no name: undecided
 	Known    bool    `json:"known,omitempty"`    // all their names are in Plan.Known

@@ -172,13 +172,14 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 }
 
 // addFailures counts a run in the group of each of its failures. They often have one cause, so only
-// one is shrunk, and never a known one.
+// one is shrunk, and a known one only if an earlier hunt has not finished that.
 func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	sampled := false
 	for _, f := range failures {
 		f.Count, f.After, f.Says = 1, after, clip(f.Says, remarkMax)
 		g := join(&p.Groups, f)
-		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && p.Plan.Known[g.Name] == "" {
+		wanted := p.Plan.Known[g.Name] == "" || p.Plan.Earlier[g.Name].Shrinks > 0
+		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && wanted {
 			g.Samples, sampled = append(g.Samples, Sample{Example: f.First}), true
 		}
 	}

@@ -35,6 +35,8 @@ type Plan struct {
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
 	// Names of the workloads and kinds of fault that the client, the target or the machine lacks.
 	Unavailable []string `json:"unavailable,omitempty"`
+	// The number of combinations that the hunt can cover, see Record.
+	Combinations int `json:"combinations,omitempty"`
 	// The reasons of known failures, by Kind.Name, and the file that lists them.
 	Known     map[string]string `json:"known,omitempty"`
 	KnownFile string            `json:"known_file,omitempty"`
@@ -51,6 +53,8 @@ type Plan struct {
 type Seen struct {
 	First string `json:"first"`
 	Last  string `json:"last"`
+	// How many more hunts go on shrinking it, even if it is known.
+	Shrinks int `json:"shrinks,omitempty"`
 }
 
 // Validate returns all problems of the plan.

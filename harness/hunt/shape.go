@@ -24,6 +24,9 @@ type Smallest struct {
 	Shrunk string `json:"shrunk,omitempty"`
 	// On real nodes: the failure's name from now on, if that run shows that its first was wrong.
 	Rename string `json:"rename,omitempty"`
+	// On real nodes: the budget has ended the search, and runs without faults have passed.
+	Unfinished bool `json:"unfinished,omitempty"`
+	NeedsFault bool `json:"needs_fault,omitempty"`
 }
 
 // SmallestOf describes a shrunk run. Its shape lists the kinds of operations and faults that

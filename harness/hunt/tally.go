@@ -42,6 +42,7 @@ type Tally struct {
 	Points Points                `json:"points,omitzero"`
 	// Why runs were repeated more gently, each as a sentence.
 	Limits []string `json:"limits,omitempty"`
+	Record `json:"record,omitzero"`
 }
 
 // Rules say how a verdict is derived from a tally.

@@ -52,7 +52,7 @@ func RunFinding(res harness.Result) Finding {
 		f.Tried = WorkloadRows(res.Plan.Workload)
 	}
 	for _, r := range res.Faults {
-		if r.Evidence.Proven() {
+		if r.Evidence.Proven() && r.Fault.Name != harness.OwnCrash {
 			f.Points.note(r.Evidence)
 			f.Faults++
 			f.Tried = append(f.Tried, faultRows(r.Fault)...)
@@ -67,7 +67,7 @@ func (t *Tally) addTried(f Finding) {
 	row := Row{Runs: 1}
 	run := Tally{
 		Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
-		Limits: f.Limits,
+		Limits: f.Limits, Record: f.Record,
 	}
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
@@ -89,6 +89,7 @@ func (t *Tally) mergeTried(u Tally) {
 	t.Faults += u.Faults
 	t.Logged = addLogged(t.Logged, u.Logged)
 	t.Points.merge(u.Points)
+	t.Record.Add(u.Record)
 	t.Limits = append(t.Limits, u.Limits...)
 	for _, row := range u.Claims {
 		t.addClaim(row)
@@ -124,7 +125,8 @@ func (p Part) spent() bool {
 		return true
 	}
 	limit := p.Plan.Budget
-	if slices.ContainsFunc(p.Groups, func(g Group) bool { return len(g.Samples) > 0 }) {
+	sampled := func(g Group) bool { return len(g.Samples) > 0 && p.Plan.Known[g.Name] == "" }
+	if slices.ContainsFunc(p.Groups, sampled) {
 		limit -= limit / 3
 	}
 	return p.Plan.Budget > 0 && p.Took >= limit

@@ -49,6 +49,8 @@ type Offer struct {
 	Nodes    int           // size of the cluster
 	Notice   time.Duration // see [harness.Pace]
 	Pace     harness.Pace  // all time limits of the store
+	// Availability is the store's claim, or empty.
+	Availability string
 	target.Variation
 }
 
@@ -105,6 +107,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
 	o.Pace, o.Repairs = p.Options.Workload.Terms.Pace, p.Options.Workload.Unsettled != nil
+	o.Availability = p.Options.Workload.Terms.Availability
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
 	o.Turns, o.Events = !j.namesReference(), p.store.Crashes.Events
 	o.Own = !j.external() && !j.namesReference()

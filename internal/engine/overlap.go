@@ -35,10 +35,9 @@ func (t Test) turns(terms harness.Terms, events map[string]string) nemesis.Turns
 	return turns
 }
 
-// TimeForTurns returns the length of a load in which each of the test's kinds has a full turn, if
-// the store does not claim to be available.
+// TimeForTurns returns the length of a load in which each of the test's kinds has a full turn.
 func (t Test) TimeForTurns(pace harness.Pace, events map[string]string) time.Duration {
-	full, _ := t.timesForTurns(harness.Terms{Pace: pace}, events)
+	full, _ := t.timesForTurns(harness.Terms{Pace: pace, Availability: t.Availability}, events)
 	return full
 }
 

@@ -115,7 +115,7 @@ func (p huntPage) Tried() string {
 		story.With(": ", strings.Join(tried, ", ")) +
 		story.With("; ", p.Tally.Points.String())
 	if len(p.newNames()) > 0 { // otherwise the headline has it
-		text += p.omitted()
+		text += p.coverage() + p.omitted()
 	}
 	return text
 }
@@ -165,7 +165,7 @@ func (p huntPage) Remarks() []string {
 	for _, limit := range p.Tally.Limits {
 		remarks = append(remarks, "limit: "+limit)
 	}
-	return remarks
+	return append(remarks, p.leads()...)
 }
 
 func (p huntPage) Often(g hunt.Group) string {

@@ -110,6 +110,7 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		if p.lacksControl(g.Name) {
 			f.Notes = []string{"no run had only other faults, so it may have hidden a new failure"}
 		}
+		f.noteShrunk(g)
 		return f
 	}
 	f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
@@ -121,9 +122,7 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 			f.Notes = append(f.Notes, note)
 		}
 	}
-	for _, s := range g.Shapes() {
-		f.Notes, f.Shrunk = append(f.Notes, s.Shape+": "+s.Size), cmp.Or(f.Shrunk, s.Shrunk)
-	}
+	f.noteShrunk(g)
 	symptom := failure.Parse(g.Name).Symptom
 	run := cmp.Or(f.Shrunk, f.Run)
 	f.Commands = [][2]string{
@@ -132,6 +131,13 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		{"bug report", p.Command("export --issue", run)},
 	}
 	return f
+}
+
+func (f *namedFailure) noteShrunk(g hunt.Group) {
+	for _, s := range g.Shapes() {
+		f.Notes = append(f.Notes, s.Shape+": "+s.Size)
+		f.Shrunk = cmp.Or(f.Shrunk, s.Shrunk)
+	}
 }
 
 // lacksControl reports whether all runs had the faults that a failure needs, although the hunt has
@@ -276,7 +282,7 @@ func (p huntPage) targetHeadline() string {
 	text := fmt.Sprintf("%s%s, %s in %v: %s", lead, p.Plan.Target, story.Count(t.Seeds, "run", "runs"),
 		p.Took.Round(time.Second), strings.Join(counts, ", "))
 	if lead == "" { // a pass is worth only as much as was tried
-		text += p.omitted()
+		text += p.coverage() + p.omitted()
 	}
 	return text
 }

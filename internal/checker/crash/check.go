@@ -65,6 +65,11 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	groups := grouped(warnings)
 	for _, g := range groups[:min(len(groups), warningsMax)] {
 		f.Warnings = append(f.Warnings, g.warning())
+		if e := g[0]; e.Type == Exception && e.At > 0 {
+			f.Leads = append(f.Leads, harness.Lead{
+				Kind: harness.LeadLoggedError, Text: g.warning(), Site: e.Site, At: e.At,
+			})
+		}
 	}
 	if more := len(groups) - warningsMax; more > 0 {
 		f.Warnings = append(f.Warnings, fmt.Sprintf("%d more such warnings are left out", more))

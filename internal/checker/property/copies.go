@@ -72,6 +72,14 @@ var copyAnomalies = []struct{ kind, one, many, text, advice string }{
 	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
 }
 
+// copyLeads has the kind of lead for the anomalies that no claim forbids.
+var copyLeads = map[string]string{
+	ForgottenWrite:         harness.LeadLostCopy,
+	replica.CopyWentBack:   harness.LeadStaleCopy,
+	replica.MissingReplica: harness.LeadStaleCopy,
+	replica.Divergent:      harness.LeadStaleCopy,
+}
+
 func (c *replicasCheck) report(kind string, claimed bool, rank int, tell func() harness.Anomaly) {
 	if claimed {
 		c.found.Add(kind, rank, tell)
@@ -151,6 +159,9 @@ func (c *replicasCheck) conclude() harness.Finding {
 			allowed, f.Figures["measured/"+a.kind] = append(allowed, text), float64(n)
 			if a.advice != "" && c.userClaims() {
 				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
+			}
+			if kind := copyLeads[a.kind]; kind != "" && c.userClaims() {
+				f.Leads = append(f.Leads, harness.Lead{Kind: kind, Text: text})
 			}
 		}
 	}

@@ -152,6 +152,7 @@ func (c *check) verify() harness.Finding {
 	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
 	var doubts, warnings, unexplained []string
+	var leads []harness.Lead
 	summary := ""
 	for _, o := range outages {
 		repeated := recurs || o.after != nil && len(outages) > 1
@@ -159,6 +160,9 @@ func (c *check) verify() harness.Finding {
 		case !repeated && !o.sustained(c.plan.Terms.Pace.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
 				"a slow failover: raise --time for more faults")
+			leads = append(leads, harness.Lead{
+				Kind: harness.LeadShortOutage, Text: o.summary(), At: o.from,
+			})
 		case o.after != nil:
 			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s "+
 				"%s): run again without that kind of fault", o.summary(), o.after.ID, o.after.Kind,
@@ -182,6 +186,7 @@ func (c *check) verify() harness.Finding {
 		story.Count(len(owed), "request", "requests"), story.Count(underFaults, "period", "periods")),
 		doubts, map[string]float64{"owed": float64(len(owed))})
 	f.Warnings = warnings[:min(len(warnings), 1)]
+	f.Leads = leads[:min(len(leads), 3)]
 	result := c.coverage(checked)
 	switch {
 	case f.Verdict == harness.Invalid:

@@ -7,13 +7,16 @@ import (
 	"slices"
 	"time"
 
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 )
 
 const (
 	// cleanUpTime is about how long a run that is cut off takes to heal and stop its nodes.
-	cleanUpTime  = 15 * time.Second
+	cleanUpTime = 15 * time.Second
+	// lastFault is about how much longer than the store's notice a fault takes.
+	lastFault    = 10 * time.Second
 	servingEvery = 20 * time.Millisecond
 	// usualSettle is the runner's limit for a store that states none.
 	usualSettle = 30 * time.Second
@@ -53,40 +56,55 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// inTime returns the limits of a round that leave a third of the remaining budget for its end.
-func inTime(budget context.Context, r round) suite.Round {
+// inTime returns the limits of a round that leave the usual time for its end.
+func (h *Hunt) inTime(budget context.Context, r round) suite.Round {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	end, limited := budget.Deadline()
-	left := max(time.Until(end)*2/3, time.Second).Round(time.Second)
+	left := time.Until(end)
+	if len(h.overheads) == 0 {
+		left = left * 2 / 3
+	}
+	left = max(left-median(h.overheads)-h.offer.Notice-lastFault, time.Second).Round(time.Second)
 	if limited && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
 		r.FaultsUntil = left
 	}
 	return r.Round
 }
 
-// fits reports whether a round of the usual length ends in time if it begins after took. A third of
-// the budget is kept for shrinking a new failure. The caller holds the lock.
-func (h *Hunt) fits(took time.Duration) bool {
+// loadLeft returns the time for the load of a round that begins after took. A third of the budget
+// is kept for shrinking a new failure, and a sixth for an old one. The caller holds the lock.
+func (h *Hunt) loadLeft(took time.Duration) time.Duration {
 	limit := h.cutOff()
-	if h.failed.Load() && h.Shrink > 0 {
+	switch {
+	case h.Shrink == 0:
+	case h.failed.Load():
 		limit = min(limit, h.Budget-h.Budget/3)
+	case h.resumes:
+		limit = min(limit, h.Budget-h.Budget/6)
 	}
-	return h.Budget == 0 || took == 0 || took+h.usualLength() < limit
+	return limit - took - median(h.overheads)
+}
+
+// fits reports whether a round that begins after took has time for a useful load. The caller holds
+// the lock.
+func (h *Hunt) fits(took time.Duration) bool {
+	return h.Budget == 0 || took == 0 || h.loadLeft(took) > rapidTime+h.offer.Notice+lastFault
 }
 
 // noteLength records how long a round has taken.
-func (h *Hunt) noteLength(d time.Duration) {
+func (h *Hunt) noteLength(a attempt) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.lengths = append(h.lengths, d)
-	slices.Sort(h.lengths)
+	h.lengths = append(h.lengths, a.took)
+	h.overheads = append(h.overheads, a.took-a.record.Spent[hunt.Load])
 }
 
-// usualLength returns the median length of the rounds so far.
-func (h *Hunt) usualLength() time.Duration {
-	if len(h.lengths) == 0 {
+func median(all []time.Duration) time.Duration {
+	if len(all) == 0 {
 		return 0
 	}
-	return h.lengths[(len(h.lengths)-1)/2]
+	return slices.Sorted(slices.Values(all))[(len(all)-1)/2]
 }
 
 // loadTime returns about how long the load of a round may take.
@@ -100,7 +118,7 @@ func (h *Hunt) loadTime(r round) time.Duration {
 func (h *Hunt) overdue(r round, took time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return took > 3*max(h.usualLength(), h.loadTime(r))
+	return took > 3*max(median(h.lengths), h.loadTime(r))
 }
 
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first

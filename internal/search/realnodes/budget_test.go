@@ -13,7 +13,7 @@ func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			h := &Hunt{Budget: 35 * time.Minute, clusters: clusters{workers: 1}}
 			h.Shrink = 1
-			h.noteLength(10 * time.Minute)
+			h.noteLength(attempt{took: 10 * time.Minute})
 			if took := scheduled(t, h, fails); took != want {
 				t.Errorf("the search took %v, want %v", took, want)
 			}
@@ -30,7 +30,7 @@ func TestARoundThatHangsIsNotExcusedByTheBudget(t *testing.T) {
 	var h Hunt
 	var r round
 	r.Time, h.offer.Pace.Settle = 6*time.Second, time.Hour
-	h.noteLength(9 * time.Second)
+	h.noteLength(attempt{took: 9 * time.Second})
 	if h.overdue(r, 20*time.Second) || !h.overdue(r, time.Minute) {
 		t.Error("want only the second round to be overdue")
 	}

@@ -38,6 +38,7 @@ type cluster struct {
 	bytes int
 	stuck time.Time // when the running round counts as stuck
 	seen  *observer // of the running round
+	last  bool      // no other run of that round's seed follows
 }
 
 func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings, " ", r.UpgradeFrom) }
@@ -62,19 +63,22 @@ func (all *clusters) limit() int {
 	return all.capacity.clusters()
 }
 
-// room reports whether another round may start beside those that are running.
+// room reports whether another round may start beside those that are running. A round mostly waits
+// once its load has ended, so one such round does not count.
 func (all *clusters) room(running int) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if !all.offer.Own {
 		return false
 	}
-	stuck := func(c *cluster) bool { return time.Now().After(c.stuck) }
+	waits := func(c *cluster) bool {
+		return c.last && c.seen.loaded.Load() || time.Now().After(c.stuck)
+	}
 	if slices.ContainsFunc(all.busy, func(c *cluster) bool { return !c.seen.begun.Load() }) {
 		all.capacity.starting = true
 	}
 	limit := all.limit()
-	if slices.ContainsFunc(all.busy, stuck) && all.workers == 0 && !all.capacity.short {
+	if slices.ContainsFunc(all.busy, waits) && all.workers == 0 && !all.capacity.short {
 		running--
 	}
 	return running < limit
@@ -100,6 +104,7 @@ func (all *clusters) take(ctx context.Context, r round, seen *observer) (*cluste
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
 	c.seen, c.stuck = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
+	c.last = !r.control
 	all.busy = append(all.busy, c)
 	keep := min(len(all.idle), max(0, all.limit()-len(all.busy)))
 	surplus := slices.Clone(all.idle[keep:])

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
+	"cartwheel/workloads/together"
 )
 
 // faultFreeTime is the longest load of a control run without faults.
@@ -21,18 +22,28 @@ const faultFreeTime = 10 * time.Second
 // without faults yet. A failure that needs no fault would otherwise be blamed on one, or pass for a
 // known failure. Final reads come after all faults, so their evidence cannot show this.
 func (p *planner) withoutFaults(r round) (control round, due bool) {
-	for _, row := range hunt.WorkloadRows(r.Workload) {
+	control = round{Knobs: p.knobs, control: true}
+	control.Seed, control.Results, control.Workload = r.Seed, r.Results, r.Workload
+	control.Nodes, control.Settings = r.Nodes, r.Settings
+	control.Nemesis, control.Schedule, control.UpgradeFrom = engine.NoNemesis, "", ""
+	control.Time = min(cmp.Or(r.Time, faultFreeTime), faultFreeTime)
+	for _, flag := range []string{"overlap", "fault-time", "gap-time"} {
+		control.reset(flag, suite.Knobs{})
+	}
+	if first, _, _ := strings.Cut(r.Workload, together.Separator); p.offer.Traits[first].Mixable {
+		control.Workload = strings.Join(p.mixable(), together.Separator)
+	}
+	faultFree := r.Nemesis == engine.NoNemesis && r.UpgradeFrom == ""
+	if faultFree {
+		control.Workload = r.Workload
+	}
+	for _, row := range hunt.WorkloadRows(control.Workload) {
 		if !slices.Contains(p.faultFree, row) {
 			p.faultFree = append(p.faultFree, row)
-			due = r.Nemesis != engine.NoNemesis || r.UpgradeFrom != ""
+			due = !faultFree
 		}
 	}
-	r.Nemesis, r.Schedule, r.UpgradeFrom = engine.NoNemesis, "", ""
-	r.Time = min(cmp.Or(r.Time, faultFreeTime), faultFreeTime)
-	for _, flag := range []string{"overlap", "fault-time", "gap-time"} {
-		r.reset(flag, suite.Knobs{})
-	}
-	return r, due
+	return control, due
 }
 
 // control makes the run of [planner.withoutFaults], if it is due. Only its failures count: it is
@@ -45,7 +56,9 @@ func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt) {
 		return a
 	}
 	a = h.attempt(ctx, budget, &control)
-	r.Workload = control.Workload
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r.Workload = h.planner.supported(r.Workload)
 	return a
 }
 

@@ -5,18 +5,20 @@
 //
 //  1. [Hunt.RunPart] asks what the store supports, and reads the known failures (known.go) and
 //     what earlier hunts have tried and found (state.go).
-//  2. The planner chooses each round. Old failures come first (old_failures.go), then the opening,
-//     in which every kind of fault meets every workload, and then cycles of special rounds
-//     (cycle.go). An outline says which faults a round has; draw.go adds its load and its times.
-//  3. A workload first runs without faults, and every second round leaves out the faults of some
+//  2. The planner chooses each round. Old failures come first (old_failures.go), and what a checker
+//     has noted but must allow gets a trial of its own (leads.go). Any other round takes the
+//     pattern and the faults that were tried least (patterns.go). Together they are its outline;
+//     draw.go adds its data, its load and its times.
+//  3. The workloads first run without faults, and every second round leaves out the faults of some
 //     failure. These control runs keep one bug from hiding another (control.go).
-//  4. The round runs (run.go) when a cluster is free (schedule.go, clusters.go), and is cut off at
-//     the end of the budget (budget.go). If the hunt's load or the machine has kept it from a
-//     verdict, it is repeated more gently (retry.go).
+//  4. The round runs (run.go) when the load of the last has ended (schedule.go, clusters.go), and
+//     is cut off at the end of the budget (budget.go). If the hunt's load or the machine has kept
+//     it from a verdict, it is repeated more gently (retry.go). Its history shows what it has
+//     covered (observer.go, coverage.go).
 //  5. Package failure names its anomalies from their own evidence, without replays. A new failure
 //     is printed and counted at once (triage.go).
-//  6. After a new failure, the last third of the budget shrinks it (shrink.go). That may correct
-//     its name, but never the verdict.
+//  6. After a new failure, the last third of the budget shrinks it (shrink.go), and later hunts go
+//     on with that. It may correct the name, but never the verdict.
 //
 // For example, a store loses writes in a power loss, which its list accepts as "lost-write under
 // power". A new bug also loses them after a kill:

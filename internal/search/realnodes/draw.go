@@ -16,13 +16,12 @@ import (
 
 // Limits of a round, which bound the harness's memory and the store's disk.
 const (
-	roundOps   = 25_000 // twice as many if kinds of fault take turns
+	roundOps   = 50_000
 	roundBytes = 100 << 20
 	byteRate   = 8 << 20 // of values, each second
 	// valueLimit is the largest value for a store that states no limit.
 	valueLimit = 64 << 10
-	// smallValues is the limit of rounds that need time for many faults.
-	smallValues = 2 << 10
+	mediumMax  = 4 << 10
 )
 
 const (
@@ -37,36 +36,68 @@ const (
 	restMax = time.Minute
 )
 
-// draw fills in an outline. Nodes that the hunt did not start keep the default load.
-func (p *planner) draw(o outline, seed uint64) round {
-	r, workloads := round{Knobs: p.varied, outline: o}, p.workloads(o)
-	r.Seed, r.Nemesis = seed, o.nemesis()
-	if len(o.faults) == 1 {
-		o.overlap = ""
+// formWeights says how often each form of data should be tried.
+var formWeights = map[string]float64{
+	plainData: 5, largeValues: 1.6, unusualKeys: 1.4, mediumValues: 1,
+}
+
+// draw chooses the form of an outline's data, and returns its round.
+func (p *planner) draw(o outline, workloads []string, seed uint64) round {
+	form := leastTried(p, p.forms(o, workloads), func(form string) (float64, []string) {
+		rows := []string{o.name + " with " + form, form}
+		return formWeights[form], rows
+	})
+	return p.fill(round{Knobs: p.varied, outline: o, form: form}, workloads, seed)
+}
+
+// forms returns those that the data of a round can have. Large values leave too few operations for
+// moving data and for crash points.
+func (p *planner) forms(o outline, workloads []string) []string {
+	forms := []string{plainData}
+	if !p.offer.Own || o.pattern == contention {
+		return forms
 	}
-	if p.offer.Own {
-		r.OpsUntil = roundOps
-		if o.overlap != "" {
-			r.OpsUntil *= 2
-		}
-		// Later rounds cannot read unusual keys again.
-		if r.endsCluster() && r.UpgradeFrom == "" || !o.opening && p.oneIn(3) {
-			r.set("unusual-keys", true)
-		}
-		if o.contended {
-			r.Rate = cmp.Or(r.Rate, p.rateMax)
-			r.Concurrency = cmp.Or(r.Concurrency, contendersMin+p.rand.IntN(3))
-		} else if !o.opening {
-			workloads = p.drawValues(&r, o, workloads)
-			p.drawTraffic(&r, o, workloads)
-		}
-		if size := r.valueBytes(); size > 0 {
-			r.OpsUntil = min(r.OpsUntil, max(roundBytes/size, 100))
-		}
-		r.allowShedding()
+	forms = append(forms, unusualKeys)
+	given := flagsOf(p.knobs).Has(harness.AdjustValueSize)
+	if given || len(p.taking(harness.AdjustValueSize, workloads)) == 0 {
+		return forms
+	}
+	forms = append(forms, mediumValues)
+	if o.pattern != movingData && o.faults[0].kind != nemesis.CrashKind {
+		forms = append(forms, largeValues)
+	}
+	return forms
+}
+
+// fill adds the load and the times to a round. Nodes that the hunt did not start keep the default
+// load.
+func (p *planner) fill(r round, workloads []string, seed uint64) round {
+	r.Seed, r.Nemesis = seed, r.outline.nemesis()
+	switch r.form {
+	case unusualKeys:
+		r.set("unusual-keys", true)
+	case mediumValues:
+		size := min(p.offer.ValueLimit, p.between(64, mediumMax))
+		r.set(harness.AdjustValueSize, fmt.Sprint(size, "B"))
+	case largeValues:
+		r.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
+	}
+	if r.form == mediumValues || r.form == largeValues {
+		workloads = p.taking(harness.AdjustValueSize, workloads)
 	}
 	r.Workload = strings.Join(workloads, together.Separator)
-	p.drawTimes(&r, o, workloads)
+	p.drawTimes(&r, workloads)
+	if !p.offer.Own {
+		return r
+	}
+	r.OpsUntil = min(roundOps, max(roundBytes/max(r.valueBytes(), 1), 100))
+	if r.outline.pattern == contention {
+		r.Rate = cmp.Or(r.Rate, p.rateMax)
+		r.Concurrency = cmp.Or(r.Concurrency, contendersMin+p.rand.IntN(3))
+	} else {
+		p.drawTraffic(&r, workloads)
+	}
+	r.allowShedding()
 	return r
 }
 
@@ -81,9 +112,18 @@ func (p *planner) millis(low, high int) time.Duration {
 	return time.Duration(p.between(low, high)) * time.Millisecond
 }
 
+// overlap returns that of an outline. Only the hunt's own nodes get aimed faults.
+func (p *planner) overlap(o outline) string {
+	if o.overlap == engine.OverlapWindows && !p.offer.Own {
+		return engine.OverlapNone
+	}
+	return o.overlap
+}
+
 // timeForTurns returns the length of a load in which each kind has its turn.
 func (p *planner) timeForTurns(o outline) time.Duration {
-	t, flags := engine.Test{Nemesis: o.nemesis(), Overlap: o.overlap}, flagsOf(p.knobs)
+	t, flags := engine.Test{Nemesis: o.nemesis(), Overlap: p.overlap(o)}, flagsOf(p.knobs)
+	t.Availability, t.Nodes = p.offer.Availability, cmp.Or(p.varied.Nodes, p.offer.Nodes)
 	t.FaultTime, _ = time.ParseDuration(flags.Get("fault-time")) // 0 if it was not given
 	t.GapTime, _ = time.ParseDuration(flags.Get("gap-time"))
 	return t.TimeForTurns(p.offer.Pace, p.offer.Events)
@@ -91,27 +131,25 @@ func (p *planner) timeForTurns(o outline) time.Duration {
 
 // drawTimes chooses how long the load and its faults last. Faults outlast the store's failure
 // detection, or end at about the time when it reacts.
-func (p *planner) drawTimes(r *round, o outline, workloads []string) {
+func (p *planner) drawTimes(r *round, workloads []string) {
+	o := r.outline
 	var rest time.Duration
 	for _, name := range workloads {
 		rest = max(rest, 2*p.offer.Traits[name].Rest)
 	}
 	length := max(roundTime, p.offer.Notice+noticeMore, min(rest, restMax))
 	switch {
-	case o.overlap != "":
-		r.set("overlap", o.overlap)
+	case o.overlap != "" && p.offer.Turns:
+		r.set("overlap", p.overlap(o))
 		length = max(length, p.timeForTurns(o))
-	case len(workloads) == 1 && (rest > 0 || !p.offer.Own):
-		length = 0 // the default is long enough for tombstones to expire
-	case !p.offer.Own:
-	case o.rapid && r.set("fault-time", p.millis(30, 300)):
+	case o.pattern == rapid && r.set("fault-time", p.millis(30, 300)):
 		r.set("gap-time", p.millis(150, 600))
-		length = rapidTime
-	case o.single && p.oneIn(2):
-		r.set("fault-time", max(p.offer.Notice/2, time.Second)+p.millis(100, 1000))
-		r.set("gap-time", time.Second)
-	default:
+		length = max(rapidTime, min(rest, restMax))
+	case p.offer.Own:
 		r.set("gap-time", 2*time.Second)
+	}
+	if len(workloads) == 1 && rest > 0 {
+		length = 0 // the default is long enough for tombstones to expire
 	}
 	r.Time = cmp.Or(r.Time, length)
 	if p.offer.Own && r.UpgradeFrom == "" {
@@ -126,36 +164,22 @@ func (p *planner) taking(flag string, workloads []string) []string {
 	})
 }
 
-// drawValues chooses the size of values, and returns the workloads that can have it. Like all
-// parts of the load, it keeps its default in most rounds (swarm testing).
-func (p *planner) drawValues(r *round, o outline, workloads []string) []string {
-	sized, limit := p.taking(harness.AdjustValueSize, workloads), p.offer.ValueLimit
-	if len(sized) == 0 || !p.oneIn(3) {
-		return workloads
-	}
-	if o.overlap != "" || o.faults[0].Kind == nemesis.CrashKind {
-		limit = min(limit, smallValues)
-	}
-	r.set(harness.AdjustValueSize, fmt.Sprint(min(limit, p.between(16, 2*limit)), "B"))
-	return sized
-}
-
-// drawTraffic chooses the rate, the clients, the share of writes and the number of keys.
-func (p *planner) drawTraffic(r *round, o outline, workloads []string) {
+// drawTraffic chooses the rate, the clients, the share of writes and the number of keys. Each keeps
+// its default in most rounds (swarm testing).
+func (p *planner) drawTraffic(r *round, workloads []string) {
+	o := r.outline
 	can := func(flag string) bool { return len(p.taking(flag, workloads)) == len(workloads) }
 	rate := 0
 	switch level := p.rand.IntN(6); {
-	case len(workloads) > 1 && level < 2:
-		rate = p.between(usualRate, heavyRate)
-	case !can(harness.AdjustWrites), o.overlap != "":
-	case o.faults[0].Kind == nemesis.CrashKind: // a held thread needs only a few writes in flight
+	case !can(harness.AdjustWrites), o.overlap != "", len(workloads) > 1:
+	case o.faults[0].kind == nemesis.CrashKind: // a held thread needs only a few writes in flight
 		rate = p.between(60, 250)
-	case level == 0 || level < 3 && o.rapid:
+	case level == 0 || level < 3 && o.pattern == rapid:
 		rate = saturatingRate
 	case level < 4:
 		rate = p.between(usualRate, 2000)
 	}
-	if can(harness.AdjustWrites) && o.rapid {
+	if can(harness.AdjustWrites) && o.pattern == rapid {
 		r.set(harness.AdjustWrites, 80+p.rand.IntN(16))
 	} else if can(harness.AdjustWrites) && p.oneIn(2) {
 		r.set(harness.AdjustWrites, 20+p.rand.IntN(71))
@@ -164,6 +188,9 @@ func (p *planner) drawTraffic(r *round, o outline, workloads []string) {
 		r.set(harness.AdjustKeys, p.between(10, 100_000))
 	}
 	most := min(int(p.rateMax), byteRate/max(r.valueBytes(), 1))
+	if r.valueBytes() > mediumMax { // the operations must last for all faults
+		most = min(most, r.OpsUntil/int(max(r.Time, roundTime).Seconds()))
+	}
 	if most < cmp.Or(rate, usualRate) {
 		rate = max(most, 5)
 	}

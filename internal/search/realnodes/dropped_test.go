@@ -18,7 +18,7 @@ func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 		{3, harness.Listings{}, true},
 		{0, harness.Listings{Ordered: true}, true},
 	} {
-		h := &Hunt{planner: new(planner), triedBefore: map[string]int{hunt.WorkloadRow("scan"): c.before}}
+		h := &Hunt{planner: new(planner), earlier: state{Tried: map[string]int{hunt.WorkloadRow("scan"): c.before}}}
 		h.Say = func(string, ...any) {}
 		h.planner.offer.Workloads = []string{"register", "scan"}
 		res := harness.Result{Stats: harness.Stats{OK: 1}}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,7 +42,8 @@ type Hunt struct {
 	running  sync.Map    // for each attempt, the func() that cuts it off
 	known    failure.Known
 
-	triedBefore map[string]int // by earlier hunts, see [state]
+	earlier      state    // as the hunt has found it
+	combinations []string // see [planner.combinations]
 
 	mu        sync.Mutex // guards the fields below
 	planner   *planner
@@ -51,7 +51,9 @@ type Hunt struct {
 	supported []string              // see [Hunt.dropUnsupported]
 	dropped   []harness.ClaimResult // the same
 	aborts    int
-	lengths   []time.Duration // of the rounds, sorted
+	resumes   bool            // an old failure has occurred that can be shrunk further
+	lengths   []time.Duration // of the rounds
+	overheads []time.Duration // the same, without their loads
 	counted   time.Time       // when the last round ended
 	took      time.Duration   // of the part, until then
 }
@@ -92,6 +94,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	}
 	h.dropSlowExpiry()
 	h.describe(&p.Plan)
+	h.combinations = newPlanner(h.offer, h.Knobs, 0, state{}).combinations()
+	p.Plan.Combinations = len(h.combinations)
 	earlier, ran := h.loadState(&p.Plan), false
 	if _, p.Build, err = search.BuildOf(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
@@ -121,8 +125,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 // plan sets up the planner, at the round where the part has stopped.
 func (h *Hunt) plan(earlier state) {
 	first, _ := h.part.Plan.Share(h.Part)
-	h.triedBefore = maps.Clone(earlier.Tried)
-	h.planner = newPlanner(h.offer, h.Knobs, h.Budget, first, earlier)
+	h.earlier = earlier
+	h.planner = newPlanner(h.offer, h.Knobs, first, earlier)
 	h.triage = failure.Triage{Known: h.known, Workloads: len(h.offer.Workloads) > 1}
 	for _, g := range h.part.Groups {
 		if h.isNew(g) {
@@ -134,7 +138,7 @@ func (h *Hunt) plan(earlier state) {
 		h.planner.old = h.oldRounds(earlier)
 	}
 	for seed := range hunt.From(first, h.part.Tally.Seeds-len(h.part.Ahead)) {
-		h.planner.next(seed)
+		h.planner.next(seed, 0)
 	}
 }
 

@@ -11,11 +11,13 @@ import (
 	"cartwheel/harness/hunt"
 )
 
-func TestTwoRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
+func TestAFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, out := newFakeStore().hunt(t, &Hunt{}, "partition=isolate+rotating,kill,pause", 2)
-		if r.Tally.Valid != 2 || r.Tally.Tried["workload delete"].Runs != 2 ||
-			r.Tally.Tried["fault partition=rotating"].Runs != 1 ||
+		r, out := newFakeStore().hunt(t, &Hunt{}, "partition=isolate+rotating,kill,pause", 3)
+		if r.Tally.Valid != 3 || r.Tally.Tried["fault partition=rotating"].Runs == 0 ||
+			!slices.Contains(r.Tally.Covered, "partition=rotating with workload delete") ||
+			len(r.Tally.Covered) >= r.Plan.Combinations || r.Tally.Spent[hunt.Load] < time.Minute ||
+			r.Tally.Keys["deleted while a node was unreachable"] == 0 ||
 			slices.ContainsFunc(r.Rows(), func(row hunt.Row) bool { return row.Runs == 0 }) ||
 			!slices.Contains(r.Plan.Unavailable, "workload counter") {
 			t.Errorf("%+v\n%s", r, out)

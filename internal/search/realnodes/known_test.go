@@ -18,26 +18,28 @@ import (
 )
 
 func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
-	for _, least := range offer(true).Faults {
-		s := state{Rounds: 9, Tried: map[string]int{}}
-		for _, c := range offer(true).Faults {
-			s.Tried["fault "+c.Kind] = 5
+	for _, least := range []string{"pause=all", "kill=one", "partition=halves"} {
+		s := state{Rounds: 9, Planned: map[string]int{rapid.name: 9}}
+		for _, f := range faultsOf(offer(true).Faults) {
+			if f.String() != least {
+				s.Planned[combination(f, inTurn.name)] = 9
+			}
 		}
-		s.Tried["fault "+least.Kind] = 1
-		p := newPlanner(offer(true), suite.Knobs{}, time.Minute, 0, s)
+		p := newPlanner(offer(true), suite.Knobs{}, 0, s)
 		p.old = []round{{Knobs: suite.Knobs{Workload: "set"}}}
-		if old, r := p.next(0), p.next(1); old.Workload != "set" || !engine.Includes(r.Nemesis, least.Kind) {
-			t.Errorf("%s, and then %s in place of %s", old.Workload, r.Nemesis, least.Kind)
+		old, r := p.next(0, 0), p.next(1, time.Second)
+		if old.Workload != "set" || r.Nemesis != least {
+			t.Errorf("%s, and then %s in place of %s", old.Workload, r.Nemesis, least)
 		}
 	}
 }
 
 func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
-	p := newPlanner(offer(true), suite.Knobs{}, 0, 0, state{})
+	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
 	p.avoid([]string{"a under kill", "a under pause", "b under partition", "c without faults"})
 	count := map[string]int{}
 	for seed := range uint64(200) {
-		list := p.next(seed).Nemesis
+		list := p.next(seed, 0).Nemesis
 		hasA := engine.Includes(list, "kill") || engine.Includes(list, "pause")
 		hasB := engine.Includes(list, "partition")
 		count[fmt.Sprint(seed%2 == 1, hasA, hasB)]++

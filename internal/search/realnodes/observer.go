@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/workloads/together"
@@ -20,8 +22,62 @@ type observer struct {
 	partial     []byte                  // the beginning of a line
 	failing     map[harness.NodeID]bool // the nodes whose last request has failed
 	scans, ttls map[string]bool         // see [observer.optionalCalls]
-	begun       atomic.Bool             // the nodes have started
-	overloaded  atomic.Bool             // the machine was short of CPU for a quarter of the load
+	mixed       bool                    // the keys name their workloads
+	events      keyEvents
+	writes      int
+	marks       []mark
+	loaded      atomic.Bool // the load has ended
+	begun       atomic.Bool // the nodes have started
+	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
+}
+
+// A mark is the beginning of an activity, see [hunt.Record].
+type mark struct {
+	activity string
+	at       time.Time
+}
+
+// activities names the phases of a run.
+var activities = map[harness.Phase]string{
+	harness.Load: hunt.Load, harness.Settle: "settling", harness.Final: "final reads",
+}
+
+func newObserver(r round) *observer {
+	return &observer{
+		mixed: len(hunt.WorkloadRows(r.Workload)) > 1, marks: []mark{{"starting", time.Now()}},
+	}
+}
+
+// enter notes the beginning of an activity, unless it has begun before.
+func (o *observer) enter(activity string) {
+	begun := func(m mark) bool { return m.activity == activity }
+	if activity != "" && !slices.ContainsFunc(o.marks, begun) {
+		o.marks = append(o.marks, mark{activity, time.Now()})
+		o.loaded.Store(activity != hunt.Load)
+	}
+}
+
+// record returns what the round has done to its keys, and where its time has gone until now.
+func (o *observer) record() hunt.Record {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r := hunt.Record{Writes: o.writes, Keys: map[string]int{}, Spent: map[string]time.Duration{}}
+	for event, keys := range o.events.keys {
+		r.Keys[event] = len(keys)
+	}
+	end := time.Now()
+	for _, m := range slices.Backward(o.marks) {
+		r.Spent[m.activity] = end.Sub(m.at)
+		end = m.at
+	}
+	return r
+}
+
+// workloadsUnder returns those that had a successful operation during a fault, or before the next.
+func (o *observer) workloadsUnder(fault string) []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.events.workloads[fault]
 }
 
 func (o *observer) Write(p []byte) (int, error) {
@@ -38,18 +94,42 @@ func (o *observer) Write(p []byte) (int, error) {
 
 func (o *observer) read(line []byte) {
 	var op struct { // a part of harness.Op
-		Time     time.Duration
-		Process  int
-		Kind     harness.Kind
-		F, Error string
-		Node     harness.NodeID
-		Result   json.RawMessage
-		Key      string
-		TTL      time.Duration
-		Page     *harness.Page
+		Time          time.Duration
+		Process       int
+		Kind          harness.Kind
+		Phase         harness.Phase
+		F, Error, Key string
+		Node          harness.NodeID
+		Result        json.RawMessage
+		TTL           time.Duration
+		Page          *harness.Page
+		Action        string
+		Fault         *harness.Fault
 	}
-	if json.Unmarshal(line, &op) != nil || op.Kind == harness.Invoke {
+	// Only the invocations of clients during the load are common enough to be worth skipping.
+	if len(o.marks) > 1 && !o.loaded.Load() && bytes.Contains(line, []byte(`"kind":"invoke"`)) &&
+		!bytes.Contains(line, []byte(`"process":-`)) {
 		return
+	}
+	if json.Unmarshal(line, &op) != nil {
+		return
+	}
+	o.enter(activities[op.Phase])
+	switch {
+	case op.Kind == harness.Invoke:
+		return
+	case op.F == runner.EndOp:
+		o.enter("checking and stopping")
+	case op.Fault != nil:
+		o.events.noteFault(*op.Fault, op.Action == runner.Inject && op.Kind == harness.OK)
+	case op.Process >= 0 && op.Kind == harness.OK && op.Page != nil:
+		o.events.noteSuccess(op.Page.Prefix, "", o.mixed)
+	case op.Process >= 0 && op.Kind == harness.OK:
+		change := changeOf(harness.Op{F: op.F, TTL: op.TTL})
+		if change != "" {
+			o.writes++
+		}
+		o.events.noteSuccess(op.Key, change, o.mixed)
 	}
 	switch {
 	case op.Page != nil:
@@ -72,6 +152,19 @@ func (o *observer) read(line []byte) {
 	default:
 		o.failing[op.Node] = true
 	}
+}
+
+// changeOf says what an operation does to its key, or returns "".
+func changeOf(op harness.Op) string {
+	switch {
+	case op.F == harness.Delete:
+		return "deleted"
+	case op.TTL > 0:
+		return "given a TTL"
+	case op.Changes():
+		return "written"
+	}
+	return ""
 }
 
 // serving reports whether every node has served its last request.

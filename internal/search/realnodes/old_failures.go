@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -21,22 +20,23 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// oldRounds returns rounds that repeat the failures of earlier hunts: unlisted ones first, and then
-// the most recent. They get about a third of the budget, or half of the seeds.
+// oldRounds returns rounds that repeat the failures of earlier hunts: unlisted ones first, then
+// those that can be shrunk further, and then the oldest. They get about a sixth of the budget, or
+// half of the seeds.
 func (h *Hunt) oldRounds(s state) (rounds []round) {
 	listed := func(name string) int { return min(1, len(h.known.Failures[name])) }
 	names := slices.SortedFunc(maps.Keys(s.Failures), func(a, b string) int {
-		return cmp.Or(listed(a)-listed(b), cmp.Compare(s.Failures[b].Last, s.Failures[a].Last),
-			cmp.Compare(a, b))
+		return cmp.Or(listed(a)-listed(b), s.Failures[b].Shrinks-s.Failures[a].Shrinks,
+			cmp.Compare(s.Failures[a].Last, s.Failures[b].Last), cmp.Compare(a, b))
 	})
 	var taken []repro.Run
 	var load time.Duration
 	for _, name := range names {
 		old := s.Failures[name].Run
-		if 2*len(rounds) >= h.Seeds/h.Parts || h.Budget > 0 && 2*load > h.Budget/3 {
+		if 2*len(rounds) >= h.Seeds/h.Parts || h.Budget > 0 && 2*load > h.Budget/6 {
 			break
 		}
-		if slices.ContainsFunc(taken, func(r repro.Run) bool { return reflect.DeepEqual(r, old) }) {
+		if slices.ContainsFunc(taken, old.Equal) {
 			continue
 		}
 		r, err := h.oldRound(old, filepath.Join(h.Folder, fmt.Sprintf("faults-%d.json", len(rounds))))

@@ -33,7 +33,7 @@ func (h *Hunt) dropSlowExpiry() {
 func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	offered, parts := &h.planner.offer.Workloads, strings.Split(r.Workload, together.Separator)
+	offered := &h.planner.offer.Workloads
 	for owner, succeeded := range seen.optionalCalls() {
 		name := cmp.Or(owner, r.Workload)
 		if succeeded && !slices.Contains(h.supported, name) {
@@ -51,12 +51,12 @@ func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) roun
 		h.Say("  left out: workload %s: %s", name, why)
 		// An older client may have a custom function of the same name, which is no defect.
 		missed := claim.NotChecked("workload "+name, why)
-		worked := h.triedBefore[hunt.WorkloadRow(name)] > 0
+		worked := h.earlier.Tried[hunt.WorkloadRow(name)] > 0
 		missed.Unexercised = !worked && !isClaimed(name, res.Plan.Terms)
 		h.dropped = append(h.dropped, missed)
 		is := func(w string) bool { return w == name }
 		*offered = slices.DeleteFunc(slices.Clone(*offered), is)
-		parts = slices.DeleteFunc(parts, is)
+		h.planner.unsupported = append(h.planner.unsupported, name)
 	}
 	// Failed calls explain an outage, but no other failure.
 	if slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
@@ -64,8 +64,16 @@ func (h *Hunt) dropUnsupported(r round, res harness.Result, seen *observer) roun
 	}) {
 		return r
 	}
-	r.Workload = cmp.Or(strings.Join(parts, together.Separator), (*offered)[0])
+	r.Workload = h.planner.supported(r.Workload)
 	return r
+}
+
+// supported returns a round's workloads without those that were left out, or else another.
+func (p *planner) supported(workload string) string {
+	parts := slices.DeleteFunc(strings.Split(workload, together.Separator), func(name string) bool {
+		return slices.Contains(p.unsupported, name)
+	})
+	return cmp.Or(strings.Join(parts, together.Separator), p.offer.Workloads[0])
 }
 
 // isClaimed reports whether the target file states a claim that only this workload checks.

@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -8,9 +9,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
 )
 
 func offer(own bool) suite.Offer {
@@ -39,43 +40,99 @@ func offer(own bool) suite.Offer {
 }
 
 func rounds(o suite.Offer, k suite.Knobs) (all []round) {
-	p := newPlanner(o, k, 0, 1000, state{})
+	p := newPlanner(o, k, 1000, state{})
 	for n := range uint64(1000) {
-		all = append(all, p.next(1000+n))
+		all = append(all, p.next(1000+n, 0))
 	}
 	return all
 }
 
-func TestTheOpeningHasEveryKindAndDependsOnTheSeed(t *testing.T) {
-	o, openings, shapes := offer(true), map[string]bool{}, map[string]bool{}
+func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
+	o, starts := offer(true), map[string]bool{}
+	o.Repairs = true
 	for first := range uint64(20) {
-		p := newPlanner(o, suite.Knobs{}, 10*time.Minute, first, state{})
-		a, b := p.next(first), p.next(first+1)
-		both := a.Nemesis + "," + b.Nemesis
-		openings[both], shapes[shapeOf(a)] = true, true
-		for _, c := range o.Faults {
-			if !engine.Includes(both, c.Kind) {
-				t.Errorf("%s lacks %s", both, c.Kind)
+		p, seen, all := newPlanner(o, suite.Knobs{}, first, state{}), map[string]bool{}, ""
+		for n := range uint64(16) {
+			r := p.next(first+n, 0)
+			all += r.Nemesis + " "
+			seen[r.form], seen[r.outline.name], seen[shapeOf(r)] = true, true, true
+			for _, f := range r.outline.faults {
+				seen[f.String()] = true
+			}
+			if last := r.outline.faults[len(r.outline.faults)-1]; r.endsCluster() && !last.does(lasting) {
+				t.Errorf("%s has a fault after a lasting one", r.Nemesis)
 			}
 		}
-		if a.Workload != "register+unique+delete" || b.Workload != a.Workload ||
-			a.Time+b.Time > 2*time.Minute || !strings.Contains(a.Flags+b.Flags, "windows") {
-			t.Errorf("%+v, then %+v", a, b)
+		starts[all] = true
+		for _, want := range []string{
+			largeValues, unusualKeys, inTurn.name, rapid.name, movingData.name, lastingFaults.name,
+			overlapping.name, contention.name, "kill=all", "kill=behind", "partition=rotating",
+			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
+		} {
+			if !seen[want] {
+				t.Errorf("from seed %d, no round has %s: %s", first, want, all)
+			}
 		}
 	}
-	if len(openings) < 18 || len(shapes) != 4 {
-		t.Errorf("%d openings on the clusters %v", len(openings), shapes)
+	if len(starts) < 20 {
+		t.Errorf("20 seeds have %d plans", len(starts))
 	}
 }
 
-func TestKindsWhoseTurnDidNotComeAreNext(t *testing.T) {
-	p := newPlanner(offer(true), suite.Knobs{}, 0, 0, state{})
-	r := p.next(0)
-	begun := harness.Fault{Kind: r.outline.faults[0].Kind}
-	p.noteResult(r, harness.Result{Faults: []harness.FaultRecord{{Fault: begun}}})
-	_, want, _ := strings.Cut(r.Nemesis, ",")
-	if got := p.next(1).Nemesis; got != want {
-		t.Errorf("got %s, want %s", got, want)
+func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
+	seen := map[string]bool{}
+	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
+	for seed := range uint64(3000) {
+		r := p.next(seed, 0)
+		for _, f := range r.outline.faults {
+			for _, condition := range append(r.conditions(), hunt.WorkloadRows(r.Workload)...) {
+				seen[combination(f, condition)] = true
+			}
+		}
+	}
+	for _, want := range p.combinations() {
+		if !seen[want] {
+			t.Errorf("no round has %s", want)
+		}
+	}
+}
+
+func TestFaultsWhoseTurnDidNotComeCountAsUntried(t *testing.T) {
+	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
+	r := round{outline: outline{inTurn, []fault{{"pause", "one"}, {"kill", "all"}}}}
+	p.count(r, r.outline.faults, 1)
+	p.noteResult(r, harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "pause"}}}})
+	if p.planned["fault pause=one"] != 1 || p.planned["fault kill=all"] != 0 {
+		t.Errorf("got %v", p.planned)
+	}
+}
+
+func TestALeadGetsOneTrial(t *testing.T) {
+	paused := harness.FaultRecord{Fault: harness.Fault{Kind: "pause", Name: "all"}}
+	paused.Evidence.Injected = time.Second
+	for kind, want := range map[string]string{
+		harness.LeadLostCopy:    "unique under kill=all, for a lead",
+		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
+		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
+	} {
+		p := newPlanner(offer(true), suite.Knobs{Rate: 1}, 0, state{})
+		lead := harness.Lead{Kind: kind, At: 2 * time.Second}
+		res := harness.Result{
+			Faults:   []harness.FaultRecord{paused},
+			Findings: []harness.Finding{{Leads: []harness.Lead{lead}}},
+		}
+		first := round{Knobs: suite.Knobs{Workload: "register+delete"}}
+		noted := append(p.noteLeads(first, res), p.noteLeads(first, res)...)
+		r := p.next(1, 0)
+		long := flagsOf(r.Knobs).Get("fault-time") == "10s"
+		if len(noted) != 1 || r.follows != noted[0].Name || len(p.leads.waiting) > 0 ||
+			!strings.HasPrefix(r.describe(r.Workload), want) || long != (kind == harness.LeadShortOutage) {
+			t.Errorf("%s: %v, then %s with %s", kind, noted, r.describe(r.Workload), r.Flags)
+		}
+		later := newPlanner(offer(true), suite.Knobs{}, 0, state{Planned: p.planned})
+		if again := len(later.noteLeads(first, res)) > 0; again == (kind == harness.LeadLoggedError) {
+			t.Errorf("%s: followed up again in the next hunt: %t", kind, again)
+		}
 	}
 }
 
@@ -92,8 +149,8 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 				}
 			}
 		}
-		for part := range strings.SplitSeq(r.Nemesis, ",") {
-			seen[part] = true
+		for _, f := range r.outline.faults {
+			seen[f.String()] = true
 		}
 		seen[r.Nemesis], seen[r.Settings], seen[r.Workload] = true, true, true
 		seen["five"] = seen["five"] || r.Nodes == 5
@@ -111,7 +168,7 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 	}
 	for _, want := range []string{
 		"writes", "keys", "value-size", "fault-time", "five", "saturating", "largest", "log=a", "log=b",
-		"kill=behind", "disk=rotten,kill=promote", "pause=all", "bank", "partition=rotating",
+		"kill=behind", "kill=promote,disk=rotten", "pause=all", "bank", "partition=rotating",
 		"crash=function", "crash=cleanup", "unusual-keys", "register",
 	} {
 		if !seen[want] {
@@ -199,26 +256,22 @@ func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsFull(t *testing.T) {
 	}
 }
 
-func TestAStoreThatRepairsMovesDataEarlyUnderEverySetting(t *testing.T) {
-	o := offer(true)
-	o.Repairs = true
-	for first := range uint64(20) {
-		p, moved, unusual := newPlanner(o, suite.Knobs{}, 0, first, state{}), map[string]bool{}, false
-		for seed := range uint64(4) {
-			r := p.next(seed)
-			unusual = unusual || flagsOf(r.Knobs).Has("unusual-keys")
-			if engine.Includes(r.Nemesis, "membership") {
-				moved[r.Settings] = true
-			}
-		}
-		if !moved["log=a"] || !moved["log=b"] || !unusual {
-			t.Errorf("from seed %d, members change under %v; unusual keys: %t", first, moved, unusual)
+func TestARoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
+	seen := newObserver(round{})
+	all := clusters{offer: offer(true), busy: []*cluster{{seen: seen, last: true}}}
+	all.busy[0].stuck = time.Now().Add(time.Hour)
+	all.capacity.measured = all.busy[0].stuck
+	for _, phase := range []harness.Phase{harness.Load, harness.Settle} {
+		_, _ = fmt.Fprintf(seen, `{"process":-2,"kind":"invoke","phase":%q}`+"\n", phase)
+		if room := all.room(1); room != (phase == harness.Settle) || all.room(2) {
+			t.Errorf("in the phase %s: room is %t", phase, room)
 		}
 	}
 }
 
-func TestTheFifthRoundContendsForOneKey(t *testing.T) {
-	r := rounds(offer(true), suite.Knobs{})[4]
+func TestContentionIsForOneKey(t *testing.T) {
+	all := rounds(offer(true), suite.Knobs{})
+	r := all[slices.IndexFunc(all, func(r round) bool { return r.outline.pattern == contention })]
 	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
 		r.Concurrency < 3 || r.Concurrency > 5 || flagsOf(r.Knobs).Has("keys") {
 		t.Errorf("got %+v", r.Knobs)

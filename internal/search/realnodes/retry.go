@@ -46,7 +46,7 @@ func (p *planner) gentler(r round, a attempt) (again round, cause string) {
 		return r, ""
 	}
 	several := strings.Contains(r.Nemesis, ",") && r.Schedule == ""
-	large := r.valueBytes() > max(smallValues, round{Knobs: p.knobs}.valueBytes())
+	large := r.valueBytes() > max(mediumMax, round{Knobs: p.knobs}.valueBytes())
 	switch {
 	case several && slices.ContainsFunc(a.Faults, unfinished):
 		cause = "a membership change or hook that the store did not finish among other faults"
@@ -72,6 +72,9 @@ func (p *planner) gentler(r round, a attempt) (again round, cause string) {
 	}
 	r.Concurrency = p.knobs.Concurrency
 	r.reset(harness.AdjustValueSize, p.knobs)
+	if r.form != unusualKeys {
+		r.form = plainData
+	}
 	if several && p.offer.Turns {
 		r.reset("overlap", p.knobs)
 		r.set("overlap", engine.OverlapNone)

@@ -28,7 +28,7 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 		{"", "", attempt{Result: unknown, overloaded: true, serving: true}, "overloaded"},
 		{"", "overlap=windows", attempt{Result: aborted}, "membership change"},
 	} {
-		p := newPlanner(offer(true), suite.Knobs{Flags: c.user}, 0, 0, state{})
+		p := newPlanner(offer(true), suite.Knobs{Flags: c.user}, 0, state{})
 		r := round{Knobs: suite.Knobs{Flags: c.drawn, Nemesis: "membership,kill"}}
 		again, cause := p.gentler(r, c.attempt)
 		if !strings.Contains(cause, c.cause) || (cause == "") != (c.cause == "") ||
@@ -48,7 +48,7 @@ func TestAChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
 			Verdict: harness.Unknown, Reasons: []string{"n4 did not join"},
 			Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "membership"}}},
 		}}
-		r := h.planner.next(1)
+		r := h.planner.next(1, 0)
 		r.Nemesis, r.Results = h.Knobs.Nemesis, t.TempDir()
 		spent, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -60,7 +60,7 @@ func TestAChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
 }
 
 func TestAnUnknownRunCountsIfTheBudgetLeavesNoTimeToRepeatIt(t *testing.T) {
-	h := &Hunt{planner: newPlanner(offer(true), suite.Knobs{}, 0, 0, state{})}
+	h := &Hunt{planner: newPlanner(offer(true), suite.Knobs{}, 0, state{})}
 	a := attempt{serving: true, overloaded: true, Result: harness.Result{
 		Verdict: harness.Unknown, Reasons: []string{"3 keys were still converging"},
 	}}

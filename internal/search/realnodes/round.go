@@ -15,7 +15,10 @@ import (
 type round struct {
 	suite.Knobs
 	suite.Round
-	outline outline
+	outline outline // of a drawn round
+	form    string  // of its data, such as largeValues
+	follows string  // the name of the lead that it is the trial for
+	control bool    // another run of its seed follows
 }
 
 // flagsOf returns the flags without a field of their own.
@@ -82,6 +85,9 @@ func (r round) describe(workload string) string {
 		workload = fmt.Sprint(n+1, " workloads")
 	}
 	text := workload + " under " + r.Nemesis
+	if r.follows != "" {
+		text += ", for a lead"
+	}
 	if load := r.load(); load != "" {
 		text += " (" + load + ")"
 	}

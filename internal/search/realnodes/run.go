@@ -32,11 +32,14 @@ type attempt struct {
 	cut                 bool // interrupted before it had a verdict
 	serving, overloaded bool // see [observer]
 	failures            []hunt.Group
+	seen                *observer
+	record              hunt.Record
 }
 
 // attempt runs a round on a cluster. It takes back what the store or the cluster refuses.
 func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
-	began, seen := time.Now(), new(observer)
+	began, seen := time.Now(), newObserver(*r)
+	a.seen = seen
 	running, stop := untilServing(ctx, budget, seen)
 	defer stop()
 	h.running.Store(seen, stop)
@@ -44,7 +47,7 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
 		hooks := suite.Hooks{Journal: seen, Progress: h.announce(r.Seed)}
-		a.Result, err = c.Run(running, r.Knobs, inTime(budget, *r), hooks)
+		a.Result, err = c.Run(running, r.Knobs, h.inTime(budget, *r), hooks)
 	}
 	h.running.Delete(seen)
 	a.interrupted = running.Err() != nil
@@ -56,6 +59,7 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	a.cut = a.interrupted && a.Verdict == harness.Unknown && !a.Thin
 	a.err = errors.Join(err, h.clusters.release(running, c, *r, a.Result))
 	a.took, a.serving, a.overloaded = time.Since(began), seen.serving(), seen.overloaded.Load()
+	a.record = seen.record()
 	if errors.Is(a.err, runner.ErrNotCleanedUp) {
 		a.cut = false
 		return a
@@ -108,6 +112,7 @@ func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 	gentle.Seed = r.Seed
 	*r = gentle
 	again.failures = append(a.failures, again.failures...)
+	again.record.Spent["runs that were repeated"] = a.took
 	return again, []string{limit}
 }
 
@@ -131,12 +136,15 @@ func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error
 	budget := limited
 	if first, _ := h.part.Plan.Share(h.Part); r.Seed == first {
 		h.warnOfOverrun(r)
-		r.Round, budget = inTime(limited, r), ctx
+		r.Round, budget = h.inTime(limited, r), ctx
 	}
 	a := h.attempt(ctx, budget, &r)
-	h.noteLength(a.took)
+	h.noteLength(a)
 	a, limits := h.repeatIfSpoiled(ctx, limited, &r, a)
 	a.failures = append(control.failures, a.failures...)
+	if control.took > 0 {
+		a.record.Spent["control runs"] = control.took
+	}
 	return h.conclude(ctx, r, a, limits, done)
 }
 
@@ -155,10 +163,12 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 	}
 	h.mu.Lock()
 	h.planner.noteResult(r, a.Result)
+	a.record.Leads = h.planner.noteLeads(r, a.Result)
 	ended := h.took + time.Since(h.counted)
 	h.mu.Unlock()
 	f, err := h.finding(r, a)
 	f.Limits, f.After = limits, ended
+	f.Record = h.recordOf(r, a)
 	out := seeds.Outcome{Seed: r.Seed, End: seeds.Passed}
 	if len(a.failures) > 0 && (isNew || !f.Cut) {
 		out.End = seeds.Failed
@@ -179,6 +189,19 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 	out.Took = h.count()
 	done(out)
 	return cmp.Or(fatal, h.mustStop(err))
+}
+
+// recordOf returns what an attempt has covered. One without a verdict has only cost time.
+func (h *Hunt) recordOf(r round, a attempt) hunt.Record {
+	record := a.record
+	if a.Verdict == harness.Unknown && !a.Thin {
+		return record
+	}
+	record.Covered = covered(h.combinations, r, a)
+	if r.follows != "" {
+		record.Followed = []string{r.follows}
+	}
+	return record
 }
 
 // distinct returns the first failure of each name.

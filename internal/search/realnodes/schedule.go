@@ -96,7 +96,11 @@ func (h *Hunt) count() time.Duration {
 func (h *Hunt) next(seed uint64) round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r := h.planner.next(seed)
+	var left time.Duration
+	if h.Budget > 0 {
+		left = max(h.loadLeft(h.took+time.Since(h.counted)), rapidTime)
+	}
+	r := h.planner.next(seed, left)
 	r.Results = filepath.Join(h.Folder, runsFolder)
 	return r
 }

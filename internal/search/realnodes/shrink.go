@@ -37,43 +37,62 @@ func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 		Note: func(text string) { h.Say("    %s", text) },
 	}
 	if left := h.cutOff() - h.part.Took; h.Budget > 0 {
-		s.Budget = min(left, max(left/time.Duration(len(open)), shrinkRuns*h.usualLength()))
+		s.Budget = min(left, max(left/time.Duration(len(open)), shrinkRuns*median(h.lengths)))
 	}
+	name := ""
 	for _, g := range h.part.Groups {
 		if slices.Contains(g.Samples, *open[seed]) {
-			s.Anomaly = g.Name
+			name, s.Anomaly = g.Name, g.Name
+			// The run of a known failure may have the symptom of another of its names.
+			symptom := failure.Symptom{Anomaly: harness.Anomaly{Kind: g.What, Site: g.Site}}
+			if symptom.String() != failure.Parse(name).Symptom {
+				s.Anomaly = symptom.String()
+			}
 		}
 	}
-	data, _ := json.Marshal(h.smallest(ctx, s)) // strings always marshal
+	// Without faults it would be another failure, if that has a name of its own.
+	faultFree := func(other string) bool {
+		o := failure.Parse(other)
+		return other != name && o.Symptom == failure.Parse(name).Symptom && len(o.Kinds) == 0
+	}
+	s.NeedsFault = h.earlier.Failures[name].NeedsFault || slices.ContainsFunc(h.names(), faultFree)
+	data, _ := json.Marshal(h.smallest(ctx, name, s)) // strings always marshal
 	return seeds.Outcome{Seed: seed, Took: time.Since(began), Report: seeds.Report{Data: data}},
 		context.Cause(ctx)
 }
 
-func (h *Hunt) smallest(ctx context.Context, s suite.Shrinking) hunt.Smallest {
+func (h *Hunt) smallest(ctx context.Context, name string, s suite.Shrinking) hunt.Smallest {
 	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
 	if stored, err := runner.Stored(s.Path); err == nil && len(stored.Plan.Schedule) == 0 &&
 		len(hunt.WorkloadRows(stored.Plan.Workload)) == 1 {
 		small.Size = "it had no fault to remove"
 		return small
 	}
-	if s.Budget <= h.usualLength() {
+	if s.Budget <= median(h.overheads)+rapidTime {
+		small.Unfinished = true
 		return small
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 	out, err := suite.Shrink(ctx, s)
+	smaller := out.Outcome.Case.Size() != out.From || out.Workload != ""
 	switch {
-	case err == nil && (out.Outcome.Minimal || out.Outcome.Case.Size() != out.From || out.Workload != ""):
+	case err == nil && (smaller || out.Outcome.Minimal):
 		small = hunt.SmallestOf(out.Outcome)
 		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1) +
 			story.With(", with only ", out.Workload)
 		small.Shrunk = h.relative(out.Result.Dir)
-		small.Rename = h.rename(s.Anomaly, out.Result)
+		small.Rename = h.rename(name, out.Result)
+		if h.known.Failures[name] != "" && small.Rename != "" { // only its user changes the list
+			small.Size += "; a better name is " + small.Rename
+			small.Rename = ""
+		}
 	case errors.Is(err, shrink.ErrNotShown):
 		small.Size = "no replay failed"
 	case err != nil && ctx.Err() == nil:
 		small.Size = err.Error()
 	}
+	small.Unfinished, small.NeedsFault = ctx.Err() != nil, out.NeedsFault
 	if out.Replays != "" {
 		small.Shape = out.Replays + "; " + small.Shape
 	}

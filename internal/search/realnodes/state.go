@@ -23,25 +23,31 @@ import (
 // forgetDays is how long a failure that is not listed stays in the state after it last occurred.
 const forgetDays = 30
 
+// shrinksMax is the number of hunts that shrink one failure.
+const shrinksMax = 4
+
 // A state is what the hunts of one store pass on to the next.
 type state struct {
 	Store    string                `json:"store"`           // without its version
 	Image    string                `json:"image,omitempty"` // of the last finished hunt, see hunt.Plan
 	Rounds   uint64                `json:"rounds"`
-	Tried    map[string]int        `json:"tried"`  // runs, see hunt.Row
-	Points   map[string]int        `json:"points"` // faults, by crash point
+	Tried    map[string]int        `json:"tried"`             // runs, see hunt.Row
+	Planned  map[string]int        `json:"planned,omitempty"` // see [planner]
+	Points   map[string]int        `json:"points"`            // faults, by crash point
 	Failures map[string]oldFailure `json:"failures"`
 }
 
 type oldFailure struct {
 	hunt.Seen
-	repro.Run // its load and faults
+	repro.Run       // its load and faults, as small as they have been made
+	NeedsFault bool `json:"needs_fault,omitempty"` // see [repro.Minimum]
 }
 
 // readState returns the state in a file. It is empty if the file is missing, and after an error.
 func readState(file, store string) (state, error) {
 	s := state{
 		Store: store, Tried: map[string]int{}, Points: map[string]int{},
+		Planned:  map[string]int{},
 		Failures: map[string]oldFailure{},
 	}
 	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
@@ -63,6 +69,7 @@ func readState(file, store string) (state, error) {
 	s.Image, s.Rounds = read.Image, read.Rounds
 	maps.Copy(s.Tried, read.Tried)
 	maps.Copy(s.Points, read.Points)
+	maps.Copy(s.Planned, read.Planned)
 	for name, f := range read.Failures { // crashes were once named "crash in f without faults"
 		if parsed := failure.Parse(name); parsed.Symptom != "" {
 			name = parsed.String()
@@ -117,9 +124,21 @@ func (s *state) addFailures(p hunt.Part, folder string, now time.Time) {
 		if g.Name == "" {
 			continue
 		}
-		f := s.Failures[g.Name]
+		f, seen := s.Failures[g.Name]
 		f.First, f.Last = cmp.Or(f.First, today), today
-		if res, err := runner.Stored(filepath.Join(folder, g.First.Run)); err == nil {
+		if !seen {
+			f.Shrinks = shrinksMax
+		}
+		run := g.First.Run
+		for _, sample := range g.Shapes() {
+			run = cmp.Or(sample.Shrunk, run)
+			f.NeedsFault = f.NeedsFault || sample.NeedsFault
+			f.Shrinks = max(f.Shrinks-1, 0)
+			if !sample.Unfinished {
+				f.Shrinks = 0
+			}
+		}
+		if res, err := runner.Stored(filepath.Join(folder, run)); err == nil {
 			f.Run, _ = repro.RunOf(res) // without its test it is not replayed
 			f.Test.Where, f.Test.Schedule = harness.Where{}, ""
 		}
@@ -164,6 +183,7 @@ func (h *Hunt) saveState(p hunt.Part, finished bool) {
 		s.addFailures(p, h.Folder, time.Now().UTC())
 		if finished {
 			s.addTried(p)
+			addCounts(s.Planned, h.planner.planned)
 		}
 	}
 	if err := updateState(h.StateFile, h.storeName(), add); err != nil {

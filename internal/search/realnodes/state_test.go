@@ -60,7 +60,7 @@ func TestTheStateDatesFailuresAndForgetsOldOnes(t *testing.T) {
 	s.addTried(p)
 	if len(s.Failures) != 2 || s.Failures["listed"].Last != "2026-01-01" ||
 		s.Points["before syncing wal"] != 4 ||
-		s.Failures["again"].Seen != (hunt.Seen{First: "2026-01-01", Last: "2026-03-01"}) {
+		s.Failures["again"].Seen != (hunt.Seen{First: "2026-01-01", Last: "2026-03-01", Shrinks: 4}) {
 		t.Errorf("got %+v", s.Failures)
 	}
 }

@@ -37,6 +37,9 @@ func (h *Hunt) judge(r round, a *attempt, earlier []string) {
 	before := slices.Clone(h.triage.New)
 	failures := h.triage.Sort(failure.Instances(a.Result, earlier))
 	h.planner.avoid(h.names())
+	h.resumes = h.resumes || slices.ContainsFunc(failures, func(f failure.Failure) bool {
+		return h.earlier.Failures[f.Name].Shrinks > 0
+	})
 	h.mu.Unlock()
 	for _, f := range failures {
 		lead := label.Lead(f.Anomaly)

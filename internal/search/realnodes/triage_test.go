@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
@@ -108,4 +109,27 @@ func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
 			t.Errorf("beside %s: %q are left", checker, got)
 		}
 	}
+}
+
+func TestTheNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = "not-linearizable under kill"
+		file, sizes := filepath.Join(t.TempDir(), "state.json"), []int{}
+		for night, h := range []*Hunt{accepting(t), accepting(t, name), accepting(t, name)} {
+			s := newFakeStore()
+			s.drops = func(string) bool { return s.restarts.Swap(0) > 0 }
+			h.StateFile, h.First, h.Shrink = file, uint64(100*night), 1
+			h.Budget = []time.Duration{70 * time.Second, time.Hour, time.Hour}[night]
+			r, out := s.hunt(t, h, "kill=one,pause=one", 2)
+			state, _ := readState(file, "fake")
+			sizes = append(sizes, len(state.Failures[name].Faults))
+			if (r.Verdict == harness.Valid) != (night > 0) ||
+				strings.Contains(out, "shrinking") != (night < 2) {
+				t.Errorf("night %d: %s\n%s", night, r.Verdict, out)
+			}
+		}
+		if sizes[0] < 2 || sizes[1] != 1 {
+			t.Errorf("the state had runs with %v faults", sizes)
+		}
+	})
 }

@@ -1,0 +1,50 @@
+package hunt
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// A Record says what runs on real nodes have covered, and what that cost.
+type Record struct {
+	// The combinations of a verified fault with a workload, a form of data or a pattern of faults,
+	// sorted. See [Plan.Combinations].
+	Covered []string `json:"covered,omitempty"`
+	// Keys by what happened to them, as in "deleted while a node was unreachable".
+	Keys   map[string]int `json:"keys,omitempty"`
+	Writes int            `json:"writes,omitempty"` // that were acknowledged
+	// Real time by activity, as in "load". Runs overlap, so the sum may exceed the hunt's time.
+	Spent map[string]time.Duration `json:"spent,omitempty"`
+
+	Leads    []Lead   `json:"leads,omitempty"`
+	Followed []string `json:"followed,omitempty"` // names of the leads whose trial has had a verdict
+}
+
+// Load is the activity in [Record.Spent] during which clients and faults run.
+const Load = "load"
+
+// A Lead is the first [harness.Lead] of its kind in a hunt.
+type Lead struct {
+	Name string `json:"name"`
+	Text string `json:"text"`
+	Seed uint64 `json:"seed,string"`
+}
+
+// Add adds the record of further runs.
+func (r *Record) Add(more Record) {
+	r.Covered = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Covered, more.Covered))))
+	for event, n := range more.Keys {
+		increment(&r.Keys, event, n)
+	}
+	r.Writes += more.Writes
+	if r.Spent == nil {
+		r.Spent = maps.Clone(more.Spent)
+	} else {
+		for activity, d := range more.Spent {
+			r.Spent[activity] += d
+		}
+	}
+	r.Leads = append(r.Leads, more.Leads...)
+	r.Followed = append(r.Followed, more.Followed...)
+}

@@ -1,0 +1,133 @@
+package realnodes
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/hunt"
+	"cartwheel/workloads/together"
+)
+
+// The forms of a round's data.
+const (
+	plainData    = "plain data"
+	mediumValues = "medium values"
+	largeValues  = "large values"
+	unusualKeys  = "unusual keys"
+)
+
+// combination names a fault under a condition: a workload, a form of data, or a pattern.
+func combination(f fault, condition string) string { return f.String() + " with " + condition }
+
+// conditions returns those of a round, except for its workloads.
+func (r round) conditions() []string {
+	conditions := []string{r.form}
+	if r.outline.pattern != nil {
+		conditions = append(conditions, r.outline.name)
+	}
+	return conditions
+}
+
+// combinations returns all that the planner can draw.
+func (p *planner) combinations() (all []string) {
+	faults := faultsOf(p.offer.Faults)
+	for _, f := range faults {
+		var conditions []string
+		for _, pt := range p.patterns(faults) {
+			if p.takes(pt, f) {
+				conditions = append(conditions, pt.name)
+				alone := outline{pt, []fault{f}}
+				conditions = append(conditions, p.forms(alone, p.offer.Workloads)...)
+			}
+		}
+		for _, name := range p.offer.Workloads {
+			conditions = append(conditions, hunt.WorkloadRows(name)...)
+		}
+		for _, condition := range slices.Compact(slices.Sorted(slices.Values(conditions))) {
+			all = append(all, combination(f, condition))
+		}
+	}
+	return all
+}
+
+// covered returns the combinations that a run has had, among those that are possible. A fault must
+// have been verified, and a workload must have had a successful operation since the fault began.
+func covered(possible []string, r round, a attempt) (all []string) {
+	for _, record := range a.Faults {
+		conditions := r.conditions()
+		for _, row := range hunt.WorkloadRows(r.Workload) {
+			if slices.ContainsFunc(a.seen.workloadsUnder(record.Fault.ID), func(name string) bool {
+				return name == "" || hunt.WorkloadRow(name) == row
+			}) {
+				conditions = append(conditions, row)
+			}
+		}
+		f := record.Fault
+		for _, condition := range conditions {
+			// An offer may have only the kind of a fault, and has a script under its name.
+			for _, f := range []fault{{f.Kind, f.Name}, {kind: f.Kind}, {kind: f.Name}} {
+				name := combination(f, condition)
+				if record.Evidence.Proven() && slices.Contains(possible, name) {
+					all = append(all, name)
+				}
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// keyEvents follows what happens to the keys of a run while its faults are active.
+type keyEvents struct {
+	active    []harness.Fault
+	latest    string                     // the id of the last fault that has begun
+	workloads map[string][]string        // by fault id; the only workload of a run has no name
+	keys      map[string]map[string]bool // by event
+}
+
+// situations has the effects of faults that published bugs need a write to meet.
+var situations = []struct {
+	effects harness.Effect
+	while   string
+}{
+	{harness.BlocksLinks | harness.FreezesNodes | harness.KillsNodes, "a node was unreachable"},
+	{harness.ChangesMembers, "the members changed"},
+	{harness.RunsTask, "a hook ran"},
+	{harness.DisturbsDisk, "a disk was faulty"},
+}
+
+// noteFault takes the completed injection of a fault, or its heal.
+func (k *keyEvents) noteFault(f harness.Fault, injected bool) {
+	k.active = slices.DeleteFunc(k.active, func(o harness.Fault) bool { return o.ID == f.ID })
+	if injected {
+		k.active = append(k.active, f)
+		k.latest = f.ID
+	}
+}
+
+// noteSuccess takes a client's successful operation. change says what it did to its key, if
+// anything.
+func (k *keyEvents) noteSuccess(key, change string, mixed bool) {
+	if k.keys == nil {
+		k.keys = map[string]map[string]bool{}
+		k.workloads = map[string][]string{}
+	}
+	workload := ""
+	if mixed {
+		workload = together.Owner(key)
+	}
+	for _, f := range append(k.active, harness.Fault{ID: k.latest}) {
+		if !slices.Contains(k.workloads[f.ID], workload) {
+			k.workloads[f.ID] = append(k.workloads[f.ID], workload)
+		}
+		for _, s := range situations {
+			if change == "" || !f.Does(s.effects) {
+				continue
+			}
+			event := change + " while " + s.while
+			if k.keys[event] == nil {
+				k.keys[event] = map[string]bool{}
+			}
+			k.keys[event][key] = true
+		}
+	}
+}
