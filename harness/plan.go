@@ -59,6 +59,10 @@ type Terms struct {
 	// how much earlier or later than its TTL a value may expire, if clocks are right
 	TTLGranularity time.Duration `json:"ttl_granularity,omitempty"`
 
+	Zones Zones `json:"zones,omitempty"`
+	// a read shows every write that a node of its own zone has acknowledged, or a later one
+	LocalQuorum bool `json:"local_quorum,omitempty"`
+
 	Traffic Traffic `json:"traffic,omitzero"`
 }
 
@@ -70,6 +74,9 @@ type Replication struct {
 	Sloppy bool `json:"sloppy,omitempty"`
 	// the owners' copies become equal even if nobody reads the key
 	Converges bool `json:"converges,omitempty"`
+
+	Zones    int `json:"zones,omitempty"`      // the owners of a key are in so many zones at least
+	WPerZone int `json:"w_per_zone,omitempty"` // like W, in each zone
 }
 
 // Listings is what a store claims about the answers to [Scan].

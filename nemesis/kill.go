@@ -32,6 +32,7 @@ type Kill struct {
 
 	upgrading bool // the nodes start on an old version
 	registered
+	zoned
 }
 
 // An Evictor is a [harness.Killer] that can also end a node as Kubernetes does. Both methods return
@@ -77,6 +78,7 @@ var kills = Kind{
 		sequence(behind, "one falls far behind; another is killed as it returns"),
 		sequence(Promote, "the only node with all writes among those that restart must lead"),
 		sequence(absent, "one stays down while the others, which hold its hints, are killed in turn"),
+		zoneFault(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Kill{Names: names, Timing: t}
@@ -100,6 +102,9 @@ func (k *Kill) Check(c harness.Cluster) error {
 	if slices.ContainsFunc(k.Names, evicts) && !has[Evictor](c) {
 		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
 	}
+	if err := k.checkZones(KillKind, k.Names, c); err != nil {
+		return err
+	}
 	u, ok := c.(harness.Upgrader)
 	k.upgrading = ok && u.Upgrading()
 	return kills.plus(listed(k.Names, c.Nodes())).check(c, k.Names)
@@ -115,7 +120,8 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 			return schedule.Merge(plan)
 		}
 	}
-	for _, f := range kills.plus(listed(names, nodes)).draw(r, nodes, span, k.Timing, names) {
+	drawn := kills.plus(listed(names, nodes)).draw(r, nodes, span, k.Timing, names)
+	for _, f := range k.place(r, nodes, drawn) {
 		switch {
 		case f.Start < busy:
 			continue

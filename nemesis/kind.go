@@ -56,7 +56,8 @@ func SimulatedKinds() []Kind {
 		if k.Name == KillKind || k.Name == PartitionKind || k.Name == PacketKind {
 			faults := slices.Clone(k.Faults)
 			simulated[i].Faults = slices.DeleteFunc(faults, func(m schedule.Maker) bool {
-				return m.Name == recovery || m.Name == reset || IsSequence(k.Name, m.Name)
+				return m.Name == recovery || m.Name == reset || m.Name == zoneName ||
+					IsSequence(k.Name, m.Name)
 			})
 		}
 		if k.Name == DiskKind {

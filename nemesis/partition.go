@@ -30,6 +30,7 @@ type Partition struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	allowZeroDrops bool // nodes may be idle, so a partition may drop no packet
+	zoned
 
 	lock  lock // serializes probes and changes, so that no probe sees a half-applied partition
 	links map[string][]harness.Link
@@ -53,6 +54,7 @@ var partitions = Kind{
 		optIn("", cutting("client-majority", 3, fromClients(majority))),
 		optIn("", cutting("client-one-way", 1, grudge.ClientsOneWay)),
 		sequence(Rotating, "each node in turn, without a gap for repair"),
+		zoneFault(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Partition{Names: names, Timing: t}
@@ -112,8 +114,9 @@ func cutting(name string, nodes int, draw func(*rand.Rand,
 // Name returns "partition", followed by the selected fault names, if any.
 func (p *Partition) Name() string { return partitions.title(p.Names) }
 
-// Meet asks the target whether a partition must drop packets to be verified.
+// Meet asks the target whether a partition must drop packets to be verified, and for its zones.
 func (p *Partition) Meet(t harness.Target) {
+	p.zoned.Meet(t)
 	g, ok := t.(harness.Gossiper)
 	p.allowZeroDrops = ok && !g.Gossips()
 }
@@ -124,6 +127,7 @@ func (p *Partition) kinds() []string { return []string{PartitionKind} }
 // that fit its size.
 func (p *Partition) Check(c harness.Cluster) error {
 	errs := []error{partitions.plus(groupings(p.Names)).check(c, p.Names)}
+	errs = append(errs, p.checkZones(PartitionKind, p.Names, c))
 	for _, name := range p.Names {
 		if !strings.Contains(name, "_") {
 			continue
@@ -158,7 +162,7 @@ func (p *Partition) Plan(
 			plan = append(plan, f)
 		}
 	}
-	return schedule.Merge(plan)
+	return schedule.Merge(p.place(r, nodes, plan))
 }
 
 // flapEvery is how long a flapping link stays down, and then up. It is long enough for each outage

@@ -27,6 +27,7 @@ type Power struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	registered
+	zoned
 }
 
 var powerLosses = Kind{
@@ -36,6 +37,7 @@ var powerLosses = Kind{
 		minority.fault("minority", nil),
 		majority.fault("majority", nil),
 		all.fault("all", nil),
+		zoneFault(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Power{Names: names, Timing: t}
@@ -64,6 +66,9 @@ func (p *Power) Check(c harness.Cluster) error {
 	if err := powerLosses.plus(listed(p.Names, c.Nodes())).check(c, p.Names); err != nil {
 		return err
 	}
+	if err := p.checkZones(PowerKind, p.Names, c); err != nil {
+		return err
+	}
 	if err := c.(harness.PowerCutter).PreparePower(); err != nil {
 		return fmt.Errorf("nemesis %s: %w", PowerKind, err)
 	}
@@ -74,7 +79,7 @@ func (p *Power) Check(c harness.Cluster) error {
 // best shows a missing sync. Three of four later ones tear writes.
 func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	plan := powerLosses.plus(listed(p.Names, nodes)).draw(r, nodes, span, p.Timing, p.Names)
-	for i, f := range plan {
+	for i, f := range p.place(r, nodes, plan) {
 		if f.Name == "all" {
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
 		}

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/target"
 	"cartwheel/internal/cluster/ssh"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/target/thirdparty"
 	"cartwheel/internal/text/secret"
 )
 
@@ -80,7 +81,7 @@ func (p prepared) execute(ctx context.Context) (harness.Result, error) {
 			p.Options.FaultLimit = podsFaultLimit
 		}
 		if hosts, ok := p.Env.Running.(*ssh.Cluster); ok {
-			hosts.Use(p.store.Services(p.Session.Terms.Settings))
+			hosts.Use(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
 		}
 		return p.on(ctx, p.Env.Running, p.store.Prepare)
 	case Simulated(p.Test.Cluster):

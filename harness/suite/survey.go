@@ -260,14 +260,15 @@ func (s *surveyor) onlyByName(kind string, c harness.Cluster) error {
 }
 
 // possible returns the faults of a kind that the cluster and the store support. On nodes that the
-// run did not start, it omits opt-in faults, except those that merely target a role.
+// run did not start, it omits opt-in faults, except those that merely target a role or
+// a zone.
 func (s *surveyor) possible(k nemesis.Kind, c harness.Cluster) (names []string) {
 	for _, m := range k.Faults {
 		if s.check(k.New([]string{m.Name}, schedule.Timing{}), c) != nil {
 			continue
 		}
 		f := m.Make(rand.New(rand.NewPCG(0, 0)), c.Nodes())
-		if f.Role == nil && m.Asked && s.job.external() {
+		if f.Role == nil && m.Asked && m.Name != "zone" && s.job.external() {
 			continue
 		}
 		if t := s.Test; f.Role != nil {

@@ -16,6 +16,8 @@ type (
 		W         string `yaml:"w"`
 		Sloppy    string `yaml:"sloppy"`
 		Converges string `yaml:"converges"`
+		Zones     string `yaml:"zones"`
+		WPerZone  string `yaml:"w-per-zone"`
 	}
 	listings struct {
 		Promises string `yaml:"promises"`
@@ -53,10 +55,13 @@ func (f *file) parseClaims(settings map[string]string) (Claims, problems) {
 		W:         p.count("replication.w", f.Replication.W),
 		Sloppy:    p.flag("replication.sloppy", f.Replication.Sloppy),
 		Converges: p.flag("replication.converges", f.Replication.Converges),
+		Zones:     p.count("replication.zones", f.Replication.Zones),
+		WPerZone:  p.count("replication.w-per-zone", f.Replication.WPerZone),
 	}
 	c := Claims{
 		Availability:    p.text("availability", f.Availability),
 		DurableReplicas: p.flag("durable-replicas", f.DurableReplicas),
+		LocalQuorum:     p.flag("local-quorum", f.LocalQuorum),
 		MergesFields:    p.flag("merges-fields", f.MergesFields),
 		Replication:     r,
 		Listings: harness.Listings{
@@ -77,6 +82,13 @@ func (f *file) parseClaims(settings map[string]string) (Claims, problems) {
 	c.TTLGranularity, err = timeField{text: f.TTLGranularity}.duration(settings)
 	p.need(err == nil, "ttl-granularity", "%v", err)
 	p.need(r.N == 0 || r.W <= r.N, "replication.w", "%d is more than the %d replicas", r.W, r.N)
+	c.Zones = p.text("zones", strings.Join(f.Zones, " "))
+	_, err = thirdparty.ParseZones(c.Zones)
+	p.need(err == nil, "zones", "%v", err)
+	p.need(r.Zones != 1 && r.Zones <= r.N, "replication.zones", "write from 2 to replication.n")
+	p.need(r.WPerZone <= r.W, "replication.w-per-zone", "also state w, the sum over all zones")
+	p.need(!r.Sloppy || r.WPerZone == 0 && !c.LocalQuorum, "replication.sloppy",
+		"sloppy quorums promise neither w-per-zone nor local-quorum")
 	const sloppy = "sloppy quorums need not overlap, so they do not promise %s: write %s"
 	listed := c.Listings.Promise
 	p.need(!r.Sloppy || !model.HasQuorum(), "promises", sloppy, model, model.Base())

@@ -27,6 +27,9 @@ func TestClaimsFollowSettings(t *testing.T) {
 func TestInvalidClaimsAreRefused(t *testing.T) {
 	for claim, want := range map[string]string{
 		"replication: {n: 2, w: 3}":                     "replication.w: 3 is more than",
+		"replication: {n: 2, zones: 3}":                 "replication.zones: write from 2",
+		"replication: {w-per-zone: 2}":                  "replication.w-per-zone: also state w",
+		"zones: [a, b=c]":                               "zones: \"b=c\"",
 		"replication: {n: -1}":                          "replication.n: \"-1\": want 1",
 		"replication: {converges: soon}":                "replication.converges: \"soon\": write true",
 		"promises: quorum\nreplication: {sloppy: true}": "promises: sloppy quorums",

@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // WithCommands returns a copy of the store with new [Store.Ready] and [Store.Quiescent] commands.
@@ -31,11 +32,11 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 	if ready != "" && s.Pods != nil {
 		pods, options := *s.Pods, s.Pods.Options
 		pods.Options = func(r Run) docker.Options {
-			o := options(r)
+			o, settings := options(r), thirdparty.TemplateSettings(r.Terms)
 			if o.Custom != nil {
-				o.Custom.Ready = contextFunc(contextOf).command(s.Ready, r.Terms.Settings)
+				o.Custom.Ready = contextFunc(contextOf).command(s.Ready, settings)
 				if j := o.Custom.Joining; j != nil {
-					j.Custom.Ready = contextFunc(joiningContext).command(s.Ready, r.Terms.Settings)
+					j.Custom.Ready = contextFunc(joiningContext).command(s.Ready, settings)
 				}
 			}
 			return o

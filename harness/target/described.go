@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // defaultNodes is the number of nodes of a store that does not say how many it has. Three is the
@@ -133,10 +134,11 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 
 // optionsAt returns the container options of the store's nodes. They override those of the image.
 func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
+	settings := thirdparty.TemplateSettings(r.Terms)
 	o := docker.Options{Port: f.Port, Data: f.Data, Direct: f.Direct, Custom: &docker.Custom{
 		User: f.User, MainAlone: f.Pauses == "main",
 		Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {
-			p := at(n, all, r.Terms.Settings)
+			p := at(n, all, settings)
 			for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
 				env = append(env, name+"="+p.filled(f.Environment[name])[0])
 			}
@@ -145,21 +147,21 @@ func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
 		Files: func(n harness.NodeID, all map[harness.NodeID]string) map[string]string {
 			files := make(map[string]string, len(f.Files))
 			for path, text := range f.Files {
-				files[path] = at(n, all, r.Terms.Settings).filled(text)[0]
+				files[path] = at(n, all, settings).filled(text)[0]
 			}
 			return files
 		},
-		Ready: at.command(f.Ready, r.Terms.Settings),
+		Ready: at.command(f.Ready, settings),
 	}}
 	o.Damage = docker.Damage(f.Damage)
 	if f.Entrypoint != nil { // an empty one removes the image's
-		o.Custom.Entrypoint = at.command(f.Entrypoint, r.Terms.Settings)
+		o.Custom.Entrypoint = at.command(f.Entrypoint, settings)
 	}
 	if len(f.Command) > 0 {
-		o.Command = at.command(f.Command, r.Terms.Settings)
+		o.Command = at.command(f.Command, settings)
 	}
 	for _, step := range f.Once {
-		o.Custom.Once = append(o.Custom.Once, at.command(step, r.Terms.Settings))
+		o.Custom.Once = append(o.Custom.Once, at.command(step, settings))
 	}
 	return o
 }

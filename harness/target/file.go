@@ -22,6 +22,7 @@ type file struct {
 	DurableReplicas string      `yaml:"durable-replicas"`
 	Replication     replication `yaml:"replication"`
 	Listings        listings    `yaml:"listings"`
+	LocalQuorum     string      `yaml:"local-quorum"`
 	MergesFields    string      `yaml:"merges-fields"`
 	TTLGranularity  string      `yaml:"ttl-granularity"`
 
@@ -34,6 +35,7 @@ type file struct {
 	Tags        []string          `yaml:"tags"`
 	Program     string            `yaml:"program"`
 	Nodes       int               `yaml:"nodes"`
+	Zones       words             `yaml:"zones"`
 	Least       int               `yaml:"least"`
 	Entrypoint  words             `yaml:"entrypoint"`
 	Command     words             `yaml:"command"`

@@ -11,6 +11,7 @@ import (
 	"text/template"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/thirdparty"
 )
 
 // A nodeContext holds the values that the templates of a target file can use for one node.
@@ -42,6 +43,14 @@ func contextOf(n harness.NodeID, members map[harness.NodeID]string,
 		First: host(members[all[0]]), Nodes: len(all), Others: len(all) - 1,
 		Settings: settings, members: members,
 	}
+}
+
+// Zone returns the node's zone, or "".
+func (p nodeContext) Zone() string { return thirdparty.ZonesIn(p.Settings).Of(p.Node) }
+
+// Zones returns the number of zones.
+func (p nodeContext) Zones() int {
+	return len(slices.Compact(slices.Sorted(slices.Values(thirdparty.ZonesIn(p.Settings)))))
 }
 
 // joiningContext returns the template values of a node that joins or leaves a running cluster.
@@ -87,8 +96,8 @@ func host(address string) string {
 	return h
 }
 
-// list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it. The default
-// separator is a comma.
+// list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it, and ZONE if
+// nodes have one. The default separator is a comma.
 func (p nodeContext) list(text string, between ...string) string { return p.each("", text, between) }
 
 // peers is [nodeContext.list] without this node.
@@ -100,8 +109,9 @@ func (p nodeContext) each(except harness.NodeID, text string, between []string) 
 	var all []string
 	for i, n := range inOrder(p.members) {
 		if n != except {
+			zone := cmp.Or(thirdparty.ZonesIn(p.Settings).Of(n), "ZONE")
 			all = append(all, strings.NewReplacer("NODE", string(n), "NUMBER", strconv.Itoa(p.number(n, i)),
-				"ADDRESS", host(p.members[n])).Replace(text))
+				"ADDRESS", host(p.members[n]), "ZONE", zone).Replace(text))
 		}
 	}
 	if len(between) > 0 {
@@ -138,6 +148,11 @@ func (p nodeContext) filled(texts ...string) []string {
 	return out
 }
 
+// withZones adds two zones to the settings of an example.
+func withZones(settings map[string]string) map[string]string {
+	return thirdparty.TemplateSettings(harness.Terms{Settings: settings, Zones: []string{"a", "b"}})
+}
+
 // checkTemplate returns an error if a template is invalid. It fills the template for every node of
 // an example cluster and for every value of each setting, because a mistake inside an "if" shows
 // only when its condition holds.
@@ -157,6 +172,7 @@ func checkTemplate(text string, nodes int, settings []Setting) error {
 			ways = append(ways, way)
 		}
 	}
+	ways = append(ways, withZones(Defaults(settings)))
 	for _, n := range inOrder(members) {
 		for _, way := range ways {
 			for _, at := range []contextFunc{contextOf, joiningContext} {

@@ -31,6 +31,7 @@ type Test struct {
 	// further claims, see [harness.Terms]; default: the store's
 	Availability    string `json:"availability,omitempty"`
 	DurableReplicas string `json:"durable_replicas,omitempty"` // "true" or "false"
+	Zones           string `json:"zones,omitempty"`            // as in "a,b"
 
 	Cluster string `json:"cluster,omitempty"` // where a run starts nodes; default "docker"
 	Nodes   int    `json:"nodes,omitempty"`   // default: the store's

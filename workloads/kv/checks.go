@@ -51,6 +51,11 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 
 // addRecency adds a checker of stale reads. Under a model that allows them, it only measures them.
 func addRecency(c *workload.Parts, t harness.Terms, recency harness.Checker) {
+	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
+		c.Rereads = true
+		c.Checkers = append(c.Checkers,
+			property.Verifies(property.InEachZone(t.Zones, recency), property.NoStaleReadsInZone))
+	}
 	if t.Promise.HasQuorum() {
 		c.Rereads = true
 		c.Checks = append(c.Checks, property.Verifies(recency, property.NoStaleReads))
@@ -81,6 +86,9 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 	if !t.Contexts {
 		return workload.Parts{}, errors.New(
 			"with siblings needs clients whose answers carry contexts, and these have none")
+	}
+	if t.LocalQuorum && !t.Promise.HasQuorum() { // a context may come from a read in another zone
+		return workload.Parts{}, errors.New("cannot check local-quorum with siblings: remove it")
 	}
 	verifying := []property.Check{
 		property.Verifies(checker.LostWrites(), property.NoLostWrites),

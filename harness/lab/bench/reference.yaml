@@ -4,13 +4,14 @@
 name: cartwheel
 about: the reference store, through its public API alone
 promises: '{{if eq .Settings.quorum "strict"}}quorum+{{end}}siblings'
-availability: 'majority{{if eq .Settings.quorum "strict"}},away=1{{end}}'
+availability: 'majority{{if eq .Settings.quorum "strict"}},away=1{{if ge .Zones 3}},away=zone{{end}}{{end}}'
 durable-replicas: true
 replication:
   n: 3
   w: 2
   sloppy: '{{eq .Settings.quorum "sloppy"}}'
   converges: true
+  zones: '{{if .Zones}}3{{end}}' # with --zones, as many as there are
 listings:
   promises: '{{if eq .Settings.quorum "strict"}}quorum{{else}}eventual{{end}}'
   ordered: true
@@ -36,6 +37,8 @@ direct: true
 value-limit: 64KB
 tombstones: 5s
 settle: 2m # collecting the last tombstones takes several sweeps, and anti-entropy must follow
+once:
+  - [client, zones, '{{if .Zones}}{{list "NODE=ZONE"}}{{end}}']
 quiescent: client quiescent
 hooks:
   scrub:
@@ -44,7 +47,7 @@ hooks:
 membership:
   members: client members
   settled: client settled
-  join: client join {{.Node}} {{.First}}:7070
+  join: [client, join, "{{.Node}}", "{{.First}}:7070", "{{.Zone}}"]
   leave: client leave
   remove: client remove {{.Node}}
 events:

@@ -1,21 +1,38 @@
 name: cassandra
 about: Apache Cassandra, a wide-column store after the Dynamo paper, over CQL
+# Each of --zones is a datacenter with three replicas. Local levels say nothing of the others.
 promises: >-
-  {{if eq .Settings.level "serial" "local_serial"}} linearizable
+  {{$several := or (gt .Zones 1) (eq .Settings.datacenters "unknown")}}
+  {{if and $several (eq .Settings.level "local_serial")}} lww
+  {{else if eq .Settings.level "serial" "local_serial"}} linearizable
   {{else if eq .Settings.updates "rewrite"}} lww
   {{else if eq .Settings.level "one"}} eventual
+  {{else if and $several (eq .Settings.level "local_quorum")}} eventual
   {{else}} quorum {{end}}
+local-quorum: >-
+  {{if and (eq .Settings.level "local_quorum") (eq .Settings.updates "native")}}
+  {{or (gt .Zones 1) (eq .Settings.datacenters "unknown")}}{{end}}
 replication: # hints do not count towards a level, and only an operator starts a full repair
-  n: '{{if eq .Settings.local_reads "on"}}3{{end}}'
+  n: '{{if eq .Settings.local_reads "off"}}{{else if le .Zones 1}}3{{else if eq .Zones 2}}6{{end}}'
+  zones: '{{if and (eq .Settings.local_reads "on") (eq .Zones 2)}}2{{end}}'
+  w-per-zone: >-
+    {{if and (eq .Settings.local_reads "on") .Zones (eq .Settings.level "each_quorum")}}2{{end}}
   w: >-
     {{if eq .Settings.local_reads "off"}}
     {{else if eq .Settings.level "one"}}1{{else if eq .Settings.level "all"}}3{{else}}2{{end}}
 merges-fields: "{{.Settings.fields}}" # each cell has its own timestamp
 listings: # in the order of tokens
-  promises: '{{if eq .Settings.level "one"}}eventual{{else}}quorum{{end}}'
+  promises: >-
+    {{$several := or (gt .Zones 1) (eq .Settings.datacenters "unknown")}}
+    {{if eq .Settings.level "one"}} eventual
+    {{else if and $several (eq .Settings.level "local_quorum" "local_serial")}} eventual
+    {{else}} quorum {{end}}
   rows: "{{.Settings.fields}}"
 # a quorum of the three replicas, or at level one any of them
-availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
+availability: >-
+  {{if eq .Settings.level "all"}} none
+  {{else if and (gt .Zones 1) (eq .Settings.level "local_quorum" "local_serial")}} away=1,away=zone
+  {{else}} majority,away=1 {{end}}
 tried: 4.0.14 and 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
 image: cassandra:5.0
 command:
@@ -48,6 +65,8 @@ environment:
   CASSANDRA_CLUSTER_NAME: cartwheel
   CASSANDRA_SEEDS: "{{.First}}"
   CASSANDRA_LISTEN_ADDRESS: "{{.Address}}"
+  CASSANDRA_DC: "{{.Zone}}" # the entry point ignores empty variables
+  CASSANDRA_ENDPOINT_SNITCH: "{{if .Zones}}GossipingPropertyFileSnitch{{end}}"
   MAX_HEAP_SIZE: 512M
   HEAP_NEWSIZE: 128M
   JVM_EXTRA_OPTS: >-
@@ -124,7 +143,8 @@ known:
 vary:
   nodes: [3, 4] # a node can leave only if three remain
 settings:
-  level: [serial, quorum, one, all, local_serial, local_quorum]
+  level: [serial, quorum, one, all, local_serial, local_quorum, each_quorum]
+  datacenters: [zones, unknown]
   updates: [native, rewrite]
   commitlog: [batch, periodic]
   gc_grace: ["864000", "5", ...]
@@ -133,11 +153,13 @@ settings:
   local_reads: ["on", "off"]
   fields: ["on", "off"]
 attached:
+  datacenters: unknown
   commitlog: periodic
   notice: 25s
   local_reads: "off"
   fields: "off"
 meanings:
+  datacenters: each of --zones is one and needs three nodes; if they are "unknown", local levels promise less
   fields: enables the workload fields, which needs the columns a to d
   local_reads: get-local reads at the level NODE_LOCAL, which needs -Dcassandra.enable_nodelocal_queries=true
   level: the consistency level; at a serial one every write is a lightweight transaction

@@ -2,6 +2,7 @@ package columntest_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -135,6 +136,32 @@ func TestRunsUnderPartitions(t *testing.T) {
 					t.Errorf("the run was too easy: %d faults, %+v", len(res.Faults), res.Stats)
 				}
 			})
+	}
+}
+
+func TestSearchesAreOfferedFieldsAndZones(t *testing.T) {
+	for zones, want := range map[string]bool{"": false, "a,b": true} {
+		synctest.Test(t, func(t *testing.T) {
+			store := fakeStore(t, "cassandra", columntest.Options{})
+			if zones != "" {
+				claims := store.Claims
+				store.Claims = func(settings map[string]string) (target.Claims, error) {
+					c, err := claims(settings)
+					c.Zones = zones
+					return c, err
+				}
+			}
+			k := suite.Knobs{Store: &store, There: fake.New(3), Nemesis: "partition,kill"}
+			offer, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
+			if err != nil || !offer.Traits["fields"].Mixable || len(offer.Faults) != 2 {
+				t.Fatalf("got %+v, %v", offer, err)
+			}
+			for _, c := range offer.Faults {
+				if slices.Contains(c.Names, "zone") != want {
+					t.Errorf("in the zones %q, %s offers %v", zones, c.Kind, c.Names)
+				}
+			}
+		})
 	}
 }
 

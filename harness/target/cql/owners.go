@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -54,12 +55,32 @@ func (c *client) owners(ctx context.Context, key string) ([]harness.NodeID, erro
 	if !strings.HasSuffix(partitioner, "Murmur3Partitioner") {
 		return nil, fmt.Errorf("owners are not known with %s", partitioner)
 	}
-	factor := cmp.Or(replication[members[0].datacenter], replication["replication_factor"])
-	n, err := strconv.Atoi(factor)
-	if err != nil {
+	return replicas(members, tokenOf(key), replication)
+}
+
+// replicas returns the owners of a token. NetworkTopologyStrategy has a factor for each datacenter,
+// and chooses within it.
+func replicas(members []member, token int64, replication map[string]string,
+) (owners []harness.NodeID, err error) {
+	byDatacenter := make(map[string][]member)
+	for _, m := range members {
+		byDatacenter[m.datacenter] = append(byDatacenter[m.datacenter], m)
+	}
+	if n, err := strconv.Atoi(replication["replication_factor"]); err == nil { // SimpleStrategy
+		return successors(members, token, n)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byDatacenter)) {
+		n, _ := strconv.Atoi(replication[name]) // a datacenter may have no replicas
+		own, err := successors(byDatacenter[name], token, n)
+		if err != nil {
+			return nil, err
+		}
+		owners = append(owners, own...)
+	}
+	if len(owners) == 0 {
 		return nil, fmt.Errorf("no replication factor in %v", replication)
 	}
-	return successors(members, tokenOf(key), n)
+	return owners, nil
 }
 
 // successors returns the first n members from a token on, around the ring. Within one rack, both
@@ -71,7 +92,7 @@ func successors(members []member, token int64, n int) (owners []harness.NodeID, 
 			continue
 		}
 		if m.datacenter != members[0].datacenter || m.rack != members[0].rack {
-			return nil, errors.New("owners are known only in a cluster of one rack")
+			return nil, errors.New("owners are known only with one rack in each datacenter")
 		}
 		name := harness.NodeID(m.address.String())
 		owners, distance[name] = append(owners, name), ^uint64(0)

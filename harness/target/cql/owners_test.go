@@ -21,6 +21,11 @@ func TestOwnersFollowATokenAroundTheRing(t *testing.T) {
 			t.Errorf("token %d: got %v, %v; want %s", token, got, err, want)
 		}
 	}
+	members[2].datacenter = "b"
+	if got, err := replicas(members, 15, map[string]string{"": "1", "b": "3"}); fmt.Sprint(got) != "[::2 ::3]" {
+		t.Errorf("got %v, %v for two datacenters", got, err)
+	}
+	members[2].datacenter = ""
 	members[1].rack = "other"
 	if got, err := successors(members, 0, 2); err == nil {
 		t.Errorf("got %v for two racks", got)

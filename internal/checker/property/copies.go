@@ -52,6 +52,7 @@ type replicasCheck struct {
 
 	// The cases of each claim, see [replicasCheck.claims].
 	replicated, written, converged, named, monotonic, durable claim.Count
+	spread, writtenInZones                                    claim.Count
 
 	readAcrossCrash bool // even on a node that happened to own none of the keys
 }
@@ -68,6 +69,7 @@ var copyAnomalies = []struct{ kind, one, many, text, advice string }{
 		replica.CopyWentBack, "local copy", "local copies", "went back or vanished without a crash",
 		"if a replica should keep what it has shown, state replication in the target file",
 	},
+	{TooFewZones, "key", "keys", "had replicas in too few zones", ""},
 	{replica.MissingReplica, "key", "keys", "lacked a copy on an owner before the final reads", ""},
 	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
 }

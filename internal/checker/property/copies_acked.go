@@ -24,8 +24,8 @@ type quorum struct {
 	down    []*disturbance   // the faults that kept nodes from having it
 	absent  []string         // the same, in words
 
-	confirmed int    // prompt reads that show it
-	doubt     string // why a holder is not confirmed
+	confirmed []harness.NodeID // whose prompt reads show it
+	doubt     string           // why a holder is not confirmed
 }
 
 // countCopies finds the writes of a key that were acknowledged with fewer than W copies.
@@ -42,14 +42,15 @@ func (c *replicasCheck) countCopies(k *sampledKey) {
 	need := min(claimed.W, len(c.nodes))
 	for _, w := range k.acked {
 		q := c.quorumOf(k, w)
+		c.countInZones(k, w, q)
 		switch {
 		case q.most < need:
 			c.written.Violate()
 			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
-				return q.explain(k, w, claimed.W)
+				return q.explain(k, w, fmt.Sprint(claimed.W))
 			})
 		case !k.sampledSoonAfter(w):
-		case q.confirmed >= need:
+		case len(q.confirmed) >= need:
 			c.written.Pass()
 		default:
 			c.written.Exempt(q.doubt)
@@ -90,7 +91,7 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 		case !k.holds(read, w):
 			q.doubt = "of which a copy shows a value that proves nothing"
 		case read.inv.Time <= w.end+promptRead:
-			q.confirmed++
+			q.confirmed = append(q.confirmed, n)
 		}
 		q.holders = append(q.holders, n)
 	}
@@ -103,7 +104,7 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 	return q
 }
 
-func (q quorum) explain(k *sampledKey, w *operation, claimed int) harness.Anomaly {
+func (q quorum) explain(k *sampledKey, w *operation, claimed string) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(append(q.without, w)...)}
 	for _, kill := range q.down {
 		a.Faults = append(a.Faults, kill.ID)
@@ -121,7 +122,7 @@ func (q quorum) explain(k *sampledKey, w *operation, claimed int) harness.Anomal
 	a.Story = []string{
 		fmt.Sprintf("%s of key %s was acknowledged at %s, when %s can have had it.",
 			story.Subject(*w.inv), k.name, story.Time(w.end), had),
-		fmt.Sprintf("The store claims W = %d%s%s.", claimed,
+		fmt.Sprintf("The store claims W = %s%s%s.", claimed,
 			story.With(" of the owners ", story.Nodes(q.owners)),
 			story.With(", but ", strings.Join(absent, ", and "))),
 	}

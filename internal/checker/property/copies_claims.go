@@ -20,6 +20,9 @@ func (c *replicasCheck) nameClaims() {
 	claimed := c.terms.Replication
 	c.replicated = keys(fmt.Sprint("N = ", claimed.N))
 	c.written = claim.Count{Name: fmt.Sprint("W = ", claimed.W), One: "write", Many: "writes"}
+	c.spread = keys(fmt.Sprintf("replicas in %d zones", claimed.Zones))
+	c.writtenInZones = c.written
+	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
 	c.converged = keys("convergence without reads")
 	c.named = keys("known owners")
 	c.monotonic = copies("no replica rollbacks")
@@ -58,6 +61,20 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 			"hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
 		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
+			c.unsampled()...)
+	}
+	zones := len(c.terms.Zones.Among(c.nodes))
+	switch {
+	case claimed.Zones > 0 && zones < 2:
+		all = append(all, claim.Unexercised(c.spread.Name, "it needs two zones: pass --zones"))
+	case claimed.Zones > 0:
+		add(c.spread, intact, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
+	}
+	switch {
+	case claimed.WPerZone > 0 && zones == 0:
+		all = append(all, claim.Unexercised(c.writtenInZones.Name, NoZones))
+	case claimed.WPerZone > 0:
+		add(c.writtenInZones, intact, cmp.Or(failure, "leave more time between faults"),
 			c.unsampled()...)
 	}
 	if claimed.Converges {

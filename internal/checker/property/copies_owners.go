@@ -169,6 +169,7 @@ func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 		} else {
 			c.named.Exempt("whose owners are not known")
 		}
+		c.countZones(k, p, waited)
 		reported := false
 		switch {
 		case p.kind == "" && p.exempt == "" && p.unread == nil:

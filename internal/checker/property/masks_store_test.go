@@ -18,6 +18,7 @@ import (
 // [ringDefects] and [masks] it is linearizable, and writes all copies at once.
 type ringStore struct {
 	words []string
+	send  func(from, to harness.NodeID) bool // whether a packet arrives
 
 	mu           sync.Mutex
 	log          map[string][]ringWrite
@@ -32,16 +33,36 @@ type ringWrite struct {
 	readable time.Time
 	arrives  map[harness.NodeID]time.Time
 	listed   bool
+	through  harness.NodeID
 }
 
 var ringNodes = []harness.NodeID{"n1", "n2", "n3", "n4"}
 
 func (r *ringStore) has(word string) bool { return slices.Contains(r.words, word) }
 
+// ringZones put n1 and n4 into one zone.
+var ringZones = harness.Zones{"a", "b", "c"}
+
+// hasZones reports whether the store has zones, and makes all claims about them.
+func (r *ringStore) hasZones() bool {
+	return slices.ContainsFunc(r.words, func(w string) bool { return strings.Contains(w, "zone") })
+}
+
+// unavailable reports whether a node reaches too few zones to serve.
+func (r *ringStore) unavailable(n harness.NodeID) bool {
+	reached := ringZones.Among(slices.DeleteFunc(slices.Clone(ringNodes), func(m harness.NodeID) bool {
+		return m != n && !r.send(n, m)
+	}))
+	return len(reached) < 2 || len(reached) < 3 && r.has("needs-every-zone")
+}
+
 // preference returns all nodes, beginning with the three owners.
-func preference(key string) []harness.NodeID {
+func (r *ringStore) preference(key string) []harness.NodeID {
 	row, _, _ := strings.Cut(key, fieldMark)
 	at := crc32.ChecksumIEEE([]byte(row)) % 4
+	if r.hasZones() && !r.has("ignores-zones") {
+		return [][]harness.NodeID{{"n1", "n2", "n3", "n4"}, {"n4", "n2", "n3", "n1"}}[at%2]
+	}
 	return slices.Concat(ringNodes[at:], ringNodes[:at])
 }
 
@@ -49,6 +70,9 @@ func (r *ringStore) do(n harness.NodeID, op harness.Op) (harness.Reading, error)
 	time.Sleep(time.Millisecond)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.hasZones() && op.F != harness.GetLocal && op.F != harness.Owners && r.unavailable(n) {
+		return harness.Reading{}, harness.NotDone(errors.New("unavailable"))
+	}
 	if op.Fields != nil {
 		return r.doFields(n, op)
 	}
@@ -122,9 +146,14 @@ func (r *ringStore) doKey(n harness.NodeID, op harness.Op) (harness.Reading, err
 			return sent && !now.Before(at)
 		}), nil
 	case op.F != harness.Get:
+		op.Node = n
 		return harness.Reading{}, r.write(op)
 	}
-	got := r.read(op.Key, func(w ringWrite) bool { return !now.Before(w.readable) })
+	got := r.read(op.Key, func(w ringWrite) bool {
+		lags := r.has("stale-in-zone") ||
+			r.has("stale-across-zones") && ringZones.Of(n) != ringZones.Of(w.through)
+		return !now.Before(w.readable) && (!lags || now.Sub(w.readable) > time.Second)
+	})
 	if r.gets++; r.has("garbage") && r.gets%20 == 0 && len(got.Siblings) > 0 {
 		got.Siblings[0].Value = "garbage"
 	}
@@ -135,7 +164,7 @@ func (r *ringStore) owners(key string) []harness.NodeID {
 	if r.has("owners-cuts-at-hash") {
 		key, _, _ = strings.Cut(key, "#")
 	}
-	owners := preference(key)[:3]
+	owners := r.preference(key)[:3]
 	switch {
 	case r.has("names-one-owner"):
 		return owners[:1]
@@ -161,13 +190,13 @@ func (r *ringStore) read(key string, has func(ringWrite) bool) (got harness.Read
 
 func (r *ringStore) write(op harness.Op) error {
 	r.writes++
-	now, deletes, nodes := time.Now(), op.F == harness.Delete, preference(op.Key)
+	now, deletes, nodes := time.Now(), op.F == harness.Delete, r.preference(op.Key)
 	r.lastWrite = now
 	late := now.Add(400 * time.Millisecond)
 	w := ringWrite{
 		value: op.Value, expires: now.Add(1000 * time.Hour), readable: now,
 		arrives: map[harness.NodeID]time.Time{nodes[0]: now, nodes[1]: now, nodes[2]: now},
-		listed:  !deletes || r.has("lists-deleted"),
+		listed:  !deletes || r.has("lists-deleted"), through: op.Node,
 	}
 	if op.TTL > 0 && !r.has("never-expires") {
 		w.expires = now.Add(op.TTL)
@@ -181,6 +210,9 @@ func (r *ringStore) write(op harness.Op) error {
 	overwrites := !deletes && len(r.log[op.Key]) > 0
 	if r.has("lazy-overwrites") && overwrites || r.has("lazy-deletes") && deletes {
 		w.arrives[nodes[1]], w.arrives[nodes[2]] = late, late
+	}
+	if r.has("lazy-zone") {
+		w.arrives[nodes[2]] = late
 	}
 	if r.has("spare-copy") && len(r.log[op.Key]) == 0 {
 		w.arrives[nodes[3]] = now

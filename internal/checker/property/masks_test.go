@@ -45,6 +45,10 @@ var ringDefects = []ringDefect{
 	{"whole-rows", "fields", []string{"no-merges-fields"}},
 	{"unlisted-rows", "fields", nil},
 	{"one-copy", "fields", nil},
+	{"ignores-zones", "unique", nil},
+	{"lazy-zone", "unique", nil},
+	{"stale-in-zone", "unique", nil},
+	{"needs-every-zone", "unique", []string{"idle-script"}}, // which replaces the partitions
 }
 
 // masks are what may hide a defect, with the verdict for a correct store.
@@ -98,6 +102,19 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		terms.MergesFields = !r.has("no-merges-fields")
 		terms.Listings.Rows = true
 	}
+	if r.hasZones() {
+		terms.Zones = ringZones
+		terms.Replication.Zones = 3
+		terms.Replication.WPerZone = 1
+		terms.LocalQuorum = true
+		terms.Availability = "away=zone"
+	}
+	if r.has("ignores-zones") { // which this would find, too
+		terms.Replication.WPerZone = 0
+	}
+	if r.has("stale-in-zone") || r.has("stale-across-zones") {
+		terms.Promise = terms.Promise.Base()
+	}
 	for _, word := range r.words {
 		if model, ok := strings.CutPrefix(word, "model="); ok {
 			terms.Promise = harness.Promise(model)
@@ -133,9 +150,15 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 		load = 10 * s
 	}
 	synctest.Test(t, func(t *testing.T) {
+		cluster := fake.New(4)
+		store.send = cluster.Send
 		o := runner.Options{
-			Seed: seed, Workload: w, Rate: rate, Time: load, ConvergeLimit: 2 * s, Cluster: fake.New(4),
+			Seed: seed, Workload: w, Rate: rate, Time: load, ConvergeLimit: 2 * s, Cluster: cluster,
 			Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		}
+		if (store.has("needs-every-zone") || store.has("loses-zones")) && !store.has("idle-script") {
+			o.Nemesis = &nemesis.Partition{Names: []string{"zone"}}
+			o.Time = 30 * s
 		}
 		for i := 0; i < 3 && store.has("idle-script"); i++ {
 			at := s/10 + time.Duration(i)*load/3
@@ -258,6 +281,46 @@ func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
 		} {
 			if res := runRing(t, 1, "fields", "model="+model, defect); res.Verdict != want {
 				t.Errorf("%s, %s: got %s: %q", model, defect, res.Verdict, res.Reasons)
+			}
+		}
+	}
+}
+
+func TestNoMaskBlamesACorrectStoreWithZones(t *testing.T) {
+	for _, workload := range strings.Fields("unique register delete") {
+		t.Run(workload, func(t *testing.T) {
+			t.Parallel()
+			for _, m := range masks {
+				if res := runRing(t, 1, workload, "stale-across-zones", m.name); res.Verdict != m.correct {
+					t.Errorf("%s: got %s, want %s: %q", m.name, res.Verdict, m.correct, res.Reasons)
+				}
+			}
+		})
+	}
+}
+
+func TestEachDefectOfZonesViolatesItsOwnClaim(t *testing.T) {
+	const spread, each = "replicas in 3 zones", "W = 1 in each zone"
+	const local, serves = "no stale reads within a zone", "availability without a zone"
+	for words, want := range map[string][]string{
+		"loses-zones":                     nil,
+		"ignores-zones":                   {spread},
+		"ignores-zones no-owners":         {spread},
+		"lazy-zone":                       {each},
+		"stale-in-zone":                   {local},
+		"stale-across-zones model=quorum": {"no stale reads"},
+		"needs-every-zone":                {"availability", serves},
+	} {
+		by := map[harness.ClaimOutcome][]string{}
+		for _, c := range runRing(t, 1, "unique", strings.Fields(words)...).Claims {
+			by[c.Outcome] = append(by[c.Outcome], c.Name)
+		}
+		if !slices.Equal(by[harness.ClaimViolated], want) {
+			t.Errorf("%s: got %q, want the violation of %q", words, by, want)
+		}
+		for _, name := range []string{spread, each, local, serves} {
+			if want == nil && !slices.Contains(by[harness.ClaimHeld], name) {
+				t.Errorf("%s has not held: %q", name, by)
 			}
 		}
 	}

@@ -31,6 +31,9 @@ const (
 	// NoStaleReads: a read shows every write that was acknowledged before it began, or one that may
 	// have replaced it.
 	NoStaleReads Property = "no stale reads"
+	// NoStaleReadsInZone is [NoStaleReads] for reads and writes through the nodes of one zone.
+	// It is a claim of its own, and no part of any model.
+	NoStaleReadsInZone Property = "no stale reads within a zone"
 	// ExactSiblings: siblings are concurrent, and no more than there were concurrent writers.
 	ExactSiblings Property = "no false siblings"
 )

@@ -112,7 +112,7 @@ func (c *check) warnings() []string {
 		if len(s.faults) == 0 || s.after != nil || c.overloads.during(s.from, s.to, true) {
 			continue
 		}
-		owed := s.owed(c.requests, Claim{majority: true}.need(len(c.plan.Nodes)))
+		owed := s.owed(c.requests, Claim{majority: true}, c.plan)
 		if class := c.totalOutage(s, owed); class != "" {
 			return []string{fmt.Sprintf("no node served a %s from %s to %s %s, although a majority "+
 				"was connected: if the store should stay available, pass --availability majority; "+
@@ -125,12 +125,12 @@ func (c *check) warnings() []string {
 
 // verify checks the claim.
 func (c *check) verify() harness.Finding {
-	var outages []outage
+	var outages, violations []outage
 	var owed, timed []request
 	var underFaults, clean, brief int // clean: of those periods, the ones before any lasting fault
 	checked := make(map[string]bool)  // the faults under which nodes had to serve
 	for _, s := range c.periods {
-		own := s.owed(c.requests, c.claim.need(len(c.plan.Nodes)))
+		own := s.owed(c.requests, c.claim, c.plan)
 		if owed = append(owed, own...); len(own) > 0 && len(s.faults) > 0 {
 			underFaults++
 			if s.after == nil {
@@ -170,6 +170,7 @@ func (c *check) verify() harness.Finding {
 		case c.overloads.during(o.from-RecoveryTime(c.plan.Terms.Pace), o.to, true):
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:
+			violations = append(violations, o)
 			found.Add(Outage, -len(o.failed), func() harness.Anomaly { return o.explain(c.claim) })
 			if summary == "" {
 				summary = o.summary()
@@ -201,6 +202,9 @@ func (c *check) verify() harness.Finding {
 	}
 	f.Unchecked = f.Verdict == harness.Valid && result.Outcome == harness.ClaimNotChecked
 	f.Claims = []harness.ClaimResult{result}
+	if c.claim.zone {
+		f.Claims = append(f.Claims, c.zoneResult(result, violations))
+	}
 	return f
 }
 

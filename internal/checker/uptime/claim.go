@@ -15,6 +15,7 @@ type Claim struct {
 	majority bool // every node that reaches a majority
 	limited  bool // every node that reaches all but away others
 	away     int
+	zone     bool // every node that reaches all but those of one other zone
 
 	percentile float64 // 0: no latency is claimed
 	latency    time.Duration
@@ -29,11 +30,12 @@ var (
 //
 //	majority      nodes that reach a majority of the cluster must serve
 //	away=K        nodes that reach all but K others must serve
+//	away=zone     so must those that reach all but the nodes of one other zone
 //	live          all nodes that run must serve
 //	none          the store gives no such guarantee
 //	p99.9=300ms   that percentile of those nodes' requests must not take longer
 //
-// With both majority and away=K, a node must serve only if both conditions hold.
+// With both majority and away, a node must serve only if both conditions hold.
 func Parse(text string) (c Claim, err error) {
 	bad := func(why string) (Claim, error) { return Claim{}, fmt.Errorf("%q: %s", text, why) }
 	words := strings.Fields(strings.ReplaceAll(strings.ToLower(text), ",", " "))
@@ -46,6 +48,8 @@ func Parse(text string) (c Claim, err error) {
 			c.live = true
 		case word == "majority":
 			c.majority = true
+		case word == "away=zone":
+			c.zone = true
 		case away != nil && !c.limited:
 			c.limited = true
 			c.away, _ = strconv.Atoi(away[1]) // it is digits
@@ -56,13 +60,13 @@ func Parse(text string) (c Claim, err error) {
 				return bad("write a percentile and a time, as in p99.9=300ms")
 			}
 		default:
-			return bad("write majority, away=K, live or none; one latency may follow, as in " +
+			return bad("write majority, away=K, away=zone, live or none; one latency may follow, as in " +
 				"majority,p99.9=300ms")
 		}
 	}
 	switch {
-	case c.live && (c.majority || c.limited):
-		return bad("live does not go with majority or away=K")
+	case c.live && (c.majority || c.limited || c.zone):
+		return bad("live does not go with majority or away")
 	case c.percentile > 0 && !c.Claims():
 		return bad("say which nodes must serve, as in majority," + words[0])
 	}
@@ -70,18 +74,19 @@ func Parse(text string) (c Claim, err error) {
 }
 
 // Claims reports whether any node must serve.
-func (c Claim) Claims() bool { return c.live || c.majority || c.limited }
+func (c Claim) Claims() bool { return c.live || c.majority || c.limited || c.zone }
 
 // Tolerates reports whether the other nodes must serve while so many of a cluster are down.
 func (c Claim) Tolerates(nodes, down int) bool { return c.Claims() && nodes-down >= c.need(nodes) }
 
-// need returns how many nodes, itself included, a node must reach before it has to serve.
+// need returns how many nodes, itself included, a node must reach before it has to serve, in
+// whichever zones they are.
 func (c Claim) need(nodes int) int {
 	need := 1
 	if c.majority {
 		need = nodes/2 + 1
 	}
-	if c.limited {
+	if c.limited || c.zone {
 		need = max(need, nodes-c.away)
 	}
 	return need
@@ -99,6 +104,7 @@ func (c Claim) String() string {
 	add(c.live, "live")
 	add(c.majority, "majority")
 	add(c.limited, fmt.Sprint("away=", c.away))
+	add(c.zone, "away=zone")
 	add(c.percentile > 0, "p"+strconv.FormatFloat(c.percentile, 'f', -1, 64)+"="+c.latency.String())
 	return strings.Join(words, ",")
 }

@@ -9,6 +9,7 @@ import (
 func TestClaimsSayHowManyNodesAreNeeded(t *testing.T) {
 	for text, want := range map[string]int{
 		"majority": 3, "away=1": 4, "away=3": 2, "Majority, away=3": 3, "live p99.9=300ms": 1, "away=9": 1,
+		"away=zone": 5, "away=zone,away=1": 4,
 	} {
 		if c, err := Parse(text); err != nil || c.need(5) != want {
 			t.Errorf("%s: needs %d of 5, want %d; %v", text, c.need(5), want, err)
@@ -33,7 +34,7 @@ func roundTrip(t *testing.T, text string) {
 }
 
 func TestRandomClaimsSurvivePrinting(t *testing.T) {
-	parts := strings.Split("majority|live|none|away=|p|99|.9|0|1|=|ms|s|,| ", "|")
+	parts := strings.Split("majority|live|none|away=|zone|p|99|.9|0|1|=|ms|s|,| ", "|")
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
 		var text string

@@ -148,13 +148,17 @@ func allServed(requests []request, nodes []harness.NodeID, from, to time.Duratio
 	return len(served) == len(nodes)
 }
 
-// owed returns the period's requests to nodes that reach at least need nodes.
-func (s period) owed(requests []request, need int) []request {
+// owed returns the period's requests to nodes that must serve under a claim.
+func (s period) owed(requests []request, c Claim, p harness.Plan) []request {
 	must := make(map[harness.NodeID]bool)
 	all := append(s.hung(requests), between(requests, s.from, s.to)...)
 	return slices.DeleteFunc(all, func(r request) bool {
 		n := r.inv.Node
 		if _, known := must[n]; !known {
+			need := c.need(len(p.Nodes))
+			if c.zone && s.lacksOneZone(p, n) {
+				need = Claim{majority: c.majority}.need(len(p.Nodes))
+			}
 			must[n] = !slices.Contains(s.away, n) && s.reach.MustServe(n, need+len(s.away), false)
 		}
 		return !must[n]

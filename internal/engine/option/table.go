@@ -142,13 +142,19 @@ var Table = []Option{
 	{
 		Name: "availability", Field: "Availability", Group: Store, In: Compare | Hunt, Typed: true,
 		Usage: "which nodes of a third-party store must serve under faults: majority, away=K, " +
-			"live or none; a latency may follow, as in majority,p99.9=300ms (default: the target's)",
+			"away=zone, live or none; a latency may follow, as in majority,p99.9=300ms " +
+			"(default: the target's)",
 	},
 	{
 		Name: "durable-replicas", Field: "DurableReplicas", Group: Store, In: Compare | Hunt,
 		Typed: true, Bare: "true",
 		Usage: "a node of a third-party store must keep its own copy in a crash; needs a client " +
 			"with get-local (default: the target's)",
+	},
+	{
+		Name: "zones", Field: "Zones", Group: Store, In: Compare | Hunt, Typed: true,
+		Usage: "the racks or datacenters of a third-party store's nodes, in rotation: with a,b " +
+			"n1 and n3 are in a (default: the target's)",
 	},
 	{
 		Name: "startup", Field: "Pace.Startup", Group: Timeouts, In: All, Typed: true,

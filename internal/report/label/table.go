@@ -38,6 +38,7 @@ var checkers = map[string]string{
 	"staleness":        "bounded staleness (2-atomicity)",
 	"steady":           "session guarantees",
 	"tally":            "counter consistency",
+	"zone-recency":     "read recency within a zone",
 	"zones":            "linearizability (zone test)",
 
 	"bank":                "the bank invariants",
@@ -80,6 +81,7 @@ var kinds = map[string]string{
 	"write-overtaken":    "monotonic-writes violation(s)",
 
 	// Replicas.
+	"too-few-zones":          "key(s) in too few zones",
 	"under-replicated-write": "under-replicated write(s)",
 
 	"buried-write":    "write(s) buried by an old tombstone",

@@ -75,6 +75,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
 	p.Need(t.Availability+t.DurableReplicas == "",
 		"--availability and --durable-replicas are for third-party stores")
+	p.Need(t.Zones == "", "--zones is for third-party stores")
 	p.Need(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
 	p.Need(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+

@@ -22,7 +22,7 @@ func command(name string, args []string) (err error) {
 		return start(args)
 	}
 	address := "127.0.0.1:7070"
-	if name == "join" && len(args) == 2 { // only a member can change the members
+	if name == "join" && len(args) == 3 { // only a member can change the members
 		address = args[1]
 	}
 	admin, err := client.DialAdmin(address, client.Options{})
@@ -57,22 +57,17 @@ func command(name string, args []string) (err error) {
 		fmt.Println("checked the hash trees")
 		return nil
 	case name == "settled":
-		moves, err := admin.Transfers(ctx)
-		// A sweep collects tombstones and moves nothing. Under deletes one is nearly always live.
-		changing := len(view.Live) == 0
-		for i, v := range view.Live {
-			changing = changing || i > 0 && v.Kind != "sweep"
-		}
-		if err == nil && (changing || moves.Held > 0) {
-			err = errors.New("data is moving")
-		}
-		return err
-	case name == "join" && len(args) == 2:
+		return settled(ctx, admin, view)
+	case name == "zones" && len(args) == 1:
+		return setZones(ctx, admin, view, args[0])
+	case name == "join" && len(args) == 3:
 		id, err := idOf(args[0])
 		if err != nil {
 			return err
 		}
-		return commit(ctx, admin, client.Wish{Kind: client.WishJoin, Node: store.NodeID(id)})
+		return commit(ctx, admin, client.Wish{
+			Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2],
+		})
 	case name == "leave":
 		for _, m := range view.Nodes {
 			if m.ID == view.Node && m.State != "leaving" {
@@ -91,14 +86,58 @@ func command(name string, args []string) (err error) {
 	return fmt.Errorf("unknown command %s %q", name, args)
 }
 
-// commit makes one change of members, in place of any that an earlier attempt has staged.
-func commit(ctx context.Context, admin *client.Admin, change client.Wish) error {
+// settled returns an error while data moves.
+func settled(ctx context.Context, admin *client.Admin, view client.Members) error {
+	moves, err := admin.Transfers(ctx)
+	// A sweep collects tombstones and moves nothing. Under deletes one is nearly always live.
+	changing := len(view.Live) == 0
+	for i, v := range view.Live {
+		changing = changing || i > 0 && v.Kind != "sweep"
+	}
+	if err == nil && (changing || moves.Held > 0) {
+		err = errors.New("data is moving")
+	}
+	return err
+}
+
+// setZones puts members into the zones of a list such as "n1=a,n2=b", and waits until no
+// data moves. The harness limits that time.
+func setZones(ctx context.Context, admin *client.Admin, view client.Members, list string) error {
+	if list == "" {
+		return nil
+	}
+	var changes []client.Wish
+	for pair := range strings.SplitSeq(list, ",") {
+		node, zone, _ := strings.Cut(pair, "=")
+		for _, m := range view.Nodes {
+			if string(m.ID) == node && m.Zone != zone {
+				set := client.Wish{Kind: client.WishSet, Node: m.ID, Zone: &zone}
+				changes = append(changes, set)
+			}
+		}
+	}
+	if changes != nil {
+		if err := commit(ctx, admin, changes...); err != nil {
+			return err
+		}
+	}
+	ctx = context.WithoutCancel(ctx)
+	for tick := time.Tick(time.Second); ; <-tick {
+		view, err := admin.Members(ctx)
+		if err != nil || settled(ctx, admin, view) == nil {
+			return err
+		}
+	}
+}
+
+// commit makes changes of members, in place of any that an earlier attempt has staged.
+func commit(ctx context.Context, admin *client.Admin, changes ...client.Wish) error {
 	plan, err := admin.Plan(ctx)
 	if err == nil && len(plan.Wishes) > 0 || errors.Is(err, store.ErrInvalid) {
 		_, err = admin.Abort(ctx, plan.Number)
 	}
 	if err == nil {
-		plan, err = admin.Stage(ctx, change)
+		plan, err = admin.Stage(ctx, changes...)
 	}
 	if err == nil {
 		_, err = admin.Commit(ctx, plan.Number)

@@ -1,0 +1,53 @@
+package target
+
+import (
+	"fmt"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/internal/target/thirdparty"
+)
+
+func TestTemplatesKnowTheZones(t *testing.T) {
+	members := map[harness.NodeID]string{"n1": "x:1", "n2": "y:1", "n5": "z:1"}
+	const text = `{{.Zone}} of {{.Zones}}: {{list "NODE=ZONE"}}`
+	for want, zones := range map[string]harness.Zones{
+		"b of 2: n1=a,n2=b,n5=b":         {"a", "b", "a"},
+		" of 0: n1=ZONE,n2=ZONE,n5=ZONE": nil,
+	} {
+		settings := thirdparty.TemplateSettings(harness.Terms{Zones: zones})
+		if got, err := joiningContext("n5", members, settings).fill(text); got != want {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	}
+}
+
+func TestCassandraPromisesLessAtLocalLevelsInSeveralDatacenters(t *testing.T) {
+	store, err := Named("cassandra")
+	if err != nil {
+		t.Fatal(err)
+	}
+	two := harness.Zones{"a", "b"}
+	for _, c := range []struct {
+		level, datacenters string
+		zones              harness.Zones
+		want               string // model, listings, local quorum, N, zones, W in each, availability
+	}{
+		{"local_quorum", "zones", nil, "quorum quorum false 3 0 0 majority,away=1"},
+		{"local_quorum", "unknown", nil, "eventual eventual true 3 0 0 majority,away=1"},
+		{"local_quorum", "zones", two, "eventual eventual true 6 2 0 away=1,away=zone"},
+		{"local_serial", "zones", two, "lww eventual false 6 2 0 away=1,away=zone"},
+		{"each_quorum", "zones", two, "quorum quorum false 6 2 2 majority,away=1"},
+		{"serial", "unknown", two, "linearizable quorum false 6 2 0 majority,away=1"},
+	} {
+		settings := Defaults(store.Settings)
+		settings["level"] = c.level
+		settings["datacenters"] = c.datacenters
+		got, err := store.Claims(thirdparty.TemplateSettings(harness.Terms{Settings: settings, Zones: c.zones}))
+		r := got.Replication
+		if text := fmt.Sprintf("%s %s %t %d %d %d %s", got.Model, got.Listings.Promise, got.LocalQuorum,
+			r.N, r.Zones, r.WPerZone, got.Availability); text != c.want || err != nil {
+			t.Errorf("%+v: got %s, %v", c, text, err)
+		}
+	}
+}

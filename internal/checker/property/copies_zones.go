@@ -1,0 +1,82 @@
+package property
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+)
+
+// TooFewZones is a key whose replicas are in fewer zones than the store claims.
+const TooFewZones = "too-few-zones"
+
+// countZones checks in how many zones a key is after the load. Without the names of its owners it
+// uses the nodes that have a copy. It asks for no more zones than the members are in.
+func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
+	zones, claimed := c.terms.Zones, c.terms.Replication
+	members := slices.Sorted(maps.Keys(k.quiet))
+	need := min(claimed.Zones, len(zones.Among(members)))
+	if need < 2 {
+		return
+	}
+	held := slices.DeleteFunc(slices.Clone(p.copies), isEmptyCopy)
+	nodes, evidence, what := nodesOf(held), held, "has its copies on"
+	if p.owners != nil {
+		nodes, evidence, what = p.owners, k.views[len(k.views)-1:], "is owned by"
+	}
+	in := zones.Among(nodes)
+	switch {
+	case p.owners == nil && len(held) == 0 && len(k.deletes) > 0:
+	case p.owners == nil && (c.hasLeftovers() || len(held) != claimed.N):
+		c.spread.Exempt("whose owners are not known")
+	case len(in) >= need:
+		c.spread.Pass()
+	case !settled || slices.ContainsFunc(members, c.states.MayBeDown):
+		c.spread.Exempt("that the store had not finished")
+	default:
+		c.spread.Violate()
+		c.found.Add(TooFewZones, len(k.ops), func() harness.Anomaly {
+			return harness.Anomaly{Key: k.name, Ops: lines(evidence...), Story: []string{
+				fmt.Sprintf("After the load, key %s %s %s, which are in %s: %s.", k.name, what,
+					story.Nodes(nodes), story.Count(len(in), "zone", "zones"), strings.Join(in, ", ")),
+				fmt.Sprintf("The store claims %d zones. Check that it has the same zones as the run.",
+					claimed.Zones),
+			}}
+		})
+	}
+}
+
+// countInZones checks that a write had enough copies in each zone when it was acknowledged.
+func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) {
+	zones, claimed := c.terms.Zones, c.terms.Replication.WPerZone
+	if claimed == 0 || len(zones) == 0 {
+		return
+	}
+	if c.changesMembers() || q.most > len(q.holders) { // the size of a zone is not known
+		c.writtenInZones.Exempt("whose owners may have changed")
+		return
+	}
+	// A node that is no owner looks as if it had every delete.
+	confirmed := q.owners != nil || !w.isDelete()
+	for _, zone := range zones.Among(c.nodes) {
+		need := min(claimed, len(zones.In(zone, c.nodes)))
+		confirmed = confirmed && len(zones.In(zone, q.confirmed)) >= need
+		if holders := zones.In(zone, q.holders); len(holders) < need {
+			c.writtenInZones.Violate()
+			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
+				return q.explain(k, w, fmt.Sprintf("%d in zone %s", claimed, zone))
+			})
+			return
+		}
+	}
+	switch {
+	case !k.sampledSoonAfter(w):
+	case confirmed:
+		c.writtenInZones.Pass()
+	default:
+		c.writtenInZones.Exempt(q.doubt)
+	}
+}

@@ -1,0 +1,57 @@
+package uptime
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/claim"
+)
+
+// unreached returns the nodes that n cannot count on in the period.
+func (s period) unreached(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
+	return slices.DeleteFunc(slices.Clone(nodes), func(m harness.NodeID) bool {
+		return s.reach.Hears(n, m) && !slices.Contains(s.away, m)
+	})
+}
+
+// lacksOneZone reports whether all nodes that n cannot count on are in one other zone.
+func (s period) lacksOneZone(p harness.Plan, n harness.NodeID) bool {
+	zones := p.Terms.Zones.Among(s.unreached(p.Nodes, n))
+	return len(zones) == 1 && zones[0] != p.Terms.Zones.Of(n)
+}
+
+// lacksWholeZone reports whether one of the requests went to a node that lacked exactly one zone.
+func (s period) lacksWholeZone(p harness.Plan, requests []request) bool {
+	return slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool {
+		gone := s.unreached(p.Nodes, n)
+		return s.lacksOneZone(p, n) &&
+			len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
+			slices.ContainsFunc(requests, func(r request) bool { return r.inv.Node == n })
+	})
+}
+
+// zoneResult returns the result of away=zone. whole is that of the whole claim, and outages are
+// those that violate it.
+func (c *check) zoneResult(whole harness.ClaimResult, outages []outage) harness.ClaimResult {
+	periods := claim.Count{Name: name + " without a zone", One: "period", Many: "periods"}
+	for _, o := range outages {
+		if o.lacksWholeZone(c.plan, o.failed) {
+			periods.Violate()
+		}
+	}
+	for _, s := range c.periods {
+		owed := s.owed(c.requests, c.claim, c.plan)
+		if whole.Outcome == harness.ClaimHeld && s.lacksWholeZone(c.plan, owed) {
+			periods.Pass()
+		}
+	}
+	result := periods.Result("")
+	switch {
+	case result.Outcome != harness.ClaimNotChecked:
+		return result
+	case whole.Outcome != harness.ClaimHeld && !whole.Unexercised:
+		return claim.Unexercised(result.Name, "availability has not held")
+	}
+	return claim.Unexercised(result.Name,
+		"no zone was lost for long enough: pass --zones, and --nemesis partition=zone or kill=zone")
+}

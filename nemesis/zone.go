@@ -1,0 +1,58 @@
+package nemesis
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/nemesis/grudge"
+	"cartwheel/nemesis/schedule"
+)
+
+// zoneName is the name of the faults that take all nodes of one zone.
+const zoneName = "zone"
+
+// zoneFault returns such a fault. It has no nodes until [zoned.place] chooses them.
+func zoneFault() schedule.Maker {
+	return optIn("all nodes of one zone", target{2, nobody.count}.fault(zoneName, nil))
+}
+
+// zoned is the part of a nemesis that knows the zones of the nodes.
+type zoned struct{ zones harness.Zones }
+
+// Meet asks the target for the zones of its nodes.
+func (z *zoned) Meet(t harness.Target) {
+	if with, ok := t.(interface{ Zones() harness.Zones }); ok {
+		z.zones = with.Zones()
+	}
+}
+
+// checkZones returns an error if the names ask for a zone, and no other zone would remain.
+func (z *zoned) checkZones(kind string, names []string, c harness.Cluster) error {
+	if slices.Contains(names, zoneName) && len(z.zones.Among(c.Nodes())) < 2 {
+		return fmt.Errorf("nemesis %s=%s: needs the nodes of a third-party store in two zones or "+
+			"more: pass --zones, or state zones in the target file", kind, zoneName)
+	}
+	return nil
+}
+
+// place gives the zone faults of a plan their nodes. They take each zone before they repeat any.
+func (z *zoned) place(r *rand.Rand, nodes []harness.NodeID, plan []harness.Fault) []harness.Fault {
+	zones := z.zones.Among(nodes)
+	var left []int
+	for i, f := range plan {
+		if f.Name != zoneName || len(zones) == 0 {
+			continue
+		}
+		if len(left) == 0 {
+			left = r.Perm(len(zones))
+		}
+		plan[i].Nodes = z.zones.In(zones[left[0]], nodes)
+		left = left[1:]
+		if f.Kind == PartitionKind {
+			plan[i].Links = grudge.Off(nodes, plan[i].Nodes)
+		}
+	}
+	return plan
+}
