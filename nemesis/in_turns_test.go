@@ -63,3 +63,19 @@ func TestARotatingPartitionLeavesNoGap(t *testing.T) {
 		}
 	}
 }
+
+func TestTransfersAreResetWhileAMemberIsBehind(t *testing.T) {
+	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
+	turns := nemesis.Turns{Windows: true}
+	for seed := range uint64(20) {
+		plan := turns.Of(nemesis.Compose(
+			&nemesis.Membership{Timing: turns.Timing(nemesis.MembershipKind)},
+			&nemesis.Kill{Names: []string{"one"}}, &nemesis.Packet{Names: []string{"reset"}},
+		)).Plan(rand.New(rand.NewPCG(seed, 0)), nodes, 25*time.Second)
+		away, change, aimed := plan[0], plan[1], plan[2]
+		if away.Kind != nemesis.KillKind || change.Kind != nemesis.MembershipKind ||
+			aimed.Name != "reset" || !aimed.On.SameNode || aimed.Start != change.Start {
+			t.Errorf("seed %d: the plan begins with %+v", seed, plan[:3])
+		}
+	}
+}

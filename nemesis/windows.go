@@ -114,9 +114,15 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
 		f, ok := choose(killOne, isolateOne, faultName{PacketKind, reset})
 		f.On = t.trigger(r, opener)
 		early := behind != nil && start == opener.Start // a member is away already
+		resets, canReset := choose(faultName{PacketKind, reset})
 		switch outage, possible := choose(killOne, isolateOne); {
 		case !ok:
 			continue
+		case early && canReset:
+			// This breaks the transfers of every sender, also those that wait for that member.
+			f = resets
+			f.On = spanning(true)
+			f.On.Lasts += f.On.Lasts / 2
 		case possible && opener.Kind == MembershipKind && i == away && !early:
 			f = outage
 			f.On = spanning(false)

@@ -96,6 +96,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 			stop = max(stop, evidence.Injected+f.On.Lasts)
 		}
 	}
+	stop = r.outlastChange(ctx, f, stop)
 	if !r.until(ctx, stop+own, over) {
 		sleep(context.WithoutCancel(ctx), own+1)
 	}

@@ -20,6 +20,7 @@ type joining struct {
 	*store
 	nemesis.None
 	joined atomic.Bool
+	boots  time.Duration // how long n5 takes to start
 }
 
 func (j *joining) Name() string { return "joining" }
@@ -31,10 +32,18 @@ func (j *joining) Members(c harness.Cluster) []harness.NodeID {
 	return c.Nodes()[:4]
 }
 
+func (j *joining) Running(string) harness.NodeID {
+	if j.joined.Load() {
+		return "n5"
+	}
+	return ""
+}
+
 func (j *joining) Inject(_ context.Context, _ harness.Cluster, f harness.Fault,
 	now func() time.Duration,
 ) (harness.Evidence, error) {
 	if f.Kind == nemesis.MembershipKind {
+		time.Sleep(j.boots)
 		j.joined.Store(true)
 		time.Sleep(3 * time.Second)
 	}
@@ -112,6 +121,28 @@ func TestAClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
 		}
 		if want := []int{0, 8000, 8000}; !slices.Equal(counts, want) {
 			t.Errorf("the cluster had %v further keys, want %v", counts, want)
+		}
+	})
+}
+
+func TestAMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := joinBed(t)
+		o := &d.options
+		o.Nemesis.(*joining).boots = 6 * time.Second
+		o.Recovery = runner.Observed
+		o.Schedule[0].Stop = 12 * time.Second
+		o.Schedule = append(o.Schedule, harness.Fault{
+			ID: "f3", Kind: nemesis.PauseKind, Name: "one", Start: 10 * time.Second,
+			Stop: 11 * time.Second,
+			On:   &harness.Trigger{During: nemesis.MembershipKind, Within: time.Minute},
+		})
+		res, _, err := d.run(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if healed := res.Faults[0].Evidence.Healed; healed.Round(time.Second) != 18*time.Second {
+			t.Errorf("the node returned at %v, want 2 s after the change began at 16 s", healed)
 		}
 	})
 }

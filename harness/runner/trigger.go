@@ -16,7 +16,7 @@ import (
 const (
 	runningEvery = 5 * time.Millisecond   // between looks at the nemesis
 	followAgain  = 100 * time.Millisecond // after a log has ended, as that of a dead node does
-	// successorLimit ends the wait for a partition that may itself wait for this one to be healed.
+	// successorLimit ends the wait for a fault that may itself wait for this one to be healed.
 	successorLimit = 20 * time.Second
 )
 
@@ -57,10 +57,43 @@ func (r *run) awaitSuccessor(ctx context.Context, f harness.Fault) {
 
 // awaitInjected waits until a fault is active or over, or ctx ends.
 func (r *run) awaitInjected(ctx context.Context, f harness.Fault) {
-	is := func(active harness.Fault) bool { return active.ID == f.ID }
-	for r.awaited(f) && !slices.ContainsFunc(r.board.snapshot().Active, is) &&
-		sleep(ctx, runningEvery) {
+	for r.upcoming(f) && sleep(ctx, runningEvery) {
 	}
+}
+
+// upcoming reports whether a fault is neither active nor over.
+func (r *run) upcoming(f harness.Fault) bool {
+	is := func(active harness.Fault) bool { return active.ID == f.ID }
+	return r.awaited(f) && !slices.ContainsFunc(r.board.snapshot().Active, is)
+}
+
+// running returns the node on which a command of a kind of fault is under way, or "".
+func (r *run) running(kind string) harness.NodeID {
+	if n, ok := r.o.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
+		return n.Running(kind)
+	}
+	return ""
+}
+
+// outlastChange returns when to heal a fault that is planned to keep a node away as a membership
+// change begins, in a run that aims at transfers. A new machine may take longer to start than the
+// fault lasts, so the planned overlap counts from the command.
+func (r *run) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration) time.Duration {
+	plan := r.rec.Plan.Schedule
+	i := slices.IndexFunc(plan, func(g harness.Fault) bool {
+		return g.Does(harness.ChangesMembers) && f.Start < g.Start && g.Start < f.Stop
+	})
+	if i < 0 || f.On != nil || !slices.ContainsFunc(plan, aimsAtTransfer) {
+		return stop
+	}
+	ctx, cancel := context.WithTimeout(ctx, stop+successorLimit-r.now())
+	defer cancel()
+	for change := plan[i]; r.upcoming(change) && sleep(ctx, runningEvery); {
+		if r.running(change.Kind) != "" {
+			return max(stop, r.now()+f.Stop-change.Start)
+		}
+	}
+	return stop
 }
 
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
@@ -81,10 +114,6 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	}
 	waiting, cancel := context.WithTimeout(ctx, f.On.Within)
 	defer cancel()
-	running := func(string) harness.NodeID { return "" }
-	if n, ok := r.o.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
-		running = n.Running
-	}
 	if f.On.Event != "" {
 		by = r.awaitEvent(waiting, f.On.Event)
 	}
@@ -93,15 +122,15 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	}
 	plan := r.rec.Plan.Schedule
 	for by == "" && slices.ContainsFunc(plan, mayRun) && sleep(waiting, runningEvery) {
-		by = running(f.On.During)
+		by = r.running(f.On.During)
 	}
-	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && running(f.On.During) == "" {
+	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && r.running(f.On.During) == "" {
 		return ""
 	}
 	// An added node is removed once it has left, which only faults on links can outlast.
 	reachable := slices.Contains(r.nodes, by) ||
 		expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
-		f.Does(harness.KillsNodes) && running("membership") == by
+		f.Does(harness.KillsNodes) && r.running("membership") == by
 	if f.On.SameNode && reachable {
 		f.Nodes, f.Links = []harness.NodeID{by}, nil
 	}
