@@ -157,10 +157,19 @@ func rowNames(names []string) string {
 // the store that it has met.
 func (p huntPage) Remarks() []string {
 	remarks := slices.Clone(p.Problems)
+	var reasons []string
+	claims := map[string][]string{} // by reason
 	for _, c := range p.Tally.ClaimResults() {
-		if c.Outcome == harness.ClaimNotChecked {
-			remarks = append(remarks, "not checked in any run: "+label.Claim(c)+": "+c.Detail)
+		if c.Outcome != harness.ClaimNotChecked {
+			continue
 		}
+		if claims[c.Detail] == nil {
+			reasons = append(reasons, c.Detail)
+		}
+		claims[c.Detail] = append(claims[c.Detail], label.Claim(c))
+	}
+	for _, why := range reasons {
+		remarks = append(remarks, "not checked in any run: "+strings.Join(claims[why], ", ")+": "+why)
 	}
 	for _, limit := range p.Tally.Limits {
 		remarks = append(remarks, "limit: "+limit)

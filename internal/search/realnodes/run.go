@@ -182,6 +182,9 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 		})
 	}
 	accepted := f.Known && a.Verdict == harness.Invalid
+	if len(a.failures) > 0 && nodesFailed(a.Result) {
+		f.Claims = preventedByFailure(f.Claims)
+	}
 	if (accepted || a.cut) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		err = nil // no reason to stop the hunt
 	}

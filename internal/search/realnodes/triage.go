@@ -97,6 +97,19 @@ func (a attempt) doubts() []string {
 	return doubts
 }
 
+// preventedByFailure marks the claims that a run has not checked as ones that it could not check.
+// The result still lists them, but a store whose accepted failure ends every run can pass.
+func preventedByFailure(claims []harness.ClaimResult) []harness.ClaimResult {
+	claims = slices.Clone(claims)
+	for i, c := range claims {
+		if c.Missed() && c.Checker != "" {
+			claims[i].Unexercised = true
+			claims[i].Detail = "a node crashed or did not serve"
+		}
+	}
+	return claims
+}
+
 // nodesFailed reports whether nodes of a run have crashed, or did not serve.
 func nodesFailed(res harness.Result) bool {
 	return slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {

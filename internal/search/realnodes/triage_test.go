@@ -133,3 +133,15 @@ func TestTheNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyTheChecksThatAFailedNodePreventedAreExcused(t *testing.T) {
+	got := preventedByFailure([]harness.ClaimResult{
+		{Name: "convergence", Checker: "convergence", Outcome: harness.ClaimNotChecked},
+		{Name: "workload scan", Outcome: harness.ClaimNotChecked},
+		{Name: "recency", Checker: "recency", Outcome: harness.ClaimHeld},
+	})
+	if got[0].Missed() || got[0].Outcome != harness.ClaimNotChecked || !got[1].Missed() ||
+		got[2].Detail != "" {
+		t.Errorf("got %+v", got)
+	}
+}
