@@ -50,7 +50,6 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 	}
 	if due := r.now(); r.o.Recovery == Observed && f.On == nil {
 		r.restarts.awaitHealed()
-		r.restartCrashed(ctx)
 		if delay += r.now() - due; ctx.Err() != nil {
 			return
 		}

@@ -51,7 +51,7 @@ func (r *run) endEarly(reason string) {
 // good, although no fault is active and its files are intact.
 func (r *run) noteExit(n harness.NodeID, err error) {
 	if errors.Is(err, harness.ErrEnded) && r.o.Recovery == Observed && !r.damaged(n) &&
-		r.restarts.active.Load() == 0 {
+		r.restarts.active.Load() == 0 && !r.supervised.Load() {
 		r.endEarly(string(n) + " has exited")
 	}
 }

@@ -34,7 +34,7 @@ func (r *run) watchOutage(ctx context.Context) (stop func()) {
 				continue
 			}
 			lasted += outageEvery
-			if undecided := r.restartCrashed(ctx); !undecided && r.nodeEnded(ctx) {
+			if lasted > superviseWithin && r.nodeEnded(ctx) {
 				return
 			}
 			if lasted > limit {

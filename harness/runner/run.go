@@ -164,7 +164,7 @@ type run struct {
 	copyReaders sync.Map // by node: its *copyReader
 
 	faultLines faultLog
-	supervisor supervisor
+	supervised atomic.Bool // nodes that exit are restarted, see [supervisor]
 
 	timeouts map[harness.NodeID]timeouts         // only the scheduler writes it
 	silent   map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]

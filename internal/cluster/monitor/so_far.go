@@ -14,8 +14,6 @@ const logLag = time.Second
 
 // A Snapshot has the exits and starts that a monitor has seen so far.
 type Snapshot struct {
-	Recent bool // it leaves out an exit whose last output may not be in the log yet
-
 	seen  *Monitor
 	epoch time.Time
 }
@@ -31,13 +29,11 @@ func (m *Monitor) SoFar(epoch time.Time) (Snapshot, bool) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	events := slices.Concat(m.events, m.children)
-	s := Snapshot{Recent: slices.ContainsFunc(events, recent), epoch: epoch}
-	s.seen = &Monitor{
+	return Snapshot{epoch: epoch, seen: &Monitor{
 		Sources: m.Sources, rules: m.rules, mask: m.mask, began: m.began, ahead: m.ahead,
-		nodes: m.nodes, events: slices.DeleteFunc(events, recent),
-	}
-	return s, true
+		nodes:  m.nodes,
+		events: slices.DeleteFunc(slices.Concat(m.events, m.children), recent),
+	}}, true
 }
 
 // Count returns the number of exits and starts.
