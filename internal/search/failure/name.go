@@ -70,6 +70,12 @@ func Name(symptom string, kinds []string) string {
 	return Signature{Symptom: symptom, Kinds: kinds}.String()
 }
 
+// StopsNodes reports whether the failure with a name keeps nodes from serving.
+func StopsNodes(name string) bool {
+	kind, _, _ := strings.Cut(Parse(name).Symptom, " ")
+	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, kind)
+}
+
 // Kind returns the kind of a fault as names have it. Each script is a kind, a power loss at a crash
 // point is a power loss, and the restart of an upgrade is no ordinary kill.
 func Kind(f harness.Fault) string {

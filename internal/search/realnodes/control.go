@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
@@ -58,13 +59,19 @@ func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt) {
 	a = h.attempt(ctx, budget, &control)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.planner.noteNodeFailures(control, a.Result)
 	r.Workload = h.planner.supported(r.Workload)
+	if nodesFailed(a.Result) && r.outline.pattern != nil { // or it would only fail again
+		others := h.planner.withoutSuspects(strings.Split(r.Workload, together.Separator))
+		r.Workload = strings.Join(others, together.Separator)
+	}
 	return a
 }
 
 // avoid sets the faults that control runs leave out, given the names of all failures. Another bug
 // with the same symptom shows as new only in a run that has none of their faults.
 func (p *planner) avoid(names []string) {
+	p.nodesFail = slices.ContainsFunc(names, failure.StopsNodes)
 	bySymptom := map[string][][]string{}
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		s := failure.Parse(name)
@@ -106,5 +113,42 @@ func hasAll(faults []suite.FaultChoice, kinds []string) bool {
 	return !slices.ContainsFunc(kinds, func(kind string) bool {
 		given, _ := split(faults, kind)
 		return len(given) == 0
+	})
+}
+
+// noteNodeFailures counts a run for each of its workloads, and whether its nodes crashed or hung.
+func (p *planner) noteNodeFailures(r round, res harness.Result) {
+	for _, row := range hunt.WorkloadRows(r.Workload) {
+		p.planned["runs of "+row]++
+		if nodesFailed(res) {
+			p.planned["node failures in "+row]++
+		}
+	}
+}
+
+// withoutSuspects returns the workloads of a control run. A crash or a hang names no workload, and
+// spoils the checks of all. So this leaves out those in whose runs nodes have failed most often, or
+// half of them if there are several, which soon narrows them down to the cause.
+func (p *planner) withoutSuspects(workloads []string) []string {
+	rate := func(name string) float64 {
+		count := func(what string) float64 {
+			row := what + hunt.WorkloadRow(name)
+			return float64(p.before[row] + p.planned[row])
+		}
+		return count("node failures in ") / max(count("runs of "), 1)
+	}
+	worst := 0.0
+	for _, name := range workloads {
+		worst = max(worst, rate(name))
+	}
+	if worst == 0 || len(workloads) == 1 {
+		return workloads
+	}
+	suspects := slices.DeleteFunc(shuffled(p.rand, workloads), func(name string) bool {
+		return rate(name) < worst
+	})
+	suspects = suspects[:(len(suspects)+1)/2]
+	return slices.DeleteFunc(slices.Clone(workloads), func(name string) bool {
+		return slices.Contains(suspects, name)
 	})
 }

@@ -114,3 +114,22 @@ func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 		}
 	}
 }
+
+func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
+	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
+	p.avoid([]string{"crash in main.remove"})
+	crashed := harness.Result{Findings: []harness.Finding{{Checker: "crashes", Verdict: harness.Invalid}}}
+	count := map[string]int{}
+	for seed := range uint64(200) {
+		r, res := p.next(seed, 0), harness.Result{}
+		if strings.Contains(r.Workload, "delete") {
+			res = crashed
+		}
+		p.noteResult(r, res)
+		count[r.Workload]++
+	}
+	if with, without := count["register+unique+delete"], count["register+unique"]; with == 0 ||
+		without < 2*with || count["register+delete"]+count["unique+delete"] > 3 {
+		t.Errorf("got %v", count)
+	}
+}

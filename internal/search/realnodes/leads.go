@@ -34,6 +34,9 @@ type leads struct {
 // noteLeads plans the trials for the new leads of a run, and returns those leads. A lead that comes
 // again is not new, and neither is an error that the store has logged in an earlier hunt.
 func (p *planner) noteLeads(r round, res harness.Result) (noted []hunt.Lead) {
+	if res.Verdict == harness.Invalid { // they are probably effects of its failure
+		return nil
+	}
 	var all []harness.Lead
 	for _, f := range res.Findings {
 		all = append(all, f.Leads...)

@@ -33,6 +33,7 @@ type planner struct {
 
 	faultFree  []string     // the rows of the workloads that have run without faults
 	avoided    [][][]string // for each symptom, the kinds of fault that each of its names needs
+	nodesFail  bool         // some failure is a crash or a hang
 	controlDue bool         // the next round leaves out those of one symptom
 	controls   uint64       // decides whose turn it is, and continues from night to night
 
@@ -67,7 +68,12 @@ func (p *planner) next(seed uint64, left time.Duration) (r round) {
 	}
 	_, offered := split(p.offer.Faults, p.nextAvoided()...)
 	o := p.outline(faultsOf(offered), cmp.Or(p.knobs.Time, left))
-	r = p.draw(o, p.workloads(o), seed)
+	workloads := p.workloads(o)
+	// A round in which nodes keep failing tests little else, so only every fourth has the cause.
+	if p.nodesFail && seed%4 != 3 {
+		workloads = p.withoutSuspects(workloads)
+	}
+	r = p.draw(o, workloads, seed)
 	p.count(r, o.faults, 1)
 	if r.endsCluster() {
 		p.varyCluster()
@@ -86,9 +92,10 @@ func (p *planner) count(r round, faults []fault, by int) {
 	}
 }
 
-// noteResult takes back the faults whose turn did not come, because the store took long to recover
-// from the others.
+// noteResult counts a run. It takes back the faults whose turn did not come, because the store took
+// long to recover from the others.
 func (p *planner) noteResult(r round, res harness.Result) {
+	p.noteNodeFailures(r, res)
 	skipped := slices.DeleteFunc(slices.Clone(r.outline.faults), func(f fault) bool {
 		return slices.ContainsFunc(res.Faults, func(begun harness.FaultRecord) bool {
 			return f.kind == begun.Fault.Kind || f.kind == begun.Fault.Name // that of a script
