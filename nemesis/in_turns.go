@@ -101,7 +101,9 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 		parts = slices.Concat(parts[:i], parts[i+1:], parts[i:i+1])
 	}
 	var total time.Duration // of the turns that are not planned yet
-	weight := func(n harness.Nemesis) time.Duration { return t.Length(n.Name()) - t.Reserved(n.Name()) }
+	weight := func(n harness.Nemesis) time.Duration {
+		return t.Length(n.Name()) - t.Reserved(n.Name())
+	}
 	var samples, upgrades []harness.Fault
 	for _, n := range parts {
 		total += weight(n)

@@ -45,9 +45,9 @@ func (t Turns) spanning(r *rand.Rand) time.Duration {
 	return t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second)
 }
 
-// behind returns a fault that keeps an old member away from some time before a change until its data
-// has moved, or nil. A new owner that lacks a key is outvoted, unless an old one has missed that key
-// as well. The caller delays the change by lead.
+// behind returns a fault that keeps an old member away from before a change until its data has
+// moved, or nil. A new owner that lacks a key is outvoted, unless an old one has missed that key as
+// well. The caller delays the change by lead.
 func (t Turns) behind(r *rand.Rand, change harness.Fault, nodes []harness.NodeID,
 	samples []harness.Fault, lead time.Duration,
 ) *harness.Fault {

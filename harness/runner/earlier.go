@@ -95,7 +95,9 @@ func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID
 		var shown sync.Map // by key
 		var reading sync.WaitGroup
 		for _, n := range nodes {
-			reading.Go(func() { r.readEarlierThrough(ctx, reader, n, e.plan.Terms.Prefix, left, &shown) })
+			reading.Go(func() {
+				r.readEarlierThrough(ctx, reader, n, e.plan.Terms.Prefix, left, &shown)
+			})
 		}
 		reading.Wait()
 		left = slices.DeleteFunc(slices.Clone(left), func(put harness.Op) bool {

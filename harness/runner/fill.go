@@ -35,8 +35,8 @@ func (r *run) fill(ctx context.Context) {
 		filled = r.o.Series.filled
 	}
 	w := r.o.Workload
-	if filled >= fillKeys || r.o.Connect == nil || w.FinalRead != nil || !w.Terms.Has(harness.Put) ||
-		!slices.ContainsFunc(r.rec.Plan.Schedule, aimsAtTransfer) {
+	if filled >= fillKeys || r.o.Connect == nil || w.FinalRead != nil ||
+		!w.Terms.Has(harness.Put) || !slices.ContainsFunc(r.rec.Plan.Schedule, aimsAtTransfer) {
 		return
 	}
 	plan := harness.Plan{Workload: "register"}

@@ -293,7 +293,8 @@ func (s *scheduler) complete(out outcome) {
 	if th := &s.threads[out.worker.thread]; th.worker == out.worker && th.op != nil {
 		s.finish(th, s.completion(*th.op, out))
 	}
-	if i := slices.IndexFunc(s.slow, func(r request) bool { return r.worker == out.worker }); i >= 0 {
+	i := slices.IndexFunc(s.slow, func(r request) bool { return r.worker == out.worker })
+	if i >= 0 {
 		s.finishSlow(i, s.completion(*s.slow[i].op, out))
 	}
 }

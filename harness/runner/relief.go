@@ -23,8 +23,8 @@ const (
 // relief is the scheduler's state for this.
 type relief struct {
 	slow []request // in flight, but their threads have gone on
-	// idle has the workers of slow requests that have ended. They replace those of the next, because
-	// starting a program costs as much as a hundred requests.
+	// idle has the workers of slow requests that have ended. They replace those of the next,
+	// because starting a program costs as much as a hundred requests.
 	idle  []*worker
 	heals int32 // faults that had been healed when they became idle
 }

@@ -78,7 +78,8 @@ func (r *run) running(kind string) harness.NodeID {
 // outlastChange returns when to heal a fault that is planned to keep a node away as a membership
 // change begins, in a run that aims at transfers. A new machine may take longer to start than the
 // fault lasts, so the planned overlap counts from the command.
-func (r *run) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration) time.Duration {
+func (r *run) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration,
+) time.Duration {
 	plan := r.rec.Plan.Schedule
 	i := slices.IndexFunc(plan, func(g harness.Fault) bool {
 		return g.Does(harness.ChangesMembers) && f.Start < g.Start && g.Start < f.Stop
