@@ -95,6 +95,8 @@ func (j job) describe() (s target.Store, err error) {
 	builtin := j.Target != "" && !j.byFile()
 	if len(j.Attach) > 0 || j.SSH != "" || builtin && (j.NodesAt != "" || len(j.Compose) > 0) {
 		s = s.Attached()
+	} else if _, version := target.Split(j.Target); version == "" && j.Image == "" && !j.external() {
+		s = s.InOwnImage()
 	}
 	if s, err = j.composed(s); err != nil {
 		return s, err

@@ -30,7 +30,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 		{Knobs{Nemesis: "partition=preference-list", Nodes: 3}, "nothing to cut"},
 		{Knobs{Target: "etcd", Nemesis: "kill=coordinator", Quiescent: "true"}, ""},
 		{Knobs{Target: "etcd", Schedule: leader}, ""},
-		{Knobs{Target: "riak", Settings: "local_reads=on", Nemesis: "kill=coordinator,pause=replicas"}, ""},
+		{Knobs{Target: "riak:3.2.3", Nemesis: "kill=coordinator,pause=replicas"}, ""},
 		{Knobs{Nemesis: "partition=preference-list,kill=hint-holder"}, ""},
 	} {
 		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !isUsageError(err, c.want) {

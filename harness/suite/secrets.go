@@ -111,6 +111,7 @@ func published(known []target.Setting) []target.Setting {
 		all[i].Values = secret.HideValues(s.Name, s.Values)
 		if !isChoice(known, s.Name) {
 			all[i].Attached = secret.Hide(s.Name, s.Attached)
+			all[i].OwnImage = secret.Hide(s.Name, s.OwnImage)
 		}
 	}
 	return all

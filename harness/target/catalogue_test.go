@@ -165,10 +165,10 @@ func TestRecipesSyncEachWrite(t *testing.T) {
 	}
 }
 
-func TestRiaksDefaultsNeedNothingOfRiak3(t *testing.T) {
+func TestOnlyRiaksOwnImageGoesWithoutTheFeaturesOfRiak3(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "192.0.2.1:1"}
 	s := builtinStore(t, "riak")
-	settings := Defaults(s.Settings)
+	settings := Defaults(s.InOwnImage().Settings)
 	for _, three := range []bool{false, true} {
 		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: settings}})
 		got := fmt.Sprint(o.Command("n1", members), o.Custom.Once[0]("n1", members))
@@ -177,6 +177,6 @@ func TestRiaksDefaultsNeedNothingOfRiak3(t *testing.T) {
 				t.Errorf("with %v, want %s: %t; got %s", settings, feature, three, got)
 			}
 		}
-		settings["sync"] = "on_write"
+		settings = Defaults(s.Settings)
 	}
 }

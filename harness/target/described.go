@@ -24,6 +24,7 @@ func (f *file) settings() []Setting {
 	for _, name := range slices.Sorted(maps.Keys(f.Settings)) {
 		all = append(all, Setting{
 			Name: name, Values: f.Settings[name], Doc: f.Meanings[name], Attached: f.Attached[name],
+			OwnImage: f.OwnImage[name],
 		})
 	}
 	return all

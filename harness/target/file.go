@@ -66,6 +66,7 @@ type file struct {
 	Settings map[string][]string `yaml:"settings"`
 	Meanings map[string]string   `yaml:"meanings"`
 	Attached map[string]string   `yaml:"attached"`
+	OwnImage map[string]string   `yaml:"own-image"`
 	Weaker   map[string]string   `yaml:"weaker"`
 
 	Vary       map[string][]string `yaml:"vary"`

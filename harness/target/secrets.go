@@ -98,6 +98,7 @@ func locateFiles(settings []Setting, dir string) {
 			s.Values = slices.Clone(s.Values)
 			locate(&s.Values[0])
 			locate(&s.Attached)
+			locate(&s.OwnImage)
 		}
 	}
 }

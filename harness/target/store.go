@@ -80,13 +80,23 @@ func (s Store) Trial(name, args string) string {
 // Attached returns the store with the default settings for --attach. Existing nodes usually have
 // the store's stock configuration instead of the one in its target file.
 func (s Store) Attached() Store {
+	return s.withDefaults(func(o Setting) string { return o.Attached })
+}
+
+// InOwnImage returns the store with the default settings for the image that its file names. Other
+// versions may support more.
+func (s Store) InOwnImage() Store {
+	return s.withDefaults(func(o Setting) string { return o.OwnImage })
+}
+
+func (s Store) withDefaults(defaultOf func(Setting) string) Store {
 	s.Settings = slices.Clone(s.Settings)
 	for i, o := range s.Settings {
-		if o.Attached != "" {
+		if value := defaultOf(o); value != "" {
 			others := slices.DeleteFunc(slices.Clone(o.Values), func(v string) bool {
-				return v == o.Attached
+				return v == value
 			})
-			s.Settings[i].Values = append([]string{o.Attached}, others...)
+			s.Settings[i].Values = append([]string{value}, others...)
 		}
 	}
 	return s

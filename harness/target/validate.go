@@ -50,9 +50,13 @@ func (f *file) problems() (all problems) {
 	for name := range f.Meanings {
 		all.need(f.Settings[name] != nil, "meanings", "there is no setting %q", name)
 	}
-	for name, value := range f.Attached {
-		all.need(Setting{Values: f.Settings[name]}.Allows(value), "attached."+name,
-			"%q is not a value of the setting %q", value, name)
+	for field, defaults := range map[string]map[string]string{
+		"attached": f.Attached, "own-image": f.OwnImage,
+	} {
+		for name, value := range defaults {
+			all.need(Setting{Values: f.Settings[name]}.Allows(value), field+"."+name,
+				"%q is not a value of the setting %q", value, name)
+		}
 	}
 	for setting, promise := range f.Weaker {
 		name, _, ok := strings.Cut(setting, "=")

@@ -25,7 +25,7 @@ command:
     {{- if or (eq .Settings.local_reads "on") (eq .Settings.sync "on_write")}}
     riak eval '{ok, M} = c:c("/etc/riak/replica", [{outdir, "/tmp"}]), M:add_routes().'
     # Riak 2 has no eval, but exits with 0.
-    [ -e /tmp/replica.beam ] || { echo "local_reads=on and sync=on_write need Riak 3"; exit 1; }
+    [ -e /tmp/replica.beam ] || { echo "Riak 2 needs --set sync=none,local_reads=off"; exit 1; }
     {{- end}}
     {{if and (ne .Number 1) (not .Joining)}}
     while [ "$(riak-admin member-status | grep -c riak@)" -lt 2 ] && kill -0 $!; do
@@ -186,13 +186,18 @@ vary:
 settings:
   type: [siblings, default, ...]
   quorum: [sloppy, strict]
-  sync: [none, on_write, o_sync]
+  sync: [on_write, o_sync, none]
   notice: [13s, ...]
   settle: [10m, ...]
   delete_mode: [keep, "3000", ...]
   tree_expiry: [1m, 1w, ...]
-  local_reads: ["off", "on"]
+  local_reads: ["on", "off"]
+own-image:
+  sync: none
+  local_reads: "off"
 attached:
+  sync: none
+  local_reads: "off"
   notice: 75s
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
