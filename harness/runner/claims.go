@@ -43,7 +43,7 @@ func claimsOf(res harness.Result, h []harness.Op) []harness.ClaimResult {
 	objects := func(f harness.Finding) bool { return f.Verdict != harness.Valid }
 	for i, c := range recorded {
 		if c.Outcome == harness.ClaimHeld && slices.ContainsFunc(res.Findings, objects) {
-			recorded[i] = claim.Unexercised(c.Name, c.Detail+", but not all checkers passed")
+			recorded[i] = claim.Unexercised(c.Name, "it was used, but not all checkers passed")
 		}
 	}
 	return append(findingClaims(res.Plan.Workload, res.Findings), recorded...)

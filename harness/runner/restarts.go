@@ -23,7 +23,7 @@ type restarts struct {
 	long    atomic.Int32 // recoveries for which clients slow down
 
 	underway atomic.Int32 // faults that are active, or whose nodes are restarting
-	deserted atomic.Bool  // no node has served for too long, see [run.watchOutage]
+	deserted atomic.Bool  // nodes do not serve, see [run.watchOutage] and [supervisor]
 	failed   atomic.Int64 // time of the last operation that did not succeed
 
 	read, wrote atomic.Int64 // time of the last successful read and write

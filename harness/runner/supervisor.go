@@ -19,6 +19,8 @@ const (
 	superviseWithin = 2 * time.Second
 	// startsMax is how often in a row a node is started without serving afterwards.
 	startsMax = 3
+	// After so many restarts for each node the load ends, because it would test little else.
+	restartsMax = 2
 )
 
 // A supervisor restarts the nodes that crash under the load, so that the run goes on testing. It
@@ -53,7 +55,16 @@ func (r *run) supervise(ctx context.Context) (stop func()) {
 	return func() {
 		cancel()
 		watching.Wait()
-		s.restartCrashed(ctx)
+		// A node that starts may need its peers, which may crash meanwhile.
+		for quiet := time.Duration(0); quiet < superviseWithin; quiet += superviseEvery {
+			s.restartCrashed(ctx)
+			if !r.supervised.Load() || !sleep(ctx, superviseEvery) {
+				break
+			}
+			if r.restarts.underway.Load() > 0 {
+				quiet = 0
+			}
+		}
 		s.starting.Wait()
 		r.supervised.Store(false)
 	}
@@ -81,8 +92,8 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 	for _, n := range down {
 		switch {
 		case !s.supervised.Load():
-		case s.failures[n].Add(1) > startsMax:
-			s.endEarly(string(n) + " does not start after its crash")
+		case s.failures[n].Add(1) > startsMax, s.count > 2*restartsMax*len(s.nodes):
+			s.endEarly(string(n) + " keeps crashing")
 		default:
 			s.restart(ctx, n)
 		}
@@ -105,6 +116,10 @@ func mayKeepDown(faults []timeline.Window, n harness.NodeID) bool {
 // Checkers then allow what a kill allows, and no failure that follows seems to need no fault.
 func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
 	s.count++
+	if s.count == restartsMax*len(s.nodes) {
+		s.board.note("the load ends early, because nodes keep crashing")
+		s.restarts.deserted.Store(true)
+	}
 	now := s.now()
 	f := harness.Fault{
 		ID: fmt.Sprint("r", s.count), Kind: "kill", Name: harness.OwnCrash,
