@@ -82,16 +82,15 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 	tries := triesMax
 	if s.Budget > 0 {
 		tries = reproduceMax
-		for _, guess := range []Run{c.Only(nil), c.Only(c.kinds())} {
-			guess = guess.with(c.workloadIn(origin))
-			if shows, err := s.try(ctx, guess); err != nil && ctx.Err() == nil {
+		guesses := slices.CompactFunc([]Run{c.Only(nil), c.Only(c.kinds())}, Run.Equal)
+		for _, guess := range guesses {
+			shows, err := s.try(ctx, guess.with(c.workloadIn(origin)))
+			if err != nil && ctx.Err() == nil {
 				return fmt.Errorf("repeat the run: %w", err)
-			} else if shows {
+			}
+			if shows {
 				s.best.Replays = s.best.String()
 				return nil
-			}
-			if len(c.kinds()) == 0 {
-				break
 			}
 		}
 	}
@@ -100,10 +99,12 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 	if s.best.Tries > 0 {
 		s.best.Replays = s.best.String()
 	}
-	switch {
-	case s.best.Case.Shown > 0:
+	if s.best.Case.Shown > 0 {
 		return nil
-	case err != nil && (s.best.Tries == 0 || !errors.Is(err, context.DeadlineExceeded)):
+	}
+	// There is no rate to compare with, but a search that is resumed should get further.
+	s.best.NeedsFault = s.best.NeedsFault || s.faultFree > 0
+	if err != nil && (s.best.Tries == 0 || !errors.Is(err, context.DeadlineExceeded)) {
 		return fmt.Errorf("repeat the run: %w", err)
 	}
 	return fmt.Errorf("%w: %d runs with the same faults and operations do not show it; timing on "+
