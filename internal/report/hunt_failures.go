@@ -176,9 +176,9 @@ func (p huntPage) novelty(g hunt.Group) string {
 	case seen, p.Plan.Image == "", p.Plan.EarlierImage == "":
 		return ""
 	case p.Plan.Image == p.Plan.EarlierImage:
-		return "the last hunt had the same image of the store, so this is a late discovery"
+		return "the last hunt had the same image and settings, so this is a late discovery"
 	}
-	return "the store's image has changed since the last hunt, so this may be a regression"
+	return "the store's image or settings have changed since the last hunt, so this may be a regression"
 }
 
 // Command returns a command for a run of the hunt, as typed where the hunt was started.
@@ -224,7 +224,12 @@ func (p huntPage) entries() (entries [][]string) {
 		}
 		names := []string{g.Name}
 		for _, name := range failure.Implied(g.Name) {
-			if slices.Contains(p.Plan.Offered, hunt.FaultRow(failure.Parse(name).Kinds[0])) {
+			s := failure.Parse(name)
+			row := hunt.WorkloadRow(s.Workload)
+			if len(s.Kinds) > 0 {
+				row = hunt.FaultRow(s.Kinds[0])
+			}
+			if slices.Contains(p.Plan.Offered, row) {
 				names = append(names, name)
 			}
 		}

@@ -152,18 +152,3 @@ func likeliest(kinds []string, instances []Instance) string {
 		return suspicionOf(a, instances).compare(suspicionOf(b, instances))
 	})
 }
-
-// Implied returns the names under which a failure must be expected, too: a crash at a chosen point
-// and a power loss also kill a node.
-func Implied(name string) (names []string) {
-	s := Parse(name)
-	stronger := map[string][]string{"kill": {"crash", "power"}, "crash": {"power"}}
-	if len(s.Kinds) != 1 {
-		return nil
-	}
-	for _, kind := range stronger[s.Kinds[0]] {
-		s.Kinds = []string{kind}
-		names = append(names, s.String())
-	}
-	return names
-}

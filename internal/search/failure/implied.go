@@ -1,0 +1,47 @@
+package failure
+
+import (
+	"slices"
+
+	"cartwheel/internal/checker/cause"
+)
+
+var (
+	// stronger has the kinds of fault that also do what another kind does.
+	stronger = map[string][]string{"kill": {"crash", "power"}, "crash": {"power"}}
+	// Each of the kinds in unreachable keeps a node from answering. The first three do nothing
+	// else.
+	unreachable = []string{"partition", "packet", "pause", "kill", "crash", "power"}
+	// In the workloads in overwriting, several clients write each key.
+	overwriting = []string{"register", "set", "cart", "counter"}
+)
+
+// Implied returns the names under which a failure must be expected, too. They have another workload
+// or kind of fault that does what the failure needs. A loss of data is never expected under a kill
+// because a partition has caused one: that is mostly another bug.
+func Implied(name string) (names []string) {
+	s := Parse(name)
+	add := func(other Signature) {
+		if other.String() != name {
+			names = append(names, other.String())
+		}
+	}
+	if slices.Contains(overwriting, s.Workload) {
+		for _, workload := range overwriting {
+			add(Signature{s.Symptom, s.Kinds, workload})
+		}
+	}
+	if len(s.Kinds) != 1 {
+		return names
+	}
+	kinds := stronger[s.Kinds[0]]
+	// A write that lacks copies when it is acknowledged cannot be due to a restart.
+	if cause.Certain(s.Symptom) && slices.Contains(unreachable[:3], s.Kinds[0]) ||
+		s.Symptom == "under-replicated-write" && slices.Contains(unreachable, s.Kinds[0]) {
+		kinds = unreachable
+	}
+	for _, kind := range kinds {
+		add(Signature{s.Symptom, []string{kind}, s.Workload})
+	}
+	return names
+}

@@ -1,0 +1,53 @@
+package failure
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+// A recording has the failed runs of consecutive hunts of a store, without their histories, and the
+// entries that the first hunt has printed.
+type recording struct {
+	Known  string
+	Nights []struct {
+		New  []string // in the first night: without the entries
+		Runs []harness.Result
+	}
+}
+
+func TestRecordedNightsAreKnownOnceTheFirstIsAccepted(t *testing.T) {
+	files, _ := filepath.Glob("testdata/nights/*.json")
+	if len(files) == 0 {
+		t.Fatal("there is no recording")
+	}
+	for _, file := range files {
+		var r recording
+		data, err := os.ReadFile(file)
+		if err == nil {
+			err = json.Unmarshal(data, &r)
+		}
+		known, unread := parseKnown([]byte(r.Known))
+		if err != nil || unread != nil {
+			t.Fatal(file, err, unread)
+		}
+		expect := func(night int, known Known, want []string) {
+			triage := Triage{Known: known, Workloads: true}
+			for _, res := range r.Nights[night].Runs {
+				triage.Sort(Instances(res, nil))
+			}
+			if got := Union(triage.New); !slices.Equal(got, Union(want)) {
+				t.Errorf("%s, night %d: %q are new, want %q", file, night+1, got, want)
+			}
+		}
+		expect(0, Known{}, r.Nights[0].New)
+		expect(0, known, nil)
+		for i := 1; i < len(r.Nights); i++ {
+			expect(i, known, r.Nights[i].New)
+		}
+	}
+}
