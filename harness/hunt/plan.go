@@ -44,7 +44,7 @@ type Plan struct {
 	Also map[string]string `json:"also,omitempty"`
 	// The failures of earlier hunts, by name. Parts may differ in these.
 	Earlier map[string]Seen `json:"earlier,omitempty"`
-	// What identifies the store's image, in this hunt and in the last. Either may be unknown.
+	// What identifies the store's image and settings, in this hunt and in the last, if it is known.
 	Image        string `json:"image,omitempty"`
 	EarlierImage string `json:"earlier_image,omitempty"`
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
@@ -59,7 +58,7 @@ func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt) {
 	a = h.attempt(ctx, budget, &control)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.planner.noteNodeFailures(control, a.Result)
+	h.planner.noteNodeFailures(control, a)
 	r.Workload = h.planner.supported(r.Workload)
 	if nodesFailed(a.Result) && r.outline.pattern != nil { // or it would only fail again
 		others := h.planner.withoutSuspects(strings.Split(r.Workload, together.Separator))
@@ -116,11 +115,15 @@ func hasAll(faults []suite.FaultChoice, kinds []string) bool {
 	})
 }
 
-// noteNodeFailures counts a run for each of its workloads, and whether its nodes crashed or hung.
-func (p *planner) noteNodeFailures(r round, res harness.Result) {
+// noteNodeFailures counts a run for each of its workloads. If nodes crashed or hung, that counts
+// against the one whose requests failed first, or against all.
+func (p *planner) noteNodeFailures(r round, a attempt) {
 	for _, row := range hunt.WorkloadRows(r.Workload) {
 		p.planned["runs of "+row]++
-		if nodesFailed(res) {
+		if !nodesFailed(a.Result) {
+			continue
+		}
+		if suspect := a.seen.suspect(); suspect == "" || row == hunt.WorkloadRow(suspect) {
 			p.planned["node failures in "+row]++
 		}
 	}

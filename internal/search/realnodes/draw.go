@@ -17,8 +17,8 @@ import (
 // Limits of a round, which bound the harness's memory and the store's disk.
 const (
 	roundOps   = 50_000
-	roundBytes = 100 << 20
-	byteRate   = 8 << 20 // of values, each second
+	roundBytes = 300 << 20 // if all lines of the history were writes
+	byteRate   = 8 << 20   // of values, each second
 	// valueLimit is the largest value for a store that states no limit.
 	valueLimit = 64 << 10
 	mediumMax  = 4 << 10
@@ -153,7 +153,10 @@ func (p *planner) drawTimes(r *round, workloads []string) {
 	}
 	r.Time = cmp.Or(r.Time, length)
 	if p.offer.Own && r.UpgradeFrom == "" {
-		r.FaultsUntil = 3 * r.Time
+		r.FaultsUntil = 2 * r.Time
+	}
+	if o.pattern == rapid && r.FaultsUntil > 0 { // its restarts take longer than its faults
+		r.FaultsUntil = max(3*rapidTime, r.Time+rapidTime)
 	}
 }
 
@@ -188,8 +191,8 @@ func (p *planner) drawTraffic(r *round, workloads []string) {
 		r.set(harness.AdjustKeys, p.between(10, 100_000))
 	}
 	most := min(int(p.rateMax), byteRate/max(r.valueBytes(), 1))
-	if r.valueBytes() > mediumMax { // the operations must last for all faults
-		most = min(most, r.OpsUntil/int(max(r.Time, roundTime).Seconds()))
+	if r.valueBytes() > mediumMax { // the operations must last for all faults, beside the samples
+		most = min(most, r.OpsUntil/3/int(max(r.Time, roundTime).Seconds()))
 	}
 	if most < cmp.Or(rate, usualRate) {
 		rate = max(most, 5)

@@ -26,6 +26,7 @@ func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
 			}
 		}
 		p := newPlanner(offer(true), suite.Knobs{}, 0, s)
+		p.begun = true
 		p.old = []round{{Knobs: suite.Knobs{Workload: "set"}}}
 		old, r := p.next(0, 0), p.next(1, time.Second)
 		if old.Workload != "set" || r.Nemesis != least {
@@ -125,11 +126,37 @@ func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
 		if strings.Contains(r.Workload, "delete") {
 			res = crashed
 		}
-		p.noteResult(r, res)
+		p.noteNodeFailures(r, attempt{Result: res, seen: newObserver(r)})
 		count[r.Workload]++
 	}
 	if with, without := count["register+unique+delete"], count["register+unique"]; with == 0 ||
 		without < 2*with || count["register+delete"]+count["unique+delete"] > 3 {
 		t.Errorf("got %v", count)
+	}
+}
+
+func TestCrashesAreBlamedOnTheWorkloadWhoseRequestsFailedFirst(t *testing.T) {
+	seen := newObserver(round{Knobs: suite.Knobs{Workload: "set+ttl"}})
+	for i, first := range []string{"ttl", "set", "ttl"} {
+		_, _ = fmt.Fprintf(seen, `{"kind":"ok","node":"n1","key":"set--a"}
+{"kind":"fail","node":"n1","key":"%s--a","error":"EOF"}
+{"kind":"fail","node":"n1","key":"set--b","error":"refused"}
+{"process":-1,"kind":"ok","action":"inject","fault":{"name":"crashed","nodes":["n1"]}}
+`, first)
+		if got, want := seen.suspect(), []string{"", "", "ttl"}[i]; got != want {
+			t.Errorf("after %d crashes: got %q, want %q", i+1, got, want)
+		}
+	}
+}
+
+func TestEveryHuntBeginsWithTellingFaults(t *testing.T) {
+	o, s := offer(true), state{Planned: map[string]int{inTurn.name: 99}}
+	o.Repairs = true
+	for _, f := range faultsOf(o.Faults) {
+		s.Planned[combination(f, inTurn.name)] = 99 * int(f.weight()-1)
+	}
+	r := newPlanner(o, suite.Knobs{}, 0, s).next(0, time.Second)
+	if r.outline.pattern != inTurn || r.outline.faults[0].weight() == 1 {
+		t.Errorf("got %s with %s", r.outline.name, r.Nemesis)
 	}
 }

@@ -18,11 +18,14 @@ import (
 
 // An observer reads the history of a round as it is written.
 type observer struct {
-	mu          sync.Mutex
-	partial     []byte                  // the beginning of a line
-	failing     map[harness.NodeID]bool // the nodes whose last request has failed
-	scans, ttls map[string]bool         // see [observer.optionalCalls]
-	mixed       bool                    // the keys name their workloads
+	mu           sync.Mutex
+	partial      []byte                  // the beginning of a line
+	failing      map[harness.NodeID]bool // the nodes whose last request has failed
+	scans, calls map[string]bool         // see [observer.optionalCalls]
+	mixed        bool                    // the keys name their workloads
+	// by node: the key of the first request that has failed since it last served one
+	failedFirst map[harness.NodeID]string
+	crashedIn   map[string]int // by workload: the crashes before which such a request was its own
 	events      keyEvents
 	writes      int
 	marks       []mark
@@ -45,6 +48,7 @@ var activities = map[harness.Phase]string{
 func newObserver(r round) *observer {
 	return &observer{
 		mixed: len(hunt.WorkloadRows(r.Workload)) > 1, marks: []mark{{"starting", time.Now()}},
+		failedFirst: map[harness.NodeID]string{}, crashedIn: map[string]int{},
 	}
 }
 
@@ -71,6 +75,22 @@ func (o *observer) record() hunt.Record {
 		end = m.at
 	}
 	return r
+}
+
+// suspect returns the workload that was to blame for most crashes, or "" if that is not clear.
+func (o *observer) suspect() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	all := 0
+	for _, n := range o.crashedIn {
+		all += n
+	}
+	for workload, n := range o.crashedIn {
+		if n > 1 && 2*n > all {
+			return workload
+		}
+	}
+	return ""
 }
 
 // workloadsUnder returns those that had a successful operation during a fault, or before the next.
@@ -120,6 +140,10 @@ func (o *observer) read(line []byte) {
 		return
 	case op.F == runner.EndOp:
 		o.enter("checking and stopping")
+	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == runner.Inject:
+		o.crashedIn[together.Owner(o.failedFirst[op.Fault.Nodes[0]])]++
+	case op.Process >= 0 && op.Error != "" && !o.failing[op.Node] && o.mixed:
+		o.failedFirst[op.Node] = op.Key
 	case op.Fault != nil:
 		o.events.noteFault(*op.Fault, op.Action == runner.Inject && op.Kind == harness.OK)
 	case op.Process >= 0 && op.Kind == harness.OK && op.Page != nil:
@@ -134,8 +158,8 @@ func (o *observer) read(line []byte) {
 	switch {
 	case op.Page != nil:
 		o.scans = noteCall(o.scans, op.Page.Prefix, op.Kind)
-	case op.TTL > 0:
-		o.ttls = noteCall(o.ttls, op.Key, op.Kind)
+	case op.TTL > 0, op.Process >= 0 && together.Owner(op.Key) == "fields":
+		o.calls = noteCall(o.calls, op.Key, op.Kind)
 	case op.Process < 0 && op.F == runner.SettleOp:
 		var times []uptime.Overload
 		var total time.Duration
@@ -184,13 +208,13 @@ func noteCall(calls map[string]bool, key string, outcome harness.Kind) map[strin
 	return calls
 }
 
-// optionalCalls reports whether a scan or a put with a TTL has succeeded, for each workload that
-// has tried one. The workload of a run with only one has the name "".
+// optionalCalls reports whether a scan, a put with a TTL or a call for fields has succeeded, for
+// each workload that has tried one. The workload of a run with only one has the name "".
 func (o *observer) optionalCalls() map[string]bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	calls := map[string]bool{}
 	maps.Copy(calls, o.scans)
-	maps.Copy(calls, o.ttls) // a workload with TTLs can do without its scans
+	maps.Copy(calls, o.calls) // such a workload can do without its scans
 	return calls
 }

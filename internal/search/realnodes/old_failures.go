@@ -33,7 +33,7 @@ func (h *Hunt) oldRounds(s state) (rounds []round) {
 	var load time.Duration
 	for _, name := range names {
 		old := s.Failures[name].Run
-		if 2*len(rounds) >= h.Seeds/h.Parts || h.Budget > 0 && 2*load > h.Budget/6 {
+		if 2*len(rounds) >= h.Seeds/h.Parts || h.Budget > 0 && 3*load > h.Budget/6 {
 			break
 		}
 		if slices.ContainsFunc(taken, old.Equal) {

@@ -40,6 +40,7 @@ type planner struct {
 	unsupported []string // see [Hunt.dropUnsupported]
 
 	old     []round
+	begun   bool // a round has been drawn
 	leads   leads
 	varied  suite.Knobs // knobs, with the size and the settings of the present cluster
 	rateMax float64
@@ -60,17 +61,24 @@ func (p *planner) next(seed uint64, left time.Duration) (r round) {
 	if len(p.old) > 0 {
 		r, p.old = p.old[0], p.old[1:]
 		r.Seed = seed
-		p.controlDue = true
 		return r
 	}
 	if r, due := p.followUp(seed); due {
 		return r
 	}
+	// Whatever was tried before, the store may have changed, so the first round is the most
+	// telling.
+	before := p.before
+	if !p.begun {
+		p.before = nil
+	}
 	_, offered := split(p.offer.Faults, p.nextAvoided()...)
 	o := p.outline(faultsOf(offered), cmp.Or(p.knobs.Time, left))
 	workloads := p.workloads(o)
-	// A round in which nodes keep failing tests little else, so only every fourth has the cause.
-	if p.nodesFail && seed%4 != 3 {
+	p.before = before
+	p.begun = true
+	// A round in which nodes keep failing tests little else, so only every eighth has the cause.
+	if p.nodesFail && seed%8 != 7 {
 		workloads = p.withoutSuspects(workloads)
 	}
 	r = p.draw(o, workloads, seed)
@@ -92,10 +100,9 @@ func (p *planner) count(r round, faults []fault, by int) {
 	}
 }
 
-// noteResult counts a run. It takes back the faults whose turn did not come, because the store took
+// noteResult takes back the faults whose turn did not come, because the store took
 // long to recover from the others.
 func (p *planner) noteResult(r round, res harness.Result) {
-	p.noteNodeFailures(r, res)
 	skipped := slices.DeleteFunc(slices.Clone(r.outline.faults), func(f fault) bool {
 		return slices.ContainsFunc(res.Faults, func(begun harness.FaultRecord) bool {
 			return f.kind == begun.Fault.Kind || f.kind == begun.Fault.Name // that of a script

@@ -163,6 +163,7 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 	}
 	h.mu.Lock()
 	h.planner.noteResult(r, a.Result)
+	h.planner.noteNodeFailures(r, a)
 	a.record.Leads = h.planner.noteLeads(r, a.Result)
 	ended := h.took + time.Since(h.counted)
 	h.mu.Unlock()

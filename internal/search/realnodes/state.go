@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
 	"os"
@@ -169,6 +170,9 @@ func (h *Hunt) loadState(p *hunt.Plan) state {
 		h.Say("ignoring the state in %s: %v", h.StateFile, err)
 	}
 	p.Image, p.EarlierImage = h.offer.Build, s.Image
+	if settings := h.Knobs.Settings; settings != "" && p.Image != "" { // they may have secrets
+		p.Image += fmt.Sprintf(" %04x", uint16(crc32.ChecksumIEEE([]byte(settings))))
+	}
 	p.Earlier = map[string]hunt.Seen{}
 	for name, f := range s.Failures {
 		p.Earlier[name] = f.Seen
