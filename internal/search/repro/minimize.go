@@ -143,6 +143,10 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 
 // removeFaults removes single faults and their nodes, and shortens the load.
 func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
+	if len(s.best.Case.Faults) == 0 { // a still shorter load would only make the failure rarer
+		s.best.Minimal = true
+		return nil
+	}
 	o := shrink.Options{NodesMin: len(p.Nodes), GapMin: gapUsual, Progress: s.Progress}
 	if t := s.best.Case.Test.FaultTime; t > 0 && t < gapUsual {
 		o.GapMin = gapRapid
