@@ -172,7 +172,8 @@ func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
 	if r.Equal(c.Run) || faultFree && s.best.NeedsFault {
 		return false, nil
 	}
-	c.Run, c.Tries = r, 0
+	c.Run = r
+	c.Shown, c.Tries = 0, 0
 	for c.Tries < s.best.Chances && !(faultFree && s.best.NeedsFault) {
 		res, shows, err := s.Run.Try(ctx, c)
 		c.Tries++

@@ -36,6 +36,9 @@ func minimized(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool
 	var tried []string
 	m.Budget, m.Note = time.Hour, t.Logf
 	m.Run = func(_ context.Context, c Case) (harness.Result, error) {
+		if _, err := Decode(c.Encode()); err != nil { // as "cartwheel regress" runs it
+			t.Error(err)
+		}
 		kinds := failure.Kinds(c.Faults)
 		tried = append(tried, fmt.Sprint(c.Test.Workload, kinds))
 		return run(c, strings.Contains(c.Test.Workload, "unique") && fails(kinds, len(tried))), nil
