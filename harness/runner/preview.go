@@ -69,11 +69,8 @@ func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error 
 			}
 		}
 	}
-	if watched && !announced[crash.Name] {
-		for _, a := range crashes(ctx, exits, h) {
-			announced[crash.Name] = true // or each preview would fetch the logs
-			r.announce(a)
-		}
+	if watched {
+		r.noteCrashes(ctx, exits, h)
 	}
 	slices.Sort(kinds)
 	switch {
@@ -102,6 +99,21 @@ func (r *run) exitsSoFar() (monitor.Snapshot, bool) {
 		return m.SoFar(*r.epoch.Load())
 	}
 	return monitor.Snapshot{}, false
+}
+
+// noteCrashes announces the first crashes of a run, and reports whether there have been any. It
+// then looks no further, because that would fetch the logs each time.
+func (r *run) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
+	if r.crashed.Load() {
+		return true
+	}
+	found := crashes(ctx, exits, h)
+	if len(found) > 0 && !r.crashed.Swap(true) {
+		for _, a := range found {
+			r.announce(a)
+		}
+	}
+	return r.crashed.Load()
 }
 
 // crashes returns the crashes and exits that no fault of a partial history explains. It reads the

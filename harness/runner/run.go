@@ -164,6 +164,7 @@ type run struct {
 	copyReaders sync.Map // by node: its *copyReader
 
 	faultLines faultLog
+	crashed    atomic.Bool // a crash has made the run invalid
 	supervised atomic.Bool // nodes that exit are restarted, see [supervisor]
 
 	timeouts map[harness.NodeID]timeouts         // only the scheduler writes it

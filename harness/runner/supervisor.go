@@ -87,7 +87,7 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 	news := exits.Count() + len(faults)
 	if len(down) > 0 && !s.supervised.Load() && news > s.examined {
 		s.examined = news
-		s.supervised.Store(len(crashes(ctx, exits, faults)) > 0)
+		s.supervised.Store(s.noteCrashes(ctx, exits, faults))
 	}
 	for _, n := range down {
 		switch {

@@ -65,6 +65,8 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 			o.Cluster = crashing{d.cluster, c.line, c.own, make(chan time.Time, 9)}
 			o.Nemesis, o.Dir, o.Time, o.Recovery = nil, t.TempDir(), 20*time.Second, runner.Observed
 			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
+			announced := false // although there are no previews
+			o.Progress = func(p runner.Progress) { announced = announced || p.Violation != nil }
 			res, _, err := d.run(t)
 			restarts := []any{}
 			for _, f := range res.Faults {
@@ -74,7 +76,8 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 			for _, f := range res.Findings {
 				crashed = crashed || f.Counts[crash.Crash] > 0
 			}
-			if err != nil || fmt.Sprint(restarts) != c.want || crashed != (c.line[0] == 'p') {
+			if err != nil || fmt.Sprint(restarts) != c.want || crashed != (c.line[0] == 'p') ||
+				announced != (len(restarts) > 0) {
 				t.Errorf("%+v: restarts %v; %s %q, %v", c, restarts, res.Verdict, res.Reasons, err)
 			}
 		})
