@@ -1,7 +1,6 @@
 package hunt
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -38,12 +37,8 @@ func (r *Record) Add(more Record) {
 		increment(&r.Keys, event, n)
 	}
 	r.Writes += more.Writes
-	if r.Spent == nil {
-		r.Spent = maps.Clone(more.Spent)
-	} else {
-		for activity, d := range more.Spent {
-			r.Spent[activity] += d
-		}
+	for activity, d := range more.Spent {
+		increment(&r.Spent, activity, d)
 	}
 	r.Leads = append(r.Leads, more.Leads...)
 	r.Followed = append(r.Followed, more.Followed...)

@@ -131,9 +131,9 @@ func (t *Tally) merge(u Tally) {
 	}
 }
 
-func increment(counts *map[string]int, key string, by int) {
+func increment[N int | time.Duration](counts *map[string]N, key string, by N) {
 	if *counts == nil {
-		*counts = map[string]int{}
+		*counts = map[string]N{}
 	}
 	(*counts)[key] += by
 }
