@@ -78,7 +78,12 @@ func TestMistakesInOptionalFunctions(t *testing.T) {
 		{harness.PutTTL, "{ttl}", "{ttl}m", "was gone"},
 		{rows, `"fields": json.loads(content)`, `"fields": {}`, `want map["a":"1"]`},
 		{rows, `json.dumps(op["fields"])`, `json.dumps({n: v or "" for n, v in op["fields"].items()})`, `"c":""`},
-		{rows + `","get-local`, `"fields": json.loads(content)}`, `"fields": json.loads(content)} if "local" not in path else {"kind": "ok", "siblings": [{"value": "1"}]}`, `with "siblings"`},
+		{
+			rows + `","get-local`, `"fields": json.loads(content)}`,
+			`"fields": json.loads(content)} if "local" not in path ` +
+				`else {"kind": "ok", "siblings": [{"value": "1"}]}`,
+			`with "siblings"`,
+		},
 	} {
 		t.Run(c.f+" "+c.says, func(t *testing.T) {
 			t.Parallel()
