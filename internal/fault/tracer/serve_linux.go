@@ -69,7 +69,7 @@ type server struct {
 // trace serves requests, beginning with q, until no fault is left. It returns the last reply.
 func (s *server) trace(ctx context.Context, q Request) (Reply, error) {
 	s.threads = map[int]*thread{}
-	defer s.prepareDetach()
+	defer s.detachAll()
 	defer s.release()
 	for {
 		reply := s.answer(q)

@@ -3,10 +3,12 @@
 package tracer
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"unsafe"
@@ -40,16 +42,22 @@ func segfault() {
 	fmt.Println(*map[int]*int{}[0])
 }
 
-func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
+// startPolling starts a store, and returns its thread that waits in [pollWithoutHandlers].
+func startPolling(t *testing.T) (s traced, tid int) {
+	t.Helper()
 	if runtime.GOARCH != "amd64" {
 		t.Skip("SKIPPED: calls are restarted only on amd64")
 	}
-	s := startTraced(t)
-	var tid int
-	s.store.call("poll often")
+	s = startTraced(t)
 	if _, err := fmt.Sscan(s.store.call("poll"), &tid); err != nil {
 		t.Fatal(err)
 	}
+	return s, tid
+}
+
+func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
+	s, tid := startPolling(t)
+	s.store.call("poll often")
 	slow := Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}}
 	for i := range 30 {
 		if s.ask(slow); i%2 == 0 {
@@ -65,6 +73,26 @@ func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
 	}
 	_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGWINCH)
 	s.expect(s.store.receive(), unix.EINTR.Error())
+}
+
+// Go's runtime sends such a signal, too, when it tries to preempt the polling thread.
+func TestAnIgnoredSignalInterruptsNoCallWhileTheTracerDetaches(t *testing.T) {
+	s, tid := startPolling(t)
+	for range 10 {
+		s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}})
+		ctx, cancel := context.WithCancel(t.Context())
+		var signalling sync.WaitGroup
+		signalling.Go(func() {
+			for ctx.Err() == nil {
+				_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGURG)
+				runtime.Gosched()
+			}
+		})
+		s.ask(Request{Op: Heal})
+		cancel()
+		signalling.Wait()
+		s.expect(s.store.call("ping"), "alive")
+	}
 }
 
 func TestATracedFirstProcessDiesOfASegmentationFault(t *testing.T) {

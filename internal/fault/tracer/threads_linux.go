@@ -151,13 +151,17 @@ func (s *server) stopped(t *thread, sig unix.Signal, event int) {
 		t.unclear = t.unclear && hasSignal(t.id, "SigPnd", unix.SIGTRAP)
 	}
 	t.met = true
+	leaves := t.leaving && event == unix.PTRACE_EVENT_STOP
 	// Any other stop cancels an interrupt.
-	t.leaving = t.leaving && event != unix.PTRACE_EVENT_STOP && unix.PtraceInterrupt(t.id) == nil
+	t.leaving = t.leaving && !leaves && unix.PtraceInterrupt(t.id) == nil
 	switch {
 	case sig == unix.SIGTRAP|0x80:
 		s.atCall(t)
 	case event == unix.PTRACE_EVENT_STOP && sig != unix.SIGTRAP: // it stays stopped, as by SIGSTOP
 		_, _, _ = unix.Syscall(unix.SYS_PTRACE, unix.PTRACE_LISTEN, uintptr(t.id), 0)
+	case leaves:
+		procfs.RestartCall(t.id)
+		s.detach(t, 0)
 	case event == unix.PTRACE_EVENT_STOP:
 		procfs.RestartCall(t.id)
 		s.resume(t, 0)
@@ -168,13 +172,18 @@ func (s *server) stopped(t *thread, sig unix.Signal, event int) {
 	case crashes(t.id, sig):
 		// The first process of a container survives this while it is traced (force_sig_info_to_task
 		// in kernel/signal.c). Without a tracer, it repeats the instruction and dies.
-		_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_DETACH, uintptr(t.id), 0, uintptr(sig),
-			0, 0)
-		s.forget(t.id)
+		s.detach(t, sig)
 	default:
 		procfs.RestartCall(t.id) // a traced thread is woken even by a signal that it ignores
 		s.resume(t, sig)
 	}
+}
+
+// detach lets a stopped thread go on untraced, with a signal or with none.
+func (s *server) detach(t *thread, sig unix.Signal) {
+	_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_DETACH, uintptr(t.id), 0, uintptr(sig),
+		0, 0)
+	s.forget(t.id)
 }
 
 // crashes reports whether a thread has stopped for a signal that its own instruction has caused,
@@ -196,10 +205,11 @@ func hasSignal(tid int, set string, sig unix.Signal) bool {
 	return bits&(1<<(sig-1)) != 0
 }
 
-// prepareDetach ends all disk faults, and lets the threads run without stops at their calls. A call
-// could fail with EINTR if its thread were detached at its entry, or before an interrupt has been
-// handled. Threads that are frozen or wait for the disk are not waited for.
-func (s *server) prepareDetach() {
+// detachAll ends all disk faults, and detaches each thread at the stop after an interrupt. Anywhere
+// else its call could fail with EINTR: at the call's entry, before an interrupt has been handled,
+// or after an ignored signal has woken it. Threads that are frozen or wait for the disk are not
+// waited for; the exit of the tracing thread detaches them.
+func (s *server) detachAll() {
 	s.disk, s.holding = harness.DiskFault{}, false
 	for _, t := range s.threads {
 		if t.leaving = unix.PtraceInterrupt(t.id) == nil; !t.delayed.IsZero() {
