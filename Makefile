@@ -25,7 +25,8 @@ changes = $(if $(shell git status --porcelain 2>/dev/null), with changes)
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
-# SHORT=1 leaves the slowest tests out of test-docker, test-end-to-end, test-race and mutants.
+# SHORT=1 leaves the slowest tests out of test-docker, test-end-to-end, test-install, test-race and
+# mutants.
 docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
 	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
 
@@ -182,7 +183,8 @@ test-guides: go ## run the commands in docs/store/guide and check their output; 
 
 .PHONY: test-install
 test-install: go ## test each installation method; with CARTWHEEL_DOCKER=1, also in containers
-	CARTWHEEL_INSTALL=1 go test -v -count=1 -timeout 30m ./harness/packaging
+	CARTWHEEL_INSTALL=1 $(if $(SHORT),$(scripts)/test.sh image-flags -short,go test) -v -count=1 \
+		-timeout 30m ./harness/packaging
 
 # Experiments
 

@@ -14,13 +14,16 @@ type method struct {
 	name    string
 	install string // for sh, at the root of the checkout; $into is an empty folder
 	bin     string // where the programs are then, below that folder
+	// Whether it compiles only what "make build" does. The others need further compiler flags or
+	// platforms, which takes minutes.
+	short bool
 }
 
 var methods = []method{
-	{"go install", `GOBIN=$into go install -buildvcs=auto ./...`, ""},
-	{"make install", `make install DESTDIR=$into PREFIX=/usr`, "usr/bin"},
-	{"archive", `tar -xzf $made/*.tar.gz -C $into --strip-components=1`, "bin"},
-	{"Debian package", `dpkg-deb -x $made/*.deb $into`, "usr/bin"},
+	{"go install", `GOBIN=$into go install -buildvcs=auto ./...`, "", false},
+	{"make install", `make install DESTDIR=$into PREFIX=/usr`, "usr/bin", true},
+	{"archive", `tar -xzf $made/*.tar.gz -C $into --strip-components=1`, "bin", false},
+	{"Debian package", `dpkg-deb -x $made/*.deb $into`, "usr/bin", false},
 }
 
 // TestInstalledProgramsNeedNoCheckout installs cartwheel in every way and uses it elsewhere. It
@@ -30,11 +33,16 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 		t.Skip("SKIPPED: takes minutes; 'make test-install' runs it")
 	}
 	made := t.TempDir()
-	command(t, "../..", nil, "sh", "-c", "make build && harness/packaging/dist.sh "+made+" "+runtime.GOOS+"/"+
-		runtime.GOARCH)
-	command(t, made, nil, "sh", "-c", "sha256sum -c SHA256SUMS || shasum -a 256 -c SHA256SUMS")
+	if !testing.Short() {
+		command(t, "../..", nil, "sh", "-c",
+			"make build && harness/packaging/dist.sh "+made+" "+runtime.GOOS+"/"+runtime.GOARCH)
+		command(t, made, nil, "sh", "-c", "sha256sum -c SHA256SUMS || shasum -a 256 -c SHA256SUMS")
+	}
 	for _, w := range methods {
 		t.Run(w.name, func(t *testing.T) {
+			if testing.Short() && !w.short {
+				t.Skip("SKIPPED: takes minutes; 'make test-install' runs it without SHORT")
+			}
 			if _, err := exec.LookPath("dpkg-deb"); strings.Contains(w.install, "dpkg") && err != nil {
 				t.Skip("SKIPPED: needs dpkg-deb")
 			}
